@@ -34,6 +34,10 @@
 #define LEVEL_HEALING 6u
 /* The same level adds a time limit to the pause of a bucket. */
 #define LEVEL_TIMED_PAUSE LEVEL_HEALING
+/* And periods that a write opens. */
+#define LEVEL_ON_DEMAND LEVEL_HEALING
+/* And free rows that change their band. */
+#define LEVEL_ANY_BAND LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -75,6 +75,11 @@
 #define LIMIT_FEED_MS_MAX (366ull * 24 * 3600 * 1000)
 /* Earlier bearers of its name that a bucket lists. An id from before these is not followed. */
 #define LIMIT_FORMERS_MAX 8u
+/* Ends of the ranges of periods that a write may open, per bucket. If drops leave more than 16
+ * ranges, the periods of the oldest count as dropped too. */
+#define LIMIT_ON_DEMAND_MAX 32u
+/* Periods that a node asks for at once: twice the writes that an import has in flight. */
+#define LIMIT_DEMANDS_MAX 1024u
 /* Spans of one reader of a feed: every partition, and a closed interval between any two. */
 #define LIMIT_SPANS_MAX (2u * LIMIT_PARTITIONS_MAX)
 /* Keys in one answer from a journal. They are read side by side, each by an operation. */

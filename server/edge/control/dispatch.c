@@ -57,6 +57,7 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
         if (from)
             activity_recv(&c->admin, node, msg);
         break;
+    case PEER_DEMAND:
     case PEER_REACH:
     case PEER_REACH_REPLY:
     case PEER_REPORT:

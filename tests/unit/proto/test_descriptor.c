@@ -189,10 +189,11 @@ static void field_numbers_never_change(void **state)
                    {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
-                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35});
+                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
+                   {"last_fact", 45});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
-                   {"obstacle", 9}, {"is_warm", 10});
+                   {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21});
     ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
                    {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
@@ -270,8 +271,9 @@ static void field_numbers_never_change(void **state)
         {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
         {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
         {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
-        {"sizes", 62}, {"sizes_reply", 63}, {"census", 74}, {"uses", 75}, {"activity", 64},
-        {"activity_reply", 65});
+        {"sizes", 62}, {"sizes_reply", 63}, {"census", 74}, {"uses", 75}, {"demand", 85},
+        {"activity", 64}, {"activity_reply", 65});
+    ASSERT_NUMBERS(quoit__peer__demand__descriptor, {"periods", 1}, {"wall_ms", 2});
     ASSERT_NUMBERS(quoit__peer__figure__descriptor, {"piece", 1}, {"n_bytes", 2});
     ASSERT_NUMBERS(quoit__peer__census__descriptor, {"figures", 1}, {"age_ms", 2}, {"lacks", 3},
                    {"hurries", 4});
@@ -409,7 +411,8 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"has_shared_replicas", 21});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
-                   {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11});
+                   {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},
+                   {"on_demand", 12});
     ASSERT_NUMBERS(quoit__deed__descriptor, {"number", 1}, {"at_ms", 2}, {"verb", 3}, {"bucket", 4},
                    {"what", 5}, {"why", 6});
     ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});

@@ -144,6 +144,11 @@ static void sizes_and_times_pass_between_nodes(void **state)
     assert_int_equal(wire_peer_pack(&msg, &frame), 0);
     assert_int_equal(wire_peer_unpack(body(), &arena, &got), 0);
     assert_memory_equal(&got.u.reached, &msg.u.reached, sizeof(msg.u.reached));
+    msg = (struct wire_peer){.type = PEER_DEMAND, .u.demand = {(uint64_t[]){7, 1ull << 63}, 2, 9}};
+    assert_int_equal(wire_peer_pack(&msg, &frame), 0);
+    assert_int_equal(wire_peer_unpack(body(), &arena, &got), 0);
+    assert_true(got.u.demand.n_periods == 2 && got.u.demand.periods[1] == 1ull << 63);
+    assert_int_equal(got.u.demand.wall_ms, 9);
 }
 
 int main(void)
