@@ -6,7 +6,7 @@
  *
  * If the pause ends in any other way, by a failure or a signal, writes are resumed too. For that
  * reason only failures are printed during a pause, and a request to the cluster is never
- * interrupted.
+ * interrupted. If the command is killed, the cluster ends the pause at its time limit.
  */
 #include <poll.h>
 
@@ -19,6 +19,9 @@
 /* From the order to pause until the order to exchange. Writes wait for up to 3 s: the rest is for
  * that order, its spreading, and the clients' next attempt. */
 #define CUTOVER_BUDGET_MS 2000u
+/* After this time the cluster resumes the bucket by itself. Well above the budget, so that it
+ * affects only a command that has died or is suspended. */
+#define CUTOVER_LIMIT_MS 5000u
 #define CUTOVER_PAUSES 5u    /* that may run out of time, before the command gives up */
 #define CUTOVER_LAG_MS 700u  /* a round of following that takes no longer will fit into a pause */
 #define CUTOVER_ROUNDS 30u   /* in a row without a shorter one: the copy does not keep up */
@@ -30,10 +33,11 @@ static int order(struct copy *c, enum quoit_switch_step step, struct quoit_resul
 {
     struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_options options = {.timeout_ms = LIMIT_DEADLINE_DEFAULT_MS};
+    uint64_t pause = step == QUOIT_SWITCH_PAUSE_FOR ? CUTOVER_LIMIT_MS : c->source.state.pause;
 
     quoit_stop_when(c->cli->q, NULL, NULL);
-    if (quoit_bucket_switch(c->cli->q, step, &c->source.bucket, c->target.bucket.id,
-                            c->source.state.pause, &told, &options, ret) == 0)
+    if (quoit_bucket_switch(c->cli->q, step, &c->source.bucket, c->target.bucket.id, pause, &told,
+                            &options, ret) == 0)
         copy_note_states(c, &told);
     quoit_stop_when(c->cli->q, copy_is_to_stop, c);
     return ret->code;
@@ -181,6 +185,12 @@ static int prepare(struct copy *c)
 
 /* ---- the pause ----------------------------------------------------------------------------- */
 
+/* True if the pause that began with the current attempt may have reached this limit. */
+static bool has_expired(const struct copy *c, uint32_t limit_ms)
+{
+    return limit_ms && clock_ms() >= c->deadline_ms - CUTOVER_BUDGET_MS + limit_ms;
+}
+
 static int report_resumed(struct copy *c)
 {
     return report_exit(CLI_SAFETY, "%s: somebody else has ended the pause.", c->what.s);
@@ -190,20 +200,22 @@ static int pause_writes(struct copy *c)
 {
     struct quoit_result r;
     uint64_t pause;
+    uint32_t limit_ms;
     int code = CLI_OK;
 
     c->source.state.pause = 0;
     c->may_be_paused =
-        order(c, QUOIT_SWITCH_PAUSE, &r) == 0 || r.code == -QUOIT_ERR_UNKNOWN_OUTCOME;
+        order(c, QUOIT_SWITCH_PAUSE_FOR, &r) == 0 || r.code == -QUOIT_ERR_UNKNOWN_OUTCOME;
     if (r.code == -QUOIT_ERR_UNKNOWN_OUTCOME)
         return COPY_LATE;
     if (r.code < 0)
         return report_request(c->cli, c->what.s, &r);
     pause = c->source.state.pause;
+    limit_ms = c->source.state.pause_limit_ms;
     while (!c->source.state.is_quiet && (code = copy_check_time(c)) == CLI_OK) {
         if (look(c, pause, &r) && c->source.state.pause != pause) {
             c->may_be_paused = false;
-            return report_resumed(c);
+            return has_expired(c, limit_ms) ? COPY_LATE : report_resumed(c);
         }
     }
     return code;
@@ -225,7 +237,8 @@ static int exchange(struct copy *c)
 
     if (order(c, QUOIT_SWITCH_EXCHANGE, &r) == 0)
         return CLI_OK;
-    if (r.code == -QUOIT_ERR_REFUSED || r.code == -QUOIT_ERR_DENIED)
+    if ((r.code == -QUOIT_ERR_REFUSED && !has_expired(c, c->source.state.pause_limit_ms)) ||
+        r.code == -QUOIT_ERR_DENIED)
         return report_request(c->cli, c->what.s, &r);
     return COPY_LATE;
 }

@@ -107,6 +107,7 @@ static void recv_ring(struct rebalancer *r, struct ring *ring)
     if (r->ring && (ring == r->ring || ring_epoch(ring) < ring_epoch(r->ring)))
         return;
     level_ring(r, ring);
+    switch_ring(r, ring);
     open_ring(r, ring);
     ring_ref(ring);
     ring_unref(r->ring);
@@ -190,6 +191,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     orders_go_on(r);
     address_go_on(r);
     open_propose(r);
+    switch_expire(r);
     report_go_on(r, in->type == REBALANCER_TICK);
     drive_go_on(r);
     level_go_on(r);
@@ -202,6 +204,7 @@ uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
     uint64_t changes_ms = min_u64(orders_deadline_ms(r), address_deadline_ms(r));
     uint64_t job_ms = min_u64(report_deadline_ms(r), drive_deadline_ms(r));
 
+    changes_ms = min_u64(changes_ms, switch_deadline_ms(r));
     job_ms = min_u64(job_ms, rounds_deadline_ms(r));
     return min_u64(min_u64(changes_ms, job_ms), min_u64(level_deadline_ms(r), open_deadline_ms(r)));
 }

@@ -167,6 +167,15 @@ struct rebalancer_reach {
     struct wire_reached workers; /* as last reported */
 };
 
+/* The pauses of the served ring that have a time limit. */
+struct rebalancer_pauses {
+    struct rebalancer_pause {
+        uint32_t bucket;
+        uint64_t epoch, ends_ms;
+    } list[LIMIT_BUCKETS_MAX];
+    uint32_t n;
+};
+
 /* The steward's rounds. */
 struct rebalancer_rounds {
     uint32_t every_ms; /* 0: there are none */
@@ -223,6 +232,7 @@ struct rebalancer {
     struct rebalancer_raise raise;
     struct rebalancer_opening opening;
     struct rebalancer_reach reach;
+    struct rebalancer_pauses pauses;
     struct rebalancer_rounds rounds;
 };
 
@@ -241,6 +251,10 @@ bool switch_lacks_member(struct rebalancer *r);
 bool switch_awaits_members(const struct rebalancer *r);
 /* Carries out a pause, switch or resume in the next ring. 0 or negative. */
 int switch_edit(struct rebalancer *r, struct wire_ring *next, struct arena *arena);
+/* These three end the pauses that reach their time limit. */
+void switch_ring(struct rebalancer *r, const struct ring *next); /* before `next` is served */
+void switch_expire(struct rebalancer *r);
+uint64_t switch_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_put.c */
 bool put_is_free(const struct rebalancer *r);

@@ -82,6 +82,8 @@ bool cutover_are_sound(const struct wire_ring *ring)
         if (ring->level < LEVEL_FEED || b->id == BUCKET_DEFAULT || b->pause.epoch > ring->epoch ||
             !formers_are_sound(ring, b))
             return false;
+        if (b->pause.limit_ms && ring->level < LEVEL_TIMED_PAUSE)
+            return false;
         if (b->pause.copy && (b->pause.copy == b->id || !cutover_bucket(ring, b->pause.copy)))
             return false;
     }
@@ -184,8 +186,8 @@ int cutover_judge(const struct wire_ring *ring, const struct wire_bucket_request
         fault = CUTOVER_LIMITED;
     else if (order->order == BUCKET_SWITCH)
         fault = switch_fault(old, order);
-    else if (old->pause.copy == copy->id)
-        return 0;
+    else if (old->pause.copy == copy->id) /* a caller without a limit must not inherit one */
+        return old->pause.limit_ms && !order->pause_limit_ms ? BUCKETS_TO_CHANGE : 0;
     else
         fault = pause_fault(ring, old, copy);
     if (fault)
@@ -206,7 +208,8 @@ static void exchange(const struct wire_ring *ring, struct bucket *old, struct bu
     old->name = copy->name;
     copy->name = name;
     copy->switched = old->pause.epoch;
-    old->pause = (struct bucket_pause){.epoch = ring->epoch, .since_ms = old->pause.since_ms};
+    old->pause = (struct bucket_pause){
+        .epoch = ring->epoch, .since_ms = old->pause.since_ms, .limit_ms = old->pause.limit_ms};
     copy->pause = old->pause;
 }
 
@@ -232,6 +235,8 @@ int cutover_change(struct wire_ring *ring, const struct wire_bucket_request *ord
     }
     old->pause =
         (struct bucket_pause){.epoch = ring->epoch, .copy = order->copy, .since_ms = wall_ms};
+    if (ring->level >= LEVEL_TIMED_PAUSE)
+        old->pause.limit_ms = order->pause_limit_ms;
     return 0;
 }
 

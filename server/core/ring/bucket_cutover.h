@@ -10,6 +10,9 @@
  * exchange, because one that does not would still answer from OLD. RESUME ends a pause, and never
  * undoes a cutover.
  *
+ * A pause may have a time limit, after which the driver issues the RESUME itself, under the same
+ * rules (../rebalancer/rebalancer_cutover.c). So safety does not depend on any clock.
+ *
  * **Why no quorum read misses a write to NEW** (tests/spin/cutover.pml). A member that has not
  * heard of the cutover still has the pause, so all it can do is read OLD. Three rules prevent that:
  *
