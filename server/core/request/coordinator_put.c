@@ -162,7 +162,21 @@ static void put_wait_for_clock(struct worker *w, struct op *op, int verdict, str
     op_arm(w, op, verdict == CLOCK_WAIT_START ? w->now_ms + 1 : again_ms);
 }
 
-static bool put_has_quorum(const struct worker *w, const struct op *op)
+/* True if too few of the slots that are up have space. The write would be stored on those and
+ * then fail. If none has space it is sent all the same: their refusals say how many bytes are
+ * missing. */
+static bool put_lacks_space(const struct worker *w, const struct op *op)
+{
+    uint32_t n_roomy = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        n_roomy += op->entry.slots[i].state == SLOT_READY && op_slot_reachable(w, op, i) &&
+                   !w->nodes[op->entry.slots[i].node].full;
+    return !op->state.deleted && n_roomy > 0 && n_roomy < op->need;
+}
+
+/* 0, or why the write is refused before it is sent. */
+static int put_check_slots(const struct worker *w, const struct op *op)
 {
     uint32_t up = 0, joining = 0;
 
@@ -170,7 +184,9 @@ static bool put_has_quorum(const struct worker *w, const struct op *op)
         joining += ring_slot_fills(&op->entry.slots[i]);
         up += op->entry.slots[i].state == SLOT_READY && op_slot_reachable(w, op, i);
     }
-    return up >= op->need && !(op->level == LEVEL_ALL && joining);
+    if (up < op->need || (op->level == LEVEL_ALL && joining))
+        return ERR_NO_QUORUM;
+    return up < op->entry.n_counted && put_lacks_space(w, op) ? ERR_NO_SPACE : 0;
 }
 
 /* Gives the write its first version. False: it has ended, or waits for the clock. */
@@ -209,10 +225,13 @@ static bool put_take_version(struct worker *w, struct op *op, struct effects *ou
 /* Begins the first round once the clock gives a version; the deadline's timer stays armed. */
 void put_stamp(struct worker *w, struct op *op, struct effects *out)
 {
+    int err;
+
     if (!put_take_version(w, op, out))
         return;
-    if (!put_has_quorum(w, op)) { /* the quorum may have gone during the wait for the clock */
-        op_reply_error(w, op, ERR_NO_QUORUM, out);
+    err = put_check_slots(w, op); /* the quorum may have gone during the wait for the clock */
+    if (err) {
+        op_reply_error(w, op, err, out);
         return;
     }
     op_move(op, STAGE_WRITE);
@@ -243,10 +262,13 @@ static void put_start_stamped(struct worker *w, struct op *op, struct effects *o
 
 void put_start(struct worker *w, struct op *op, struct effects *out)
 {
+    int err;
+
     op->state.kind = STATE_LWW;
     op->state.deleted = op->kind == OP_DELETE;
-    if (!put_has_quorum(w, op)) {
-        op_reply_error(w, op, ERR_NO_QUORUM, out);
+    err = put_check_slots(w, op);
+    if (err) {
+        op_reply_error(w, op, err, out);
         return;
     }
     if (op->stamp && op->is_entry) { /* it has its version */
@@ -583,8 +605,10 @@ static bool put_decide(struct worker *w, struct op *op, struct effects *out)
         return err != 0;
     }
     /* A superseded slot will take the next version. Slots that are down may return within the
-     * deadline, but while no slot can hold the write it is better to fail at once. */
-    if ((may_restamp ? t.done : acks) + t.asked + t.retry + t.idle + (t.maybe ? t.down : 0) <
+     * deadline, but it is better to fail at once while no slot can hold the write, or if a slot is
+     * full: every put would wait for its whole deadline, and none would name the cause. */
+    if ((may_restamp ? t.done : acks) + t.asked + t.retry + t.idle +
+            (t.maybe && t.refusal != ERR_NO_SPACE ? t.down : 0) <
         op->need)
         return put_give_up(w, op, &t, out);
     return false;

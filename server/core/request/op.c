@@ -586,7 +586,10 @@ static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
 
 struct wire_error op_error(struct worker *w, const struct op *op, int err)
 {
-    struct blob *text = err == ERR_NO_SPACE    ? op_space_text(w, op)
+    bool is_for_space =
+        err == ERR_NO_SPACE || (err == ERR_UNKNOWN_OUTCOME && op->stage == STAGE_WRITE &&
+                                op_tally(op).refusal == ERR_NO_SPACE);
+    struct blob *text = is_for_space           ? op_space_text(w, op, err)
                         : err == ERR_NO_QUORUM ? no_quorum_text(w, op)
                                                : NULL;
 

@@ -353,8 +353,9 @@ void op_tell_internal(struct worker *w, const struct op *op, const struct wire_l
                       struct effects *out);
 /* Ends an operation whose reply goes to no client of this worker. */
 void op_end(struct worker *w, struct op *op);
-/* "out of space: ... Missing: 12.3 MiB on n2", or NULL. (op_no_space_message.c) */
-struct blob *op_space_text(const struct worker *w, const struct op *op);
+/* "out of space: ... Missing: 12.3 MiB on n2", or NULL. err: NO_SPACE, or UNKNOWN_OUTCOME if other
+ * slots may have stored the write. (op_no_space_message.c) */
+struct blob *op_space_text(const struct worker *w, const struct op *op, int err);
 /* Charges bytes that an operation keeps to the worker's budget, until it ends. False: the
  * budget is used up, or the rest is reserved for writes. A worker's only operation always
  * succeeds. */
