@@ -74,14 +74,24 @@ static void report_committed(const struct change *c, const struct quoit_plan *pl
     bool detach = c->cli->opt.of[OPT_DETACH] != NULL;
 
     printf("Job %u is committed.%s\n", plan->job,
-           detach            ? ""
-           : c->cli->err_tty ? " Ctrl-C leaves it running."
-                             : "");
+           detach || plan->n_pending ? ""
+           : c->cli->err_tty         ? " Ctrl-C leaves it running."
+                                     : "");
     if (plan->n_steps == n_seen || plan->balance) /* a balance has a warning for that */
         return;
     printf("Job %u made progress meanwhile, so the plan now has %zu slot%s, %s.\n",
            plan->replaces ? plan->replaces->number : plan->job - 1, plan->n_steps,
            text_plural(plan->n_steps), text_bytes(plan->n_bytes).s);
+}
+
+/* Following the job would take as long as the outage. Success would tell a script that the keys
+ * have moved. */
+static int report_pending(const struct quoit_plan *plan)
+{
+    return report_exit(CLI_PARTIAL,
+                       "job %u is pending: %s cannot move while a node is down. It continues by "
+                       "itself. To follow it: quoit admin job %u watch",
+                       plan->job, text_counted(plan->n_pending, "slot").s, plan->job);
 }
 
 static bool is_open(const struct quoit_map *map, uint64_t epoch)
@@ -175,7 +185,9 @@ static int commit(const struct change *c, const struct quoit_plan *seen)
     if (detach)
         job_advise_keys(c->cli, c->asked.s);
     fflush(stdout);
-    return detach ? CLI_OK : job_follow(c->cli, job);
+    if (detach)
+        return CLI_OK;
+    return r.plan->n_pending ? report_pending(r.plan) : job_follow(c->cli, job);
 }
 
 /* With --yes, refuses a plan that would also take out a node that an earlier job left half drained.

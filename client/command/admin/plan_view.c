@@ -453,6 +453,7 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
         field_int("bytes", p->n_bytes),
         field_int("lower_bound", p->lower_bound),
         field_int("slots_left", p->n_left),
+        field_int("slots_pending", p->n_pending),
         field_int("replicas_before", p->n_replicas_before),
         field_int("replicas_after", p->n_replicas_after),
         field_text("zone_node", p->zone_share ? p->zone_share->name : NULL),

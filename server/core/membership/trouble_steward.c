@@ -83,7 +83,7 @@ static bool tell_no_cold(const struct seen *b, struct words *w)
 {
     struct key_bounds_text tag = key_bounds_show(b->p->cold);
 
-    if (b->p->is_manual || periods_can_cool(b->ring, b->p))
+    if (b->p->is_manual || periods_can_cool(b->ring, b->p, NULL))
         return false;
     snprintf(w->text, sizeof(w->text),
              "old periods of %s stay where they are: fewer nodes have the tag %s than they have "

@@ -167,11 +167,14 @@ struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, ui
     return due;
 }
 
-bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p)
+bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p, const bool *up)
 {
-    return !p->cold.len || spread_n_fit(ring->members, ring->n_members, p->cold) >=
-                               spread_n_needed(ring->members, ring->n_members,
-                                               p->replicas ? p->replicas : ring->n_replicas);
+    uint32_t n_fit = 0;
+
+    for (size_t i = 0; i < ring->n_members; i++)
+        n_fit += (!up || up[i]) && spread_n_fit(&ring->members[i], 1, p->cold);
+    return !p->cold.len || n_fit >= spread_n_needed(ring->members, ring->n_members,
+                                                    p->replicas ? p->replicas : ring->n_replicas);
 }
 
 bool periods_would_reopen(const struct wire_policy *p, struct cut cut, uint64_t now_ms)
@@ -242,7 +245,7 @@ void periods_warn(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms
                                                     : "the steward drops them at its next check");
     else if (p->every)
         warn_of_room(p, count_room(ring, bucket), ret);
-    if (!ret[0] && !periods_can_cool(ring, p))
+    if (!ret[0] && !periods_can_cool(ring, p, NULL))
         key_bounds_refuse(ret,
                           "too few nodes have the tag %s, so old periods will stay where they are: "
                           "`quoit admin tag NODE %s` gives it to a node",

@@ -39,8 +39,9 @@ struct periods_due {
 };
 
 struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, uint64_t now_ms);
-/* False if the policy has a cold tag, and too few members have that. */
-bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p);
+/* False if the policy has a cold tag, and too few members have that. up: per member, whether it
+ * counts; NULL: all do. */
+bool periods_can_cool(const struct wire_ring *ring, const struct wire_policy *p, const bool *up);
 /* True if the interval has a period that the steward keeps open. */
 bool periods_would_reopen(const struct wire_policy *p, struct cut cut, uint64_t now_ms);
 /* Writes a sentence on what the bucket's policy will do at once, or cannot do; or nothing. */

@@ -87,6 +87,21 @@ static int warn_of_pins(struct plan_work *w)
     return w->plan.short_pins ? 0 : -ERR_NO_MEMORY;
 }
 
+static int warn_of_pending(struct plan_work *w)
+{
+    struct plan *plan = &w->plan;
+    char text[CUTS_WHY_BYTES] = "";
+
+    if (plan->n_pending == 0)
+        return 0;
+    chars_append(text, sizeof(text),
+                 "%s is down, so %u of %zu slots stay where they are for now: the job is pending "
+                 "until that node is back, or is replaced",
+                 key_bounds_show(plan->members[w->awaited].name).s, plan->n_pending, plan->n_steps);
+    plan->pending = chars_keep(w->arena, slice_str(text));
+    return plan->pending ? 0 : -ERR_NO_MEMORY;
+}
+
 static int make(struct plan_work *w)
 {
     int r;
@@ -98,7 +113,7 @@ static int make(struct plan_work *w)
     if (r != 0)
         return r < 0 ? r : 0;
     r = w->plan.at_once ? 0 : plan_steps(w);
-    if (r < 0)
+    if (r < 0 || (r = warn_of_pending(w)) < 0)
         return r;
     if (w->in->n_edits > 0 && w->in->n_changes + w->plan.n_steps == 0 && !ring_job(w->in->ring) &&
         w->plan.balance.told.n_primaries == 0)

@@ -169,6 +169,8 @@ struct plan {
     const char *why, *warning; /* sentences about the edits; NULL: none */
     const char *undoes;        /* says that it moves what balances have placed; NULL: it does not */
     const char *short_pins;    /* says that pinned keys will lack replicas; NULL: none will */
+    const char *pending;       /* says that steps wait for a member that is down; NULL: none does */
+    uint32_t n_pending;        /* those steps */
     bool at_once;
     bool is_early; /* it is refused only because the loads are not known yet */
     /* Of CHANGE_BALANCE; else its `told.by` is NONE. It numbers members as the ring does. */

@@ -264,6 +264,7 @@ static int pin_cut(struct edits *x, struct cut cut, const struct wire_change *ch
     int r;
 
     x->moves = true;
+    x->w->may_wait = x->w->in->n_changes == 0 && x->e.ring->level >= LEVEL_HEALING;
     if (change->index_on.len && !change->tag.len && !change->replicas)
         return 0;
     r = partitions_pin(&x->e, cut, change);

@@ -20,7 +20,9 @@ struct plan_work {
     /* [n_partitions * n_slots]: the slot holds no copy, because the step that was to rebuild it has
      * been given up. */
     bool *hollow;
-    bool *is_placed; /* per partition: by a balance (balance_overrides.h) */
+    bool *is_placed;  /* per partition: by a balance (balance_overrides.h) */
+    bool may_wait;    /* the request is a pin: its steps may wait for members that are down */
+    uint32_t awaited; /* one such member, if plan.n_pending */
     /* Tables with plan.n_slots columns of members or PLAN_NONE: the current table, the final one,
      * and the one after the steps checked up to now. */
     uint32_t *before, *after, *now;

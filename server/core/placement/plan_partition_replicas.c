@@ -12,7 +12,8 @@
  *
  * Pins are strict: if a slot must leave and no member is eligible, the plan is refused. But a slot
  * that already violated its pin stays where it is if its holder is down or no member is eligible.
- * Otherwise one unsatisfiable pin would block the plans that fix another.
+ * Otherwise one unsatisfiable pin would block the plans that fix another. A pin that replaces a job
+ * can wait for a member that is down, so it keeps the pending moves of earlier pins.
  */
 #include "proto/base/number.h"
 #include "server/core/placement/plan_impl.h"
@@ -26,6 +27,12 @@ struct rows {
 static bool is_named(const struct plan_work *w, uint32_t partition)
 {
     return w->plan.is_named && w->plan.is_named[partition];
+}
+
+/* True if a step that the request does not name may involve this member. */
+static bool may_involve(const struct rows *r, uint32_t member)
+{
+    return r->up[member] || (r->w->may_wait && ring_job(r->w->in->ring));
 }
 
 static uint32_t n_fit(const struct plan_work *w, uint32_t partition)
@@ -73,7 +80,7 @@ static enum urge urge_of(const struct rows *r, uint32_t partition, uint32_t slot
     if (!spread_fits(&w->plan.members[member], plan_tag(w, partition))) {
         if (is_hollow || is_named(w, partition) || has_fitted(w, partition, member))
             return URGE_MUST_LEAVE;
-        return r->up[member] ? URGE_SHOULD_LEAVE : URGE_STAYS;
+        return may_involve(r, member) ? URGE_SHOULD_LEAVE : URGE_STAYS;
     }
     return w->plan.members[member].weight == 0 && r->up[member] && ring_job(w->in->ring)
                ? URGE_SHOULD_LEAVE
@@ -109,7 +116,7 @@ static bool vacate(struct rows *r, const struct wire_bound *b)
                 continue;
             spread_set(&r->spread, b, slot, PLAN_NONE);
             to = spread_pick(&r->spread, b);
-            if (urge == URGE_SHOULD_LEAVE && (to == PLAN_NONE || !r->up[to]))
+            if (urge == URGE_SHOULD_LEAVE && (to == PLAN_NONE || !may_involve(r, to)))
                 to = from;
             if (to == PLAN_NONE)
                 return false;
@@ -120,10 +127,10 @@ static bool vacate(struct rows *r, const struct wire_bound *b)
 
 /* ---- growing ------------------------------------------------------------------------------- */
 
-static bool are_all_up(const struct rows *r, const uint32_t *row)
+static bool may_involve_all(const struct rows *r, const uint32_t *row)
 {
     for (uint32_t slot = 0; slot < r->w->plan.n_slots; slot++)
-        if (row[slot] != PLAN_NONE && !r->up[row[slot]])
+        if (row[slot] != PLAN_NONE && !may_involve(r, row[slot]))
             return false;
     return true;
 }
@@ -135,7 +142,7 @@ static void grow(struct rows *r, const struct wire_bound *b)
     const uint32_t *row = plan_row(w, w->after, b->partition);
     bool is_ordered = is_named(w, b->partition);
 
-    if (!is_ordered && (!(w->balances || ring_job(w->in->ring)) || !are_all_up(r, row)))
+    if (!is_ordered && (!(w->balances || ring_job(w->in->ring)) || !may_involve_all(r, row)))
         return;
     for (uint32_t slot = 0; slot < w->plan.n_slots; slot++) {
         uint32_t to;
@@ -144,7 +151,7 @@ static void grow(struct rows *r, const struct wire_bound *b)
             count_slots(w, row) >= wire_ring_replicas(&w->plan.edited, b->partition))
             continue;
         to = spread_pick(&r->spread, b);
-        if (to != PLAN_NONE && (is_ordered || r->up[to]))
+        if (to != PLAN_NONE && (is_ordered || may_involve(r, to)))
             spread_set(&r->spread, b, slot, to);
     }
 }

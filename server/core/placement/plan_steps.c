@@ -17,6 +17,9 @@
  *   - it is a MOVE, and the partition would have no quorum while the slot changes hands, although
  *     it would have one with all nodes up.
  *
+ * A pin is not refused for a step that only has to wait for a member. That step is *pending*: the
+ * job begins it when the member is back (job_wait.c).
+ *
  * The simulation also picks a source for each REPLACE and GROW: the holder with the fewest copies
  * read from it.
  */
@@ -154,8 +157,20 @@ static uint32_t first_down(const struct plan_work *w, const uint32_t *row, uint3
     return PLAN_NONE;
 }
 
-/* Refuses the step if too few holders of its partition are up. */
-static void check_row(struct plan_work *w, const struct plan_step *step)
+/* The step needs this member, which is down. Returns true if it is pending, and not refused. */
+static bool lack(struct plan_work *w, enum plan_reason reason, uint32_t member,
+                 const struct plan_step *step)
+{
+    if (w->may_wait && member != PLAN_NONE && reason != PLAN_ROW_LOST && reason != PLAN_NO_QUORUM) {
+        w->awaited = member;
+        return true;
+    }
+    plan_refuse(w, reason, member, step->partition, 1, 0);
+    return false;
+}
+
+/* Checks that enough holders of the step's partition are up. Returns true if it is pending. */
+static bool check_row(struct plan_work *w, const struct plan_step *step)
 {
     const uint32_t *row = plan_row(w, w->now, step->partition);
     uint32_t n, n_up = count_up(w, w->now, step->partition, &n), quorum = n / 2 + 1;
@@ -169,17 +184,20 @@ static void check_row(struct plan_work *w, const struct plan_step *step)
              n_up - 1 < quorum)
         reason = PLAN_NO_SPARE;
     else
-        return;
-    plan_refuse(w, reason, first_down(w, row, PLAN_NONE), step->partition, 1, 0);
+        return false;
+    return lack(w, reason, first_down(w, row, PLAN_NONE), step);
 }
 
-static void check_step(struct plan_work *w, const struct plan_step *step)
+/* Returns true if the step is pending. */
+static bool check_step(struct plan_work *w, const struct plan_step *step)
 {
+    bool is_pending = false;
+
     if (!is_up(w, step->to))
-        plan_refuse(w, PLAN_TARGET_DOWN, step->to, step->partition, 1, 0);
+        is_pending |= lack(w, PLAN_TARGET_DOWN, step->to, step);
     if (step->kind == PLAN_STEP_MOVE && !is_up(w, step->from))
-        plan_refuse(w, PLAN_SOURCE_DOWN, step->from, step->partition, 1, 0);
-    check_row(w, step);
+        is_pending |= lack(w, PLAN_SOURCE_DOWN, step->from, step);
+    return check_row(w, step) || is_pending;
 }
 
 /* The source of a step. For REPLACE and GROW: the holder that is up and has the fewest copies read
@@ -213,12 +231,17 @@ static void count_step(struct plan_work *w, const struct plan_step *step)
         w->plan.shares[step->source].out++;
 }
 
+/* The steps of a partition run in order, so those behind a pending one are pending too. They are not
+ * checked: the member is back by their turn. */
 static void go_through(struct plan_work *w)
 {
+    bool is_pending[LIMIT_PARTITIONS_MAX] = {0};
+
     for (size_t k = 0; k < w->plan.n_steps; k++) {
         struct plan_step *step = &w->plan.steps[k];
 
-        check_step(w, step);
+        is_pending[step->partition] = is_pending[step->partition] || check_step(w, step);
+        w->plan.n_pending += is_pending[step->partition];
         step->source = choose_source(w, step);
         plan_row(w, w->now, step->partition)[step->slot] = step->to;
         w->hollow[(size_t)step->partition * w->plan.n_slots + step->slot] = false;

@@ -2,6 +2,7 @@
 #include "server/core/steward/steward_impl.h"
 
 #include "proto/base/c_string.h"
+#include "proto/level.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/voters.h"
@@ -18,6 +19,19 @@ const struct wire_size *round_size(const struct round *r, uint32_t partition)
                    r->report->rows[i].fence == r->next.fence[partition]
                ? &r->report->rows[i]
                : NULL;
+}
+
+bool round_has_replicas_up(const struct round *r, uint32_t partition)
+{
+    const struct wire_ring *w = &r->next;
+    size_t first = (size_t)partition * w->n_slots;
+
+    if (w->level < LEVEL_HEALING)
+        return r->are_all_up;
+    for (size_t at = first; at < first + w->n_slots; at++)
+        if (w->slot_state[at] != SLOT_NONE && !r->up[w->slot_member[at]])
+            return false;
+    return true;
 }
 
 int round_tell(struct round *r, const char *verb, uint32_t bucket, const char *what,

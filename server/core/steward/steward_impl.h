@@ -26,6 +26,10 @@ struct round {
 /* What was told of a partition of r->next; NULL if nothing was, or it has been cut since. */
 const struct wire_size *round_size(const struct round *r, uint32_t partition);
 
+/* True if the members that hold this partition of r->next are up. Below LEVEL_HEALING, all members
+ * must be. */
+bool round_has_replicas_up(const struct round *r, uint32_t partition);
+
 static inline bool round_has_room(const struct round *r)
 {
     return r->n_deeds < STEWARD_DEEDS_MAX && r->e.arena->used < r->e.arena->budget / 2;

@@ -78,10 +78,12 @@ static int open_ahead(struct round *r, uint32_t bucket, const struct wire_policy
                                 period_word(p->every), policy_ahead(p));
 }
 
-/* The oldest period below `end` of which nobody has pinned a partition; else `end`. */
-static uint32_t find_warm(const struct wire_ring *ring, uint32_t bucket,
-                          const struct wire_policy *p, uint32_t end)
+/* The oldest period below `end` of which nobody has pinned a partition, and whose replicas are up;
+ * else `end`. */
+static uint32_t find_warm(const struct round *r, uint32_t bucket, const struct wire_policy *p,
+                          uint32_t end)
 {
+    const struct wire_ring *ring = &r->next;
     size_t at, last = key_bounds_find(ring, (struct cut){.bucket = bucket}, &at);
     uint32_t found = end, passed = end;
 
@@ -94,7 +96,7 @@ static uint32_t find_warm(const struct wire_ring *ring, uint32_t bucket,
         if (!row || number == passed)
             continue;
         found = number;
-        if (!row->is_warm) {
+        if (!row->is_warm || !round_has_replicas_up(r, ring->bounds[at].partition)) {
             passed = number;
             found = end;
         }
@@ -109,9 +111,9 @@ static int cool(struct round *r, uint32_t bucket, const struct wire_policy *p)
     struct key_bounds_text what;
     int rc;
 
-    if (!p->cold.len || !r->is_idle || !r->are_all_up || !periods_can_cool(&r->next, p))
+    if (!p->cold.len || !r->is_idle || !periods_can_cool(&r->next, p, r->up))
         return 0;
-    number = find_warm(&r->next, bucket, p, end);
+    number = find_warm(r, bucket, p, end);
     if (number == end)
         return 0;
     rc = try_change(r, bucket, number, number,

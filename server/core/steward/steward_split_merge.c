@@ -3,8 +3,9 @@
  * A split by size happens at once. A split by load waits STEWARD_HOT_ROUNDS, and needs a member
  * that could take one half, because the split alone relieves nobody. Neighbours are merged only
  * below a quarter of both thresholds, so no merge triggers a split. Only bounds that the steward
- * created are removed, and none while a member is down, because a cluster in trouble looks idle. A
- * partition that balancing has placed is not merged into its left neighbour, which would undo that.
+ * created are removed, and none while a replica of either side is down, because a partition in
+ * trouble looks idle. A partition that balancing has placed is not merged into its left neighbour,
+ * which would undo that.
  */
 #include "server/core/steward/steward_impl.h"
 
@@ -32,8 +33,9 @@ static void remember(struct round *r, const struct wire_bound *b, const struct w
 
     if (m->fence != r->next.fence[b->partition])
         *m = (struct steward_row){.fence = r->next.fence[b->partition]};
-    m->n_small = round_count_on(m->n_small, r->are_all_up && size && !p->is_manual &&
-                                                is_small(p, size->n_bytes, size->requests));
+    m->n_small =
+        round_count_on(m->n_small, round_has_replicas_up(r, b->partition) && size &&
+                                       !p->is_manual && is_small(p, size->n_bytes, size->requests));
     if (size)
         m->n_hot = round_count_on(m->n_hot, size->requests > policy_split_rate(p));
 }

@@ -575,6 +575,9 @@ static int tell(struct work *w)
         w->out->warnings[told->n_warnings++] = slice_str(plan->undoes);
     if (plan->short_pins)
         w->out->warnings[told->n_warnings++] = slice_str(plan->short_pins);
+    if (plan->pending)
+        w->out->warnings[told->n_warnings++] = slice_str(plan->pending);
+    told->n_pending = plan->n_pending;
     tell_replaced(w);
     if (rc == 0)
         rc = tell_intervals(w);
