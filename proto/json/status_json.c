@@ -335,6 +335,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         field_json("nodes", members_json(s, s->members, s->n_members, only)),
         field_json("candidates", members_json(s, s->candidates, s->n_candidates, only)),
         field_json("problems", problems),
+        field_texts("pending", s->pending, s->n_pending),
         field_json("buckets", buckets),
         FIELD_IF(with_vnodes && s->partitions, field_json("vnodes", vnodes_json(s))),
     });

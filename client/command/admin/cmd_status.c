@@ -379,6 +379,8 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
     }
     print_problems(s, only);
     if (!only) {
+        for (size_t i = 0; i < s->n_pending; i++)
+            screen_words(i ? "" : "PENDING", LABEL_COLUMNS, "%s", s->pending[i]);
         print_candidates(s);
         print_levels(s);
     }

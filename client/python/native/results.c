@@ -35,7 +35,7 @@ static PyObject *status_tuple(const struct quoit_status *s)
 {
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
     static const char *const states[] = {"unheard", "up", "suspect", "down", "stopped"};
-    PyObject *nodes = PyList_New(0), *problems = PyList_New(0);
+    PyObject *nodes = PyList_New(0), *problems = PyList_New(0), *pending = PyList_New(0);
 
     for (size_t i = 0; nodes && i < s->n_members; i++) {
         const struct quoit_member *m = &s->members[i];
@@ -50,8 +50,10 @@ static PyObject *status_tuple(const struct quoit_status *s)
             native_append(problems, Py_BuildValue("zNN", p->member ? p->member->name : NULL,
                                                   native_text(p->text), native_text(p->advice)));
     }
-    return Py_BuildValue("ssIINN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
-                         nodes, problems);
+    for (size_t i = 0; nodes && problems && pending && i < s->n_pending; i++)
+        pending = native_append(pending, native_text(s->pending[i]));
+    return Py_BuildValue("ssIINNN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
+                         nodes, problems, pending);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

@@ -166,6 +166,7 @@ class Status:
 
     verdict: "HEALTHY"; "DEGRADED" if something is wrong, but all can be read and written at quorum;
         otherwise "UNAVAILABLE". `text` says it in a sentence.
+    pending: sentences about the work that waits for nodes that are down.
     """
 
     verdict: str
@@ -174,6 +175,7 @@ class Status:
     replicas: int
     nodes: tuple[Node, ...]
     problems: tuple[Problem, ...]
+    pending: tuple[str, ...] = ()
 
 
 def version(hlc: int, actor: int) -> str:
@@ -219,4 +221,5 @@ def explanation(told: "_native.Reach") -> Explanation:
 
 
 def status(told: tuple[str, str, int, int, list[Any], list[Any]]) -> Status:
-    return Status(*told[:4], tuple(Node(*n) for n in told[4]), tuple(Problem(*p) for p in told[5]))
+    return Status(*told[:4], tuple(Node(*n) for n in told[4]), tuple(Problem(*p) for p in told[5]),
+                  tuple(told[6]))

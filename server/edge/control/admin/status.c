@@ -6,6 +6,7 @@
  */
 #include "server/edge/control/admin/status.h"
 #include "proto/base/err.h"
+#include "server/core/membership/pending_work.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/ring.h"
@@ -190,6 +191,7 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
     struct wire_member_status *members, *candidates;
     struct wire_problem *problems;
     struct capacity capacity;
+    uint64_t n_tombstones;
     int n;
 
     if (!wire)
@@ -232,7 +234,10 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
         return n;
     ret->n_problems += (size_t)n;
     ret->verdict = verdict_beside(ret->verdict, trouble_count_faults(problems, ret->n_problems));
-    return 0;
+    n_tombstones = holdings_count_tombstones(admin->usage);
+    return pending_work_list(
+        wire, (struct pending_tombstones){n_tombstones, n_tombstones * HOLDINGS_RECORD_BYTES},
+        arena, ret);
 }
 
 /* ---- the answer ---------------------------------------------------------------------------- */

@@ -29,6 +29,16 @@ static const struct stock *stock_at(const struct usage_tracker *u, uint32_t work
     return u->holdings.stocks[worker] ? stock_of(u->holdings.stocks[worker]) : &none;
 }
 
+uint64_t holdings_count_tombstones(const struct usage_tracker *u)
+{
+    uint64_t n = 0;
+
+    for (uint32_t w = 0; w < u->node->n_workers; w++)
+        for (uint32_t i = 0; i < stock_at(u, w)->n_buckets; i++)
+            n += stock_at(u, w)->buckets[i].n_tombstones;
+    return n;
+}
+
 /* A partition with another fence version may have been split, or have left. */
 static int tell_partitions(const struct usage_tracker *u, const struct wire_ring *ring,
                            struct arena *arena, struct wire_activity_result *ret)

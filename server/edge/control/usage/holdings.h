@@ -19,6 +19,8 @@ struct holdings {
 /* Keeps the count of a LETTER_STOCK. */
 void holdings_take(struct holdings *h, const struct letter *letter);
 void holdings_deinit(struct holdings *h);
+/* Of all buckets. It includes the headers of expired records. */
+uint64_t holdings_count_tombstones(const struct usage_tracker *u);
 
 /* Sets, as far as req->parts asks for them:
  *

@@ -39,6 +39,7 @@ export function showTodo({ told: { status }, activity, view }) {
     ...status.problems.filter((p) => !p.note).map((p) => problemRow(p, tone)),
     ...findings.map(findingRow),
     ...notes.map(problemRow),
+    ...status.pending.map((text, i) => row(`pending ${i}`, 'plain', 'Pending', text)),
   ], ROWS);
 
   fill(byId('todo'), rows.length > 0 && [h('h2.unseen', 'Problems'), h('ul', rows), more]);
