@@ -16,7 +16,9 @@ from . import _native
 from ._activity import (Activity, Connection, Finding, HotBucket, HotKey, HotPartition,
                         SlowRequest, Traffic)
 from ._arguments import FOREVER, Data
-from ._blocking import Bucket, Client, Lease, Query, Scan, Transaction, Tx, Watch, connect
+from ._blocking_bucket import Bucket, Lease, Transaction, Tx
+from ._blocking_client import Client, connect
+from ._blocking_iterators import Query, Scan, Watch
 from ._codecs import Codec
 from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
                       NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched, Throttled,

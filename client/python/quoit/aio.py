@@ -17,12 +17,13 @@ shares with python3-quoit: create the loop before the client, or the process can
 """
 
 import asyncio
+import sys
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import (_arguments, _blocking, _codecs, _events, _handle, _indexes, _limits, _native, _query,
-               _results, _txn)
+from . import (_arguments, _codecs, _events, _handle, _indexes, _limits, _native, _query, _results,
+               _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -526,8 +527,9 @@ def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | 
 
 
 def _copy_docstrings() -> None:
+    blocking = sys.modules[__name__.rpartition(".")[0]]
     for name in __all__:
-        ours, theirs = globals()[name], getattr(_blocking, name)
+        ours, theirs = globals()[name], getattr(blocking, name)
         ours.__doc__ = theirs.__doc__
         for method in vars(ours).keys() & vars(theirs).keys():
             if not method.startswith("_"):

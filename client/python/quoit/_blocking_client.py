@@ -1,0 +1,233 @@
+"""The blocking client: connecting, queries and administration. The docstrings serve quoit.aio
+too."""
+
+from collections.abc import Iterable
+from typing import Any, Literal, TypeVar, overload
+
+from . import _arguments, _codecs, _handle, _indexes, _limits, _native, _query, _results, _txn
+from ._activity import Activity, activity
+from ._arguments import By, Consistency, Data, Folder, Kind, Seconds, bucket_order, layout, options
+from ._blocking_bucket import Bucket
+from ._blocking_iterators import Query
+from ._codecs import Codec
+from ._indexes import IndexInfo, IndexKind
+from ._limits import Limit
+from ._pool import SIZE_DEFAULT, Pool
+from ._query import Parameter, QueryPlan
+from ._results import BucketInfo, Policy, Status
+
+V = TypeVar("V")
+
+
+class Client(Bucket[bytes, Data]):
+    """A cluster, and its bucket "default". `connect` gives one. Keep it for the life of the
+    program: threads may share it, and a forked child may go on using it.
+
+    Calls release the GIL while they wait. A scan or a watch belongs to one thread at a time.
+    Ctrl-C interrupts a call of the main thread within about 0.1 s, and the client stays usable.
+    A write that any signal handler has interrupted has an unknown outcome.
+
+    `timeout` limits each request, and each key of a call with many keys. Two waits may precede
+    it, each with the same limit and ending with Unavailable: for a turn while other threads or
+    tasks keep the client busy, and for the lookup of a bucket that the connection has not used.
+
+    Under gevent or eventlet a call blocks all greenlets of its thread. Take locks only with
+    wait=0 there, since a waiter would keep the holder from releasing the lock.
+    """
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the connections, for all bucket objects of this client. Calls that still run end
+        with Refused, or with OutcomeUnknown for a write that was sent."""
+        self._pool.close()
+
+    @overload
+    def bucket(self, name: str, *, codec: None = None) -> Bucket[bytes, Data]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Literal["text"]) -> Bucket[str, str]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Literal["json"]) -> Bucket[Any, Any]: ...
+    @overload
+    def bucket(self, name: str, *, codec: Codec[V]) -> Bucket[V, V]: ...
+
+    def bucket(self, name: str, *, codec: str | Codec[Any] | None = None) -> Bucket[Any, Any]:
+        """Returns an object for the bucket of this name, and sends nothing. While there is no such
+        bucket, its calls raise NoSuchBucket. If the bucket is created anew, they use the new one.
+
+        codec: "json", "text", or an object with dumps and loads. None: values are read as bytes."""
+        return Bucket(self._pool, name, _codecs.find(codec))
+
+    def buckets(self, *, timeout: Seconds | None = None) -> list[BucketInfo]:
+        """Lists the buckets, as the answering node knows them: a change takes a moment."""
+        return _results.buckets(self._call(bucket_order(_native.BUCKET_LIST, timeout))[1])
+
+    def create_bucket(self, name: str, *, kind: Kind = "lww", ttl: Seconds | None = None,
+                      by: By | None = None, at: Iterable[Data] = (),
+                      listed: Iterable[Data] = (), only_listed: bool = False,
+                      parts: int | None = None, replicas: int | None = None,
+                      on: str | None = None, policy: Policy | None = None,
+                      feed: Seconds | None = None,
+                      timeout: Seconds | None = None) -> Bucket[bytes, Data]:
+        """Creates a bucket and returns it. Succeeds too if it exists with this definition.
+
+        kind: in "lww" the later of two writes wins; "strong" has conditions, counters and locks.
+        ttl: the time to live of puts that name none.
+        by: gives the bucket partitions of its own, which need level 5 of the cluster. "range" cuts
+            it by the key, "list" by the key's first part, up to its first ":", and "hash" by the
+            key's hash. "time" is a list whose first parts are periods, like 2026-12-29, and needs
+            a policy with `every`. The arguments below need `by`.
+        at: the keys, or for "list" the first parts, at which partitions begin.
+        listed: for "list", first parts that get partitions of their own.
+        only_listed: keys with other first parts are closed: a put of one raises Invalid.
+        parts: the number of partitions of a "hash" bucket, or of each listed first part.
+        replicas: of each partition. None: as in other buckets.
+        on: only nodes with this tag hold the partitions.
+        policy: when partitions are split, and how periods age.
+
+        feed: then calls set_feed with it, for any bucket. If that fails, the bucket stays."""
+        cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        feeding = _arguments.feed_order(timeout, name, feed)
+        self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut, policy))
+        self._pool.forget_buckets()
+        if feed is not None:
+            self._call(feeding)
+        return self.bucket(name)
+
+    def set_bucket(self, name: str, *, ttl: Seconds | None, timeout: Seconds | None = None) -> None:
+        """Gives a bucket another time to live, or none, for later puts."""
+        self._call(bucket_order(_native.BUCKET_SET, timeout, name, ttl=ttl))
+
+    def set_policy(self, name: str, policy: Policy, *, timeout: Seconds | None = None) -> None:
+        """Replaces the policy of a bucket; one without any field of periods leaves these alone.
+        To change one field, pass dataclasses.replace(info.policy, keep=...), with the info that
+        `buckets` gives."""
+        self._call(_arguments.policy_order(timeout, name, policy))
+
+    def set_feed(self, name: str, feed: Seconds | None, *, timeout: Seconds | None = None) -> None:
+        """Gives a bucket a feed, which `watch` needs, or changes its time: a token lasts about
+        that long, a second to 366 days. None turns the feed off, and makes its tokens void. Needs
+        level 5 of the cluster."""
+        self._call(_arguments.feed_order(timeout, name, feed))
+
+    def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
+        """Drops a bucket with all its records, for good."""
+        self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
+        self._pool.forget_buckets()
+
+    def query(self, text: str, *parameters: Parameter, page: str | None = None,
+              deadline: Seconds | None = None, parallel: int | None = None,
+              max_partitions: int | None = None, consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Query:
+        """Iterates over the rows of a query in SQL, which names its bucket:
+
+            for city, n in db.query("SELECT city, count(*) FROM users WHERE age > ? GROUP BY city",
+                                    30): ...
+
+        Each ? takes a parameter, with its type: the string "31" is not above 30. Nothing is sent,
+        and the text is not checked, before the first row is asked for. It needs level 5 of the
+        cluster, and reads the whole bucket unless keys or an index narrow it.
+
+        page, deadline: as in `scan`. Only plain rows without ORDER BY have tokens.
+        parallel: partitions that are read at a time, 16 by default.
+        max_partitions: raise Invalid if it would read more.
+
+        Raises Invalid for a mistake in the text, and Incomplete if partitions could not be read:
+        after the plain rows of the others, but in place of aggregates, groups and sorted rows."""
+        asked = _query.task(text, parameters, options(consistency, timeout), parallel,
+                            max_partitions)
+        return Query(self._pool, asked, page, deadline)
+
+    def explain_query(self, text: str, *parameters: Parameter,
+                      timeout: Seconds | None = None) -> QueryPlan:
+        """Tells how many partitions `query` would read, and by which index. Reads no record."""
+        asked = _query.task(text, parameters, options(None, timeout))
+        return self._pool.run(_handle.DEFAULT, _query.explain, asked)
+
+    def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:
+        """Lists the indexes of all buckets, with their states."""
+        return self._pool.run(_handle.DEFAULT, _indexes.listing, (None, options(None, timeout)))
+
+    def create_index(self, bucket: str, name: str, path: str, *, kind: IndexKind = "local",
+                     on: str | None = None, wait: Seconds | None = None,
+                     timeout: Seconds | None = None) -> IndexInfo:
+        """Creates an index on a field, like "age" or "address.city", which the nodes then build.
+        Succeeds too if it exists with this definition. Needs the right `admin`.
+
+        kind: queries use a "local" index by themselves, and it changes no answer. A "global" one
+            finds a value in one partition, and may lack recent writes; a query must name it with
+            USE INDEX, and fails until it is built.
+        on: for a global index of a pinned bucket, the tag of the nodes for its entries, or "any".
+        wait: wait up to this long for the build. The `state` of the result tells if it is done."""
+        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait)
+        return self._pool.run(bucket, _indexes.create, task)
+
+    def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
+        """Drops an index. Raises Invalid if the bucket has none of this name."""
+        self._pool.run(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
+
+    def limits(self, *, timeout: Seconds | None = None) -> list[Limit]:
+        """Lists the limits for tenants, with their use. Without the right `monitor` you get your
+        own, and those for keys that you have a right for."""
+        return self._pool.run(_handle.DEFAULT, _limits.send, ((), options(None, timeout)))
+
+    def set_limit(self, bucket: str | None = None, first_part: Data | None = None, *,
+                  user: str | None = None, quota: int | None = None, rate: int | None = None,
+                  byte_rate: int | None = None, timeout: Seconds | None = None) -> None:
+        """Replaces the limit of a bucket, of a first part of a list bucket, or of a user. Without
+        any figure it removes the limit. Needs the right `admin` for the cluster.
+
+        quota: most bytes of keys and values.
+        rate, byte_rate: most requests, and most bytes, in a second."""
+        self._pool.run(_handle.DEFAULT, _limits.send, _limits.setting(
+            timeout, bucket, first_part, user, quota=quota, rate=rate, byte_rate=byte_rate))
+
+    def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
+        """Tells whether the transaction of a ticket was done. After False it never will be, so it
+        is safe to run it again. Any client of the same user may ask, for ten minutes.
+
+        Raises OutcomeUnknown if the ticket is too old, or too few nodes answer, and Denied if it is
+        another user's. No exception of this call says that the transaction was not done."""
+        with _txn.asking_about(ticket):
+            request = _txn.outcome_request(ticket, options(None, timeout))
+            return self._call(request)[0] == 0
+
+    def ping(self, *, timeout: Seconds | None = None) -> None:
+        """Returns when a node has answered."""
+        self._call(_arguments.plain(_native.PING, timeout))
+
+    def status(self, *, timeout: Seconds | None = None) -> Status:
+        """Returns the health of the cluster, its nodes and its problems."""
+        return _results.status(self._call(_arguments.plain(_native.STATUS, timeout))[1])
+
+    def activity(self, *, by: _arguments.Ranking = "requests", limit: int = 20,
+                 timeout: Seconds | None = None) -> Activity:
+        """Returns what is hot, the last slow requests, and the connections, of all buckets. It
+        needs the right `monitor`.
+
+        by: what keys, partitions, buckets and users are ranked by.
+        limit: the most entries of each list, up to 1000."""
+        return activity(self._call(_arguments.activity(by, limit, timeout))[1])
+
+
+def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | None = None,
+            user: str | None = None, password: str | None = None,
+            consistency: Consistency = "quorum", timeout: Seconds = 5, direct: bool = False,
+            pool_size: int = SIZE_DEFAULT) -> Client:
+    """Returns a client. It connects with its first call, and again whenever that is needed.
+
+    endpoints: any nodes of the cluster, as "host:port,host:port" or as a list. Name two or three,
+        so that one may fail.
+    tls: a folder with ca.crt, and for a login by certificate with tls.crt and tls.key.
+    user, password: a login by password. Without `tls` it is sent to loopback addresses only.
+    consistency, timeout: for calls that name none.
+    direct: use only these endpoints, for example behind a proxy, and not the nodes that own a key.
+    pool_size: the most threads that are in a call at once, each with connections of its own. Others
+        wait for up to their timeout. In asyncio it limits only many keys, scans and ranges.
+    """
+    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct)
+    return Client(Pool(config, pool_size), _handle.DEFAULT, None)
