@@ -5,7 +5,7 @@
 #include "server/core/register/register_recover.h"
 
 /* The level of the node whose step is under way; the rig itself reads all rings. */
-static uint32_t known_level = LEVEL_PARTITIONS;
+static uint32_t known_level = LEVEL_HEALING;
 
 /* In the place of proto/level.c. */
 uint32_t level_max(void)
@@ -182,7 +182,7 @@ void feed(struct rig *rig, uint32_t n, struct rebalancer_event event)
     event.wall_ms = rig_wall_ms(rig);
     known_level = rig->nodes[n].knows;
     rebalancer_step(rig->nodes[n].r, &event, &fx);
-    known_level = LEVEL_PARTITIONS;
+    known_level = LEVEL_HEALING;
     for (uint32_t i = 0; i < fx.n; i++)
         run_effect(rig, n, &fx.list[i]);
 }
@@ -440,13 +440,18 @@ void order_level(struct rig *rig, uint32_t at, uint32_t level)
     feed(rig, at, event);
 }
 
-void allow_partitions(struct rig *rig)
+void raise_level(struct rig *rig, uint32_t level)
 {
     for (uint32_t n = 1; n <= N; n++)
-        rig->nodes[n].knows = LEVEL_PARTITIONS;
-    order_level(rig, 1, LEVEL_PARTITIONS);
+        rig->nodes[n].knows = level;
+    order_level(rig, 1, level);
     settle(rig);
-    assert_int_equal(ring_wire(rig->ring)->level, LEVEL_PARTITIONS);
+    assert_int_equal(ring_wire(rig->ring)->level, level);
+}
+
+void allow_partitions(struct rig *rig)
+{
+    raise_level(rig, LEVEL_PARTITIONS);
 }
 
 int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order)

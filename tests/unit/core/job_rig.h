@@ -92,6 +92,8 @@ void commit(struct rig *rig, uint32_t at, const struct plan *plan);
 void order(struct rig *rig, uint32_t at, enum rebalancer_order order);
 void order_job(struct rig *rig, uint32_t at, enum rebalancer_order order, uint32_t number);
 void order_level(struct rig *rig, uint32_t at, uint32_t level);
+/* Lets all nodes know this level, and raises the cluster to it. */
+void raise_level(struct rig *rig, uint32_t level);
 /* Raises the level to LEVEL_PARTITIONS. */
 void allow_partitions(struct rig *rig);
 /* Orders a bucket with partitions of its own at node 1. Returns its id; 0: the order has failed. */
