@@ -200,6 +200,12 @@
 
 /* Problems listed in one status: more than anybody reads before acting on the first. */
 #define LIMIT_PROBLEMS_MAX 64u
+/* The delay of self-healing. The failure detector needs about a second, so less would mean nothing.
+ * For more than 30 days, turn it off. */
+#define LIMIT_HEAL_AFTER_MS_MIN 1000u
+#define LIMIT_HEAL_AFTER_MS (30ull * 24 * 3600 * 1000)
+/* The longest maintenance of a member, so that a forgotten one ends. It can be renewed. */
+#define LIMIT_MAINTENANCE_MS (7ull * 24 * 3600 * 1000)
 /* Nodes waiting to be added at one time: more than anybody adds at once. */
 #define LIMIT_CANDIDATES_MAX 64u
 

@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_CAPACITY, "if the new problem names a bound, it needs a row");
+static_assert(PROBLEM_LAST == PROBLEM_STANDBY, "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */
 static const char *const without_bounds[PROBLEM_LAST + 1] = {
@@ -33,8 +33,8 @@ struct quoit_problem redact_problem(const struct quoit_problem *p, bool reads_al
 
 static bool is_about_nodes(struct slice verb)
 {
-    static const char *const verbs[] = {"add",     "drain",   "remove", "weight",
-                                        "replace", "balance", "tag",    "untag"};
+    static const char *const verbs[] = {"add",     "drain", "remove", "weight", "replace",
+                                        "balance", "tag",   "untag",  "heal"};
 
     for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
         if (slice_equal(verb, slice_str(verbs[i])))

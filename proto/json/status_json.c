@@ -14,7 +14,8 @@ static const char *const problem_words[] = {
     "unreached", "low_space",   "uprooted",     "was_suspect", "expired",   "tls_files",
     "expires",   "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
     "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
-    "paused",    "index_lag",   "index_paused", "quota",       "capacity"};
+    "paused",    "index_lag",   "index_paused", "quota",       "capacity",  "healing",
+    "standby"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {
@@ -81,7 +82,8 @@ bool status_is_note(const struct quoit_problem *p)
 {
     return (p->kind >= PROBLEM_EXPIRES && p->kind <= PROBLEM_USER_EXPIRES) ||
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
-           (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY);
+           (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
+           p->kind == PROBLEM_STANDBY;
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)

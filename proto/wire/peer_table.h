@@ -71,6 +71,7 @@ enum peer_role {
     X(RATES_REPLY, CONTROL, REPLY, NONE)                                                           \
     X(CENSUS, CONTROL, NOTICE, NONE)                                                               \
     X(USES, CONTROL, NOTICE, NONE)                                                                 \
+    X(OVERDUE, CONTROL, NOTICE, NONE)                                                              \
     X(DEMAND, CONTROL, NOTICE, NONE)                                                               \
     X(SIZES, CONTROL, REQUEST, SIZES_REPLY)                                                        \
     X(SIZES_REPLY, CONTROL, REPLY, NONE)

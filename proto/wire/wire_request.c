@@ -265,6 +265,9 @@ void pb_read_hello_request(const Quoit__HelloRequest *pb, struct pb_reader *r,
 void pb_read_change(const Quoit__Change *pb, struct pb_reader *r, struct wire_change *ret)
 {
     pb_read_change_fields(pb, r, ret);
+    ret->is_spare = ret->kind == CHANGE_ADD_SPARE;
+    if (ret->is_spare)
+        ret->kind = CHANGE_ADD;
     pb_need(r, ret->kind != CHANGE_NONE, WIRE_MALFORMED "a change has no kind");
     if (ret->kind >= CHANGE_BALANCE) {
         if (pb->base.n_unknown_fields || (pb->balance && pb->balance->base.n_unknown_fields))
@@ -288,6 +291,34 @@ void pb_read_change(const Quoit__Change *pb, struct pb_reader *r, struct wire_ch
             WIRE_MALFORMED "the node of a change is not printable ASCII of 1 to 64 bytes");
     pb_need(r, (pb->by.len > 0) == (ret->kind == CHANGE_REPLACE),
             WIRE_MALFORMED "by must be set for a change of kind REPLACE, and for no other kind");
+}
+
+/* A spare has a kind of its own, because an older node would ignore a flag and add a member. */
+void pb_write_change(const struct wire_change *from, struct pb_writer *w, Quoit__Change *ret)
+{
+    pb_write_change_fields(from, w, ret);
+    if (from->kind == CHANGE_ADD && from->is_spare)
+        ret->kind = QUOIT__CHANGE_KIND__CHANGE_ADD_SPARE;
+}
+
+void pb_read_heal_request(const Quoit__HealRequest *pb, struct pb_reader *r,
+                          struct wire_heal_request *ret)
+{
+    pb_read_heal_request_fields(pb, r, ret);
+    if (r->error || ret->order == HEAL_LOOK)
+        return;
+    if (pb->base.n_unknown_fields)
+        pb_fail(r, -ERR_UNSUPPORTED);
+    pb_need(r,
+            (ret->n_nodes > 0) + (ret->zone.len > 0) + ret->all == (ret->order == HEAL_MAINTENANCE),
+            WIRE_MALFORMED "a maintenance is for nodes, a zone or all; the delay is for none");
+    if (ret->order == HEAL_MAINTENANCE)
+        pb_need(r, ret->ms <= LIMIT_MAINTENANCE_MS,
+                WIRE_MALFORMED "a maintenance lasts 7 days at most");
+    else
+        pb_need(r,
+                !ret->ms || (ret->ms >= LIMIT_HEAL_AFTER_MS_MIN && ret->ms <= LIMIT_HEAL_AFTER_MS),
+                WIRE_MALFORMED "the delay of self-healing is between a second and 30 days");
 }
 
 void pb_read_plan_request(const Quoit__PlanRequest *pb, struct pb_reader *r,

@@ -162,15 +162,15 @@ static void field_numbers_never_change(void **state)
                    {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
                    {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
-                   {"select", 30}, {"trace_id", 7}, {"activity", 31}, {"txn", 32}, {"retired", 40},
-                   {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36}, {"limits", 37},
-                   {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41});
+                   {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
+                   {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
+                   {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
-                   {"index", 27}, {"limits", 28});
+                   {"index", 27}, {"limits", 28}, {"heal", 29});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -190,7 +190,7 @@ static void field_numbers_never_change(void **state)
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
                    {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
-                   {"last_fact", 45});
+                   {"heal_after_ms", 36}, {"last_fact", 45});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21});
@@ -199,7 +199,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
                    {"begun_ms", 4}, {"ended_ms", 5}, {"n_steps", 6}, {"n_bytes", 7}, {"limit", 8},
                    {"epoch", 9}, {"replaced_by", 10}, {"by", 11}, {"least", 12}, {"slots", 13},
-                   {"weights", 14}, {"is_balance", 15});
+                   {"weights", 14}, {"is_balance", 15}, {"is_healing", 16}, {"replan", 17});
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
                    {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13});
@@ -259,14 +259,16 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__report__descriptor, {"fillings", 1});
     ASSERT_NUMBERS(quoit__peer__report_reply__descriptor, {"seal_ms", 1});
     ASSERT_NUMBERS(quoit__member__descriptor, {"id", 1}, {"name", 2}, {"client_address", 3},
-                   {"peer_address", 4}, {"zone", 5}, {"weight", 6}, {"tags", 7}, {"is_only", 8});
+                   {"peer_address", 4}, {"zone", 5}, {"weight", 6}, {"tags", 7}, {"is_only", 8},
+                   {"standby", 9}, {"standby_weight", 10}, {"comeback", 11}, {"out_ms", 12},
+                   {"maintenance_ms", 13}, {"guard", 14}, {"guard_partition", 15});
     ASSERT_NUMBERS(
         quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},
         {"ring_epoch", 4}, {"replica", 5}, {"error", 6}, {"hello", 8}, {"hello_reply", 9},
         {"scan", 14}, {"scan_reply", 15}, {"form", 16}, {"gossip", 17}, {"compare", 18},
         {"compare_reply", 19}, {"pass", 51}, {"journal", 66}, {"journal_reply", 67}, {"rates", 68},
-        {"rates_reply", 69}, {"pull", 20}, {"pull_reply", 21}, {"purge", 22}, {"purge_reply", 23},
-        {"ring_ask", 24}, {"ring_reply", 25}, {"register_prepare", 26},
+        {"rates_reply", 69}, {"overdue", 80}, {"pull", 20}, {"pull_reply", 21}, {"purge", 22},
+        {"purge_reply", 23}, {"ring_ask", 24}, {"ring_reply", 25}, {"register_prepare", 26},
         {"register_prepare_reply", 27}, {"register_accept", 28}, {"register_accept_reply", 29},
         {"fill", 30}, {"fill_reply", 31}, {"report", 32}, {"report_reply", 33}, {"missed", 34},
         {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
@@ -330,10 +332,17 @@ static void field_numbers_never_change(void **state)
                    {"members", 12}, {"problems", 13}, {"ring", 14}, {"vnode_records", 15},
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
-                   {"n_own_partitions", 23}, {"auto_balance", 24}, {"pending", 25});
+                   {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
+                   {"pending", 25});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
-                   {"software", 9}, {"load", 10});
+                   {"software", 9}, {"load", 10}, {"healing", 11});
+    ASSERT_NUMBERS(quoit__healing__descriptor, {"state", 1}, {"guard", 2}, {"left_ms", 3},
+                   {"text", 4}, {"advice", 5});
+    ASSERT_NUMBERS(quoit__heal_request__descriptor, {"order", 1}, {"ms", 2}, {"nodes", 3},
+                   {"zone", 4}, {"all", 5});
+    ASSERT_NUMBERS(quoit__heal_result__descriptor, {"epoch", 1}, {"heal_after_ms", 2},
+                   {"now_ms", 3}, {"members", 4});
     ASSERT_NUMBERS(quoit__problem__descriptor, {"kind", 1}, {"member", 2}, {"text", 3},
                    {"advice", 4});
 }

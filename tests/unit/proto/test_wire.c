@@ -536,6 +536,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_ACTIVITY:
     case RESULT_INDEX:
     case RESULT_LIMITS:
+    case RESULT_HEAL: /* test_wire_heal.c */
         break;
     }
 }
@@ -794,6 +795,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         break;
     case PEER_CENSUS: /* these two: e2e/cluster/test_quota.py */
     case PEER_USES:
+    case PEER_OVERDUE: /* test_wire_heal.c */
     case PEER_MISSED:
     case PEER_JOURNAL: /* these two: test_wire_feed.c */
     case PEER_JOURNAL_REPLY:

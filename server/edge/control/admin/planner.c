@@ -195,6 +195,7 @@ static enum plan_change_kind kind_of(enum wire_change_kind kind)
     case CHANGE_BALANCE:
     case CHANGE_AUTO_BALANCE:
     case CHANGE_FORGET_BALANCE:
+    case CHANGE_ADD_SPARE:
     case CHANGE_ADD:
         return PLAN_CHANGE_ADD;
     case CHANGE_DRAIN:
