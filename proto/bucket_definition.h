@@ -47,6 +47,7 @@ struct bucket {
     const struct bucket_index *indexes; /* borrowed */
     uint32_t n_indexes;
     uint32_t base;
+    uint64_t dropped_hlc;
 };
 
 /* A set of ids. */

@@ -38,6 +38,8 @@
 #define LEVEL_ON_DEMAND LEVEL_HEALING
 /* And free rows that change their band. */
 #define LEVEL_ANY_BAND LEVEL_HEALING
+/* And drops that a majority of the replicas confirms, so that an open waits for nobody. */
+#define LEVEL_DROP_FENCE LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

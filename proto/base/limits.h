@@ -145,6 +145,9 @@
 #define LIMIT_BUCKETS_MAX 256u
 /* Ranges of dropped ids in a ring. Only a bucket that exists, or a recovery, lies between two. */
 #define LIMIT_DROPPED_MAX (2u * LIMIT_BUCKETS_MAX)
+/* Drops that wait for their replicas. One stays longer than a moment only if its partition has lost
+ * its majority; this many last a bucket with hourly periods for six weeks. */
+#define LIMIT_DROPS_MAX 1024u
 /* Steps of one job: one for every slot. */
 #define LIMIT_STEPS_MAX (LIMIT_PARTITIONS_MAX * LIMIT_SLOTS_MAX)
 /* Jobs that the ring remembers. */

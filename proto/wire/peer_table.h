@@ -65,6 +65,8 @@ enum peer_role {
     X(LEAD_REPLY, WORKER, REPLY, NONE)                                                             \
     X(REACH, CONTROL, REQUEST, REACH_REPLY)                                                        \
     X(REACH_REPLY, CONTROL, REPLY, NONE)                                                           \
+    X(EPOCH_QUERY, WORKER, NOTICE, NONE)                                                           \
+    X(EPOCH_REPORT, WORKER, NOTICE, NONE)                                                          \
     X(ACTIVITY, CONTROL, REQUEST, ACTIVITY_REPLY)                                                  \
     X(ACTIVITY_REPLY, CONTROL, REPLY, NONE)                                                        \
     X(RATES, CONTROL, REQUEST, RATES_REPLY)                                                        \

@@ -74,7 +74,7 @@ core_lib = static_library('core', [
   'ring/store_indexes.c',
   'value/disk_watch.c', 'ring/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'record/records.c', 'ring/ring.c', 'ring/ring_next.c', 'ring/partition_map.c', 'value/tree.c',
-  'ring/action_log.c',
+  'ring/action_log.c', 'ring/drop_fence.c',
   'ring/policies.c', 'ring/tenant_limits.c', 'ring/ring_check.c', 'ring/voters.c',
   'record/txn_decision.c', 'record/intent.c', 'record/update_rule.c',
   'limits/census.c', 'limits/usage_estimate.c', 'limits/quota.c', 'limits/quota_map.c',

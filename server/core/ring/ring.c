@@ -109,6 +109,9 @@ static size_t strings_bytes(const struct wire_ring *w)
     for (size_t i = 0; i < w->n_placed; i++)
         n += w->placed[i].extra.len;
     n += w->auto_balance.extra.len;
+    for (size_t i = 0; i < w->n_drops; i++)
+        n += w->drops[i].low.len + w->drops[i].high.len + w->drops[i].name.len +
+             w->drops[i].nodes.len + w->drops[i].extra.len;
     /* A row has two store keys, and a bound stands in two of them. */
     for (size_t i = 0; i < w->n_rows; i++)
         n += w->rows[i].tag.len + w->rows[i].extra.len + 2 * (size_t)STORE_AREA_BYTES;
@@ -169,6 +172,31 @@ static void copy_limits(struct wire_ring *w, struct wire_limit *to, uint8_t **te
         to[i].extra = slice_keep(text, to[i].extra);
     }
     w->limits = to;
+}
+
+static size_t count_quorums(const struct wire_ring *w)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < w->n_drops; i++)
+        n += w->drops[i].n_quorums;
+    return n;
+}
+
+static void copy_drops(struct wire_ring *w, struct wire_drop *to, uint32_t *quorums, uint8_t **text)
+{
+    for (size_t i = 0; i < w->n_drops; i++) {
+        to[i] = w->drops[i];
+        to[i].low = slice_keep(text, to[i].low);
+        to[i].high = slice_keep(text, to[i].high);
+        to[i].name = slice_keep(text, to[i].name);
+        to[i].nodes = slice_keep(text, to[i].nodes);
+        to[i].extra = slice_keep(text, to[i].extra);
+        to[i].quorums = quorums;
+        for (size_t k = 0; k < to[i].n_quorums; k++)
+            *quorums++ = w->drops[i].quorums[k];
+    }
+    w->drops = to;
 }
 
 static void copy_members(struct wire_member *to, const struct wire_ring *w, uint8_t **text)
@@ -305,6 +333,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t rows = reserve(&l, w->n_rows, sizeof(struct wire_row));
     size_t own = reserve(&l, w->n_rows, sizeof(struct ring_own));
     size_t bounds = reserve(&l, w->n_bounds, sizeof(struct wire_bound));
+    size_t drops = reserve(&l, w->n_drops, sizeof(struct wire_drop));
+    size_t quorums = reserve(&l, count_quorums(w), sizeof(uint32_t));
     size_t text = reserve(&l, strings_bytes(w), 1);
     uint8_t *base = malloc(l.at);
     struct ring *ring = (struct ring *)base;
@@ -337,6 +367,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
     copy_limits(&ring->wire, (struct wire_limit *)(base + limits), &strings);
     copy_balance(&ring->wire, (struct wire_placed *)(base + placed), &strings);
+    copy_drops(&ring->wire, (struct wire_drop *)(base + drops), (uint32_t *)(base + quorums),
+               &strings);
     copy_members((struct wire_member *)(base + members), w, &strings);
     ring->wire.members = (const struct wire_member *)(base + members);
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);

@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 11);
+    assert_int_equal(n_ring, 12);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -190,7 +190,10 @@ static void field_numbers_never_change(void **state)
                    {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
                    {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
-                   {"heal_after_ms", 36}, {"last_fact", 45});
+                   {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50});
+    ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
+                   {"name", 5}, {"nodes", 6}, {"quorums", 7});
+    ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21});
@@ -274,7 +277,7 @@ static void field_numbers_never_change(void **state)
         {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
         {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
         {"sizes", 62}, {"sizes_reply", 63}, {"census", 74}, {"uses", 75}, {"demand", 85},
-        {"activity", 64}, {"activity_reply", 65});
+        {"activity", 64}, {"activity_reply", 65}, {"epoch_query", 76}, {"epoch_report", 77});
     ASSERT_NUMBERS(quoit__peer__demand__descriptor, {"periods", 1}, {"wall_ms", 2});
     ASSERT_NUMBERS(quoit__peer__figure__descriptor, {"piece", 1}, {"n_bytes", 2});
     ASSERT_NUMBERS(quoit__peer__census__descriptor, {"figures", 1}, {"age_ms", 2}, {"lacks", 3},
@@ -356,7 +359,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"expires_ms", 4}, {"deleted", 5}, {"type", 6});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
-                   {"switched", 10}, {"indexes", 11}, {"base_bucket", 12});
+                   {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},

@@ -830,6 +830,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_MARK_REPLY:
         assert_int_equal(a->u.mark_level, b->u.mark_level);
         break;
+    case PEER_EPOCH_QUERY:
+    case PEER_EPOCH_REPORT:
     case PEER_DEMAND: /* test_wire_map.c */
         break;
     case PEER_POSITION:

@@ -144,6 +144,10 @@ static void sizes_and_times_pass_between_nodes(void **state)
     assert_int_equal(wire_peer_pack(&msg, &frame), 0);
     assert_int_equal(wire_peer_unpack(body(), &arena, &got), 0);
     assert_memory_equal(&got.u.reached, &msg.u.reached, sizeof(msg.u.reached));
+    msg = (struct wire_peer){.type = PEER_EPOCH_REPORT, .id = 4, .u.voted_epoch = 5};
+    assert_int_equal(wire_peer_pack(&msg, &frame), 0);
+    assert_int_equal(wire_peer_unpack(body(), &arena, &got), 0);
+    assert_true(got.type == PEER_EPOCH_REPORT && got.id == 4 && got.u.voted_epoch == 5);
     msg = (struct wire_peer){.type = PEER_DEMAND, .u.demand = {(uint64_t[]){7, 1ull << 63}, 2, 9}};
     assert_int_equal(wire_peer_pack(&msg, &frame), 0);
     assert_int_equal(wire_peer_unpack(body(), &arena, &got), 0);
