@@ -298,10 +298,12 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__ring_patch__descriptor, {"from", 1}, {"from_hash", 2},
                    {"patch", 3});
     ASSERT_NUMBERS(quoit__peer__purge__descriptor, {"step", 1}, {"floor", 2}, {"leaves", 3},
-                   {"floor_expiry_ms", 4}, {"low", 5}, {"high", 6}, {"kept", 7}, {"next_kept", 8});
+                   {"floor_expiry_ms", 4}, {"low", 5}, {"high", 6}, {"kept", 7}, {"next_kept", 8},
+                   {"round", 9}, {"by_majority", 10}, {"timeline", 11}, {"entered", 12});
     ASSERT_NUMBERS(quoit__peer__sum__descriptor, {"low", 1}, {"digest", 2});
     ASSERT_NUMBERS(quoit__peer__pass__descriptor, {"record", 1});
-    ASSERT_NUMBERS(quoit__peer__purge_reply__descriptor, {"entered", 1}, {"digests", 2});
+    ASSERT_NUMBERS(quoit__peer__purge_reply__descriptor, {"entered", 1}, {"digests", 2},
+                   {"has_joined", 3}, {"timeline", 4});
     ASSERT_NUMBERS(quoit__peer__compare__descriptor, {"slot", 1}, {"digest", 2}, {"bits", 3},
                    {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7}, {"closed_expiry_ms", 8},
                    {"low", 9}, {"high", 10}, {"settled", 11}, {"kept", 12}, {"next_kept", 13});
@@ -400,9 +402,9 @@ static void field_numbers_of_ranges_never_change(void **state)
                    {"skipped_types", 8}, {"unsummed", 9});
     ASSERT_NUMBERS(quoit__peer__sieve__descriptor, {"program", 1}, {"index", 2}, {"only", 3},
                    {"key_start", 4}, {"key_end", 5}, {"follows", 6}, {"until", 7}, {"digest", 8},
-                   {"settled", 9}, {"exact", 10}, {"qualified", 11});
+                   {"settled", 9}, {"exact", 10}, {"qualified", 11}, {"watermark", 12});
     ASSERT_NUMBERS(quoit__peer__sieved__descriptor, {"digest", 1}, {"settled", 2}, {"is_same", 3},
-                   {"tally", 4});
+                   {"tally", 4}, {"watermark", 5});
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_KEYS, 1);
     assert_int_equal(QUOIT__RANGE_GIVES__GIVES_COUNT, 2);
 }
@@ -528,23 +530,26 @@ static void field_numbers_of_users_never_change(void **state)
 static void numbers_of_feeds_never_change(void **state)
 {
     ASSERT_NUMBERS(quoit__since__descriptor, {"feed", 1}, {"epoch", 2}, {"time", 3}, {"lists", 4},
-                   {"deletes", 5}, {"area", 6}, {"probes", 7}, {"node", 8}, {"replica", 9});
+                   {"deletes", 5}, {"area", 6}, {"probes", 7}, {"node", 8}, {"replica", 9},
+                   {"timeline", 10});
+    ASSERT_NUMBERS(quoit__timeline__descriptor, {"id", 1}, {"watermark", 2});
+    ASSERT_NUMBERS(quoit__advance__descriptor, {"span", 1}, {"timeline", 2});
     ASSERT_NUMBERS(quoit__catch_up_request__descriptor, {"keys", 1}, {"range", 2}, {"since", 3});
     ASSERT_NUMBERS(quoit__source__descriptor, {"partition", 1}, {"area", 2}, {"low", 3},
                    {"high", 4}, {"node", 5}, {"journal", 6}, {"position", 7}, {"tenure", 8},
-                   {"settled", 9}, {"kept", 10});
+                   {"settled", 9}, {"kept", 10}, {"timeline", 11}, {"from_watermark", 12});
     ASSERT_NUMBERS(quoit__changes_request__descriptor, {"bucket", 1}, {"feed", 2}, {"node", 3},
                    {"journal", 4}, {"wait_ms", 5}, {"partition_key", 6}, {"key_prefix", 7},
                    {"sort_from", 8}, {"sort_to", 9}, {"key_start", 10}, {"key_end", 11},
                    {"keys_only", 12}, {"position", 13}, {"partitions", 14}, {"ahead", 15},
                    {"bounds", 16});
     ASSERT_NUMBERS(quoit__changes_result__descriptor, {"records", 1}, {"position", 2}, {"lost", 3},
-                   {"risen", 4}, {"settled", 5}, {"at_end", 6});
+                   {"risen", 4}, {"settled", 5}, {"at_end", 6}, {"advances", 7});
     ASSERT_NUMBERS(quoit__peer__place__descriptor, {"journal", 1}, {"position", 2}, {"tenure", 3},
-                   {"settled", 4}, {"kept", 5});
+                   {"settled", 4}, {"kept", 5}, {"timeline", 6});
     ASSERT_NUMBERS(quoit__peer__journal__descriptor, {"changes", 1}, {"only", 2});
     ASSERT_NUMBERS(quoit__peer__noted__descriptor, {"at", 1}, {"span", 2}, {"key", 3},
-                   {"incarnation", 4}, {"settled", 5});
+                   {"incarnation", 4}, {"settled", 5}, {"timeline", 6});
     ASSERT_NUMBERS(quoit__peer__journal_reply__descriptor, {"noted", 1}, {"position", 2},
                    {"lost", 3}, {"at_end", 4});
 }

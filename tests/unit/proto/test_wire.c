@@ -776,11 +776,17 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
         assert_floor(a->u.purge.floor, b->u.purge.floor);
         assert_slice(a->u.purge.low, b->u.purge.low);
         assert_slice(a->u.purge.high, b->u.purge.high);
+        assert_int_equal(a->u.purge.round, b->u.purge.round);
+        assert_int_equal(a->u.purge.by_majority, b->u.purge.by_majority);
+        assert_int_equal(a->u.purge.timeline, b->u.purge.timeline);
+        assert_int_equal(a->u.purge.entered, b->u.purge.entered);
         assert_numbers(a->u.purge.leaves, a->u.purge.n_leaves, b->u.purge.leaves,
                        b->u.purge.n_leaves);
         break;
     case PEER_PURGE_REPLY:
         assert_true(a->u.purge_reply.entered == b->u.purge_reply.entered);
+        assert_int_equal(a->u.purge_reply.has_joined, b->u.purge_reply.has_joined);
+        assert_int_equal(a->u.purge_reply.timeline, b->u.purge_reply.timeline);
         assert_int_equal(a->u.purge_reply.n_digests, b->u.purge_reply.n_digests);
         for (size_t i = 0; i < a->u.purge_reply.n_digests; i++)
             assert_true(a->u.purge_reply.digests[i] == b->u.purge_reply.digests[i]);

@@ -80,6 +80,7 @@ static void requests_arrive_whole(void **state)
     assert_same(sent, got, area);
     assert_same(sent, got, node);
     assert_same(sent, got, replica);
+    assert_same(sent, got, timeline);
     assert_true(got->lists && got->deletes && got->probes);
     assert_int_equal(send_request(requests[1]), 0);
     assert_null(request.u.scan.select);
@@ -107,6 +108,8 @@ static void responses_arrive_whole(void **state)
     assert_same(sent[0].u.scan.source, got.u.scan.source, tenure);
     assert_same(sent[0].u.scan.source, got.u.scan.source, settled);
     assert_same(sent[0].u.scan.source, got.u.scan.source, kept);
+    assert_same(sent[0].u.scan.source, got.u.scan.source, timeline);
+    assert_true(got.u.scan.source->from_watermark);
     assert_int_equal(wire_response_pack(&sent[1], fresh()), 0);
     assert_int_equal(wire_response_unpack(body(), &arena, &got), 0);
     assert_true(got.u.changes.at_end && got.u.changes.records[1].state.deleted);
@@ -114,6 +117,9 @@ static void responses_arrive_whole(void **state)
     assert_same_list(&sent[1].u.changes, &got.u.changes, lost, n_lost);
     assert_same_list(&sent[1].u.changes, &got.u.changes, risen, n_risen);
     assert_same_list(&sent[1].u.changes, &got.u.changes, settled, n_risen);
+    assert_int_equal(got.u.changes.n_advances, 1);
+    assert_same(&sent[1].u.changes, &got.u.changes, advances[0].span);
+    assert_same(&sent[1].u.changes, &got.u.changes, advances[0].timeline);
 }
 
 static struct wire_peer send_peer(const struct wire_peer *msg)
@@ -150,6 +156,7 @@ static void messages_between_nodes_arrive_whole(void **state)
         assert_same(told, &got.u.journal_reply, noted[i].span);
         assert_same(told, &got.u.journal_reply, noted[i].incarnation);
         assert_same(told, &got.u.journal_reply, noted[i].settled);
+        assert_same(told, &got.u.journal_reply, noted[i].timeline);
         assert_same_slice(told, &got.u.journal_reply, noted[i].key.partition);
         assert_same_slice(told, &got.u.journal_reply, noted[i].key.sort);
     }

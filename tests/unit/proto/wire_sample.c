@@ -619,8 +619,14 @@ static void sample_purges(struct wire_peer *out)
     out[1].u.purge.n_leaves = 3;
     out[1].u.purge.low = SLICE("low");
     out[1].u.purge.high = SLICE("high");
+    out[1].u.purge.round = 5;
+    out[1].u.purge.by_majority = true;
+    out[1].u.purge.timeline = 6;
+    out[1].u.purge.entered = 7;
     out[2].type = PEER_PURGE_REPLY;
     out[2].u.purge_reply.entered = 9;
+    out[2].u.purge_reply.has_joined = true;
+    out[2].u.purge_reply.timeline = 8;
     out[2].u.purge_reply.digests = digests;
     out[2].u.purge_reply.n_digests = 3;
 }

@@ -43,7 +43,8 @@ void sample_feed_requests(struct wire_request out[SAMPLE_FEED_REQUESTS])
                                             .area = 22,
                                             .probes = true,
                                             .node = {{3, [15] = 4}},
-                                            .replica = 2};
+                                            .replica = 2,
+                                            .timeline = {23, 24}};
 
     out[0].op = out[1].op = OP_SCAN;
     out[0].key.bucket = RANGE_BUCKET;
@@ -58,8 +59,9 @@ void sample_feed_requests(struct wire_request out[SAMPLE_FEED_REQUESTS])
 
 void sample_feed_responses(struct wire_response out[SAMPLE_FEED_RESPONSES])
 {
-    static const struct wire_source source = {1030, 22, SLICE("g"), SLICE("n"), {{5, [15] = 6}},
-                                              31,   32, 33,         34,         35};
+    static const struct wire_source source = {
+        1030, 22, SLICE("g"), SLICE("n"), {{5, [15] = 6}}, 31, 32, 33, 34, 35, {36, 37}, true};
+    static const struct wire_advance advance = {1, {42, 43}};
 
     out[0].type = RESULT_SCAN;
     out[0].u.scan =
@@ -73,20 +75,22 @@ void sample_feed_responses(struct wire_response out[SAMPLE_FEED_RESPONSES])
                                                     .risen = risen,
                                                     .n_risen = 2,
                                                     .settled = settled,
-                                                    .at_end = true};
+                                                    .at_end = true,
+                                                    .advances = &advance,
+                                                    .n_advances = 1};
 }
 
 void sample_feed_peers(struct wire_peer out[SAMPLE_FEED_PEERS])
 {
     static const struct wire_noted noted[] = {
         {.at = 51, .span = 2, .key = {7, SLICE("key"), SLICE("sort")}, .incarnation = 52},
-        {.at = 53, .span = 1, .settled = 54}};
+        {.at = 53, .span = 1, .settled = 54, .timeline = {56, 57}}};
 
     out[0].type = PEER_SCAN;
     out[0].u.scan = (struct wire_scan){
         .bucket = 7, .is_range = true, .feed = 0xfeed00000001, .since = 61, .probes = true};
     out[1].type = PEER_SCAN_REPLY;
-    out[1].u.scan_reply = (struct wire_scan_reply){.place = {71, 72, 73, 74, 75}};
+    out[1].u.scan_reply = (struct wire_scan_reply){.place = {71, 72, 73, 74, 75, {76, 77}}};
     out[2].type = PEER_JOURNAL;
     out[2].u.journal = (struct wire_journal){&changes, SLICE("\0\3in/")};
     out[3].type = PEER_JOURNAL_REPLY;

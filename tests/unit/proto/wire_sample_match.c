@@ -47,8 +47,8 @@ void sample_match_peers(struct wire_peer out[SAMPLE_MATCH_PEERS])
 {
     static const struct wire_sieve sieve = {
         SLICE("program"), 21,         SLICE("\0\1p"), SLICE("g"),     SLICE("n"), true,
-        SLICE("until"),   1ull << 63, 1ull << 62,     SLICE("exact"), 5};
-    static const struct wire_sieved sieved = {1ull << 63, 1ull << 62, true, &tally};
+        SLICE("until"),   1ull << 63, 1ull << 62,     SLICE("exact"), 5,          6};
+    static const struct wire_sieved sieved = {1ull << 63, 1ull << 62, true, &tally, 7};
 
     out[0].type = PEER_SCAN;
     out[0].u.scan = (struct wire_scan){.bucket = 7, .is_range = true, .sieve = &sieve};
