@@ -31,7 +31,7 @@ libquoit_sources = files(
   'select/explain_and_progress.c',
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
-  'select/unsupported.c')
+  'select/key_ranges.c', 'select/unsupported.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)

@@ -12,32 +12,34 @@ static struct order_span span_of(const struct quoit_interval *interval)
 }
 
 static bool is_touched(const struct quoit *q, const struct query *query,
-                       const struct quoit_interval *interval)
+                       const struct subranges *asked, const struct quoit_interval *interval)
 {
     struct key key = {.bucket = query->bucket, .partition = query->range.key};
     uint8_t room[ORDER_KEY_BYTES];
 
     if (key.partition.len == 0)
-        return !order_span_is_empty(order_span_common(query->span, span_of(interval)));
+        return subranges_overlap(asked, span_of(interval));
     return order_span_has(span_of(interval), order_key(key.bucket, key.partition,
                                                        route_token(q->session.route, &key), room));
 }
 
-static void take_map(const struct quoit *q, const struct query *query, const struct quoit_map *map,
+/* The map's list belongs to the handle. The touched intervals are moved to its front. */
+static void take_map(const struct quoit *q, const struct query *query,
+                     const struct subranges *asked, const struct quoit_map *map,
                      struct quoit_reach *ret)
 {
+    const struct quoit_interval **list = (const struct quoit_interval **)map->intervals;
     uint32_t last = 0, last_needed = 0;
 
-    ret->intervals = map->intervals;
+    ret->intervals = list;
     for (size_t i = 0; i < map->n_intervals; i++) {
-        uint32_t partition = map->intervals[i]->partition;
+        uint32_t partition = list[i]->partition;
 
         ret->n_partitions += partition && partition != last;
         last = partition;
-        if (query->is_empty || !is_touched(q, query, map->intervals[i]))
+        if (query->is_empty || !is_touched(q, query, asked, list[i]))
             continue;
-        if (ret->n_intervals++ == 0)
-            ret->intervals = &map->intervals[i];
+        list[ret->n_intervals++] = list[i];
         ret->n_needed += partition && partition != last_needed;
         last_needed = partition;
     }
@@ -47,6 +49,7 @@ static int explain(struct quoit *q, const struct query *query, struct quoit_reac
                    const struct quoit_options *options, struct quoit_result *ret)
 {
     struct quoit_map map = {.size = sizeof(map)};
+    struct subranges asked = {0};
     bool has_key = query->range.key.len > 0;
     int e = quoit_ring(q, options, ret);
 
@@ -59,9 +62,14 @@ static int explain(struct quoit *q, const struct query *query, struct quoit_reac
         return 0;
     }
     e = quoit_map(q, query->bucket, true, &map, options, ret);
+    if (e < 0)
+        return e;
+    e = subranges_cut(&query->spans, map_cache_find(&q->session.maps, query->bucket), false,
+                      &asked);
     if (e == 0)
-        take_map(q, query, &map, reach);
-    return e;
+        take_map(q, query, &asked, &map, reach);
+    subranges_deinit(&asked);
+    return e < 0 ? handle_tell(q, e, err_text(e), ret) : 0;
 }
 
 int quoit_explain(struct quoit *q, const struct quoit_query *query, struct quoit_reach *told,

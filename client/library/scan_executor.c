@@ -115,7 +115,8 @@ static bool is_brisk(const struct reader *r)
 
     return bucket_scheme(r->query.bucket) == SCHEME_RANGE && config->gives != GIVES_COUNT &&
            (walk_limit_is_small(config->limit) ||
-            (!config->match && !order_span_is_all(r->query.span)));
+            (!config->match &&
+             (r->query.range.prefix.len > 0 || !order_span_is_all(r->query.keys))));
 }
 
 /* The subranges are cut once, so that both walks of a range delete have the same. */

@@ -223,13 +223,13 @@ bool select_plans_anew(struct quoit_select *s, int code)
     return true;
 }
 
-static uint32_t n_touched(const struct map *map, struct order_span span)
+static uint32_t n_touched(const struct map *map, const struct subranges *spans)
 {
     uint32_t n = 0, last = 0;
 
     for (const struct map_interval *in = map->intervals; in < map->intervals + map->n_intervals;
          in++) {
-        if (order_span_is_empty(order_span_common(span, in->span)))
+        if (!subranges_overlap(spans, in->span))
             continue;
         n += in->partition && in->partition != last;
         last = in->partition;
@@ -250,5 +250,5 @@ void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret
     else if (n_points > 0)
         *ret_needed = n_points < *ret_all || s->plan.match.question.entries ? n_points : *ret_all;
     else
-        *ret_needed = map ? n_touched(map, s->reader->query.span) : *ret_all;
+        *ret_needed = map ? n_touched(map, &s->reader->query.spans) : *ret_all;
 }

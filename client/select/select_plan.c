@@ -1,6 +1,7 @@
 /* select_plan: see select_plan.h. */
 #include "client/select/select_plan.h"
 
+#include "client/select/key_ranges.h"
 #include "proto/base/c_string.h"
 #include "proto/query/program_terms.h"
 
@@ -151,6 +152,7 @@ static int prune(struct select_plan *plan, const struct program *p, uint32_t buc
 {
     const struct program_instruction *list = find_list(p, path_of_root(PATH_KEY));
     struct bounds b = bounds_of(p, PATH_KEY, &plan->keys);
+    enum scheme scheme = bucket_scheme(bucket);
 
     plan->is_empty |= b.is_empty;
     if (list && name_points(plan, p, bucket, list) < 0)
@@ -159,7 +161,11 @@ static int prune(struct select_plan *plan, const struct program *p, uint32_t buc
         plan->query.prefix = b.prefix.data;
         plan->query.prefix_len = b.prefix.len;
     }
-    if (!list && bucket_scheme(bucket) == SCHEME_RANGE) {
+    if (!list && (scheme == SCHEME_RANGE || scheme == SCHEME_LIST) &&
+        !(plan->match.ranges = key_ranges_find(p, &plan->arena, &plan->match.n_ranges)))
+        return -ERR_NO_MEMORY;
+    /* The ranges are as narrow, but released page tokens have these bounds in their hash. */
+    if (!list && scheme == SCHEME_RANGE) {
         plan->query.start = b.span.low.data;
         plan->query.start_len = b.span.low.len;
         plan->query.end = b.span.high.data;

@@ -2,14 +2,14 @@
  * index. Pure.
  *
  * A plan only narrows what is read; nodes evaluate the whole condition on all of it. So a plan is
- * correct as long as it excludes no match, and it considers only the top-level conjuncts, or
- * *terms* (proto/query/program_terms.h).
+ * correct as long as it excludes no match. In a range or list bucket it reads only the key
+ * ranges that the whole condition allows (key_ranges.h). All else follows from the top-level
+ * conjuncts, or *terms* (proto/query/program_terms.h).
  *
  *     term                          reads
  *     _key = or IN                  those keys, each as a partition of the walk
  *     _key LIKE                     that prefix
- *     _key < <= > >= BETWEEN        that interval, in a range bucket only
- *     any of these on _sort         those sort keys
+ *     a comparison or LIKE on _sort those sort keys
  *     = or IN, a named global index the entries of those values, each as a partition of the walk
  *
  * The local index is the one named in the query, else the first with an equality, else the first

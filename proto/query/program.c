@@ -104,8 +104,8 @@ static enum truth run_test(const struct program *p, const struct program_instruc
 }
 
 /* The stack is one word with two bits for a truth, the top in the lowest. A sound condition of 64
- * instructions has at most 32 tests. */
-static enum truth judge(const struct program *p, const struct datum *data)
+ * instructions has at most 32 tests. A test of a path that has a bit in `unread` is unknown. */
+static enum truth judge(const struct program *p, const struct datum *data, uint32_t unread)
 {
     _Static_assert(PROGRAM_INSTRUCTIONS_MAX <= 64, "the stack");
     uint64_t stack = IS_TRUE;
@@ -115,7 +115,8 @@ static enum truth judge(const struct program *p, const struct datum *data)
         enum truth top = stack & 3, second = stack >> 2 & 3;
 
         if (in->op < PROGRAM_AND)
-            stack = stack << 2 | run_test(p, in, &data[in->path]);
+            stack = stack << 2 |
+                    (unread >> in->path & 1 ? IS_UNKNOWN : run_test(p, in, &data[in->path]));
         else if (in->op == PROGRAM_NOT)
             stack = stack - top + (IS_TRUE - top);
         else
@@ -286,7 +287,7 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
         later = 0;
     }
     is_json = program_find(p, first, key, value, data);
-    truth = judge(p, data);
+    truth = judge(p, data, 0);
     if (tally) {
         tally->n_read++;
         tally->n_lacking = tally->n_numbers = tally->n_texts = p->n_paths;
@@ -300,6 +301,19 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
             count_unsummed(tally, p->summed_paths, data);
     }
     return truth == IS_TRUE;
+}
+
+/* A condition that is false while some tests are unknown is false whatever those tests yield. */
+bool program_may_match(const struct program *p, struct slice key)
+{
+    struct datum data[LIMIT_PROGRAM_PATHS];
+    uint32_t unread = 0;
+
+    for (size_t i = 0; i < p->n_paths; i++) {
+        data[i] = datum_string(key);
+        unread |= (uint32_t)(path_root(p->paths[i]) != PATH_KEY) << i;
+    }
+    return judge(p, data, unread) != IS_FALSE;
 }
 
 bool program_needs_values(const struct program *p)

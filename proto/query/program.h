@@ -122,6 +122,8 @@ static inline bool program_folds(const struct program *p)
  * if it matches and the tally is to count the paths of items. */
 bool program_matches(const struct program *p, const struct key *key, struct slice value,
                      struct wire_tally *tally);
+/* False if no record with this key matches, whatever its sort key and value. */
+bool program_may_match(const struct program *p, struct slice key);
 /* Adds what a tally has of skipped records to another one. */
 void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more);
 

@@ -90,13 +90,11 @@ QUERY_MUTANTS = {
         ("a query is pruned by a test under NOT", "proto/query", TERMS,
          "stack[top] = op == PROGRAM_AND ? stack[top] | stack[top + 1]\n"
          "                         : op == PROGRAM_NOT ? stack[top] : 0;", 2),
-        ("a list bucket is pruned by a comparison", "client",
-         ("if (!list && bucket_scheme(bucket) == SCHEME_RANGE) {",
-          "order_span_of(query->bucket, range->prefix, query->keys, &query->span_bytes);"),
-         ("if (!list && bucket_is_own(bucket) && bucket_scheme(bucket) != SCHEME_HASH) {",
-          "order_span_of(order_span_is_all(query->keys)\n"
-          "    ? query->bucket : BUCKET_OWN | SCHEME_RANGE << BUCKET_NUMBER_BITS,\n"
-          "    range->prefix, query->keys, &query->span_bytes);"), 4),
+        ("a query reads only the first of its key ranges", "client",
+         "has_ranges ? match->n_ranges : 1;", "has_ranges ? match->n_ranges > 0 : 1;", 1),
+        ("a list bucket is pruned as if key prefixes sorted like keys", "proto",
+         "while (is_list && *at < range.low.len",
+         "while (is_list && prefix.len > 0 && *at < range.low.len", 1),
     ],
     "sim --queries --partitions --scans --expiry": [
         # Q2: only the coordinator judges expiry

@@ -65,9 +65,10 @@ bool queries_plan(struct world *w, struct querier *q)
     else if (p->plan.match.n_points > 0)
         q->n_parts = p->plan.match.n_points;
     else
-        q->n_parts = bucket_is_own(bucket.id) ? 1 : SIM_PARTITIONS;
+        q->n_parts = bucket_is_own(bucket.id) ? (uint32_t)p->query.spans.n : SIM_PARTITIONS;
     w->stats.covers[COVER_QUERY_PRUNED] +=
-        !order_span_is_all(p->query.span) || (p->plan.match.n_points > 0 && !q->inquiry.is_lookup);
+        (p->query.spans.n > 0 && !order_span_is_all(p->query.spans.list[0].span)) ||
+        (p->plan.match.n_points > 0 && !q->inquiry.is_lookup);
     return !w->failed;
 }
 
@@ -98,8 +99,8 @@ struct wire_scan_request queries_first_page(const struct querier *q)
     p->selection =
         (struct wire_selection){.key_start = p->query.keys.low, .key_end = p->query.keys.high};
     if (query_has_subranges(&p->query)) {
-        p->selection.low = p->query.span.low;
-        p->selection.high = p->query.span.high;
+        p->selection.low = p->query.spans.list[q->part].span.low;
+        p->selection.high = p->query.spans.list[q->part].span.high;
     }
     if (query_has_subranges(&p->query) || !order_span_is_all(p->query.keys))
         page.select = &p->selection;

@@ -271,6 +271,7 @@ unit_tests = {
     'import_types': import_dep,
     'many_line_parser': many_dep,
     'simulate_key_stats': simulate_dep,
+    'scan_pruning': client_dep,
     'select_plan': client_dep,
     'select_statement': [client_dep, wrap_malloc_dep],
     'shell_history': shell_dep,

@@ -76,10 +76,11 @@ const struct verb verb_ls = {
     .usage = "[PREFIX]",
     .summary = "List the keys that begin with PREFIX; may read all keys.",
     .about = "In a bucket created with --by range, keys are listed in order (or --reverse),\n"
-             "and only the requested keys are read. With --by list, a PREFIX such as eu: reads\n"
-             "only the keys with that key prefix. In other buckets, ls reads all keys whatever\n"
-             "the PREFIX, and prints them unordered. --explain reads nothing, and shows the\n"
-             "partitions that would be read, with their bounds, nodes and sizes.\n\n"
+             "and only the requested keys are read. With --by list or --by time, only the\n"
+             "tenants or periods that fit PREFIX, --start and --end are read. In other\n"
+             "buckets, ls reads all keys. Only a range bucket prints them in order. --explain\n"
+             "reads nothing, and shows the partitions that would be read, with their bounds,\n"
+             "nodes and sizes.\n\n"
              "PREFIX is literal: there are no wildcards. --start is the inclusive lower bound\n"
              "and --end the exclusive upper bound, even with --reverse. Keys are compared byte\n"
              "by byte. --from and --to bound the sort keys, not the keys.\n\n"

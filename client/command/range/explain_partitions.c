@@ -14,8 +14,8 @@ static const char *manner(const struct cli *cli, const struct selection *selecti
         return "Only the keys that are asked for are read, in order. The sizes are those of whole "
                "partitions.";
     case QUOIT_SCHEME_LIST:
-        return "Keys come in no order. A PREFIX that includes the ':', like eu:, reads only the "
-               "keys with that key prefix. The sizes are those of whole partitions.";
+        return "Keys come in no order. Only the key prefixes (up to the first ':') that fit "
+               "PREFIX, --start and --end are read. The sizes are those of whole partitions.";
     default:
         return "The bucket is hashed, so all keys are read, whatever the prefix and the bounds, "
                "and come in no order. A bucket that is created with --by range reads only the keys "

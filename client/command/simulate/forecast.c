@@ -67,23 +67,28 @@ static double place_keys(struct trial *t)
     return most;
 }
 
-/* Adds n_reads to each partition that may hold keys of the span. Returns their number. */
-static uint32_t read_span(struct trial *t, struct order_span span, double n_reads)
+/* Adds n_reads to each partition that a scan of these keys reads. Returns their number. */
+static uint32_t read_keys(struct trial *t, struct slice prefix, struct order_span keys,
+                          double n_reads)
 {
     const struct wire_ring *ring = ring_wire(t->model.ring);
     bool is_own = bucket_is_own(t->model.bucket);
-    size_t at = 0, end = ring->n_partitions;
+    struct order_room room;
+    struct order_span span;
+    size_t next = 0, at = 0;
     uint32_t n = 0;
 
-    if (order_span_is_empty(span))
-        return 0;
-    if (is_own)
-        end = key_bounds_find(ring, (struct cut){t->model.bucket, span.low, span.high}, &at);
-    for (; at < end; at++) {
-        if (is_own && !ring->bounds[at].partition)
-            continue;
-        t->reads[is_own ? ring->bounds[at].partition : at] += n_reads;
-        n++;
+    while (order_span_next(t->model.bucket, prefix, keys, &next, &room, &span)) {
+        size_t first = 0, end = ring->n_partitions;
+
+        if (is_own)
+            end = key_bounds_find(ring, (struct cut){t->model.bucket, span.low, span.high}, &first);
+        for (at = first > at ? first : at; at < end; at++) { /* spans may share a partition */
+            if (is_own && !ring->bounds[at].partition)
+                continue;
+            t->reads[is_own ? ring->bounds[at].partition : at] += n_reads;
+            n++;
+        }
     }
     return n;
 }
@@ -96,17 +101,15 @@ static void place_scans(struct trial *t)
     for (const struct key_stats_entry *e = scans->entries; e < scans->entries + scans->n; e++) {
         struct slice list = e->name, prefix = {0};
         struct order_span keys = {0};
-        struct order_room room;
 
         prefixes_next(&list, &prefix);
         prefixes_next(&list, &keys.low);
         prefixes_next(&list, &keys.high);
         n_scans += e->n_reads;
-        n_read += e->n_reads * read_span(t, order_span_of(t->model.bucket, prefix, keys, &room),
-                                         t->w->scans_are_load ? e->n_reads : 0);
+        n_read += e->n_reads * read_keys(t, prefix, keys, t->w->scans_are_load ? e->n_reads : 0);
     }
     note(t->f, FIGURE_SCAN, n_scans > 0 ? n_read / n_scans : 0);
-    note(t->f, FIGURE_PARTITIONS, read_span(t, (struct order_span){0}, 0));
+    note(t->f, FIGURE_PARTITIONS, read_keys(t, (struct slice){0}, (struct order_span){0}, 0));
 }
 
 static void find_hottest(struct trial *t)

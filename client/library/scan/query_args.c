@@ -22,13 +22,23 @@ static void narrow(struct range *range, struct slice prefix, uint8_t *end)
         range->to = above;
 }
 
-static void find_span(struct query *query)
+/* Sets `spans`, and narrows `keys` to the match's ranges. 0 or -ERR_NO_MEMORY. */
+static int prune(struct query *query)
 {
-    const struct range *range = &query->range;
+    const struct query_match *match = query->match;
+    bool has_ranges = match && match->ranges;
+    const struct order_span *ranges = has_ranges ? match->ranges : &query->keys;
+    size_t n = has_ranges ? match->n_ranges : 1;
+    int r;
 
-    query->span = order_span_of(query->bucket, range->prefix, query->keys, &query->span_bytes);
-    query->is_empty = order_span_is_empty((struct order_span){range->from, range->to}) ||
-                      order_span_is_empty(query->keys) || order_span_is_empty(query->span);
+    if (!query_has_subranges(query) || query->is_empty)
+        return 0;
+    r = subranges_of_keys(query->bucket, query->range.prefix, ranges, n, &query->spans);
+    query->is_empty = r == 0 && query->spans.n == 0;
+    if (query->spans.n > 0)
+        query->keys = order_span_copy((struct order_span){ranges[0].low, ranges[n - 1].high},
+                                      &query->keys_bytes);
+    return r;
 }
 
 static int read_range(struct query *query, const struct quoit_query *asked)
@@ -57,7 +67,8 @@ static int read_range(struct query *query, const struct quoit_query *asked)
         return r;
     query->range = range_copy(&range, query->bytes);
     query->keys = order_span_copy(keys, &query->keys_bytes);
-    find_span(query);
+    query->is_empty =
+        order_span_is_empty((struct order_span){range.from, range.to}) || order_span_is_empty(keys);
     return 0;
 }
 
@@ -134,8 +145,7 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
 
 static int begin_token(struct query *query)
 {
-    return query_has_subranges(query) ? subranges_add(&query->token.subranges, query->span, NULL)
-                                      : 0;
+    return subranges_cut(&query->spans, NULL, false, &query->token.subranges);
 }
 
 /* The points follow from the program. A local index changes no position, so it does not count. */
@@ -183,9 +193,10 @@ int query_init_match(struct query *query, const struct quoit_query *theirs, uint
     query->token.query_hash = page_token_hash_query(query->bucket, &query->range, query->keys);
     if (match)
         query->token.query_hash = hash_match(query->token.query_hash, match);
-    if (asked.page)
-        return read_token(query, asked.page, ret_why);
-    return begin_token(query);
+    r = prune(query); /* after the hash, which must stay that of released page tokens */
+    if (r < 0)
+        return r;
+    return asked.page ? read_token(query, asked.page, ret_why) : begin_token(query);
 }
 
 int query_move(struct query *query, uint32_t bucket)
@@ -194,14 +205,14 @@ int query_move(struct query *query, uint32_t bucket)
         (query->n_spread && query_spread_fault(bucket, query->n_spread)))
         return -ERR_SWITCHED;
     query->bucket = bucket;
-    find_span(query);
-    page_token_deinit(&query->token);
+    query_deinit(query);
     query->token = (struct page_token){
         .query_hash = page_token_hash_query(query->bucket, &query->range, query->keys)};
-    return begin_token(query);
+    return prune(query) < 0 ? -ERR_NO_MEMORY : begin_token(query);
 }
 
 void query_deinit(struct query *query)
 {
+    subranges_deinit(&query->spans);
     page_token_deinit(&query->token);
 }

@@ -23,15 +23,19 @@ struct query_match {
      * None: the query reads the bucket's partitions. */
     const struct slice *points;
     uint32_t n_points;
+    /* Without points: ascending ranges that contain the key of every match. NULL: any key may
+     * match. */
+    const struct order_span *ranges;
+    size_t n_ranges;
 };
 
 struct query {
     uint32_t bucket;
     const struct query_match *match; /* borrowed; NULL: it is a scan */
-    /* These three point into the query, so it must not be moved. */
+    /* These two point into the query, so it must not be moved. */
     struct range range;
-    struct order_span keys; /* start and end */
-    struct order_span span; /* the order keys in which its keys lie */
+    struct order_span keys; /* start and end, or the outer bounds of the match's ranges */
+    struct subranges spans; /* with query_has_subranges: the order keys in which its keys lie */
     bool is_empty;          /* no key, or no sort key, lies within the bounds */
     bool keys_only, has_token;
     uint32_t n_spread; /* derived keys; 0: the key is an ordinary one */
@@ -39,7 +43,7 @@ struct query {
     /* The program's token, or one of the whole query. Its query_hash is this query's. */
     struct page_token token;
     uint8_t bytes[2 * LIMIT_KEY_BYTES];
-    struct order_room keys_bytes, span_bytes;
+    struct order_room keys_bytes;
 };
 
 /* The number of keys or values that it names; 0: it goes across keys. */

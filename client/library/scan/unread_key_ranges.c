@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/array.h"
+#include "proto/time_period.h"
 
 void subranges_deinit(struct subranges *p)
 {
@@ -43,6 +44,77 @@ struct position subrange_position(const struct subrange *subrange)
     position_at_cursor(&position, subrange->at);
     position.key_len = subrange->key_len;
     return position;
+}
+
+bool subranges_overlap(const struct subranges *p, struct order_span span)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        if (!order_span_is_empty(order_span_common(p->list[i].span, span)))
+            return true;
+    }
+    return false;
+}
+
+/* ---- pruning ------------------------------------------------------------------------------- */
+
+static int compare_lows(const void *a, const void *b)
+{
+    return slice_compare(((const struct subrange *)a)->span.low,
+                         ((const struct subrange *)b)->span.low);
+}
+
+/* Sorts the subranges, and appends their union. */
+static int add_union(struct subranges *p, struct subranges *ret)
+{
+    int r = 0;
+
+    if (p->n > 1)
+        qsort(p->list, p->n, sizeof(*p->list), compare_lows);
+    for (size_t i = 0; i < p->n && r == 0;) {
+        struct order_span all = p->list[i++].span;
+
+        for (; i < p->n; i++) {
+            struct order_span next = p->list[i].span;
+
+            if (all.high.len > 0 && slice_compare(next.low, all.high) > 0)
+                break;
+            if (all.high.len > 0 && (next.high.len == 0 || slice_compare(next.high, all.high) > 0))
+                all.high = next.high;
+        }
+        r = subranges_add(ret, all, NULL);
+    }
+    return r;
+}
+
+int subranges_of_keys(uint32_t bucket, struct slice prefix, const struct order_span *ranges,
+                      size_t n_ranges, struct subranges *ret)
+{
+    struct subranges found = {0};
+    struct order_room room;
+    struct order_span span;
+    int r = 0;
+
+    for (size_t i = 0; i < n_ranges; i++) {
+        for (size_t at = 0;
+             r == 0 && order_span_next(bucket, prefix, ranges[i], &at, &room, &span);)
+            r = subranges_add(&found, span, NULL);
+    }
+    if (r == 0)
+        r = add_union(&found, ret);
+    subranges_deinit(&found);
+    return r;
+}
+
+/* True if the span is one key prefix that the bucket can never open. A range from "2026-12-29" on
+ * includes "2026-12-2:" and eight more of these, and each would cost a request. */
+static bool is_never_open(const struct map *map, struct order_span span)
+{
+    struct slice part = slice_of(span.low.data, span.low.len - (span.low.len > 0));
+    uint32_t number;
+
+    return map->every != PERIOD_NONE && span.low.len > 0 && span.low.data[part.len] == 0 &&
+           span.high.len == span.low.len && slice_begins(span.high, part) &&
+           span.high.data[part.len] == 1 && !period_parse(map->every, part, &number);
 }
 
 /* ---- cutting ------------------------------------------------------------------------------- */
@@ -92,6 +164,8 @@ int subranges_cut(const struct subranges *p, const struct map *map, bool reverse
     for (size_t i = 0; i < p->n && r == 0; i++) {
         struct position position = subrange_position(&p->list[i]);
 
+        if (map && is_never_open(map, p->list[i].span) && (ret->n > 0 || i + 1 < p->n))
+            continue;
         if (!map || position.len > 0)
             r = subranges_add(ret, p->list[i].span, &position);
         else

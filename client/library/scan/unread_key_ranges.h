@@ -3,7 +3,8 @@
  *
  * A walk treats each subrange as a partition, and reads it with selects until a page has no cursor.
  * That is correct however the bucket is partitioned. So the partition map is used only to split the
- * subranges for parallel reads on several nodes, and may be stale or missing.
+ * subranges for parallel reads on several nodes, and may be stale or missing. Order keys outside
+ * the subranges are never requested, which is how a query is pruned.
  */
 #ifndef QUOIT_CLIENT_UNREAD_KEY_RANGES_H
 #define QUOIT_CLIENT_UNREAD_KEY_RANGES_H
@@ -31,10 +32,16 @@ void subranges_deinit(struct subranges *p);
 /* Appends a copy. `position` may be NULL. 0, or -ERR_NO_MEMORY with the list unchanged. */
 int subranges_add(struct subranges *p, struct order_span span, const struct position *position);
 struct position subrange_position(const struct subrange *subrange);
+bool subranges_overlap(const struct subranges *p, struct order_span span);
 
 /* The rest append to an empty list, which is the caller's also after -ERR_NO_MEMORY. */
 
-/* Cuts the subranges that are not begun between the partitions of the map, which may be NULL. */
+/* The ascending, disjoint subranges that hold the bucket's keys that begin with `prefix` and lie in
+ * one of the ranges. There are none if no key can. */
+int subranges_of_keys(uint32_t bucket, struct slice prefix, const struct order_span *ranges,
+                      size_t n_ranges, struct subranges *ret);
+/* Cuts the subranges that are not begun between the partitions of the map, which may be NULL. In a
+ * time bucket it omits key prefixes that are not periods, unless nothing would be left. */
 int subranges_cut(const struct subranges *p, const struct map *map, bool reverse,
                   struct subranges *ret);
 /* The subranges as the spans of a walk, in which the first has the number `first`. */

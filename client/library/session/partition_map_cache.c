@@ -5,6 +5,7 @@
 
 #include "proto/base/array.h"
 #include "proto/scan_cursor.h"
+#include "proto/wire/steward_policy.h"
 
 /* ---- the list ------------------------------------------------------------------------------ */
 
@@ -91,6 +92,16 @@ static void find_members(struct map *map, const struct wire_ring *ring)
     }
 }
 
+/* The ring may be NULL. */
+static void apply_ring(struct map *map, const struct wire_ring *ring)
+{
+    find_members(map, ring);
+    for (size_t i = 0; ring && ring->definitions && i < ring->n_buckets; i++) {
+        if (ring->definitions[i].id == map->bucket)
+            map->every = policy_of(&ring->definitions[i])->every;
+    }
+}
+
 static struct map_interval *intervals_copy(const struct wire_interval *from, size_t n)
 {
     size_t bytes = (n + 1) * sizeof(struct map_interval);
@@ -138,7 +149,7 @@ void map_cache_note(struct map_cache *m, uint32_t bucket, const struct wire_map_
     }
     for (size_t i = 0; i < result->n_members; i++)
         fresh.members[i].id = result->members[i].id;
-    find_members(&fresh, ring);
+    apply_ring(&fresh, ring);
     free(map->members);
     free(map->intervals);
     *map = fresh;
@@ -150,7 +161,7 @@ void map_cache_follow(struct map_cache *m, const struct wire_ring *ring)
         if (m->list[i].epoch <= ring->epoch && !has_bucket(ring, m->list[i].bucket))
             forget(m, i);
         else
-            find_members(&m->list[i], ring);
+            apply_ring(&m->list[i], ring);
     }
 }
 

@@ -27,8 +27,9 @@ struct map_member {
 
 struct map {
     uint32_t bucket;
-    uint64_t epoch;   /* 0: it has been asked for, but has not come */
-    uint64_t next_ms; /* the handle does not fetch it before this time */
+    uint64_t epoch;    /* 0: it has been asked for, but has not come */
+    uint64_t next_ms;  /* the handle does not fetch it before this time */
+    enum period every; /* of a time bucket, once a ring has defined it; else PERIOD_NONE */
     struct map_member *members;
     struct map_interval *intervals; /* ascending; one allocation with their bytes */
     size_t n_members, n_intervals;

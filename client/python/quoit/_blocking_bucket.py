@@ -273,8 +273,8 @@ class Bucket(BaseBucket[Out, In]):
              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Scan[Out]:
         """Iterates over the records of a key, in the order of their sort keys. Without a key it
         gives those of all keys. A bucket that was created with by="range" gives them in order, and
-        reads only what is asked for. Others give them in no order, and most read all keys of the
-        cluster for that; `explain` tells.
+        reads only what is asked for. Others give them in no order. A list or time bucket reads the
+        tenants or periods that can match, and the rest read all keys; `explain` tells.
 
         prefix: of the sort keys; without a key, of the keys.
         start, end: only keys with start <= key < end, also in reverse; not with a key.

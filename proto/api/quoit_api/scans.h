@@ -10,7 +10,7 @@
  * depends on the bucket's scheme:
  *
  *     range          only those keys, and gives them in order
- *     list           the keys whose first part fits the prefix
+ *     list           the keys whose first part fits the prefix, start and end
  *     hash, shared   all keys
  *
  * Outside range buckets the order means nothing except among the records of one key. Bytes compare
@@ -47,7 +47,8 @@ struct quoit_query {
 /* Partitions first .. last, which a query could not read to their end. The query of one key counts
  * as the one partition 0. In a bucket with partitions of its own, those that the query reads count
  * from 0, in its direction. Neighbours count as one if the query reads them without the bucket's
- * map, as an iterator in a range bucket may with a limit of up to 4096, a prefix, start or end. */
+ * map, as an iterator in a range bucket may with a limit of up to 4096, a prefix, start or end.
+ * A partition counts once for each separate range of keys that the query reads in it. */
 struct quoit_gap {
     uint32_t first, last;
     int code;         /* why: -QUOIT_ERR_x */

@@ -76,6 +76,15 @@ void recorder_note_txn(struct recorder *r, const struct wire_txn_request *txn)
     }
 }
 
+/* Where the lowest key that a scan wants would lie. Exactly one of its subranges contains that. */
+static struct slice first_order_key(uint32_t bucket, struct slice prefix, struct order_span keys,
+                                    struct order_room *room)
+{
+    if (bucket_scheme(bucket) != SCHEME_LIST)
+        return order_span_of(bucket, prefix, keys, room).low;
+    return order_key(bucket, slice_compare(prefix, keys.low) > 0 ? prefix : keys.low, 0, room->low);
+}
+
 void recorder_note_scan(struct recorder *r, const struct wire_request *req)
 {
     static const struct wire_selection all;
@@ -88,8 +97,8 @@ void recorder_note_scan(struct recorder *r, const struct wire_request *req)
         scan->since || scan->is_lookup || select->probes ||
         scan->range.prefix.len > LIMIT_KEY_BYTES)
         return;
-    if (slice_compare(select->low,
-                      order_span_of(req->key.bucket, scan->range.prefix, keys, &room).low) <= 0)
+    if (order_span_has((struct order_span){select->low, select->high},
+                       first_order_key(req->key.bucket, scan->range.prefix, keys, &room)))
         note(r, (struct wire_sampled){.kind = SAMPLED_SCAN,
                                       .bucket = req->key.bucket,
                                       .key = scan->range.prefix,

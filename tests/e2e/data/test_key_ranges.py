@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """What the command reads and deletes in buckets of every scheme, against a model: --start, --end,
---reverse, --explain, `where`, and keys that a bucket refuses.
+--reverse, --explain, SQL conditions on keys, `where`, and keys that a bucket refuses.
 
     test_key_ranges.py QUOITD QUOIT PROTO_DIR [NAME...]        prints TAP
 """
@@ -35,6 +35,8 @@ SORTS = [b"", b"\0", b"a", b"b\xff"]
 RECORDS = {(key, sort): key + sort for i, key in enumerate(KEYS)
            for sort in (SORTS if i % 3 == 0 else SORTS[i % 2:][:1])}
 WORDS = {(word, b""): word for word in b"ant gnu hare heron newt otter tern zebra".split()}
+DAYS = [b"2024-06-%d" % day for day in range(27, 31)] + [b"2024-07-0%d" % day for day in (1, 2)]
+READINGS = {(day + rest, b""): b"1" for day in DAYS for rest in (b"", b":a", b":b", b":b:~01of2")}
 NUMBERS = itertools.count()
 TESTS = []
 
@@ -208,6 +210,77 @@ def explain_tells_when_all_is_read(c):
         has(lines, "all keys are read")
 
 
+def daily_bucket(c):
+    """Holds READINGS, in two partitions for each day."""
+    b = bucket(c, "--by time --every day --parts 2 --steward off")
+    quoit(c, "admin", "partitions", "open", b[1], "--start", DAYS[0], "--end", "2024-07-03",
+          "--yes")
+    settle(c)
+    store(c, READINGS, *b, "-c", "all")
+    return b
+
+
+def selected(c, b, where, *args):
+    said = told(c, "query", f"SELECT _key FROM {b[1]} WHERE {where}", *args)
+    return [row["_key"] for row in said["rows"]], said["page"]
+
+
+@case
+def a_time_range_reads_only_its_periods(c):
+    b = daily_bucket(c)
+    keys = sorted(key.decode() for key, _ in READINGS)
+    for where, n_days, wanted in (
+            ("_key >= '2024-06-30' AND _key < '2024-07-02'", 2, keys[12:20]),
+            ("_key BETWEEN '2024-06-28:b' AND '2024-06-29:a'", 2, keys[6:10]),
+            ("_key LIKE '2024-06-27:%' OR _key LIKE '2024-07-01%'", 2, keys[1:4] + keys[16:20]),
+            ("NOT _key > '2024-06-27:a' OR _key = '2024-06-30:b'", 2, keys[:2] + keys[14:15])):
+        equal(told(c, "query", f"SELECT * FROM {b[1]} WHERE {where}", "--explain")["needed"],
+              2 * n_days, where)
+        equal(sorted(selected(c, b, where, "--max-partitions", str(2 * n_days))[0]), wanted, where)
+    days = "--start", "2024-06-30", "--end", "2024-07-02"
+    for verb in "ls", "count", "export", "del":
+        said = told(c, verb, *b, *days, "--explain")
+        equal([p["keys"] for p in said["partitions"] if not p["closed"]],
+              [f"{day} {part}/2" for day in ("2024-06-30", "2024-07-01") for part in "12"], verb)
+        equal(said["needed"], 4, verb)
+    equal(told(c, "del", *b, *days, "--yes")["deleted"], 8)
+    equal(sorted(keys_of(quoit(c, "ls", *b))), keys[:12] + keys[20:])
+
+
+@case
+def conditions_on_keys_agree_with_the_model(c):
+    rng = random.Random(3)
+    words = ["e", "eu", "eu-w", "eu-w:1", "eu0:1", "eu:", "eu:1", "eu:2", "eu;", "h:1", "us:1", "z"]
+
+    def draw(depth):
+        """A condition in SQL, and the words that meet it."""
+        low, high = sorted(rng.sample(words, 2))
+        if depth == 0:
+            return rng.choice([
+                (f"_key LIKE '{low}%'", {w for w in words if w.startswith(low)}),
+                (f"_key BETWEEN '{low}' AND '{high}'", {w for w in words if low <= w <= high}),
+                (f"_key > '{high}'", {w for w in words if w > high}),
+                (f"_key IN ('{low}', '{high}')", {low, high})])
+        (x, xs), (y, ys) = draw(depth - 1), draw(rng.randrange(depth))
+        return rng.choice([(f"({x} OR {y})", xs | ys), (f"({x} AND NOT {y})", xs - ys)])
+    for layout in RANGE, LISTED + ",eu-w --parts 2", LAYOUTS[3]:
+        b = bucket(c, layout, {(word.encode(), b""): b"1" for word in words})
+        for _ in range(12):
+            where, wanted = draw(rng.randrange(3))
+            equal(sorted(selected(c, b, where)[0]), sorted(wanted), f"{where} in {layout}")
+
+
+@case
+def a_pruned_query_continues_after_a_split(c):
+    keys = [f"{tenant}:{i}" for tenant in ("a", "eu", "eu-w", "us") for i in range(10)]
+    b = bucket(c, "--by list", {(key.encode(), b""): b"1" for key in keys})
+    where = "_key LIKE 'eu:%' OR _key >= 'us:5'"
+    first, token = selected(c, b, where + " LIMIT 4")
+    quoit(c, "admin", "partitions", "split", b[1], "eu", "--parts", "3", "--yes")
+    settle(c)
+    equal(sorted(first + selected(c, b, where, "--page", token)[0]), keys[10:20] + keys[35:])
+
+
 @case
 def where_agrees_with_the_partitions(c):
     b = bucket(c, RANGE + " --replicas 1")
@@ -341,6 +414,12 @@ def a_user_gets_only_the_keys_and_bounds_of_its_prefix(_):
         check("secret" not in run("admin partitions b", "owner"), "its admin sees the bounds")
         run("del -b b --start ann:3 --yes")
         equal(run("ls -b b", "root").split(), ["al", "ann:1", "ann:2", "bob:1", "eve"])
+        made = json.loads(run("admin bucket create l --by list --listed an,bob -o json", "root"))
+        run("put -b l -", "root", stdin="an:1\tv\nan:2\tv\nan-x:1\tv\nbob:1\tv\ncy:1\tv\n")
+        c.add_user("cy", *(grant(READ, made["id"], p) for p in (b"an:2", b"cy:")))
+        equal(run("ls -b l --start an-x", "cy").split(), ["an:2", "cy:1"])
+        equal(run("count -b l --start an-x --end c", "cy"), "1\n")
+        check("bob" not in run("ls -b l --start an-x --explain", "cy"), "it shows a hidden tenant")
 
 
 @case
@@ -353,12 +432,19 @@ def a_dead_node_fails_only_what_needs_it_and_a_token_fetches_that_later(c):
             break
     lost = [key for key in holder if holder[key] == holder["hare"]]
     dead = int(holder["hare"][1:])
+    tenants = bucket(c, "--by list --listed a,b,c --only-listed --replicas 1",
+                     {(b"%c:1" % tenant, b""): b"v" for tenant in b"abc"})
+    alive = next(tenant for tenant in "abc"
+                 if told(c, "where", *tenants, tenant)["owners"][0]["node"] != holder["hare"])
     c.stop([dead], signal.SIGKILL)
     try:
         c.wait_all_up([i for i in range(3) if i != dead])
         same(exported(c, *safe), list(WORDS.items()), "with three replicas")
         equal(keys_of(quoit(c, "ls", *b, "--start", "n", "--end", "t")), ["newt", "otter"])
         has(quoit(c, "ls", *b, "h", "--explain").stdout, holder["hare"])
+        equal(selected(c, b, "_key LIKE 'n%' OR _key LIKE 'z%'")[0], ["newt", "zebra"])
+        equal(sorted(keys_of(quoit(c, "ls", *tenants, "--start", alive, "--end", alive + ":z"))),
+              [alive + ":1"])
         quoit(c, "ls", *b, "h", "--timeout", "3s", ok=NO_QUORUM)
         tokens = {}
         for args in ("export",), ("ls", "--reverse", "--start", "b"):

@@ -149,10 +149,11 @@ def page_tokens_and_tickets_outlive_the_upgrade(p: Any) -> None:
         dataset = Dataset(cluster)
         listings = [f"ls -b {bucket}" for bucket in PAGED] + [
             "ls -b ranged --reverse --start b", "scan -b shared klog --reverse",
-            "scan -b ledger alog"]
+            "scan -b ledger alog", "ls -b listed --start eu:1", "ls -b yearly --start 2020:1"]
         pages = {line: (parse(cluster.run(f"{line} -o jsonl")),
                         parse(cluster.run(f"{line} --limit 3 -o json"))) for line in listings}
-        queries = {bucket: f"SELECT _key FROM {bucket} WHERE n >= 10 AND _sort = ''"
+        queries = {bucket: f"SELECT _key FROM {bucket} WHERE n >= 10 AND _sort = '' "
+                           "AND _key > '0' AND NOT _key LIKE '~%'"
                    for bucket in PAGED}
         rows = {bucket: run_program(p, cluster, "page", sql, bucket)
                 for bucket, sql in queries.items()}

@@ -122,6 +122,8 @@ def explain_tells_bounds_nodes_and_sizes(c, db):
     equal([(p.start, p.end, p.tag, sorted(p.nodes), p.records) for p in told.partitions],
           [(b"g", b"n", None, ["n0", "n1", "n2"], 3), (b"n", b"t", None, ["n0", "n1", "n2"], 2)])
     equal([(p.start, p.end) for p in bucket.explain("zebra").partitions], [(b"t", None)])
+    told = made(c, db, **LISTED).explain(start="eu:5", end="us")
+    equal((told.needed, told.total, len(told.partitions)), (2, 5, 2))
     told = db.explain(prefix="a")
     equal((told.needed, told.ordered, told.partitions), (told.total, False, ()))
     equal({b.by for b in db.buckets() if b.name in (bucket.name, "default")}, {"range", None})

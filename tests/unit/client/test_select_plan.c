@@ -55,11 +55,42 @@ static void terms_of_keys_prune(void **state)
     reads(SCHEME_RANGE, "WHERE _key > 'a' AND _key BETWEEN 'c' AND 'x' AND _key < 'z'",
           "start c end x\\0");
     reads(SCHEME_LIST, "WHERE _key > 'a' AND _sort < 'm'", "to m");
+    /* These have key ranges, but no bounds: those are part of a page token's hash. */
     reads(SCHEME_RANGE, "WHERE _key = 'a' OR _key = 'b'", "all");
     reads(SCHEME_RANGE, "WHERE NOT _key < 'a' AND _key != 'b'", "all");
     reads(SCHEME_SHARED, "WHERE _key = 5", "none");
     reads(SCHEME_SHARED, "WHERE _sort > 'b' AND _sort < 'a'", "none");
     reads(SCHEME_SHARED, "LIMIT 0", "none");
+}
+
+static void allows(const char *where, const char *expected)
+{
+    char out[TEXT_BYTES] = "";
+
+    bucket = (struct bucket){.id = bucket_id(SCHEME_LIST, 2)};
+    assert_int_equal(make(where, true), 0);
+    for (size_t i = 0; i < plan.match.n_ranges; i++) {
+        struct order_span range = plan.match.ranges[i];
+
+        test_note(out, TEXT_BYTES, "[");
+        note(out, "from", range.low.data, range.low.len);
+        note(out, "to", range.high.data, range.high.len);
+        test_note(out, TEXT_BYTES, " ]");
+    }
+    assert_string_equal(out, expected);
+}
+
+static void key_ranges_follow_and_or_and_not(void **state)
+{
+    allows("WHERE _key LIKE 'x:%' OR _key LIKE 'a:%'", "[ from a: to a; ][ from x: to x; ]");
+    allows("WHERE _key BETWEEN 'a' AND 'c' OR _key > 'b' AND _key < 'e'", "[ from a to e ]");
+    allows("WHERE (_key < 'b' AND n = 1) OR (_key >= 'x' AND n IS NULL)", "[ to b ][ from x ]");
+    allows("WHERE NOT (_key < 'b' OR n = 1) AND _key NOT LIKE 'c%'", "[ from b to c ][ from d ]");
+    allows("WHERE _key IN ('a', 'c') OR _key = 'c'", "[ from a to a\\0 ][ from c to c\\0 ]");
+    allows("WHERE _key NOT IN ('a', 'c')", "[ ]");
+    allows("WHERE _key < 'b' OR n IS NOT NULL", "[ ]");
+    allows("WHERE _key < 'b' OR _sort = 'x'", "[ ]");
+    allows("WHERE _key LIKE 'a%' AND _key LIKE 'b%'", "");
 }
 
 static void define_indexes(void)
@@ -140,8 +171,9 @@ static void a_named_index_must_exist_and_fit(void **state)
 /* ---- generated ----------------------------------------------------------------------------- */
 
 /* First parts sort otherwise than keys around ':'. A last `*` is filled up to a long string. */
-static const char *const words[] = {"",     "a",    "a0",       "a:",  "a:b",  "a;",   "ab",
-                                    "ab:c", "\xff", "\xff\xff", "a:*", "a:**", "a:***"};
+static const char *const words[] = {
+    "",   "a",    "a0",   "a0:b",     "a:",  "a:b",  "a:~03of16", "a;",
+    "ab", "ab:c", "\xff", "\xff\xff", "a:*", "a:**", "a:***"};
 
 static struct slice word(size_t i, char room[LIMIT_KEY_BYTES + 2])
 {
@@ -184,7 +216,7 @@ static bool is_read(const struct query *query, const struct key *key)
 {
     struct range range = query->range;
     uint8_t room[ORDER_KEY_BYTES];
-    bool is_named = false;
+    bool is_named = false, is_asked = !bucket_is_own(key->bucket);
 
     for (uint32_t i = 0; i < plan.match.n_points; i++) {
         range.key = plan.match.points[i];
@@ -193,9 +225,10 @@ static bool is_read(const struct query *query, const struct key *key)
     }
     if (query->is_empty || plan.match.n_points > 0)
         return !query->is_empty && is_named;
-    return range_has(&range, key) && order_span_has(query->keys, key->partition) &&
-           (!bucket_is_own(key->bucket) ||
-            order_span_has(query->span, order_key(key->bucket, key->partition, 0, room)));
+    for (size_t i = 0; i < query->spans.n; i++)
+        is_asked |= order_span_has(query->spans.list[i].span,
+                                   order_key(key->bucket, key->partition, 0, room));
+    return is_asked && range_has(&range, key) && order_span_has(query->keys, key->partition);
 }
 
 /* Returns the number of records that the plan spares. */
@@ -231,12 +264,18 @@ static void pruning_changes_no_answer(void **state)
 
     for (size_t i = 0; i < n; i++) {
         char text[TEXT_BYTES] = "WHERE ";
+        size_t n_open = 0;
 
         add_test(&r, text);
         for (size_t k = test_random_below(&r, 4); k > 0; k--) {
-            test_note(text, TEXT_BYTES, test_random_below(&r, 4) ? " AND " : " OR ");
+            test_note(text, TEXT_BYTES, test_random_below(&r, 3) ? " AND " : " OR ");
+            if (test_random_below(&r, 3) == 0) {
+                test_note(text, TEXT_BYTES, test_random_below(&r, 2) ? "(" : "NOT (");
+                n_open++;
+            }
             add_test(&r, text);
         }
+        test_note(text, TEXT_BYTES, "%.*s", (int)n_open, ")))");
         bucket = (struct bucket){.id = bucket_id((enum scheme)(i % 4), 2)};
         assert_int_equal(make(text, true), 0);
         n_pruned += check_all_records(text) > 0 && !plan.is_empty;
@@ -248,6 +287,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(terms_of_keys_prune),
+        cmocka_unit_test(key_ranges_follow_and_or_and_not),
         cmocka_unit_test(an_equality_goes_before_a_range_and_a_name_before_both),
         cmocka_unit_test(only_an_index_on_the_member_serves_a_path_with_the_name_of_the_bucket),
         cmocka_unit_test(a_global_index_looks_up_each_value_once),

@@ -89,6 +89,25 @@ static void a_scan_counts_once_with_its_bounds(void **state)
     assert_int_equal(recorder.n, 0);
 }
 
+static void a_pruned_scan_of_a_list_bucket_counts_once(void **state)
+{
+    struct wire_selection select = {.key_start = slice_str("eu-west")};
+    struct wire_request req = {.key.bucket = bucket_id(SCHEME_LIST, 2), .u.scan.select = &select};
+    size_t n;
+
+    take((struct wire_activity_request){.recording = 1}, &n);
+    select.low = slice_of("eu\0", 3);
+    select.high = slice_str("eu\1");
+    recorder_note_scan(&recorder, &req);
+    take((struct wire_activity_request){.recording = 1}, &n);
+    assert_int_equal(n, 0);
+    select.low = slice_of("eu-west\0", 8);
+    select.high = slice_str("us");
+    recorder_note_scan(&recorder, &req);
+    take((struct wire_activity_request){.recording = 1, .ends_recording = true}, &n);
+    assert_int_equal(n, 1);
+}
+
 static void a_fifth_recording_waits_until_one_is_given_up(void **state)
 {
     struct wire_activity_request fifth = {.recording = 9};
@@ -109,6 +128,7 @@ int main(void)
         cmocka_unit_test_teardown(early_and_late_requests_have_the_same_chance, end),
         cmocka_unit_test(thinning_keeps_the_sum_and_the_shares),
         cmocka_unit_test_teardown(a_scan_counts_once_with_its_bounds, end),
+        cmocka_unit_test_teardown(a_pruned_scan_of_a_list_bucket_counts_once, end),
         cmocka_unit_test_teardown(a_fifth_recording_waits_until_one_is_given_up, end),
     };
 
