@@ -245,6 +245,7 @@ unit_tests = {
     'client_hlc_estimate': client_dep,
     'client_memory': [client_dep, rigs['wire_sample'], wrap_malloc_dep],
     'client_pace': cli_dep,
+    'client_period_name': client_dep,
     'client_route': client_dep,
     'client_text_layout': cli_dep,
     'client_session': client_dep,

@@ -35,6 +35,14 @@ enum quoit_period {
     QUOIT_PERIOD_YEAR = 4   /* 2026 */
 };
 
+#define QUOIT_PERIOD_NAME_BYTES 14u /* the longest name, with its zero byte */
+
+/* Writes the name of the period that contains `ms`, in milliseconds since 1970. In a time bucket,
+ * that name and a ':' start the key. Returns 0, or -QUOIT_ERR_BAD_REQUEST if `every` is no period,
+ * or the time is after the year 9899. Since 0.4.0. */
+QUOIT_API int quoit_period_name(enum quoit_period every, uint64_t ms,
+                                char ret[QUOIT_PERIOD_NAME_BYTES]);
+
 /* What the cluster's steward does by itself with the partitions of a bucket. A policy that the
  * library tells has the defaults filled in, and "" for no tag. */
 struct quoit_policy {
