@@ -134,6 +134,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'slow': [1, [quoitd, quoit_exe, proto_dir, python_folder]],
         'spread': [2, [quoitd, quoit_exe, python_folder, programs['library_spread']]],
         'types': [1, [quoitd, quoit_exe, python_folder, programs['library_types']]],
+        'python_tenants': [1, [quoitd, quoit_exe, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],
         'python_txn': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python_waits': [1, [quoitd, quoit_exe, python_folder]],
@@ -149,7 +150,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
-    'properties', 'users', 'watch 2', 'watching']
+    'properties', 'python_tenants', 'users', 'watch 2', 'watching']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',

@@ -31,7 +31,7 @@ static const struct {
     NUMBER(VALUE_NULL), NUMBER(VALUE_BOOL), NUMBER(VALUE_INTEGER), NUMBER(VALUE_DOUBLE),
     NUMBER(VALUE_STRING), NUMBER(VALUE_BIG), NUMBER(SELECT_PARALLEL_MAX), NUMBER(ERR_REFUSED),
     NUMBER(MANY_MAX), NUMBER(TIMEOUT_MS_MAX), NUMBER(TTL_MS_MAX), NUMBER(LEASE_TTL_MS_MIN),
-    NUMBER(SPREAD_MAX), NUMBER(AS_HASH), NUMBER(AS_SET),
+    NUMBER(SPREAD_MAX), NUMBER(AS_HASH), NUMBER(AS_SET), NUMBER(CHANGE_OPEN), NUMBER(CHANGE_PIN),
 };
 /* clang-format on */
 
@@ -49,6 +49,8 @@ static PyMethodDef handle_methods[] = {
     {"select_next", native_select_next, METH_NOARGS},
     {"index", native_index, METH_VARARGS},
     {"limit", native_limit, METH_VARARGS},
+    {"plan", native_plan, METH_VARARGS},
+    {"partitions", native_partitions, METH_VARARGS},
     {"lease_take", native_lease_take, METH_VARARGS},
     {"lease_is_held", native_lease_is_held, METH_NOARGS},
     {"lease_release", native_lease_release, METH_NOARGS},
@@ -89,6 +91,18 @@ static PyObject *is_trace(PyObject *module, PyObject *args)
                                               : NULL;
 }
 
+static PyObject *period_name(PyObject *module, PyObject *args)
+{
+    char name[QUOIT_PERIOD_NAME_BYTES];
+    unsigned long long ms;
+    int every;
+
+    if (!PyArg_ParseTuple(args, "iK", &every, &ms))
+        return NULL;
+    return quoit_period_name((enum quoit_period)every, ms, name) == 0 ? native_text(name)
+                                                                      : Py_NewRef(Py_None);
+}
+
 static PyObject *spread_flags(PyObject *module, PyObject *args)
 {
     unsigned int n;
@@ -118,9 +132,13 @@ static int fill_module(PyObject *module)
 }
 
 static PyMethodDef functions[] = {
-    {"drops", native_drops, METH_VARARGS},        {"error_name", error_name, METH_VARARGS},
-    {"is_trace", is_trace, METH_VARARGS},         {"pid", native_pid, METH_NOARGS},
-    {"spread_flags", spread_flags, METH_VARARGS}, {NULL},
+    {"drops", native_drops, METH_VARARGS},
+    {"error_name", error_name, METH_VARARGS},
+    {"is_trace", is_trace, METH_VARARGS},
+    {"pid", native_pid, METH_NOARGS},
+    {"spread_flags", spread_flags, METH_VARARGS},
+    {"period_name", period_name, METH_VARARGS},
+    {NULL},
 };
 static PyModuleDef_Slot module_slots[] = {{Py_mod_exec, fill_module}, {0}};
 static PyModuleDef definition = {.m_base = PyModuleDef_HEAD_INIT,

@@ -117,12 +117,14 @@ PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
 
-/* ---- select.c, indexes.c, tenants.c ---- */
+/* ---- select.c, indexes.c, tenants.c, partitions.c ---- */
 
 PyObject *native_select_begin(PyObject *self, PyObject *args);
 PyObject *native_select_next(PyObject *self, PyObject *unused);
 PyObject *native_index(PyObject *self, PyObject *args);
 PyObject *native_limit(PyObject *self, PyObject *args);
+PyObject *native_plan(PyObject *self, PyObject *args);
+PyObject *native_partitions(PyObject *self, PyObject *args);
 
 /* ---- txn.c ---- */
 

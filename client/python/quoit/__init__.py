@@ -26,6 +26,7 @@ from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, Loc
 from ._events import Delete, Drop, Event, Idle, Put, Ready
 from ._indexes import IndexInfo
 from ._limits import Limit, LimitUse
+from ._periods import period
 from ._query import QueryPlan, Row
 from ._results import (BucketInfo, Explanation, Item, Node, Partition, Policy, Problem, Record,
                        Status)
@@ -42,7 +43,7 @@ __all__ = [
     "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready",
     "Record", "Refused", "ResultsLost", "Row", "Scan", "Set", "SlowRequest", "Status", "Switched",
     "Throttled", "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "WrongType",
-    "connect", "ticket_of", "trace",
+    "connect", "period", "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

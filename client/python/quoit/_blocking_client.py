@@ -1,10 +1,12 @@
 """The blocking client: connecting, queries and administration. The docstrings serve quoit.aio
 too."""
 
+import time
 from collections.abc import Iterable
 from typing import Any, Literal, TypeVar, overload
 
-from . import _arguments, _codecs, _handle, _indexes, _limits, _native, _query, _results, _txn
+from . import (_arguments, _codecs, _handle, _indexes, _limits, _native, _query, _results, _tenants,
+               _txn)
 from ._activity import Activity, activity
 from ._arguments import By, Consistency, Data, Folder, Kind, Seconds, bucket_order, layout, options
 from ._blocking_bucket import Bucket
@@ -169,6 +171,45 @@ class Client(Bucket[bytes, Data]):
     def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
         """Drops an index. Raises Invalid if the bucket has none of this name."""
         self._pool.run(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
+
+    def open_tenant(self, bucket: str, tenant: Data, *, on: str | None = None,
+                    replicas: int | None = None, parts: int | None = None,
+                    wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
+        """Creates partitions for a closed key prefix of a list bucket, and returns once they accept
+        writes. Needs the `admin` permission for the cluster. `set_limit` adds a quota and rates.
+
+        It is idempotent: for a tenant that is open and placed as asked, it succeeds and keeps the
+        data. So it does not reserve the name; in a strong bucket, a put with if_absent does.
+        Without only_listed all prefixes are open, and `pin_tenant` gives one its own partition.
+
+        tenant: the key prefix, without its ":".
+        on: pins the partitions to the nodes with this tag. None: any node.
+        replicas, parts: the replication factor, and the number of partitions.
+        wait: limits retries and waiting; `timeout` is that of each request.
+
+        Raises Invalid if too few nodes have the tag, or the tenant is open with another placement.
+        After Unavailable (nothing changed), OutcomeUnknown or Incomplete, call it again. The
+        cluster's warnings go to the logger "quoit"."""
+        self._apply(_tenants.Open(bucket, tenant, on, replicas, parts, wait, timeout))
+
+    def pin_tenant(self, bucket: str, tenant: Data, *, on: str, wait: Seconds = _tenants.WAIT_S,
+                   timeout: Seconds | None = None) -> None:
+        """Moves an open tenant of a list bucket to the nodes with the tag `on`, and returns once
+        all its replicas are there. "any" removes the pin. Reads and writes continue meanwhile.
+        It is idempotent, and the other arguments and the permission are as in `open_tenant`.
+
+        Pins run concurrently. If the cluster has another job, such as adding a node, or a paused
+        one, this call waits for it, and raises Unavailable if it outlasts `wait`.
+
+        Raises Incomplete if the pin is committed but the move has not finished. The move goes on,
+        also after Ctrl-C or cancellation; call again to wait for it. Raises Invalid if the tenant
+        is closed, or too few nodes have the tag."""
+        self._apply(_tenants.Pin(bucket, tenant, on, wait, timeout))
+
+    def _apply(self, change: _tenants.Change) -> None:
+        with change:
+            while not self._pool.run(_handle.DEFAULT, change.step, change.task):
+                time.sleep(change.pause_s())
 
     def limits(self, *, timeout: Seconds | None = None) -> list[Limit]:
         """Lists the limits for tenants, with their use. Without the right `monitor` you get your

@@ -14,7 +14,7 @@
         Switched          begin the scan anew, without its page token
       OutcomeUnknown      the write may have been done, or may still be
       ResultsLost         the transaction was done; do not repeat it
-      Incomplete          a part of a call with many records was done
+      Incomplete          a part of the call was done
 
 None is an OSError or a TimeoutError, which loops that retry commonly catch.
 """
@@ -121,7 +121,7 @@ class ResultsLost(Error):
 
 
 class Incomplete(Error):
-    """A call with many records was done in part. This is no Refused.
+    """A call was done in part. This is no Refused.
 
     Many keys: `results` has an entry for each key, in their order: its exception if it failed,
     otherwise its value, its record, or None after a write.
@@ -129,6 +129,7 @@ class Incomplete(Error):
     a count, `page` is the token for the rest. A range delete may simply be repeated.
     Queries: plain rows are like a scan. Aggregates, groups and sorted rows are not given;
     `results` has those of the partitions that were read.
+    Opening or pinning a tenant: the change is committed, but has not finished. Call it again.
     """
 
     results: Sequence[Any] = ()

@@ -39,6 +39,7 @@ Policy: TypeAlias = tuple[bool, int, int, int, int, int, str | None, int, int, i
 # Closed, partition, low, high, tag, nodes, counted, records, bytes.
 Interval: TypeAlias = tuple[int, int, bytes, bytes, str, list[str], int, int, int]
 Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, ordered, intervals
+Edit: TypeAlias = tuple[int, str | None, int, int]  # CHANGE_x, tag, replicas, parts
 # Code, sentence, records, partitions that are finished, page token, deletes that failed.
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
 # Key, sort key, value, hlc, actor, expires_ms, type, the page token for all after this record.
@@ -102,6 +103,8 @@ SCHEME_SHARED: int
 SCHEME_RANGE: int
 SCHEME_LIST: int
 SCHEME_HASH: int
+CHANGE_OPEN: int
+CHANGE_PIN: int
 EVENT_DEL: int
 EVENT_DROP: int
 EVENT_READY: int
@@ -126,6 +129,9 @@ def error_name(code: int, /) -> str: ...
 
 
 def is_trace(text: str, /) -> bool: ...
+
+
+def period_name(every: int, ms: int, /) -> str | None: ...
 
 
 def spread_flags(n: int, /) -> int: ...
@@ -192,6 +198,16 @@ class Handle:
         """Sets a limit; without a bucket lists all. Returns the code, and the failure's sentence or
         a list of (bucket, first_part, user, (quota, rate, byte_rate), (has_use, has_bytes, is_full,
         bytes, rate, byte_rate, refused))."""
+
+    def plan(self, bucket: int, options: Options, prefix: bytes, edit: Edit, commit_epoch: int,
+             /) -> tuple[int, Any]:
+        """Plans an edit, and with an epoch commits it. Returns the code, and the failure's sentence
+        or the fields of a _tenants.Plan."""
+
+    def partitions(self, bucket: int, options: Options, prefix: bytes, details: bool,
+                   /) -> tuple[int, Any]:
+        """Returns the code, and the failure's sentence or the map's epoch with the prefix's own
+        partitions, each as the fields of a _tenants.Partition. Tags and moves need `details`."""
 
     def lease_take(self, bucket: int, options: Options, key: bytes, ttl_ms: int, wait_ms: int,
                    /) -> Answer:

@@ -63,7 +63,7 @@ class Policy:
     steward: False: it does nothing at all.
     split_size, split_rate: it splits a partition with more bytes, or more requests a second.
     The rest is for a bucket by "time":
-    every: "hour", "day", "month" or "year". It never changes.
+    every: "hour", "day", "month" or "year". It never changes. quoit.period gives the key prefix.
     ahead: the number of periods that are open beyond the present one.
     keep: a period is dropped for good this long after its end. None: never. A number of seconds
         that is far below the period gives a UserWarning; a timedelta does not.
@@ -184,6 +184,11 @@ def version(hlc: int, actor: int) -> str:
 
 def moment(expires_ms: int) -> datetime:
     return _EPOCH + min(expires_ms, _LAST_MS) * _MS
+
+
+def epoch_ms(when: datetime) -> int:
+    """Rounds down, without a float: the last microsecond of a day belongs to that day."""
+    return (when - _EPOCH) // _MS
 
 
 def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms: int,

@@ -23,7 +23,7 @@ from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
 from . import (_arguments, _codecs, _events, _handle, _indexes, _limits, _native, _query, _results,
-               _txn)
+               _tenants, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -492,6 +492,20 @@ class Client(Bucket[bytes, Data]):
 
     async def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:
         await self._run_in(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
+
+    async def open_tenant(self, bucket: str, tenant: Data, *, on: str | None = None,
+                          replicas: int | None = None, parts: int | None = None,
+                          wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
+        await self._apply(_tenants.Open(bucket, tenant, on, replicas, parts, wait, timeout))
+
+    async def pin_tenant(self, bucket: str, tenant: Data, *, on: str,
+                         wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
+        await self._apply(_tenants.Pin(bucket, tenant, on, wait, timeout))
+
+    async def _apply(self, change: _tenants.Change) -> None:
+        with change:
+            while not await self._run_in(_handle.DEFAULT, change.step, change.task):
+                await asyncio.sleep(change.pause_s())
 
     async def limits(self, *, timeout: Seconds | None = None) -> list[Limit]:
         return await self._run_in(_handle.DEFAULT, _limits.send, ((), options(None, timeout)))
