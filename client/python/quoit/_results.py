@@ -225,6 +225,6 @@ def explanation(told: "_native.Reach") -> Explanation:
         for is_closed, number, low, high, tag, nodes, is_counted, n_records, size in told[3]))
 
 
-def status(told: tuple[str, str, int, int, list[Any], list[Any]]) -> Status:
+def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str]]) -> Status:
     return Status(*told[:4], tuple(Node(*n) for n in told[4]), tuple(Problem(*p) for p in told[5]),
                   tuple(told[6]))
