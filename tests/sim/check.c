@@ -419,7 +419,7 @@ static struct purge_floor closed_at(const struct world *w, uint32_t node, uint32
 
     for (uint32_t k = 0; has_floors && k < n->n_workers; k++)
         has_floors = worker_ring(n->workers[k]) != NULL;
-    if (!has_floors && fact.incarnation && floor_fact_read(n->disk.store, 0, &fact) > 0)
+    if (!has_floors && fact.incarnation && node_read_fact(w, n, &fact) > 0)
         most = fact.closed;
     if (partition >= SIM_PARTITIONS)
         return purge_floor_max(most, parts_closed(w, node, key));
@@ -569,7 +569,7 @@ void check_tenure(struct world *w, const struct node *n, uint32_t worker,
     if (msg->error || (msg->type != PEER_GET_REPLY && msg->type != PEER_PUT_REPLY &&
                        msg->type != PEER_SCAN_REPLY))
         return;
-    if (!node_is_owner(w, n, worker, r->partition))
+    if (!node_is_owner(w, n, worker, r))
         return; /* passes on what the owner has said */
     t = &w->tenures[r->partition][r->slot];
     if (r->fence == t->fence && r->incarnation < t->incarnation)

@@ -8,8 +8,8 @@
  *   - tags are kept, and slots are born only where their records are: edits_fault (edits.h);
  *   - no partition is split or merged while a job that goes on has a step for it;
  *   - no ring is taken that was recovered from the one before a split, merge or drop;
- *   - an empty row is born in an area that no ring has had, with a higher fence version, in its
- *     old band;
+ *   - an empty row is born in an area that no ring has had, with a higher fence version;
+ *   - only a free row changes its band, and gets a fact of the new one;
  *   - a row that is opened waits. Its wait ends only when all workers of all members have it, and
  *     it is then born above their times;
  *   - when all is well no row waits, and a last job leaves no slot against the tags.
@@ -215,7 +215,7 @@ bool parts_check_row(struct world *w, const struct ring *next, uint32_t p)
 
     if (!row)
         return false;
-    if (old && old->band != row->band)
+    if (old && old->band != row->band && (old->area || !row->fact))
         failed("partition %u has another band", p);
     if (edits_is_cut(ring_wire(next), p)) {
         check_cut(w, next, p);

@@ -189,6 +189,8 @@ FEED_STORY_MUTANTS = {
          "if (!error && r->step == PURGE_FREEZE && !r->settles &&", "if (false &&"),
     ],
     "unit/test_row_feed": [
+        ("a row overwrites the kept floor that another has left in its fact", CORE,
+         "f->legacy = kept_floor_max(f->legacy, fl->left[row->band].feed);", ";"),
         # F5: each page checks the kept floor, and nothing above it goes
         ("a born slot has no kept floor", CORE,
          "f->feed = band->feed;", ""),

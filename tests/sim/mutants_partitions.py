@@ -186,9 +186,9 @@ PARTITION_MUTANTS = {
          "(!busy || holds.requests[i] + busy + busy / 2 < holds.requests[from]) &&", "", 133),
         # An area is used once, an open waits for all workers, and pins hold.
         ("an area is given out twice", CORE,
-         "    *row = (struct wire_row){.band = row->band};\n",
+         "    table_set_row(row, (struct wire_row){0});\n",
          "    w->next_area -= row->area + 1 == w->next_area;\n"
-         "    *row = (struct wire_row){.band = row->band};\n", 10),
+         "    table_set_row(row, (struct wire_row){0});\n", 10),
         ("a ring on disk counts as one that all workers have", CORE,
          "    if (r->reach.workers.epoch >= r->reach.wanted)\n        answer(r);",
          "    r->reach.workers.epoch = r->reach.wanted;\n    if (true)\n        answer(r);", 2),
@@ -211,7 +211,8 @@ PARTITION_STORY_MUTANTS = {
         ("a ring is taken that uses an area again", CORE,
          "if (row->area != 0 && row->area < a->next_area &&", "if (false &&"),
         ("a ring is taken in which a row has another band", CORE,
-         "if (is_known && ring_row(held, partition)->band != row->band)", "if (false)"),
+         "if (is_known && !keeps_first_fact(ring_row(held, partition), row))",
+         "if (false && keeps_first_fact(row, row))"),
     ],
     "unit/test_split_handoff": [
         # What an ended slot knew passes on.
@@ -230,6 +231,20 @@ PARTITION_STORY_MUTANTS = {
          "if (ring_home(ring, p, w->node).stay == STAY_READY)\n" + INHERIT),
         ("a start reads no legacy from a free row", CORE,
          "(f->fresh || !f->incarnation)))", "f->fresh))"),
+        ("a row takes its fact to another band", CORE,
+         "return row && row->fact ? number_in_band(row->band, row->fact) : partition;",
+         "(void)row;\nreturn partition;"),
+        ("a band forgets a row that leaves", CORE,
+         "inherit(left, f->opened, f->promised, f->kept);", ""),
+        ("a promise counts as durable in another band", CORE,
+         "    f->promised = f->written = f->kept = (struct promise){0};\n    f->legacy",
+         "    f->legacy"),
+        ("a start skips the first fact of a row", CORE,
+         "if (ring->rows[i].fact && ring->rows[i].first_band == band->band)", "if (false)"),
+        ("a start skips the facts that no row has", CORE,
+         "fact <= ring->last_fact && r >= 0", "false"),
+        ("a band without rows is not swept after a start", CORE,
+         "if (afresh && ring->last_fact)", "if (false)"),
         ("a healed strong tombstone is older than the write that was purged", CORE,
          "max_u64(f->opened.hlc, ring_born_hlc(w->ring, partition))", "0"),
         # A born slot and a fill's wipe wait.

@@ -32,9 +32,21 @@ uint64_t node_wall_ms(const struct world *w, const struct node *n)
     return WALL_BASE_MS + drifted_us(w, n) / 1000 + (uint64_t)n->skew_ms + w->misled_ms;
 }
 
-bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker, uint32_t partition)
+bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker,
+                   const struct wire_replica *slot)
 {
-    return ring_owner(rings_newest(w), partition, n->n_workers) == worker;
+    return ring_owner(parts_ring_of(w, slot), slot->partition, n->n_workers) == worker;
+}
+
+int node_read_fact(const struct world *w, const struct node *n, struct floor_fact *fact)
+{
+    uint32_t p = fact->partition, i = w->n_rings - 1;
+
+    while (i > 0 && p >= SIM_PARTITIONS && p < ring_wire(w->rings[i - 1])->n_partitions &&
+           ring_home(w->rings[i], p, n->index).incarnation != fact->incarnation)
+        i--;
+    fact->number = floor_fact_number(w->rings[i], p);
+    return floor_fact_read(n->disk.store, 0, fact);
 }
 
 /* ---- effects ----------------------------------------------------------------------------- */

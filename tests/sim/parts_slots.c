@@ -58,7 +58,8 @@ static void read_band(struct world *w, const struct node *n, const struct ring *
         abort();
     for (const struct floor_fact *f = facts.list; f < facts.list + facts.n; f++)
         if (f->partition >= SIM_PARTITIONS &&
-            ring_row(ring, f->partition)->band == ring_row(ring, fact->partition)->band) {
+            (f->partition == FLOOR_FACT_OF_BAND ? f->band : ring_row(ring, f->partition)->band) ==
+                ring_row(ring, fact->partition)->band) {
             fact->opened = purge_floor_max(fact->opened, f->opened);
             fact->promise = promise_max(fact->promise, f->promise);
         }
@@ -88,7 +89,7 @@ void parts_check_sent(struct world *w, struct node *n, uint32_t worker, const st
     uint32_t p = fact.partition;
 
     if (p < SIM_PARTITIONS || !is_answer_of_slot(msg) || copies_is_old(w, n) ||
-        !node_is_owner(w, n, worker, p))
+        !node_is_owner(w, n, worker, &msg->replica))
         return;
     if (p >= ring_wire(ring)->n_partitions ||
         ring_home(ring, p, n->index).incarnation != fact.incarnation) {
@@ -97,7 +98,9 @@ void parts_check_sent(struct world *w, struct node *n, uint32_t worker, const st
     }
     if (ring_home(ring, p, n->index).stay != STAY_READY)
         return; /* its answers do not count */
-    if (floor_fact_read(n->disk.store, 0, &fact) > 0)
+    if (n->disk.owed_of_row[p].number != floor_fact_number(ring, p))
+        n->disk.owed_of_row[p] = (struct legacy){.number = floor_fact_number(ring, p)};
+    if (node_read_fact(w, n, &fact) > 0)
         check_legacy(w, n, &fact, 0, &n->disk.owed_of_row[p]);
     else if (ring_row(ring, p)->cut_epoch != ring_row(ring, p)->open_epoch)
         read_band(w, n, ring, &fact);
@@ -146,14 +149,16 @@ static void check_pulled(struct world *w, const struct node *n, const struct rin
                      slot->partition);
 }
 
-static void check_first_fact(struct world *w, const struct node *n, const struct fills *fs,
+static void check_first_fact(struct world *w, const struct node *n, const struct worker *worker,
                              struct slice name)
 {
+    const struct fills *fs = worker->fills;
     char text[STORE_META_NAME_MAX + 1];
 
     for (uint32_t i = 0; i < fs->n; i++)
         if (fs->list[i].stage == FILL_STAGE_WIPE &&
-            slice_equal(name, floor_fact_name(fs->list[i].partition, text)))
+            slice_equal(name, floor_fact_name(
+                                  floor_fact_number(worker->ring, fs->list[i].partition), text)))
             sim_fail(w, "%s writes the fact of a fill of partition %u before its wipe", n->name,
                      fs->list[i].partition);
 }
@@ -171,7 +176,7 @@ void parts_check_step(struct world *w, const struct node *n, uint32_t worker,
     for (uint32_t i = 0; w->parts && i < w->effects.n; i++)
         if (w->effects.list[i].type == EFFECT_STORE &&
             w->effects.list[i].u.store.type == STORE_OP_META)
-            check_first_fact(w, n, n->workers[worker]->fills, w->effects.list[i].u.store.name);
+            check_first_fact(w, n, n->workers[worker], w->effects.list[i].u.store.name);
 }
 
 /* ---- rings ------------------------------------------------------------------------------- */
@@ -184,11 +189,11 @@ static void check_born(struct world *w, const struct node *n, uint32_t worker, u
     struct ring_home home;
 
     if (fact.partition == RING_CLOSED || !is_in_row(w, ring, fact.partition, key) ||
-        !node_is_owner(w, n, worker, fact.partition))
+        ring_owner(ring, fact.partition, n->n_workers) != worker)
         return;
     home = ring_home(ring, fact.partition, n->index);
     fact.incarnation = home.incarnation;
-    if (home.stay != STAY_READY || floor_fact_read(n->disk.store, 0, &fact) != 0)
+    if (home.stay != STAY_READY || node_read_fact(w, n, &fact) != 0)
         return;
     worker_floors(n->workers[worker], fact.partition, &opened, &closed);
     w->stats.covers[COVER_INHERITED] += n->disk.owed[key].opened.hlc > 0;

@@ -335,6 +335,7 @@ struct shadow {
 struct legacy {
     struct purge_floor opened;
     struct promise promise;
+    uint32_t number; /* of a row: floor_fact_number */
 };
 
 struct disk {
@@ -382,7 +383,7 @@ struct node {
     struct stage { /* of the slots that it fills, as last seen */
         uint64_t incarnation;
         uint8_t stage;
-    } stages[SIM_ROWS_MAX];
+    } stages[SIM_WORKERS_MAX][SIM_ROWS_MAX];
     struct disk disk;
 };
 
@@ -623,7 +624,9 @@ void node_tell(struct world *w, struct node *n, uint32_t worker, uint64_t delay_
                struct item item);
 /* False for a worker that only passes on what the partition's owner has said. */
 bool node_is_owner(const struct world *w, const struct node *n, uint32_t worker,
-                   uint32_t partition);
+                   const struct wire_replica *slot);
+/* As floor_fact_read, under the name that the fact had in its incarnation. */
+int node_read_fact(const struct world *w, const struct node *n, struct floor_fact *fact);
 void node_publish(struct world *w, struct node *n, uint32_t ring);
 /* Its workers get the newest ring before anybody else. */
 void node_publish_first(struct world *w, struct node *n);

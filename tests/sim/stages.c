@@ -77,7 +77,7 @@ void stages_look(struct world *w, struct node *n, uint32_t worker)
 
     for (uint32_t i = 0; i < fs->n; i++) {
         const struct fill *f = &fs->list[i];
-        struct stage *seen = &n->stages[f->partition];
+        struct stage *seen = &n->stages[worker][f->partition];
 
         if (f->stage == FILL_STAGE_ENDED ||
             (seen->incarnation == f->incarnation && seen->stage == f->stage))
@@ -92,9 +92,10 @@ void stages_look(struct world *w, struct node *n, uint32_t worker)
 
 void stages_ended(struct world *w, struct node *n, uint64_t incarnation)
 {
-    for (uint32_t p = 0; p < SIM_ROWS_MAX; p++)
-        if (incarnation && n->stages[p].incarnation == incarnation) {
-            note(w, n->stages[p].stage, FILL_STAGE_ENDED);
-            n->stages[p] = (struct stage){0};
-        }
+    for (uint32_t k = 0; k < n->n_workers; k++)
+        for (struct stage *s = n->stages[k]; s < n->stages[k] + SIM_ROWS_MAX; s++)
+            if (incarnation && s->incarnation == incarnation) {
+                note(w, s->stage, FILL_STAGE_ENDED);
+                *s = (struct stage){0};
+            }
 }

@@ -19,12 +19,13 @@
 
 #include <inttypes.h>
 
-static struct promise durable_promise(const struct node *n, const struct wire_replica *slot)
+static struct promise durable_promise(const struct world *w, const struct node *n,
+                                      const struct wire_replica *slot)
 {
     struct floor_fact fact = {.partition = slot->partition, .incarnation = slot->incarnation};
     struct promise none = {0};
 
-    if (floor_fact_read(n->disk.store, 0, &fact) <= 0)
+    if (node_read_fact(w, n, &fact) <= 0)
         return none;
     return fact.promise;
 }
@@ -38,7 +39,7 @@ static uint32_t count_promises(const struct world *w, uint32_t partition, uint64
     for (uint32_t s = 0; s < e.n_slots; s++) {
         struct wire_replica slot = {.partition = partition, .incarnation = e.slots[s].incarnation};
 
-        n += durable_promise(&w->nodes[e.slots[s].node], &slot).term >= term;
+        n += durable_promise(w, &w->nodes[e.slots[s].node], &slot).term >= term;
     }
     return n;
 }
@@ -127,7 +128,7 @@ static void check_promise(struct world *w, const struct node *n, const struct wi
 {
     struct pledge *pledge = &w->strong->pledges[n->index][msg->replica.partition];
 
-    if (durable_promise(n, &msg->replica).term < msg->term)
+    if (durable_promise(w, n, &msg->replica).term < msg->term)
         sim_fail(w, "%s promises term %" PRIx64 " before that is durable", n->name, msg->term);
     if (pledge->incarnation == msg->replica.incarnation && pledge->term == msg->term)
         sim_fail(w, "%s promises term %" PRIx64 " twice", n->name, msg->term);
@@ -144,7 +145,7 @@ static void check_ack(struct world *w, const struct node *n, const struct wire_p
 
         if (msg->u.put_reply.outcome != OUTCOME_STORED || !check_written(w, v, key))
             continue;
-        promise = durable_promise(n, &msg->replica);
+        promise = durable_promise(w, n, &msg->replica);
         if (promise.term < v.hlc || promise.high < v.actor)
             sim_fail(w, "%s acknowledges a write that its promise does not cover", n->name);
     }
@@ -158,10 +159,9 @@ void strong_check_sent(struct world *w, const struct node *n, uint32_t worker,
     if (to->kind == ADDR_NODE && term_of(msg))
         check_reign(w, n, msg);
     if (msg->type == PEER_PROMISE_REPLY && !msg->error &&
-        node_is_owner(w, n, worker, msg->replica.partition))
+        node_is_owner(w, n, worker, &msg->replica))
         check_promise(w, n, msg);
-    if (msg->type == PEER_PUT_REPLY && !msg->error &&
-        node_is_owner(w, n, worker, msg->replica.partition))
+    if (msg->type == PEER_PUT_REPLY && !msg->error && node_is_owner(w, n, worker, &msg->replica))
         check_ack(w, n, msg);
     if (to->kind != ADDR_WORKER)
         strong_ambush_look(w, n, msg);
@@ -190,7 +190,7 @@ static void check_question(struct world *w, const struct node *n, const struct e
     const struct wire_peer *msg = in->u.peer.msg;
 
     if (!in->u.peer.waited_ms && w->effects.n > 0 && w->effects.list[0].type == EFFECT_GET &&
-        durable_promise(n, &msg->replica).term != msg->term)
+        durable_promise(w, n, &msg->replica).term != msg->term)
         sim_fail(w, "%s reads for term %" PRIx64 ", which is not its promise", n->name, msg->term);
 }
 
@@ -248,7 +248,7 @@ void strong_check_filled(struct world *w, uint32_t node, const struct wire_step 
             continue;
         if (step->kind == STEP_MOVE) /* of all slots, only the leader's own has surely promised */
             term = is_same_realm(r, &realm) && r->slot == step->slot ? term : 0;
-        if (durable_promise(&w->nodes[node], &slot).term < term)
+        if (durable_promise(w, &w->nodes[node], &slot).term < term)
             sim_fail(w, "n%u takes a slot over without the promise of term %" PRIx64, node, term);
         return;
     }

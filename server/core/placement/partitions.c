@@ -143,7 +143,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct key_bounds ma
                       struct likes likes)
 {
     uint32_t n_in_band[ORDER_BANDS] = {0};
-    size_t n_free = 0, n_taken = 0, n_passed[ORDER_BANDS] = {0};
+    size_t n_free = 0, n_taken = 0;
 
     for (size_t i = 0; i < w->n_rows; i++) {
         n_in_band[t->rows[i].band] += t->rows[i].area != 0;
@@ -159,14 +159,13 @@ static void take_rows(struct wire_ring *w, struct table *t, struct key_bounds ma
             continue;
         like = *like_at(&likes, n_taken++);
         if (b->is_auto)
-            beside = table_take_row(w, t, wire_own_row(w, b[-1].partition)->band, n_passed);
+            beside = table_take_row(w, t, wire_own_row(w, b[-1].partition)->band);
         i = beside ? beside - wire_ring_n_shared(w) : take_row(w, t, n_in_band, &n_free);
         n_free -= beside && i < n_rows;
-        like.band = t->rows[i].band;
         like.area = beside ? wire_own_row(w, b[-1].partition)->area : w->next_area++;
         like.open_epoch = like.cut_epoch = w->epoch;
-        t->rows[i] = like;
-        n_in_band[like.band]++;
+        table_set_row(&t->rows[i], like);
+        n_in_band[t->rows[i].band]++;
         b->partition = wire_ring_n_shared(w) + (uint32_t)i;
         t->fence[b->partition]++;
     }

@@ -10,6 +10,10 @@ struct table {
     struct wire_row *rows;
     uint32_t *fence, *primary, *member, *state;
     uint64_t *incarnation;
+    /* Where table_take_row goes on searching: among the rows of each band, and among all. */
+    size_t n_passed[ORDER_BANDS], n_passed_any;
+    uint64_t *fact_bands; /* by wire_row.fact: a bit for each band in which a row has it */
+    uint32_t last_fact[ORDER_BANDS]; /* no fact of the band is unused up to this one */
 };
 
 /* n elements; NULL: no memory. */
@@ -19,10 +23,11 @@ struct wire_row *table_own_rows(struct partitions_edit *e, size_t n_more);
 /* Copies the table, with room for more rows, and with at least n_slots columns. */
 int table_own(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct table *t);
 uint32_t table_count_slots(const struct wire_ring *ring, uint32_t partition);
-/* The partition of a free row of the band, or of a new one. 0: the table is full. n_passed, zeroed
- * at first, counts the rows among which each band has no free one. */
-uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
-                        size_t n_passed[ORDER_BANDS]);
+/* The partition of a free row of the band; else, from level 6 on, of any free row, which moves to
+ * the band; else of a new row. 0: the table is full. */
+uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band);
+/* Gives the row in `to` all that `from` has, except what belongs to its place in the table. */
+void table_set_row(struct wire_row *to, struct wire_row from);
 void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition);
 /* Removes the steps of the rows that are free, or that this ring has cut, and the marks
  * (balance_overrides.h) that no longer hold. */

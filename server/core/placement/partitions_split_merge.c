@@ -11,6 +11,7 @@
 #include "server/core/placement/partitions_impl.h"
 
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "server/core/ring/ring.h"
 
 /* ---- what both need ------------------------------------------------------------------------ */
@@ -63,7 +64,7 @@ static void bear(struct wire_ring *w, struct table *t, uint32_t from, uint32_t t
 {
     struct wire_row *row = &t->rows[to - wire_ring_n_shared(w)];
 
-    *row = *wire_own_row(w, from);
+    table_set_row(row, *wire_own_row(w, from));
     row->cut_epoch = w->epoch;
     row->obstacle = OBSTACLE_NONE;
     t->fence[to] = fence;
@@ -81,7 +82,6 @@ static void bear(struct wire_ring *w, struct table *t, uint32_t from, uint32_t t
 struct splitting {
     struct partitions_edit *e;
     struct table t;
-    size_t n_passed[ORDER_BANDS]; /* rows among which the band has no free one */
 };
 
 bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n)
@@ -89,7 +89,8 @@ bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n)
     size_t n_left = LIMIT_PARTITIONS_MAX - ring->n_partitions;
 
     for (size_t i = 0; i < ring->n_rows && n_left < n; i++)
-        n_left += ring->rows[i].area == 0 && ring->rows[i].band == band;
+        n_left += ring->rows[i].area == 0 &&
+                  (ring->rows[i].band == band || ring->level >= LEVEL_ANY_BAND);
     return n_left >= n;
 }
 
@@ -119,7 +120,7 @@ static int divide(struct splitting *s, struct wire_bound *parts, size_t n)
     uint32_t whole = parts[0].partition, fence = w->fence[whole];
 
     for (size_t i = 1; i < n; i++) {
-        parts[i].partition = table_take_row(w, &s->t, wire_own_row(w, whole)->band, s->n_passed);
+        parts[i].partition = table_take_row(w, &s->t, wire_own_row(w, whole)->band);
         if (parts[i].partition == 0)
             return key_bounds_refuse(
                 s->e->why,

@@ -2,6 +2,8 @@
  * its rows, and checks its size limits. Declared in partitions_impl.h. */
 #include "server/core/placement/partitions_impl.h"
 
+#include "proto/base/number.h"
+#include "proto/level.h"
 #include "server/core/placement/balance_overrides.h"
 
 void *table_zeroed(struct arena *arena, size_t n, size_t size)
@@ -28,14 +30,19 @@ int table_own(struct partitions_edit *e, size_t n_more, uint32_t n_slots, struct
     size_t n = old.n_partitions + n_more;
 
     w->n_slots = n_slots > old.n_slots ? n_slots : old.n_slots;
-    t->rows = table_own_rows(e, n_more);
+    *t = (struct table){.rows = table_own_rows(e, n_more),
+                        .fact_bands =
+                            table_zeroed(e->arena, old.n_rows + n_more + 1, sizeof(uint64_t))};
     w->fence = t->fence = table_zeroed(e->arena, n, sizeof(uint32_t));
     w->primary = t->primary = table_zeroed(e->arena, n, sizeof(uint32_t));
     w->slot_member = t->member = table_zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
     w->slot_state = t->state = table_zeroed(e->arena, n * w->n_slots, sizeof(uint32_t));
     w->slot_incarnation = t->incarnation = table_zeroed(e->arena, n * w->n_slots, sizeof(uint64_t));
-    if (!t->rows || !t->fence || !t->primary || !t->member || !t->state || !t->incarnation)
+    if (!t->rows || !t->fence || !t->primary || !t->member || !t->state || !t->incarnation ||
+        !t->fact_bands)
         return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < old.n_rows; i++)
+        t->fact_bands[old.rows[i].fact] |= 1ull << old.rows[i].band;
     memcpy(t->fence, old.fence, old.n_partitions * sizeof(uint32_t));
     memcpy(t->primary, old.primary, old.n_partitions * sizeof(uint32_t));
     for (size_t k = 0; k < (size_t)old.n_partitions * old.n_slots; k++) {
@@ -67,13 +74,37 @@ int table_end_steps(struct partitions_edit *e)
     return balance_marks_prune(w, e->arena);
 }
 
-uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
-                        size_t n_passed[ORDER_BANDS])
+/* The row leaves its fact to its old band, and gets the lowest unused one of the new band
+ * (../ring/floor_facts.h). */
+static void change_band(struct wire_ring *w, struct table *t, struct wire_row *row, uint32_t band)
 {
-    size_t *i = &n_passed[band];
+    do
+        t->last_fact[band]++;
+    while (t->fact_bands[t->last_fact[band]] >> band & 1);
+    row->first_band = row->fact ? row->first_band : row->band;
+    row->band = band;
+    row->fact = t->last_fact[band];
+    w->last_fact = (uint32_t)max_u64(w->last_fact, row->fact);
+}
+
+/* A row that has been taken has no area yet, but the search in its band has passed it. */
+static bool is_free(const struct table *t, size_t index)
+{
+    return t->rows[index].area == 0 && index >= t->n_passed[t->rows[index].band];
+}
+
+uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band)
+{
+    size_t *i = &t->n_passed[band], *any = &t->n_passed_any;
 
     while (*i < w->n_rows && (t->rows[*i].area || t->rows[*i].band != band))
         ++*i;
+    while (*any < w->n_rows && !is_free(t, *any))
+        ++*any;
+    if (*i == w->n_rows && *any < w->n_rows && w->level >= LEVEL_ANY_BAND) {
+        change_band(w, t, &t->rows[*any], band);
+        return wire_ring_n_shared(w) + (uint32_t)*any;
+    }
     if (*i == w->n_rows && w->n_partitions == LIMIT_PARTITIONS_MAX)
         return 0;
     if (*i == w->n_rows) {
@@ -83,11 +114,19 @@ uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band,
     return wire_ring_n_shared(w) + (uint32_t)(*i)++;
 }
 
+void table_set_row(struct wire_row *to, struct wire_row from)
+{
+    from.band = to->band;
+    from.fact = to->fact;
+    from.first_band = to->first_band;
+    *to = from;
+}
+
 void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition)
 {
     struct wire_row *row = &t->rows[partition - wire_ring_n_shared(w)];
 
-    *row = (struct wire_row){.band = row->band};
+    table_set_row(row, (struct wire_row){0});
     t->fence[partition]++;
     t->primary[partition] = 0;
     for (size_t at = (size_t)partition * w->n_slots; at < (partition + 1ull) * w->n_slots; at++) {

@@ -18,6 +18,7 @@ static bool tags_are_sound(const struct wire_ring *ring, const struct wire_membe
 static bool row_is_sound(const struct wire_ring *ring, const struct wire_row *row)
 {
     return row->band < ORDER_BANDS && (row->area == 0 || row->area < ring->next_area) &&
+           row->fact <= ring->last_fact && row->first_band < ORDER_BANDS &&
            row->n_replicas <= LIMIT_REPLICAS_MAX && row->waits_for <= ring->epoch &&
            (row->tag.len == 0 || wire_tag_is_valid(row->tag));
 }
@@ -75,14 +76,33 @@ static bool partition_map_match_bounds(const struct wire_ring *ring)
     return true;
 }
 
+/* No two rows write one fact (floor_facts.h). */
+static bool facts_are_sound(const struct wire_ring *ring)
+{
+    for (uint32_t band = 0; band < (ring->last_fact ? ORDER_BANDS : 0); band++) {
+        bool is_used[LIMIT_PARTITIONS_MAX] = {0};
+
+        for (const struct wire_row *r = ring->rows; r < ring->rows + ring->n_rows; r++) {
+            if (r->band != band || r->fact == 0)
+                continue;
+            if (is_used[r->fact])
+                return false;
+            is_used[r->fact] = true;
+        }
+    }
+    return ring->last_fact == 0 || ring->level >= LEVEL_ANY_BAND;
+}
+
 bool partition_map_are_sound(const struct wire_ring *ring)
 {
     for (size_t i = 0; i < ring->n_members; i++)
         if (!tags_are_sound(ring, &ring->members[i]))
             return false;
+    if (ring->last_fact > ring->n_rows)
+        return false;
     if (ring->n_rows + ring->n_bounds == 0)
         return maps_are_sound(ring);
     return ring->level >= LEVEL_PARTITIONS && ring->n_bounds <= LIMIT_BOUNDS_MAX &&
            ring->next_area <= 1u << ORDER_AREA_BITS && maps_are_sound(ring) &&
-           partition_map_match_bounds(ring);
+           partition_map_match_bounds(ring) && facts_are_sound(ring);
 }

@@ -16,11 +16,12 @@
  * that had missed the last moves. Such a ring may also have an older access value, in which dropped
  * users and revoked keys would be valid again.
  *
- * The row of a bucket's own partition keeps its band. While it holds the same keys in the same area
- * it is compared like any partition. Otherwise it was split, merged, dropped or opened: then its
- * fence version and its incarnations are higher, and its area is new, or the one that all its keys
- * had. A recovered ring must neither undo a split, nor bring back a dropped area, nor pass for the
- * drop of a partition that it has never heard of.
+ * The row of a bucket's own partition changes its band only for a fact of the new band
+ * (floor_facts.h). While it holds the same keys in the same area, under the same fact, it is
+ * compared like any partition. Otherwise it was split, merged, dropped or opened: then its fence
+ * version and its incarnations are higher, and its area is new, or the one that all its keys had. A
+ * recovered ring must neither undo a split, nor bring back a dropped area, nor pass for the drop of
+ * a partition that it has never heard of.
  */
 #include "server/core/ring/ring.h"
 
@@ -115,7 +116,17 @@ static bool holds_the_same(const struct ring *held, const struct ring *next, uin
 {
     struct store_range a = ring_range(held, partition), b = ring_range(next, partition);
 
-    return slice_equal(a.low, b.low) && slice_equal(a.high, b.high);
+    return slice_equal(a.low, b.low) && slice_equal(a.high, b.high) &&
+           ring_row(held, partition)->fact == ring_row(next, partition)->fact;
+}
+
+/* True if the fact that is named after the row still belongs to the same band, and is not written
+ * again once the row has left it. */
+static bool keeps_first_fact(const struct wire_row *before, const struct wire_row *after)
+{
+    if (before->fact)
+        return after->fact && after->first_band == before->first_band;
+    return (after->fact ? after->first_band : after->band) == before->band;
 }
 
 /* True if the fence version has risen by changes of the row, and not just by recoveries. */
@@ -165,7 +176,7 @@ static const char *row_fault(const struct ring *held, const struct ring *next, u
     const struct wire_row *row = ring_row(next, partition);
     bool is_known = a->n_rows > 0 && partition < a->n_partitions;
 
-    if (is_known && ring_row(held, partition)->band != row->band)
+    if (is_known && !keeps_first_fact(ring_row(held, partition), row))
         return "a partition has moved to another band";
     if (is_known && holds_the_same(held, next, partition))
         return partition_fault(held, partition, next, partition);
@@ -194,6 +205,8 @@ static const char *table_fault(const struct ring *held, const struct ring *next)
         return "it has fewer partitions";
     if (n_shared != n_before && a->n_rows > 0)
         return "it gives other numbers to the partitions of buckets";
+    if (b->last_fact < a->last_fact)
+        return "it lacks facts of partitions: was it recovered from an older ring?";
     if (b->next_area < a->next_area)
         return "its next area goes backward";
     for (uint32_t p = 0; !fault && p < b->n_partitions; p++)

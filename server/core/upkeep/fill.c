@@ -622,7 +622,7 @@ uint64_t fill_bands_landing(const struct worker *w)
         const struct fill *f = w->fills->n_landing[p] > 0 ? fill_of(w, p) : NULL;
 
         if (w->fills->n_landing[p] > 0 && (!f || f->stage == FILL_STAGE_WIPE))
-            bands |= split_handoff_band_bit(w, p);
+            bands |= floor_row_bands(w, p);
     }
     return bands;
 }

@@ -52,10 +52,17 @@ struct floor *floor_of(const struct worker *w, uint32_t partition)
     return f && f->incarnation ? f : NULL;
 }
 
+uint64_t floor_row_bands(const struct worker *w, uint32_t partition)
+{
+    return partition < w->floors->n ? floor_at(w->floors, partition)->bands : 0;
+}
+
 uint64_t floors_legacy_high(const struct worker *w)
 {
     uint64_t high = 0;
 
+    for (const struct floor *f = w->floors->left; f < w->floors->left + ORDER_BANDS; f++)
+        high = f->promised.high > high ? f->promised.high : high;
     for (uint32_t p = w->floors->n_shared; p < w->floors->n; p++) {
         const struct floor *f = floor_at(w->floors, p);
 
@@ -177,7 +184,7 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
         return;
     before = *f;
     fl->n_due -= wants_to_close(f) + f->purge + (f->handoff != SPLIT_HANDOFF_OVER);
-    *f = (struct floor){.incarnation = incarnation, .fresh = true};
+    *f = (struct floor){.incarnation = incarnation, .fresh = true, .bands = before.bands};
     if (partition >= fl->n_shared) /* also without a slot: parked puts point at this floor */
         inherit(f, before.opened, before.promised, before.kept);
     if (partition >= fl->n_shared)
@@ -186,6 +193,32 @@ static void enter(struct worker *w, uint32_t partition, uint64_t incarnation)
      * change. */
     if (incarnation)
         f->entered = prng_next(&w->prng);
+}
+
+/* The row leaves its legacy to its old band. In the new one it must not count as durable, because a
+ * start would not find it there. The opened floor stays, since parked puts point at it. */
+static void leave_fact(struct worker *w, uint32_t partition)
+{
+    struct floor *f = floor_at(w->floors, partition);
+    struct floor *left = &w->floors->left[ring_row(w->ring, partition)->band];
+
+    enter(w, partition, 0);
+    inherit(left, f->opened, f->promised, f->kept);
+    left->feed = kept_floor_max(left->feed, f->legacy);
+    f->promised = f->written = f->kept = (struct promise){0};
+    f->legacy = (struct kept_floor){0};
+}
+
+/* w->ring is still the ring before, or NULL. */
+static void follow_bands(struct worker *w, const struct ring *ring)
+{
+    for (uint32_t p = w->floors->n_shared; p < ring_wire(ring)->n_partitions; p++) {
+        if (w->ring && ring_wire(w->ring)->n_rows > p - w->floors->n_shared &&
+            floor_fact_number(w->ring, p) != floor_fact_number(ring, p))
+            leave_fact(w, p);
+        if (ring_owner(ring, p, w->n_workers) == w->index)
+            floor_at(w->floors, p)->bands |= (uint64_t)1 << ring_row(ring, p)->band;
+    }
 }
 
 static void want_purge(struct worker *w, struct floor *f, uint8_t n_looks)
@@ -259,6 +292,10 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
     struct floor *f = fact->partition < w->floors->n ? floor_at(w->floors, fact->partition) : NULL;
     bool is_ours = f && f->fresh && f->incarnation && f->incarnation == fact->incarnation;
 
+    if (fact->partition == FLOOR_FACT_OF_BAND) {
+        inherit(&w->floors->left[fact->band], fact->opened, fact->promise, fact->promise);
+        w->floors->left[fact->band].feed = fact->legacy;
+    }
     if (f && fact->partition >= w->floors->n_shared)
         f->legacy = kept_floor_max(f->legacy, kept_floor_max(fact->legacy, fact->feed));
     if (is_ours || (f && fact->partition >= w->floors->n_shared && (f->fresh || !f->incarnation)))
@@ -277,8 +314,9 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
 static void pass_legacy(struct worker *w, const struct ring *ring)
 {
     struct floors *fl = w->floors;
-    struct floor legacy[ORDER_BANDS] = {0};
+    struct floor legacy[ORDER_BANDS];
 
+    memcpy(legacy, fl->left, sizeof legacy);
     for (uint32_t p = fl->n_shared; p < ring_wire(ring)->n_partitions; p++) {
         const struct floor *f = floor_at(fl, p);
         struct kept_floor *kept = &legacy[ring_row(ring, p)->band].feed;
@@ -294,6 +332,8 @@ static void pass_legacy(struct worker *w, const struct ring *ring)
         if (!f->fresh || !f->incarnation || f->noted)
             continue;
         inherit(f, band->opened, band->promised, band->kept);
+        if (row->fact) /* another row may have left a kept floor in this fact */
+            f->legacy = kept_floor_max(f->legacy, fl->left[row->band].feed);
         if (row->cut_epoch == row->open_epoch || ring_home(ring, p, w->node).stay != STAY_READY)
             continue;
         f->feed = band->feed;
@@ -321,6 +361,7 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 
     if (grow(w, ring_wire(ring)) < 0)
         return -ERR_NO_MEMORY;
+    follow_bands(w, ring);
     for (uint32_t p = 0; p < fl->n; p++)
         enter(w, p,
               p < n && ring_owner(ring, p, w->n_workers) == w->index
@@ -365,7 +406,8 @@ static struct store_op *write_fact(struct worker *w, uint32_t partition, uint64_
     e = worker_emit(out, EFFECT_STORE);
     e->u.store = (struct store_op){.type = STORE_OP_META, .cookie = cookie};
     e->u.store.value = slice_of(bytes->data, len);
-    e->u.store.name = floor_fact_name(partition, (char *)bytes->data + len);
+    e->u.store.name =
+        floor_fact_name(floor_fact_number(w->ring, partition), (char *)bytes->data + len);
     return &e->u.store;
 }
 

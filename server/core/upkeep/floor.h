@@ -32,11 +32,12 @@
  * The records of a bucket with its own partitions (proto/order_key.h) change their row by splits
  * and merges, but never their band. The *legacy* of a band is the highest opened floor and promise
  * that a slot of this node has had in any of its rows. Each new slot there starts from it, born or
- * filled, so a row's fact never falls. A start finds the legacy in the facts of the band's rows,
- * whatever their incarnations. Too high a promise costs an election, and too high an opened floor a
- * new stamp. A closed floor does not pass on: a neighbour's would call live records deleted. The
- * highest kept floor passes on to a slot that is born with records. One in a new area has lost
- * nothing, and a filled one takes that of its sources.
+ * filled, so a row's fact never falls. A start finds the legacy in the facts of the band, whatever
+ * their incarnations, and also if their rows have since moved to other bands. Too high a promise
+ * costs an election, and too high an opened floor a new stamp. A closed floor does not pass on: a
+ * neighbour's would call live records deleted. The highest kept floor passes on to a slot that is
+ * born with records. One in a new area has lost nothing, and a filled one takes that of its
+ * sources.
  *
  * A worker has the floors of the partitions that it owns. Private to server/core, except for the
  * facts (floor_facts.h).
@@ -85,6 +86,7 @@ struct floor {
     /* The kept floor, in the stages of the closed one: durable; to be written; being written. */
     struct kept_floor feed, feed_closing, feed_writing;
     struct kept_floor legacy; /* the highest durable one of earlier slots in this row */
+    uint64_t bands;           /* a bit for each band in which this worker has owned the row */
     uint64_t settled;         /* an hlc, from a settling round; use floor_settled */
     uint64_t fed;            /* an hlc: the slot holds no record of a feed that was stamped later */
     uint64_t begun_ms;       /* wall clock when the slot or its feed began here */
@@ -102,6 +104,8 @@ struct floors {
     bool purging;         /* the store is purging one partition */
     uint32_t next;        /* partition that is looked at first, so that none waits for ever */
     uint64_t n_dropped;   /* buckets that the last ring has dropped */
+    /* By band: the part of its legacy that rows have left behind. `feed` has the kept floor. */
+    struct floor left[ORDER_BANDS];
     uint64_t bands_landing; /* a bit for each band for which split_handoff_is_landing may be true */
     struct bucket_ids feeds; /* the buckets with a feed, a range for each */
     uint32_t feed_ranges[2 * LIMIT_BUCKETS_MAX];
@@ -120,6 +124,9 @@ int floors_recv_ring(struct worker *w, const struct ring *ring, const struct flo
 /* The floors of our slot; NULL if this worker does not own the partition, or the node has no
  * slot. */
 struct floor *floor_of(const struct worker *w, uint32_t partition);
+/* A bit for each band in which this worker has owned the row since the start, so that it may have
+ * left work unfinished there. 0 on the shared ring. */
+uint64_t floor_row_bands(const struct worker *w, uint32_t partition);
 /* The latest strong stamp that a slot of this worker has taken in any row, also one that has ended
  * or was there before a restart. */
 uint64_t floors_legacy_high(const struct worker *w);

@@ -481,7 +481,7 @@ uint64_t heal_bands_landing(const struct worker *w)
 
     for (const struct heal *h = w->heals->list; h < w->heals->list + HEAL_MAX; h++)
         if (h->stage == HEAL_MERGE && !still_holds(w, h))
-            bands |= split_handoff_band_bit(w, h->partition);
+            bands |= floor_row_bands(w, h->partition);
     return bands;
 }
 

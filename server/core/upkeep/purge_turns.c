@@ -395,7 +395,7 @@ static bool take_shape(struct worker *w, uint32_t n)
     return true;
 }
 
-/* Gives each new partition a turn at a random time within an age. False: no memory. */
+/* False: no memory. */
 static bool add_turns(struct worker *w, uint32_t n)
 {
     struct purge *pu = w->purge;
@@ -405,12 +405,25 @@ static bool add_turns(struct worker *w, uint32_t n)
         return false;
     pu->turns = turns;
     for (; pu->n < n; pu->n++)
-        turns[pu->n] =
-            (struct purge_turn){.due_ms = ring_owner(w->ring, pu->n, w->n_workers) == w->index
-                                              ? w->now_ms + prng_below(&w->prng, pu->age_ms)
-                                              : UINT64_MAX};
+        turns[pu->n] = (struct purge_turn){.due_ms = UINT64_MAX};
     pu->look_ms = w->now_ms;
     return true;
+}
+
+/* Gives a turn, at a random time within an age, to each partition that this worker has come to own:
+ * it is new, or has changed its band. */
+static void follow_owners(struct worker *w)
+{
+    struct purge *pu = w->purge;
+
+    for (uint32_t p = 0; p < pu->n; p++) {
+        if (ring_owner(w->ring, p, w->n_workers) != w->index) {
+            pu->turns[p] = (struct purge_turn){.due_ms = UINT64_MAX};
+        } else if (pu->turns[p].due_ms == UINT64_MAX) {
+            pu->turns[p].due_ms = w->now_ms + prng_below(&w->prng, pu->age_ms);
+            pu->look_ms = w->now_ms;
+        }
+    }
 }
 
 int purge_recv_ring(struct worker *w)
@@ -419,14 +432,15 @@ int purge_recv_ring(struct worker *w)
     const struct wire_ring *ring = ring_wire(w->ring);
     uint32_t n_shared = wire_ring_n_shared(ring);
     bool afresh = pu->n_shared != n_shared || pu->n > ring->n_partitions;
+    bool grows = afresh || pu->n != ring->n_partitions;
 
     if (pu->age_ms == 0)
         return 0;
-    if (afresh || pu->n != ring->n_partitions) {
-        if ((afresh && !take_shape(w, n_shared)) || !add_turns(w, ring->n_partitions))
-            return -ERR_NO_MEMORY;
+    if ((afresh && !take_shape(w, n_shared)) || (grows && !add_turns(w, ring->n_partitions)))
+        return -ERR_NO_MEMORY;
+    follow_owners(w);
+    if (grows)
         purge_room_changed(w);
-    }
     begin_pass(w, true);
     purge_note_due(w);
     return 0;

@@ -6,7 +6,7 @@
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/purge.h"
 
-uint64_t split_handoff_band_bit(const struct worker *w, uint32_t partition)
+static uint64_t band_bit(const struct worker *w, uint32_t partition)
 {
     const struct wire_row *row =
         partition < ring_wire(w->ring)->n_partitions ? ring_row(w->ring, partition) : NULL;
@@ -18,7 +18,7 @@ uint64_t split_handoff_ended_bit(const struct worker *w, uint32_t partition, uin
 {
     const struct floor *f = floor_of(w, partition);
 
-    return f && f->incarnation == incarnation ? 0 : split_handoff_band_bit(w, partition);
+    return f && f->incarnation == incarnation ? 0 : floor_row_bands(w, partition);
 }
 
 /* ---- rings --------------------------------------------------------------------------------- */
@@ -28,7 +28,7 @@ static uint64_t held_incarnation(const struct worker *w, const struct ring *held
                                  uint32_t partition)
 {
     if (!held || partition >= ring_wire(held)->n_partitions ||
-        ring_owner(w->ring, partition, w->n_workers) != w->index)
+        ring_owner(held, partition, w->n_workers) != w->index)
         return 0;
     return ring_home(held, partition, w->node).incarnation;
 }
@@ -52,7 +52,7 @@ void split_handoff_recv_ring(struct worker *w, const struct ring *held)
         const struct floor *f = floor_of(w, p);
 
         if (f && f->handoff != SPLIT_HANDOFF_OVER && f->incarnation != held_incarnation(w, held, p))
-            antientropy_slot_born(w, p, (behind & split_handoff_band_bit(w, p)) != 0);
+            antientropy_slot_born(w, p, (behind & band_bit(w, p)) != 0);
     }
     w->floors->bands_landing |= ended;
     if (ended)
@@ -63,7 +63,7 @@ void split_handoff_recv_ring(struct worker *w, const struct ring *held)
 
 bool split_handoff_is_landing(struct worker *w, uint32_t partition)
 {
-    uint64_t *bands = &w->floors->bands_landing, bit = split_handoff_band_bit(w, partition);
+    uint64_t *bands = &w->floors->bands_landing, bit = band_bit(w, partition);
 
     if (*bands & bit)
         *bands &= replica_bands_landing(w) | antientropy_bands_landing(w) | heal_bands_landing(w) |

@@ -56,9 +56,7 @@ uint64_t replica_bands_landing(const struct worker *w);
 uint64_t antientropy_bands_landing(const struct worker *w);
 uint64_t heal_bands_landing(const struct worker *w);
 uint64_t fill_bands_landing(const struct worker *w);
-/* The bit of the partition's band; 0 on the shared ring. */
-uint64_t split_handoff_band_bit(const struct worker *w, uint32_t partition);
-/* The same, but 0 if that incarnation is still our slot, or the one that we fill. */
+/* floor_row_bands, but 0 if that incarnation is still our slot, or the one that we fill. */
 uint64_t split_handoff_ended_bit(const struct worker *w, uint32_t partition, uint64_t incarnation);
 
 #endif

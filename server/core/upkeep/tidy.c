@@ -64,6 +64,8 @@ void tidy_recv_ring(struct worker *w, const struct ring *held)
 
     if (afresh || t->n != ring->n_partitions)
         grow(t, ring, afresh);
+    if (afresh && ring->last_fact)
+        tidy_note_bands(w);
     for (uint32_t p = 0; p < t->n; p++) {
         if (p >= t->n_shared)
             tidy_note_row(w, afresh ? NULL : held, p);
@@ -145,7 +147,7 @@ static void choose(struct worker *w, struct effects *out)
     t->look_ms = UINT64_MAX;
     for (uint32_t p = t->n_shared; p < t->n; p++)
         if (t->due_ms[p] && t->due_ms[p] <= w->now_ms) {
-            t->bands_due |= (uint64_t)1 << ring_row(w->ring, p)->band;
+            t->bands_due |= floor_row_bands(w, p);
             t->due_ms[p] = 0;
         }
     if (t->bands_due && t->sweep_ms <= w->now_ms) {

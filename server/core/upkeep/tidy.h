@@ -75,6 +75,8 @@ static inline uint64_t tidy_deadline_ms(const struct worker *w)
 void tidy_move(struct tidy *t, enum tidy_stage to);
 /* Notes what a new ring means for a row of this worker. held: the ring before, or NULL. */
 void tidy_note_row(struct worker *w, const struct ring *held, uint32_t partition);
+/* After a start: all bands of this worker are due, since one may have records but no row left. */
+void tidy_note_bands(struct worker *w);
 /* Begins the sweep of the next band that is due. There is one. */
 void tidy_sweep(struct worker *w, struct effects *out);
 /* Goes on in the stages SEEK and FOUND. */

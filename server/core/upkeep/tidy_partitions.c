@@ -49,19 +49,26 @@ void tidy_note_row(struct worker *w, const struct ring *held, uint32_t partition
     const struct wire_row *row = ring_row(w->ring, partition);
     struct tidy *t = w->tidy;
 
-    if (ring_owner(w->ring, partition, w->n_workers) != w->index)
+    if (held && (partition >= ring_wire(held)->n_partitions || !ring_bound(held, partition)))
+        return;
+    if (ring_owner(held ? held : w->ring, partition, w->n_workers) != w->index)
         return;
     if (!held) {
         t->bands_due |= bit_of(row->band);
         t->bands_unseen |= bit_of(row->band);
         return;
     }
-    if (partition >= ring_wire(held)->n_partitions || !ring_bound(held, partition))
-        return;
     if (ring_home(held, partition, w->node).stay != STAY_NONE)
         note_pieces(w, held, partition, w->now_ms + TIDY_GRACE_MS);
     else if (t->due_ms[partition])
         note_pieces(w, held, partition, t->due_ms[partition]);
+}
+
+void tidy_note_bands(struct worker *w)
+{
+    for (uint32_t band = 0; band < ORDER_BANDS; band++)
+        if (token_worker(order_band_last(band), w->n_workers) == w->index)
+            w->tidy->bands_due |= bit_of(band);
 }
 
 uint32_t tidy_n_left(const struct worker *w)

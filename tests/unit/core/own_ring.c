@@ -2,6 +2,7 @@
 #include "tests/unit/core/own_ring.h"
 
 #include "proto/level.h"
+#include "server/core/placement/partitions_impl.h"
 #include "server/core/ring/buckets.h"
 #include "tests/unit/test.h"
 
@@ -164,7 +165,7 @@ void own_ring_drop(struct ring **ring, uint32_t partition)
     assert_non_null(bound);
     begin(&d, *ring, 0);
     d.bounds[bound - ring_wire(*ring)->bounds].partition = 0;
-    *row_of(&d, partition) = (struct wire_row){.band = row_of(&d, partition)->band};
+    table_set_row(row_of(&d, partition), (struct wire_row){0});
     seat(&d, partition, 0);
     end(&d, ring);
 }
@@ -191,7 +192,9 @@ uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low)
 /* Gives the row new slots where those of `like` lie, under a fence version above `fence`. */
 static void bear_again(struct draft *d, uint32_t partition, uint32_t like, uint32_t fence)
 {
-    *row_of(d, partition) = *row_of(d, like);
+    if (row_of(d, partition)->fact == 0)
+        row_of(d, partition)->band = row_of(d, like)->band;
+    table_set_row(row_of(d, partition), *row_of(d, like));
     row_of(d, partition)->cut_epoch = d->wire.epoch;
     d->fence[partition] = fence + 1;
     for (size_t s = 0, n = d->wire.n_slots; s < n; s++) {
@@ -234,6 +237,19 @@ uint32_t own_ring_split_at(struct ring **ring, uint32_t bucket, struct slice at)
     return right;
 }
 
+uint32_t own_ring_split_freely(struct ring **ring, uint32_t bucket, const char *at)
+{
+    struct wire_bound bound = {.bucket = bucket, .low = slice_str(at)};
+    struct draft d;
+    struct partitions_edit e = {.ring = &d.wire, .arena = &d.arena};
+
+    begin(&d, *ring, 0);
+    d.wire.level = LEVEL_ANY_BAND;
+    assert_int_equal(partitions_split(&e, &bound, 1), 0);
+    end(&d, ring);
+    return ring_locate(*ring, &(struct key){.bucket = bucket, .partition = bound.low}).partition;
+}
+
 uint32_t own_ring_merge_at(struct ring **ring, uint32_t bucket, struct slice at)
 {
     struct wire_bound *bound;
@@ -247,7 +263,7 @@ uint32_t own_ring_merge_at(struct ring **ring, uint32_t bucket, struct slice at)
     right = bound->partition;
     memmove(bound, bound + 1, (size_t)(d.bounds + --d.wire.n_bounds - bound) * sizeof *bound);
     bear_again(&d, left, left, higher_fence(&d, left, right));
-    *row_of(&d, right) = (struct wire_row){.band = row_of(&d, right)->band};
+    table_set_row(row_of(&d, right), (struct wire_row){0});
     seat(&d, right, 0);
     d.fence[right] = d.fence[left];
     end(&d, ring);

@@ -29,6 +29,8 @@ uint32_t own_ring_open(struct ring **ring, uint32_t bucket, const char *low);
 /* Cuts the partition in which `at` lies. The right half gets a free row of the band, or a new one,
  * and the next slot as its primary. Returns that partition. */
 uint32_t own_ring_split_at(struct ring **ring, uint32_t bucket, struct slice at);
+/* Raises the level, and splits as a node does: the right half may get a free row of any band. */
+uint32_t own_ring_split_freely(struct ring **ring, uint32_t bucket, const char *at);
 /* Removes the bound `at`, and frees the row that begins there. Returns the merged partition. */
 uint32_t own_ring_merge_at(struct ring **ring, uint32_t bucket, struct slice at);
 #define own_ring_split(ring, bucket, at) own_ring_split_at(ring, bucket, slice_str(at))

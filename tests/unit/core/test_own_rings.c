@@ -120,13 +120,35 @@ static struct wire_ring reopened(struct scene *s, struct wire_row rows[2])
     return wire;
 }
 
-static void a_row_keeps_its_band(void **state)
+static void a_row_changes_its_band_only_for_a_fact_there(void **state)
 {
     struct scene *s = *state;
     struct wire_row rows[2];
     struct wire_ring wire = reopened(s, rows);
 
     rows[0].band ^= 1;
+    cluster_set_ring(s->c, &wire);
+    assert_refused(s, "another band");
+}
+
+static void a_row_that_has_changed_its_band_remembers_the_first(void **state)
+{
+    struct scene *s = *state;
+    struct wire_row rows[2];
+    struct wire_ring wire;
+    struct ring *ring;
+
+    hold(s);
+    own_ring_drop(&s->c->ring, FIRST);
+    assert_int_equal(own_ring_split_freely(&s->c->ring, s->bucket, "t"), FIRST);
+    assert_follows(s);
+    wire = *ring_wire(s->held);
+    wire.epoch++;
+    wire.rows = memcpy(rows, wire.rows, sizeof rows);
+    rows[1].fact = rows[0].fact;
+    assert_int_equal(ring_new(&wire, NULL, NULL, &ring), -ERR_BAD_REQUEST);
+    rows[1].fact = 0;
+    rows[0].first_band ^= 1;
     cluster_set_ring(s->c, &wire);
     assert_refused(s, "another band");
 }
@@ -291,9 +313,10 @@ static void a_bucket_whose_node_is_down_makes_no_other_node_unready(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_row_that_has_changed_its_band_remembers_the_first),
         TEST(create_drop_and_open_follow_each_other),
         TEST(a_node_may_skip_the_rings_in_which_a_row_went_to_other_keys),
-        TEST(a_row_keeps_its_band),
+        TEST(a_row_changes_its_band_only_for_a_fact_there),
         TEST(a_row_in_a_new_area_has_a_higher_fence_version),
         TEST(an_area_is_not_used_again),
         TEST(a_row_in_a_new_area_has_new_slots),

@@ -2,6 +2,7 @@
  * that each ring may follow the one before. */
 #include "placing.h"
 
+#include "proto/level.h"
 #include "server/core/placement/partitions.h"
 
 static struct wire_change split_at(uint32_t bucket, const char *key)
@@ -85,6 +86,30 @@ static void a_freed_row_of_the_band_is_used_again_with_a_higher_fence_version(vo
         fence = ring_wire(rig.ring)->fence[Q + 1];
     }
     assert_int_equal(ring_wire(rig.ring)->n_rows, 2);
+}
+
+/* Two buckets take turns, so that one free row goes back and forth. */
+static void a_freed_row_serves_any_band_from_level_6_on(void **state)
+{
+    uint32_t b = begin_whole(3);
+    uint32_t c = create_own(&rig, "c", BUCKET_LWW, (struct wire_layout){SCHEME_RANGE});
+
+    commit_sound(plan_of(split_at(b, "m")));
+    commit_sound(plan_of(edit(CHANGE_MERGE, b, NULL, NULL)));
+    commit_sound(plan_of(split_at(c, "m")));
+    assert_int_equal(partition_of(c, "m"), Q + 3);
+    raise_level(&rig, LEVEL_ANY_BAND);
+    for (int i = 0; i < 4; i++) {
+        uint32_t bucket = i % 2 ? b : c;
+
+        commit_sound(plan_of(split_at(bucket, "t")));
+        assert_int_equal(partition_of(bucket, "t"), Q + 2);
+        assert_int_equal(ring_row(rig.ring, Q + 2)->band,
+                         ring_row(rig.ring, partition_of(bucket, "a"))->band);
+        commit_sound(plan_of(edit(CHANGE_MERGE, bucket, bucket == c ? "m" : NULL, NULL)));
+    }
+    assert_int_equal(ring_wire(rig.ring)->n_rows, 4);
+    assert_int_equal(ring_wire(rig.ring)->last_fact, 1);
 }
 
 static void a_pin_of_some_keys_moves_only_those(void **state)
@@ -225,6 +250,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_split_is_one_ring_with_new_slots_on_the_same_members, end),
         cmocka_unit_test_teardown(a_split_and_a_merge_need_no_holder_to_be_up, end),
+        cmocka_unit_test_teardown(a_freed_row_serves_any_band_from_level_6_on, end),
         cmocka_unit_test_teardown(a_freed_row_of_the_band_is_used_again_with_a_higher_fence_version,
                                   end),
         cmocka_unit_test_teardown(a_pin_of_some_keys_moves_only_those, end),

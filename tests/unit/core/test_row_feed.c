@@ -1,4 +1,5 @@
 /* test_row_feed: the floors of feeds in rows: which rows settle, and what a born slot inherits. */
+#include "proto/level.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
 #include "tests/unit/core/row_scene.h"
@@ -157,9 +158,51 @@ static void a_row_in_a_new_area_keeps_everything_and_passes_the_legacy_on(void *
     cluster_free(s.c);
 }
 
+/* Gives one of the two rows a new area in the band of the first, and that fact there. */
+static void open_with_fact(struct row_scene *s, uint32_t index, uint32_t fact)
+{
+    struct wire_row rows[2], *row = &rows[index];
+    struct draft d;
+
+    draft_begin(s->c, 0, &d);
+    d.wire.rows = memcpy(rows, d.wire.rows, sizeof rows);
+    d.wire.level = LEVEL_ANY_BAND;
+    d.wire.last_fact = 2;
+    d.wire.next_incarnation += CLUSTER_NODES * d.wire.epoch;
+    row->first_band = row->fact ? row->first_band : row->band;
+    row->band = rows[0].band;
+    row->fact = fact;
+    row->area = d.wire.next_area++;
+    row->open_epoch = row->cut_epoch = d.wire.epoch;
+    for (uint32_t slot = 0; slot < CLUSTER_NODES; slot++)
+        set_slot(&d, s->p + index, slot, slot, SLOT_READY, d.wire.next_incarnation++);
+    draft_decide(s->c, &d);
+    publish(s);
+}
+
+static void a_row_keeps_the_kept_floor_that_another_has_left_in_its_fact(void **state)
+{
+    struct wire_peer open = {.type = PEER_PURGE, .u.purge = {.step = PURGE_OPEN, .floor = {300}}};
+    struct row_scene s;
+
+    begin(&s, BUCKET_LWW, 0);
+    open_with_fact(&s, 0, 1);
+    raise_kept(&s, s.p, 100, 200);
+    open_with_fact(&s, 0, 2);
+    open_with_fact(&s, 1, 1);
+    cluster_ask(s.c, s.p + 1, 0, &open);
+    assert_int_equal(s.c->hand.error, 0);
+    cluster_restart(s.c, 0);
+    own_ring_split(&s.c->ring, s.bucket, MIDDLE);
+    publish(&s);
+    assert_kept(&s, s.p, 100, 200);
+    cluster_free(s.c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_row_keeps_the_kept_floor_that_another_has_left_in_its_fact),
         cmocka_unit_test(only_the_rows_of_the_bucket_settle),
         cmocka_unit_test(born_slots_settle_at_once_although_one_hears_of_it_late),
         cmocka_unit_test(rounds_fail_no_strong_write_and_an_idle_row_elects_nobody),

@@ -63,7 +63,9 @@ static void assert_inherits(struct row_scene *s, uint32_t partition, uint64_t op
                             struct promise promised)
 {
     const struct floor *f = floor_of(s->c->workers[0], partition);
-    struct floor_fact fact = {.partition = partition, .incarnation = f->incarnation};
+    struct floor_fact fact = {.partition = partition,
+                              .number = floor_fact_number(s->c->ring, partition),
+                              .incarnation = f->incarnation};
 
     assert_int_equal(f->opened.hlc, opened);
     assert_int_equal(f->closed.hlc, 0);
@@ -124,6 +126,40 @@ static void the_legacy_of_a_freed_row_outlives_skipped_rings(void **state)
         assert_inherits(&s, s.p, 2000, promised);
         assert_inherits(&s, right + 1, 2000, promised);
         assert_int_equal(floor_of(s.c->workers[0], s.p + 1)->opened.hlc, 0); /* another band */
+        cluster_free(s.c);
+    }
+}
+
+/* The row goes to the other band, and on its second turn back again. The node never sees it free,
+ * so the merged slot has only what the row has left behind. */
+static void a_row_that_changes_its_band_leaves_its_legacy_behind(void **state)
+{
+    for (uint32_t restarts = 0; restarts < 2; restarts++) {
+        struct row_scene s;
+        struct promise promised;
+        uint32_t row;
+
+        row_init(&s, NULL, BUCKET_STRONG, 3);
+        row = split(&s);
+        publish(&s);
+        row_set(&s, RIGHT, "v");
+        raise_floors(&s, row, 2000);
+        promised = floor_of(s.c->workers[0], row)->promised;
+        own_ring_merge(&s.c->ring, s.bucket, MIDDLE);
+        assert_int_equal(own_ring_split_freely(&s.c->ring, s.bucket, "u"), row);
+        if (restarts)
+            cluster_restart(s.c, 0);
+        publish(&s);
+        assert_inherits(&s, s.p, 2000, promised);
+        assert_int_equal(floor_of(s.c->workers[0], row)->kept.term, 0);
+
+        raise_floors(&s, row, 3000);
+        own_ring_merge(&s.c->ring, s.bucket, "u");
+        assert_int_equal(own_ring_split_freely(&s.c->ring, s.bucket, MIDDLE), row);
+        if (restarts)
+            cluster_restart(s.c, 0);
+        publish(&s);
+        assert_inherits(&s, s.p + 1, 3000, (struct promise){0});
         cluster_free(s.c);
     }
 }
@@ -587,6 +623,28 @@ static void a_dropped_part_is_wiped_between_its_neighbours(void **state)
     }
 }
 
+static void a_dropped_row_is_wiped_although_it_has_left_its_band(void **state)
+{
+    for (uint32_t restarts = 0; restarts < 2; restarts++) {
+        struct row_scene s;
+        struct ring *before;
+
+        row_init(&s, NULL, BUCKET_LWW, 3);
+        row_load(&s, 1, N);
+        before = ring_ref(s.c->ring);
+        own_ring_drop(&s.c->ring, s.p);
+        assert_int_equal(own_ring_split_freely(&s.c->ring, s.bucket, "u"), s.p);
+        if (restarts)
+            cluster_restart(s.c, 0);
+        else
+            cluster_publish(s.c, 0);
+        cluster_pass(s.c, 2000);
+        assert_int_equal(row_count(&s, 0, ring_range(before, s.p)), 0);
+        ring_unref(before);
+        cluster_free(s.c);
+    }
+}
+
 /* The next ring has slot 1 of the partition on node 2. */
 static void give_away(struct row_scene *s, uint32_t partition)
 {
@@ -672,6 +730,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_halves_inherit_all_but_the_closed_floor),
         cmocka_unit_test(the_legacy_of_a_freed_row_outlives_skipped_rings),
+        cmocka_unit_test(a_row_that_changes_its_band_leaves_its_legacy_behind),
+        cmocka_unit_test(a_dropped_row_is_wiped_although_it_has_left_its_band),
         cmocka_unit_test(splits_do_not_drive_stamps_ahead),
         cmocka_unit_test(the_floor_of_an_ended_slot_stays_in_force),
         cmocka_unit_test(a_fill_starts_from_the_legacy),
