@@ -6,6 +6,7 @@
 #ifndef QUOIT_PROTO_LEVEL_H
 #define QUOIT_PROTO_LEVEL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define LEVEL_FIRST 1u
@@ -45,5 +46,13 @@
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);
+
+/* True if a request to raise a cluster to `wanted` succeeds without a change. A script that asks for
+ * level 5 must keep working when new clusters start higher. Asking for less than 5 on a cluster
+ * above it is refused, as it was when those levels were released. */
+static inline bool level_is_reached(uint32_t cluster, uint32_t wanted)
+{
+    return cluster == wanted || (cluster > wanted && wanted >= LEVEL_PARTITIONS);
+}
 
 #endif

@@ -14,6 +14,7 @@
 
 #include "client/command/cli.h"
 #include "client/command/confirm.h"
+#include "proto/level.h"
 #include "proto/text/text.h"
 
 #define NAME_BYTES 36 /* a name on the screen, with its NUL; longer ones are cut */
@@ -277,7 +278,7 @@ static int raise_level(struct upgrade *u)
     struct text why = refusal(u);
     int code;
 
-    if (u->wanted == u->told.level)
+    if (level_is_reached(u->told.level, u->wanted))
         return show_done(u, "already");
     if (*why.s) {
         if (json)
@@ -347,8 +348,8 @@ const struct verb verb_admin_upgrade = {
              "LEVEL, raises the cluster to that level. After that, older versions refuse to\n"
              "start on these data directories, and the only way back is to restore a backup.",
     .examples = "  quoit admin upgrade                 each node's levels, and what to do next\n"
-                "  quoit admin upgrade 2               show the effects, confirm, raise\n"
-                "  quoit admin upgrade 2 --yes         for scripts\n",
+                "  quoit admin upgrade 6               show the effects, confirm, raise\n"
+                "  quoit admin upgrade 6 --yes         for scripts\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),

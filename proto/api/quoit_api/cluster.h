@@ -240,9 +240,9 @@ struct quoit_upgrade {
     size_t n_nodes;
 };
 
-/* Raises the cluster to `level`; 0 only asks for the levels. Raising to the current level succeeds.
- * *told is written on success, before the callback runs, so it must stay valid until then; it may
- * be NULL.
+/* Raises the cluster to `level`; 0 only asks for the levels. Raising to the current level succeeds,
+ * and so does asking for an earlier one from 5 on. *told is written on success, before the callback
+ * runs, so it must stay valid until then; it may be NULL.
  *
  * -QUOIT_ERR_REFUSED, -QUOIT_ERR_LEVEL, -QUOIT_ERR_NO_QUORUM, -QUOIT_ERR_DEADLINE: the level is
  * unchanged, and the text says why. Some nodes may have prepared for the new level all the same,

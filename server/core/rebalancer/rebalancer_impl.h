@@ -290,8 +290,8 @@ int access_order_judge(struct rebalancer *r);
 /* ---- rebalancer_level.c */
 /* Starts an ORDER_LEVEL. Returns 0, or -ERR_LEVEL with a sentence in order.why. */
 int level_begin(struct rebalancer *r);
-/* Returns 0 if the served ring has the ordered level, -ERR_NOT_YET if its level is lower. With a
- * sentence in order.why: -ERR_LEVEL if its level is higher; -ERR_REFUSED if this node is not a
+/* Returns 0 if level_is_reached for the served ring, -ERR_NOT_YET if its level is lower. With a
+ * sentence in order.why: -ERR_LEVEL if it is too high; -ERR_REFUSED if this node is not a
  * member, because the members would ignore its requests. */
 int level_judge(struct rebalancer *r);
 /* True if all members of the served ring have marked their directories. */

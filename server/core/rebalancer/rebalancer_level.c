@@ -128,13 +128,13 @@ int level_judge(struct rebalancer *r)
 {
     uint32_t level = ring_wire(r->ring)->level;
 
+    if (level_is_reached(level, r->order.value))
+        return 0;
     if (level > r->order.value) {
         snprintf(r->order.why, sizeof(r->order.why),
                  "the cluster's level is %u, and is never lowered", level);
         return -ERR_LEVEL;
     }
-    if (level == r->order.value)
-        return 0;
     if (ring_member_of(r->ring, &r->self) >= 0)
         return -ERR_NOT_YET;
     snprintf(r->order.why, sizeof(r->order.why),

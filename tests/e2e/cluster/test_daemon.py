@@ -41,6 +41,7 @@ PEER = importlib.import_module("peer_pb2")
 BAD_REQUEST, UNSUPPORTED, OVERLOADED, TOO_MANY_CONNECTIONS = 2, 3, 9, 10
 NO_QUORUM, NOT_READY, SHUTTING_DOWN, IO = 13, 19, 20, 24
 WRONG_CLUSTER, STALE_BOOT, SLOW, LEVEL = 21, 22, 31, 36
+LEVEL_MAX = 6  # of the daemon
 CANDIDATES_MAX = 64  # LIMIT_CANDIDATES_MAX
 LINE = re.compile(r'time=\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z level=(error|warn|info|debug) '
                   r'msg="quoitd: [^"]+"( [a-z_]+=("([^"\\]|\\.)*"|[^ "]+))*')
@@ -964,7 +965,7 @@ def strangers_at_the_peer_address():
 def hello(node, **fields):
     """Says hello at the peer address; the answer's (error, hello)."""
     known = dict(protocol=2, link=PEER.LINK_WORKER, node_id=os.urandom(16), boot=1, name=b"x",
-                 n_workers=1, software=b"test", level_least=1, level_most=5)
+                 n_workers=1, software=b"test", level_least=1, level_most=LEVEL_MAX)
     known.update(fields)
     with node.peer() as s:
         s.settimeout(10)
@@ -1005,7 +1006,8 @@ def hellos_are_checked():
         equal(hello(one, cluster_id=ours)[0], WRONG_CLUSTER, "no member")
         equal(hello(one, cluster_id=ours, node_id=member, protocol=1)[0], UNSUPPORTED)
         equal(hello(one, cluster_id=ours, node_id=member, link=0)[0], UNSUPPORTED)
-        later = dict(cluster_id=ours, node_id=member, level_least=6, level_most=7)
+        later = dict(cluster_id=ours, node_id=member, level_least=LEVEL_MAX + 1,
+                     level_most=LEVEL_MAX + 2)
         equal(hello(one, boot=identity["boot"], start=start, **later)[0], LEVEL)
         equal(hello(one, boot=identity["boot"] - 1, **later)[0], STALE_BOOT, "looked at first")
         equal(hello(one, cluster_id=ours, node_id=bytes.fromhex(own["node_id"]),
@@ -1038,7 +1040,7 @@ def a_copy_of_an_earlier_version_says_nothing_about_the_node():
             template = {**member, "cluster_id": b""}
             equal(hello(one, boot=identity["boot"] + 1, **template)[0], UNSUPPORTED)
             equal(software(), before)
-            equal([n.most for n in c.call(upgrade={}).nodes], [5, 5])
+            equal([n.most for n in c.call(upgrade={}).nodes], [LEVEL_MAX] * 2)
             equal(hello(one, boot=identity["boot"] + 1, **member)[0], UNSUPPORTED)
             check(b"earlier" in software(), "the node itself")
         for node in cluster.nodes:
@@ -1089,7 +1091,7 @@ def a_ping_is_answered_after_a_later_link_has_closed():
         ours = bytes.fromhex(json.loads((node.data / "quoit.json").read_text())["cluster_id"])
         greeting = PEER.Message(hello=PEER.Hello(
             protocol=2, link=PEER.LINK_CONTROL, node_id=os.urandom(16), boot=1, start=1, name=b"x",
-            n_workers=1, level_least=1, level_most=5, cluster_id=ours, candidate=True))
+            n_workers=1, level_least=1, level_most=LEVEL_MAX, cluster_id=ours, candidate=True))
         for sock in kept, later:
             sock.sendall(frame(greeting.SerializeToString()))
             equal(peer_frame(sock).error, 0)
@@ -1133,7 +1135,7 @@ def a_peer_with_fewer_workers_than_before():
                 protocol=2, link=PEER.LINK_WORKER, node_id=bytes.fromhex(identity["node_id"]),
                 cluster_id=bytes.fromhex(identity["cluster_id"]), boot=identity["boot"] + 1,
                 start=1, name=b"n2", n_workers=n_workers, software=b"test",
-                level_least=1, level_most=5)).SerializeToString()))
+                level_least=1, level_most=LEVEL_MAX)).SerializeToString()))
 
         control = []
         with socket.create_server(("127.0.0.1", cluster.ports[1])) as server:

@@ -703,6 +703,14 @@ def a_level_that_cannot_be_had_is_refused_before_the_question():
     equal(levels.raises, [])
 
 
+def a_script_that_asks_for_level_5_works_on_a_newer_cluster():
+    levels = Levels(level=6, n1=(1, 6, ""))
+    with levels.node() as node:
+        equal(quoit(node, "upgrade", "5", "--yes").stdout, "The cluster is at level 6 already.\n")
+        has(quoit(node, "upgrade", "4", "--yes", ok=SAFETY).stderr, "never lowered")
+    equal(levels.raises, [])
+
+
 def a_raise_that_fails_says_how_things_are():
     cases = [
         (REFUSED, b"n3 has not answered: start it, or remove it first", SAFETY,
@@ -828,6 +836,7 @@ TESTS = [a_plan_is_shown_and_changes_nothing, a_plan_says_which_job_it_replaces,
          a_job_is_shown_and_ordered, the_cluster_may_be_away_while_a_job_is_watched,
          the_levels_are_told_with_what_to_do_next, a_level_is_raised_after_a_yes,
          a_script_raises_a_level_once, a_level_that_cannot_be_had_is_refused_before_the_question,
+         a_script_that_asks_for_level_5_works_on_a_newer_cluster,
          a_raise_that_fails_says_how_things_are, a_raise_is_never_sent_twice,
          a_node_of_the_first_version_has_no_levels, names_of_nodes_stay_text,
          the_json_is_what_the_page_says]

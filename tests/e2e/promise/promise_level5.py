@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import rig
-from harness import START_S, check, equal, timed, wait_until
+from harness import START_S, check, equal, has, timed, wait_until
 from promise_dataset import PREFIXES, Dataset, Records, identify, parse, replay, same_records
 from promise_names import nothing_lost
 from promise_secure import Secure
@@ -60,6 +60,37 @@ def data_of_every_scheme_opens_whole_and_goes_back(p: Any) -> None:
         dataset.advance()
         restart_all(cluster, p.new)
         dataset.check()
+
+
+def level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out(p: Any) -> None:
+    """Today's command asks for what level 6 adds. If that reached the ring or a directory, the
+    release could not start again."""
+    def levels() -> tuple[int, int]:
+        told = json.loads(cluster.run("admin upgrade -o json"))
+        return told["level"], told["possible"]
+
+    with Secure(p, p.old.quoitd) as cluster:
+        restart_all(cluster, p.new)
+        with command_of(p.new, cluster):
+            wait_until("all nodes know level 6", lambda: levels()[1] >= 6)
+            equal(levels()[0], 5, "level after the upgrade")
+            cluster.administer("""admin bucket create moved --by hash --parts 2
+                                  put -b moved key value
+                                  admin bucket copy moved retired --by range --switch --yes""")
+        restart_all(cluster, p.old)
+        equal((levels()[0], cluster.run("get -b moved key")), (5, "value"))
+        restart_all(cluster, p.new)
+        wait_until("all nodes know level 6", lambda: levels()[1] >= 6)
+        finish_upgrade(p, cluster)
+        cluster.stop([2])
+        cluster.quoitd, logged = p.old.quoitd, len(cluster.log(2))
+        cluster.start([2])
+        equal(cluster.processes[2].wait(START_S), 1, "exit code of the release")
+        has(cluster.log(2)[logged:], "another version")
+        cluster.quoitd = p.new.quoitd
+        cluster.start([2])
+        cluster.wait_healthy()
+        equal(cluster.run("get -b moved key -c all"), "value")
 
 
 def replicas_agree(cluster: Secure) -> bool:

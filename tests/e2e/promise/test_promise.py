@@ -748,6 +748,7 @@ BY_LEVEL = {
         secure.a_backup_of_its_cluster_is_restored_but_for_the_passwords, *FROM_LEVEL_4],
     5: [level5.a_rolling_upgrade_and_the_way_back_fail_no_request,
         level5.data_of_every_scheme_opens_whole_and_goes_back,
+        level5.level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out,
         level5.a_mixed_cluster_forms_quorums_repairs_and_moves,
         open_transactions_end_atomically_after_the_upgrade_and_the_way_back,
         level5.watch_tokens_resume_after_the_upgrade_and_the_way_back,

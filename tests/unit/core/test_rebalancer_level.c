@@ -2,6 +2,8 @@
  * says so; some are away or too old, and some have disks that refuse. */
 #include "job_rig.h"
 
+#include "proto/level.h"
+
 static struct rig rig;
 
 static uint32_t level(void)
@@ -94,6 +96,19 @@ static void a_level_is_never_lowered_and_none_is_raised_above_what_the_node_know
     order_level(&rig, 1, 1);
     ASSERT_DONE(1, -ERR_LEVEL);
     assert_string_equal(rig.nodes[1].why, "the cluster's level is 2, and is never lowered");
+    rig_deinit(&rig);
+}
+
+static void a_request_for_level_5_succeeds_above_it(void **state)
+{
+    (void)state;
+    rig_init(&rig, 3, 3);
+    raise_level(&rig, LEVEL_HEALING);
+    order_level(&rig, 1, LEVEL_PARTITIONS);
+    ASSERT_DONE(1, 0);
+    order_level(&rig, 1, LEVEL_ACCESS);
+    ASSERT_DONE(1, -ERR_LEVEL);
+    assert_int_equal(ring_wire(rig.ring)->level, LEVEL_HEALING);
     rig_deinit(&rig);
 }
 
@@ -258,6 +273,7 @@ int main(void)
         cmocka_unit_test(a_raise_that_fails_names_who_is_missing_and_the_next_one_goes_on),
         cmocka_unit_test(a_disk_that_refuses_the_mark_is_asked_again),
         cmocka_unit_test(a_level_is_never_lowered_and_none_is_raised_above_what_the_node_knows),
+        cmocka_unit_test(a_request_for_level_5_succeeds_above_it),
         cmocka_unit_test(who_became_a_member_meanwhile_is_asked_as_well),
         cmocka_unit_test(what_became_of_a_raise_is_told_or_said_to_be_unknown),
         cmocka_unit_test(all_of_a_hundred_members_are_asked_at_once),
