@@ -405,6 +405,7 @@ def a_node_that_is_killed_is_told_as_down(c):
     has(run.stdout, "`all` fails there (exit 8)")
     has(run.stdout, "WRONG n3 is down for")
     has(run.stdout, "TO DO start quoitd on n3")
+    has(run.stdout, "PENDING purging in 1024 partitions: this node stores")
     equal(run.stdout.count("quoit admin replace n3 NEW"), 1, "told once")
     walk_fields, names, seen = c.rows_walked
     walk_fields(status(n1), "")

@@ -59,11 +59,12 @@ class Small(rig.Cluster):
 class Relay:
     """Stands between a copy and n0. It holds back the first request that `is_held` is true of, and
     all behind it, until go_on(); or it swallows that one request and its repeats, if `loses`.
-    With `is_old`, the copy does not name its target to the node, like that of version 0.3."""
+    With `is_old`, the copy does not name its target to the node, like that of version 0.3. Its
+    pause has no time limit either, unless `has_limit`: a test may hold it for any time."""
 
-    def __init__(self, c, line, is_held, *more, loses=False, is_old=False):
+    def __init__(self, c, line, is_held, *more, loses=False, is_old=False, has_limit=False):
         self.node, self.is_held, self.loses = (c.host, c.clients[0]), is_held, loses
-        self.is_old = is_old
+        self.is_old, self.has_limit = is_old, has_limit
         self.has_held, self.goes_on, self.requests = threading.Event(), threading.Event(), []
         self.listener = socket.create_server((c.host, 0))
         self.is_ending = False
@@ -90,7 +91,10 @@ class Relay:
                 body = source.recv(struct.unpack(">I", header)[0], socket.MSG_WAITALL)
                 if source is node:
                     client.sendall(frame(body))
-                elif self.passes(PB.Request.FromString(body)):
+                elif self.passes(request := PB.Request.FromString(body)):
+                    if IS_PAUSE(request) and not self.has_limit:
+                        request.bucket.pause_limit_ms = 0
+                        body = request.SerializeToString()
                     node.sendall(frame(body.replace(b" copy ", b" .... ") if self.is_old else body))
 
     def passes(self, request):
@@ -547,6 +551,23 @@ def after_a_kill_at_any_step_one_command_mends_it(c):
     equal((c.bucket("done")["scheme"], c.count("done", "")), ("range", 1))
 
 
+def the_pause_of_a_killed_command_ends_by_itself(c):
+    c.create_small("orphan")
+    with Relay(c, "orphan orphan2 --by range --switch", in_pause(is_last_catch_up), has_limit=True):
+        pass
+    c.run("put -b orphan later v")
+    equal(c.bucket("orphan")["scheme"], "hash")
+    has(c.run("admin history"), "time limit")
+
+
+def a_command_that_outlasts_its_pause_tries_again_and_loses_no_write(c):
+    c.create_small("tardy")
+    with Relay(c, "tardy tardy2 --by range --switch", IS_SWITCH, has_limit=True) as copy:
+        c.run("put -b tardy late v")  # waits for the time limit
+        has(copy.ends(OK), "Resumed")
+    equal((c.bucket("tardy")["scheme"], c.run("get -b tardy late").strip()), ("range", "v"))
+
+
 def a_signal_in_the_pause_resumes_the_bucket(c):
     c.create_small("calm")
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
@@ -631,6 +652,8 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          a_copy_that_another_has_overtaken_writes_nothing_into_the_bucket_in_use,
          a_node_may_restart_and_miss_writes_before_the_pause,
          after_a_kill_at_any_step_one_command_mends_it, a_signal_in_the_pause_resumes_the_bucket,
+         the_pause_of_a_killed_command_ends_by_itself,
+         a_command_that_outlasts_its_pause_tries_again_and_loses_no_write,
          a_pause_that_another_has_ended_switches_nothing,
          a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch,
          rights_follow_the_name_and_hidden_records_refuse_a_copy,

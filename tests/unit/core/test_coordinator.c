@@ -219,6 +219,39 @@ static void test_put_refused_by_most_and_stored_by_one_is_unknown(void **state)
     story_end(s);
 }
 
+static void test_put_beside_a_dead_node_fails_when_a_slot_is_full(void **state)
+{
+    struct story *s = warm();
+
+    story_down(s, 2);
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_stored(s, 2, 0, ACK);
+    s->lines[0] = '\0';
+    story_answer_put(s, 1, ERR_NO_SPACE, ACK);
+    story_expect(s, "reply 7 UNKNOWN_OUTCOME\n");
+    assert_string_equal(s->why, "too few replicas have space for the write. Full: n1. Down: n2");
+    story_end(s);
+}
+
+static void test_put_beside_a_dead_node_is_not_sent_if_a_node_is_known_to_be_full(void **state)
+{
+    struct story *s = warm();
+
+    story_down(s, 2);
+    story_step(s,
+               &(struct event){.type = EVENT_NODE_FULL, .u.node_full = {.node = 1, .full = true}});
+    s->lines[0] = '\0';
+    story_put(s, 7, LEVEL_QUORUM, "v");
+    story_expect(s, "reply 7 NO_SPACE\n");
+    assert_non_null(strstr(s->why, "Full: n1. Down: n2"));
+    story_del(s, 8, LEVEL_QUORUM);
+    story_stored(s, 2, 0, ACK);
+    s->lines[0] = '\0';
+    story_answer_put(s, 1, 0, ACK);
+    assert_non_null(strstr(s->lines, "reply 8 ok"));
+    story_end(s);
+}
+
 static void test_put_overloaded_slot_is_asked_again(void **state)
 {
     struct story *s = warm();
@@ -1594,6 +1627,8 @@ int main(void)
         cmocka_unit_test(test_put_refused_after_it_was_sent_again_is_unknown),
         cmocka_unit_test(test_put_refused_by_a_node_that_was_down_meanwhile_is_unknown),
         cmocka_unit_test(test_put_refused_by_most_and_stored_by_one_is_unknown),
+        cmocka_unit_test(test_put_beside_a_dead_node_fails_when_a_slot_is_full),
+        cmocka_unit_test(test_put_beside_a_dead_node_is_not_sent_if_a_node_is_known_to_be_full),
         cmocka_unit_test(test_put_overloaded_slot_is_asked_again),
         cmocka_unit_test(test_put_superseded_is_stamped_above_as_state),
         cmocka_unit_test(test_put_that_a_majority_has_stored_keeps_its_stamp),

@@ -2,7 +2,9 @@
  * The rig checks in each ring that no slot is born, or begins to move, where it does not fit. */
 #include "placing.h"
 
+#include "proto/level.h"
 #include "server/core/membership/cluster_limit_usage.h"
+#include "server/core/membership/pending_work.h"
 #include "server/core/placement/choose_replicas.h"
 
 static struct wire_change pin(uint32_t bucket, const char *to, uint32_t replicas)
@@ -463,6 +465,90 @@ static void a_wait_is_a_problem_while_a_member_is_down(void **state)
     assert_has(status(), "b x .. was opened, and refuses writes until n3 has confirmed");
 }
 
+/* The status's sentences about pending work, on a node with 1,000 tombstones. */
+static const char *pending_work(void)
+{
+    const struct wire_ring *w = ring_wire(rig.ring);
+    struct wire_member_status members[N] = {0};
+    struct wire_status_result s = {.members = members, .n_members = w->n_members};
+
+    for (size_t i = 0; i < w->n_members; i++)
+        members[i].state = rig.nodes[w->members[i].id.b[0]].down ? MEMBER_DOWN : MEMBER_ALIVE;
+    assert_int_equal(
+        pending_work_list(w, (struct pending_tombstones){1000, 48 << 10}, &rig.arena, &s), 0);
+    text[0] = '\0';
+    for (size_t i = 0; i < s.n_pending; i++)
+        test_note(text, sizeof(text), "%s; ", s.pending[i].data);
+    return text;
+}
+
+static void status_names_the_work_that_waits_for_a_member(void **state)
+{
+    begin(3);
+    create_three("b", BUCKET_LWW);
+    assert_string_equal(pending_work(), "");
+    set_up(&rig, 3, false);
+    assert_has(pending_work(), "below level 6, also opening periods");
+    set_up(&rig, 3, true);
+    raise_level(&rig, LEVEL_HEALING);
+    set_up(&rig, 3, false);
+    assert_string_equal(pending_work(),
+                        "purging in 67 partitions: this node stores 1000 tombstones, at least "
+                        "48.0 KiB; automatic merges and moves of 3 partitions, which may stay "
+                        "small, or off their cold nodes; cutovers and raising the level need all "
+                        "nodes; ");
+}
+
+/* A bucket on n1 to n3, which have the tag us. n4 to n6 have the tag eu. */
+static uint32_t begin_in_us(void)
+{
+    static const struct slice us = {(const uint8_t *)"us", 2};
+
+    begin(6);
+    tag_all("456");
+    for (uint32_t n = 1; n <= 3; n++)
+        commit_sound(plan_of((struct wire_change){
+            .kind = CHANGE_TAG, .node = rig.members[n].name, .tags = &us, .n_tags = 1}));
+    return create_own(&rig, "b", BUCKET_LWW, (struct wire_layout){SCHEME_RANGE, .tag = us});
+}
+
+static void pins_are_pending_until_the_member_is_back(void **state)
+{
+    uint32_t b = begin_in_us();
+    struct wire_change second = edit(CHANGE_PIN, b, "n", NULL);
+    struct plan plan;
+
+    set_up(&rig, 3, false);
+    assert_has(refusal_of(plan_of(pin(b, "eu", 0))), "n3 is down");
+    set_up(&rig, 3, true);
+    raise_level(&rig, LEVEL_HEALING);
+    set_up(&rig, 3, false);
+    plan = plan_of(pin(b, "eu", 0));
+    assert_has(plan.pending, "n3 is down, so 3 of 3 slots stay where they are");
+    commit_sound(plan);
+    pass(&rig, 10000);
+    assert_int_equal(n_begun(&rig), 0);
+    assert_has(pending_work(), "job 1: 3 slots cannot move yet");
+    second.tag = eu;
+    assert_int_equal(plan_of(second).n_pending, 6); /* it keeps the moves of the first */
+    commit_sound(plan_of(second));
+    set_up(&rig, 3, true);
+    finish_job(&rig);
+    assert_string_equal(holders(partition_of(b, "h")), "456");
+    assert_string_equal(holders(partition_of(b, "x")), "456");
+}
+
+static void only_a_pin_of_a_partition_with_a_quorum_may_be_pending(void **state)
+{
+    uint32_t b = begin_in_us();
+
+    raise_level(&rig, LEVEL_HEALING);
+    set_up(&rig, 3, false);
+    assert_has(refusal_of(plan_for(add(&rig, 7))), "n3 is down");
+    set_up(&rig, 2, false);
+    assert_has(refusal_of(plan_of(pin(b, "eu", 0))), "has no majority of replicas");
+}
+
 static void tags_are_kept_in_order_and_once(void **state)
 {
     const struct slice tags[] = {slice_str("ssd"), eu, slice_str("a"), eu};
@@ -561,6 +647,9 @@ int main(void)
         cmocka_unit_test_teardown(a_lost_partition_must_be_dropped_before_its_node_is_removed, end),
         cmocka_unit_test_teardown(the_loss_of_a_majority_of_pinned_replicas_names_the_drop, end),
         cmocka_unit_test_teardown(a_wait_is_a_problem_while_a_member_is_down, end),
+        cmocka_unit_test_teardown(status_names_the_work_that_waits_for_a_member, end),
+        cmocka_unit_test_teardown(pins_are_pending_until_the_member_is_back, end),
+        cmocka_unit_test_teardown(only_a_pin_of_a_partition_with_a_quorum_may_be_pending, end),
         cmocka_unit_test_teardown(tags_are_kept_in_order_and_once, end),
         cmocka_unit_test_teardown(whatever_replaces_what_all_slots_fit_in_the_end, end),
     };

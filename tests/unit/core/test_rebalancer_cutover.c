@@ -282,6 +282,89 @@ static void closed_keys_make_a_resume_need_all_members(void **state)
     assert_refused(step(BUCKET_RESUME, old, 0, 0), "removed: n3");
 }
 
+/* ---- the time limit ------------------------------------------------------------------------ */
+
+#define PAUSE_MS 5000u
+
+/* Returns the epoch of the pause. */
+static uint64_t pause_with_limit(uint32_t from, uint32_t to)
+{
+    struct wire_bucket_request asked = {.order = BUCKET_PAUSE,
+                                        .bucket = {.id = from, .name = slice_str("any")},
+                                        .copy = to,
+                                        .pause_limit_ms = PAUSE_MS};
+
+    assert_int_equal(order_bucket_at_1(&rig, asked), 0);
+    return bucket(from).pause.epoch;
+}
+
+static void a_pause_ends_at_its_limit_and_then_allows_no_switch(void **state)
+{
+    uint64_t pause;
+
+    raise_level(&rig, LEVEL_TIMED_PAUSE);
+    pause = pause_with_limit(old, copy);
+    pass(&rig, PAUSE_MS - 200);
+    assert_int_equal(pause_with_limit(old, copy), pause);
+    create("c"); /* neither a repeat nor another ring extends it */
+    rig.ahead_ms += DAY_MS;
+    pass(&rig, 100);
+    assert_int_equal(bucket(old).pause.epoch, pause);
+    pass(&rig, 200);
+    assert_int_equal(bucket(old).pause.epoch, 0);
+    assert_refused(step(BUCKET_SWITCH, old, copy, pause), "the pause has ended");
+    pause_with_limit(old, copy);
+    assert_refused(step(BUCKET_SWITCH, old, copy, pause), "the pause has ended");
+}
+
+static void each_pause_has_its_own_limit_and_outlives_the_driver(void **state)
+{
+    uint32_t third = create("c"), fourth = create("d");
+
+    raise_level(&rig, LEVEL_TIMED_PAUSE);
+    pause_with_limit(third, fourth);
+    pass(&rig, PAUSE_MS / 2);
+    pause_with_limit(old, copy);
+    set_up(&rig, 1, false);
+    pass(&rig, PAUSE_MS / 2 + 100);
+    assert_true(!bucket(third).pause.epoch && bucket(old).pause.epoch);
+    pass(&rig, PAUSE_MS / 2);
+    assert_false(bucket(old).pause.epoch);
+}
+
+static void a_caller_without_a_limit_gets_a_pause_that_lasts(void **state)
+{
+    raise_level(&rig, LEVEL_TIMED_PAUSE);
+    pause_with_limit(old, copy);
+    assert_int_equal(step(BUCKET_PAUSE, old, copy, 0), 0);
+    pass(&rig, 3 * PAUSE_MS);
+    assert_true(bucket(old).pause.is_reached);
+}
+
+static void level_5_ignores_the_limit(void **state)
+{
+    pause_with_limit(old, copy);
+    pass(&rig, 3 * PAUSE_MS);
+    assert_true(bucket(old).pause.is_reached && !bucket(old).pause.limit_ms);
+}
+
+static void after_the_exchange_the_limit_waits_for_a_majority_of_the_old_replicas(void **state)
+{
+    uint64_t pause;
+
+    raise_level(&rig, LEVEL_TIMED_PAUSE);
+    pause = pause_with_limit(old, copy);
+    rig.nodes[2].lags = rig.nodes[3].lags = true;
+    assert_int_equal(step(BUCKET_SWITCH, old, copy, pause), 0);
+    set_up(&rig, 3, false);
+    pass(&rig, 2 * PAUSE_MS);
+    assert_true(bucket(copy).pause.epoch);
+    rig.nodes[2].lags = false;
+    pass(&rig, 200);
+    assert_false(bucket(copy).pause.epoch || bucket(old).pause.epoch);
+    assert_int_equal(id_of("a"), copy);
+}
+
 /* ---- which buckets ------------------------------------------------------------------------- */
 
 static void what_cannot_be_switched_is_refused(void **state)
@@ -445,6 +528,11 @@ int main(void)
         TEST(a_resume_at_any_node_waits_for_a_majority_of_the_old_replicas),
         TEST(one_partition_without_a_majority_stops_a_resume),
         TEST(closed_keys_make_a_resume_need_all_members),
+        TEST(a_pause_ends_at_its_limit_and_then_allows_no_switch),
+        TEST(each_pause_has_its_own_limit_and_outlives_the_driver),
+        TEST(a_caller_without_a_limit_gets_a_pause_that_lasts),
+        TEST(level_5_ignores_the_limit),
+        TEST(after_the_exchange_the_limit_waits_for_a_majority_of_the_old_replicas),
         TEST(what_cannot_be_switched_is_refused),
         TEST(no_partition_of_a_paused_bucket_is_dropped),
         TEST(all_earlier_ids_lead_to_the_bucket_that_has_the_name),

@@ -1,6 +1,7 @@
 /* The steward and the periods of a time bucket. The rig's clocks begin on 2023-11-14. */
 #include "rounds.h"
 
+#include "proto/level.h"
 #include "server/core/ring/policies.h"
 
 #include "server/core/placement/periods.h"
@@ -216,6 +217,34 @@ static void a_period_goes_cold_also_if_new_ones_have_another_tag_by_then(void **
     assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, hdd));
 }
 
+/* New periods are pinned to n1 to n3, and the cold nodes are n4 to n6. n7 holds neither. */
+static void a_period_goes_cold_if_its_replicas_and_the_cold_nodes_are_up(void **state)
+{
+    const struct slice hot = slice_str("hot");
+
+    begin_rounds(7);
+    raise_level(&rig, LEVEL_HEALING);
+    for (uint32_t n = 1; n <= 3; n++)
+        commit_sound(plan_of((struct wire_change){
+            .kind = CHANGE_TAG, .node = rig.members[n].name, .tags = &hot, .n_tags = 1}));
+    tag_all("456");
+    assert_int_equal(
+        create_with((struct wire_layout){SCHEME_LIST, .tag = hot},
+                    (struct wire_policy){.every = PERIOD_DAY, .cold = eu, .cold_after_ms = 1}),
+        0);
+    set_up(&rig, 7, false);
+    set_up(&rig, 3, false);
+    pass_days(1);
+    assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, hot));
+    set_up(&rig, 6, false);
+    set_up(&rig, 3, true);
+    rounds(2);
+    assert_true(slice_equal(ring_row(rig.ring, day(-1))->tag, hot));
+    set_up(&rig, 6, true);
+    rounds(4);
+    assert_string_equal(holders(day(-1)), "456");
+}
+
 static void a_new_period_avoids_a_member_without_room(void **state)
 {
     begin_days(4, (struct wire_policy){0});
@@ -318,6 +347,8 @@ int main(void)
         cmocka_unit_test_teardown(a_period_that_an_operator_has_pinned_stays_warm, end),
         cmocka_unit_test_teardown(a_round_that_lacks_memory_for_all_deeds_does_some, end),
         cmocka_unit_test_teardown(a_period_goes_cold_also_if_new_ones_have_another_tag_by_then,
+                                  end),
+        cmocka_unit_test_teardown(a_period_goes_cold_if_its_replicas_and_the_cold_nodes_are_up,
                                   end),
         cmocka_unit_test_teardown(a_new_period_avoids_a_member_without_room, end),
         cmocka_unit_test_teardown(what_the_steward_will_undo_or_cannot_keep_gets_a_warning, end),

@@ -1,6 +1,7 @@
 /* The steward splits, spreads and merges a range bucket whose keys are "0000" to "9999". */
 #include "rounds.h"
 
+#include "proto/level.h"
 #include "server/core/ring/action_log.h"
 
 #include "server/core/register/register_recover.h"
@@ -129,6 +130,32 @@ static void nothing_is_merged_while_a_member_is_down(void **state)
     set_up(&rig, 3, false);
     assert_quiet();
     set_up(&rig, 3, true);
+    rounds(STEWARD_SMALL_ROUNDS + 2);
+    assert_int_equal(n_open(), 1);
+}
+
+/* A pin keeps the bucket off n4. */
+static void from_level_6_a_merge_waits_only_for_its_replicas(void **state)
+{
+    struct wire_change pin;
+
+    begin_bucket(4, 1);
+    tag_all("123");
+    pin = edit(CHANGE_PIN, the_bucket(), NULL, NULL);
+    pin.tag = eu;
+    carry_out(plan_of(pin));
+    data.bytes = 200;
+    rounds(2);
+    assert_int_equal(n_open(), 2);
+    data.bytes = 1;
+    set_up(&rig, 4, false);
+    assert_quiet();
+    set_up(&rig, 4, true);
+    raise_level(&rig, LEVEL_HEALING);
+    set_up(&rig, 3, false);
+    assert_quiet();
+    set_up(&rig, 3, true);
+    set_up(&rig, 4, false);
     rounds(STEWARD_SMALL_ROUNDS + 2);
     assert_int_equal(n_open(), 1);
 }
@@ -364,6 +391,7 @@ int main(void)
         cmocka_unit_test_teardown(partitions_that_are_busy_but_not_hot_are_spread, end),
         cmocka_unit_test_teardown(what_has_become_small_is_aligned_and_merged_after_a_while, end),
         cmocka_unit_test_teardown(nothing_is_merged_while_a_member_is_down, end),
+        cmocka_unit_test_teardown(from_level_6_a_merge_waits_only_for_its_replicas, end),
         cmocka_unit_test_teardown(a_bound_that_an_operator_has_named_stays, end),
         cmocka_unit_test_teardown(a_hot_interval_gets_two_primaries_and_two_sets_of_members, end),
         cmocka_unit_test_teardown(load_splits_nothing_if_no_other_member_could_take_a_half, end),
