@@ -47,9 +47,9 @@
 /* The highest level that this build knows. */
 uint32_t level_max(void);
 
-/* True if a request to raise a cluster to `wanted` succeeds without a change. A script that asks for
- * level 5 must keep working when new clusters start higher. Asking for less than 5 on a cluster
- * above it is refused, as it was when those levels were released. */
+/* True if a request to raise a cluster to `wanted` succeeds without a change. A script that asks
+ * for level 5 must keep working when new clusters start higher. Asking a higher cluster for less
+ * than 5 is refused, as in the releases that know level 5. */
 static inline bool level_is_reached(uint32_t cluster, uint32_t wanted)
 {
     return cluster == wanted || (cluster > wanted && wanted >= LEVEL_PARTITIONS);

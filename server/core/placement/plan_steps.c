@@ -231,8 +231,8 @@ static void count_step(struct plan_work *w, const struct plan_step *step)
         w->plan.shares[step->source].out++;
 }
 
-/* The steps of a partition run in order, so those behind a pending one are pending too. They are not
- * checked: the member is back by their turn. */
+/* The steps of a partition run in order, so those behind a pending one are pending too. They are
+ * not checked: the member is back by their turn. */
 static void go_through(struct plan_work *w)
 {
     bool is_pending[LIMIT_PARTITIONS_MAX] = {0};
