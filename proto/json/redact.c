@@ -12,7 +12,7 @@ static const char *const without_bounds[PROBLEM_LAST + 1] = {
     [PROBLEM_PIN_UNKEPT] = "partitions are pinned to a tag that too few nodes have",
     [PROBLEM_PIN_UNMET] =
         "partitions are stored on nodes that their pins exclude, and no job is moving them",
-    [PROBLEM_OPENING] = "partitions were opened, and accept no writes until all nodes know of it",
+    [PROBLEM_OPENING] = "partitions were dropped or opened, and wait for a node to confirm that",
     [PROBLEM_NO_PERIOD] = "a time bucket accepts no writes for the current period: it is not open",
     [PROBLEM_NEXT_PERIOD] = "the next period of a time bucket is not open",
     [PROBLEM_OVERDUE] = "periods of a time bucket are past their retention",

@@ -61,7 +61,7 @@ core_lib = static_library('core', [
   'strong/answer.c', 'strong/group_commit.c', 'strong/redis_commands.c', 'strong/key_table.c',
   'strong/leader.c', 'strong/quorum_read.c', 'strong/round.c', 'strong/route.c', 'strong/strong.c',
   'strong/leader_election.c', 'strong/evaluate.c', 'strong/lock_wait.c', 'strong/txn_steps.c',
-  'request/txn_quorum_read.c', 'record/txn_items.c',
+  'request/epoch_read.c', 'request/txn_quorum_read.c', 'record/txn_items.c',
   'txn/admit.c', 'txn/read_modify_write.c', 'txn/coordinator.c', 'txn/reply.c',
   'txn/intent_resolver.c',
   'txn/step.c', 'txn/sweeper.c',

@@ -17,6 +17,7 @@
 #include "server/core/request/background_read_repair.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/cutover_pause.h"
+#include "server/core/request/epoch_read.h"
 #include "server/core/request/op.h"
 #include "server/core/request/slow_trace.h"
 #include "server/core/ring/bucket_cutover.h"
@@ -58,13 +59,17 @@ static void recv_missed(struct worker *w, struct addr from, const struct wire_pe
     antientropy_missed_puts(w);
 }
 
-static void recv_notice(struct worker *w, struct addr from, const struct wire_peer *msg,
-                        struct effects *out)
+static void recv_notice(struct worker *w, struct addr from, uint32_t node,
+                        const struct wire_peer *msg, struct effects *out)
 {
     if (msg->type == PEER_MISSED)
         recv_missed(w, from, msg, out);
     else if (msg->type == PEER_PASS)
         fill_recv_pass(w, from, msg, out);
+    else if (msg->type == PEER_EPOCH_QUERY)
+        epoch_read_recv_query(w, from, msg, out);
+    else if (msg->type == PEER_EPOCH_REPORT)
+        epoch_read_recv_report(w, node, msg);
 }
 
 static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
@@ -131,7 +136,7 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
 
     worker_adopt_time(w, msg->hlc, out);
     if (peer_table[msg->type].role == PEER_IS_NOTICE)
-        recv_notice(w, from, msg, out);
+        recv_notice(w, from, node, msg, out);
     else if (peer_table[msg->type].role == PEER_IS_REPLY)
         recv_reply(w, from, node, msg, owner, out);
     else if (msg->type != PEER_LEAD && msg->type != PEER_JOURNAL)
@@ -346,6 +351,17 @@ static bool drain_strong(struct worker *w, struct effects *out)
     return w->settles->n_taken == n_settles;
 }
 
+/* The operations that it releases go on in another turn. */
+static bool drain_epoch_read(struct worker *w, struct effects *out)
+{
+    if (!epoch_read_is_wanted(w))
+        return true;
+    if (!worker_room(w, out))
+        return false;
+    epoch_read_go_on(w, out);
+    return list_empty(&w->expired);
+}
+
 static int drain(struct worker *w, struct effects *out)
 {
     return drain_timers(w, out) && drain_feed(w, out) && drain_index(w, out) &&
@@ -353,7 +369,8 @@ static int drain(struct worker *w, struct effects *out)
                    drain_sieving(w, out) && drain_sweep(w, out) && drain_stamping(w, out) &&
                    heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
                    fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_sweeper(w, out) && drain_strong(w, out) && list_empty(&w->gathered)
+                   drain_sweeper(w, out) && drain_strong(w, out) && drain_epoch_read(w, out) &&
+                   list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -682,6 +699,8 @@ uint64_t worker_deadline_ms(struct worker *w)
     }
     if (!list_empty(&w->sieving))
         at_ms = min_u64(at_ms, max_u64(query_filter_turn_ms(w), w->now_ms));
+    if (epoch_read_is_wanted(w))
+        at_ms = min_u64(at_ms, max_u64(w->epoch_read.ask_ms, w->now_ms));
     if (w->feed)
         at_ms = min_u64(at_ms, max_u64(feed_deadline_ms(w), w->now_ms));
     at_ms = min_u64(at_ms, max_u64(index_deadline_ms(w), w->now_ms));

@@ -72,6 +72,8 @@ struct worker *worker_new(const struct worker_config *config)
     list_init(&w->expired);
     list_init(&w->stamping);
     list_init(&w->gathered);
+    list_init(&w->epoch_read.waiting);
+    w->voted_epoch = config->voted_epoch;
     list_init(&w->gate);
     list_init(&w->resting);
     list_init(&w->sieving);

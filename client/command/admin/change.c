@@ -114,7 +114,7 @@ static int await_open(const struct change *c, uint64_t epoch)
             return CLI_OK;
         poll(NULL, 0, OPEN_LOOK_MS);
     }
-    report("%s is committed, but accepts no writes until every member has learned of it. `quoit "
+    report("%s is committed, but accepts no writes until other nodes have confirmed it. `quoit "
            "admin status` shows which members are pending.",
            c->asked.s);
     return interrupted() ? CLI_INTERRUPTED : CLI_PARTIAL;

@@ -84,7 +84,7 @@ static void print_waits(const struct quoit_map *map)
         screen_words("Moving", LABEL_COLUMNS, "to the nodes after ->: see `quoit admin history`");
     if (opens)
         screen_words("Opening", LABEL_COLUMNS,
-                     "such a partition accepts no writes until every member has learned of it");
+                     "such a partition accepts no writes until other nodes have confirmed it");
     if (map->unheard.n > 0)
         screen_words("Unheard", LABEL_COLUMNS, "no answer from %s: see `quoit admin status`",
                      names_show(map->unheard).s);

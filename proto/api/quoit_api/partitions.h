@@ -138,7 +138,7 @@ struct quoit_interval {
     uint32_t bucket;
     struct quoit_bytes low, high; /* `high` is outside; empty: the start, the end of the bucket */
     bool is_closed;               /* it has no partition: it reads as empty, and takes no put */
-    bool is_opening;              /* it takes no write until all members have heard of it */
+    bool is_opening;              /* it takes no write until other nodes have confirmed it */
     uint32_t partition;
     struct quoit_names nodes; /* that serve it, the primary first; in a map only */
     /* The rest is empty in a map without details, and so are the names of the nodes. */

@@ -1,5 +1,5 @@
-/* trouble_pins: status problems for violated pins, and for opened partitions that wait for a
- * member. See trouble.h.
+/* trouble_pins: status problems for violated pins, and for drops and opened partitions that wait
+ * for a member. See trouble.h.
  *
  * Each kind is reported once, with its first partition and a count of the others.
  */
@@ -7,10 +7,13 @@
 
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/drop_fence.h"
 
 #include <stdio.h>
 
@@ -73,12 +76,16 @@ static bool waits(const struct wire_ring *ring, uint32_t partition)
     return wire_ring_row(ring, partition) && wire_own_row(ring, partition)->waits_for;
 }
 
+static bool is_silent(const struct wire_member_status *m)
+{
+    return !verdict_is_up(m->state) || (m->load.flags & (LOAD_HANGS | LOAD_UNREACHED));
+}
+
 /* While all members are well, a wait lasts a few milliseconds, and is no problem. */
 const struct wire_member *trouble_find_silent(const struct wire_status_result *status)
 {
     for (size_t i = 0; i < status->n_members; i++)
-        if (!verdict_is_up(status->members[i].state) ||
-            (status->members[i].load.flags & (LOAD_HANGS | LOAD_UNREACHED)))
+        if (is_silent(&status->members[i]))
             return &status->members[i].member;
     return NULL;
 }
@@ -127,12 +134,69 @@ static void tell_waits(const struct wire_member *silent, struct words *w)
              "bring %s back; if it is permanently lost: quoit admin remove %s", name.s, name.s);
 }
 
+static void tell_drop(const struct wire_ring *ring, const struct wire_drop *d,
+                      const struct wire_member *silent, struct words *w)
+{
+    struct key_bounds_text name = key_bounds_show(silent->name);
+
+    if (d->name.len)
+        snprintf(w->text, sizeof(w->text),
+                 "the bucket %s was dropped, and its name cannot be reused until %s has confirmed "
+                 "that",
+                 key_bounds_show(d->name).s, name.s);
+    else if (buckets_find(ring, d->bucket) >= 0)
+        snprintf(w->text, sizeof(w->text),
+                 "%s was dropped, and refuses requests until %s has confirmed that",
+                 key_bounds_show_cut(ring, (struct cut){d->bucket, d->low, d->high}).s, name.s);
+    else
+        snprintf(w->text, sizeof(w->text),
+                 "new partitions refuse writes until %s has confirmed the upgrade", name.s);
+    snprintf(w->advice, sizeof(w->advice),
+             "bring %s back; if it is permanently lost and switched off: quoit admin remove %s",
+             name.s, name.s);
+}
+
+/* n: the number of such problems, of which `w` describes the first. Returns 1 or -ERR_NO_MEMORY. */
+static int keep(enum wire_problem_kind kind, struct words *w, uint32_t n, struct arena *arena,
+                struct wire_problem *ret)
+{
+    const char *text, *advice;
+
+    if (n > 1)
+        chars_append(w->text, sizeof(w->text), " (and %u more like it)", n - 1);
+    text = chars_keep(arena, slice_str(w->text));
+    advice = chars_keep(arena, slice_str(w->advice));
+    if (!text || !advice)
+        return -ERR_NO_MEMORY;
+    *ret =
+        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
+    return 1;
+}
+
+/* The drops that the members which are well cannot end. Returns as `tell`. */
+static int tell_drops(const struct wire_status_result *status, const struct wire_ring *ring,
+                      struct arena *arena, struct wire_problem *ret)
+{
+    bool is_well[LIMIT_MEMBERS_MAX] = {0};
+    struct words w;
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < status->n_members; i++)
+        is_well[i] = !is_silent(&status->members[i]);
+    for (size_t i = 0; i < ring->n_drops; i++) {
+        const struct wire_member *silent = drop_fence_blocker(ring, &ring->drops[i], is_well);
+
+        if (silent && n++ == 0)
+            tell_drop(ring, &ring->drops[i], silent, &w);
+    }
+    return n > 0 ? keep(PROBLEM_OPENING, &w, n, arena, ret) : 0;
+}
+
 /* Returns the number of problems that it has written to *ret, 0 or 1, or -ERR_NO_MEMORY. */
 static int tell(enum wire_problem_kind kind, bool (*is_so)(const struct wire_ring *, uint32_t),
                 const struct wire_ring *ring, const struct wire_member *silent, struct arena *arena,
                 struct wire_problem *ret)
 {
-    const char *text, *advice;
     uint32_t first = 0, n = 0;
     struct words w;
 
@@ -153,23 +217,19 @@ static int tell(enum wire_problem_kind kind, bool (*is_so)(const struct wire_rin
         tell_unmet(ring, first, &w);
     else
         tell_waits(silent, &w);
-    if (n > 1)
-        chars_append(w.text, sizeof(w.text), " (and %u more like it)", n - 1);
-    text = chars_keep(arena, slice_str(w.text));
-    advice = chars_keep(arena, slice_str(w.advice));
-    if (!text || !advice)
-        return -ERR_NO_MEMORY;
-    *ret =
-        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
-    return 1;
+    return keep(kind, &w, n, arena, ret);
 }
 
 int trouble_list_pins(const struct wire_status_result *status, const struct wire_ring *ring,
                       bool idle, struct arena *arena, struct wire_problem *out)
 {
     const struct wire_member *silent = trouble_find_silent(status);
-    int n = 0, r = silent ? tell(PROBLEM_OPENING, waits, ring, silent, arena, out) : 0;
+    int n = 0, r = 0;
 
+    if (silent)
+        r = ring->level >= LEVEL_DROP_FENCE
+                ? tell_drops(status, ring, arena, out)
+                : tell(PROBLEM_OPENING, waits, ring, silent, arena, out);
     if (r >= 0) {
         n += r;
         r = tell(PROBLEM_PIN_UNKEPT, partitions_pin_is_short, ring, NULL, arena, &out[n]);

@@ -6,11 +6,13 @@
 #include "server/core/placement/partitions_impl.h"
 
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/drop_fence.h"
 
 #include <stdio.h>
 
@@ -93,12 +95,22 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
     return table_end_steps(e);
 }
 
+static int fence_cut(struct partitions_edit *e, struct cut cut, struct slice name)
+{
+    if (e->ring->n_drops == LIMIT_DROPS_MAX)
+        return key_bounds_refuse(e->why, DROP_FENCE_FULL);
+    return drop_fence_begin(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}, name,
+                            e->arena);
+}
+
 int partitions_drop(struct partitions_edit *e, struct cut cut)
 {
     const struct bucket *b = cutover_bucket(e->ring, cut.bucket);
     int r =
         b && b->pause.epoch ? key_bounds_refuse(e->why, CUTOVER_BUSY) : partitions_cut_out(e, cut);
 
+    if (r >= 0)
+        r = fence_cut(e, cut, (struct slice){0});
     return r < 0 ? r : close_cut(e, cut, false);
 }
 
@@ -137,6 +149,19 @@ static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_i
     return w->n_rows++;
 }
 
+/* From level 6 on, a new row of the map waits only for the drops that it overlaps. */
+static void skip_wait(const struct wire_ring *w, struct key_bounds map, const struct wire_bound *b,
+                      struct wire_row *row)
+{
+    struct order_span keys = {b->low,
+                              wire_bounds_high(map.bounds, map.n, (size_t)(b - map.bounds))};
+
+    if (w->level < LEVEL_DROP_FENCE || drop_fence_delays(w, b->bucket, keys))
+        return;
+    row->waits_for = 0;
+    row->born_hlc = w->definitions[buckets_find(w, b->bucket)].dropped_hlc;
+}
+
 /* Gives each KEY_BOUNDS_NEW of the map a row, without slots. Behind a bound of the steward the area
  * goes on, as after a split, so that both sides can be merged. */
 static void take_rows(struct wire_ring *w, struct table *t, struct key_bounds map,
@@ -164,6 +189,7 @@ static void take_rows(struct wire_ring *w, struct table *t, struct key_bounds ma
         n_free -= beside && i < n_rows;
         like.area = beside ? wire_own_row(w, b[-1].partition)->area : w->next_area++;
         like.open_epoch = like.cut_epoch = w->epoch;
+        skip_wait(w, map, b, &like);
         table_set_row(&t->rows[i], like);
         n_in_band[t->rows[i].band]++;
         b->partition = wire_ring_n_shared(w) + (uint32_t)i;
@@ -400,8 +426,10 @@ static int drop_one(struct partitions_edit *e, uint32_t id)
 {
     struct bucket b = wire_ring_bucket(e->ring, (size_t)buckets_find(e->ring, id));
     struct wire_bucket_request order = {.order = BUCKET_DROP, .bucket.name = b.name};
-    int r = buckets_change(e->ring, &order, e->arena, &id);
+    int r = b.base ? 0 : fence_cut(e, (struct cut){.bucket = id}, b.name);
 
+    if (r == 0)
+        r = buckets_change(e->ring, &order, e->arena, &id);
     return r == 0 && bucket_is_own(id) ? close_cut(e, (struct cut){.bucket = id}, true) : r;
 }
 
@@ -595,6 +623,8 @@ uint64_t partitions_awaited(const struct wire_ring *ring)
 {
     uint64_t epoch = 0;
 
+    if (ring->level >= LEVEL_DROP_FENCE)
+        return drop_fence_awaited(ring);
     for (size_t i = 0; i < ring->n_rows; i++)
         epoch = max_u64(epoch, ring->rows[i].waits_for);
     return epoch;

@@ -7,6 +7,9 @@
  *
  *     free --create--> serving --drop--> free --open--> waiting --partitions_end_wait--> serving
  *
+ * From level 6 on an opened partition serves at once, unless its keys are still being dropped
+ * (../ring/drop_fence.h).
+ *
  * A newly created partition gets a new storage area, so no old data can appear in it, and is READY
  * at once on eligible members (choose_replicas.h). The results of a split or merge keep the area
  * and its records. A row of the table that is freed or reused gets a higher fence version.
@@ -35,7 +38,7 @@ int partitions_drop_bucket(struct partitions_edit *e, uint32_t id);
 
 /* Cuts the interval out, closes it, frees its rows and ends their steps. */
 int partitions_drop(struct partitions_edit *e, struct cut cut);
-/* Gives partitions to what is closed of the interval. They wait for the ring's epoch. Of `change`,
+/* Gives partitions to what is closed of the interval. They may have to wait. Of `change`,
  * tag, replicas and parts count. In a time bucket each period is opened by itself, and what
  * `change` leaves out is the policy's. */
 int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
@@ -75,9 +78,9 @@ int partitions_merge(struct partitions_edit *e);
 
 /* ---- waits and warnings -------------------------------------------------------------------- */
 
-/* The highest epoch that a row waits for; 0: none waits. */
+/* The highest epoch that a row or a drop waits for; 0: none waits. */
 uint64_t partitions_awaited(const struct wire_ring *ring);
-/* Ends the wait of the rows that wait for all->epoch or an earlier one. `all` holds the lowest
+/* At level 5: ends the wait of the rows that wait for all->epoch or an earlier one. `all` holds the lowest
  * epoch and the highest times that the members have reported. */
 int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *all);
 

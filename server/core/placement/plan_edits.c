@@ -11,14 +11,16 @@
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 
 struct edits {
     struct plan_work *w;
     struct partitions_edit e;
-    bool moves;     /* slots may now lie where they must not, or be too few */
-    bool is_shown;  /* plan.shown is set */
-    bool *is_named; /* [LIMIT_PARTITIONS_MAX] */
+    bool moves;                 /* slots may now lie where they must not, or be too few */
+    bool is_shown;              /* plan.shown is set */
+    bool *is_named;             /* [LIMIT_PARTITIONS_MAX] */
+    bool up[LIMIT_MEMBERS_MAX]; /* by member of the ring */
 };
 
 static int warn(struct edits *x, const char *text)
@@ -149,26 +151,69 @@ static int open_again(struct edits *x, struct cut cut, const struct wire_change 
     return warn(x, "these keys are open already, and stay as they are");
 }
 
-/* The new partitions would take no write until the member that is down has heard of them. */
+static void note_members_up(struct edits *x)
+{
+    const struct plan *plan = &x->w->plan;
+
+    for (size_t i = 0; i < plan->n_members; i++) {
+        int member = ring_member_of(x->w->in->ring, &plan->members[i].id);
+
+        if (member >= 0)
+            x->up[member] = plan->shares[i].up;
+    }
+}
+
+/* The name of a member that the drop cannot do without, and that is down; else empty. */
+static struct slice find_awaited(const struct edits *x, const struct wire_drop *drop)
+{
+    const struct wire_member *member = drop_fence_blocker(x->e.ring, drop, x->up);
+
+    return member ? member->name : (struct slice){0};
+}
+
+/* At level 5 the new partitions would take no write until a member that is down has heard of them.
+ * Later they wait only for drops. */
+static int check_can_write(struct edits *x, struct cut cut)
+{
+    const struct wire_ring *ring = x->e.ring;
+
+    for (size_t i = 0; i < ring->n_members && ring->level < LEVEL_DROP_FENCE; i++)
+        if (!x->up[i])
+            return key_bounds_refuse(
+                x->e.why,
+                "%s is down, and all members must know of a partition before it "
+                "accepts writes: start that node, or remove it first",
+                key_bounds_show(ring->members[i].name).s);
+    for (size_t i = 0; i < ring->n_drops; i++) {
+        const struct wire_drop *d = &ring->drops[i];
+
+        if (drop_fence_concerns(d, cut.bucket, (struct order_span){cut.low, cut.high}) &&
+            find_awaited(x, d).len)
+            return key_bounds_refuse(x->e.why,
+                                     "%s is down, and has yet to confirm %s: start that node, or "
+                                     "remove it first",
+                                     key_bounds_show(find_awaited(x, d)).s,
+                                     d->bucket ? "the drop of these keys" : "the upgrade");
+    }
+    return 0;
+}
+
 static int open_cut(struct edits *x, struct cut cut, const struct wire_change *change)
 {
     const struct plan *plan = &x->w->plan;
     uint32_t first_area = x->e.ring->next_area;
-    int r = partitions_open(&x->e, cut, change);
+    int r;
 
+    x->e.up = x->up;
+    r = partitions_open(&x->e, cut, change);
     if (r == 0)
         r = check_placed(x, cut, change);
     if (r == 0)
         r = index_edit_check(&x->e, cut.bucket);
     if (r < 0 || x->e.ring->next_area == first_area)
         return r < 0 ? r : open_again(x, cut, change);
-    for (size_t i = 0; i < plan->n_members; i++)
-        if (!plan->shares[i].up)
-            return key_bounds_refuse(
-                x->e.why,
-                "%s is down, and all members must know of a partition before it "
-                "accepts writes: start that node, or remove it first",
-                key_bounds_show(plan->members[i].name).s);
+    if (check_can_write(x, cut) < 0)
+        return -ERR_REFUSED;
     name(x, cut, first_area);
     if (change->tag.len || !has_tags(plan) || key_bounds_policy(x->e.ring, cut.bucket)->every)
         return 0;
@@ -182,6 +227,24 @@ static void show(struct edits *x)
     x->is_shown = true;
 }
 
+/* The drop is carried out all the same, because a node that holds the only replica of a partition
+ * cannot be removed before. */
+static int warn_of_fence(struct edits *x)
+{
+    const struct wire_ring *ring = x->e.ring;
+    struct slice node = {0};
+    char text[CUTS_WHY_BYTES] = "";
+
+    if (drop_fence_awaited(ring) == ring->epoch)
+        node = find_awaited(x, &ring->drops[ring->n_drops - 1]);
+    if (node.len)
+        key_bounds_refuse(text,
+                          "%s is down, so too few replicas can confirm the drop. These keys refuse "
+                          "requests until that node is back, or is removed",
+                          key_bounds_show(node).s);
+    return warn(x, text);
+}
+
 static int drop_cut(struct edits *x, struct cut cut)
 {
     int r = partitions_cut_out(&x->e, cut);
@@ -193,7 +256,8 @@ static int drop_cut(struct edits *x, struct cut cut)
     if (periods_would_reopen(key_bounds_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
         warn(x, "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
-    return partitions_drop(&x->e, cut);
+    r = partitions_drop(&x->e, cut);
+    return r < 0 ? r : warn_of_fence(x);
 }
 
 static int split_cut(struct edits *x, struct cut cut, const struct wire_change *change)
@@ -375,6 +439,22 @@ static int estimate_bytes(const struct edits *x)
     return 0;
 }
 
+/* Removing a member stands for its confirmation of a drop (../ring/drop_fence.h). */
+static int warn_of_removal(struct edits *x, const struct plan_change *change)
+{
+    const struct wire_ring *ring = x->e.ring;
+    char text[CUTS_WHY_BYTES] = "";
+
+    for (size_t i = 0; i < ring->n_drops && !text[0]; i++)
+        if (drop_fence_lists(&ring->drops[i], &change->id) && find_awaited(x, &ring->drops[i]).len)
+            key_bounds_refuse(
+                text,
+                "%s has not confirmed a drop, and could still serve the dropped keys: make sure "
+                "that it is off",
+                key_bounds_show(ring->members[ring_member_of(x->w->in->ring, &change->id)].name).s);
+    return warn(x, text);
+}
+
 int plan_edits(struct plan_work *w)
 {
     struct edits x = {.w = w,
@@ -382,6 +462,11 @@ int plan_edits(struct plan_work *w)
                       .moves = w->in->n_changes > 0};
     int r = 0;
 
+    note_members_up(&x);
+    for (size_t i = 0; i < w->in->n_changes && r == 0; i++)
+        if (w->in->changes[i].kind == PLAN_CHANGE_REMOVE ||
+            w->in->changes[i].kind == PLAN_CHANGE_REPLACE)
+            r = warn_of_removal(&x, &w->in->changes[i]);
     for (size_t i = 0; i < w->in->n_changes && r == 0; i++)
         if (w->in->changes[i].kind == PLAN_CHANGE_REPLACE)
             r = inherit_tags(&x, &w->in->changes[i]);

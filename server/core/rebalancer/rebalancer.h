@@ -17,9 +17,9 @@
  *   addresses  A member whose addresses have changed proposes a ring with the new ones.
  *   level      An operator raises the level of the cluster (proto/level.h). All members mark their
  *              directories with the new level; then a ring records it.
- *   opening    Partitions that were opened take writes once all workers of all members have their
- *              ring. The driver asks the members, and then proposes a ring that says so. The
- *              pause of a bucket waits in the same way.
+ *   confirming A drop ends once a majority of its replicas has its ring. The driver asks the
+ *              members, and then proposes a ring that says so. The pause of a bucket, and at level
+ *              5 an opened partition, wait in the same way for all members.
  *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a
  *              job's.
  *

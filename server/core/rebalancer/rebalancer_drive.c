@@ -333,7 +333,8 @@ static int compose(struct drive *d)
         begin_steps(d);
     if (!is_cancelled || restores_voters(d))
         vote(d);
-    if (e->n_left > 0)
+    /* A member that leaves is no longer waited for, so it first gets its chance to confirm. */
+    if (e->n_left > 0 || open_drop_is_ending(d->r, UINT64_MAX))
         return 0;
     n_staying = job_drop_leavers(e);
     if (is_cancelled ? !d->votes

@@ -8,7 +8,7 @@
  *   rebalancer_drive.c    the next ring of a job
  *   rebalancer_address.c  the next ring when this node's addresses have changed
  *   rebalancer_level.c    raising the level of the cluster
- *   rebalancer_open.c     the next ring when all members have heard of an open
+ *   rebalancer_open.c     the next ring when members have confirmed a drop, a pause or an open
  *   rebalancer_steward.c  the rounds of the steward
  *   rebalancer_why.c      why a step is held up
  */
@@ -59,7 +59,7 @@
 #define REBALANCER_ADDRESS_MS 1000u
 /* Interval between requests to a member that has not marked its directory with a new level. */
 #define REBALANCER_MARK_MS 500u
-/* Interval between requests to a member that has not heard of an open. Writes wait meanwhile. */
+/* Interval between requests to a member that has not confirmed a ring. Writes wait meanwhile. */
 #define REBALANCER_REACH_MS 100u
 /* Interval at which a member asks its workers whether the writes to a paused bucket have ended:
  * about the time of a write. */
@@ -107,7 +107,8 @@ enum order_phase {
     ORDER_NONE = 0,
     ORDER_WAITING, /* for the register to be free, or for a newer ring */
     ORDER_LOOKING, /* reading the register: a newer ring may have the job */
-    ORDER_ASKED    /* its ring has been proposed */
+    ORDER_ASKED,   /* its ring has been proposed */
+    ORDER_FENCING  /* that ring is decided, and its drop waits for the replicas */
 };
 
 struct rebalancer_order_held {
@@ -129,6 +130,7 @@ struct rebalancer_order_held {
     bool is_unknown;                   /* an attempt may yet be decided */
     bool has_looked;                   /* the register has been read since the order came */
     bool at_once;                      /* COMMIT: its ring has no new job */
+    bool drops;                        /* the proposed ring begins a drop */
     char asked[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1]; /* for the history */
     char why[LIMIT_ERROR_TEXT_BYTES];
 };
@@ -312,6 +314,9 @@ void open_recv(struct rebalancer *r, const struct wire_id *from, uint64_t epoch)
 void open_recv_reply(struct rebalancer *r, const struct wire_id *from,
                      const struct wire_reached *reached);
 void open_workers(struct rebalancer *r, const struct wire_reached *workers);
+/* True if the served ring has a drop, of this epoch or an earlier one, that the members which are up
+ * are enough to end. */
+bool open_drop_is_ending(const struct rebalancer *r, uint64_t epoch);
 /* Comes before a job's next ring, of which one may always be due. */
 void open_propose(struct rebalancer *r);
 void open_go_on(struct rebalancer *r);

@@ -1,27 +1,29 @@
-/* rebalancer_open: a cluster-wide barrier: newly opened partitions and paused buckets wait until
- * every node has their ring.
- *
- * A node that has not heard of an open answers that the keys are closed and empty, or even uses the
- * dropped partitions. So the new partitions accept no write until every node has heard of it:
+/* rebalancer_open: collects the members' confirmations that they have a ring, for the changes that
+ * wait for those: drops, paused buckets and, at level 5, newly opened partitions.
  *
  *   the driver                             each member of the ring, the driver included
  *    |-- REACH (the epoch waited for) ------>|   repeated until it has answered
  *    |                                       |   asks its workers for their rings and clocks
  *    |<------- REACH_REPLY (epoch, times) ---|   once all of them have that epoch
  *    |
- *    '-- all have answered: proposes the served ring without the wait, and with the highest times
+ *    '-- enough have answered: proposes the served ring without the wait, with the highest times
  *
  * The wait is stored in the ring and the replies only in memory, so a new driver simply asks again.
  * A reply stays true, because a ring is on disk before a worker gets it.
  *
- * A pause (../ring/bucket_cutover.h) waits in the same way. A worker has reached the pause's epoch
- * only once it has answered all writes that it accepted earlier, so a member polls its workers
- * until they have.
+ * A drop needs a majority of its replicas (../ring/drop_fence.h). The others need all members. At
+ * level 5 a node that has not heard of an open answers that the keys are closed and empty, or even
+ * uses the dropped partitions, so the new ones accept no write until then.
+ *
+ * A worker has reached the epoch of a pause (../ring/bucket_cutover.h) only once it has answered
+ * all writes that it accepted earlier, so a member polls its workers until they have.
  */
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/rebalancer/rebalancer_impl.h"
 #include "server/core/ring/bucket_cutover.h"
+#include "server/core/ring/drop_fence.h"
 
 /* ---- the driver ---------------------------------------------------------------------------- */
 
@@ -36,6 +38,32 @@ static bool have_all_answered(const struct rebalancer *r)
         if (!r->opening.has_answered[i])
             return false;
     return true;
+}
+
+/* The driver's own reply is needed too, so that a drop records a time even if all its replicas have
+ * been removed. */
+static bool can_end_wait(const struct rebalancer *r)
+{
+    const struct wire_ring *w = ring_wire(r->ring);
+    int self = ring_member_of(r->ring, &r->self);
+
+    for (size_t i = 0; i < w->n_drops && self >= 0 && r->opening.has_answered[self]; i++)
+        if (!drop_fence_blocker(w, &w->drops[i], r->opening.has_answered))
+            return true;
+    return have_all_answered(r);
+}
+
+bool open_drop_is_ending(const struct rebalancer *r, uint64_t epoch)
+{
+    const struct wire_ring *w = ring_wire(r->ring);
+    bool is_reached[LIMIT_MEMBERS_MAX];
+
+    for (size_t i = 0; i < w->n_members; i++)
+        is_reached[i] = r->up[i] && !r->cut[i];
+    for (size_t i = 0; i < w->n_drops && w->drops[i].epoch <= epoch; i++)
+        if (!drop_fence_blocker(w, &w->drops[i], is_reached))
+            return true;
+    return false;
 }
 
 void open_recv_reply(struct rebalancer *r, const struct wire_id *from,
@@ -151,19 +179,28 @@ static void ask_go_on(struct rebalancer *r)
     o->ask_ms = r->now_ms + REBALANCER_REACH_MS;
 }
 
+static int end_waits(const struct rebalancer *r, struct wire_ring *next, struct arena *arena)
+{
+    const struct rebalancer_opening *o = &r->opening;
+    int rc =
+        next->level >= LEVEL_DROP_FENCE
+            ? drop_fence_end(next, o->has_answered, &o->all, arena)
+            : partitions_end_wait(&(struct partitions_edit){.ring = next, .arena = arena}, &o->all);
+
+    return rc < 0 || !have_all_answered(r) ? rc : cutover_end_wait(next, o->all.epoch, arena);
+}
+
 void open_propose(struct rebalancer *r)
 {
     struct wire_ring next;
     struct arena arena;
-    struct partitions_edit edit = {.ring = &next, .arena = &arena};
 
-    if (!is_asking(r) || !have_all_answered(r) || !put_is_free(r))
+    if (!is_asking(r) || !put_is_free(r) || !can_end_wait(r))
         return;
     next = *ring_wire(r->ring);
     next.epoch++;
     arena_init(&arena, JOB_ARENA_BUDGET);
-    if (partitions_end_wait(&edit, &r->opening.all) < 0 ||
-        cutover_end_wait(&next, r->opening.all.epoch, &arena) < 0 ||
+    if (end_waits(r, &next, &arena) < 0 ||
         !put_ring(r, PUT_CHANGE, &next, r->now_ms + REBALANCER_CHANGE_MS))
         put_rest(r, REBALANCER_FAILED_MS);
     arena_deinit(&arena);
@@ -184,5 +221,5 @@ uint64_t open_deadline_ms(const struct rebalancer *r)
         return r->now_ms;
     if (!is_asking(r))
         return again_ms;
-    return min_u64(again_ms, have_all_answered(r) ? put_deadline_ms(r) : r->opening.ask_ms);
+    return min_u64(again_ms, can_end_wait(r) ? put_deadline_ms(r) : r->opening.ask_ms);
 }

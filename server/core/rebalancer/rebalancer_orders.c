@@ -30,6 +30,10 @@
  * LEVEL is recomputed like PAUSE. It is proposed only once all members of the served ring have
  * marked their directories (rebalancer_level.c).
  *
+ * An order that drops partitions or a bucket ends only when their replicas have confirmed that
+ * (FENCING), so that no later request finds the old records. If they are down or slow it succeeds
+ * without that, since the drop is decided. A bucket's name is reused only afterwards.
+ *
  * BUCKET is recomputed too. Any outcome without a change is told only after the register was read:
  * the bucket may have just been made or changed through another node. So are INDEX, and ACCESS
  * (rebalancer_access.c).
@@ -37,11 +41,13 @@
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/base/c_string.h"
+#include "proto/base/number.h"
 #include "proto/wire/wire_copy.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/tenant_limits.h"
 
@@ -53,9 +59,10 @@
 /* NONE to NONE: an order that is refused as it arrives. */
 static const unsigned allowed_moves[] = {
     [ORDER_NONE] = TO(NONE) | TO(WAITING),
-    [ORDER_WAITING] = TO(NONE) | TO(LOOKING) | TO(ASKED),
+    [ORDER_WAITING] = TO(NONE) | TO(LOOKING) | TO(ASKED) | TO(FENCING),
     [ORDER_LOOKING] = TO(NONE) | TO(WAITING),
-    [ORDER_ASKED] = TO(NONE) | TO(WAITING),
+    [ORDER_ASKED] = TO(NONE) | TO(WAITING) | TO(FENCING),
+    [ORDER_FENCING] = TO(NONE),
 };
 
 static void order_move(struct rebalancer_order_held *o, enum order_phase to)
@@ -78,6 +85,12 @@ static struct rebalancer_effect *tell(struct rebalancer *r, uint64_t id, int err
 
 static void finish(struct rebalancer *r, int error, const char *why)
 {
+    if (error == 0 && r->order.drops && r->order.phase != ORDER_FENCING) {
+        order_move(&r->order, ORDER_FENCING);
+        /* Half of the time that is left, so that the answer still reaches its client. */
+        r->order.until_ms = r->now_ms + minus_u64(r->order.until_ms, r->now_ms) / 2;
+        return;
+    }
     order_move(&r->order, ORDER_NONE);
     tell(r, r->order.id, error, why, r->order.number)->epoch = r->order.epoch;
 }
@@ -109,6 +122,7 @@ static int pack_commit(struct rebalancer *r, const struct rebalancer_event *in, 
     o->number = o->at_once ? 0 : next->jobs[next->n_jobs - 1].number;
     o->begun_ms = in->wall_ms;
     o->epoch = next->epoch;
+    o->drops = drop_fence_awaited(next) == next->epoch;
     return buf_append_slice(&o->text, in->u.order.text) < 0 ? -ERR_NO_MEMORY
                                                             : wire_ring_pack(next, &o->ring);
 }
@@ -264,9 +278,11 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
         return edit_index(edit, r);
     if (o->order == ORDER_TENANT)
         return tenant_limits_change(&edit->next, &o->limits, edit->arena);
-    if (o->order == ORDER_LEVEL)
+    if (o->order == ORDER_LEVEL) {
         edit->next.level = o->value;
-    else if (sets_bound(o))
+        return drop_fence_upgrade(&edit->next, ring_wire(r->ring)->level, edit->arena);
+    }
+    if (sets_bound(o))
         job_set_bounds(edit, new_bounds(o, job_of(edit)->bounds));
     else if (o->order == ORDER_CANCEL)
         job_cancel(edit, r->up);
@@ -291,6 +307,7 @@ static void put_edited(struct rebalancer *r)
         put_ring(r, PUT_ORDER, job_close(&edit), ask_until_ms(r))) {
         order_move(&r->order, ORDER_ASKED);
         r->order.epoch = edit.next.epoch;
+        r->order.drops = drop_fence_awaited(&edit.next) == edit.next.epoch;
     } else {
         finish(r, -ERR_NO_MEMORY, NULL);
     }
@@ -418,12 +435,20 @@ static int judge_definitions(struct rebalancer *r)
     return rc;
 }
 
+/* True while the order would reuse a name whose drop is about to end. */
+static bool awaits_name(const struct rebalancer *r)
+{
+    return r->order.phase == ORDER_WAITING && r->order.order == ORDER_BUCKET &&
+           buckets_awaits_drop(ring_wire(r->ring), &r->order.bucket) &&
+           open_drop_is_ending(r, UINT64_MAX);
+}
+
 static void change_definitions(struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
     int rc;
 
-    if (!put_is_free(r) || switch_awaits_members(r))
+    if (!put_is_free(r) || switch_awaits_members(r) || awaits_name(r))
         return;
     if (o->is_unknown) { /* a proposal may have won: a later one of that name is another one */
         o->bucket.bucket.id = o->bucket_id;
@@ -481,7 +506,7 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
     o->access = in->u.order.access;
     chars_copy(o->asked, sizeof(o->asked), in->u.order.text);
     chars_copy(o->by, sizeof(o->by), in->u.order.by);
-    o->is_unknown = o->has_looked = false;
+    o->is_unknown = o->has_looked = o->drops = false;
     o->epoch = 0;
     o->why[0] = 0;
     if (!r->ring)
@@ -504,12 +529,17 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         order_move(o, ORDER_WAITING);
 }
 
+static bool is_undecided(const struct rebalancer_order_held *o)
+{
+    return o->phase != ORDER_NONE && o->phase != ORDER_FENCING;
+}
+
 void orders_ring(struct rebalancer *r)
 {
-    if (r->order.phase != ORDER_NONE && r->order.order == ORDER_COMMIT &&
+    if (is_undecided(&r->order) && r->order.order == ORDER_COMMIT &&
         ring_epoch(r->ring) >= r->order.epoch)
         judge_commit(r);
-    else if (r->order.phase != ORDER_NONE && r->order.order == ORDER_LEVEL)
+    else if (is_undecided(&r->order) && r->order.order == ORDER_LEVEL)
         judge_level(r);
 }
 
@@ -518,7 +548,7 @@ void orders_replaced(struct rebalancer *r)
     const struct rebalancer_order_held *o = &r->order;
     bool may_hold = o->is_unknown || o->phase == ORDER_ASKED;
 
-    if (o->phase == ORDER_NONE || o->order != ORDER_COMMIT)
+    if (!is_undecided(o) || o->order != ORDER_COMMIT)
         return;
     r->order.number = 0;
     finish(r, may_hold ? -ERR_UNKNOWN_OUTCOME : -ERR_STALE_PLAN, NULL);
@@ -567,9 +597,17 @@ static void give_up(struct rebalancer *r)
         finish(r, -ERR_REFUSED, o->why);
     } else if (switch_awaits_members(r) && switch_lacks_member(r)) {
         finish(r, -ERR_REFUSED, o->why);
+    } else if (awaits_name(r)) {
+        finish(r, -ERR_NOT_YET, "a bucket of this name is still being dropped: try again");
     } else {
         finish(r, -ERR_NO_QUORUM, NULL);
     }
+}
+
+static bool is_fencing(const struct rebalancer *r)
+{
+    return r->now_ms < r->order.until_ms &&
+           (ring_epoch(r->ring) < r->order.epoch || open_drop_is_ending(r, r->order.epoch));
 }
 
 void orders_go_on(struct rebalancer *r)
@@ -578,7 +616,10 @@ void orders_go_on(struct rebalancer *r)
 
     if (o->phase == ORDER_NONE)
         return;
-    if (r->now_ms >= o->until_ms) {
+    if (o->phase == ORDER_FENCING) {
+        if (!is_fencing(r))
+            finish(r, 0, NULL);
+    } else if (r->now_ms >= o->until_ms) {
         give_up(r);
     } else if (o->phase == ORDER_WAITING && o->order == ORDER_LEVEL) {
         change_level(r);
@@ -601,7 +642,10 @@ uint64_t orders_deadline_ms(const struct rebalancer *r)
 
     if (r->order.phase == ORDER_NONE)
         return REBALANCER_NEVER;
-    if ((r->order.order == ORDER_LEVEL && !level_is_marked(r)) || switch_awaits_members(r))
+    if (r->order.phase == ORDER_FENCING)
+        return is_fencing(r) ? r->order.until_ms : r->now_ms;
+    if ((r->order.order == ORDER_LEVEL && !level_is_marked(r)) || switch_awaits_members(r) ||
+        awaits_name(r))
         return r->order.until_ms;
     return r->order.phase == ORDER_WAITING && free_ms < r->order.until_ms ? free_ms
                                                                           : r->order.until_ms;

@@ -18,6 +18,8 @@
  */
 #include "server/core/register/register_impl.h"
 
+#include "proto/base/number.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -221,6 +223,11 @@ void register_step(struct ring_register *r, const struct register_event *in,
 uint64_t register_deadline_ms(const struct ring_register *r)
 {
     return proposer_deadline_ms(r);
+}
+
+uint64_t register_voted_epoch(const struct ring_register *r)
+{
+    return max_u64(r->decided->epoch, r->acceptor.value ? r->acceptor.value->epoch : 0);
 }
 
 void register_stats(const struct ring_register *r, struct register_stats *ret)

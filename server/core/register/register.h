@@ -77,6 +77,9 @@
  * each failure up to the maximum, and is multiplied by a random factor from 0.5 to 1.5. */
 #define REGISTER_REST_MS 20u
 #define REGISTER_REST_MAX_MS 1000u
+/* Time after which a voter finishes deciding a ring that it has accepted, multiplied by a random
+ * factor from 1 to 2. Its proposer normally needs a few milliseconds. */
+#define REGISTER_FINISH_MS 1000u
 /* Most attempts in a row, without a pause, that each find other voters in a later epoch. A node
  * seldom misses more changes of voters than this. */
 #define REGISTER_HOPS 8u
@@ -198,6 +201,11 @@ void register_free(struct ring_register *r); /* accepts NULL */
 void register_step(struct ring_register *r, const struct register_event *in,
                    struct register_effects *out);
 uint64_t register_deadline_ms(const struct ring_register *r);
+/* The highest epoch that this node has accepted, or knows to be decided. It holds from the end of
+ * a step, before its effects. Reads of closed keys wait while a voter reports an undecided epoch
+ * (../request/epoch_read.h). So from level 6 on, a voter that is left with one reads the register,
+ * which either decides that ring or replaces it. */
+uint64_t register_voted_epoch(const struct ring_register *r);
 void register_stats(const struct ring_register *r, struct register_stats *ret);
 
 #endif

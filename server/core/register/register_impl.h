@@ -32,6 +32,7 @@ bool set_majority(const struct voter_set *set, const struct voter_set *answered)
 struct register_value {
     unsigned refs;
     uint64_t epoch;
+    uint32_t level;
     struct voter_set voters;
     struct voter_set before;
     struct blob *bytes; /* packed */
@@ -102,6 +103,8 @@ struct register_proposer {
     struct register_value *wanted; /* NULL: a read */
     bool is_misled;                /* `wanted` was computed from bytes that were not decided */
     bool sent;                     /* a voter may have accepted `wanted` */
+    bool is_own;                   /* a read that nobody has asked for: register_voted_epoch */
+    uint64_t own_ms, own_epoch;    /* when such a read begins (0: not planned), and for which */
     /* The attempt. */
     struct wire_ballot ballot;
     struct voter_set asked;         /* V1 */

@@ -20,6 +20,8 @@
  */
 #include "server/core/register/register_impl.h"
 
+#include "proto/level.h"
+
 #include <assert.h>
 
 #define TO(phase) (1u << PROPOSER_##phase)
@@ -62,6 +64,13 @@ static void end_attempt(struct register_proposer *p)
     p->answered.n = 0;
 }
 
+/* True if this node is a voter, and has accepted a ring that it does not know to be decided. */
+static bool has_undecided(const struct ring_register *r)
+{
+    return register_voted_epoch(r) > r->decided->epoch && r->decided->level >= LEVEL_DROP_FENCE &&
+           set_has(&r->decided->voters, &r->self);
+}
+
 /* ---- outcomes ------------------------------------------------------------------------------ */
 
 static struct register_effect *done(struct ring_register *r, uint64_t id,
@@ -84,7 +93,9 @@ static void finish(struct ring_register *r, enum register_outcome outcome,
 {
     struct register_proposer *p = &r->proposer;
 
-    done(r, p->id, outcome, value);
+    if (!p->is_own)
+        done(r, p->id, outcome, value);
+    p->is_own = false;
     end_attempt(p);
     value_unref(p->wanted);
     p->wanted = NULL;
@@ -328,6 +339,8 @@ static void judge(struct ring_register *r)
         hop(r, &read->voters);
     } else if (is_computed_from(p, read)) {
         offer_wanted(r);
+    } else if (p->is_own && read == p->read && has_undecided(r)) {
+        offer_again(r); /* our acceptor's later ring has lost, and this one replaces it there */
     } else {
         /* An epoch has one decided ring, and its voters have accepted these bytes. If this node had
          * other bytes for the epoch, those were wrong. */
@@ -424,8 +437,16 @@ static void start(struct ring_register *r, uint64_t id, uint64_t until_ms)
         begin(r);
 }
 
+/* A caller's operation does the work of our own read too. */
+static void yield_own(struct ring_register *r)
+{
+    if (r->proposer.is_own)
+        finish(r, REGISTER_NOTHING, NULL);
+}
+
 void proposer_read(struct ring_register *r, uint64_t id, uint64_t until_ms)
 {
+    yield_own(r);
     if (r->proposer.phase != PROPOSER_IDLE)
         done(r, id, REGISTER_BUSY, NULL);
     else
@@ -461,6 +482,7 @@ void proposer_change(struct ring_register *r, uint64_t id, uint64_t until_ms, st
     struct register_proposer *p = &r->proposer;
     struct register_value *wanted;
 
+    yield_own(r);
     if (p->phase != PROPOSER_IDLE) {
         done(r, id, REGISTER_BUSY, NULL);
         return;
@@ -475,12 +497,27 @@ void proposer_change(struct ring_register *r, uint64_t id, uint64_t until_ms, st
 
 /* ---- time ---------------------------------------------------------------------------------- */
 
-void proposer_tick(struct ring_register *r)
+/* Begins our own read once the same ring has stayed undecided for a while. */
+static void watch_undecided(struct ring_register *r)
 {
     struct register_proposer *p = &r->proposer;
 
-    if (p->phase == PROPOSER_IDLE)
-        return;
+    if (p->phase != PROPOSER_IDLE || !has_undecided(r)) {
+        p->own_ms = 0;
+    } else if (p->own_ms == 0 || p->own_epoch != register_voted_epoch(r)) {
+        p->own_ms = r->now_ms + REGISTER_FINISH_MS + prng_below(&r->prng, REGISTER_FINISH_MS);
+        p->own_epoch = register_voted_epoch(r);
+    } else if (r->now_ms >= p->own_ms) {
+        p->own_ms = 0;
+        p->is_own = true;
+        start(r, 0, r->now_ms + 2 * (uint64_t)REGISTER_ROUND_MS);
+    }
+}
+
+static void check_time(struct ring_register *r)
+{
+    struct register_proposer *p = &r->proposer;
+
     if (r->now_ms >= p->until_ms)
         finish(r, p->sent ? REGISTER_UNKNOWN : REGISTER_NOTHING, NULL);
     else if (r->now_ms >= p->due_ms && p->phase == PROPOSER_RESTING)
@@ -489,10 +526,19 @@ void proposer_tick(struct ring_register *r)
         fail(r);
 }
 
+void proposer_tick(struct ring_register *r)
+{
+    if (r->proposer.phase != PROPOSER_IDLE)
+        check_time(r);
+    watch_undecided(r);
+}
+
 uint64_t proposer_deadline_ms(const struct ring_register *r)
 {
     const struct register_proposer *p = &r->proposer;
 
+    if (p->phase == PROPOSER_IDLE && has_undecided(r))
+        return p->own_ms ? p->own_ms : r->now_ms;
     if (p->phase == PROPOSER_IDLE)
         return UINT64_MAX;
     return p->due_ms < p->until_ms ? p->due_ms : p->until_ms;

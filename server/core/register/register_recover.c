@@ -127,14 +127,20 @@ static int halt_moves(struct wire_ring *ring, struct arena *arena)
     return 0;
 }
 
-/* A row that waits must wait for the recovered ring: a member may have reached the epoch of its
- * opening with a ring of the lost voters, which lacks the row. */
+/* A row or a drop that waits must wait for the recovered ring: a member may have reached its epoch
+ * with a ring of the lost voters, which lacks it. */
 static int renew_waits(struct wire_ring *ring, struct arena *arena)
 {
     struct wire_row *rows = arena_alloc(arena, (ring->n_rows + 1) * sizeof(*rows));
+    struct wire_drop *drops = arena_alloc(arena, (ring->n_drops + 1) * sizeof(*drops));
 
-    if (!rows)
+    if (!rows || !drops)
         return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < ring->n_drops; i++) {
+        drops[i] = ring->drops[i];
+        drops[i].epoch = ring->epoch;
+    }
+    ring->drops = drops;
     for (size_t i = 0; i < ring->n_rows; i++) {
         rows[i] = ring->rows[i];
         if (rows[i].waits_for)

@@ -115,6 +115,7 @@ int value_new(struct slice ring, const struct wire_id *before, size_t n_before,
     } else {
         v->refs = 1;
         v->epoch = ring_epoch(good);
+        v->level = ring_wire(good)->level;
         if (!take_sets(v, ring_wire(good), before, n_before) ||
             (cluster && !wire_id_equal(cluster, &ring_wire(good)->cluster_id)))
             r = -ERR_BAD_REQUEST;

@@ -227,6 +227,7 @@ static void take_update(struct op *op, const struct wire_request *req)
 static int take_own(const struct worker *w, struct op *op, const struct wire_request *req)
 {
     op->placed_epoch = ring_epoch(w->ring);
+    op->epoch_round = 0;
     if (op->partition != RING_CLOSED)
         return 0;
     if (order_key_fault(&op->key))

@@ -190,6 +190,7 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
     op->scan.aim->charged = op->charged;
     op->partition = RING_CLOSED;
     op->token = 0;
+    op->epoch_round = 0;
     return 0;
 }
 
@@ -213,6 +214,13 @@ static void forget_pages(struct worker *w, struct op *op)
     }
 }
 
+static const char *route_error_text(const struct op *op, int err)
+{
+    if (err == ERR_UNKNOWN_BUCKET)
+        return err_text(err);
+    return op->scan.aim->is_dropping ? PARTITION_STATE_DROPPING : partition_state_closed_text(err);
+}
+
 bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
 {
     static const struct wire_source nothing_open;
@@ -224,6 +232,10 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
     if (op->scan.aim->epoch == ring_epoch(w->ring))
         return true;
     err = scan_route(w, op);
+    if (op->scan.aim->met_closed && partition_state_asks_voters(w, op)) {
+        op->scan.aim->epoch = 0;
+        return false;
+    }
     if (!err && op->partition != RING_CLOSED) {
         if (op->partition != partition || op->token != token)
             op->entry.fence = 0; /* no row has it, so a new round begins */
@@ -239,9 +251,7 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
     }
     if (err)
         res.error = (struct wire_error){.code = err,
-                                        .text = slice_str(err == ERR_UNKNOWN_BUCKET
-                                                              ? err_text(err)
-                                                              : partition_state_closed_text(err)),
+                                        .text = slice_str(route_error_text(op, err)),
                                         .retryable = err_retryable(err)};
     else
         res.type = RESULT_SCAN;

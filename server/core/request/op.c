@@ -159,6 +159,7 @@ struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms)
     op->seen = 0;
     op->until = UINT64_MAX;
     op->placed_epoch = ring_epoch(w->ring);
+    op->epoch_round = 0;
     op->entry.n_slots = 0;
     return op;
 }

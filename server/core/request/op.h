@@ -86,7 +86,7 @@ enum op_stage {
     STAGE_FETCH, /* get: the slot with the newest state sent only its version */
     STAGE_BACK,  /* get: writing the merged state back until W slots hold it */
     STAGE_SCAN,  /* collecting pages */
-    STAGE_MEET,  /* not begun: this node has no links to others yet */
+    STAGE_MEET,  /* not begun: it waits for this node's first links, or for epoch_read.h */
     STAGE_PATCH, /* scan: waits for the reads of the keys on which the pages differ */
     STAGE_TXN,   /* a transaction, whose steps are operations of their own (../txn/) */
     /* The stages of ../strong/: */
@@ -214,8 +214,9 @@ struct op_delay {
 struct op {
     struct wheel_timer timer;
     struct list stamping; /* in worker.stamping while STAGE_STAMP */
-    struct list sharing;  /* get, STAGE_NEW: in worker.gathered, or in its asker's `sharers` */
-    struct list sharers;  /* get: the gets that wait for its reply (coalesce.h) */
+    /* STAGE_NEW: a get in worker.gathered or in its asker's `sharers`. Later: in epoch_read. */
+    struct list sharing;
+    struct list sharers; /* get: the gets that wait for its reply (coalesce.h) */
     uint32_t generation;
     uint32_t next_free;
     bool used;
@@ -238,6 +239,7 @@ struct op {
     uint32_t partition;
     uint64_t token;
     uint64_t placed_epoch; /* of the ring that these two are from; set only with op_is_own */
+    uint64_t epoch_round;  /* of epoch_read.h that it needs; 0: none yet. Only in own buckets */
     struct ring_entry entry;
     struct op_slot slots[LIMIT_SLOTS_MAX];
     struct key key;
@@ -408,7 +410,7 @@ const char *scan_wrong(const struct worker *w, const struct wire_request *req);
 /* Copies what the request asks for into the operation. 0 or -ERR_NO_MEMORY. */
 int scan_take(struct worker *w, struct op *op, const struct wire_request *req);
 /* For a scan with an aim (scan_route.h), before it takes its entry from the ring: finds its
- * partition anew. False: it has ended. */
+ * partition anew. False: it has ended, or waits. */
 bool scan_goes_on(struct worker *w, struct op *op, struct effects *out);
 void scan_start(struct worker *w, struct op *op, struct effects *out);
 void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,

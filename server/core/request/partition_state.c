@@ -1,21 +1,25 @@
 /* partition_state: see partition_state.h.
  *
- * A member's answer "closed" is never stale, because an opened partition waits for all members. But
- * nobody waits for a node that is not a member, or that was removed while it was unreachable. Such
- * a node does not hear from a majority of the members that it knows.
+ * From level 6 on, the voters confirm each answer "closed" (epoch_read.h). At level 5 a member's
+ * answer is never stale, because an opened partition waits for all members. But nobody waits for a
+ * node that was removed while it was unreachable. Such a node does not hear from a majority of the
+ * members that it knows.
  */
 #include "server/core/request/partition_state.h"
 
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
+#include "proto/level.h"
 #include "proto/time_period.h"
 #include "proto/wire/steward_policy.h"
+#include "server/core/request/epoch_read.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/drop_fence.h"
 
 #define TEXT_WAITS                                                                                 \
-    "the key's partition was just opened, and accepts writes once all nodes know of it: try "      \
-    "again. `quoit admin partitions` names the nodes that it waits for"
+    "the key's partition was just opened, and accepts writes once other nodes confirm that: "      \
+    "try again. `quoit admin partitions` names the nodes that it waits for"
 
 static bool hears_majority(const struct worker *w)
 {
@@ -26,13 +30,55 @@ static bool hears_majority(const struct worker *w)
     return 2 * n_up > n_members;
 }
 
-int partition_state_closed_refusal(const struct worker *w, uint64_t client_epoch)
+static bool may_be_stale(const struct op *op)
+{
+    return op->level == LEVEL_ONE && !op_writes((enum wire_op)op->kind);
+}
+
+static bool needs_epoch_read(const struct worker *w, const struct op *op)
+{
+    return ring_wire(w->ring)->level >= LEVEL_DROP_FENCE && !may_be_stale(op) &&
+           !epoch_read_covers(w, op);
+}
+
+int partition_state_closed_refusal(const struct worker *w, const struct op *op,
+                                   uint64_t client_epoch)
 {
     if (client_epoch > ring_epoch(w->ring) || ring_member_of(w->ring, &w->node_id) < 0)
         return ERR_NOT_YET;
-    if (hears_majority(w))
+    if (ring_wire(w->ring)->level < LEVEL_DROP_FENCE ? hears_majority(w) : !needs_epoch_read(w, op))
         return 0;
+    if (needs_epoch_read(w, op) && epoch_read_has_voters(w))
+        return ERR_NOT_YET;
     return w->now_ms < w->meet_until_ms ? ERR_NOT_YET : ERR_NO_QUORUM;
+}
+
+bool partition_state_asks_voters(struct worker *w, struct op *op)
+{
+    bool has_begun = op->stage != STAGE_NEW && op->stage != STAGE_MEET && op->stage != STAGE_ROUTE;
+
+    if (has_begun || !needs_epoch_read(w, op) || !epoch_read_has_voters(w) ||
+        !ring_has_bucket(w->ring, op->key.bucket) || ring_member_of(w->ring, &w->node_id) < 0)
+        return false;
+    if (op->stage == STAGE_NEW)
+        op_move(op, STAGE_MEET);
+    epoch_read_wait(w, op);
+    return true;
+}
+
+bool partition_state_is_dropping(const struct worker *w, const struct op *op,
+                                 struct order_span keys)
+{
+    return !may_be_stale(op) && drop_fence_overlaps(ring_wire(w->ring), op->key.bucket, keys);
+}
+
+bool partition_state_key_is_dropping(const struct worker *w, const struct op *op)
+{
+    uint8_t room[ORDER_KEY_BYTES];
+
+    return ring_wire(w->ring)->n_drops > 0 && !may_be_stale(op) &&
+           drop_fence_has_key(ring_wire(w->ring), op->key.bucket,
+                              order_key(op->key.bucket, op->key.partition, op->token, room));
 }
 
 const char *partition_state_closed_text(int err)
@@ -155,16 +201,17 @@ static struct wire_error error_of(int err, const char *text)
 struct wire_error partition_state_error(struct worker *w, const struct op *op, bool adds)
 {
     struct wire_error error = error_of(ERR_REFUSED, err_text(ERR_REFUSED));
+    bool is_dropping = partition_state_key_is_dropping(w, op);
     struct blob *text;
     int err;
 
     if (!ring_has_bucket(w->ring, op->key.bucket))
         return error_of(ERR_UNKNOWN_BUCKET, err_text(ERR_UNKNOWN_BUCKET));
-    if (op->partition != RING_CLOSED) {
+    if (is_dropping || op->partition != RING_CLOSED) {
         w->stats.n_not_open++;
-        return error_of(ERR_NOT_YET, TEXT_WAITS);
+        return error_of(ERR_NOT_YET, is_dropping ? PARTITION_STATE_DROPPING : TEXT_WAITS);
     }
-    err = partition_state_closed_refusal(w, 0);
+    err = partition_state_closed_refusal(w, op, 0);
     if (err)
         return error_of(err, partition_state_closed_text(err));
     if (!adds)
@@ -195,13 +242,14 @@ bool partition_state_begins(struct worker *w, struct op *op, struct effects *out
 
     (void)partition_state_relocate(w, op);
     row = op->partition == RING_CLOSED ? NULL : ring_row(w->ring, op->partition);
-    if (row && (op->kind == OP_GET || !row->waits_for)) {
+    if (row &&
+        (!row->waits_for || (op->kind == OP_GET && !partition_state_key_is_dropping(w, op)))) {
         op->seen = max_u64(op->seen, row->born_hlc);
         return true;
     }
     if (op->is_strong && op->kind != OP_GET)
         op_to_leader(w, op);
-    else
+    else if (row || !partition_state_asks_voters(w, op))
         reply_without_slots(w, op, out);
     return false;
 }
@@ -216,7 +264,7 @@ bool partition_state_goes_on(struct worker *w, struct op *op, struct effects *ou
         op_reply_error(w, op, op_tally(op).maybe ? ERR_UNKNOWN_OUTCOME : ERR_NOT_YET, out);
         return false;
     }
-    if (op->partition == RING_CLOSED) {
+    if (op->partition == RING_CLOSED || partition_state_key_is_dropping(w, op)) {
         reply_without_slots(w, op, out);
         return false;
     }

@@ -4,9 +4,11 @@
  * Such a key's partition may not exist, may not accept writes yet, or may end during the request:
  *
  *   closed   No partition covers the key. It reads as absent and can be deleted, without asking
- *            any slot. Other writes are refused.
- *   waiting  The partition serves reads. It accepts no write until all members know of it,
- *            because one that does not would still answer "absent".
+ *            any slot, but from level 6 on after asking the voters. Other writes are refused.
+ *   dropping Nodes with an older ring may still serve the key (../ring/drop_fence.h). Only a read
+ *            at `one` is answered.
+ *   waiting  The partition accepts no write yet. From level 6 on it waits for a drop. At level 5 it
+ *            waits for all members, because one that lacks it would still answer "absent".
  *   cut      The partition was split or merged: new slots on the same nodes have the same
  *            records, under the same hash token. A read restarts. A write is sent to them with
  *            its existing version. Replies from the old slots never count together with theirs.
@@ -22,9 +24,22 @@
 
 #include "server/core/request/op.h"
 
+#define PARTITION_STATE_DROPPING                                                                   \
+    "these keys are being dropped, and a majority of their replicas has yet to confirm that: try " \
+    "again. If this lasts, `quoit admin status` names the nodes"
+
+/* For an operation that has met closed keys. True: it waits for the voters (epoch_read.h), and
+ * then begins again, or is routed again. False: partition_state_closed_refusal has the answer. */
+bool partition_state_asks_voters(struct worker *w, struct op *op);
+/* True if the operation must not be answered, because some of these order keys are being dropped;
+ * or its own key, by its place. */
+bool partition_state_is_dropping(const struct worker *w, const struct op *op,
+                                 struct order_span keys);
+bool partition_state_key_is_dropping(const struct worker *w, const struct op *op);
 /* 0 if this node may say that a closed interval is empty. Otherwise an error that may be retried:
  * its ring may be out of date. client_epoch: of the newest ring that the client knows of, or 0. */
-int partition_state_closed_refusal(const struct worker *w, uint64_t client_epoch);
+int partition_state_closed_refusal(const struct worker *w, const struct op *op,
+                                   uint64_t client_epoch);
 /* The sentence for that error; static. */
 const char *partition_state_closed_text(int err);
 
@@ -49,7 +64,7 @@ enum partition_state_change partition_state_relocate(const struct worker *w, str
  * closed, and the key counts as absent. adds: it is a put or an update, and no delete. The text
  * lasts until the next step. */
 struct wire_error partition_state_error(struct worker *w, const struct op *op, bool adds);
-/* For an operation that has asked no slot. False: it has ended, or passed to ../strong/. */
+/* For an operation that has asked no slot. False: it has ended, waits, or has passed to ../strong/. */
 bool partition_state_begins(struct worker *w, struct op *op, struct effects *out);
 /* For one that may have asked slots, before it takes over a new ring. False: it has ended. */
 bool partition_state_goes_on(struct worker *w, struct op *op, struct effects *out);

@@ -69,12 +69,13 @@ void scan_route_move(struct scan_route *aim, struct slice cursor)
 /* ---- searching the map --------------------------------------------------------------------- */
 
 struct search {
+    const struct worker *w;
     const struct wire_ring *ring;
     const struct op *op;
     struct order_span rest; /* order keys that have not been searched */
     struct order_span part; /* what was found: the beginning of the rest, within one interval */
     uint32_t partition;     /* of that interval; 0: it is closed */
-    bool is_over, met_closed;
+    bool is_over, met_closed, met_dropping;
     bool turn;
     struct order_room rooms[2]; /* `part` borrows from rooms[turn], `rest` may from the other */
 };
@@ -140,6 +141,7 @@ static bool find_open(struct search *s)
             s->is_over = (s->rest.high = s->part.low).len == 0;
         else
             s->is_over = (s->rest.low = s->part.high).len == 0;
+        s->met_dropping |= partition_state_is_dropping(s->w, s->op, s->part);
         if (s->partition)
             return true;
         s->met_closed = true;
@@ -191,9 +193,11 @@ static void find_beyond(const struct worker *w, struct scan_route *aim, struct s
     bool goes_on;
 
     slice_put(aim->beyond_bytes, end);
-    s->met_closed = false;
+    s->met_closed = s->met_dropping = false;
     goes_on = find_open(s);
-    if (s->met_closed && partition_state_closed_refusal(w, aim->client_epoch)) {
+    aim->met_closed |= s->met_closed;
+    if (s->met_dropping ||
+        (s->met_closed && partition_state_closed_refusal(w, s->op, aim->client_epoch))) {
         goes_on = true;
     } else if (goes_on) {
         end = s->op->scan.range.reverse ? s->part.high : s->part.low;
@@ -208,18 +212,21 @@ static bool aim_at_keys(const struct worker *w, struct op *op)
 {
     uint8_t room[LIMIT_KEY_BYTES + 1];
     struct search s;
-    bool met_closed;
+    bool is_open, met_closed;
 
     memset(&s, 0, offsetof(struct search, rooms));
+    s.w = w;
     s.ring = ring_wire(w->ring);
     s.op = op;
     s.rest = span_left(w, op, room);
     op->partition = RING_CLOSED;
-    if (!find_open(&s))
-        return s.met_closed;
+    is_open = find_open(&s);
     met_closed = s.met_closed;
-    take_part(w, op, &s);
-    find_beyond(w, op->scan.aim, &s);
+    op->scan.aim->is_dropping = s.met_dropping;
+    if (is_open) {
+        take_part(w, op, &s);
+        find_beyond(w, op->scan.aim, &s);
+    }
     return met_closed;
 }
 
@@ -229,6 +236,7 @@ static bool aim_at_key(const struct worker *w, struct op *op)
 
     op->token = place.token;
     op->partition = place.partition;
+    op->scan.aim->is_dropping = partition_state_key_is_dropping(w, op);
     return place.partition == RING_CLOSED;
 }
 
@@ -237,6 +245,7 @@ int scan_route(const struct worker *w, struct op *op)
     struct scan_route *aim = op->scan.aim;
     bool met_closed;
 
+    aim->met_closed = aim->is_dropping = false;
     if (!ring_has_bucket(w->ring, op->key.bucket))
         return ERR_UNKNOWN_BUCKET;
     aim->epoch = ring_epoch(w->ring);
@@ -248,5 +257,8 @@ int scan_route(const struct worker *w, struct op *op)
 
         op->scan.cursor.len = store_cursor_encode(token, &aim->at.key, aim->cursor_bytes);
     }
-    return met_closed ? partition_state_closed_refusal(w, aim->client_epoch) : 0;
+    aim->met_closed |= met_closed;
+    if (aim->is_dropping)
+        return ERR_NOT_YET;
+    return met_closed ? partition_state_closed_refusal(w, op, aim->client_epoch) : 0;
 }

@@ -33,6 +33,8 @@ struct scan_route {
     struct order_span part;  /* the order keys that are read; empty for the scan of one key */
     struct order_span asked; /* the same as store keys */
     struct cursor beyond;    /* the cursor at the end of `asked` */
+    bool met_closed;         /* before `part`, or between it and the next open partition */
+    bool is_dropping;        /* keys up to the end of `part` are being dropped */
     /* What the rounds of one page keep (coordinator_scan.c). */
     uint32_t n_rounds, unheard;
     size_t charged, n_kept;
@@ -51,7 +53,7 @@ void scan_route_init(struct scan_route *aim, const struct wire_request *req);
 /* Lets the scan go on from a cursor, which is no CURSOR_NONE and lies outside the aim. */
 void scan_route_move(struct scan_route *aim, struct slice cursor);
 /* Sets op.partition and op.token by the present ring. RING_CLOSED: nothing is left to read. Returns
- * 0, or why the scan cannot be answered: ERR_UNKNOWN_BUCKET, or as
+ * 0, or why the scan cannot be answered: ERR_UNKNOWN_BUCKET, ERR_NOT_YET with is_dropping, or as
  * partition_state_closed_refusal. */
 int scan_route(const struct worker *w, struct op *op);
 

@@ -4,6 +4,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/tenant_limits.h"
 #include "server/core/value/quorum.h"
@@ -286,16 +287,18 @@ static bool has_quorum(const struct wire_ring *ring, uint32_t partition, const b
 }
 
 /* True if the members that have not confirmed can finish no read of the bucket at quorum. A row
- * that waits may still be closed for them. */
+ * that waits may still be closed for them, and one that is being dropped may still be open. */
 static bool is_fenced(const struct wire_ring *ring, uint32_t bucket, const bool *has_confirmed)
 {
+    if (bucket_is_own(bucket) && drop_fence_delays(ring, bucket, (struct order_span){0}))
+        return false;
     for (uint32_t p = 0; !bucket_is_own(bucket) && p < wire_ring_n_shared(ring); p++)
         if (!has_quorum(ring, p, has_confirmed))
             return false;
     for (size_t i = 0; i < ring->n_bounds; i++) {
         uint32_t p = ring->bounds[i].partition;
 
-        if (ring->bounds[i].bucket != bucket)
+        if (ring->bounds[i].bucket != bucket || (p == 0 && ring->level >= LEVEL_DROP_FENCE))
             continue;
         if (p == 0 || wire_own_row(ring, p)->waits_for || !has_quorum(ring, p, has_confirmed))
             return false;

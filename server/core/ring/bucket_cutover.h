@@ -17,8 +17,9 @@
  * heard of the cutover still has the pause, so all it can do is read OLD. Three rules prevent that:
  *
  *   C1  After SWITCH, RESUME needs a majority of the replicas of each partition of OLD to have
- *       confirmed the cutover. Closed keys have no replicas, so if there are any it needs all
- *       members.
+ *       confirmed the cutover. Closed keys have no replicas, so at level 5 they need all members.
+ *       From level 6 on, their reader learns of the cutover from the voters
+ *       (../request/epoch_read.h), and C3 applies.
  *   C2  A replica that knows that OLD is retired refuses a sender with an older ring (../replica/).
  *   C3  A worker that learns of the cutover fails its reads of OLD that are in flight, since their
  *       next requests would pass C2. A leader does the same for reads that were forwarded to it.

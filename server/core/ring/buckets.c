@@ -13,9 +13,14 @@
 #include "proto/base/array.h"
 #include "proto/level.h"
 #include "server/core/ring/bucket_cutover.h"
+#include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
 #include "server/core/ring/tenant_limits.h"
+
+#define TEXT_NAME_HELD                                                                             \
+    "a bucket of this name is still being dropped, because too many of its replicas are down: "    \
+    "`quoit admin status` names the nodes. Start or remove them, or choose another name"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 
@@ -104,6 +109,11 @@ const char *buckets_next_fault(const struct wire_ring *held, const struct wire_r
 static bool creates(const struct wire_bucket_request *order)
 {
     return order->order == BUCKET_CREATE || order->order == BUCKET_CREATE_OWN;
+}
+
+bool buckets_awaits_drop(const struct wire_ring *ring, const struct wire_bucket_request *order)
+{
+    return creates(order) && drop_fence_holds_name(ring, order->bucket.name);
 }
 
 static enum scheme scheme_of(const struct wire_bucket_request *order)
@@ -211,7 +221,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     if (creates(order) && creation_fault(order))
         return refuse(creation_fault(order), ret_why);
     if (at < 0 && creates(order))
-        return judge_new(ring, ret_why);
+        return buckets_awaits_drop(ring, order) ? refuse(TEXT_NAME_HELD, ret_why)
+                                                : judge_new(ring, ret_why);
     if (at < 0)
         return order->order == BUCKET_DROP && buckets_has_dropped(ring, order->bucket.id)
                    ? 0
@@ -231,6 +242,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     case BUCKET_DROP:
         if (cutover_involve(ring, ring->buckets[at]))
             return refuse(CUTOVER_BUSY, ret_why);
+        if (ring->n_drops == LIMIT_DROPS_MAX)
+            return refuse(DROP_FENCE_FULL, ret_why);
         return ring->buckets[at] == BUCKET_DEFAULT
                    ? refuse("the bucket `default` cannot be dropped", ret_why)
                    : BUCKETS_TO_CHANGE;

@@ -23,6 +23,9 @@ struct bucket *buckets_copy(struct wire_ring *ring, struct arena *arena);
 /* The level that a ring needs before the order may change it. */
 uint32_t buckets_order_level(const struct wire_bucket_request *order);
 
+/* True if the order would reuse the name of a bucket that is still being dropped. */
+bool buckets_awaits_drop(const struct wire_ring *ring, const struct wire_bucket_request *order);
+
 #define BUCKETS_TO_CHANGE 1
 
 /* Compares the ring with an order other than LIST. 0: the ring is as ordered. BUCKETS_TO_CHANGE:

@@ -167,12 +167,26 @@ int drop_fence_upgrade(struct wire_ring *ring, uint32_t level_before, struct are
 
 /* ---- what waits ---------------------------------------------------------------------------- */
 
+bool drop_fence_concerns(const struct wire_drop *drop, uint32_t bucket, struct order_span keys)
+{
+    return drop->bucket == 0 ||
+           (drop->bucket == bucket && overlap((struct order_span){drop->low, drop->high}, keys));
+}
+
 bool drop_fence_overlaps(const struct wire_ring *ring, uint32_t bucket, struct order_span keys)
+{
+    for (size_t i = 0; i < ring->n_drops; i++)
+        if (ring->drops[i].bucket && drop_fence_concerns(&ring->drops[i], bucket, keys))
+            return true;
+    return false;
+}
+
+bool drop_fence_has_key(const struct wire_ring *ring, uint32_t bucket, struct slice key)
 {
     for (size_t i = 0; i < ring->n_drops; i++) {
         const struct wire_drop *d = &ring->drops[i];
 
-        if (d->bucket == bucket && overlap((struct order_span){d->low, d->high}, keys))
+        if (d->bucket == bucket && order_span_has((struct order_span){d->low, d->high}, key))
             return true;
     }
     return false;
@@ -180,7 +194,10 @@ bool drop_fence_overlaps(const struct wire_ring *ring, uint32_t bucket, struct o
 
 bool drop_fence_delays(const struct wire_ring *ring, uint32_t bucket, struct order_span keys)
 {
-    return drop_fence_overlaps(ring, bucket, keys) || drop_fence_overlaps(ring, 0, keys);
+    for (size_t i = 0; i < ring->n_drops; i++)
+        if (drop_fence_concerns(&ring->drops[i], bucket, keys))
+            return true;
+    return false;
 }
 
 bool drop_fence_holds_name(const struct wire_ring *ring, struct slice name)
@@ -221,27 +238,31 @@ static uint32_t member_of(const struct wire_ring *ring, const struct wire_drop *
     return member;
 }
 
-bool drop_fence_is_confirmed(const struct wire_ring *ring, const struct wire_drop *drop,
-                             const bool *has_confirmed)
+const struct wire_member *drop_fence_blocker(const struct wire_ring *ring,
+                                             const struct wire_drop *drop,
+                                             const bool *has_confirmed)
 {
     uint32_t found[LIMIT_MEMBERS_MAX] = {0}; /* by node: 1 + member_of; 0: not looked up yet */
 
     for (size_t at = 0; at < drop->n_quorums; at += QUORUM_HEAD + drop->quorums[at + 1]) {
         const uint32_t *q = &drop->quorums[at];
-        uint32_t n_members = 0, n_confirmed = 0;
+        const struct wire_member *missing = NULL;
+        uint32_t n_confirmed = 0;
 
         for (const uint32_t *node = q + QUORUM_HEAD; node < q + QUORUM_HEAD + q[1]; node++) {
             if (!found[*node])
                 found[*node] = 1 + member_of(ring, drop, *node);
             if (found[*node] > ring->n_members)
                 continue;
-            n_members++;
-            n_confirmed += has_confirmed[found[*node] - 1];
+            if (has_confirmed[found[*node] - 1])
+                n_confirmed++;
+            else
+                missing = &ring->members[found[*node] - 1];
         }
-        if (n_confirmed < min_u32(q[0], n_members))
-            return false;
+        if (missing && n_confirmed < q[0])
+            return missing;
     }
-    return true;
+    return NULL;
 }
 
 /* Strong records may be stamped ahead of every clock. Other buckets get the clock alone, because a
@@ -294,7 +315,7 @@ int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed,
     for (size_t i = 0; i < ring->n_drops; i++) {
         const struct wire_drop *d = &ring->drops[i];
 
-        if (d->epoch <= all->epoch && drop_fence_is_confirmed(ring, d, has_confirmed))
+        if (d->epoch <= all->epoch && !drop_fence_blocker(ring, d, has_confirmed))
             raise_times(buckets, ring->n_buckets, d->bucket, all);
         else
             left[n_left++] = *d;

@@ -42,9 +42,12 @@ int drop_fence_begin(struct wire_ring *ring, uint32_t bucket, struct order_span 
 /* For the ring that raises the level from `level_before`. */
 int drop_fence_upgrade(struct wire_ring *ring, uint32_t level_before, struct arena *arena);
 
-/* True if some of these order keys are still being dropped. */
+/* True if some of these order keys, or this one, are still being dropped. */
 bool drop_fence_overlaps(const struct wire_ring *ring, uint32_t bucket, struct order_span keys);
-/* True if a partition that is opened for them must not accept writes yet. */
+bool drop_fence_has_key(const struct wire_ring *ring, uint32_t bucket, struct slice key);
+/* True if a partition that is opened for them must not accept writes yet, because of this drop, or
+ * of any. */
+bool drop_fence_concerns(const struct wire_drop *drop, uint32_t bucket, struct order_span keys);
 bool drop_fence_delays(const struct wire_ring *ring, uint32_t bucket, struct order_span keys);
 /* True if a bucket of this name is still being dropped. */
 bool drop_fence_holds_name(const struct wire_ring *ring, struct slice name);
@@ -53,9 +56,11 @@ uint64_t drop_fence_awaited(const struct wire_ring *ring);
 
 /* True if this node is among the replicas of the drop. */
 bool drop_fence_lists(const struct wire_drop *drop, const struct wire_id *id);
-/* True if these members are enough to end the drop. has_confirmed: by member of the ring. */
-bool drop_fence_is_confirmed(const struct wire_ring *ring, const struct wire_drop *drop,
-                             const bool *has_confirmed);
+/* NULL if these members are enough to end the drop; else one that it still needs. has_confirmed: by
+ * member of the ring. */
+const struct wire_member *drop_fence_blocker(const struct wire_ring *ring,
+                                             const struct wire_drop *drop,
+                                             const bool *has_confirmed);
 /* Removes the drops that are confirmed, and lets the partitions that waited for them accept writes.
  * `all` has the highest times that these members have reported. 0 or -ERR_NO_MEMORY. */
 int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed,

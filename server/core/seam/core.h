@@ -88,6 +88,7 @@ struct node_state {
     uint32_t n_workers;
     uint64_t mute_ms; /* a comparison with it timed out: begin no other before this time */
     struct hedge_node reads;
+    uint64_t voted_round, voted_epoch; /* its last report to an epoch_read */
 };
 
 struct write_back {
@@ -103,6 +104,14 @@ struct share_cell {
     struct op *asker;    /* NULL: none yet */
     uint32_t generation; /* of the asker */
     uint32_t n_gets;     /* that share its question, itself included */
+};
+
+/* The rounds in which the voters confirm that the ring is current (../request/epoch_read.h). */
+struct epoch_read {
+    struct list waiting;       /* operations, oldest first */
+    uint64_t round, confirmed; /* the last that has begun, from 1; the last that has succeeded */
+    uint64_t ask_ms;           /* when the voters are asked again */
+    uint64_t asked_epoch;      /* of the ring whose voters were asked */
 };
 
 struct self_message {
@@ -149,6 +158,8 @@ struct worker {
     uint32_t hedge_credit; /* hundredths of a hedge that may be made now */
     struct share_cell shares[HOT_DETECTOR_CELLS];
     struct list gathered; /* askers that wait for the last step of the batch */
+    struct epoch_read epoch_read;
+    const _Atomic uint64_t *voted_epoch; /* as in worker_config */
 
     struct pending *pendings;
     uint32_t pendings_free, pendings_used, pendings_high;

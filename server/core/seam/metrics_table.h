@@ -67,7 +67,9 @@
     X(n_closed, counter, "quoit_closed_writes_total",                                              \
       "Writes refused because their key is in a closed range of its bucket.")                      \
     X(n_not_open, counter, "quoit_opening_writes_total",                                           \
-      "Writes deferred because not all nodes knew of their newly opened partition yet.")           \
+      "Requests deferred because their keys were still being dropped or opened.")                  \
+    X(n_epoch_reads, counter, "quoit_epoch_reads_total",                                           \
+      "Round trips to the voters, made before answering for closed keys.")                         \
     X(n_clock_refused, counter, "quoit_clocks_refused_total",                                      \
       "Remote timestamps rejected for being too far in the future.")                               \
     X(n_corrupt, counter, "quoit_corrupt_records_total",                                           \

@@ -62,6 +62,9 @@ struct worker_config {
     uint32_t outcome_ms;       /* 0 = LIMIT_TXN_OUTCOME_MS */
     size_t known_bytes;        /* 0 = WORKER_KNOWN_BYTES */
     size_t journal_bytes;      /* 0 = WORKER_JOURNAL_BYTES; at least 4 * LIMIT_KEY_BYTES */
+    /* This node's register_voted_epoch, or 0 while it is unknown. Another thread stores it before
+     * the register's replies leave, which an event could not guarantee. Borrowed; may be NULL. */
+    const _Atomic uint64_t *voted_epoch;
 };
 
 /* What a request to a strong bucket waits for. */
@@ -145,7 +148,7 @@ uint64_t worker_clock(const struct worker *w);
 /* The hlc that a response at wall_ms would tell as `now`: the mark of an attempt. */
 uint64_t worker_told_hlc(const struct worker *w, uint64_t wall_ms);
 /* An hlc: no slot of a bucket's own partition that this worker has ever had has taken a strong
- * record with a later stamp. */
+ * record with a later stamp, or promised a later term. */
 uint64_t worker_own_high(const struct worker *w);
 /* The epoch that this worker has reached: that of its ring, but below that of a pause while a
  * request which that would refuse is still under way. 0: it has no ring. */

@@ -111,7 +111,7 @@ static enum partition_state_change follow_key(const struct worker *w, struct op 
     return change;
 }
 
-/* False: the operation has ended. Scans and upkeep ask about one record, and do not follow its key
+/* False: the operation has ended, or waits. Scans and upkeep ask about one record, and do not follow its key
  * into another area. */
 static bool finds_row(struct worker *w, struct op *op, struct effects *out)
 {
@@ -126,7 +126,7 @@ static bool finds_row(struct worker *w, struct op *op, struct effects *out)
         return true;
     if (strong_frees(&op->strong.update)) /* the intent was dropped with its row */
         answer_result(w, op, &(struct wire_update_result){0}, out);
-    else
+    else if (!is_closed || !partition_state_asks_voters(w, op))
         answer_without_slots(w, op, out);
     return false;
 }

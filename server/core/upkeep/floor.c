@@ -67,6 +67,7 @@ uint64_t floors_legacy_high(const struct worker *w)
         const struct floor *f = floor_at(w->floors, p);
 
         high = f->promised.high > high ? f->promised.high : high;
+        high = f->promised.term > high ? f->promised.term : high;
     }
     return high;
 }

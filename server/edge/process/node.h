@@ -50,6 +50,7 @@ struct node {
     struct loop *control_loop; /* for letters to control, from any thread */
     atomic_uint n_clients;     /* connections of clients, all workers */
     uint32_t clients_max;
+    _Atomic uint64_t voted_epoch;                  /* as in worker_config; control stores it */
     atomic_size_t letter_bytes[LIMIT_WORKERS_MAX]; /* bytes of values in letters to each worker */
 };
 

@@ -110,10 +110,17 @@ static void tell_forgotten(struct register_driver *r)
               "epoch=%" PRIu64, r->epoch);
 }
 
+/* Before any reply leaves: a ring may be decided as soon as its proposer has one. */
+static void show_voted_epoch(const struct register_driver *r)
+{
+    atomic_store(&r->cluster->node->voted_epoch, register_voted_epoch(r->core));
+}
+
 static void step(struct register_driver *r, struct register_event *event)
 {
     event->now_ms = loop_now_ms(r->cluster->loop);
     register_step(r->core, event, &r->effects);
+    show_voted_epoch(r);
     carry_out(r);
     tell_forgotten(r);
 }
@@ -243,6 +250,7 @@ static int start(struct register_driver *r, struct cluster *c, struct slice ring
     buf_deinit(&accepted);
     if (rc < 0)
         return rc;
+    show_voted_epoch(r);
     uv_timer_init(&c->loop->uv, &r->timer);
     r->timer.data = r;
     if (later)
