@@ -68,6 +68,7 @@ core_lib = static_library('core', [
   'upkeep/antientropy.c', 'upkeep/antientropy_missed.c', 'upkeep/antientropy_pairs.c',
   'upkeep/antientropy_range.c', 'upkeep/fill_forward.c', 'upkeep/range_digest.c',
   'upkeep/tidy_partitions.c', 'upkeep/antientropy_pull.c', 'upkeep/fill.c', 'upkeep/fill_pace.c',
+  'upkeep/feed_timeline.c',
   'upkeep/floor.c', 'upkeep/feed_journal.c', 'upkeep/feed_watermarks.c', 'upkeep/split_handoff.c',
   'upkeep/heal.c', 'upkeep/purge.c', 'upkeep/purge_turns.c', 'upkeep/tidy.c',
   'value/admission.c', 'value/format_units.c', 'ring/buckets.c', 'value/clock.c',

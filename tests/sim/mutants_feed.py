@@ -30,7 +30,7 @@ FEED_MUTANTS = {
          "    floor_settle(w, partition, floor.hlc);\n"
          "    return floor_note(", 6),
         ("a token rises before the program has the keys of the journal", READER,
-         "b->rises[b->n_rises++] = (struct watcher_rise){s, result->settled[i]};",
+         "b->rises[b->n_rises++] = (struct watcher_rise){s, result->settled[i], {0}};",
          "s->mark.time = max_u64(s->mark.time, result->settled[i]);", 4),
         ("a token rises before the program has the last page", READER,
          "    s->step = WATCH_SPAN_TAKING;",

@@ -108,7 +108,7 @@ QUERY_MUTANTS = {
     "sim --queries --partitions --strong": [
         # Q3: an unsettled strong record is always proposed
         ("a strong slot proposes only matches", CORE,
-         "if (!s->is_strong || state_stamp(state) <= s->sieved.settled)", "if (true)", 6),
+         "if (!s->is_strong || state_stamp(state) <= s->final)", "if (true)", 6),
         ("a local index hides the unsettled records of a strong slot", CORE,
          "    if (s->is_strong)\n        query_filter_by_stamps(",
          "    if (false)\n        query_filter_by_stamps(", 2),

@@ -4,7 +4,7 @@ each mistake that a model knows is caught.
 
     run.py [NAME ...]           prints TAP; NAME: a model, a part of a line's name, or MODEL: NAME
     run.py --list               a line of JSON for each run, for scripts/check
-    run.py --large [NAME ...]   instead, strong buckets and transactions with larger bounds
+    run.py --large [NAME ...]   instead, strong buckets, transactions and feeds with larger bounds
 
 A model that is searched to its end without an error holds, within its bounds; one that is not
 searched to its end within CPU_S has failed as well. A mistake must end in a failed assertion of the
@@ -393,6 +393,42 @@ RUNS = [
     ("mistake: a token below the kept floor is served", "feed", ["BUG_NO_HORIZON"], False),
     ("mistake: a driver closes behind a slot's ring", "feed", TURN_ON + ["BUG_OLD_DRIVER"], False),
     ("mistake: a slot closes behind the driver's ring", "feed", TURN_ON + ["BUG_OLD_SLOT"], False),
+    ("a token that advances with a majority loses no change", "feed_quorum", [], True),
+    ("the same with purges and a replaced slot", "feed_quorum", ["V=2", "PURGE", "REPLACE"], True),
+    ("reached: a token above a write, without a round of all", "feed_quorum",
+     ["V=2", "REACH"], False),
+    ("mistake: a majority raises the settled floor", "feed_quorum",
+     ["V=2", "BUG_MAJORITY_SETTLES"], False),
+    ("mistake: an old write breaks no timeline", "feed_quorum", ["V=2", "BUG_NO_BREAK"], False),
+    ("mistake: one slot continues a timeline", "feed_quorum", ["V=2", "BUG_ONE_CONTINUES"], False),
+    ("mistake: a new timeline has the old id", "feed_quorum", ["V=2", "BUG_SAME_ID"], False),
+    ("mistake: a slot serves a token above its watermark", "feed_quorum",
+     ["V=2", "BUG_NO_HEIGHT"], False),
+    ("mistake: two majorities agree on one floor", "feed_quorum", ["BUG_SAME_FLOOR"], False),
+    ("mistake: only the followed slot's timeline is checked", "feed_quorum",
+     ["V=2", "BUG_FOLLOWED_ONLY"], False),
+    ("mistake: only the other slot's timeline is checked", "feed_quorum",
+     ["V=2", "BUG_OTHER_ONLY"], False),
+    ("mistake: a majority does not compare", "feed_quorum", ["V=2", "BUG_NO_AGREE"], False),
+    ("mistake: a token takes a watermark before its keys are read", "feed_quorum",
+     ["V=2", "BUG_MARK_EARLY"], False),
+    ("mistake: a rebuilt slot inherits a timeline", "feed_quorum",
+     ["V=2", "REPLACE", "BUG_FILL_INHERITS"], False),
+    ("mistake: a watermark below the kept floor is served", "feed_quorum",
+     ["V=2", "PURGE", "BUG_NO_HORIZON"], False),
+    ("settling rounds side by side keep a timeline true", "feed_rounds", ["RESTART"], True),
+    ("the same when the first has all slots", "feed_rounds", ["FIRST=7"], True),
+    ("the same when the second has all slots", "feed_rounds", ["SECOND=7"], True),
+    ("reached: two majorities continue one timeline", "feed_rounds", ["REACH"], False),
+    ("mistake: a slot never leaves its timeline", "feed_rounds", ["BUG_NO_BREAK"], False),
+    ("mistake: a slot guards only the watermark that it has", "feed_rounds",
+     ["BUG_GUARDS_WATERMARK"], False),
+    ("mistake: a round continues what one slot brings", "feed_rounds",
+     ["BUG_ONE_CONTINUES"], False),
+    ("mistake: a slot joins two rounds with one floor", "feed_rounds", ["BUG_SAME_FLOOR"], False),
+    ("mistake: a slot goes on with a round that was overtaken", "feed_rounds",
+     ["BUG_OVERTAKEN"], False),
+    ("mistake: a slot takes a result after an old write", "feed_rounds", ["BUG_ENTERED"], False),
     ("cleaning a global index leaves each valid entry", "feed_index", [], True),
     ("mistake: a stale entry gets a plain delete", "feed_index", ["BUG_PLAIN_DELETE"], False),
     ("mistake: a record is read before its entry", "feed_index", ["BUG_RECORD_FIRST"], False),
@@ -402,6 +438,8 @@ RUNS = [
 ]
 
 LARGE_RUNS = [
+    ("a token advances with a majority, with purges and a replaced slot", "feed_quorum",
+     ["PURGE", "REPLACE"], True),
     ("three terms of two writes, with two adds", "strong", ["TERMS=3", "PUTS=0"], True),
     ("two terms of three writes", "strong", ["WRITES=3"], True),
     ("replaced after two terms, with two adds", "strong", ["REPLACE=0"], True),
@@ -428,7 +466,7 @@ def effort(model, holds, is_large):
     """(options for gcc, for the search). For a short search the compiler's time counts most."""
     if is_large or model in ("purge", "voters", "stamps", "owners"):
         return ["-O2", "-DCOLLAPSE"], ["-w24"]
-    if model.startswith("split") or model == "feed":  # millions of small states
+    if model.startswith("split") or model in ("feed", "feed_quorum"):  # millions of states
         return ["-O2" if holds else "-O1", "-DNOREDUCE"], ["-w24"]
     return ["-O1" if holds else "-O0", "-DNOREDUCE"], ["-w22"]
 

@@ -4,7 +4,7 @@
  * Like a page token, it is base64url of some bytes and their checksum, and is untrusted input.
  * Fixed-size numbers are big-endian; `v` is a varint, 7 bits per byte, lowest first:
  *
- *     1   format, FORMAT; so the text begins with 'W'
+ *     1   format, FORMAT or FORMAT_TIMELINES; so the text begins with 'W'
  *     16  the cluster id
  *     v   bucket        v  feed        v  hash of the query        v  epoch
  *     v   number of runs. A run is adjacent spans with the same checkpoint. For each:
@@ -12,11 +12,14 @@
  *             increase, or twice a decrease less 1
  *         v   with HAS_COUNTER: the counter of its time
  *         v   with HAS_LENGTH: the number of its partitions, on the shared ring; otherwise 1
+ *         v   with FORMAT_TIMELINES: its quorum watermark minus its time; 0: it has none
+ *         8   if it has one: the id of its timeline
  *         v   in a bucket with its own partitions: its area; and, except for the last run,
  *         v   the length of its high bound, then the bytes
  *     16  for each event that the next watch could see again, oldest first: its hash (dedup.h)
  *
  * It contains no journal positions: a watch catches up when it is opened, and gets new ones then.
+ * FORMAT_TIMELINES is written only if some span needs it, so that version 0.3 can read the others.
  */
 #include "client/library/scan/page_token.h"
 #include "client/library/watch/watcher_state.h"
@@ -24,10 +27,12 @@
 #include "proto/base/number.h"
 
 #define FORMAT 0x58u
+#define FORMAT_TIMELINES 0x59u
 #define FORMAT_LAST 0x5bu /* the highest that begins with 'W' */
 /* Events in the token of a watch without `once`, which a program may store many times a second. */
 #define FOLLOWING_EVENTS 256u
 #define HASH_BYTES 16u
+#define TIMELINE_ID_BYTES 8u
 #define NUMBER_BYTES_MAX 10u
 #define COUNTER_MASK ((1u << VERSION_COUNTER_BITS) - 1)
 
@@ -62,13 +67,33 @@ static size_t run_end(const struct watch_spans *all, size_t i)
     while (++i < all->n) {
         struct watch_span_checkpoint b = all->list[i]->mark;
 
-        if (a.is_begun != b.is_begun || a.lists != b.lists || a.area != b.area || a.time != b.time)
+        if (a.is_begun != b.is_begun || a.lists != b.lists || a.area != b.area ||
+            a.time != b.time || a.timeline.id != b.timeline.id ||
+            a.timeline.watermark != b.timeline.watermark)
             break;
     }
     return i;
 }
 
-static void put_runs(const struct watcher *w, struct buf *b)
+static bool has_timelines(const struct watch_spans *all)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->list[i]->mark.timeline.watermark)
+            return true;
+    }
+    return false;
+}
+
+static void put_timeline(struct buf *b, const struct watch_span_checkpoint *mark)
+{
+    put_number(b, minus_u64(mark->timeline.watermark, mark->time));
+    if (mark->timeline.watermark <= mark->time)
+        return;
+    bytes_put_be(b->data + b->len, mark->timeline.id, TIMELINE_ID_BYTES);
+    b->len += TIMELINE_ID_BYTES;
+}
+
+static void put_runs(const struct watcher *w, uint8_t format, struct buf *b)
 {
     const struct watch_spans *all = &w->watch_spans;
     uint64_t n_runs = 0, last_ms = 0;
@@ -92,6 +117,8 @@ static void put_runs(const struct watcher *w, struct buf *b)
             put_number(b, counter);
         if (has_length)
             put_number(b, end - i);
+        if (format == FORMAT_TIMELINES)
+            put_timeline(b, &mark);
         if (watcher_has_areas(w))
             put_number(b, mark.area);
         if (watcher_has_areas(w) && end < all->n) {
@@ -109,7 +136,7 @@ static uint64_t lowest_time(const struct watcher *w)
         const struct watch_span_checkpoint *mark = &w->watch_spans.list[i]->mark;
 
         if (mark->is_begun && (mark->area || !watcher_has_areas(w)))
-            time = min_u64(time, mark->time);
+            time = min_u64(time, max_u64(mark->time, mark->timeline.watermark));
     }
     return time;
 }
@@ -135,20 +162,22 @@ int watcher_token(const struct watcher *w, struct buf *out)
     const struct watcher_config *c = &w->config;
     uint32_t n_events = c->once ? w->dedup.n : min_u32(w->dedup.n, FOLLOWING_EVENTS);
     size_t size = 1 + WIRE_ID_BYTES + 5 * NUMBER_BYTES_MAX + (size_t)n_events * HASH_BYTES;
+    uint8_t format = has_timelines(&w->watch_spans) ? FORMAT_TIMELINES : FORMAT;
     struct buf b = {0};
     int r;
 
     for (size_t i = 0; i < w->watch_spans.n; i++)
-        size += 4 * (size_t)NUMBER_BYTES_MAX + w->watch_spans.list[i]->span.low.len;
+        size +=
+            5 * (size_t)NUMBER_BYTES_MAX + TIMELINE_ID_BYTES + w->watch_spans.list[i]->span.low.len;
     if (buf_reserve(&b, size) < 0)
         return -ERR_NO_MEMORY;
-    b.data[b.len++] = FORMAT;
+    b.data[b.len++] = format;
     buf_append(&b, c->cluster.b, WIRE_ID_BYTES);
     put_number(&b, c->bucket);
     put_number(&b, c->feed);
     put_number(&b, query_hash(c));
     put_number(&b, w->epoch);
-    put_runs(w, &b);
+    put_runs(w, format, &b);
     put_events(w, n_events, &b);
     r = page_token_seal(&b, out);
     buf_deinit(&b);
@@ -159,7 +188,7 @@ int watcher_token(const struct watcher *w, struct buf *out)
 
 struct input {
     struct slice left;
-    bool is_damaged;
+    bool is_damaged, has_timelines;
     uint64_t last_ms;
 };
 
@@ -190,6 +219,16 @@ static uint64_t take_number(struct input *in, uint64_t max)
     return 0;
 }
 
+static struct wire_timeline take_timeline(struct input *in, uint64_t time)
+{
+    uint64_t ahead = take_number(in, UINT64_MAX - time);
+    struct slice id = take_bytes(in, ahead ? TIMELINE_ID_BYTES : 0);
+
+    if (id.len == 0)
+        return (struct wire_timeline){0};
+    return (struct wire_timeline){bytes_get_be(id.data, TIMELINE_ID_BYTES), time + ahead};
+}
+
 /* *left: the order keys that no run has had yet. */
 static int take_run(struct watcher *w, struct input *in, bool is_last, struct order_span *left)
 {
@@ -204,6 +243,8 @@ static int take_run(struct watcher *w, struct input *in, bool is_last, struct or
         mark.time |= take_number(in, COUNTER_MASK);
     if (head & HAS_LENGTH)
         n = take_number(in, watcher_has_areas(w) ? 1 : LIMIT_PARTITIONS_MAX);
+    if (in->has_timelines)
+        mark.timeline = take_timeline(in, mark.time);
     if (watcher_has_areas(w))
         mark.area = (uint32_t)take_number(in, mark.is_begun ? UINT32_MAX : 0);
     /* After a crash the program has more than its token. As closed, it is listed with deletions. */
@@ -262,7 +303,7 @@ static int unpack(struct watcher *w, struct slice bytes, struct order_span span,
 
     if (format.len == 0 || format.data[0] < FORMAT || format.data[0] > FORMAT_LAST)
         return refuse(-ERR_BAD_REQUEST, "this is not a resume token", ret_why);
-    if (format.data[0] != FORMAT)
+    if (format.data[0] > FORMAT_TIMELINES)
         return refuse(-ERR_BAD_REQUEST, "the resume token was created by a newer version of quoit",
                       ret_why);
     if (in.is_damaged)
@@ -285,6 +326,7 @@ static int unpack(struct watcher *w, struct slice bytes, struct order_span span,
             "the resume token is too old: the bucket's change feed has been turned off since",
             ret_why);
     w->epoch = max_u64(w->epoch, epoch);
+    in.has_timelines = format.data[0] == FORMAT_TIMELINES;
     return take_body(w, &in, span);
 }
 

@@ -5,6 +5,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
+#include "proto/base/number.h"
 
 /* The bounds may borrow from the watch_span. 0 or -ERR_NO_MEMORY. */
 static int set_span(struct watch_span *s, struct order_span span)
@@ -120,6 +121,12 @@ int watch_spans_join(struct watch_spans *all, size_t i, size_t last)
 bool watch_span_is_cut_by(const struct watch_span *s, struct slice bound)
 {
     return order_span_has(s->span, bound) && !slice_equal(bound, s->span.low);
+}
+
+void watch_span_advance(struct watch_span *s, uint64_t settled, struct wire_timeline timeline)
+{
+    s->mark.time = max_u64(s->mark.time, settled);
+    s->mark.timeline = timeline_above(timeline_later(s->mark.timeline, timeline), s->mark.time);
 }
 
 void watch_span_note_failure(struct watch_span *s, uint64_t now_ms, int code, struct slice text)

@@ -15,6 +15,7 @@
 #define QUOIT_CLIENT_WATCH_SPAN_H
 
 #include "proto/order_span.h"
+#include "proto/wire/timeline.h"
 #include "proto/wire/wire.h"
 
 enum watch_span_step {
@@ -33,6 +34,9 @@ struct watch_span_checkpoint {
     bool lists;    /* it still lacks records from before `time` */
     uint32_t area; /* 0 in a bucket with partitions of its own: closed, or not readable */
     uint64_t time; /* an hlc: it has the outcome of all writes up to it */
+    /* It also has all that a majority agreed on up to this watermark, which is above `time`; or
+     * zero. A node decides for each page whether it can start there. */
+    struct wire_timeline timeline;
 };
 
 /* The replica that a span follows. */
@@ -40,6 +44,7 @@ struct watch_span_source {
     struct wire_id node;
     uint64_t journal; /* 0: none */
     uint64_t position, settled, kept;
+    struct wire_timeline timeline;
 };
 
 struct watch_span {
@@ -83,6 +88,8 @@ int watch_spans_join(struct watch_spans *all, size_t i, size_t last);
 
 /* True if the bound lies in the span, and is not its first key. An empty bound never does. */
 bool watch_span_is_cut_by(const struct watch_span *s, struct slice bound);
+/* The program has all that lies before this settled floor and this timeline. Either may be zero. */
+void watch_span_advance(struct watch_span *s, uint64_t settled, struct wire_timeline timeline);
 void watch_span_note_failure(struct watch_span *s, uint64_t now_ms, int code, struct slice text);
 void watch_span_note_success(struct watch_span *s);
 

@@ -349,11 +349,8 @@ static struct watcher_batch *finish_batch(struct watcher *w, uint64_t now_ms)
 
     w->first = b->next;
     w->bytes -= b->page->bytes;
-    for (size_t i = 0; i < b->n_rises; i++) {
-        struct watch_span_checkpoint *mark = &b->rises[i].watch_span->mark;
-
-        mark->time = max_u64(mark->time, b->rises[i].time);
-    }
+    for (size_t i = 0; i < b->n_rises; i++)
+        watch_span_advance(b->rises[i].watch_span, b->rises[i].time, b->rises[i].timeline);
     if (b->ends)
         catching_end(w, b->ends, now_ms);
     return b;

@@ -4,7 +4,9 @@
  * The first request, a *probe*, asks where the range is stored and which replica to follow. The
  * response has that replica's position in its journal (its in-memory log of recent writes), and its
  * settled watermark (the time up to which it has all writes). Both predate the pages. So any write
- * that the pages miss is in the journal after that position, and above that watermark.
+ * that the pages miss is in the journal after that position, and above that watermark. While
+ * a replica is down, the response also has a later watermark on which a majority has agreed, with
+ * its timeline. The range keeps both, and sends both with its next catch-up.
  */
 #include "client/library/scan/walk.h"
 #include "client/library/watch/watcher_state.h"
@@ -83,7 +85,8 @@ static struct wire_since since_of(const struct watcher *w, const struct watch_sp
                                .deletes = is_open && !s->is_fresh,
                                .area = s->mark.area,
                                .replica = w->config.replica,
-                               .probes = s->step == WATCH_SPAN_PROBE};
+                               .probes = s->step == WATCH_SPAN_PROBE,
+                               .timeline = s->mark.timeline};
 
     if (s->n_failures < FAITHFUL_FAILURES)
         since.node = s->source.node;
@@ -228,16 +231,16 @@ static void note_open(struct watcher *w, struct watch_span *s, const struct wire
 
     if (!s->mark.is_begun && w->is_resumed && !watcher_has_areas(w)) {
         /* after a crash the program has more than its token, so it needs the deletions */
-        s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept};
+        s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept, {0}};
     } else if (!s->mark.is_begun || w->is_quiet) {
-        s->mark =
-            (struct watch_span_checkpoint){true, s->mark.lists, source->area, source->settled};
+        s->mark = (struct watch_span_checkpoint){true, s->mark.lists, source->area, 0, {0}};
+        watch_span_advance(s, source->settled, source->timeline);
         s->is_fresh = s->mark.lists;
     } else if (!has_area && s->mark.area) {
         note_dropped(w, s);
         return;
     } else if (!has_area) { /* it has been opened, so all its records are news */
-        s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept};
+        s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept, {0}};
     } else if (is_from_source(s, source)) {
         following_join(w, s);
         return;
@@ -245,8 +248,8 @@ static void note_open(struct watcher *w, struct watch_span *s, const struct wire
     watch_span_note_success(s);
     s->mark.area = source->area;
     s->partition = source->partition;
-    s->source = (struct watch_span_source){source->node, source->journal, source->position,
-                                           source->settled, source->kept};
+    s->source = (struct watch_span_source){source->node,    source->journal, source->position,
+                                           source->settled, source->kept,    source->timeline};
     s->has_strayed = false;
     s->step = WATCH_SPAN_PAGES;
     watch_span_queue_append(&w->windows[WATCHER_PAGES].line, s);
@@ -310,7 +313,7 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
 
 void catching_end(struct watcher *w, struct watch_span *s, uint64_t now_ms)
 {
-    s->mark.time = max_u64(s->mark.time, s->source.settled);
+    watch_span_advance(s, s->source.settled, s->source.timeline);
     s->mark.lists = s->is_fresh = false;
     watcher_note_caught_up(w, s);
     if (w->config.once) {
@@ -374,6 +377,7 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct watch_span *s,
     if (!is_from_source(s, page->source)) {
         s->has_strayed = true;
     } else if (s->cursor.len == 0 && !w->is_quiet) { /* the probe may lie minutes back */
+        s->source.timeline = page->source->timeline;
         s->source.position = page->source->position;
         s->source.settled = page->source->settled;
     }

@@ -246,20 +246,37 @@ static bool are_below(const uint32_t *indices, size_t n, size_t bound)
     return true;
 }
 
+static bool names_asked_spans(const struct wire_changes_result *result, size_t n_asked)
+{
+    for (size_t i = 0; i < result->n_advances; i++) {
+        if (result->advances[i].span >= n_asked)
+            return false;
+    }
+    return are_below(result->lost, result->n_lost, n_asked) &&
+           are_below(result->risen, result->n_risen, n_asked);
+}
+
 /* False: the watcher has failed. */
 static bool queue_changes(struct watcher *w, const struct watcher_journal *j,
                           const struct wire_changes_result *result)
 {
+    size_t n_rises = result->n_risen + result->n_advances;
     struct watcher_batch *b;
 
-    if (result->n_records == 0 && result->n_risen == 0)
+    if (result->n_records == 0 && n_rises == 0)
         return true;
-    b = watcher_queue(w, result->records, result->n_records, result->n_risen);
+    b = watcher_queue(w, result->records, result->n_records, n_rises);
     for (size_t i = 0; b && i < result->n_risen; i++) {
         struct watch_span *s = j->members[result->risen[i]];
 
         if (s->step == WATCH_SPAN_FOLLOW) /* a lost one may lack a key from before the floor */
-            b->rises[b->n_rises++] = (struct watcher_rise){s, result->settled[i]};
+            b->rises[b->n_rises++] = (struct watcher_rise){s, result->settled[i], {0}};
+    }
+    for (size_t i = 0; b && i < result->n_advances; i++) {
+        struct watch_span *s = j->members[result->advances[i].span];
+
+        if (s->step == WATCH_SPAN_FOLLOW)
+            b->rises[b->n_rises++] = (struct watcher_rise){s, 0, result->advances[i].timeline};
     }
     return b != NULL;
 }
@@ -267,8 +284,7 @@ static bool queue_changes(struct watcher *w, const struct watcher_journal *j,
 void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal *j,
                       const struct wire_changes_result *result)
 {
-    if (!are_below(result->lost, result->n_lost, j->n_asked) ||
-        !are_below(result->risen, result->n_risen, j->n_asked)) {
+    if (!names_asked_spans(result, j->n_asked)) {
         following_failed(w, now_ms, j, -ERR_INTERNAL, slice_str("the node returned other keys"));
         return;
     }

@@ -56,6 +56,7 @@ struct watcher_journal {
 struct watcher_rise {
     struct watch_span *watch_span;
     uint64_t time;
+    struct wire_timeline timeline;
 };
 
 /* An answer that waits for the program, and what holds once that has taken its records. */

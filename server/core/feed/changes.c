@@ -182,6 +182,7 @@ static void reply_found(struct worker *w, struct changes *c, struct effects *out
     struct wire_record *records = room_new(w, n * sizeof *records);
     uint64_t *settled = room_new(w, n * sizeof *settled);
     uint32_t *risen = room_new(w, n * sizeof *risen);
+    struct wire_advance *advances = room_new(w, n * sizeof *advances);
     uint32_t *lost = room_new(w, n_lost_max * sizeof *lost);
     uint8_t *at = room_new(w, c->bytes->len + c->value_bytes);
     bool is_cut = n < c->told.n_noted;
@@ -190,9 +191,11 @@ static void reply_found(struct worker *w, struct changes *c, struct effects *out
                                              is_cut ? c->told.noted[n].at - 1 : c->told.position,
                                          .lost = lost,
                                          .risen = risen,
-                                         .settled = settled};
+                                         .settled = settled,
+                                         .advances = advances};
 
-    if (!records || !settled || !risen || !lost || !at || (is_cut && n == c->first_key)) {
+    if (!records || !settled || !risen || !advances || !lost || !at ||
+        (is_cut && n == c->first_key)) {
         refuse(w, c, ERR_OVERLOADED, out);
         return;
     }
@@ -203,7 +206,11 @@ static void reply_found(struct worker *w, struct changes *c, struct effects *out
 
         if (noted->key.partition.len > 0 && !c->found[i].has_failed) {
             records[result.n_records++] = record_of(c, i, &at);
-        } else if (!is_among(lost, result.n_lost, noted->span)) {
+        } else if (is_among(lost, result.n_lost, noted->span)) {
+            continue;
+        } else if (noted->timeline.watermark) {
+            advances[result.n_advances++] = (struct wire_advance){noted->span, noted->timeline};
+        } else {
             risen[result.n_risen] = noted->span;
             settled[result.n_risen++] = noted->settled;
         }

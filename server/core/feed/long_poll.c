@@ -109,17 +109,6 @@ static uint32_t span_of(const struct journal *j, const struct wire_journal *ask,
     return (uint32_t)req->n_partitions;
 }
 
-static bool reaches_majority(const struct worker *w, uint32_t partition)
-{
-    struct ring_entry entry;
-    uint32_t n_up = 0;
-
-    ring_lookup(w->ring, partition, &entry);
-    for (uint32_t i = 0; i < entry.n_slots; i++)
-        n_up += entry.slots[i].state == SLOT_READY && worker_node_up(w, entry.slots[i].node);
-    return n_up >= quorum_need(LEVEL_QUORUM, entry.n_counted);
-}
-
 /* Lists the lost spans in feed.lost, and returns their number. A node that is cut off gets no
  * writes, so with `is_idle` it checks that it is not. */
 static size_t find_lost(struct worker *w, const struct listener *l, bool is_idle)
@@ -133,7 +122,7 @@ static size_t find_lost(struct worker *w, const struct listener *l, bool is_idle
                               : journal_tenure(w, req->partitions[i]);
 
         if (tenure == UINT64_MAX || tenure > max_u64(position_of(req, i), l->reached) ||
-            (is_idle && !reaches_majority(w, req->partitions[i])))
+            (is_idle && !worker_reaches_majority(w, req->partitions[i])))
             w->feed->lost[n++] = i;
     }
     return n;
@@ -188,12 +177,16 @@ static bool gather_key(const struct journal *j, struct gathering *g, const struc
 }
 
 /* A floor for which the reply has no room is left out: the next round brings a higher one. */
-static void gather_floor(struct gathering *g, const struct wire_changes_request *req,
-                         const struct journal_entry *e, uint32_t span)
+static void gather_floor(const struct journal *j, struct gathering *g,
+                         const struct wire_changes_request *req, const struct journal_entry *e,
+                         uint32_t span)
 {
     for (; span < req->n_partitions && g->n - g->n_keys < LIMIT_JOURNAL_RISES;
          span = span_of_floor(req, e, span + 1))
-        g->noted[g->n++] = (struct wire_noted){.at = e->at, .span = span, .settled = e->number};
+        g->noted[g->n++] = (struct wire_noted){.at = e->at,
+                                               .span = span,
+                                               .settled = journal_settled(e),
+                                               .timeline = journal_timeline(j, e)};
 }
 
 static void gather(struct worker *w, const struct listener *l, struct wire_journal_reply *ret)
@@ -210,7 +203,7 @@ static void gather(struct worker *w, const struct listener *l, struct wire_journ
         if (span == ask->changes->n_partitions)
             continue;
         if (!e->bucket)
-            gather_floor(&g, ask->changes, e, span);
+            gather_floor(j, &g, ask->changes, e, span);
         else if (!gather_key(j, &g, e, span))
             break;
     }

@@ -40,10 +40,11 @@
 #define PASS_GENTLE_MS 4u
 
 struct turn {
-    struct span *span; /* NULL: the turn is free from `ms` on */
-    uint64_t ms;       /* otherwise: when it began */
-    uint64_t time;     /* of the checkpoint that it stores */
-    uint32_t limit;    /* of the records in its page */
+    struct span *span;             /* NULL: the turn is free from `ms` on */
+    uint64_t ms;                   /* otherwise: when it began */
+    uint64_t time;                 /* of the checkpoint that it stores */
+    struct wire_timeline timeline; /* the same */
+    uint32_t limit;                /* of the records in its page */
     uint32_t n_puts;
     int error;
     size_t cursor_len; /* of the next page; 0: this is the last */
@@ -87,11 +88,20 @@ void turns_free(struct turns *t)
 
 /* ---- queues -------------------------------------------------------------------------------- */
 
+/* A stored timeline that has been replaced by another no longer spares anything. */
+static bool has_useful_timeline(const struct span *s)
+{
+    uint64_t spared = s->timeline.id == s->stored_timeline.id ? s->stored_timeline.watermark : 0;
+
+    return s->timeline.watermark > max_u64(s->time, s->stored_timeline.watermark) &&
+           s->high > max_u64(s->stored, spared);
+}
+
 /* A higher time is worth a write only if it spares the next indexer records, or a listing. */
 static bool wants_storing(const struct span *s)
 {
-    return s->is_whole &&
-           (!s->is_stored || (s->time > s->stored && (s->high > s->stored || !s->stored)));
+    return s->is_whole && (!s->is_stored || has_useful_timeline(s) ||
+                           (s->time > s->stored && (s->high > s->stored || !s->stored)));
 }
 
 static bool wants_page(const struct span *s)
@@ -168,6 +178,7 @@ static void recv_stored(struct worker *w, uint64_t cookie, const struct wire_res
             checkpoints_hurry(w, s->indexer);
         s->is_stored = true;
         s->stored = turn->time;
+        s->stored_timeline = turn->timeline;
     }
     end_turn(w, turn, 0);
 }
@@ -176,14 +187,17 @@ static void recv_stored(struct worker *w, uint64_t cookie, const struct wire_res
 static int store_token(struct worker *w, struct turn *turn, const struct extent *extent)
 {
     const struct indexer *f = turn->span->indexer;
+    struct wire_timeline timeline = timeline_above(turn->span->timeline, turn->span->time);
     uint8_t sort[CHECKPOINT_SORT_BYTES], value[CHECKPOINT_VALUE_BYTES_MAX];
     struct wire_request req = {.op = OP_PUT,
                                .level = LEVEL_QUORUM,
                                .key = {f->index->entries, slice_str(CHECKPOINTS_KEY),
                                        checkpoint_sort_key(f->id, extent, sort)},
-                               .value = checkpoint_value(extent, turn->span->time, value)};
+                               .value =
+                                   checkpoint_value(extent, turn->span->time, timeline, value)};
 
     turn->time = turn->span->time;
+    turn->timeline = timeline;
     return internal_request_begin(w, &req, recv_stored, cookie_of(w, turn), NULL);
 }
 
@@ -196,6 +210,7 @@ static void begin_pass(struct worker *w, struct span *s)
     s->begun_ms = w->now_ms;
     s->position = journal_position(w);
     s->floor = floor_settled(w, s->partition);
+    s->floor_timeline = timeline_of(w, s->partition);
 }
 
 static void end_pass(struct span *s)
@@ -203,6 +218,7 @@ static void end_pass(struct span *s)
     s->is_passing = false;
     s->is_whole = s->has_passed = true;
     s->time = max_u64(s->time, s->floor);
+    s->timeline = timeline_later(s->timeline, s->floor_timeline);
     s->owed_ms = s->owes_pass ? s->begun_ms : UINT64_MAX;
 }
 
@@ -330,7 +346,8 @@ static int read_page(struct worker *w, struct turn *turn, const struct extent *e
     struct wire_since since = {.feed = FEED_OF_WORKER,
                                .time = s->time,
                                .area = extent->area,
-                               .replica = replica_of(w, s->partition)};
+                               .replica = replica_of(w, s->partition),
+                               .timeline = s->timeline};
     struct wire_request req = {.op = OP_SCAN, .level = LEVEL_QUORUM, .key.bucket = f->bucket};
 
     if (!s->is_passing)

@@ -168,6 +168,8 @@ static int take_tokens(struct worker *w, struct indexer *f, bool *ret_covers)
         is_covered = checkpoint_cover(present[p] ? present[p] : f->tokens, f->id, &extent, &time);
         *ret_covers &= is_covered;
         are_all_present &= present[p] != NULL;
+        if (s && !s->is_read && is_covered && present[p]) /* a timeline ends with its partition */
+            s->timeline = s->stored_timeline = present[p]->timeline;
         if (s && !s->is_read)
             start_span(w, s, is_covered, time, is_covered && present[p]);
         free(present[p]);

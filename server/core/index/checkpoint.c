@@ -48,15 +48,38 @@ struct slice checkpoint_sort_key(uint32_t index, const struct extent *extent, ui
     return slice_of(out, CHECKPOINT_SORT_BYTES);
 }
 
-struct slice checkpoint_value(const struct extent *extent, uint64_t time, uint8_t *out)
+#define HAS_TIMELINE 0x8000u
+
+_Static_assert(LIMIT_KEY_BYTES < HAS_TIMELINE, "a bound's length leaves the top bit free");
+
+struct slice checkpoint_value(const struct extent *extent, uint64_t time,
+                              struct wire_timeline timeline, uint8_t *out)
 {
     const struct order_span *bounds = &extent->bounds;
+    uint8_t *at = out + CHECKPOINT_HEAD_BYTES;
 
     bytes_put_be(out, time, 8);
     bytes_put_be(out + 8, extent->area, 4);
-    bytes_put_be(out + 12, bounds->low.len, 2);
-    slice_put(slice_put(out + CHECKPOINT_HEAD_BYTES, bounds->low), bounds->high);
-    return slice_of(out, CHECKPOINT_HEAD_BYTES + bounds->low.len + bounds->high.len);
+    bytes_put_be(out + 12, bounds->low.len | (timeline.watermark ? HAS_TIMELINE : 0), 2);
+    if (timeline.watermark) {
+        bytes_put_be(at, timeline.id, 8);
+        bytes_put_be(at + 8, timeline.watermark, 8);
+        at += CHECKPOINT_TIMELINE_BYTES;
+    }
+    at = slice_put(slice_put(at, bounds->low), bounds->high);
+    return slice_of(out, (size_t)(at - out));
+}
+
+/* Of a value that has its head: where its low bound begins, and how long that is. */
+static size_t low_at(struct slice value)
+{
+    return CHECKPOINT_HEAD_BYTES +
+           (bytes_get_be(value.data + 12, 2) & HAS_TIMELINE ? CHECKPOINT_TIMELINE_BYTES : 0);
+}
+
+static size_t low_len(struct slice value)
+{
+    return bytes_get_be(value.data + 12, 2) & ~HAS_TIMELINE;
 }
 
 static bool is_sound(struct slice sort, struct slice value)
@@ -64,14 +87,13 @@ static bool is_sound(struct slice sort, struct slice value)
     if (sort.len == CHECKPOINT_MARK_BYTES)
         return value.len == 0;
     return sort.len == CHECKPOINT_SORT_BYTES && value.len >= CHECKPOINT_HEAD_BYTES &&
-           value.len <= CHECKPOINT_VALUE_BYTES_MAX &&
-           bytes_get_be(value.data + 12, 2) <= value.len - CHECKPOINT_HEAD_BYTES;
+           value.len <= low_at(value) + 2 * (size_t)LIMIT_KEY_BYTES &&
+           low_at(value) + low_len(value) <= value.len;
 }
 
 int checkpoint_add(struct checkpoint **list, struct slice sort, struct slice value)
 {
     struct checkpoint *t;
-    size_t low_len;
     uint8_t *at;
 
     if (!is_sound(sort, value))
@@ -87,14 +109,15 @@ int checkpoint_add(struct checkpoint **list, struct slice sort, struct slice val
     if (sort.len == CHECKPOINT_MARK_BYTES)
         return 0;
     slice_put(at, value);
-    low_len = bytes_get_be(at + 12, 2);
     t->time = bytes_get_be(at, 8);
     t->extent.partition = (uint32_t)bytes_get_be(sort.data + 4, 4);
     t->extent.cut = bytes_get_be(sort.data + 8, 8);
     t->extent.area = (uint32_t)bytes_get_be(at + 8, 4);
-    at += CHECKPOINT_HEAD_BYTES;
-    t->extent.bounds.low = slice_of(at, low_len);
-    t->extent.bounds.high = slice_of(at + low_len, value.len - CHECKPOINT_HEAD_BYTES - low_len);
+    if (low_at(value) > CHECKPOINT_HEAD_BYTES)
+        t->timeline = (struct wire_timeline){bytes_get_be(at + CHECKPOINT_HEAD_BYTES, 8),
+                                             bytes_get_be(at + CHECKPOINT_HEAD_BYTES + 8, 8)};
+    t->extent.bounds.low = slice_of(at + low_at(value), low_len(value));
+    t->extent.bounds.high = slice_from(slice_of(at, value.len), low_at(value) + low_len(value));
     return 0;
 }
 

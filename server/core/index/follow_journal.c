@@ -88,16 +88,20 @@ static void rise(struct worker *w, struct span *s)
 {
     if (s->owes_pass)
         return;
-    if (s->is_passing)
+    if (s->is_passing) {
         s->floor = max_u64(s->floor, s->rise);
-    else
+        s->floor_timeline = timeline_later(s->floor_timeline, s->rise_timeline);
+    } else {
         s->time = max_u64(s->time, s->rise);
+        s->timeline = timeline_later(s->timeline, s->rise_timeline);
+    }
     turns_want(w, s);
 }
 
 static void take_floor(struct worker *w, struct span *s, const struct journal_entry *e)
 {
-    s->rise = e->number;
+    s->rise = max_u64(s->rise, journal_settled(e));
+    s->rise_timeline = journal_timeline(w->journal, e);
     s->rise_at = e->at;
     s->n_before = s->n_keys;
     if (s->n_before == 0)

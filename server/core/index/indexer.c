@@ -277,12 +277,12 @@ void indexers_go_on(struct worker *w, struct effects *out)
 
 static uint64_t span_lag_ms(const struct worker *w, const struct span *s, uint64_t now_ms)
 {
-    uint64_t lag_ms = minus_u64(now_ms, s->owed_ms);
+    uint64_t lag_ms = minus_u64(now_ms, s->owed_ms), time = max_u64(s->time, s->timeline.watermark);
 
-    if (s->has_passed || !s->time || lag_ms < INDEXER_GRACE_MS)
+    if (s->has_passed || !time || lag_ms < INDEXER_GRACE_MS)
         return lag_ms;
     return max_u64(lag_ms,
-                   minus_u64(w->wall_ms + minus_u64(now_ms, w->now_ms), version_wall_ms(s->time)));
+                   minus_u64(w->wall_ms + minus_u64(now_ms, w->now_ms), version_wall_ms(time)));
 }
 
 static void add_feeding(const struct worker *w, const struct indexer *f, uint64_t now_ms,

@@ -42,20 +42,24 @@ struct span {
     uint64_t time, stored; /* hlcs */
     uint64_t high;         /* an hlc: a catch-up from here on would find nothing that we have fed */
     uint64_t owed_ms;      /* monotonic: writes since then wait for a pass; UINT64_MAX: none does */
+    /* How far it is beyond `time` and `stored` while a replica is down (feed_timeline.h). */
+    struct wire_timeline timeline, stored_timeline;
     /* follow_journal.c */
     uint64_t position; /* the journal is followed above it; UINT64_MAX: not yet */
     bool is_held;      /* something has failed: keys are left to a pass until a page succeeds */
     uint32_t n_keys;   /* being fed */
     uint32_t n_before; /* those among them that lie before the floor `rise`, at `rise_at` */
     uint64_t rise, rise_at;
+    struct wire_timeline rise_timeline;
     /* backfill.c */
     struct list link; /* in indexers.queues or indexers.resting */
     bool owes_pass, is_passing, has_passed;
     bool has_turn, has_just_stored;
     uint32_t n_failures;
     uint64_t due_ms, begun_ms;
-    uint64_t floor;      /* `time` at the end of the pass */
-    struct blob *cursor; /* NULL: at the start */
+    uint64_t floor;                      /* `time` at the end of the pass */
+    struct blob *cursor;                 /* NULL: at the start */
+    struct wire_timeline floor_timeline; /* `timeline` at the end of the pass */
 };
 
 /* This worker's share of one global index. */

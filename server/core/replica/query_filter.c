@@ -1,6 +1,7 @@
 /* query_filter: see query_filter.h. */
 #include "server/core/replica/query_filter.h"
 
+#include "proto/base/number.h"
 #include "proto/query/program_terms.h"
 #include "server/core/record/records.h"
 #include "server/core/ring/indexes.h"
@@ -52,7 +53,7 @@ static void choose_via(const struct worker *w, struct query_filter *s, uint32_t 
         return;
     add_range(&s->via, bucket, index->id);
     if (s->is_strong)
-        query_filter_by_stamps(&s->via, bucket, s->sieved.settled);
+        query_filter_by_stamps(&s->via, bucket, s->final);
 }
 
 _Static_assert(offsetof(struct blob, data) % _Alignof(struct query_filter) == 0,
@@ -69,6 +70,20 @@ static void keep_request(struct query_filter *s, const struct wire_sieve *asked)
     s->asked.key_start = slice_keep(&at, asked->key_start);
     s->asked.key_end = slice_keep(&at, asked->key_end);
     s->asked.until = slice_keep(&at, asked->until);
+}
+
+/* A slot that follows uses the first one's times as far as it can, so that their digests agree. */
+static void choose_final(const struct worker *w, struct query_filter *s, uint32_t partition)
+{
+    uint64_t own = timeline_of(w, partition).watermark;
+
+    s->sieved = (struct wire_sieved){.settled = s->asked.settled,
+                                     .watermark = min_u64(s->asked.watermark, own)};
+    if (s->is_strong && !s->asked.follows) {
+        s->sieved.settled = floor_settled(w, partition);
+        s->sieved.watermark = own > s->sieved.settled ? own : 0;
+    }
+    s->final = max_u64(s->sieved.settled, s->sieved.watermark);
 }
 
 int query_filter_new(const struct worker *w, const struct wire_peer *msg, struct blob **ret)
@@ -93,9 +108,7 @@ int query_filter_new(const struct worker *w, const struct wire_peer *msg, struct
     s->page_bytes = scan->page_bytes && !asked->follows ? scan->page_bytes : UINT32_MAX;
     s->charged = 0;
     s->tally = (struct wire_tally){0};
-    s->sieved = (struct wire_sieved){.settled = asked->settled};
-    if (s->is_strong && !asked->follows)
-        s->sieved.settled = floor_settled(w, msg->replica.partition);
+    choose_final(w, s, msg->replica.partition);
     choose_via(w, s, scan->bucket);
     return 0;
 }
@@ -147,7 +160,7 @@ static bool proposes(struct query_filter *s, struct wire_record *r)
             state->value = (struct slice){0};
         return true;
     }
-    if (!s->is_strong || state_stamp(state) <= s->sieved.settled)
+    if (!s->is_strong || state_stamp(state) <= s->final)
         return false;
     *state = (struct state){
         .kind = state->kind, .deleted = true, .version = state->version, .origin = state->origin};
@@ -157,7 +170,7 @@ static bool proposes(struct query_filter *s, struct wire_record *r)
 /* 0 for a record that no program could propose. Slots purge deletions at different times. */
 static uint64_t digest_of(const struct query_filter *s, const struct wire_record *r)
 {
-    bool is_settled = !s->is_strong || state_stamp(&r->state) <= s->sieved.settled;
+    bool is_settled = !s->is_strong || state_stamp(&r->state) <= s->final;
 
     if (!is_wanted(s, &r->key) || (state_is_gone(&r->state) && is_settled))
         return 0;

@@ -10,6 +10,9 @@
  * locks (intents), and records newer than the settled watermark. Otherwise a write that never
  * commits could hide the committed match here, while another replica lags. If such a record does
  * not match, it is sent as a deletion with its version.
+ *
+ * A record up to this replica's own quorum watermark is final too: a majority has held it
+ * (../upkeep/feed_timeline.h). Another replica's watermark says nothing about our records.
  */
 #ifndef QUOIT_CORE_QUERY_FILTER_H
 #define QUOIT_CORE_QUERY_FILTER_H
@@ -30,6 +33,7 @@ struct query_filter {
     struct program program;
     bool is_strong, is_brief;
     uint32_t limit, page_bytes; /* of what is proposed */
+    uint64_t final;             /* an hlc: strong records up to it are committed */
     struct wire_sieved sieved;
     struct wire_tally tally;
     struct query_filter_by_index via;

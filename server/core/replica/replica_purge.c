@@ -6,7 +6,8 @@
  *            carries the count of entered records from before the read, so a later entry shows
  *   FREEZE   drop our own requests, and reply with the present count
  *   CLOSE    close the floor as soon as possible; the reply does not wait for that
- *   SETTLE   in a settling round instead: raise the settled floor, and thaw
+ *   SETTLE   in a settling round instead: raise the settled floor, unless only a majority takes
+ *            part; take the quorum watermark (upkeep/feed_timeline.h); and thaw
  *
  * LIST and FREEZE are refused with NOT_YET while fetched records are on their way into the store:
  * those would enter without showing in the list or the count.
@@ -197,8 +198,9 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
         return ERR_BAD_REQUEST;
     /* The driver has not heard of the move yet. The new slot may have fetched a value whose
      * tombstone all others are about to forget (purge.h). A floor that was agreed before may still
-     * be closed or settled. */
-    if (msg->u.purge.step < PURGE_CLOSE && ring_move(w->ring, msg->replica.partition))
+     * be closed or settled, and a round of a majority says nothing about the new slot. */
+    if (msg->u.purge.step < PURGE_CLOSE && !msg->u.purge.by_majority &&
+        ring_move(w->ring, msg->replica.partition))
         return ERR_NOT_OWNER;
     /* A floor in the future would make all puts be stamped anew. A clock known to be behind is
      * allowed for: otherwise no partition of its node would ever be purged. */
@@ -218,6 +220,18 @@ static int check_step(struct worker *w, const struct wire_peer *msg)
     return 0;
 }
 
+static void answer_frozen(struct worker *w, struct pending *p, const struct wire_peer *msg,
+                          struct effects *out)
+{
+    struct floor *f = floor_of(w, msg->replica.partition);
+    struct wire_peer reply;
+
+    replica_reply_init(w, &reply, PEER_PURGE_REPLY, p->id, &p->replica, 0);
+    reply.u.purge_reply.entered = f->entered;
+    timeline_report(f, &msg->u.purge, &reply.u.purge_reply);
+    pending_answer(w, p, &reply, 0, out);
+}
+
 static void take_step(struct worker *w, struct pending *p, const struct wire_peer *msg,
                       struct effects *out)
 {
@@ -230,6 +244,7 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
     case PURGE_NONE:
         break;
     case PURGE_OPEN:
+        timeline_join(f, &msg->u.purge);
         if (!floor_open(w, msg->replica.partition, msg->u.purge.floor, pending_cookie(w, p), out))
             pending_refuse(w, p, ERR_NO_MEMORY, out);
         return;
@@ -242,7 +257,8 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
             read_all(w, p, out);
         return;
     case PURGE_FREEZE:
-        break;
+        answer_frozen(w, p, msg, out);
+        return;
     case PURGE_CLOSE:
         if (floor_is_early(w, msg->replica.partition, msg->u.purge.floor, msg))
             break; /* learned in a comparison */
@@ -250,7 +266,9 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
         floor_keep(w, msg->replica.partition, msg->u.purge.kept);
         break;
     case PURGE_SETTLE:
-        floor_settle(w, msg->replica.partition, msg->u.purge.floor.hlc);
+        if (!msg->u.purge.by_majority)
+            floor_settle(w, msg->replica.partition, msg->u.purge.floor.hlc);
+        timeline_take(w, msg->replica.partition, &msg->u.purge);
         f->frozen_ms = 0;
         break;
     }

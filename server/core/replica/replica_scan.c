@@ -72,7 +72,8 @@ static int take_place(struct worker *w, const struct pending *p, const struct wi
     *place = (struct wire_place){.journal = w->journal->id,
                                  .tenure = journal_tenure(w, partition),
                                  .settled = floor_settled(w, partition),
-                                 .kept = floor_kept(w, partition)};
+                                 .kept = floor_kept(w, partition),
+                                 .timeline = timeline_of(w, partition)};
     place->position = journal_position(w);
     return 0;
 }

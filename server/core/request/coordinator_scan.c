@@ -175,7 +175,7 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
         op->all_until_ms = op->begun_ms + (op->deadline_ms - op->begun_ms + 1) / 2;
     if (scan->since) {
         op->scan.catch_up = (struct op_catch_up *)(void *)op->bytes->data;
-        op->scan.catch_up->since = *scan->since;
+        catch_up_take(op, scan->since);
     }
     if (scan->question) {
         op->scan.match = (struct op_match *)(void *)op->bytes->data;
@@ -502,13 +502,15 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
         scan_review(w, op, out);
         return;
     }
+    if (op->scan.catch_up && !catch_up_recv(op, slot, &msg->u.scan_reply.place)) {
+        scan_review(w, op, out);
+        return;
+    }
     rc = scan_keep(w, op, &op->scans[slot], msg);
     if (rc < 0) {
         op_reply_error(w, op, -rc, out);
         return;
     }
-    if (op->scan.catch_up)
-        op->scan.catch_up->places[slot] = msg->u.scan_reply.place;
     if (op_sieves(op))
         scan_query_recv(w, op, slot, msg->u.scan_reply.sieved);
     op->slots[slot].phase = PHASE_DONE;
@@ -533,6 +535,10 @@ void scan_review(struct worker *w, struct op *op, struct effects *out)
 {
     if (op->scan.catch_up)
         catch_up_choose(w, op);
+    if (op->scan.catch_up && catch_up_falls_back(w, op)) {
+        op->round++;
+        forget_pages(w, op);
+    }
     if (op_sieves(op))
         scan_query_review(w, op);
     if (has_enough(w, op))

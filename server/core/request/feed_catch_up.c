@@ -2,11 +2,79 @@
 #include "server/core/request/feed_catch_up.h"
 
 #include "proto/base/number.h"
+#include "proto/wire/timeline.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/scan_route.h"
 
 #define TEXT_FORGOTTEN                                                                             \
     "the resume token is too old: deletes since then have been purged. Start over"
+
+/* ---- where the page starts ----------------------------------------------------------------- */
+
+void catch_up_take(struct op *op, const struct wire_since *since)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+
+    c->since = *since;
+    c->since.timeline = timeline_above(since->timeline, since->time);
+    if (since->lists && !since->deletes) /* no time plays a part */
+        c->since.timeline = (struct wire_timeline){0};
+    c->has_passed_over = false;
+}
+
+uint64_t catch_up_time(const struct op *op)
+{
+    const struct wire_since *since = &op->scan.catch_up->since;
+
+    return max_u64(since->time, since->timeline.watermark);
+}
+
+bool catch_up_recv(struct op *op, uint32_t slot, const struct wire_place *place)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+
+    c->places[slot] = *place;
+    if (!c->since.timeline.watermark || timeline_covers(place->timeline, c->since.timeline))
+        return true;
+    c->has_passed_over = true;
+    op->slots[slot].phase = PHASE_REFUSED;
+    op->slots[slot].refusal = ERR_NOT_YET;
+    return false;
+}
+
+/* True if the slot's page counts, or may soon. One that hangs or refuses is not waited for: a
+ * consumer is better served by repeats than by nothing. */
+static bool may_count(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    const struct op_slot *s = &op->slots[slot];
+
+    if (s->phase == PHASE_DONE)
+        return true;
+    if (op->entry.slots[slot].state != SLOT_READY || !op_slot_reachable(w, op, slot) ||
+        s->phase == PHASE_REFUSED || s->phase == PHASE_RETRY)
+        return false;
+    return s->phase != PHASE_ASKED || (s->tries == 1 && w->now_ms < read_silent_ms(w, op, slot));
+}
+
+bool catch_up_falls_back(struct worker *w, struct op *op)
+{
+    struct op_catch_up *c = op->scan.catch_up;
+    int required = c->since.replica ? feed_read_slot(op) : -1;
+    uint32_t n = 0;
+
+    if (!c->since.timeline.watermark || !c->has_passed_over)
+        return false;
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        n += may_count(w, op, i);
+    if (n >= op->need && (required < 0 || op->slots[required].phase != PHASE_REFUSED))
+        return false;
+    c->since.timeline = (struct wire_timeline){0};
+    memset(op->slots, 0, sizeof op->slots);
+    w->stats.n_fallbacks++;
+    return true;
+}
+
+/* ---- the source ---------------------------------------------------------------------------- */
 
 static bool may_be_source(const struct worker *w, const struct op *op, int slot)
 {
@@ -69,7 +137,7 @@ void catch_up_ask(const struct op *op, struct wire_scan *scan)
     const struct wire_since *since = &op->scan.catch_up->since;
 
     scan->feed = since->feed;
-    scan->since = since->lists ? 0 : since->time;
+    scan->since = since->lists ? 0 : catch_up_time(op);
     scan->probes = catch_up_probes(op);
 }
 
@@ -123,6 +191,8 @@ static void take_source(const struct worker *w, struct op *op)
                                      .tenure = place->tenure,
                                      .settled = place->settled,
                                      .kept = kept_of(op)};
+    c->source.timeline = timeline_above(place->timeline, place->settled);
+    c->source.from_watermark = c->since.timeline.watermark != 0;
     for (uint32_t i = 0; i < ring->n_members; i++) /* op.entry may be of an older ring */
         if (ring_member_node(w->ring, i) == op->entry.slots[slot].node)
             c->source.node = ring->members[i].id;
@@ -142,11 +212,11 @@ bool catch_up_goes_on(struct worker *w, struct op *op, struct effects *out)
         return false;
     }
     take_source(w, op);
-    if (c->since.deletes && c->since.area == c->source.area && c->source.kept > c->since.time) {
+    if (c->since.deletes && c->since.area == c->source.area && c->source.kept > catch_up_time(op)) {
         res.error = (struct wire_error){.code = ERR_TOO_OLD,
                                         .text = slice_str(TEXT_FORGOTTEN),
                                         .limit = version_wall_ms(c->source.kept),
-                                        .actual = version_wall_ms(c->since.time)};
+                                        .actual = version_wall_ms(catch_up_time(op))};
     } else if (catch_up_probes(op)) {
         res.type = RESULT_SCAN;
         res.u.scan.source = &c->source;

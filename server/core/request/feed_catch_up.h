@@ -9,12 +9,26 @@
  *
  * The scan prefers the slot that the consumer follows, and reports the slot that it read as its
  * source. If that is a different one, the consumer knows that it has to catch up once more.
+ *
+ * A consumer may also name a timeline and a quorum watermark above its time
+ * (../upkeep/feed_timeline.h). The page starts from that watermark, and does not count the replies
+ * of slots that have left the timeline or are behind on it. If too few others remain, the page
+ * *falls back*: it is read again from the consumer's time. Each page decides for itself, because
+ * either way the consumer ends up with all that a majority holds of the page's keys.
  */
 #ifndef QUOIT_CORE_FEED_CATCH_UP_H
 #define QUOIT_CORE_FEED_CATCH_UP_H
 
 #include "server/core/request/op.h"
 
+/* Sets up op.scan.catch_up. */
+void catch_up_take(struct op *op, const struct wire_since *since);
+/* The hlc above which the page looks for changes. */
+uint64_t catch_up_time(const struct op *op);
+/* Keeps what a slot's reply says about the slot. False: its page does not count. */
+bool catch_up_recv(struct op *op, uint32_t slot, const struct wire_place *place);
+/* Call before slots are asked. True: the page has just fallen back, so all replies are void. */
+bool catch_up_falls_back(struct worker *w, struct op *op);
 /* Sets op.required to the slot that is to be the source, or to 0. Call when op.entry is new. */
 void catch_up_choose(const struct worker *w, struct op *op);
 /* True if only the source is wanted, or the reader knows the partition's keys from another area. */

@@ -113,9 +113,10 @@ struct op_match;
 
 /* What the page of a catch-up has besides (feed_catch_up.h). It lies in op.bytes. */
 struct op_catch_up {
-    struct wire_since since;
+    struct wire_since since; /* its timeline is cleared once that cannot be used */
     struct wire_place places[LIMIT_SLOTS_MAX]; /* of the slots that are DONE */
     struct wire_source source;
+    bool has_passed_over; /* a slot that is not on the timeline */
 };
 
 /* What a scan asks for. Its bytes lie in op.bytes. */

@@ -5,6 +5,7 @@
 #include "server/core/record/intent.h"
 #include "server/core/record/records.h"
 #include "server/core/request/expiry.h"
+#include "server/core/request/feed_catch_up.h"
 #include "server/core/request/global_index_entry.h"
 #include "server/core/request/scan_query.h"
 #include "server/core/request/scan_route.h"
@@ -194,7 +195,7 @@ static const struct wire_record *deletion_of(struct merger *m, const struct wire
 {
     const struct op_catch_up *catch_up = m->op->scan.catch_up;
 
-    if (!catch_up || !catch_up->since.deletes || state_stamp(&r->state) <= catch_up->since.time)
+    if (!catch_up || !catch_up->since.deletes || state_stamp(&r->state) <= catch_up_time(m->op))
         return NULL;
     m->old = (struct wire_record){
         r->key, {.kind = STATE_LWW, .deleted = true, .version = state_shown_version(&r->state)}};

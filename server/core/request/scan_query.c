@@ -75,6 +75,7 @@ const struct wire_sieve *scan_query_filter(struct worker *w, const struct op *op
         sieve->until = m->first.cursor;
         sieve->digest = m->sieved.digest;
         sieve->settled = m->sieved.settled;
+        sieve->watermark = m->sieved.watermark;
     }
     return sieve;
 }

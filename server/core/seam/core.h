@@ -257,6 +257,18 @@ static inline bool worker_node_up(const struct worker *w, uint32_t node)
            (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
 }
 
+/* True if enough READY slots of the partition are up for a quorum. */
+static inline bool worker_reaches_majority(const struct worker *w, uint32_t partition)
+{
+    struct ring_entry entry;
+    uint32_t n_up = 0;
+
+    ring_lookup(w->ring, partition, &entry);
+    for (uint32_t i = 0; i < entry.n_slots; i++)
+        n_up += entry.slots[i].state == SLOT_READY && worker_node_up(w, entry.slots[i].node);
+    return n_up >= quorum_need(LEVEL_QUORUM, entry.n_counted);
+}
+
 /* The worker of a node that owns the partition. */
 static inline struct addr worker_owner_addr(const struct worker *w, uint32_t node,
                                             uint32_t partition)

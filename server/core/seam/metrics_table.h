@@ -51,6 +51,12 @@
       "Tombstone purge rounds, one partition each, that this node coordinated to completion.")     \
     X(n_settling_rounds, counter, "quoit_feed_settling_rounds_total",                              \
       "Rounds coordinated by this node that advanced a partition's change feed watermark.")        \
+    X(n_majority_rounds, counter, "quoit_feed_majority_rounds_total",                              \
+      "Watermark rounds that used only a majority, because a replica was down or moving.")         \
+    X(n_timelines_left, counter, "quoit_feed_timeline_breaks_total",                               \
+      "Times that an old write reached a replica late and invalidated its quorum watermark.")      \
+    X(n_fallbacks, counter, "quoit_feed_fallbacks_total",                                          \
+      "Catch-up requests that could not use their quorum watermark, and so repeat changes.")       \
     X(n_purges_abandoned, counter, "quoit_purge_rounds_abandoned_total",                           \
       "Purge and watermark rounds that were abandoned; they are retried.")                         \
     X(n_untidy, gauge, "quoit_partitions_untidy",                                                  \

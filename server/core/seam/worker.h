@@ -91,7 +91,7 @@ struct strong_waits {
 struct worker_stats {
     WORKER_FIGURES(WORKER_STATS_FIELD)
     struct strong_waits waits;
-    uint64_t unsettled_ms; /* age of the oldest settled floor of a partition with a feed */
+    uint64_t unsettled_ms; /* age of the oldest watermark of a partition with a feed */
 };
 
 /* One record that the caller reads before the step of the event that asks for it. */

@@ -54,13 +54,7 @@ static struct wire_error check_items(const struct worker *w, const struct wire_r
 /* Without a decision nobody could free the keys. */
 static bool reaches_decision(const struct worker *w, const struct key *key)
 {
-    struct ring_entry entry;
-    uint32_t n_up = 0;
-
-    ring_lookup(w->ring, ring_locate(w->ring, key).partition, &entry);
-    for (uint32_t i = 0; i < entry.n_slots; i++)
-        n_up += entry.slots[i].state == SLOT_READY && worker_node_up(w, entry.slots[i].node);
-    return n_up >= quorum_need(LEVEL_QUORUM, entry.n_counted);
+    return worker_reaches_majority(w, ring_locate(w->ring, key).partition);
 }
 
 static struct wire_error check(const struct worker *w, const struct wire_request *req,

@@ -116,7 +116,33 @@ void journal_note_settled(struct worker *w, uint32_t partition, uint64_t hlc)
         append(w, partition, 0)->number = hlc;
 }
 
+/* The id takes the place of a sort key. */
+void journal_note_timeline(struct worker *w, uint32_t partition, struct wire_timeline timeline)
+{
+    struct journal_entry *e;
+
+    if (!w->journal)
+        return;
+    e = append(w, partition, sizeof timeline.id);
+    e->number = timeline.watermark;
+    e->sort_len = sizeof timeline.id;
+    memcpy(w->journal->keys + e->key_at, &timeline.id, sizeof timeline.id);
+}
+
 /* ---- reading ------------------------------------------------------------------------------- */
+
+uint64_t journal_settled(const struct journal_entry *e)
+{
+    return e->sort_len ? 0 : e->number;
+}
+
+struct wire_timeline journal_timeline(const struct journal *j, const struct journal_entry *e)
+{
+    struct wire_timeline timeline = {.watermark = e->sort_len ? e->number : 0};
+
+    memcpy(&timeline.id, j->keys + e->key_at, e->sort_len);
+    return timeline;
+}
 
 /* No incarnation or fence version ever returns, so it is enough to look when a reader asks. */
 uint64_t journal_tenure(struct worker *w, uint32_t partition)

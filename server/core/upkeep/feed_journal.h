@@ -1,10 +1,10 @@
 /* feed_journal: an in-memory log of the keys that this worker's slots have recently stored, in
  * buckets with a change feed or with indexes that need timestamps (bucket_has_stamps).
  *
- * It lists keys, not values, and between them each advance of a slot's settled watermark (floor.h).
- * It is a ring buffer that overwrites its oldest entries, so a slow consumer delays no write. It is
- * allocated when the first consumer arrives. ../feed/README.md and ../index/README.md describe how
- * it is read.
+ * It lists keys, not values, and between them each advance of a slot's settled floor (floor.h) or
+ * quorum watermark (feed_timeline.h). It is a ring buffer that overwrites its oldest entries, so a
+ * slow consumer delays no write. It is allocated when the first consumer arrives. ../feed/README.md
+ * and ../index/README.md describe how it is read.
  *
  * A *position* is monotonic milliseconds << 16, plus a counter. So it reveals no more about writes
  * that a consumer may not see than a version does. A consumer at a position has processed all
@@ -23,9 +23,9 @@
 
 struct journal_entry {
     uint64_t at;     /* its position */
-    uint64_t number; /* of a key: its token. Otherwise the settled floor */
+    uint64_t number; /* of a key: its token. Otherwise the settled floor or quorum watermark */
     uint32_t bucket; /* 0: a floor has risen */
-    uint32_t key_at; /* where its key and sort key lie in journal.keys */
+    uint32_t key_at; /* where its key and sort key, or its timeline's id, lie in journal.keys */
     uint32_t value_len;
     uint16_t partition, key_len, sort_len;
 };
@@ -60,6 +60,7 @@ void journal_note(struct worker *w, uint32_t partition, uint64_t token, const st
 /* Call in its place if the key is not known any more. The slot's readers have to catch up. */
 void journal_note_gap(struct worker *w, uint32_t partition);
 void journal_note_settled(struct worker *w, uint32_t partition, uint64_t hlc);
+void journal_note_timeline(struct worker *w, uint32_t partition, struct wire_timeline timeline);
 
 /* The rest need an open journal. */
 
@@ -69,6 +70,9 @@ uint64_t journal_position(struct worker *w);
 uint64_t journal_tenure(struct worker *w, uint32_t partition);
 /* The number of the first entry above a position; journal.end if there is none. */
 uint64_t journal_find(const struct journal *j, uint64_t position);
+/* What an entry without a bucket announces: a settled floor, or a timeline. The other is zero. */
+uint64_t journal_settled(const struct journal_entry *e);
+struct wire_timeline journal_timeline(const struct journal *j, const struct journal_entry *e);
 
 static inline const struct journal_entry *journal_entry(const struct journal *j, uint64_t number)
 {

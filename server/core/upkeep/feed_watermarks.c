@@ -5,6 +5,7 @@
  * the same records up to it, and none has arrived since. A consumer's resume token advances to it.
  * It is kept only in memory, so that a settling round (purge.h) costs one sync. A restart lowers it
  * to the closed floor until the next comparison. A slot created by a split or merge has none.
+ * It does not rise while a replica is down; feed_timeline.h says how consumers advance then.
  *
  * In a bucket with a feed, a record is removed only if the *kept* floor covers it too. A resume
  * token below that floor is refused. So a kept floor that is too high loses no change, and a slot
@@ -154,7 +155,7 @@ uint64_t floors_unsettled_ms(const struct worker *w)
 
     for (uint32_t p = 0; w->has_feed && p < w->floors->n; p++) {
         const struct floor *f = floor_of(w, p);
-        uint64_t ms = version_wall_ms(floor_settled(w, p));
+        uint64_t ms = version_wall_ms(timeline_reach(w, p));
 
         if (!f || !floor_has_feed(w, p))
             continue;

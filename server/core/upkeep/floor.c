@@ -114,6 +114,8 @@ void floor_note_entry(struct worker *w, uint32_t partition, struct version versi
 
     if (f && version.hlc <= f->opened.hlc)
         f->entered++;
+    if (f)
+        timeline_note_entry(w, f, version);
 }
 
 void floors_look(struct worker *w)

@@ -14,7 +14,7 @@
  *             floor. "Absent" replies carry it, and the records that it forgets may be removed.
  *
  * Both are facts in the log before anybody hears of them. purge.h says how they rise. Feeds add
- * a settled and a kept floor (feed_watermarks.c).
+ * a settled and a kept floor (feed_watermarks.c), and a quorum watermark (feed_timeline.h).
  *
  * Between the agreement of all slots and its own closing, a slot is frozen: it has dropped its own
  * requests for records and makes no new ones, because their replies may be older than the
@@ -47,6 +47,7 @@
 
 #include "server/core/ring/floor_facts.h"
 #include "server/core/seam/core.h"
+#include "server/core/upkeep/feed_timeline.h"
 #include "server/core/upkeep/split_handoff.h"
 
 /* Time after which a frozen slot thaws. Longer than the driver waits for all to freeze and
@@ -92,6 +93,7 @@ struct floor {
     uint64_t begun_ms;       /* wall clock when the slot or its feed began here */
     bool passes_on;          /* it is the source of a row's MOVE: fill_forward.c */
     bool has_copies_landing; /* it is READY, but merges of its fill may still be under way */
+    struct slot_timeline timeline;
 };
 
 struct floors {
@@ -210,7 +212,7 @@ void floor_note_feed(struct worker *w, uint32_t partition, uint64_t stamp);
 uint64_t floor_settled(const struct worker *w, uint32_t partition);
 /* All slots agree up to `hlc`. Does nothing if that is above the opened floor. */
 void floor_settle(struct worker *w, uint32_t partition, uint64_t hlc);
-/* The age of the oldest settled floor among this worker's slots with a feed; 0 without any. */
+/* The age of the oldest timeline_reach among this worker's slots with a feed; 0 without any. */
 uint64_t floors_unsettled_ms(const struct worker *w);
 
 /* Up to the call, the slot has neither removed nor skipped a feed's record above this hlc. */

@@ -22,6 +22,7 @@
  * A frozen slot that thaws by itself, after a time-out or a restart, brings nothing back.
  */
 #include "server/core/upkeep/purge.h"
+#include "proto/level.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include <assert.h>
@@ -65,6 +66,11 @@ static struct purge_row *row_of(const struct purge_round *r)
     return (struct purge_row *)(void *)r->row->data;
 }
 
+static bool is_left_out(const struct purge_round *r, uint32_t slot)
+{
+    return r->by_majority && r->slots[slot].was_down;
+}
+
 /* ---- ends ---------------------------------------------------------------------------------- */
 
 static void forget_lists(struct worker *w, struct purge_round *r)
@@ -81,7 +87,10 @@ void purge_round_end(struct worker *w, struct purge_round *r, bool closed)
     worker_bury(w, r->row);
     r->row = NULL;
     w->stats.n_purge_rounds += closed && !r->settles;
+    if (r->by_majority && !r->timeline)
+        closed = false;
     w->stats.n_settling_rounds += closed && r->settles;
+    w->stats.n_majority_rounds += closed && r->by_majority;
     w->stats.n_purges_abandoned += !closed && !r->opens_only;
     if ((closed && !r->settles) || r->opens_only)
         pu->turns[r->partition].n_passed = 0;
@@ -122,6 +131,12 @@ static void ask(struct worker *w, const struct purge_round *r, uint32_t slot, st
     msg.u.purge.floor = r->floor;
     if (r->step == PURGE_CLOSE)
         msg.u.purge.kept = r->kept;
+    msg.u.purge.round = r->id;
+    msg.u.purge.by_majority = r->by_majority;
+    if (r->timeline) {
+        msg.u.purge.timeline = r->timeline;
+        msg.u.purge.entered = r->slots[slot].entered;
+    }
     if (r->step == PURGE_LIST) {
         msg.u.purge.leaves = r->leaves;
         msg.u.purge.n_leaves = r->n_leaves;
@@ -144,7 +159,7 @@ static void ask_all(struct worker *w, struct purge_round *r, struct effects *out
     memset(r->differs, 0, r->n_all * sizeof *r->differs);
     r->n_differ = 0;
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
-        r->slots[i].answered = r->entry.slots[i].state != SLOT_READY ||
+        r->slots[i].answered = r->entry.slots[i].state != SLOT_READY || is_left_out(r, i) ||
                                (r->opens_only && !worker_node_up(w, r->entry.slots[i].node));
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
         if (!r->slots[i].answered)
@@ -162,13 +177,13 @@ bool purge_round_holds(const struct worker *w, const struct purge_round *r)
         return false;
     ring_lookup(w->ring, r->partition, &e);
     if (e.fence != r->entry.fence || e.n_slots != r->entry.n_slots ||
-        ring_move(w->ring, r->partition))
+        (ring_move(w->ring, r->partition) && !r->by_majority))
         return false;
     for (uint32_t i = 0; i < e.n_slots; i++)
         if (e.slots[i].incarnation != r->entry.slots[i].incarnation ||
             e.slots[i].node != r->entry.slots[i].node ||
             e.slots[i].state != r->entry.slots[i].state ||
-            (e.slots[i].state == SLOT_READY && !r->opens_only &&
+            (e.slots[i].state == SLOT_READY && !r->opens_only && !is_left_out(r, i) &&
              !worker_node_up(w, e.slots[i].node)))
             return false;
     return true;
@@ -204,8 +219,11 @@ static void take_answer(struct purge_round *r, struct purge_slot *s, const struc
         s->entered = msg->u.purge_reply.entered;
     }
     r->entered_since |= s->entered != msg->u.purge_reply.entered;
-    if (r->step != PURGE_LIST)
+    if (r->step == PURGE_FREEZE) {
+        r->is_overtaken |= !msg->u.purge_reply.has_joined;
+        r->brought[msg->replica.slot] = msg->u.purge_reply.timeline;
         return;
+    }
     if (msg->u.purge_reply.n_digests == n)
         take_list(r, msg->u.purge_reply.digests, n);
     else
@@ -272,7 +290,8 @@ void purge_node_gone(struct worker *w, uint32_t node)
 static void compare_soon(struct worker *w, const struct purge_round *r)
 {
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
-        if (r->entry.slots[i].state == SLOT_READY && r->entry.slots[i].node != w->node)
+        if (r->entry.slots[i].state == SLOT_READY && r->entry.slots[i].node != w->node &&
+            !is_left_out(r, i))
             antientropy_heard(w, r->partition, i, false);
 }
 
@@ -439,6 +458,8 @@ static void decide(struct worker *w, struct purge_round *r, struct effects *out)
         }
         r->step = r->settles ? PURGE_SETTLE : PURGE_CLOSE;
         r->kept = floor_kept_after(w, r->partition, r->floor.hlc);
+        if (r->id && !r->is_overtaken)
+            r->timeline = timeline_choose(r->brought, r->entry.n_slots, r->entry.n_counted, r->id);
         ask_all(w, r, out);
         break;
     case PURGE_CLOSE:
@@ -482,6 +503,13 @@ void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floo
     r->n_leaves = r->n_tries = r->n_sifted = 0;
     r->n_all = r->row ? 1 : ring_n_leaves(w->ring);
     memset(r->slots, 0, sizeof r->slots);
+    for (uint32_t i = 0; i < r->entry.n_slots; i++)
+        r->slots[i].was_down = !worker_node_up(w, r->entry.slots[i].node);
+    r->id =
+        r->settles && ring_wire(w->ring)->level >= LEVEL_TIMELINES ? prng_next(&w->prng) | 1 : 0;
+    r->is_overtaken = false;
+    r->timeline = 0;
+    memset(r->brought, 0, sizeof r->brought);
     purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms;
 }

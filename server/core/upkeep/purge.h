@@ -48,6 +48,9 @@
  * and run beside the other rounds. Tombstones of feeds make no round worth it; a step of the kept
  * floor does. Indexes bring such rounds too (floor_settles).
  *
+ * While a slot is down, being filled or moving, a settling round runs among the READY slots that
+ * are up, if they are a majority. It raises only their quorum watermark (feed_timeline.h).
+ *
  * Readers wait for these rounds, so in such a partition no number of differing leaves ends one. The
  * list of all leaves is repeated while many differ, and only a leaf that differed each time is
  * listed in DETAIL.
@@ -122,6 +125,7 @@ enum purge_stage {
 
 struct purge_slot {
     bool answered, listed;
+    bool was_down;    /* when the round began */
     uint64_t entered; /* the slot's count of entered records at its first list */
 };
 
@@ -138,6 +142,12 @@ struct purge_round {
     bool opens_only; /* a slot is away: the round ends after OPEN */
     bool settles;    /* it is a settling round */
     bool sifts;      /* of a shared partition with a feed */
+    /* Of a settling round: feed_timeline.h. */
+    bool by_majority;
+    bool is_overtaken;                 /* a slot has not joined it, or has joined a later one */
+    uint64_t id;                       /* random; 0: the round gives no timeline */
+    uint64_t brought[LIMIT_SLOTS_MAX]; /* each slot's timeline at the last FREEZE */
+    uint64_t timeline;                 /* SETTLE */
     struct ring_entry entry;
     struct purge_slot slots[LIMIT_SLOTS_MAX];
     int error;              /* from a reply to this step */
@@ -206,8 +216,8 @@ void purge_go_on(struct worker *w, struct effects *out);
 
 /* Changes the stage. Asserts that the table in purge.c allows the move. */
 void purge_round_move(struct purge_round *r, enum purge_stage to);
-/* Begins the step OPEN. The caller has set `drives`, `opens_only`, `settles`, `entry` and
- * `partition`. */
+/* Begins the step OPEN. The caller has set `drives`, `opens_only`, `settles`, `by_majority`,
+ * `entry` and `partition`. */
 void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floor floor);
 void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *out);
 void purge_round_end(struct worker *w, struct purge_round *r, bool closed);
@@ -218,7 +228,8 @@ struct purge_floor purge_next_floor(const struct worker *w, uint32_t partition);
 /* Recomputes purge.due_ms. Call after rounds or turns have changed. */
 void purge_note_due(struct worker *w);
 /* True if the partition's slots are unchanged since the round began, and none is moving.
- * Unless the round only opens, all must be up. */
+ * Unless the round only opens, all must be up. A round by majority allows a move, and needs only
+ * its own slots. */
 bool purge_round_holds(const struct worker *w, const struct purge_round *r);
 
 #endif

@@ -13,6 +13,7 @@
  * where it is needed. Each ring begins a pass too, since it may bring a feed, a split or the end of
  * a move.
  */
+#include "proto/level.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
 #include <stdlib.h>
@@ -112,7 +113,7 @@ static bool take_turn(struct worker *w, struct purge_round *r, uint32_t partitio
     if (is_under_way(pu, partition, false) || floor_is_purging(w, partition))
         return false;
     r->partition = partition;
-    r->settles = false;
+    r->settles = r->by_majority = false;
     r->drives = may_begin(w, r);
     pu->turns[partition].n_passed += r->drives;
     return r->drives || floor_wants_look(w, partition);
@@ -261,19 +262,37 @@ static uint64_t settle_ms(const struct purge *pu)
     return pu->age_ms < PURGE_SETTLE_MS ? pu->age_ms : PURGE_SETTLE_MS;
 }
 
-/* A floor that would rise by little is left as it is, however often rings come. */
-static bool wants_settling(const struct worker *w, uint32_t partition, uint64_t hlc)
+/* A floor that would rise by little from `from` is left as it is, however often rings come. Rounds
+ * by majority go on while any record is above the settled floor, even without new writes: we would
+ * not know if another slot had left the timeline. */
+static bool wants_settling(const struct worker *w, uint32_t partition, uint64_t from, uint64_t hlc)
 {
     const struct floor *f = floor_of(w, partition);
     uint64_t settled = floor_settled(w, partition), rise_ms;
 
-    if (!f || hlc <= settled || !floor_settles(w, partition))
+    if (!f || hlc <= from || !floor_settles(w, partition))
         return false;
-    rise_ms = version_wall_ms(hlc - settled);
+    rise_ms = version_wall_ms(hlc - from);
     return rise_ms >= settle_ms(w->purge) / 2 &&
            (f->fed > settled || rise_ms >= PURGE_IDLE_SETTLE_MS ||
             (floor_has_feed(w, partition) &&
              rise_ms >= w->floors->keep_ms / PURGE_IDLE_SETTLE_PARTS));
+}
+
+/* True if we are to begin a settling round with this floor: of all slots, or else by majority. */
+static bool may_settle(const struct worker *w, struct purge_round *r, uint64_t hlc)
+{
+    uint32_t p = r->partition;
+
+    if (!wants_settling(w, p, floor_settled(w, p), hlc) || is_under_way(w->purge, p, true) ||
+        !purge_drives(w, p, false))
+        return false;
+    r->by_majority = !may_begin(w, r) || r->opens_only;
+    r->opens_only = false;
+    ring_lookup(w->ring, p, &r->entry);
+    return !r->by_majority ||
+           (ring_wire(w->ring)->level >= LEVEL_TIMELINES && worker_reaches_majority(w, p) &&
+            wants_settling(w, p, timeline_reach(w, p), hlc));
 }
 
 static void begin_pass(struct worker *w, bool hurries)
@@ -302,8 +321,7 @@ static void pass_go_on(struct worker *w, struct purge_round *r)
     while (pu->pass.n_left > 0) {
         r->partition = pu->pass.cursor = (pu->pass.cursor + 1) % pu->n;
         pu->pass.n_left--;
-        if (!wants_settling(w, r->partition, hlc) || is_under_way(pu, r->partition, true) ||
-            !may_begin(w, r) || r->opens_only)
+        if (!may_settle(w, r, hlc))
             continue;
         r->drives = r->settles = true;
         purge_round_open(w, r, (struct purge_floor){.hlc = hlc});

@@ -503,9 +503,10 @@ static void tokens_cover_what_each_key_of_the_extent_has(void **state)
                 least = min_u64(least, best[k]);
             for (uint32_t k = low; index == 2 && i != 3 && k < high; k++)
                 best[k] = max_u64(best[k], 1 + time);
-            assert_int_equal(checkpoint_add(&list, checkpoint_sort_key(index, &extent, sort),
-                                            checkpoint_value(&extent, time, value)),
-                             0);
+            assert_int_equal(
+                checkpoint_add(&list, checkpoint_sort_key(index, &extent, sort),
+                               checkpoint_value(&extent, time, (struct wire_timeline){0}, value)),
+                0);
         }
         assert_int_equal(checkpoint_cover(list, 2, &extent, &time) ? 1 + time : 0, least);
         checkpoint_free_all(list);
@@ -523,7 +524,7 @@ static void a_token_outlives_a_split_of_the_shared_ring(void **state)
     for (uint32_t p = 1; p < 64; p += 62) {
         assert_true(extent_of(s.c->ring, BUCKET_DEFAULT, p, &extent));
         checkpoint_add(&list, checkpoint_sort_key(1, &extent, sort),
-                       checkpoint_value(&extent, p, value));
+                       checkpoint_value(&extent, p, (struct wire_timeline){0}, value));
     }
     assert_false(checkpoint_is_past(list, s.c->ring, BUCKET_DEFAULT));
     s.c->options.n_partitions = 128;
@@ -542,7 +543,7 @@ static void a_record_that_is_cut_short_is_no_token(void **state)
     uint8_t sort[CHECKPOINT_SORT_BYTES], value[CHECKPOINT_VALUE_BYTES_MAX];
     struct extent extent = letters(1, LETTERS, 1);
     struct slice key = checkpoint_sort_key(1, &extent, sort),
-                 bytes = checkpoint_value(&extent, 1, value);
+                 bytes = checkpoint_value(&extent, 1, (struct wire_timeline){2, 3}, value);
     struct checkpoint *list = NULL;
 
     for (size_t n = 0; n < bytes.len; n++)
