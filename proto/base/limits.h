@@ -207,6 +207,8 @@
  * For more than 30 days, turn it off. */
 #define LIMIT_HEAL_AFTER_MS_MIN 1000u
 #define LIMIT_HEAL_AFTER_MS (30ull * 24 * 3600 * 1000)
+/* Of a new cluster: longer than a reboot, and short beside the time until a second failure. */
+#define LIMIT_HEAL_AFTER_MS_DEFAULT (15ull * 60 * 1000)
 /* The longest maintenance of a member, so that a forgotten one ends. It can be renewed. */
 #define LIMIT_MAINTENANCE_MS (7ull * 24 * 3600 * 1000)
 /* Nodes waiting to be added at one time: more than anybody adds at once. */

@@ -47,6 +47,20 @@ groups:
         annotations:
           summary: Rebalancing in {{ $labels.job }} has not moved a slot for an hour
           description: "`quoit admin job` shows whether the job is paused, or what blocks it."
+      - alert: QuoitHealingHeld
+        expr: max by (job, node, guard) (quoit_heal_state{state="held"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The replicas of {{ $labels.node }} are not being rebuilt ({{ $labels.guard }})
+          description: "`quoit admin status` names the guard, and the command that overrides it."
+      - alert: QuoitNodeOut
+        expr: max by (job, node) (quoit_heal_state{state="out"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} is out, and other nodes have taken its replicas"
+          description: Repair or remove it. Until then, a small cluster will not heal another node.
       - alert: QuoitCapacityNearlyUsed
         expr: max by (job, resource) (quoit_capacity_used / quoit_capacity_limit) >= 0.8
         for: 5m

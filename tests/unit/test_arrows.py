@@ -85,7 +85,10 @@ ROOMS = {
     "server/core/limits": (*VALUES, "server/core/access", "server/core/redis",
                            "server/core/placement/key_bounds.h", "server/core/report/weighing.h"),
     "server/core/steward": ("server/core/placement", *VALUES),
+    "server/core/self_healing": ("server/core/placement", "server/core/membership/trouble.h",
+                                 *VALUES),
     "server/core/rebalancer": ("server/core/steward", "server/core/register",
+                               "server/core/self_healing",
                                "server/core/placement", "server/core/seam", *VALUES,
                                "server/core/access"),
 

@@ -177,6 +177,8 @@ bool form_propose(struct form *f)
         form_explain(f, "cannot create the first ring: %s", err_text(r));
         return false;
     }
+    if (wire.level >= LEVEL_HEALING)
+        wire.heal_after_ms = LIMIT_HEAL_AFTER_MS_DEFAULT;
     return form_adopt(f, &wire, "that these nodes would make");
 }
 

@@ -66,7 +66,7 @@ static void tell_down(const struct subject *s, char *text, char *advice)
 {
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s is down for %s: %.*s does not answer", s->name_len,
              s->name, s->since, s->peer_len, s->peer);
-    if (s->m->member.weight == 0) { /* it was to leave: nobody has to take its place */
+    if (s->m->member.weight == 0) { /* it was to leave, or is out: nobody has to take its place */
         snprintf(advice, TROUBLE_TEXT_BYTES,
                  "start quoitd on %.*s; if the machine is gone: quoit admin remove %.*s",
                  s->name_len, s->name, s->name_len, s->name);
@@ -265,7 +265,7 @@ static void tell_behind(const struct subject *s, char *text, char *advice)
 /* The member was being drained, and a later plan replaced that job without finishing it. */
 static bool stays(const struct wire_member_status *m)
 {
-    return verdict_is_up(m->state) && m->member.weight == 0 && m->n_slots > 0;
+    return verdict_is_up(m->state) && m->member.weight == 0 && !m->member.standby && m->n_slots > 0;
 }
 
 static void tell_stays(const struct subject *s, char *text, char *advice)
@@ -342,6 +342,44 @@ static void tell_bad_files(const struct subject *s, char *text, char *advice)
              s->name_len, s->name);
 }
 
+/* Out or spare, and without a replica: nothing is missing while it is away. */
+static bool is_unneeded(const struct wire_member_status *m)
+{
+    return m->member.standby && m->n_slots == 0;
+}
+
+/* Before its delay is over, a member has only the problem of its absence, which scripts count. */
+static bool is_being_healed(const struct wire_member_status *m)
+{
+    return m->healing.state == HEAL_STATE_REBUILDING ||
+           (m->healing.state == HEAL_STATE_HELD && (m->member.guard || m->member.standby));
+}
+
+static bool is_on_standby(const struct wire_member_status *m)
+{
+    return m->healing.state &&
+           (verdict_is_up(m->state) ? m->member.standby == STANDBY_OUT : is_unneeded(m));
+}
+
+static void tell_healing(const struct subject *s, char *text, char *advice)
+{
+    chars_copy(text, TROUBLE_TEXT_BYTES, s->m->healing.text);
+    chars_copy(advice, TROUBLE_TEXT_BYTES, s->m->healing.advice);
+}
+
+/* Adds the countdown, or the guard, to the problem of an absent member. The two guards that are
+ * left out have a problem of their own, or mean that the cluster is too small to heal. */
+static void add_healing(const struct wire_member_status *m, char *text, char *advice)
+{
+    const struct wire_healing *h = &m->healing;
+
+    if (!h->state || is_being_healed(m) || h->guard == GUARD_VOTERS || h->guard == GUARD_FEW_NODES)
+        return;
+    chars_append(text, TROUBLE_TEXT_BYTES, "; %.*s", (int)h->text.len, (const char *)h->text.data);
+    chars_append(advice, TROUBLE_TEXT_BYTES, ". Self-healing: %.*s", (int)h->advice.len,
+                 (const char *)h->advice.data);
+}
+
 /* In the order of the list: the gravest first, and notes last. */
 static const struct {
     enum wire_problem_kind kind;
@@ -353,6 +391,7 @@ static const struct {
     {PROBLEM_DOWN, is_down, tell_down, .of_absence = true},
     {PROBLEM_NEVER_CAME, never_came, tell_never_came, .of_absence = true},
     {PROBLEM_STOPPED, has_stopped, tell_stopped, .of_absence = true},
+    {PROBLEM_HEALING, is_being_healed, tell_healing},
     {PROBLEM_UNREACHED, is_unreached, tell_unreached},
     {PROBLEM_HANGS, hangs, tell_hangs},
     {PROBLEM_UPROOTED, is_uprooted, tell_uprooted},
@@ -366,6 +405,7 @@ static const struct {
     {PROBLEM_BEHIND, is_behind, tell_behind},
     {PROBLEM_LEAVING, stays, tell_stays, .of_idleness = true},
     {PROBLEM_EXPIRES, expires, tell_expiry},
+    {PROBLEM_STANDBY, is_on_standby, tell_healing},
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
@@ -488,7 +528,7 @@ static bool lacks_replicas(const struct wire_status_result *status, const struct
 
     *ret_n = 0;
     for (size_t i = 0; i < status->n_members; i++) {
-        if (!verdict_is_up(status->members[i].state))
+        if (!verdict_is_up(status->members[i].state) && !is_unneeded(&status->members[i]))
             return false;
         *ret_n += status->members[i].n_slots;
         n_usable += status->members[i].member.weight > 0 && !status->members[i].member.is_only;
@@ -529,12 +569,14 @@ static int tell(size_t kind, const struct wire_status_result *status, size_t ind
 
     trouble_duration(m->state_ms, s.since);
     kinds[kind].tell(&s, text, advice);
-    if (heir && kinds[kind].of_absence)
+    if (heir && (kinds[kind].of_absence || kinds[kind].kind == PROBLEM_STANDBY))
         tell_heir(&s, heir, advice);
     else if (m->is_foreign && kinds[kind].of_absence)
         tell_foreign(&s, text, advice);
     else if (m->is_usurped && kinds[kind].of_absence)
         tell_usurped(&s, text, advice);
+    if (kinds[kind].of_absence)
+        add_healing(m, text, advice);
     *ret = (struct wire_problem){.kind = kinds[kind].kind, .member = (uint32_t)index + 1};
     return keep(arena, text, &ret->text) < 0 || keep(arena, advice, &ret->advice) < 0
                ? -ERR_NO_MEMORY
@@ -715,7 +757,8 @@ static int tell_user_expiry(const struct wire_member_status *m, struct arena *ar
 
 static bool is_so(size_t kind, const struct wire_member_status *m, bool idle)
 {
-    return kinds[kind].is_so(m) && (idle || !kinds[kind].of_idleness);
+    return kinds[kind].is_so(m) && (idle || !kinds[kind].of_idleness) &&
+           !(kinds[kind].of_absence && is_unneeded(m));
 }
 
 int trouble_list(const struct wire_status_result *status, const struct wire_ring *ring, bool idle,

@@ -4,6 +4,7 @@
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
+#include "server/core/ring/standby.h"
 #include "server/core/value/quorum.h"
 
 /* Any of these flags on any member makes the cluster DEGRADED. */
@@ -48,7 +49,7 @@ static uint32_t count_wanted(const struct wire_ring *wire, struct slice tag, uin
     uint32_t n_fit = 0;
 
     for (size_t i = 0; i < wire->n_members && n_fit < n; i++)
-        n_fit += spread_fits(&wire->members[i], tag);
+        n_fit += spread_fits(&wire->members[i], tag) && wire->members[i].standby != STANDBY_SPARE;
     return n_fit;
 }
 
@@ -96,6 +97,11 @@ void verdict_of(const struct ring *ring, const struct verdict_member *members, s
 
     *ret = (struct verdict){.n_members = (uint32_t)wire->n_members};
     for (size_t i = 0; i < wire->n_members; i++) {
+        if (!verdict_is_up(members[i].state) && standby_is_idle(wire, (uint32_t)i)) {
+            ret->n_members--;
+            ret->n_unneeded++;
+            continue;
+        }
         ret->n_up += verdict_is_up(members[i].state);
         ret->n_awaited += members[i].state == MEMBER_UNKNOWN;
         flagged |= (members[i].flags & worrying) != 0;
@@ -132,6 +138,9 @@ static void add_nodes(char *text, size_t size, const struct verdict *v)
     else
         chars_append(text, size, "%u of %u nodes %s not up", n_away, v->n_members,
                      plural(n_away, "is", "are"));
+    if (v->n_unneeded > 0)
+        chars_append(text, size, " (not counting %u that %s down and out, or spare)", v->n_unneeded,
+                     plural(v->n_unneeded, "is", "are"));
 }
 
 /* If replicas are missing, reports the partitions that have the fewest. */

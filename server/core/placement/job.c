@@ -14,6 +14,7 @@
  */
 #include "server/core/placement/job.h"
 
+#include "proto/base/number.h"
 #include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/claim.h"
@@ -225,13 +226,19 @@ static struct wire_job replace_job(struct job_edit *e, const struct plan *plan, 
     return before;
 }
 
-/* The plan has the ring's members, perhaps in another order. */
+/* The plan has the ring's members, perhaps in another order. New spares are appended, so that the
+ * others keep their numbers. */
 static int commit_at_once(struct job_edit *e, const struct plan *plan)
 {
-    if (job_reopen(e, &plan->edited) < 0)
+    if (job_reopen(e, &plan->edited) < 0 ||
+        !(e->members = arena_alloc(e->arena, plan->n_members * sizeof(*e->members))))
         return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < plan->n_members; i++)
-        e->members[ring_member_of(e->ring, &plan->members[i].id)] = plan->members[i];
+    for (size_t i = 0; i < plan->n_members; i++) {
+        int old = ring_member_of(e->ring, &plan->members[i].id);
+
+        e->members[old < 0 ? e->next.n_members++ : (size_t)old] = plan->members[i];
+    }
+    show(e);
     return 0;
 }
 
@@ -263,6 +270,65 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
     job->weights = weights;
     job->is_balance = plan->balance.told.by != BALANCE_BY_NONE;
     e->is_edited = true;
+    return 0;
+}
+
+int job_replan(struct job_edit *e, const struct plan *plan)
+{
+    uint32_t number[LIMIT_MEMBERS_MAX];
+    struct wire_job *job;
+
+    assert(plan->epoch == ring_epoch(e->ring) && !plan->at_once && e->n_left == 0);
+    if ((plan->edited.n_placed > 0 && job_reopen(e, &plan->edited) < 0) ||
+        take_members(e, plan, number) < 0 || take_slots(e, plan->n_slots, number) < 0 ||
+        take_steps(e, plan, number) < 0)
+        return -ERR_NO_MEMORY;
+    show(e);
+    job = job_of(e);
+    job->n_steps += (uint32_t)plan->n_steps;
+    job->n_bytes += plan->bytes;
+    job->is_healing = false;
+    job->replan = REPLAN_NONE;
+    e->is_edited = true;
+    return 0;
+}
+
+struct wire_job *job_start(struct job_edit *e, struct slice text, struct slice by, uint64_t wall_ms)
+{
+    struct wire_job *started;
+
+    assert(!job_of(e));
+    e->n_left = 0;
+    e->next.n_steps = 0;
+    started = new_job(e);
+    started->text = text;
+    started->by = by;
+    started->epoch = e->next.epoch;
+    started->begun_ms = wall_ms;
+    e->is_edited = true;
+    return started;
+}
+
+int job_prepend_steps(struct job_edit *e, const struct wire_step *first, size_t n,
+                      const uint64_t *bytes)
+{
+    struct wire_step *steps = copy(e->arena, first, n, n + e->n_left, sizeof(*steps));
+    struct wire_job *job = job_of(e);
+    uint32_t n_done = (uint32_t)minus_u64(job->n_steps, e->next.n_steps);
+
+    if (!steps)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < e->next.n_steps; i++)
+        if (e->steps[i].kind != STEP_NONE)
+            steps[n++] = e->steps[i];
+    job->n_bytes = n_done ? job->n_bytes / job->n_steps * n_done : 0;
+    job->n_steps = n_done + (uint32_t)n;
+    for (size_t i = 0; i < n; i++)
+        job->n_bytes += bytes[steps[i].partition];
+    e->steps = steps;
+    e->n_left = e->next.n_steps = n;
+    e->is_edited = true;
+    show(e);
     return 0;
 }
 
@@ -444,8 +510,8 @@ void job_give_up(struct job_edit *e, size_t step)
 {
     const struct wire_step *s = &e->steps[step];
 
-    assert(s->kind == STEP_MOVE || (s->kind != STEP_NONE && s->incarnation != 0));
-    if (s->kind == STEP_GROW) {
+    assert(s->kind != STEP_NONE);
+    if (s->kind == STEP_GROW && s->incarnation != 0) {
         e->slot_state[place_of(e, s)] = SLOT_NONE;
         e->slot_incarnation[place_of(e, s)] = 0;
     }

@@ -50,6 +50,17 @@ const struct wire_ring *job_close(struct job_edit *e);
  * -ERR_NO_MEMORY. */
 int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, struct slice by,
                uint64_t wall_ms);
+/* Gives the job under way, which has no step left, the members, slots and steps of a plan that was
+ * made for the base ring. That ends its healing. Returns 0 or -ERR_NO_MEMORY. */
+int job_replan(struct job_edit *e, const struct plan *plan);
+/* Starts a job without a plan or steps, while none is under way. It ends the steward's steps. */
+struct wire_job *job_start(struct job_edit *e, struct slice text, struct slice by,
+                           uint64_t wall_ms);
+/* Puts n steps ahead of those that are left, which changes the indices of these, and corrects the
+ * job's totals. No step may have been finished in this edit. bytes: per partition. Returns 0 or
+ * -ERR_NO_MEMORY. */
+int job_prepend_steps(struct job_edit *e, const struct wire_step *first, size_t n,
+                      const uint64_t *bytes);
 /* The job under way, for editing; NULL if there is none. */
 struct wire_job *job_of(struct job_edit *e);
 void job_set_state(struct job_edit *e, enum wire_job_state state);
@@ -66,7 +77,7 @@ void job_finish(struct job_edit *e, size_t step);
 /* Restarts a begun step; the data copied for it is discarded. A MOVE goes back to waiting, and its
  * source serves. */
 void job_begin_anew(struct job_edit *e, size_t step);
-/* Drops a begun step, or any MOVE, unfinished. A GROW's slot is removed. A REPLACE's slot stays
+/* Drops a step unfinished. If it has begun, a GROW's slot is removed, and a REPLACE's slot stays
  * REPLACING, for the next plan to replace. */
 void job_give_up(struct job_edit *e, size_t step);
 
@@ -74,9 +85,9 @@ void job_give_up(struct job_edit *e, size_t step);
 void job_set_addresses(struct job_edit *e, uint32_t member, struct slice client, struct slice peer);
 
 void job_vote(struct job_edit *e, struct voters_step change);
-/* Removes the members that have weight 0, no slot and no vote, and are the target of no step. A
- * voter of the base ring stays for one more ring, because it may be asked to accept this one.
- * Returns the number of members that stay only for that reason. */
+/* Removes the members that have weight 0, no slot and no vote, are not on standby, and are the
+ * target of no step. A voter of the base ring stays for one more ring, because it may be asked to
+ * accept this one. Returns the number of members that stay only for that reason. */
 uint32_t job_drop_leavers(struct job_edit *e);
 /* Ends the job, which must have no step left, merges what it has aligned, and balances the
  * primaries, unless the job is a balance by load or size. */

@@ -50,9 +50,9 @@ int job_note_weights(struct job_edit *e, struct slice before, struct slice *ret)
 
         if (old < 0)
             continue; /* a newcomer has no earlier weight */
-        weight = w->members[old].weight;
+        weight = wire_member_weight(&w->members[old]);
         find_weight(before, &e->members[i].id, &weight);
-        if (weight != e->members[i].weight)
+        if (weight != wire_member_weight(&e->members[i]))
             write_entry(&list[n++ * ENTRY_BYTES], &e->members[i].id, weight);
     }
     *ret = slice_of(list, n * ENTRY_BYTES);
@@ -79,5 +79,6 @@ void job_restore_weights(struct job_edit *e, const bool *up)
 
     for (uint32_t i = 0; i < e->next.n_members; i++)
         if (find_weight(job->weights, &e->members[i].id, &weight) && (up[i] || is_needed(e, i)))
-            e->members[i].weight = weight;
+            *(e->members[i].standby ? &e->members[i].standby_weight : &e->members[i].weight) =
+                weight;
 }

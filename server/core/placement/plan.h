@@ -26,6 +26,9 @@
  * once*: they make no job, and leave the one under way alone. Any other plan ends the steward's
  * steps.
  *
+ * A member on standby (../ring/standby.h) has the weight 0. A change that names it ends its standby.
+ * Adding spares takes effect at once.
+ *
  * Each refusal is a reason, with the member and the figure concerned. A plan with refusals is still
  * complete, so that it can be shown. The exception is an invalid request (the first group of enum
  * plan_reason): that plan has no steps, and may have no members.
@@ -57,6 +60,7 @@ struct plan_change {
     struct wire_id id;                /* the member concerned; unused for ADD */
     const struct wire_member *member; /* ADD, REPLACE: the newcomer, with zone and weight */
     uint32_t weight;                  /* WEIGHT: > 0 */
+    bool is_spare;                    /* ADD: it joins as a spare, which moves nothing */
 };
 
 /* The state of a member or newcomer. A node without an entry counts as down. */
@@ -79,6 +83,7 @@ struct plan_input {
         *sizes;                /* [n_rows], with bounds for a split; fence 0 or NULL: not told */
     uint64_t wall_ms;          /* since 1970 */
     const struct loads *loads; /* for CHANGE_BALANCE; NULL: not told */
+    bool keeps_shares;         /* without a change or an edit: only carry on pins and merges */
 };
 
 enum plan_step_kind {

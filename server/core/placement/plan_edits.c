@@ -455,11 +455,19 @@ static int warn_of_removal(struct edits *x, const struct plan_change *change)
     return warn(x, text);
 }
 
+static bool changes_move(const struct plan_input *in)
+{
+    for (size_t i = 0; i < in->n_changes; i++)
+        if (!in->changes[i].is_spare)
+            return true;
+    return false;
+}
+
 int plan_edits(struct plan_work *w)
 {
     struct edits x = {.w = w,
                       .e = {.ring = &w->plan.edited, .arena = w->arena, .wall_ms = w->in->wall_ms},
-                      .moves = w->in->n_changes > 0};
+                      .moves = changes_move(w->in)};
     int r = 0;
 
     note_members_up(&x);
@@ -470,6 +478,7 @@ int plan_edits(struct plan_work *w)
     for (size_t i = 0; i < w->in->n_changes && r == 0; i++)
         if (w->in->changes[i].kind == PLAN_CHANGE_REPLACE)
             r = inherit_tags(&x, &w->in->changes[i]);
+    w->plan.at_once = w->in->n_changes > 0 && !x.moves;
     if (r < 0 || w->in->n_edits == 0)
         return r;
     for (size_t i = 0; i < w->in->n_edits; i++)

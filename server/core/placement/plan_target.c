@@ -14,6 +14,7 @@
 #include "proto/base/number.h"
 #include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/plan_impl.h"
+#include "server/core/ring/standby.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -204,18 +205,25 @@ static void check_ring(struct plan_work *w)
 
 static void apply_changes(struct plan_work *w)
 {
-    for (size_t i = 0; i < w->plan.n_members; i++)
-        w->plan.shares[i].leaving =
-            w->plan.members[i].weight == 0 && is_member(w, &w->plan.members[i].id);
+    for (size_t i = 0; i < w->plan.n_members; i++) {
+        const struct wire_member *m = &w->plan.members[i];
+
+        w->plan.shares[i].leaving = m->weight == 0 && !m->standby && is_member(w, &m->id);
+        w->dead[i] = m->standby == STANDBY_OUT && !w->plan.shares[i].up;
+    }
     for (size_t k = 0; k < w->in->n_changes; k++) {
         const struct plan_change *change = &w->in->changes[k];
         uint32_t i;
 
         if (brings_member(change))
             w->plan.shares[plan_member_of(w, &change->member->id)].joins = true;
+        if (change->is_spare)
+            standby_begin(&w->plan.members[plan_member_of(w, &change->member->id)], STANDBY_SPARE);
         if (change->kind == PLAN_CHANGE_ADD)
             continue;
         i = plan_member_of(w, &change->id);
+        standby_end(&w->plan.members[i]);
+        w->dead[i] &= change->kind != PLAN_CHANGE_WEIGHT;
         w->plan.members[i].weight = change->kind == PLAN_CHANGE_WEIGHT ? change->weight : 0;
         w->plan.shares[i].leaving = false;
         if (change->kind == PLAN_CHANGE_REMOVE || change->kind == PLAN_CHANGE_REPLACE)
@@ -317,11 +325,12 @@ static uint32_t *read_ring(struct plan_work *w)
 }
 
 /* Enters newcomers in the slots of the members that they replace. Returns true if the table must be
- * claimed: the request has another kind of change, or no change at all. */
+ * claimed: the request has another kind of change, or no change at all, or it replaces a member on
+ * standby, whose slots the others have taken. */
 static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
 {
     size_t n_flat = (size_t)w->ring->n_partitions * n_columns;
-    bool others = w->in->n_changes + w->in->n_edits == 0;
+    bool others = w->in->n_changes + w->in->n_edits == 0 && !w->in->keeps_shares;
 
     for (size_t k = 0; k < w->in->n_changes; k++) {
         const struct plan_change *change = &w->in->changes[k];
@@ -331,6 +340,8 @@ static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
             others = true;
             continue;
         }
+        others |=
+            w->ring->members[ring_member_of(w->in->ring, &change->id)].standby != STANDBY_NONE;
         from = plan_member_of(w, &change->id);
         to = plan_member_of(w, &change->member->id);
         for (size_t i = 0; i < n_flat; i++)

@@ -96,6 +96,7 @@ static void recv_seen(struct rebalancer *r, const struct wire_id *id, bool up, b
         return;
     *peer = (struct rebalancer_peer){.id = *id, .up = up, .cut = cut, .since_ms = r->now_ms};
     note_peer(r, peer);
+    healing_seen(r);
     r->is_due = true;
 }
 
@@ -108,6 +109,7 @@ static void recv_ring(struct rebalancer *r, struct ring *ring)
         return;
     level_ring(r, ring);
     switch_ring(r, ring);
+    healing_ring(r, ring);
     open_ring(r, ring);
     ring_ref(ring);
     ring_unref(r->ring);
@@ -138,6 +140,8 @@ static void recv_message(struct rebalancer *r, const struct wire_id *from,
         report_recv(r, from, msg);
     else if (msg->type == PEER_REPORT_REPLY)
         report_recv_reply(r, msg);
+    else if (msg->type == PEER_OVERDUE)
+        healing_recv(r, from, msg->u.overdue.ids);
     else if (msg->type == PEER_MARK)
         level_recv(r, from, msg);
     else if (msg->type == PEER_MARK_REPLY)
@@ -146,6 +150,18 @@ static void recv_message(struct rebalancer *r, const struct wire_id *from,
         open_recv(r, from, msg->u.reach.epoch);
     else if (msg->type == PEER_REACH_REPLY)
         open_recv_reply(r, from, &msg->u.reached);
+}
+
+/* The steward counts its rounds, so it does not get the sizes that only self-healing asked for. */
+static void recv_sizes(struct rebalancer *r, const struct steward_report *report)
+{
+    bool is_for_steward = r->rounds.is_asking || !r->heal.is_asking;
+
+    r->rounds.is_asking = false;
+    if (r->heal.is_asking)
+        healing_recv_sizes(r, report);
+    if (is_for_steward)
+        rounds_recv(r, report);
 }
 
 void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
@@ -157,6 +173,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     r->wall_ms = in->wall_ms;
     if (r->started_ms == 0)
         r->started_ms = in->now_ms;
+    healing_notice_stall(r);
     switch (in->type) {
     case REBALANCER_TICK:
         break;
@@ -182,7 +199,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
         open_workers(r, &in->u.workers);
         break;
     case REBALANCER_SIZES:
-        rounds_recv(r, &in->u.sizes);
+        recv_sizes(r, &in->u.sizes);
         break;
     case REBALANCER_ORDER:
         orders_recv(r, in);
@@ -197,6 +214,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     level_go_on(r);
     open_go_on(r);
     rounds_go_on(r);
+    healing_go_on(r);
 }
 
 uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
@@ -206,6 +224,7 @@ uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
 
     changes_ms = min_u64(changes_ms, switch_deadline_ms(r));
     job_ms = min_u64(job_ms, rounds_deadline_ms(r));
+    job_ms = min_u64(job_ms, r->heal.look_ms);
     return min_u64(min_u64(changes_ms, job_ms), min_u64(level_deadline_ms(r), open_deadline_ms(r)));
 }
 
@@ -221,6 +240,7 @@ struct rebalancer *rebalancer_new(const struct wire_id *self, uint64_t seed)
     prng_init(&r->prng, seed);
     r->begun = r->begun_lists[0];
     r->report_ms = r->look_ms = REBALANCER_NEVER;
+    r->heal.majority_ms = r->heal.look_ms = REBALANCER_NEVER;
     buf_init(&r->put.ring);
     buf_init(&r->order.ring);
     buf_init(&r->order.text);

@@ -5,7 +5,7 @@
  *
  * A job is stored in the ring: its steps, and which of them have begun. Every change to a job is a
  * new ring, proposed to the register (register.h). A job therefore survives the restart of every
- * node and depends on no particular node. The rebalancer has seven duties:
+ * node and depends on no particular node. The rebalancer has eight duties:
  *
  *   orders     An operator commits a plan, or pauses, resumes, cancels or bounds a job, or changes
  *              a bucket or a user. The node that gets the order proposes the ring for it.
@@ -22,6 +22,8 @@
  *              5 an opened partition, wait in the same way for all members.
  *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a
  *              job's.
+ *   healing    The voters time the members that are down, and the driver runs the rounds of
+ *              self-healing (../self_healing/self_healing.h).
  *
  * Which nodes are up determines the driver, and which steps begin or restart. It never determines
  * which node owns a slot.
@@ -64,6 +66,7 @@ enum rebalancer_order {
     ORDER_BUCKET, /* find, create, set or drop a bucket */
     ORDER_ACCESS, /* change users, roles, revoked keys or join tokens */
     ORDER_INDEX,  /* create, drop or rebuild an index */
+    ORDER_HEAL,   /* set the delay of self-healing, or a maintenance */
     ORDER_TENANT  /* set or remove a limit for a tenant */
 };
 
@@ -106,6 +109,7 @@ struct rebalancer_event {
             struct wire_bucket_request bucket;        /* BUCKET; borrowed; its name is valid */
             struct wire_index_request index;          /* INDEX; borrowed; its name is valid */
             const struct wire_limits_request *limits; /* TENANT; borrowed; a valid SET */
+            const struct wire_heal_request *heal;     /* HEAL; borrowed; valid, and no HEAL_LOOK */
             const struct access_order *access; /* ACCESS; must live until its REBALANCER_DONE */
         } order;
     } u;
@@ -179,5 +183,10 @@ uint64_t rebalancer_deadline_ms(const struct rebalancer *r);
  * target reports, or NULL if unknown. For status requests; works on any node. */
 const char *rebalancer_why(const struct rebalancer *r, const struct wire_step *step,
                            const struct wire_load *target, char *text, size_t bytes);
+
+/* Sets `healing` in each of n members of a status, with texts in the arena. Works on any node. 0 or
+ * -ERR_NO_MEMORY. */
+int rebalancer_describe_healing(const struct rebalancer *r, uint64_t now_ms, uint64_t wall_ms,
+                                struct arena *arena, struct wire_member_status *list, size_t n);
 
 #endif

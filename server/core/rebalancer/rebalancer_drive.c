@@ -174,6 +174,8 @@ static void begin_steps(struct drive *d)
             r->now_ms < r->rests_ms[step->partition] ||
             job_waits(&e->next, step, r->up, &member) != JOB_WAIT_NOT)
             continue;
+        if (!healing_lets_begin(r, step, d->n_in[step->member]))
+            continue;
         d->n_in[step->member]++;
         job_begin(&d->edit, i, r->up);
     }
@@ -267,7 +269,10 @@ static bool restores_voters(struct drive *d)
 
 static bool are_all_there(const struct drive *d)
 {
-    return !memchr(d->is_there, 0, d->edit.next.n_members);
+    for (uint32_t i = 0; i < d->edit.next.n_members; i++)
+        if (!d->is_there[i] && !d->edit.members[i].standby)
+            return false;
+    return true;
 }
 
 /* False once the steward is turned off for the step. Those of a balance begin only while all
@@ -336,6 +341,8 @@ static int compose(struct drive *d)
     /* A member that leaves is no longer waited for, so it first gets its chance to confirm. */
     if (e->n_left > 0 || open_drop_is_ending(d->r, UINT64_MAX))
         return 0;
+    if (job_of(e)->replan && !is_cancelled)
+        return 0; /* self-healing has yet to plan the rest of it */
     n_staying = job_drop_leavers(e);
     if (is_cancelled ? !d->votes
                      : n_staying == 0 && voters_next(&e->next, NULL).move == VOTERS_STAY)

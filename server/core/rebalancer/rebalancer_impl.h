@@ -10,6 +10,7 @@
  *   rebalancer_level.c    raising the level of the cluster
  *   rebalancer_open.c     the next ring when members have confirmed a drop, a pause or an open
  *   rebalancer_steward.c  the rounds of the steward
+ *   rebalancer_heal.c     how long members are down, and the rounds of self-healing
  *   rebalancer_why.c      why a step is held up
  */
 #ifndef QUOIT_CORE_REBALANCER_IMPL_H
@@ -18,6 +19,7 @@
 #include "server/base/prng.h"
 #include "server/core/placement/job.h"
 #include "server/core/rebalancer/rebalancer.h"
+#include "server/core/self_healing/self_healing.h"
 
 /* Most begun steps per target node. Enough that the node, which copies a few slots at a time, never
  * waits for a ring; few enough that a pause or a cancel takes effect soon. */
@@ -125,6 +127,7 @@ struct rebalancer_order_held {
     struct wire_index_request index;   /* INDEX; what it points to lies in `text` */
     uint32_t index_id;                 /* INDEX: the one that the last proposal ends; 0: none */
     struct wire_limits_request limits; /* TENANT; what it points to lies in `text` */
+    struct wire_heal_request heal;     /* HEAL; the same. It came at begun_ms */
     const struct access_order *access; /* ACCESS; borrowed */
     uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
     bool is_unknown;                   /* an attempt may yet be decided */
@@ -182,7 +185,22 @@ struct rebalancer_pauses {
 struct rebalancer_rounds {
     uint32_t every_ms; /* 0: there are none */
     uint64_t next_ms;  /* 0: this node has none now */
+    bool is_asking;    /* the next REBALANCER_SIZES is for a round */
     struct steward steward;
+};
+
+struct rebalancer_heal {
+    bool is_changed;      /* the ring, or who is up */
+    uint64_t majority_ms; /* since when this node reaches a majority of the voters; else NEVER */
+    uint64_t look_ms, report_ms, round_ms; /* when each is next due */
+    uint64_t approved_ms;                  /* the waiting rebuilds may begin until then */
+    bool is_asking;                        /* the next REBALANCER_SIZES is for a round */
+    /* The last PEER_OVERDUE of each voter, in their order. */
+    struct rebalancer_witness {
+        uint64_t at_ms;
+        bool is_overdue[LIMIT_MEMBERS_MAX];
+    } witnesses[LIMIT_VOTERS_MAX];
+    struct wire_id overdue[LIMIT_MEMBERS_MAX]; /* the message that this node sends */
 };
 
 struct rebalancer {
@@ -236,6 +254,7 @@ struct rebalancer {
     struct rebalancer_reach reach;
     struct rebalancer_pauses pauses;
     struct rebalancer_rounds rounds;
+    struct rebalancer_heal heal;
 };
 
 /* ---- rebalancer.c */
@@ -326,6 +345,16 @@ uint64_t open_deadline_ms(const struct rebalancer *r);
 void rounds_recv(struct rebalancer *r, const struct steward_report *report);
 void rounds_go_on(struct rebalancer *r);
 uint64_t rounds_deadline_ms(const struct rebalancer *r);
+
+/* ---- rebalancer_heal.c */
+void healing_notice_stall(struct rebalancer *r);                  /* first in a step */
+void healing_ring(struct rebalancer *r, const struct ring *next); /* before `next` is served */
+void healing_seen(struct rebalancer *r); /* a node is up, down or cut off now */
+void healing_recv(struct rebalancer *r, const struct wire_id *from, struct slice ids);
+void healing_recv_sizes(struct rebalancer *r, const struct steward_report *report);
+/* False if the step of the served ring must wait. n_begun: the begun steps of its target. */
+bool healing_lets_begin(const struct rebalancer *r, const struct wire_step *step, uint32_t n_begun);
+void healing_go_on(struct rebalancer *r);
 
 /* ---- rebalancer_address.c */
 void address_go_on(struct rebalancer *r);

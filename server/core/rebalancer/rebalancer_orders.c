@@ -234,6 +234,7 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
     case ORDER_ACCESS:
     case ORDER_INDEX:
     case ORDER_TENANT:
+    case ORDER_HEAL:
         break;
     }
     return false;
@@ -276,6 +277,10 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
         return edit_bucket(edit, r);
     if (o->order == ORDER_INDEX)
         return edit_index(edit, r);
+    if (o->order == ORDER_HEAL)
+        return self_healing_set(&edit->next, &o->heal, o->begun_ms, edit->arena, o->why) < 0
+                   ? -ERR_NO_MEMORY
+                   : 0;
     if (o->order == ORDER_TENANT)
         return tenant_limits_change(&edit->next, &o->limits, edit->arena);
     if (o->order == ORDER_LEVEL) {
@@ -341,6 +346,10 @@ static void change_job(struct rebalancer *r)
         look_again(r, -ERR_NO_JOB, NULL);
     else if (job->state == JOB_CANCELLING && !sets_bound(&r->order))
         finish(r, -ERR_REFUSED, "the job is being cancelled");
+    else if (r->order.order == ORDER_CANCEL && job->is_healing && !job->replan)
+        finish(r, -ERR_REFUSED,
+               "self-healing would start this job again. `quoit admin job pause`, `quoit admin "
+               "maintenance` or `quoit admin heal off` stops it");
     else if (put_is_free(r))
         put_edited(r);
 }
@@ -406,9 +415,20 @@ static int begin_tenant(struct rebalancer_order_held *o, const struct wire_limit
     return rc;
 }
 
+static int begin_heal(struct rebalancer *r, const struct wire_heal_request *order)
+{
+    struct wire_request copy = {.op = OP_HEAL, .u.heal = order};
+    int rc = keep_request(&r->order, &copy);
+
+    r->order.heal = *copy.u.heal;
+    r->order.begun_ms = r->wall_ms;
+    return rc;
+}
+
 static bool is_of_definitions(const struct rebalancer_order_held *o)
 {
-    return o->order == ORDER_BUCKET || o->order == ORDER_INDEX || o->order == ORDER_TENANT;
+    return o->order == ORDER_BUCKET || o->order == ORDER_INDEX || o->order == ORDER_TENANT ||
+           o->order == ORDER_HEAL;
 }
 
 static int judge_definitions(struct rebalancer *r)
@@ -423,6 +443,8 @@ static int judge_definitions(struct rebalancer *r)
     o->why[0] = 0;
     if (o->order == ORDER_TENANT)
         rc = tenant_limits_judge(&ring, &o->limits, &arena, o->why);
+    else if (o->order == ORDER_HEAL)
+        rc = self_healing_set(&ring, &o->heal, o->begun_ms, &arena, o->why);
     else if (o->order == ORDER_INDEX)
         rc = index_edit_judge(&e, &o->index);
     else
@@ -523,6 +545,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = begin_index(o, &in->u.order.index);
     else if (o->order == ORDER_TENANT)
         rc = begin_tenant(o, in->u.order.limits);
+    else if (o->order == ORDER_HEAL)
+        rc = begin_heal(r, in->u.order.heal);
     if (rc < 0)
         finish(r, rc, o->why[0] ? o->why : NULL);
     else

@@ -48,6 +48,7 @@ void rounds_go_on(struct rebalancer *r)
         o->next_ms = r->now_ms + o->every_ms;
     } else if (r->now_ms >= o->next_ms && rebalancer_room(r, 1)) {
         rebalancer_emit(r, REBALANCER_ASK_SIZES);
+        o->is_asking = true;
         o->next_ms = r->now_ms + o->every_ms;
     }
 }

@@ -267,6 +267,10 @@ const char *rebalancer_why(const struct rebalancer *r, const struct wire_step *s
     if (why)
         return why;
     find_up(r, step, up);
+    if (!step && job->replan && w->n_steps == 0)
+        return "self-healing has interrupted the job, and plans the rest of it again: if that "
+               "lasts, "
+               "`quoit admin balance --dry-run` says why";
     if (!step)
         return why_unended(r, a);
     if (step->incarnation != 0)

@@ -57,8 +57,9 @@ struct steward_report {
     const uint64_t *room_bytes; /* per member, up to STEWARD_DISK_PERMILLE; NULL: no limit */
     uint64_t time_ms;           /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
     bool is_steady; /* clock_is_steady held at that time, for the time of --clock-trust */
-    const struct loads *loads; /* NULL: they were not asked for */
-    uint64_t now_ms;           /* monotonic */
+    const struct loads *loads;    /* NULL: they were not asked for */
+    const struct disk_use *disks; /* per member, for self-healing; NULL: no limit */
+    uint64_t now_ms;              /* monotonic */
 };
 
 /* Zeroed: it remembers nothing. */

@@ -37,6 +37,18 @@ static bool is_left_behind(const struct worker *w, uint32_t partition)
            ring_home(w->ring, partition, w->node).stay == STAY_NONE;
 }
 
+bool tidy_awaits_rebuild(const struct worker *w, uint32_t partition)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    struct ring_entry entry;
+
+    ring_lookup(w->ring, partition, &entry);
+    for (uint32_t i = 0; entry.n_ready < entry.n_counted && i < ring->n_members; i++)
+        if (ring_member_node(w->ring, i) == w->node)
+            return ring->members[i].standby == STANDBY_OUT;
+    return false;
+}
+
 static void look_at(struct tidy *t, uint64_t at_ms)
 {
     t->look_ms = at_ms < t->look_ms ? at_ms : t->look_ms;
@@ -145,6 +157,9 @@ static void choose(struct worker *w, struct effects *out)
     struct tidy *t = w->tidy;
 
     t->look_ms = UINT64_MAX;
+    for (uint32_t p = 0; p < t->n; p++)
+        if (t->due_ms[p] && t->due_ms[p] <= w->now_ms && tidy_awaits_rebuild(w, p))
+            t->due_ms[p] = w->now_ms + TIDY_GRACE_MS;
     for (uint32_t p = t->n_shared; p < t->n; p++)
         if (t->due_ms[p] && t->due_ms[p] <= w->now_ms) {
             t->bands_due |= floor_row_bands(w, p);

@@ -29,6 +29,12 @@ struct loads {
     struct partition_load partitions[];
 };
 
+/* A member's disk, as it has gossiped. */
+struct disk_use {
+    uint64_t capacity_bytes, used_bytes; /* the space open to writes; 0: not known yet */
+    uint64_t data_bytes;                 /* its store's part of used_bytes */
+};
+
 /* Nothing is told yet. The caller frees it with free(). NULL: no memory. */
 struct loads *loads_new(const struct wire_ring *ring);
 /* Adds one member's answer. What it tells under another fence version is left out. */

@@ -62,6 +62,7 @@ void dispatch_message(struct control *c, struct conn *conn, uint32_t node,
     case PEER_REACH_REPLY:
     case PEER_REPORT:
     case PEER_REPORT_REPLY:
+    case PEER_OVERDUE:
     case PEER_MARK:
     case PEER_MARK_REPLY:
         if (from)

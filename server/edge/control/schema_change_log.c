@@ -69,7 +69,9 @@ static void tell_deeds(struct logger *log, const struct wire_ring *before,
     for (size_t i = 0; i < after->n_deeds; i++) {
         const struct wire_deed *d = &after->deeds[i];
 
-        if (d->number > known)
+        if (d->number > known && slice_equal(d->verb, slice_str("heal")))
+            log_warn(log, "self-healing", "what=%s why=%s", LOG_SLICE(d->what), LOG_SLICE(d->why));
+        else if (d->number > known)
             log_info(log, "the steward has acted", "did=%s bucket=%s what=%s why=%s",
                      LOG_SLICE(d->verb), LOG_SLICE(d->bucket), LOG_SLICE(d->what),
                      LOG_SLICE(d->why));

@@ -451,6 +451,38 @@ static void write_status(struct prometheus *p, const struct wire_status_result *
     }
 }
 
+/* status: NULL while there is no ring. */
+static void write_healing(struct prometheus *p, const struct wire_status_result *status)
+{
+    static const char *const states[] = {"",    "countdown", "held",  "rebuilding",
+                                         "out", "returning", "spare", "maintenance"};
+    static const char *const guards[GUARD_LAST + 1] = {
+        "",          "off",         "maintenance", "voters",       "zone_down",
+        "many_down", "few_nodes",   "job_paused",  "few_replicas", "no_target",
+        "pin",       "zone_spread", "disk",        "no_majority"};
+    size_t n = status ? status->n_members : 0;
+
+    prom_real(p, METRIC_GAUGE, "quoit_heal_after_seconds",
+              "Time for which a member is down before its replicas are rebuilt; 0: never.",
+              status ? (double)status->heal_after_ms / 1e3 : 0);
+    prom_head(p, METRIC_GAUGE, "quoit_heal_state",
+              "1 for each member that is down, out, spare or in maintenance, with its guard.");
+    for (size_t i = 0; i < n; i++) {
+        const struct wire_member_status *m = &status->members[i];
+
+        if (m->healing.state)
+            prom_series(p, "{node=\"%s\",state=\"%s\",guard=\"%s\"} 1",
+                        prom_escape(m->member.name).s, states[m->healing.state],
+                        guards[m->healing.guard]);
+    }
+    prom_head(p, METRIC_GAUGE, "quoit_heal_left_seconds",
+              "Time until a member is marked out, comes back, or ends its maintenance.");
+    for (size_t i = 0; i < n; i++)
+        if (status->members[i].healing.left_ms)
+            prom_series(p, "{node=\"%s\"} %.3f", prom_escape(status->members[i].member.name).s,
+                        (double)status->members[i].healing.left_ms / 1e3);
+}
+
 static void write_gossip(struct prometheus *p, const struct control *c)
 {
     struct membership_stats gossip = membership_driver_stats(&c->cluster.membership);
@@ -474,6 +506,7 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     struct prometheus p = {.out = out};
     struct wire_status_result status;
     struct arena arena;
+    bool has_status;
 
     write_node(&p, c);
     write_requests(&p, c);
@@ -491,7 +524,9 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     metrics_write_buckets(&p, c, &arena);
     metrics_write_indexes(&p, c);
     metrics_write_limits(&p, c, shows_names);
-    write_status(&p, status_look(&c->admin, &arena, &status) == 0 ? &status : NULL);
+    has_status = status_look(&c->admin, &arena, &status) == 0;
+    write_status(&p, has_status ? &status : NULL);
+    write_healing(&p, has_status ? &status : NULL);
     arena_deinit(&arena);
     write_gossip(&p, c);
     return p.rc;

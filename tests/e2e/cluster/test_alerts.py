@@ -97,6 +97,8 @@ SCENES = {
     "QuoitJobStuck": ([{"quoit_job_steps_left": becomes(0, 7, 62)}],
                       [{"quoit_job_steps_left": values}
                        for values in (stays(0), becomes(0, 7, 50), f"500-1x{MINUTES}")]),
+    "QuoitHealingHeld": lasts('quoit_heal_state{node="n3",state="held",guard="disk"}', 30),
+    "QuoitNodeOut": lasts('quoit_heal_state{node="n3",state="out"}', 5),
     "QuoitCapacityNearlyUsed": tuple(
         [{**scene, 'quoit_capacity_limit{resource="users"}': stays(100)} for scene in scenes]
         for scenes in lasts('quoit_capacity_used{resource="users"}', 5, value=80, fine=79)),

@@ -7,6 +7,7 @@
  *     OP_MAP                 --> partition_list.c --> answered at once
  *     OP_INDEX, to look      --> index_list.c --> answered at once
  *     OP_LIMITS, to look     --> limit_list.c --> answered at once
+ *     OP_HEAL, to look       --> answered at once
  *     OP_ACCESS, OP_JOIN     --> access_requests.c
  *     OP_PLAN, to commit     --> planner.c --+
  *     change a bucket, an index or a limit --+
@@ -628,6 +629,35 @@ static void take_limits(struct admin *a, const struct asked *asked)
         limit_list_answer(a->usage, asked->letter, &asked->req);
 }
 
+static void answer_healing(struct admin *a, struct letter *letter)
+{
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
+    struct wire_response res = {.type = RESULT_HEAL,
+                                .u.heal = {.epoch = ring->epoch,
+                                           .heal_after_ms = ring->heal_after_ms,
+                                           .now_ms = loop_wall_ms(a->loop),
+                                           .members = ring->members,
+                                           .n_members = ring->n_members}};
+
+    question_answer(a->cluster, letter, &res);
+}
+
+/* The end of a maintenance is computed from this node's wall clock, so that must be right. */
+static void take_heal(struct admin *a, const struct asked *asked)
+{
+    const struct wire_heal_request *req = asked->req.u.heal;
+    struct rebalancer_event event = {.u.order = {.order = ORDER_HEAL, .heal = req}};
+
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (req->order == HEAL_LOOK)
+        answer_healing(a, asked->letter);
+    else if (req->order == HEAL_MAINTENANCE && (a->usage->load.now.flags & LOAD_CLOCK))
+        question_refuse(a->cluster, asked->letter, ERR_CLOCK, (struct slice){0});
+    else
+        order(a, asked, event, NULL, answer_healing);
+}
+
 static void take_access(struct admin *a, const struct asked *asked)
 {
     access_requests_take(&a->access_requests, a, asked->letter, asked->until_ms);
@@ -650,7 +680,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct aske
     [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
-    [OP_LIMITS] = take_limits,
+    [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

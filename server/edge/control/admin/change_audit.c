@@ -77,6 +77,7 @@ static void say_plan(struct words *w, const struct cluster *c, const struct wire
         say_word(w, verbs[change->kind], change->node);
         if (change->kind == CHANGE_REPLACE)
             say_word(w, " ", change->by);
+        say(w, "%s", change->is_spare ? " as a spare" : "");
         if (change->weight)
             say(w, " %u", change->weight);
     }
@@ -217,6 +218,20 @@ static void say_limit(struct words *w, const struct cluster *c,
         say(w, " byte-rate %" PRIu64, l->byte_rate);
 }
 
+static void say_heal(struct words *w, const struct wire_heal_request *req)
+{
+    say(w, "%s", req->order == HEAL_SET_DELAY ? "heal" : "maintenance");
+    for (size_t i = 0; i < req->n_nodes; i++)
+        say_word(w, " ", req->nodes[i]);
+    if (req->zone.len > 0)
+        say_word(w, " zone ", req->zone);
+    say(w, "%s", req->all ? " all" : "");
+    if (req->ms)
+        say(w, " %s %" PRIu64 "ms", req->order == HEAL_SET_DELAY ? "after" : "for", req->ms);
+    else
+        say(w, " off");
+}
+
 /* ---- the access value ---------------------------------------------------------------------- */
 
 static void say_user(struct words *w, enum wire_access_order order, const struct wire_user *user)
@@ -310,6 +325,8 @@ static void say_change(struct words *w, const struct cluster *c, const struct wi
         say_index(w, c, req->u.index);
     else if (req->op == OP_LIMITS)
         say_limit(w, c, req->u.limits);
+    else if (req->op == OP_HEAL)
+        say_heal(w, req->u.heal);
     else if (req->op == OP_ACCESS)
         say_access(w, req->u.access);
     else if (req->op == OP_JOIN)

@@ -172,6 +172,9 @@ static int take_newcomer(struct work *w, struct slice text, uint32_t weight,
         rc = refuse_name(w, text, "is the name of several nodes that wait to be added: give an id");
     else if (!find_member(w, text) || find_member(w, text) == lost)
         rc = refuse_missing(w, text);
+    else if (find_member(w, text)->standby)
+        rc = refuse_name(
+            w, text, "is a member on standby: `quoit admin weight` with its name puts it to use");
     else if (lost)
         rc = refuse_name(w, text,
                          "is a member already: `quoit admin remove` the lost node, and all members "
@@ -221,7 +224,14 @@ static int take_change(struct work *w, const struct wire_change *change)
         w->edits[w->in.n_edits++] = *change;
         return 0;
     }
-    *to = (struct plan_change){.kind = kind_of(change->kind), .weight = change->weight};
+    *to = (struct plan_change){
+        .kind = kind_of(change->kind), .weight = change->weight, .is_spare = change->is_spare};
+    if (change->is_spare && wire_of(w)->level < LEVEL_HEALING) {
+        rc = refuse_name(w, change->node,
+                         "cannot become a spare below level 6: start this version on all nodes, "
+                         "then `quoit admin upgrade 6`");
+        return rc < 0 ? rc : 1;
+    }
     if (change->kind != CHANGE_ADD) {
         member = find_member(w, change->node);
         if (!member) {
@@ -235,7 +245,7 @@ static int take_change(struct work *w, const struct wire_change *change)
     if (change->kind == CHANGE_ADD)
         rc = take_newcomer(w, change->node, change->weight, NULL, &to->member);
     else if (change->kind == CHANGE_REPLACE) /* weight 0 (it was to leave): the newcomer's own */
-        rc = take_newcomer(w, change->by, member->weight, member, &to->member);
+        rc = take_newcomer(w, change->by, wire_member_weight(member), member, &to->member);
     w->in.n_changes += rc == 0;
     return rc;
 }
@@ -337,6 +347,8 @@ static int describe(struct work *w)
             continue;
         }
         say(text, &len, same ? "" : verbs[change->kind], change->node);
+        if (change->is_spare)
+            say(text, &len, " as a spare", slice_str(""));
         if (change->kind == CHANGE_REPLACE)
             say(text, &len, " by", change->by);
         snprintf(weight, sizeof(weight), "%u", change->weight);

@@ -20,6 +20,7 @@
 #include "server/core/membership/verdict.h"
 #include "server/core/register/register_recover.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/voters.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/usage/partition_stats.h"
 #include "server/edge/worker/worker_loop.h"
@@ -201,6 +202,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
     const struct ring *ring = j->cluster->decided;
     bool is_unfit[LIMIT_MEMBERS_MAX] = {false};
     uint64_t room_bytes[LIMIT_MEMBERS_MAX] = {0};
+    struct disk_use disks[LIMIT_MEMBERS_MAX] = {0};
     struct rebalancer_event event = {.type = REBALANCER_SIZES,
                                      .u.sizes = {.rows = sizes->rows,
                                                  .n_rows = sizes->n_rows,
@@ -208,6 +210,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
                                                  .now_ms = loop_now_ms(j->cluster->loop),
                                                  .is_unfit = is_unfit,
                                                  .room_bytes = room_bytes,
+                                                 .disks = disks,
                                                  .time_ms = sizes->agreed_ms,
                                                  .is_steady = sizes->is_steady}};
     struct membership_view view;
@@ -216,6 +219,8 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
         if (!membership_driver_view(&j->cluster->membership, ring_member_node(ring, i), &view))
             continue;
         is_unfit[i] = view.load.flags & unfit;
+        disks[i] =
+            (struct disk_use){view.load.disk_bytes, view.load.disk_used_bytes, view.load.n_bytes};
         room_bytes[i] = minus_u64(view.load.disk_bytes / 1000 * STEWARD_DISK_PERMILLE,
                                   view.load.disk_used_bytes);
     }
@@ -264,6 +269,16 @@ static bool is_apart(const struct rebalancer_driver *j, const struct membership_
     return theirs && (theirs > ours ? theirs - ours : ours - theirs) > REGISTER_RECOVER_EPOCHS / 2;
 }
 
+static void log_countdown(const struct rebalancer_driver *j, const struct wire_id *id)
+{
+    const struct wire_ring *ring = ring_wire(j->cluster->decided);
+    const struct wire_member *m = &ring->members[ring_member_of(j->cluster->decided, id)];
+
+    if (ring->heal_after_ms && !m->standby && ring->n_members > VOTERS_THREE_FROM)
+        log_info(&j->cluster->node->log, "self-healing starts its countdown for a member",
+                 "node=%s after_ms=%" PRIu64, LOG_SLICE(m->name), ring->heal_after_ms);
+}
+
 void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
                             const struct membership_view *view)
 {
@@ -277,6 +292,8 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
     seen = event.u.seen.cut ? SEEN_CUT : event.u.seen.up ? SEEN_UP : SEEN_DOWN;
     if (j->seen[node] == seen)
         return;
+    if (seen == SEEN_DOWN && j->seen[node] != SEEN_NOT)
+        log_countdown(j, &view->id);
     j->seen[node] = (uint8_t)seen;
     feed(j, &event);
 }

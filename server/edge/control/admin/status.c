@@ -213,7 +213,11 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
                                     .n_candidates = look_for_candidates(admin->cluster, candidates),
                                     .level = wire->level,
                                     .level_possible = levels_possible(admin->cluster)};
+    ret->heal_after_ms = wire->heal_after_ms;
     n = judge(admin->cluster, arena, members, ret);
+    if (n == 0 && admin->rebalancer.core)
+        n = rebalancer_describe_healing(admin->rebalancer.core, loop_now_ms(admin->loop),
+                                        loop_wall_ms(admin->loop), arena, members, wire->n_members);
     for (size_t i = 0; n == 0 && i < wire->n_members; i++)
         if (wire_id_equal(&wire->members[i].id, &ret->node_id) &&
             !(members[i].load.flags & LOAD_CLOCK))

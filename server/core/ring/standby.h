@@ -1,0 +1,32 @@
+/* standby: members that are out or spare, and maintenance. Pure.
+ *
+ * A member on standby has the weight 0, so placement gives it no replica and it gets no vote.
+ * Unlike a member that is being drained, it stays in the ring, which remembers its weight.
+ */
+#ifndef QUOIT_CORE_STANDBY_H
+#define QUOIT_CORE_STANDBY_H
+
+#include "proto/wire/wire.h"
+
+void standby_begin(struct wire_member *member, enum wire_standby standby);
+/* Gives the member its weight back. Does nothing if it is not on standby. */
+void standby_end(struct wire_member *member);
+
+/* The member's slots in any state. It scans the table. */
+uint32_t standby_count_slots(const struct wire_ring *ring, uint32_t member);
+
+/* True if the member is on standby and holds nothing, so that it is not missed while it is down. */
+static inline bool standby_is_idle(const struct wire_ring *ring, uint32_t member)
+{
+    return ring->members[member].standby && standby_count_slots(ring, member) == 0;
+}
+
+static inline bool standby_in_maintenance(const struct wire_member *member, uint64_t wall_ms)
+{
+    return wall_ms < member->maintenance_ms;
+}
+
+/* Checks the fields of self-healing in the ring, its members and its jobs. */
+bool standby_is_sound(const struct wire_ring *ring);
+
+#endif

@@ -1,0 +1,155 @@
+/* comeback: what follows the rebuilds. Both need an ordinary plan (../placement/plan.h):
+ *
+ *   - a member that is out, and has been up for the delay, takes its share back or becomes a spare;
+ *   - an operator's job that was interrupted gets the steps to its aim, which the ring still has in
+ *     its weights, tags and pins.
+ *
+ * A plan that is refused is simply made again in the next round. The two share one plan if both are
+ * due, because the job's aim may be out of reach without the member.
+ */
+#include "server/core/self_healing/self_healing_impl.h"
+
+#include "server/core/value/format_units.h"
+
+#include <stdio.h>
+
+bool healing_comeback_is_due(const struct wire_ring *w, const struct healing_view *view,
+                             uint32_t member)
+{
+    const struct wire_member *m = &w->members[member];
+
+    return w->heal_after_ms && m->standby == STANDBY_OUT && m->comeback != COMEBACK_NEVER &&
+           view->members[member].is_fit && view->members[member].for_ms >= w->heal_after_ms &&
+           !standby_in_maintenance(m, view->wall_ms);
+}
+
+/* change: may be NULL. Returns 1 with a plan that can be committed, 0, or -ERR_NO_MEMORY. */
+static int make_plan(struct healing_round *h, const struct plan_change *change, bool keeps_shares,
+                     struct plan *ret)
+{
+    const struct healing_view *v = h->view;
+    struct plan_state *states = arena_alloc(h->edit.arena, h->w->n_members * sizeof(*states));
+    struct plan_input in = {.ring = h->ring,
+                            .changes = change,
+                            .n_changes = change != NULL,
+                            .keeps_shares = keeps_shares,
+                            .states = states,
+                            .n_states = h->w->n_members,
+                            .partition_bytes = h->bytes,
+                            .wall_ms = v->wall_ms};
+
+    if (!states)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < h->w->n_members; i++)
+        states[i] = (struct plan_state){.id = h->w->members[i].id,
+                                        .up = v->members[i].is_up,
+                                        .disk_used_bytes = v->disks ? v->disks[i].used_bytes : 0,
+                                        .disk_bytes = v->disks ? v->disks[i].capacity_bytes : 0};
+    return plan_make(&in, h->edit.arena, ret) < 0 ? -ERR_NO_MEMORY : ret->n_refusals == 0;
+}
+
+/* Nobody has looked at this plan, so its targets must be well, and pass A5. */
+static int make_careful_plan(struct healing_round *h, const struct plan_change *change,
+                             struct plan *ret)
+{
+    int rc = make_plan(h, change, false, ret);
+
+    for (size_t i = 0; rc == 1 && i < ret->n_members; i++) {
+        uint32_t member = (uint32_t)ring_member_of(h->ring, &ret->members[i].id);
+
+        if (ret->shares[i].in > 0 &&
+            (!h->view->members[member].is_fit ||
+             ret->shares[i].bytes_in >= healing_room_bytes(h->view, member)))
+            rc = 0;
+    }
+    return rc;
+}
+
+/* The plan may have put the members in another order. */
+static struct wire_member *find_edited(struct healing_round *h, const struct wire_id *id)
+{
+    struct wire_member *m = h->edit.members;
+
+    while (!wire_id_equal(&m->id, id))
+        m++;
+    return m;
+}
+
+static int commit(struct healing_round *h, const struct plan *plan, struct slice name)
+{
+    char *text = arena_alloc(h->edit.arena, LIMIT_JOB_TEXT_BYTES + 1);
+
+    if (!text)
+        return -ERR_NO_MEMORY;
+    if (ring_job(h->ring))
+        return job_replan(&h->edit, plan);
+    snprintf(text, LIMIT_JOB_TEXT_BYTES + 1, "heal: %.*s is back", (int)name.len,
+             (const char *)name.data);
+    return job_commit(&h->edit, plan, slice_str(text), slice_str(HEALING_REQUESTER),
+                      h->view->wall_ms);
+}
+
+static int record_comeback(struct healing_round *h, const struct wire_member *m, const char *what)
+{
+    return healing_record(h, m->name, what, "it has been up for %s",
+                          format_units_time(h->w->heal_after_ms).s);
+}
+
+/* A spare first hands over the replicas that it still has. If nobody can take them, it is needed,
+ * and takes its share back. */
+static int come_back(struct healing_round *h, uint32_t member)
+{
+    const struct wire_member *m = &h->w->members[member];
+    struct plan_change weigh = {
+        .kind = PLAN_CHANGE_WEIGHT, .id = m->id, .weight = m->standby_weight};
+    struct plan plan;
+    int rc = 0;
+
+    if (m->standby_weight == 0) { /* it was being drained, and is left to that */
+        standby_end(&h->edit.members[member]);
+        return record_comeback(h, m, "is no longer out");
+    }
+    if (m->comeback == COMEBACK_SPARE) {
+        bool is_idle = standby_is_idle(h->w, member);
+
+        rc = is_idle ? 1 : make_careful_plan(h, NULL, &plan);
+        if (rc == 1 && !is_idle && commit(h, &plan, m->name) < 0)
+            return -ERR_NO_MEMORY;
+    }
+    if (rc == 1) {
+        standby_begin(find_edited(h, &m->id), STANDBY_SPARE);
+        return record_comeback(h, m, "becomes a spare");
+    }
+    if (rc == 0)
+        rc = make_careful_plan(h, &weigh, &plan);
+    if (rc <= 0)
+        return rc;
+    return commit(h, &plan, m->name) < 0 ? -ERR_NO_MEMORY
+                                         : record_comeback(h, m, "takes its share back");
+}
+
+/* A plan that evens out shares would need the member that is down. */
+static bool are_all_up(const struct healing_round *h)
+{
+    for (size_t i = 0; i < h->w->n_members; i++)
+        if (!h->view->members[i].is_up && !h->w->members[i].standby)
+            return false;
+    return true;
+}
+
+int healing_comeback_or_replan(struct healing_round *h)
+{
+    const struct wire_job *job = ring_job(h->ring);
+    struct plan plan;
+    int rc = 0;
+
+    if (job && (job->state != JOB_RUNNING || !job->replan || h->w->n_steps > 0))
+        return 0;
+    for (uint32_t i = 0; i < h->w->n_members && rc == 0 && !h->edit.is_edited; i++)
+        if (healing_comeback_is_due(h->w, h->view, i) && are_all_up(h))
+            rc = come_back(h, i);
+    if (rc < 0 || h->edit.is_edited || !job)
+        return rc;
+    rc = make_plan(h, NULL, job->replan == REPLAN_PINS, &plan);
+    return rc <= 0 ? rc : job_replan(&h->edit, &plan);
+}

@@ -1,0 +1,92 @@
+/* guards: the guards that hold all replicas of a member. See self_healing.h for A1 to A8. */
+#include "server/core/self_healing/self_healing_impl.h"
+
+/* More than one in this many members down is an outage, and not the death of a machine. */
+#define MANY_DOWN_DIVISOR 5u
+
+static bool lacks_voters(const struct wire_ring *w, const struct healing_member *seen)
+{
+    size_t n_up = 0;
+
+    for (size_t i = 0; i < w->n_voters; i++)
+        n_up += seen[w->voters[i]].is_up;
+    return w->n_voters < VOTERS_THREE_FROM || n_up <= w->n_voters / 2;
+}
+
+/* A spare that is up shows that its zone is reachable. One that is down is not missed. */
+static bool is_zone_down(const struct wire_ring *w, const struct healing_member *seen,
+                         struct slice zone)
+{
+    uint32_t n_down = 0;
+
+    for (size_t i = 0; i < w->n_members; i++) {
+        if (!slice_equal(w->members[i].zone, zone))
+            continue;
+        if (seen[i].is_up)
+            return false;
+        n_down += w->members[i].standby != STANDBY_SPARE;
+    }
+    return n_down >= 2;
+}
+
+static bool has_zone_down(const struct wire_ring *w, const struct healing_member *seen)
+{
+    for (size_t i = 0; i < w->n_members; i++)
+        if (!seen[i].is_up && is_zone_down(w, seen, w->members[i].zone))
+            return true;
+    return false;
+}
+
+static bool has_many_down(const struct wire_ring *w, const struct healing_member *seen)
+{
+    uint32_t n = 0, n_down = 0;
+
+    for (size_t i = 0; i < w->n_members; i++) {
+        if (w->members[i].standby == STANDBY_SPARE)
+            continue;
+        n++;
+        n_down += !seen[i].is_up;
+    }
+    return n_down > 1 && n_down * MANY_DOWN_DIVISOR > n;
+}
+
+uint32_t healing_count_others(const struct wire_member *members, size_t n, uint32_t member)
+{
+    uint32_t n_others = 0;
+
+    for (size_t i = 0; i < n; i++)
+        n_others += i != member && members[i].weight > 0;
+    return n_others;
+}
+
+/* With fewer than three members in use there would be a single voter. */
+static bool has_few_nodes(const struct wire_ring *w, const struct healing_member *seen,
+                          uint32_t member)
+{
+    bool has_spare = false;
+
+    for (size_t i = 0; i < w->n_members; i++)
+        has_spare |= w->members[i].standby == STANDBY_SPARE && seen[i].is_up;
+    return healing_count_others(w->members, w->n_members, member) + has_spare < VOTERS_THREE_FROM;
+}
+
+enum wire_heal_guard self_healing_guard(const struct ring *ring, const struct healing_view *view,
+                                        uint32_t member)
+{
+    const struct wire_ring *w = ring_wire(ring);
+    const struct wire_job *job = ring_job(ring);
+
+    if (standby_in_maintenance(&w->members[member], view->wall_ms))
+        return GUARD_MAINTENANCE;
+    if (has_few_nodes(w, view->members, member))
+        return GUARD_FEW_NODES;
+    if (w->heal_after_ms == 0)
+        return GUARD_OFF;
+    if (lacks_voters(w, view->members))
+        return GUARD_VOTERS;
+    if (has_zone_down(w, view->members))
+        return GUARD_ZONE_DOWN;
+    if (has_many_down(w, view->members))
+        return GUARD_MANY_DOWN;
+    return job && job->state != JOB_RUNNING ? GUARD_JOB_PAUSED : GUARD_NONE;
+}
