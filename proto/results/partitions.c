@@ -80,6 +80,10 @@ int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy
                                 .cold_after_ms = p.cold_after_ms,
                                 .tag = slice_of_text(p.tag),
                                 .replicas = p.n_replicas};
+    if (p.n_on_demand > LIMIT_ON_DEMAND_MAX)
+        return wrong("a policy has too many entries in on_demand", ret_why);
+    for (; ret->n_on_demand < p.n_on_demand; ret->n_on_demand++)
+        ret->on_demand[ret->n_on_demand] = p.on_demand[ret->n_on_demand];
     return 0;
 }
 

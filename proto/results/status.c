@@ -46,13 +46,15 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
 {
     const struct wire_policy *p = policy_of(from);
     struct quoit_policy *to;
+    uint32_t *on_demand;
 
     if (!bucket_is_own(from->id))
         return NULL;
-    to = arena_alloc(arena, sizeof(*to));
+    to = arena_alloc(arena, sizeof(*to) + p->n_on_demand * sizeof(*on_demand));
     *ok &= to != NULL;
     if (!to)
         return NULL;
+    on_demand = memcpy(to + 1, p->on_demand, p->n_on_demand * sizeof(*on_demand));
     *to = (struct quoit_policy){.size = sizeof(*to),
                                 .is_manual = p->is_manual,
                                 .split_bytes = policy_split_bytes(p),
@@ -64,7 +66,9 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
                                 .cold_after_ms = p->cold_after_ms,
                                 .n_parts = p->every && !p->parts ? 1 : p->parts,
                                 .n_replicas = p->replicas,
-                                .tag = status_text(arena, p->tag, ok)};
+                                .tag = status_text(arena, p->tag, ok),
+                                .on_demand = on_demand,
+                                .n_on_demand = p->n_on_demand};
     return to;
 }
 

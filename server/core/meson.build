@@ -54,6 +54,7 @@ core_lib = static_library('core', [
   'request/scan_route.c', 'request/scan_reread_keys.c', 'replica/replica_promise.c',
   'report/gauge.c', 'report/report.c', 'report/key_sample.c', 'report/slot_load.c',
   'report/weighing.c',
+  'request/period_demand.c', 'rebalancer/rebalancer_demand.c',
   'steward/steward.c', 'steward/steward_balance.c',
   'steward/steward_split_merge.c', 'steward/steward_moves.c',
   'steward/steward_periods.c', 'rebalancer/rebalancer_steward.c', 'membership/trouble_steward.c',

@@ -90,6 +90,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'buckets': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'partitions': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'indexes': [4, [quoitd, quoit_exe, meson.project_source_root(), programs['library_indexes']]],
+    'late_writes': [1, [quoitd, quoit_exe]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # TSan and libfaketime do not go together.
@@ -151,7 +152,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
-    'dead_node', 'properties', 'python_tenants', 'users', 'watch 2', 'watching']
+    'dead_node', 'late_writes',
+    'properties', 'python_tenants', 'users', 'watch 2', 'watching']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',

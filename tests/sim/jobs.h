@@ -29,6 +29,7 @@
 /* Moves of the balance that are remembered: more than any budget has in an hour. */
 #define MOVES_NOTED 128u
 /* Kinds of deeds. */
+#define DEMANDS_PERIODS 8u /* past ones that are watched */
 #define STEWARDS_VERBS 6u
 
 /* node: whose. generation: its life, or ANY_LIFE. */
@@ -180,6 +181,7 @@ struct world {
     uint32_t round_ms; /* 0: there is none */
     uint32_t jumped;   /* bits: whose clock is ahead by jump_ms; UINT32_MAX: all */
     uint64_t jump_ms, healed_us;
+    uint32_t dropped_periods[DEMANDS_PERIODS]; /* by an operator; at their remainders */
     struct sim_key keys[STEWARDS_BUCKETS][STEWARDS_KEYS];
     struct sim_balance balance;
     /* By whoever sees everything. */
@@ -217,6 +219,7 @@ void node_free(struct sim_node *n);
 /* A decided ring, packed, that it may not serve yet. */
 void node_serve(struct world *w, struct sim_node *n, struct slice ring);
 void node_order(struct world *w, struct sim_node *n, struct rebalancer_event event);
+void node_demand(struct world *w, struct sim_node *n, uint64_t period);
 void node_handle(struct world *w, struct sim_node *n, const struct item *item);
 void node_look(struct world *w, struct sim_node *n);
 void keep(struct buf *to, struct slice bytes);
@@ -275,6 +278,10 @@ struct steward_report stewards_report(struct world *w, struct sim_node *n);
 uint64_t stewards_last_deed(const struct wire_ring *ring);
 void stewards_check_ring(struct world *w, const struct wire_ring *next);
 void stewards_check_rest(const struct world *w);
+
+/* ---- jobs_demand.c */
+void demands_ask(struct world *w);
+void demands_check_ring(struct world *w, const struct wire_ring *next);
 
 /* ---- jobs_balance.c: the automatic balance. These do nothing, and draw nothing, in other runs. */
 void balances_init(struct world *w);

@@ -216,6 +216,7 @@ void check_decided(struct world *w, struct slice packed)
             check_entry(w, next, p);
     parts_check_undo(w, next);
     stewards_check_ring(w, ring_wire(next));
+    demands_check_ring(w, ring_wire(next));
     balances_check_ring(w, next);
     check_targets(ring_wire(next));
     check_job(w, ring_wire(w->ring), ring_wire(next));

@@ -235,6 +235,11 @@ static void feed(struct world *w, struct sim_node *n, struct rebalancer_event ev
     ask_tick(w, n, 1, rebalancer_deadline_ms(n->b));
 }
 
+void node_demand(struct world *w, struct sim_node *n, uint64_t period)
+{
+    feed(w, n, (struct rebalancer_event){.type = REBALANCER_DEMAND, .u.demand = period});
+}
+
 void node_order(struct world *w, struct sim_node *n, struct rebalancer_event event)
 {
     n->ordered = true;
@@ -429,8 +434,9 @@ static void recv_message(struct world *w, struct sim_node *n, const struct item 
     arena_init(&arena, WIRE_ARENA_BUDGET(item->bytes->len));
     if (wire_peer_unpack(blob_slice(item->bytes), &arena, &msg) < 0)
         failed("a message cannot be unpacked");
-    if (msg.type == PEER_REPORT || msg.type == PEER_REPORT_REPLY || msg.type == PEER_MARK ||
-        msg.type == PEER_MARK_REPLY || msg.type == PEER_REACH || msg.type == PEER_REACH_REPLY) {
+    if (msg.type == PEER_DEMAND || msg.type == PEER_REPORT || msg.type == PEER_REPORT_REPLY ||
+        msg.type == PEER_MARK || msg.type == PEER_MARK_REPLY || msg.type == PEER_REACH ||
+        msg.type == PEER_REACH_REPLY) {
         struct rebalancer_event event = {.type = REBALANCER_MESSAGE};
 
         event.u.message.from = id_of((uint32_t)item->a);

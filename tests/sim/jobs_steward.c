@@ -151,6 +151,7 @@ void stewards_drift(struct world *w)
                 .n_bytes = draw(w, 0, SPLIT_BYTES * 9 / 8),
                 .rate = chance(w, 30) && !w->balance.is_plain ? draw(w, 0, SPLIT_RATE * 9 / 8) : 0};
     }
+    demands_ask(w);
     later(w, draw(w, 1000, 1500000), (struct item){.type = ITEM_DRIFT});
 }
 

@@ -34,7 +34,8 @@ registers_link = custom_target(input: exe, kwargs: as_link)
 # What changes the cluster: registers and rebalancers. See jobs.c.
 exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_balance.c', 'jobs_check.c',
   'jobs_levels.c',
-  'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'jobs_steward.c', 'seeds.c'],
+  'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'jobs_steward.c',
+  'jobs_demand.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 jobs_link = custom_target(input: exe, kwargs: as_link)
 test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link]

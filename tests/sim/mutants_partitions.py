@@ -40,8 +40,8 @@ PARTITION_MUTANTS = {
          ".waits_for = waits_for,", "", 2),
         # A closed interval takes no write.
         ("a put into a closed interval is acknowledged", CORE,
-         "partition_state_error(w, op, op->kind == OP_PUT)",
-         "partition_state_error(w, op, false)", 61),
+         "op->kind == OP_PUT ? PARTITION_STATE_NEEDS_ROOM :",
+         "false ? PARTITION_STATE_NEEDS_ROOM :", 61),
         ("a put that was sent follows its key into a new area", CORE,
          "if (change == PARTITION_STATE_MOVED && op->kind != OP_GET) {",
          "if (op->partition == RING_CLOSED && op->kind != OP_GET) {", 27),
@@ -176,6 +176,8 @@ PARTITION_MUTANTS = {
         ("a clock that has jumped makes a period cold", CORE,
          "if (rc == 0 && r->report->is_steady && round_has_room(r))",
          "if (rc == 0 && round_has_room(r))", 120),
+        ("a write opens a period that an operator has dropped", CORE,
+         "r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);", "", 1),
         ("many periods are dropped at once", CORE,
          "if (due.n == 0 || due.n > PERIODS_DROPS_MAX)", "if (due.n == 0)", 2),
         ("the steward moves slots while a job runs", CORE,
@@ -260,6 +262,16 @@ PARTITION_STORY_MUTANTS = {
         # Tidying follows the pieces of an interval.
         ("a half that has moved away has no grace", CORE,
          "    else if (t->due_ms[partition])\n", "    else if (false)\n"),
+    ],
+    "unit/test_steward_periods": [
+        ("the driver opens whatever period it is asked for", CORE,
+         "on_demand_judge(p, number, r->e.wall_ms) != ON_DEMAND_OPENS ||", ""),
+        ("each late write gets a ring of its own", CORE,
+         "d->next_ms = r->now_ms + REBALANCER_DEMAND_MS;", "d->next_ms = 0;"),
+        ("an upgrade lets writes open the past", CORE,
+         "    cut.high = (struct slice){0};\n", "    cut.low = cut.high = (struct slice){0};\n"),
+        ("late writes take the last partitions", CORE,
+         "return n <= n_max || number >=", "return true || number >="),
     ],
     "unit/test_split_requests": [
         ("replies from before and after a split are counted together", CORE,

@@ -46,6 +46,7 @@ unit_tests = {
     'program': rigs['query'],
     'proto_memory': [rigs['wire_sample'], wrap_malloc_dep],
     'time_period': proto_dep,
+    'on_demand_periods': proto_dep,
     'scan_bounds': proto_dep,
     'select': proto_dep,
     'slice': [proto_dep, threads_dep],

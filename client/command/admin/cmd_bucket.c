@@ -667,7 +667,8 @@ const struct verb verb_admin_bucket = {
              "partitions, spreads them over the nodes and merges small ones. In a time bucket\n"
              "it also opens periods --ahead, pins old ones to --cold, and drops them after the\n"
              "retention time --keep. With `set`, --parts, --replicas and --on apply only to\n"
-             "periods that are not open yet.",
+             "periods that are not open yet. A late write opens its period, unless you have\n"
+             "dropped that or the steward is off.",
     .examples = "  quoit admin bucket create orders\n"
                 "  quoit admin bucket create cache --ttl 30d\n"
                 "  quoit admin bucket create accounts --kind strong\n"

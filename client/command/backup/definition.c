@@ -11,6 +11,7 @@
 #include "proto/order_key.h"
 #include "proto/order_span_text.h"
 #include "proto/time_period.h"
+#include "proto/wire/on_demand_periods.h"
 
 /* The largest map, with each bound in base64, takes less than half of it. */
 #define DEFINITION_BYTES_MAX (32u << 20)
@@ -56,6 +57,15 @@ static json_t *intervals_json(const struct quoit_map *map, uint32_t n_shared)
     return list;
 }
 
+static json_t *on_demand_json(const struct quoit_policy *policy)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; list && i < policy->n_on_demand; i++)
+        json_array_append_new(list, json_integer(policy->on_demand[i]));
+    return list;
+}
+
 static json_t *indexes_json(const struct quoit_indexes *told)
 {
     json_t *list = json_array();
@@ -93,6 +103,7 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
     struct quoit_limit subject = {.size = sizeof(subject), .bucket = bucket->id};
     struct quoit_limits limits;
     uint32_t n_shared = policy ? shared_replicas(q) : 0;
+    size_t n_on_demand = policy ? policy->n_on_demand : 0;
     json_t *json;
 
     if (policy && quoit_map(q, bucket->id, true, &map, NULL, ret_result) < 0)
@@ -110,10 +121,12 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         field_int("feed_ms", told->states[index]->feed_ms),
         FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
         FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
+        FIELD_IF(n_on_demand > 0, field_json("on_demand", on_demand_json(policy))),
         FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
         FIELD_IF(limits.n_limits > 0, field_json("limits", limits_json(&limits))),
     });
     if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals &&
+        json_array_size(json_object_get(json, "on_demand")) == n_on_demand &&
         json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes &&
         json_array_size(json_object_get(json, "limits")) == limits.n_limits) {
         *ret = json;
@@ -148,6 +161,17 @@ static bool read_policy(const json_t *json, struct quoit_policy *p)
             return true;
     }
     return false;
+}
+
+static bool read_on_demand(const json_t *list, struct definition *d)
+{
+    size_t n = json_array_size(list);
+    uint32_t *numbers = arena_alloc(&d->arena, (n + 1) * sizeof(*numbers));
+
+    for (size_t i = 0; numbers && i < n; i++)
+        numbers[d->policy.n_on_demand++] = (uint32_t)json_integer_value(json_array_get(list, i));
+    d->policy.on_demand = numbers;
+    return numbers && n <= LIMIT_ON_DEMAND_MAX;
 }
 
 static bool read_intervals(const json_t *list, struct definition *d)
@@ -232,6 +256,7 @@ bool definition_read(json_t *json, struct definition *d)
         d->scheme++;
     return !strcmp(kind, kind_word(d)) && !strcmp(scheme, scheme_word(d)) &&
            read_intervals(json_object_get(json, "intervals"), d) &&
+           read_on_demand(json_object_get(json, "on_demand"), d) &&
            read_indexes(json_object_get(json, "indexes"), d) &&
            read_limits(json_object_get(json, "limits"), d);
 }
@@ -316,13 +341,19 @@ static size_t interval_at(const struct definition *d, struct slice order_key)
     return first;
 }
 
-typedef bool (*misfit)(const struct definition *wanted, const struct quoit_interval *v,
+/* The bucket that is to get the records of `wanted`. */
+struct fitting {
+    const struct definition *wanted, *there;
+    uint64_t now_ms; /* the cluster's time; 0: not known */
+};
+
+typedef bool (*misfit)(const struct fitting *f, const struct quoit_interval *v,
                        const struct quoit_interval *there);
 
 /* The first open interval of `wanted` that overlaps one `there` which does not fit it, in words. */
-static struct text find_misfit(const struct definition *wanted, const struct definition *there,
-                               misfit is_misfit)
+static struct text find_misfit(struct fitting f, misfit is_misfit)
 {
+    const struct definition *wanted = f.wanted, *there = f.there;
     uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
     if (strcmp(scheme_word(wanted), scheme_word(there)) != 0 ||
@@ -337,7 +368,7 @@ static struct text find_misfit(const struct definition *wanted, const struct def
         for (size_t k = interval_at(there, low); !v->is_closed && k < there->n_intervals; k++) {
             if (high.len && slice_compare(slice_of_bytes(there->intervals[k]->low), high) >= 0)
                 break;
-            if (is_misfit(wanted, v, there->intervals[k]))
+            if (is_misfit(&f, v, there->intervals[k]))
                 return text_shown(order_span_text((enum scheme)wanted->scheme, low, high, words),
                                   CLI_REASON_BYTES);
         }
@@ -345,29 +376,50 @@ static struct text find_misfit(const struct definition *wanted, const struct def
     return (struct text){""};
 }
 
-static bool is_closed(const struct definition *wanted, const struct quoit_interval *v,
+/* True if a write opens the period of the interval, and that loses no pin. */
+static bool opens_on_demand(const struct fitting *f, const struct quoit_interval *v)
+{
+    const struct quoit_policy *theirs = &f->there->policy;
+    struct wire_policy p = {.is_manual = theirs->is_manual,
+                            .every = (enum period)theirs->every,
+                            .ahead = theirs->n_ahead,
+                            .keep_ms = theirs->keep_ms,
+                            .n_on_demand = theirs->n_on_demand};
+    uint32_t number;
+
+    memcpy(p.on_demand, theirs->on_demand, p.n_on_demand * sizeof(*p.on_demand));
+    return p.every && f->now_ms &&
+           (!*v->tag || !strcmp(v->tag, theirs->tag) || !strcmp(v->tag, theirs->cold)) &&
+           period_parse(p.every, slice_of(v->low.data, strnlen(v->low.data, v->low.len)),
+                        &number) &&
+           on_demand_judge(&p, number, f->now_ms) == ON_DEMAND_OPENS;
+}
+
+static bool is_closed(const struct fitting *f, const struct quoit_interval *v,
                       const struct quoit_interval *there)
 {
-    (void)wanted, (void)v;
-    return there->is_closed;
+    return there->is_closed && !(v->low.len && opens_on_demand(f, v));
 }
 
 /* The steward may have cooled a period since. */
-static bool is_unpinned(const struct definition *wanted, const struct quoit_interval *v,
+static bool is_unpinned(const struct fitting *f, const struct quoit_interval *v,
                         const struct quoit_interval *there)
 {
+    const struct definition *wanted = f->wanted;
+
     return !there->is_closed && *v->tag && strcmp(v->tag, there->tag) != 0 &&
            !(*wanted->policy.cold && !strcmp(wanted->policy.cold, there->tag));
 }
 
-struct text definition_closed(const struct definition *wanted, const struct definition *there)
+struct text definition_closed(const struct definition *wanted, const struct definition *there,
+                              uint64_t now_ms)
 {
-    return find_misfit(wanted, there, is_closed);
+    return find_misfit((struct fitting){wanted, there, now_ms}, is_closed);
 }
 
 struct text definition_difference(const struct definition *wanted, const struct definition *there)
 {
-    struct text keys = find_misfit(wanted, there, is_unpinned);
+    struct text keys = find_misfit((struct fitting){wanted, there}, is_unpinned);
 
     if (wanted->kind != there->kind)
         return text_format("its kind is %s, not %s", kind_word(there), kind_word(wanted));

@@ -58,8 +58,10 @@ uint32_t definition_level(const struct definition *d);
 /* How the bucket `there` differs in kind, scheme, time to live or pins: "it is strong, not lww".
  * "": it does not. Bounds and policy do not count, since they change while a bucket is in use. */
 struct text definition_difference(const struct definition *wanted, const struct definition *there);
-/* The first keys that are open in `wanted` and closed `there`, in words; or "". */
-struct text definition_closed(const struct definition *wanted, const struct definition *there);
+/* The first keys that are open in `wanted` and closed `there`, in words; or "". A period that a
+ * write opens at the cluster's time now_ms does not count as closed. */
+struct text definition_closed(const struct definition *wanted, const struct definition *there,
+                              uint64_t now_ms);
 /* True if the key lies in a closed interval, after definition_open_hashes. */
 bool definition_closes(const struct definition *d, struct slice key);
 

@@ -141,6 +141,7 @@ static int take_scheme(struct copy *c, const struct copy_asked *asked)
                                           .split_rate = old.split_rate,
                                           .cold = ""};
     d->policy.every = every;
+    d->policy.n_on_demand = 0; /* so the copy's own writes open its past periods */
     d->policy.n_ahead = every == old.every ? old.n_ahead : 0;
     d->policy.tag = every ? all->tag : "";
     d->policy.n_replicas = every ? all->n_replicas : 0;

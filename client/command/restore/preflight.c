@@ -62,7 +62,8 @@ static void note_differences(struct restore *r, const struct target *t,
 
 static void compare(struct restore *r, struct target *t, struct definition *there)
 {
-    struct text closed = definition_closed(&t->definition, there), difference;
+    struct text closed = definition_closed(&t->definition, there, quoit_time_ms(r->cli->q));
+    struct text difference;
     bool is_admin = preflight_has_permission(r, QUOIT_RIGHT_ADMIN, t->id);
     const char *drop = t->id == QUOIT_BUCKET_DEFAULT ? "" : "drop it, or ";
 

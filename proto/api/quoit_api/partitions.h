@@ -59,6 +59,11 @@ struct quoit_policy {
     /* Of a new period, as in struct quoit_layout, which goes first if it has them. */
     uint32_t n_parts, n_replicas;
     const char *tag;
+    /* Since 0.4.0: the periods that a write may open, because no operator has dropped them. Pairs
+     * of a first period and the one after the last, counted from 1970; a last range may have no
+     * end. Only a new bucket takes them. None: all periods, or with `intervals` no past one. */
+    const uint32_t *on_demand;
+    size_t n_on_demand;
 };
 
 struct quoit_interval;

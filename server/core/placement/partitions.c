@@ -333,12 +333,12 @@ static int open_cuts(struct partitions_edit *e, const struct opening *o)
     return take_map(e, map, (struct likes){&o->like, 1});
 }
 
-static int open_keys(struct partitions_edit *e, struct cut cut, const struct wire_change *change,
-                     uint64_t waits_for)
+static int open_keys(struct partitions_edit *e, const struct cut *cuts, size_t n_cuts,
+                     const struct wire_change *change, uint64_t waits_for)
 {
-    const struct wire_policy *p = key_bounds_policy(e->ring, cut.bucket);
-    struct opening o = {.cuts = &cut,
-                        .n_cuts = 1,
+    const struct wire_policy *p = key_bounds_policy(e->ring, cuts->bucket);
+    struct opening o = {.cuts = cuts,
+                        .n_cuts = n_cuts,
                         .n_parts = change->parts ? change->parts : p->parts,
                         .like = {.n_replicas = p->replicas,
                                  .tag = p->tag,
@@ -346,14 +346,20 @@ static int open_keys(struct partitions_edit *e, struct cut cut, const struct wir
                                  .is_warm = p->every != PERIOD_NONE}};
     int r = take_wishes(e, change->tag, change->replicas, &o.like);
 
-    if (r == 0 && p->every)
-        r = periods_list(p, cut, e->wall_ms, e->arena, &o.cuts, &o.n_cuts, e->why);
+    if (r == 0 && p->every && n_cuts == 1) /* it may span several periods */
+        r = periods_list(p, *cuts, e->wall_ms, e->arena, &o.cuts, &o.n_cuts, e->why);
     return r < 0 ? r : open_cuts(e, &o);
 }
 
 int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
 {
-    return open_keys(e, cut, change, e->ring->epoch);
+    return open_keys(e, &cut, 1, change, e->ring->epoch);
+}
+
+int partitions_open_periods(struct partitions_edit *e, const struct cut *periods, size_t n,
+                            struct slice tag)
+{
+    return open_keys(e, periods, n, &(struct wire_change){.tag = tag}, e->ring->epoch);
 }
 
 /* ---- buckets ------------------------------------------------------------------------------- */
@@ -390,7 +396,7 @@ static int create_timed(struct partitions_edit *e, uint32_t bucket)
     struct cut cut;
     int r = periods_cut(bucket, p->every, now, now + policy_ahead(p) + 1, e->arena, &cut);
 
-    return r < 0 ? r : open_keys(e, cut, &(struct wire_change){0}, 0);
+    return r < 0 ? r : open_keys(e, &cut, 1, &(struct wire_change){0}, 0);
 }
 
 static int create(struct partitions_edit *e, const struct wire_layout *layout, uint32_t bucket)

@@ -42,6 +42,9 @@ int partitions_drop(struct partitions_edit *e, struct cut cut);
  * tag, replicas and parts count. In a time bucket each period is opened by itself, and what
  * `change` leaves out is the policy's. */
 int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
+/* The same for n periods of one time bucket, which ascend. tag: empty for the policy's. */
+int partitions_open_periods(struct partitions_edit *e, const struct cut *periods, size_t n,
+                            struct slice tag);
 /* Cuts the interval out, and sets tag and replicas of its rows. It moves no slot: that needs a plan
  * (plan.h). */
 int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change);

@@ -2,7 +2,10 @@
 #include "server/core/placement/periods.h"
 
 #include "proto/base/number.h"
+#include "proto/level.h"
+#include "proto/wire/on_demand_periods.h"
 #include "server/core/placement/choose_replicas.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/ring/policies.h"
 
 #include <inttypes.h>
@@ -121,6 +124,34 @@ int periods_check_map(enum period every, struct key_bounds map, char why[CUTS_WH
                                      key_bounds_show_words(cut).s, period_word(every));
     }
     return 0;
+}
+
+/* The period that a bound names; `otherwise` at the bucket's ends. */
+static uint32_t number_at(enum period every, struct slice bound, uint32_t otherwise)
+{
+    (void)period_parse(every,
+                       slice_of(bound.data, min_u64(bound.len, strlen(period_name(every, 0).s))),
+                       &otherwise);
+    return otherwise;
+}
+
+int periods_set_on_demand(struct wire_ring *ring, struct cut cut, bool opens, struct arena *arena)
+{
+    struct wire_policy p = *key_bounds_policy(ring, cut.bucket), *kept;
+    struct bucket *list;
+
+    if (!p.every || ring->level < LEVEL_ON_DEMAND ||
+        !on_demand_set(&p, number_at(p.every, cut.low, 0),
+                       number_at(p.every, cut.high, ON_DEMAND_NO_END - 1) + 1, opens))
+        return 0;
+    list = arena_alloc(arena, ring->n_buckets * sizeof(*list));
+    kept = arena_alloc(arena, sizeof(*kept));
+    if (!list || !kept)
+        return -ERR_NO_MEMORY;
+    *kept = p;
+    ring->definitions = memcpy(list, ring->definitions, ring->n_buckets * sizeof(*list));
+    list[buckets_find(ring, cut.bucket)].policy = kept;
+    return 1;
 }
 
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)

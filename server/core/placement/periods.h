@@ -26,6 +26,11 @@ int periods_list(const struct wire_policy *p, struct cut cut, uint64_t now_ms, s
 /* Refuses the map of a new bucket if one of its partitions does not lie within one period. */
 int periods_check_map(enum period every, struct key_bounds map, char why[CUTS_WHY_BYTES]);
 
+/* Lets writes open the periods of a time bucket that overlap the interval, or no longer
+ * (proto/wire/on_demand_periods.h). Returns 1 if that has changed the ring, 0, or
+ * -ERR_NO_MEMORY. */
+int periods_set_on_demand(struct wire_ring *ring, struct cut cut, bool opens, struct arena *arena);
+
 /* True if any key of the period is closed. */
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);
 /* The number of the period in which a bound of a partition lies. */

@@ -256,7 +256,9 @@ static int drop_cut(struct edits *x, struct cut cut)
     if (periods_would_reopen(key_bounds_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
         warn(x, "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
-    r = partitions_drop(&x->e, cut);
+    r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);
+    if (r >= 0)
+        r = partitions_drop(&x->e, cut);
     return r < 0 ? r : warn_of_fence(x);
 }
 

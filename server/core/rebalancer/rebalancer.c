@@ -146,6 +146,8 @@ static void recv_message(struct rebalancer *r, const struct wire_id *from,
         level_recv(r, from, msg);
     else if (msg->type == PEER_MARK_REPLY)
         level_recv_reply(r, from, msg);
+    else if (msg->type == PEER_DEMAND)
+        demand_recv(r, &msg->u.demand);
     else if (msg->type == PEER_REACH)
         open_recv(r, from, msg->u.reach.epoch);
     else if (msg->type == PEER_REACH_REPLY)
@@ -189,6 +191,9 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     case REBALANCER_MESSAGE:
         recv_message(r, &in->u.message.from, in->u.message.msg);
         break;
+    case REBALANCER_DEMAND:
+        demand_add(r, in->u.demand, r->wall_ms);
+        break;
     case REBALANCER_CHANGED:
         put_changed(r, in->u.changed.outcome, in->u.changed.epoch, in->u.changed.why);
         break;
@@ -208,6 +213,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     orders_go_on(r);
     address_go_on(r);
     open_propose(r);
+    demand_go_on(r);
     switch_expire(r);
     report_go_on(r, in->type == REBALANCER_TICK);
     drive_go_on(r);
@@ -225,6 +231,7 @@ uint64_t rebalancer_deadline_ms(const struct rebalancer *r)
     changes_ms = min_u64(changes_ms, switch_deadline_ms(r));
     job_ms = min_u64(job_ms, rounds_deadline_ms(r));
     job_ms = min_u64(job_ms, r->heal.look_ms);
+    job_ms = min_u64(job_ms, demand_deadline_ms(r));
     return min_u64(min_u64(changes_ms, job_ms), min_u64(level_deadline_ms(r), open_deadline_ms(r)));
 }
 

@@ -21,7 +21,7 @@
  *              members, and then proposes a ring that says so. The pause of a bucket, and at level
  *              5 an opened partition, wait in the same way for all members.
  *   steward    The driver runs its rounds (../steward/steward.h), and drives its steps like a
- *              job's.
+ *              job's. Between two rounds it opens the periods that late writes ask for.
  *   healing    The voters time the members that are down, and the driver runs the rounds of
  *              self-healing (../self_healing/self_healing.h).
  *
@@ -45,8 +45,9 @@ enum rebalancer_event_type {
     REBALANCER_RING,
     REBALANCER_SEEN,    /* gossip reports that a node is up or down */
     REBALANCER_FILLING, /* an EFFECT_FILLING from a worker of this node */
-    /* From another node, over its control link: PEER_REPORT, _MARK, _REACH, or a reply to one. */
+    /* From another node, over its control link: PEER_REPORT, _MARK, _REACH, _DEMAND, or a reply. */
     REBALANCER_MESSAGE,
+    REBALANCER_DEMAND,  /* an EFFECT_DEMAND from a worker of this node */
     REBALANCER_CHANGED, /* a REBALANCER_CHANGE or REBALANCER_READ has completed */
     REBALANCER_MARKED,  /* a REBALANCER_MARK has completed */
     REBALANCER_WORKERS, /* a REBALANCER_ASK_WORKERS has completed */
@@ -95,6 +96,7 @@ struct rebalancer_event {
             uint32_t level; /* as in the REBALANCER_MARK effect */
             int error;      /* 0: the mark is on disk; else negative */
         } marked;
+        uint64_t demand;             /* on_demand_key */
         struct wire_reached workers; /* their lowest epoch, and their highest times */
         struct steward_report sizes; /* borrowed */
         struct {

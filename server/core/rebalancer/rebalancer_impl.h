@@ -11,6 +11,7 @@
  *   rebalancer_open.c     the next ring when members have confirmed a drop, a pause or an open
  *   rebalancer_steward.c  the rounds of the steward
  *   rebalancer_heal.c     how long members are down, and the rounds of self-healing
+ *   rebalancer_demand.c   the next ring when writes wait for their periods
  *   rebalancer_why.c      why a step is held up
  */
 #ifndef QUOIT_CORE_REBALANCER_IMPL_H
@@ -66,6 +67,10 @@
 /* Interval at which a member asks its workers whether the writes to a paused bucket have ended:
  * about the time of a write. */
 #define REBALANCER_DRAIN_MS 5u
+/* Time for which a request to open a period waits for others of the same batch of writes. */
+#define REBALANCER_DEMAND_GATHER_MS 5u
+/* Least time between two rings that open such periods. */
+#define REBALANCER_DEMAND_MS 250u
 /* Most nodes that get a reply as soon as this node's directory is marked. Others ask again. */
 #define REBALANCER_ASKERS_MAX 4u
 /* Time by which the register's deadline precedes the deadline of the order. */
@@ -203,6 +208,15 @@ struct rebalancer_heal {
     struct wire_id overdue[LIMIT_MEMBERS_MAX]; /* the message that this node sends */
 };
 
+/* The periods that writes wait for. */
+struct rebalancer_demand {
+    uint64_t periods[LIMIT_DEMANDS_MAX]; /* on_demand_key, ascending */
+    uint32_t n;
+    uint64_t wall_ms; /* of the node that has asked last */
+    uint64_t due_ms;  /* when they are sent or opened */
+    uint64_t next_ms; /* no ring opens any before this time */
+};
+
 struct rebalancer {
     struct wire_id self;
     struct prng prng;
@@ -255,6 +269,7 @@ struct rebalancer {
     struct rebalancer_pauses pauses;
     struct rebalancer_rounds rounds;
     struct rebalancer_heal heal;
+    struct rebalancer_demand demand;
 };
 
 /* ---- rebalancer.c */
@@ -355,6 +370,13 @@ void healing_recv_sizes(struct rebalancer *r, const struct steward_report *repor
 /* False if the step of the served ring must wait. n_begun: the begun steps of its target. */
 bool healing_lets_begin(const struct rebalancer *r, const struct wire_step *step, uint32_t n_begun);
 void healing_go_on(struct rebalancer *r);
+
+/* ---- rebalancer_demand.c */
+void demand_add(struct rebalancer *r, uint64_t period, uint64_t wall_ms);
+void demand_recv(struct rebalancer *r, const struct wire_demand *demand);
+/* Comes before a job's next ring, as open_propose does. */
+void demand_go_on(struct rebalancer *r);
+uint64_t demand_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_address.c */
 void address_go_on(struct rebalancer *r);

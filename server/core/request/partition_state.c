@@ -11,9 +11,9 @@
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
 #include "proto/level.h"
-#include "proto/time_period.h"
 #include "proto/wire/steward_policy.h"
 #include "server/core/request/epoch_read.h"
+#include "server/core/request/period_demand.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 
@@ -129,35 +129,6 @@ enum partition_state_change partition_state_relocate(const struct worker *w, str
 
 /* ---- answers without slots ----------------------------------------------------------------- */
 
-static void word_period(const struct worker *w, const struct bucket *bucket, struct slice part,
-                        char *text)
-{
-    const struct wire_policy *policy = policy_of(bucket);
-    const char *word = period_word(policy->every), *name = (const char *)bucket->name.data;
-    int len = (int)bucket->name.len;
-    struct period_name period;
-    uint32_t number;
-
-    if (!period_parse(policy->every, part, &number)) {
-        period = period_name(policy->every, period_at(policy->every, w->wall_ms));
-        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
-                     "a key of this time bucket begins with its %s, in UTC, and a colon: `%s:KEY`",
-                     word, period.s);
-        if (slice_begins(part, slice_str("1")))
-            chars_append(text, LIMIT_ERROR_TEXT_BYTES, ". Periods begin in 1970");
-        return;
-    }
-    period = period_name(policy->every, number);
-    chars_append(text, LIMIT_ERROR_TEXT_BYTES,
-                 "the %s %s is not open, and accepts no writes. `quoit admin partitions %.*s` "
-                 "shows which are, and `quoit admin partitions open %.*s %s` opens it",
-                 word, period.s, len, name, len, name, period.s);
-    if (policy->keep_ms &&
-        period_begin_ms(policy->every, number + 1) + policy->keep_ms < w->wall_ms)
-        chars_append(text, LIMIT_ERROR_TEXT_BYTES,
-                     ". It is older than the bucket's --keep, so raise that first");
-}
-
 /* Names no bound, because bounds are pieces of keys that the client may have no right to read. A
  * first part is named only if it is a plain word, as the name of a bucket is. */
 static void word_interval(const struct bucket *bucket, struct slice keys, char *text)
@@ -178,31 +149,40 @@ static void word_interval(const struct bucket *bucket, struct slice keys, char *
         keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
 }
 
-static struct blob *closed_text(const struct worker *w, const struct key *key)
-{
-    const struct wire_ring *ring = ring_wire(w->ring);
-    struct bucket bucket = wire_ring_bucket(ring, (size_t)buckets_find(ring, key->bucket));
-    struct slice part = order_first_part(key->bucket, key->partition);
-    char text[LIMIT_ERROR_TEXT_BYTES] = "";
-
-    if (policy_of(&bucket)->every)
-        word_period(w, &bucket, part, text);
-    else
-        word_interval(&bucket, part, text);
-    return blob_copy(slice_str(text));
-}
-
 static struct wire_error error_of(int err, const char *text)
 {
     return (struct wire_error){
         .code = err, .text = slice_str(text), .retryable = err_retryable(err)};
 }
 
-struct wire_error partition_state_error(struct worker *w, const struct op *op, bool adds)
+static struct wire_error closed_error(struct worker *w, const struct key *key, bool may_open,
+                                      struct effects *out)
 {
-    struct wire_error error = error_of(ERR_REFUSED, err_text(ERR_REFUSED));
+    const struct wire_ring *ring = ring_wire(w->ring);
+    struct bucket bucket = wire_ring_bucket(ring, (size_t)buckets_find(ring, key->bucket));
+    struct slice part = order_first_part(key->bucket, key->partition);
+    char text[LIMIT_ERROR_TEXT_BYTES] = "";
+    struct wire_error error;
+    struct blob *kept;
+    int err = ERR_REFUSED;
+
+    if (policy_of(&bucket)->every)
+        err = period_demand(w, &bucket, part, may_open, text, out);
+    else
+        word_interval(&bucket, part, text);
+    w->stats.n_closed += err == ERR_REFUSED;
+    error = error_of(err, err_text(err));
+    kept = text[0] ? blob_copy(slice_str(text)) : NULL;
+    worker_bury(w, kept);
+    if (kept)
+        error.text = blob_slice(kept);
+    return error;
+}
+
+struct wire_error partition_state_error(struct worker *w, const struct op *op,
+                                        enum partition_state_need need, struct effects *out)
+{
     bool is_dropping = partition_state_key_is_dropping(w, op);
-    struct blob *text;
     int err;
 
     if (!ring_has_bucket(w->ring, op->key.bucket))
@@ -214,20 +194,17 @@ struct wire_error partition_state_error(struct worker *w, const struct op *op, b
     err = partition_state_closed_refusal(w, op, 0);
     if (err)
         return error_of(err, partition_state_closed_text(err));
-    if (!adds)
+    if (need == PARTITION_STATE_NEEDS_NOTHING)
         return (struct wire_error){0};
-    w->stats.n_closed++;
-    text = closed_text(w, &op->key);
-    worker_bury(w, text);
-    if (text)
-        error.text = blob_slice(text);
-    return error;
+    return closed_error(w, &op->key, need == PARTITION_STATE_NEEDS_ROOM, out);
 }
 
 /* A get finds nothing, and a delete has written no version. */
 static void reply_without_slots(struct worker *w, struct op *op, struct effects *out)
 {
-    struct wire_response res = {.error = partition_state_error(w, op, op->kind == OP_PUT)};
+    enum partition_state_need need =
+        op->kind == OP_PUT ? PARTITION_STATE_NEEDS_ROOM : PARTITION_STATE_NEEDS_NOTHING;
+    struct wire_response res = {.error = partition_state_error(w, op, need, out)};
 
     if (!res.error.code)
         res.type = op_table[op->kind].result;

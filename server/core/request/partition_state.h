@@ -4,7 +4,8 @@
  * Such a key's partition may not exist, may not accept writes yet, or may end during the request:
  *
  *   closed   No partition covers the key. It reads as absent and can be deleted, without asking
- *            any slot, but from level 6 on after asking the voters. Other writes are refused.
+ *            any slot, but from level 6 on after asking the voters. Other writes are refused,
+ *            or open their period of a time bucket (period_demand.h).
  *   dropping Nodes with an older ring may still serve the key (../ring/drop_fence.h). Only a read
  *            at `one` is answered.
  *   waiting  The partition accepts no write yet. From level 6 on it waits for a drop. At level 5 it
@@ -57,13 +58,20 @@ enum partition_state_change {
     PARTITION_STATE_MOVED
 };
 
+/* What an operation needs of a closed key. */
+enum partition_state_need {
+    PARTITION_STATE_NEEDS_NOTHING, /* a get or a delete */
+    PARTITION_STATE_NEEDS_SLOTS,   /* a transaction that reads or deletes it */
+    PARTITION_STATE_NEEDS_ROOM     /* a write that stores a value */
+};
+
 enum partition_state_change partition_state_change_of(const struct worker *w, const struct op *op);
 /* The same, and takes the key's place from the ring, which may be RING_CLOSED. */
 enum partition_state_change partition_state_relocate(const struct worker *w, struct op *op);
 /* Why the operation cannot be carried out at its place, which is closed or waits. Code 0: it is
- * closed, and the key counts as absent. adds: it is a put or an update, and no delete. The text
- * lasts until the next step. */
-struct wire_error partition_state_error(struct worker *w, const struct op *op, bool adds);
+ * closed, and the key counts as absent. The text lasts until the next step. */
+struct wire_error partition_state_error(struct worker *w, const struct op *op,
+                                        enum partition_state_need need, struct effects *out);
 /* For an operation that has asked no slot. False: it has ended, waits, or has passed to ../strong/. */
 bool partition_state_begins(struct worker *w, struct op *op, struct effects *out);
 /* For one that may have asked slots, before it takes over a new ring. False: it has ended. */

@@ -323,6 +323,8 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
     ring->next_bucket = buckets_next_id(ring) + (at < 0);
     *policy =
         policies_of_order(order, order->order == BUCKET_SET_POLICY ? policy_of(&list[at]) : NULL);
+    if (order->order == BUCKET_CREATE_OWN)
+        policies_begin_on_demand(policy, order, ring->level);
     if (at < 0)
         list[n++] = (struct bucket){.id = id,
                                     .kind = order->bucket.kind,

@@ -2,6 +2,7 @@
 #include "server/core/ring/policies.h"
 
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "proto/time_period.h"
 
 /* What the administrator of a bucket may ask for. The longest retention of any feed holds for the
@@ -99,6 +100,30 @@ struct wire_policy policies_of_order(const struct wire_bucket_request *order,
         p.tag = l->tag.len ? tag_of(l->tag) : p.tag;
     }
     return p;
+}
+
+void policies_begin_on_demand(struct wire_policy *p, const struct wire_bucket_request *order,
+                              uint32_t level)
+{
+    const struct wire_policy *asked = policy_of(&order->bucket);
+
+    if (!p->every || level < LEVEL_ON_DEMAND)
+        return;
+    memcpy(p->on_demand, asked->on_demand, sizeof(p->on_demand));
+    p->n_on_demand = asked->n_on_demand;
+    if (p->n_on_demand == 0 && order->layout->n_pieces == 0)
+        p->on_demand[p->n_on_demand++] = 0;
+}
+
+bool policies_has_room(const struct wire_ring *ring, const struct wire_policy *p, uint32_t number,
+                       size_t n_before, uint64_t wall_ms)
+{
+    size_t n = ring->n_partitions + (n_before + 1) * max_u64(p->parts, 1);
+    size_t n_max = LIMIT_PARTITIONS_MAX * POLICIES_ON_DEMAND_PERCENT / 100;
+
+    for (size_t i = 0; i < ring->n_rows && n > n_max; i++)
+        n -= ring->rows[i].area == 0;
+    return n <= n_max || number >= period_at(p->every, wall_ms);
 }
 
 uint64_t policies_n_kept(const struct wire_policy *p)

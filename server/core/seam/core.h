@@ -114,6 +114,13 @@ struct epoch_read {
     uint64_t asked_epoch;      /* of the ring whose voters were asked */
 };
 
+/* Periods that a worker remembers having asked for (../request/period_demand.h). */
+#define WORKER_DEMANDED 16u
+
+struct demanded {
+    uint64_t period, again_ms;
+};
+
 struct self_message {
     struct wire_peer msg;
     struct blob *owner;
@@ -156,6 +163,7 @@ struct worker {
     uint64_t stamping_patience_ms; /* longest time-out in `stamping` since it was last empty */
     struct sweep sweep;
     uint32_t hedge_credit; /* hundredths of a hedge that may be made now */
+    struct demanded demanded[WORKER_DEMANDED];
     struct share_cell shares[HOT_DETECTOR_CELLS];
     struct list gathered; /* askers that wait for the last step of the batch */
     struct epoch_read epoch_read;

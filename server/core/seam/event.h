@@ -193,6 +193,7 @@ enum effect_type {
     EFFECT_PURGE,     /* remove what is deleted, expired or dropped -> EVENT_STORED */
     EFFECT_WIPE,      /* remove all records of a range for good -> EVENT_STORED */
     EFFECT_FILLING,   /* report the progress of a slot's filling to control */
+    EFFECT_DEMAND,    /* ask control to have a period opened; may be lost */
     EFFECT_LOAD,      /* merge many records in one piece -> EVENT_STORED */
     EFFECT_STORE,     /* submit -> EVENT_STORED; all of one wake-up may go in one submit */
     EFFECT_SLOW,      /* the request of the reply before it was slow */
@@ -278,6 +279,9 @@ struct effect {
             uint64_t pause_us; /* after a completed MOVE: how long nobody served the slot */
             bool damaged;      /* the fill waits: a record is damaged at its source */
         } filling;
+        struct {
+            uint64_t period; /* on_demand_key */
+        } demand;
         struct {
             uint64_t cookie;
             const struct store_item *items; /* in key order */

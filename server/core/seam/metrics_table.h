@@ -76,6 +76,8 @@
       "Requests deferred because their keys were still being dropped or opened.")                  \
     X(n_epoch_reads, counter, "quoit_epoch_reads_total",                                           \
       "Round trips to the voters, made before answering for closed keys.")                         \
+    X(n_late, counter, "quoit_late_writes_total",                                                  \
+      "Writes deferred until their period of a time bucket was opened on demand.")                 \
     X(n_clock_refused, counter, "quoit_clocks_refused_total",                                      \
       "Remote timestamps rejected for being too far in the future.")                               \
     X(n_corrupt, counter, "quoit_corrupt_records_total",                                           \

@@ -85,5 +85,9 @@ bool steward_has_work(const struct ring *ring);
  * -ERR_NO_MEMORY. */
 int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
                   const bool *up, uint64_t wall_ms, struct arena *arena, struct wire_ring *ret);
+/* Opens those of the periods, which ascend, that a write may open (proto/wire/on_demand_periods.h),
+ * between two rounds. An old one goes straight to the cold nodes. Returns as steward_round. */
+int steward_open_demanded(const struct ring *ring, const struct wire_demand *demand, const bool *up,
+                          struct arena *arena, struct wire_ring *ret);
 
 #endif

@@ -4,11 +4,16 @@
  * All three use the time on which the members agree, so one wrong clock has no effect. Opening at
  * the wrong time only wastes partitions. A drop destroys data, and a move to cold nodes is never
  * reverted, so these two also require a clock that has been steady (../value/clock.h).
+ *
+ * A period that a late write asks for is judged by the clock of the node that got the write.
  */
 #include "server/core/steward/steward_impl.h"
 
 #include "proto/base/c_string.h"
+#include "proto/wire/on_demand_periods.h"
 #include "server/core/placement/periods.h"
+#include "server/core/ring/bucket_cutover.h"
+#include "server/core/ring/policies.h"
 
 /* "2026-12-30", or "2026-12-30 through 2027-01-01". */
 static struct key_bounds_text show_periods(enum period every, uint32_t first, uint32_t last)
@@ -125,6 +130,20 @@ static int cool(struct round *r, uint32_t bucket, const struct wire_policy *p)
                                 format_units_time(p->cold_after_ms).s);
 }
 
+/* The steward opens these periods whatever was dropped, so a write may do it too. */
+static int allow_demand(struct round *r, uint32_t bucket, const struct wire_policy *p)
+{
+    uint32_t now = period_at(p->every, r->report->time_ms);
+    struct cut cut;
+    int rc = periods_cut(bucket, p->every, now, now + 1, r->e.arena, &cut);
+
+    cut.high = (struct slice){0};
+    if (rc == 0)
+        rc = periods_set_on_demand(&r->next, cut, true, r->e.arena);
+    r->is_edited |= rc > 0;
+    return rc < 0 ? rc : 0;
+}
+
 int round_periods(struct round *r, uint32_t bucket)
 {
     const struct wire_policy *p = key_bounds_policy(&r->next, bucket);
@@ -138,5 +157,76 @@ int round_periods(struct round *r, uint32_t bucket)
         rc = open_ahead(r, bucket, p);
     if (rc == 0 && r->report->is_steady && round_has_room(r))
         rc = cool(r, bucket, p);
-    return rc;
+    return rc == 0 && round_has_room(r) ? allow_demand(r, bucket, p) : rc;
+}
+
+/* ---- on demand ----------------------------------------------------------------------------- */
+
+/* Opens those of the n periods that may be opened. They belong to one bucket, and get one tag. */
+static int open_alike(struct round *r, const uint64_t *periods, size_t n, struct slice tag)
+{
+    const struct wire_ring before = r->next;
+    uint32_t bucket = (uint32_t)(periods[0] >> 32), first = 0, last = 0;
+    const struct wire_policy *p = key_bounds_policy(&before, bucket);
+    struct cut *cuts = arena_alloc(r->e.arena, n * sizeof(*cuts));
+    size_t n_cuts = 0;
+    int rc;
+
+    for (size_t i = 0; i < n; i++) {
+        uint32_t number = (uint32_t)periods[i];
+
+        if (on_demand_judge(p, number, r->e.wall_ms) != ON_DEMAND_OPENS ||
+            !periods_is_closed(&before, bucket, number) ||
+            !policies_has_room(&before, p, number, n_cuts, r->e.wall_ms))
+            continue;
+        first = n_cuts ? first : number;
+        last = number;
+        if (!cuts ||
+            periods_cut(bucket, p->every, number, number + 1, r->e.arena, &cuts[n_cuts++]) < 0)
+            return -ERR_NO_MEMORY;
+    }
+    rc = n_cuts ? partitions_open_periods(&r->e, cuts, n_cuts, tag) : -ERR_REFUSED;
+    if (rc == 0)
+        return round_tell(r, "open", bucket, show_periods(p->every, first, last).s,
+                          "writes were waiting for %zu %s%s", n_cuts, period_word(p->every),
+                          n_cuts == 1 ? "" : "s");
+    r->next = before;
+    return rc == -ERR_REFUSED ? 0 : rc;
+}
+
+/* The tag of a period that is old enough for the cold nodes, if enough of them are up; else
+ * empty. */
+static struct slice cold_tag(const struct round *r, const struct wire_policy *p, uint32_t number)
+{
+    bool is_cold = number < periods_ended(p->every, r->e.wall_ms, p->cold_after_ms);
+
+    return is_cold && periods_can_cool(&r->next, p, r->e.up) ? p->cold : (struct slice){0};
+}
+
+int steward_open_demanded(const struct ring *ring, const struct wire_demand *demand, const bool *up,
+                          struct arena *arena, struct wire_ring *ret)
+{
+    const uint64_t *at = demand->periods, *end = at + demand->n_periods;
+    struct round r = {.next = *ring_wire(ring)};
+    int rc = 0;
+
+    r.next.epoch++;
+    r.e = (struct partitions_edit){
+        .ring = &r.next, .arena = arena, .up = up, .wall_ms = demand->wall_ms};
+    for (size_t n = 1; at < end && rc == 0 && round_has_room(&r); at += n, n = 1) {
+        const struct bucket *b = cutover_bucket(&r.next, (uint32_t)(*at >> 32));
+        struct slice tag;
+
+        if (!b || !policy_of(b)->every || b->pause.epoch || !steward_has_work(ring))
+            continue;
+        tag = cold_tag(&r, b->policy, (uint32_t)*at);
+        while (at + n < end && at[n] >> 32 == b->id &&
+               cold_tag(&r, b->policy, (uint32_t)at[n]).len == tag.len)
+            n++;
+        rc = open_alike(&r, at, n, tag);
+    }
+    if (rc < 0 || !r.is_edited)
+        return rc;
+    *ret = r.next;
+    return 1;
 }

@@ -18,6 +18,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/record/txn_items.h"
 #include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/partition_state.h"
@@ -83,12 +84,24 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
         op_arm(w, op, w->now_ms + op_resend_ms(w, op, slot));
 }
 
+static enum partition_state_need need_of(const struct op *op)
+{
+    const struct op_strong *s = &op->strong;
+    struct txn_items_needs needs;
+
+    if (s->update.kind == UPDATE_TAKE && txn_items_survey(s->value, &needs) && needs.space)
+        return PARTITION_STATE_NEEDS_ROOM;
+    if (strong_is_step(op))
+        return PARTITION_STATE_NEEDS_SLOTS;
+    return strong_writes(op) && s->update.kind != UPDATE_DELETE ? PARTITION_STATE_NEEDS_ROOM
+                                                                : PARTITION_STATE_NEEDS_NOTHING;
+}
+
 /* Answers for a key that has no row, or one that waits. */
 static void answer_without_slots(struct worker *w, struct op *op, struct effects *out)
 {
     const struct op_strong *s = &op->strong;
-    struct wire_error error = partition_state_error(
-        w, op, strong_is_step(op) || (strong_writes(op) && s->update.kind != UPDATE_DELETE));
+    struct wire_error error = partition_state_error(w, op, need_of(op), out);
     struct ruling ruling;
 
     if (error.code) {

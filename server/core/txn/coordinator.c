@@ -12,6 +12,7 @@
 #include "server/core/txn/txn_impl.h"
 
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "proto/order_key.h"
 #include "server/core/request/slow_trace.h"
 
@@ -236,12 +237,18 @@ static void note_conflict(struct txn *txn)
         txn->trouble = TROUBLE_CONFLICT;
 }
 
-static void recv_key_error(struct txn *txn, const struct txn_key *key, struct wire_error error)
+/* A key that is only read may lie in the period that the write of another key is opening. So from
+ * level 6 on NOT_YET replaces a refusal, which the retry gets again if it still holds. */
+static void recv_key_error(const struct worker *w, struct txn *txn, const struct txn_key *key,
+                           struct wire_error error)
 {
     if (error.code == ERR_OVERLOADED && !txn->is_careful && txn->n_keys > TXN_SURE_KEYS) {
         note_conflict(txn);
         return;
     }
+    if (error.code == ERR_NOT_YET && txn->trouble == TROUBLE_ERROR &&
+        txn->error.code == ERR_REFUSED && ring_wire(w->ring)->level >= LEVEL_ON_DEMAND)
+        txn->trouble = TROUBLE_NONE;
     if (error.code == ERR_REFUSED && !key->needs.space)
         error.text = slice_str(TEXT_CLOSED);
     reply_keep_error(txn, &error, key->first_item + 1);
@@ -372,7 +379,7 @@ static void recv_answer(struct worker *w, struct op_internal *asker, const struc
     else if (reply->error.code && txn->stage == TXN_STAGE_BAR)
         recv_bar_error(w, txn, &reply->error, out);
     else if (reply->error.code)
-        recv_key_error(txn, key, reply->error);
+        recv_key_error(w, txn, key, reply->error);
     else if (txn->stage == TXN_STAGE_BAR)
         recv_bar(w, txn, reply->result.value, out);
     else if (key->sight.was_amended)

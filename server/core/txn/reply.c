@@ -34,6 +34,7 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
     if (!txn->op)
         return;
     text = &txn->op->strong.found[TXN_FOUND_ERROR];
+    blob_unref(*text);
     *text = error->text.len ? blob_copy(error->text) : NULL;
     txn->error = *error;
     txn->error.text = *text ? blob_slice(*text) : slice_str(err_text(error->code));

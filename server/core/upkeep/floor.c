@@ -59,17 +59,13 @@ uint64_t floor_row_bands(const struct worker *w, uint32_t partition)
 
 uint64_t floors_legacy_high(const struct worker *w)
 {
-    uint64_t high = 0;
+    struct promise all = {0};
 
-    for (const struct floor *f = w->floors->left; f < w->floors->left + ORDER_BANDS; f++)
-        high = f->promised.high > high ? f->promised.high : high;
-    for (uint32_t p = w->floors->n_shared; p < w->floors->n; p++) {
-        const struct floor *f = floor_at(w->floors, p);
-
-        high = f->promised.high > high ? f->promised.high : high;
-        high = f->promised.term > high ? f->promised.term : high;
-    }
-    return high;
+    for (uint32_t band = 0; band < ORDER_BANDS; band++)
+        all = promise_max(all, w->floors->left[band].promised);
+    for (uint32_t p = w->floors->n_shared; p < w->floors->n; p++)
+        all = promise_max(all, floor_at(w->floors, p)->promised);
+    return all.high > all.term ? all.high : all.term;
 }
 
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition)

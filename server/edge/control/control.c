@@ -307,6 +307,8 @@ static void on_woken(struct loop *l)
         }
         if (letter->type == LETTER_FILLING)
             take_filling(c, letter);
+        if (letter->type == LETTER_DEMAND)
+            rebalancer_driver_demand(&c->admin.rebalancer, letter->u.demand);
         if (letter->type == LETTER_CLIENTS)
             activity_recv_clients(&c->admin, letter);
         if (letter->type == LETTER_SAMPLE)

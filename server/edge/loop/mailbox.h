@@ -26,6 +26,7 @@ enum letter_type {
     LETTER_DIAL,     /* control -> workers: that node is up, dial it now */
     LETTER_EVENT,    /* control -> workers: for their core */
     LETTER_FILLING,  /* worker -> control: progress in filling a slot */
+    LETTER_DEMAND,   /* worker -> control: a write waits for its period */
     LETTER_STOP,     /* control -> workers: finish what is in flight */
     LETTER_FINISH,   /* control -> workers: end the connections politely */
     LETTER_IDLE,     /* worker -> control: STOP or FINISH is complete */
@@ -91,6 +92,7 @@ struct letter {
             struct blob *figures;        /* on the way back: struct wire_figure each, or NULL */
             uint64_t work_ns;
         } census;
+        uint64_t demand;    /* on_demand_key */
         struct blob *stock; /* a reference: worker/stock.h */
         struct {
             bool ends_second; /* the worker is to send its sheet */

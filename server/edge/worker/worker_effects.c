@@ -500,6 +500,16 @@ static void run_filling(struct worker_loop *wl, const struct effect *e)
     loop_post_one(wl->node->control_loop, letter);
 }
 
+static void run_demand(struct worker_loop *wl, const struct effect *e)
+{
+    struct letter *letter = letter_new(LETTER_DEMAND, wl->index);
+
+    if (!letter)
+        return;
+    letter->u.demand = e->u.demand.period;
+    loop_post_one(wl->node->control_loop, letter);
+}
+
 /* ---- the store's batch --------------------------------------------------------------------- */
 
 static bool batch_room(struct store_batch *b)
@@ -747,6 +757,9 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             break;
         case EFFECT_FILLING:
             run_filling(wl, e);
+            break;
+        case EFFECT_DEMAND:
+            run_demand(wl, e);
             break;
         case EFFECT_LOAD:
             run_load(wl, e);

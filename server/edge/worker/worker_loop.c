@@ -387,6 +387,7 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
     case LETTER_QUESTION:
     case LETTER_IDLE:
     case LETTER_FILLING:
+    case LETTER_DEMAND:
     case LETTER_STOCK:
     case LETTER_SHEET:
         break; /* control's */

@@ -247,6 +247,24 @@ def a_node_that_was_down_in_splits_and_merges_has_all_afterwards(c):
     equal(c.run("ls -c all -b away").split(), sorted(written))
 
 
+def the_partitions_of_a_dropped_bucket_serve_the_splits_of_another(c):
+    """They lie in all bands, and so have belonged to both workers of n1 and n3."""
+    c.create("many --by hash --parts 64")
+    c.create("few --by range --kind strong")
+    c.fill("many", "k", 100)
+    c.fill("few", "k", 100)
+    highest = max(p["partition"] or 0 for p in c.told("admin partitions")["partitions"])
+    c.run("admin bucket drop many --yes")
+    c.run("admin partitions split few --yes --at", ",".join(f"k{i}" for i in range(10, 70)))
+    check(all(p["partition"] <= highest for p in c.partitions("few").values()), "new numbers")
+    c.fill("few", "k", 200)
+    c.stop(None, signal.SIGKILL)
+    c.start()
+    c.wait_healthy()
+    c.fill("few", "k", 300)
+    equal(c.count("few", "k"), 300)
+
+
 def main():
     tests = [a_split_shows_its_plan_asks_and_makes_no_job,
              a_merge_joins_the_partitions_within_its_keys, parts_are_of_about_equal_size_or_by_hash,
@@ -258,7 +276,8 @@ def main():
              a_keep_that_ends_records_asks_first,
              a_keep_far_below_the_period_is_warned_of_and_asked_about,
              a_wrong_input_is_told_what_to_type_and_changes_nothing,
-             a_node_that_was_down_in_splits_and_merges_has_all_afterwards]
+             a_node_that_was_down_in_splits_and_merges_has_all_afterwards,
+             the_partitions_of_a_dropped_bucket_serve_the_splits_of_another]
     with rig.cluster(4, steward_every="1h") as c:
         return run_all(chosen(tests, sys.argv[4:], is_story=True), c)
 

@@ -202,7 +202,7 @@ def dropping(*names):
 @dropping("cache", "events", "busy")
 def all_that_is_missing_is_named_at_once(c, _):
     c.run("admin bucket create cache --kind strong")
-    c.run("admin bucket create events --by time --every year --ahead 1")
+    c.run("admin bucket create events --by time --every year --ahead 1 --keep 400d")
     c.run("admin bucket create busy")
     c.run("put -b busy k v")
     c.settle()

@@ -80,9 +80,35 @@ static void only_a_lost_pin_and_closed_keys_count_among_bounds(void **state)
         read_as("range", OPEN("") ",{'low':'f','tag':'eu'},{'low':'k','tag':'eu'}", "", &split));
     assert_true(read_as("range", "{'low':'','tag':'eu'}," OPEN("m") "," SHUT("x"), "", &other));
     assert_string_equal(definition_difference(&wanted, &split).s, "");
-    assert_string_equal(definition_closed(&wanted, &split).s, "");
+    assert_string_equal(definition_closed(&wanted, &split, 0).s, "");
     assert_string_equal(definition_difference(&wanted, &other).s, "its keys g .. n lack their pin");
-    assert_string_equal(definition_closed(&wanted, &other).s, "n ..");
+    assert_string_equal(definition_closed(&wanted, &other, 0).s, "n ..");
+}
+
+/* The backup has the year 2020, which is number 50; the bucket there has no period. It is 2023. */
+static const char *closed_of_2020(const char *tag, const char *policy, const char *on_demand)
+{
+    CLEANUP(definition_deinit) struct definition wanted = {0}, there = {0};
+    struct text more =
+        text_format(",'policy':{'every':'year'%s},'on_demand':[%s]", policy, on_demand);
+
+    assert_true(read_as("time",
+                        text_format(SHUT("") ",{'low':'2020|','tag':'%s'}," SHUT("2020^"), tag).s,
+                        more.s, &wanted));
+    assert_true(read_as("time", SHUT(""), more.s, &there));
+    snprintf(text, sizeof(text), "%.99s", definition_closed(&wanted, &there, 1700000000000).s);
+    return text;
+}
+
+static void a_period_that_a_write_opens_is_not_closed(void **state)
+{
+    assert_string_equal(closed_of_2020("", "", "0"), "");
+    assert_string_equal(closed_of_2020("eu", ",'tag':'eu'", "0"), "");
+    assert_string_equal(closed_of_2020("eu", "", "0"), "2020");
+    assert_string_equal(closed_of_2020("", "", ""), "2020");
+    assert_string_equal(closed_of_2020("", "", "0,50,51"), "2020");
+    assert_string_equal(closed_of_2020("", ",'keep_ms':1000", "0"), "2020");
+    assert_string_equal(closed_of_2020("", ",'steward':false", "0"), "2020");
 }
 
 /* All differences of two range buckets. */
@@ -159,6 +185,7 @@ static void indexes_need_their_level_and_are_never_left_out(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_period_that_a_write_opens_is_not_closed),
         cmocka_unit_test(closed_hashes_go_to_a_neighbour_of_their_own_first_part),
         cmocka_unit_test(closed_keys_stay_closed),
         cmocka_unit_test(only_a_lost_pin_and_closed_keys_count_among_bounds),

@@ -259,6 +259,7 @@ static void carry_out(struct cluster *c, uint32_t node, struct effect *list, uin
             keep_subject(c, &list[i].u.reply.subject);
             reply(c, &list[i].u.reply.response);
         }
+        c->n_demands += list[i].type == EFFECT_DEMAND;
         stored |= give_to_store(c, node, &list[i]);
     }
     for (uint32_t i = 0; i < n; i++)

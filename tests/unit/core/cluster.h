@@ -84,6 +84,7 @@ struct cluster {
     uint64_t n_sent[CLUSTER_TYPES], n_bytes, n_lost;
     int refusals[CLUSTER_TYPES];                /* the first error of each type of answer */
     uint64_t n_short;                           /* reads that took the fast path */
+    uint32_t n_demands;                         /* for periods, by all workers */
     uint64_t n_purges;                          /* carried out by a store */
     struct wire_filling filling[CLUSTER_NODES]; /* as a worker told last */
     uint64_t pause_us[CLUSTER_NODES];

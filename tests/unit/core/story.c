@@ -150,6 +150,9 @@ static bool note_effect(struct story *s, const struct effect *e)
     case EFFECT_LOAD:
         fail_msg("no story wipes or fills a slot");
         break;
+    case EFFECT_DEMAND:
+        note(s, "demand %u", (uint32_t)e->u.demand.period);
+        break;
     case EFFECT_STORE:
         return note_store(s, &e->u.store);
     case EFFECT_SLOW:

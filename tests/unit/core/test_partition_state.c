@@ -1,6 +1,7 @@
 /* test_partition_state: gets, puts and updates in buckets with partitions of their own, while these
  * are closed, wait, or are dropped under a request. */
 #include "proto/time_period.h"
+#include "server/core/request/period_demand.h"
 #include "tests/unit/core/own_scene.h"
 
 static void drop(struct scene *s, uint32_t bucket)
@@ -167,6 +168,41 @@ static void a_time_bucket_says_what_form_a_key_has_or_how_to_open_its_period(voi
     assert_null(strstr(s->why, "--keep"));
     ask(s, 0, (struct wire_request){.op = OP_PUT, .key = key_of(events, "1970-01-01:a")});
     assert_non_null(strstr(s->why, "--keep"));
+}
+
+/* The second day of 1970 was dropped. */
+static void only_a_write_that_may_open_its_period_asks_for_it(void **state)
+{
+    static const struct wire_policy daily = {
+        .every = PERIOD_DAY, .on_demand = {0, 1, 2}, .n_on_demand = 3};
+    struct scene *s = *state;
+
+    for (uint32_t is_strong = 0; is_strong < 2; is_strong++) {
+        uint32_t bucket = own_ring_create(
+            &s->c->ring, (struct own_bucket){.name = is_strong ? "s" : "l",
+                                             .scheme = SCHEME_LIST,
+                                             .kind = is_strong ? BUCKET_STRONG : BUCKET_LWW,
+                                             .policy = &daily});
+        struct wire_request r = {.op = OP_DELETE, .key = key_of(bucket, "1970-01-01:a")};
+
+        drop(s, bucket);
+        s->c->n_demands = 0;
+        assert_int_equal(ask(s, 0, r), 0);
+        r.op = OP_PUT;
+        assert_int_equal(ask(s, 0, r), ERR_NOT_YET);
+        assert_int_equal(ask(s, 0, r), ERR_NOT_YET);
+        assert_true(s->c->answer.retryable);
+        assert_int_equal(s->c->n_demands, 1);
+        cluster_pass(s->c, PERIOD_DEMAND_AGAIN_MS);
+        assert_int_equal(ask(s, 0, r), ERR_NOT_YET);
+        r.key = key_of(bucket, "1970-01-02:a");
+        assert_int_equal(ask(s, 0, r), ERR_REFUSED);
+        assert_non_null(strstr(s->why, "it was dropped"));
+        r.key = key_of(bucket, "2999-01-31:a");
+        assert_int_equal(ask(s, 0, r), ERR_REFUSED);
+        assert_non_null(strstr(s->why, "--ahead"));
+        assert_int_equal(s->c->n_demands, 2);
+    }
 }
 
 static void a_conditional_delete_of_a_closed_key_fails_its_condition(void **state)
@@ -381,6 +417,7 @@ int main(void)
         TEST(a_write_of_the_dropped_row_is_not_done_again),
         TEST(a_repeat_from_after_the_birth_is_done),
         TEST(a_time_bucket_says_what_form_a_key_has_or_how_to_open_its_period),
+        TEST(only_a_write_that_may_open_its_period_asks_for_it),
         TEST_ALONE(every_scheme_and_kind_keeps_what_is_put),
         TEST_ALONE(a_key_that_the_scheme_forbids_is_refused_with_the_reason),
         TEST_ALONE(a_closed_key_is_absent_and_can_be_deleted_but_not_put),

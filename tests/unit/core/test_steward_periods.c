@@ -2,6 +2,7 @@
 #include "rounds.h"
 
 #include "proto/level.h"
+#include "proto/wire/on_demand_periods.h"
 #include "server/core/ring/policies.h"
 
 #include "server/core/placement/periods.h"
@@ -332,9 +333,118 @@ static void only_settings_that_take_more_of_the_cluster_are_costly(void **state)
     assert_false(is_costly_feed(30 * DAY_MS, 30 * DAY_MS));
 }
 
+/* ---- on demand ----------------------------------------------------------------------------- */
+
+static void begin_demand(uint32_t n, struct wire_policy policy)
+{
+    begin_rounds(n);
+    raise_level(&rig, LEVEL_ON_DEMAND);
+    policy.every = PERIOD_DAY;
+    assert_int_equal(create_with((struct wire_layout){SCHEME_LIST, .parts = 2}, policy), 0);
+}
+
+/* A write through that node has found the day closed. */
+static void demand(uint32_t node, int n)
+{
+    uint32_t number = (uint32_t)((int)period_at(PERIOD_DAY, rig_wall_ms(&rig)) + n);
+
+    feed(&rig, node,
+         (struct rebalancer_event){.type = REBALANCER_DEMAND,
+                                   .u.demand = on_demand_key(the_bucket(), number)});
+}
+
+static bool opens_on_demand(int n)
+{
+    demand(2, n);
+    pass(&rig, 300);
+    return day(n) != RING_CLOSED;
+}
+
+static void late_writes_of_all_nodes_share_a_ring_and_the_next_one_waits(void **state)
+{
+    uint64_t epoch;
+
+    begin_demand(3, (struct wire_policy){0});
+    set_up(&rig, 3, false);
+    epoch = ring_epoch(rig.ring);
+    demand(2, -3);
+    demand(2, -400);
+    demand(2, -3);
+    pass(&rig, 5);
+    demand(1, -7);
+    pass(&rig, 20);
+    assert_int_equal(ring_epoch(rig.ring), epoch + 1);
+    assert_int_equal(n_open(), 2 * (3 + 3));
+    assert_false(ring_row_waits(rig.ring, day(-7)));
+    assert_string_equal(deed("open"),
+                        "2022-10-10 through 2023-11-11: writes were waiting for 3 days");
+    demand(1, -8);
+    pass(&rig, 200);
+    assert_int_equal(day(-8), RING_CLOSED);
+    pass(&rig, 50);
+    assert_int_not_equal(day(-8), RING_CLOSED);
+}
+
+static void the_driver_opens_nothing_that_a_write_may_not(void **state)
+{
+    begin_demand(3, (struct wire_policy){.keep_ms = 30 * DAY_MS});
+    assert_false(opens_on_demand(-31) || opens_on_demand(3));
+    assert_true(opens_on_demand(-30) && opens_on_demand(-4));
+    commit_sound(plan_of(edit(CHANGE_DROP, the_bucket(), "2023-11-09", "2023-11-11")));
+    rounds(2);
+    assert_false(opens_on_demand(-4) || opens_on_demand(-5));
+    assert_true(opens_on_demand(-3) && opens_on_demand(-6));
+    assert_int_equal(set_policy(POLICY_IS_MANUAL, (struct wire_policy){.is_manual = true}), 0);
+    assert_false(opens_on_demand(-7));
+    assert_int_equal(set_policy(POLICY_IS_MANUAL, (struct wire_policy){0}), 0);
+    assert_true(opens_on_demand(-7) && !opens_on_demand(-4));
+}
+
+static void after_an_upgrade_writes_open_only_what_was_not_past_then(void **state)
+{
+    begin_days(3, (struct wire_policy){0});
+    assert_false(opens_on_demand(-1));
+    raise_level(&rig, LEVEL_ON_DEMAND);
+    rounds(2);
+    assert_false(opens_on_demand(-1));
+    rig.ahead_ms += 7 * DAY_MS; /* the whole cluster was down */
+    rounds(2);
+    assert_true(opens_on_demand(-1));
+}
+
+static void an_old_period_is_born_on_the_cold_nodes(void **state)
+{
+    begin_demand(6, (struct wire_policy){.cold = eu, .cold_after_ms = 7 * DAY_MS});
+    tag_all("456");
+    demand(2, -7);
+    assert_true(opens_on_demand(-8));
+    assert_string_equal(holders(day(-8)), "456");
+    assert_true(ring_row(rig.ring, day(-7))->is_warm);
+    assert_string_equal(deed("pin"), "");
+}
+
+static void past_periods_leave_a_tenth_of_the_partitions_and_reuse_free_ones(void **state)
+{
+    const struct wire_policy p = {.every = PERIOD_DAY, .parts = 2};
+    struct wire_row rows[2] = {{.area = 1}, {.area = 2}};
+    struct wire_ring ring = {.n_partitions = 14743, .rows = rows, .n_rows = 2};
+
+    assert_true(policies_has_room(&ring, &p, 9, 0, 10 * DAY_MS));
+    assert_false(policies_has_room(&ring, &p, 9, 1, 10 * DAY_MS));
+    assert_true(policies_has_room(&ring, &p, 10, 1, 10 * DAY_MS));
+    rows[0].area = rows[1].area = 0;
+    assert_true(policies_has_room(&ring, &p, 9, 1, 10 * DAY_MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(late_writes_of_all_nodes_share_a_ring_and_the_next_one_waits,
+                                  end),
+        cmocka_unit_test_teardown(the_driver_opens_nothing_that_a_write_may_not, end),
+        cmocka_unit_test_teardown(after_an_upgrade_writes_open_only_what_was_not_past_then, end),
+        cmocka_unit_test_teardown(an_old_period_is_born_on_the_cold_nodes, end),
+        cmocka_unit_test(past_periods_leave_a_tenth_of_the_partitions_and_reuse_free_ones),
         cmocka_unit_test_teardown(a_new_bucket_takes_writes_of_today_and_two_days_more, end),
         cmocka_unit_test_teardown(a_bucket_lives_through_120_days_with_retention_and_tiers, end),
         cmocka_unit_test_teardown(only_a_steady_clock_drops, end),

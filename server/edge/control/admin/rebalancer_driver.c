@@ -188,6 +188,13 @@ void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_fi
     feed(j, &event);
 }
 
+void rebalancer_driver_demand(struct rebalancer_driver *j, uint64_t period)
+{
+    struct rebalancer_event event = {.type = REBALANCER_DEMAND, .u.demand = period};
+
+    feed(j, &event);
+}
+
 void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_reached *workers)
 {
     struct rebalancer_event event = {.type = REBALANCER_WORKERS, .u.workers = *workers};

@@ -45,6 +45,7 @@ void rebalancer_driver_seen(struct rebalancer_driver *j, uint32_t node,
 void rebalancer_driver_look(struct rebalancer_driver *j);
 /* A worker reports the progress of a slot that it fills. */
 void rebalancer_driver_filling(struct rebalancer_driver *j, const struct wire_filling *filling);
+void rebalancer_driver_demand(struct rebalancer_driver *j, uint64_t period);
 /* The result of REBALANCER_ASK_WORKERS. */
 void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_reached *workers);
 /* The result of REBALANCER_ASK_SIZES. */
