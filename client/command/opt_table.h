@@ -97,6 +97,11 @@
     X(OPT_MAX_ERRORS, 0, "max-errors", "N", NULL, "bad lines to report on stderr [20]")            \
     X(OPT_FORMAT, 0, "format", "export|csv|tsv|json", NULL, "file format [from the file name]")    \
     X(OPT_KEY, 0, "key", "COLUMN", NULL, "column or member with the key [key]")                    \
+    X(OPT_KEY_TEMPLATE, 0, "key-template", "TEMPLATE", NULL,                                       \
+      "build the key from columns and text")                                                       \
+    X(OPT_SORT_TEMPLATE, 0, "sort-template", "TEMPLATE", NULL, "build the sort key likewise")      \
+    X(OPT_TIME_FORMAT, 0, "time-format", "iso|dmy|mdy|ymd|serial|unix|unix-ms|unix-us|unix-ns",    \
+      NULL, "how templates read times [iso]")                                                      \
     X(OPT_TYPES, 0, "types", "LIST", NULL, "auto, and COLUMN=TYPE [all are strings]")              \
     X(OPT_NULL, 0, "null", "WORD,...", NULL, "cells that --types turns into null")                 \
     X(OPT_NO_HEADER, 0, "no-header", NULL, NULL, "the first row is data, not a header")            \

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 Json = dict[str, Any]
-CHOICES = re.compile(r"^[a-z0-9]+(\|[a-z0-9]+)+$")
+CHOICES = re.compile(r"^[a-z0-9-]+(\|[a-z0-9-]+)+$")
 
 
 def load(quoit: str) -> Json:

@@ -1,9 +1,11 @@
 /* The beginning of a file that somebody imports. The first byte says under which name it comes, the
  * second how it is cut into pieces. What is read whole and what is read in pieces must be the same
- * records and mistakes. Finding a format, cells, and the ends of JSON values is code of our own.
+ * records and mistakes. If the first byte has its top bit set, the file follows a line with a
+ * template for the key, a TAB, and one for the sort key. Finding a format, cells, and the ends of JSON values is code of our own.
  */
 #include "client/command/import/precheck.h"
 #include "client/command/import/record_parser.h"
+#include "proto/base/c_string.h"
 #include "proto/query/json_parser.h"
 #include "tests/fuzz/fuzz_check.h"
 
@@ -58,6 +60,44 @@ static struct told read_in_pieces(const struct format *format, struct slice text
     return told;
 }
 
+static bool take_template(struct key_templates *t, struct slice *text, char end, bool is_key)
+{
+    const uint8_t *at = text->len > 0 ? memchr(text->data, end, text->len) : NULL;
+    char option[2 * KEY_TEMPLATE_BYTES_MAX];
+    size_t len;
+
+    if (!at)
+        return false;
+    len = (size_t)(at - text->data);
+    chars_copy(option, sizeof(option), slice_of(text->data, len));
+    *text = slice_from(*text, len + 1);
+    return !*option || !key_templates_add(t, option, is_key);
+}
+
+/* False if the command would refuse the options. */
+static bool take_templates(struct key_templates *t, struct slice *text, struct columns_wish *wish)
+{
+    if (!take_template(t, text, '\t', true) || !take_template(t, text, '\n', false))
+        return false;
+    wish->templates = t;
+    wish->key = key_templates_make_key(t) ? NULL : "a";
+    wish->sort = key_templates_make_sort_key(t) ? NULL : wish->sort;
+    return t->n_parts > 0;
+}
+
+/* A time that was read is read again as itself. */
+static void check_timestamp(struct slice cell, enum timestamp_format format)
+{
+    struct timestamp time, again;
+
+    if (!timestamp_read(cell, format, &time)) {
+        FUZZ_CHECK(*timestamp_refusal(cell, format).s);
+        return;
+    }
+    FUZZ_CHECK(strlen(time.utc) == sizeof(time.utc) - 1);
+    FUZZ_CHECK(timestamp_read(slice_str(time.utc), format, &again) && !strcmp(time.utc, again.utc));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const names[] = {"x.csv", "x.json", "x.tsv", NULL};
@@ -65,6 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         "auto",   "auto,a=decimal-point", "a=decimal-comma", "a=boolean",
         "a=date", "a=date-serial",        "a=number:kg",     "decimal-comma,date-mdy"};
     struct format_wish wish = {0};
+    struct key_templates templates = {0};
     struct slice text;
     struct precheck precheck;
 
@@ -76,6 +117,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     wish.columns.sort = data[0] & 32 ? "b.d" : NULL;
     wish.columns.no_header = data[0] & 16;
     text = slice_of(data + 2, size - 2);
+    templates.time_format = data[1] % TIMESTAMP_FORMATS;
+    check_timestamp(text, templates.time_format);
+    if (data[0] & 128 && !take_templates(&templates, &text, &wish.columns))
+        return 0;
     if (precheck_run(&precheck, &wish, text, true, false) == 0) {
         struct columns *c = &precheck.format.columns;
         struct types types = {0};
@@ -84,6 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             types_init(&types, options[data[1] % 8]) == 0 &&
             types_bind(&types, c->names, c->n_columns) == 0)
             c->types = &types;
+        check_templates(&precheck, &wish, text, true); /* the readings below do not depend on it */
 
         struct told whole = read_in_pieces(&precheck.format, text, text.len + 1);
         struct told pieces = read_in_pieces(&precheck.format, text, 1 + data[1]);

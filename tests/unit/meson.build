@@ -266,6 +266,7 @@ unit_tests = {
     'client_uv': client_dep,
     'client_walk': [client_dep, wrap_malloc_dep],
     'client_watcher': [client_dep, wrap_malloc_dep],
+    'import_key_template': import_dep,
     'import_record_parser': import_dep,
     'import_sender': import_dep,
     'import_text_decoder': import_dep,

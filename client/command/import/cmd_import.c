@@ -23,7 +23,9 @@
 #include "client/command/progress.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
+#include "proto/order_key.h"
 #include "proto/text/text.h"
+#include "proto/time_period.h"
 
 #define IMPORT_ERRORS_DEFAULT 20u
 #define IMPORT_ERRORS_MAX 10000u
@@ -43,7 +45,10 @@ struct import {
     uint64_t stop_after; /* the number of mistakes that ends the import; 0: none does */
     struct sender sender;
     struct duplicates duplicates;
-    bool is_strong;     /* the bucket's kind */
+    bool is_strong;    /* the bucket's kind */
+    enum period every; /* the periods of a time bucket */
+    bool lacks_period; /* the first key begins with none of them */
+    uint64_t n_records;
     uint64_t n_skipped; /* expired records that were not put into it */
     uint64_t n_tried,
         n_tried_expired; /* records that --dry-run has seen; those that have expired */
@@ -148,10 +153,19 @@ static bool has_expired(const struct line_record *r)
     return r->expires_ms && r->expires_ms <= clock_wall_ms();
 }
 
+static bool has_period(const struct import *im, struct slice key)
+{
+    uint32_t number;
+
+    return period_parse(im->every, order_first_part(im->cli->bucket, key), &number);
+}
+
 static bool on_record(void *ctx, uint64_t line, const struct line_record *r, struct slice source)
 {
     struct import *im = ctx;
 
+    if (im->n_records++ == 0)
+        im->lacks_period = im->every && !has_period(im, r->key);
     if (im->is_strong && has_expired(r)) {
         im->n_skipped++; /* it would delete its key, which may be the lock of a later holder */
     } else {
@@ -254,7 +268,8 @@ static int run(struct import *im)
                               .rejects = &im->rejects,
                               .duplicates = &im->duplicates,
                               .warnings = &im->reader.warnings,
-                              .columns = &im->in.precheck.format.columns};
+                              .columns = &im->in.precheck.format.columns,
+                              .templates = im->in.wish.columns.templates};
     int code, said;
 
     interrupt_catch();
@@ -271,6 +286,8 @@ static int run(struct import *im)
         code = empty_rejects(im);
     if (code != CLI_OK) {
         im->rejects.n_refused = im->in.precheck.n_bad > 0 ? im->in.precheck.n_bad : 1;
+        if (im->every && im->in.has_begun && !im->in.wish.columns.key && !summary.templates)
+            summary.period = period_word(im->every);
         summary_print_nothing(&summary);
         return code;
     }
@@ -278,6 +295,7 @@ static int run(struct import *im)
     code = read_all(im);
     summary.line = im->reader.line;
     summary.has_columns = im->in.precheck.format.kind != FORMAT_EXPORT;
+    summary.period = im->lacks_period && summary.has_columns ? period_word(im->every) : NULL;
     summary.is_json = im->in.precheck.format.kind == FORMAT_JSON;
     summary.is_by_lines =
         !im->in.source.decompressor && !im->in.source.decodes &&
@@ -374,8 +392,10 @@ static int look_at_bucket(struct import *im)
     if (quoit_buckets(im->sender.q, QUOIT_BUCKET_FIND, &bucket, &told, &cli_at_once, &r) < 0)
         return report_request(im->cli, "import", &r);
     for (size_t i = 0; i < told.n_buckets; i++) {
-        if (told.states[i]->request_id == im->cli->bucket)
-            im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
+        if (told.states[i]->request_id != im->cli->bucket)
+            continue;
+        im->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
+        im->every = told.policies[i] ? (enum period)told.policies[i]->every : PERIOD_NONE;
     }
     if (im->redis &&
         (!im->is_strong || quoit_bucket_scheme(im->cli->bucket) != QUOIT_SCHEME_SHARED))
@@ -516,6 +536,15 @@ const struct verb verb_import = {
              "A JSON record with expires_ms keeps that expiry time. If it has passed, the key\n"
              "is deleted, except that a strong bucket skips the record. Other records get\n"
              "--ttl, or else the bucket's time to live.\n\n"
+             "--key-template and --sort-template build keys from text and placeholders, in\n"
+             "place of --key and --sort. {COLUMN} is a column or member, and {:row} is the\n"
+             "row's number in ten digits. {COLUMN:day} is the UTC day of a time, with which\n"
+             "the keys of a time bucket begin; hour, month and year work likewise.\n"
+             "{COLUMN:utc} is the time itself, in a form that sorts: 2024-03-14T07:30:00.250Z.\n"
+             "utc-ns keeps nanoseconds. {{ and }} are braces.\n"
+             "Times are ISO 8601, or have the month's name; those without an offset are taken\n"
+             "as UTC. Others need --time-format: dmy or mdy for 3/4/2024, ymd for 2024030409,\n"
+             "serial for a spreadsheet's days, or unix, unix-ms, unix-us or unix-ns.\n\n"
              "A file with no readable record is refused. Otherwise, bad lines are listed on\n"
              "stderr and the rest is stored. If nothing can be stored for one --timeout, the\n"
              "import stops and reports the line to resume from. If several lines have the same\n"
@@ -532,6 +561,9 @@ const struct verb verb_import = {
                 "  quoit import people.csv --key id --types auto,zip=text\n"
                 "  quoit import sales.csv --key id --types auto,date-mdy --null NA\n"
                 "  quoit import prices.csv --key symbol --sort date --value price\n"
+                "  quoit import cities.csv --key-template 'city:{:row}'\n"
+                "  quoit import -b readings log.csv --key-template '{time:day}:{sensor}' \\\n"
+                "      --sort-template '{time:utc}' --time-format unix\n"
                 "  quoit import backup.tsv.gz\n"
                 "  quoit import redis://cache:6379\n"
                 "  quoit export | quoit -e other:7400 import -\n"

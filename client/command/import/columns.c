@@ -51,6 +51,16 @@ static size_t n_filled(const struct csv *row)
     return n;
 }
 
+/* The number of cells up to the last one that is filled. */
+static size_t width_of(const struct csv *row)
+{
+    size_t n = csv_n_cells(row);
+
+    while (n > 0 && csv_cell(row, n - 1).len == 0)
+        n--;
+    return n > LOOK_CELLS ? LOOK_CELLS : n;
+}
+
 static bool is_blank(const struct csv *row)
 {
     for (size_t i = 0; i < csv_n_cells(row); i++) {
@@ -75,12 +85,28 @@ static bool has_cell(const struct csv *row, const char *name)
     return false;
 }
 
+static bool has_key_option(const struct columns_wish *wish)
+{
+    return wish->key || key_templates_make_key(wish->templates);
+}
+
+const char *columns_header_name(const struct columns_wish *wish)
+{
+    const char *first = key_templates_first_column(wish->templates);
+
+    if (!key_templates_make_key(wish->templates))
+        return wish->key;
+    return first ? first : wish->sort ? wish->sort : wish->value;
+}
+
 static bool is_header(const struct csv *row, const struct columns_wish *wish)
 {
+    const char *name = columns_header_name(wish);
+
     if (wish->no_header)
         return false;
-    if (wish->key)
-        return has_cell(row, wish->key);
+    if (has_key_option(wish))
+        return name && has_cell(row, name);
     return has_cell(row, "key") && has_cell(row, wish->value ? wish->value : "value");
 }
 
@@ -96,13 +122,14 @@ struct shape {
     bool has_header;
     size_t n_cells; /* the number of cells that most rows have; 0: no row has more than one */
     size_t n_rows;  /* rows with n_cells cells */
+    size_t width;   /* what width_of says of most rows that have any cell filled */
 };
 
 static struct shape shape_of(struct slice text, bool is_all, const struct columns *c,
                              const struct columns_wish *wish)
 {
-    size_t counts[LOOK_CELLS + 1] = {0}, n;
-    struct shape shape = {0};
+    size_t counts[LOOK_CELLS + 1] = {0}, widths[LOOK_CELLS + 1] = {0}, n;
+    struct shape shape = {.width = 1};
     struct rows rows;
 
     rows_begin(&rows, text, is_all, c);
@@ -110,6 +137,7 @@ static struct shape shape_of(struct slice text, bool is_all, const struct column
         n = csv_n_cells(&rows.csv);
         n = n > LOOK_CELLS ? LOOK_CELLS : n;
         counts[n]++;
+        widths[width_of(&rows.csv)]++;
         shape.has_header = shape.has_header || (i < LOOK_TITLES && is_header(&rows.csv, wish));
     }
     csv_deinit(&rows.csv);
@@ -118,6 +146,8 @@ static struct shape shape_of(struct slice text, bool is_all, const struct column
             shape.n_cells = n;
             shape.n_rows = counts[n];
         }
+        if (widths[n] > 0 && widths[n] >= widths[shape.width])
+            shape.width = n;
     }
     return shape;
 }
@@ -160,6 +190,8 @@ static int find_separator(struct columns *c, const struct columns_wish *wish, st
             tie = true;
         }
     }
+    if (!c->separator && key_templates_make_key(wish->templates))
+        c->separator = ','; /* with a template, one column is enough */
     if (c->separator && !tie)
         return 0;
     snprintf(why, size, "%s",
@@ -279,12 +311,17 @@ static int one_column(const struct columns *c, const struct csv *row, const char
 static int take_header(struct columns *c, const struct csv *row, const struct columns_wish *wish,
                        char *why, size_t size)
 {
-    const char *value = wish->value || wish->key ? wish->value : "value";
+    const char *value = wish->value || has_key_option(wish) ? wish->value : "value";
     int r = take_names(c, row);
 
     c->n_skip++;
-    if (r == 0)
+    if (r == 0 && c->key != COLUMNS_NONE)
         r = one_column(c, row, wish->key ? wish->key : "key", &c->key, why, size);
+    for (size_t i = 0; r == 0 && i < key_templates_n_parts(c->templates); i++) {
+        const char *name = key_templates_column(c->templates, i);
+
+        r = name ? one_column(c, row, name, &c->of_part[i], why, size) : 0;
+    }
     if (r == 0 && wish->sort)
         r = one_column(c, row, wish->sort, &c->sort, why, size);
     c->value = COLUMNS_ROW;
@@ -306,15 +343,19 @@ static int take_numbers(struct columns *c, const struct csv *row, const struct c
                         char *why, size_t size)
 {
     size_t n = csv_n_cells(row);
+    bool fits = n == 2 || (has_key_option(wish) && wish->value);
 
-    if ((n == 2 || (wish->key && wish->value)) && column_number(wish->key, 1, n, &c->key) == 0 &&
+    for (size_t i = 0; fits && i < key_templates_n_parts(c->templates); i++) {
+        const char *name = key_templates_column(c->templates, i);
+
+        fits = !name || column_number(name, 0, n, &c->of_part[i]) == 0;
+    }
+    if (fits && (c->key == COLUMNS_NONE || column_number(wish->key, 1, n, &c->key) == 0) &&
         column_number(wish->value, 2, n, &c->value) == 0 &&
         (!wish->sort || column_number(wish->sort, 0, n, &c->sort) == 0))
         return 0;
-    snprintf(why, size,
-             "it has %zu columns and no header: give their numbers, as in --key 1 "
-             "--value 2",
-             n);
+    snprintf(why, size, "it has %zu column%s and no header: give their numbers, as in %s --value 2",
+             n, text_plural(n), c->key == COLUMNS_NONE ? "--key-template '{1}'" : "--key 1");
     return -ERR_BAD_REQUEST;
 }
 
@@ -350,18 +391,21 @@ static bool has_index(const struct csv *row)
 static int ask_for_names(const struct csv *row, const struct columns_wish *wish, char *why,
                          size_t size)
 {
-    if (wish->key)
-        snprintf(why, size, "no column is named %s. The first row is %s%s%s", wish->key,
-                 list_names(row).s,
-                 has_index(row) ? ". --key '' names a first column without a name" : "",
-                 columns_is_number(wish->key, csv_n_cells(row))
+    const char *name = columns_header_name(wish);
+    const char *of_index = wish->key ? ". --key '' names a first column without a name"
+                                     : ". {} is a first column without a name";
+
+    if (name)
+        snprintf(why, size, "no column is named %s. The first row is %s%s%s", name,
+                 list_names(row).s, has_index(row) ? of_index : "",
+                 columns_is_number(name, csv_n_cells(row))
                      ? ". Columns have numbers only with --no-header"
                      : "");
     else
         snprintf(why, size,
                  "which column is the key? The first row is %s. If that is the header, name the "
                  "column with --key, and with --value the one to store; without --value the row is "
-                 "stored as JSON. If it is a record, say --no-header",
+                 "stored as JSON. If it is a record, say --no-header. " KEY_TEMPLATE_HINT,
                  list_names(row).s);
     return -ERR_BAD_REQUEST;
 }
@@ -370,9 +414,11 @@ static int ask_for_names(const struct csv *row, const struct columns_wish *wish,
 static int take_first_row(struct columns *c, const struct csv *row, const struct columns_wish *wish,
                           bool is_only_row, char *why, size_t size)
 {
-    if (wish->no_header ||
-        (!wish->key && !wish->value && csv_n_cells(row) == 2 && must_be_data(row, is_only_row)))
+    if (wish->no_header || (!has_key_option(wish) && !wish->value && csv_n_cells(row) == 2 &&
+                            must_be_data(row, is_only_row)))
         return take_numbers(c, row, wish, why, size);
+    if (c->key == COLUMNS_NONE && !columns_header_name(wish))
+        return take_header(c, row, wish, why, size);
     if (columns_is_number(wish->key, 0) && has_index(row) &&
         2 * n_filled(row) >= csv_n_cells(row)) {
         struct columns_wish by_index = *wish;
@@ -388,9 +434,22 @@ static int take_first_row(struct columns *c, const struct csv *row, const struct
 static bool is_title(const struct csv *row, const struct shape *shape,
                      const struct columns_wish *wish)
 {
-    if (columns_is_number(wish->key, shape->n_cells) && (n_filled(row) > 1 || has_index(row)))
+    if (columns_is_number(columns_header_name(wish), shape->n_cells) &&
+        (n_filled(row) > 1 || has_index(row)))
         return false;
     return n_filled(row) < shape->n_cells;
+}
+
+/* The same if no row is known to be the header. A template may name no column at all, and its file
+ * may have only one. A title then is a row of a cell or two that is narrower than most. */
+static bool is_title_by_shape(const struct csv *row, const struct shape *shape,
+                              const struct columns_wish *wish)
+{
+    if (!key_templates_make_key(wish->templates))
+        return csv_n_cells(row) < 2;
+    if (wish->no_header)
+        return csv_n_cells(row) < 2 && shape->n_cells > 0;
+    return n_filled(row) <= 2 && width_of(row) < shape->width;
 }
 
 static int refuse_separator(char separator, char *why, size_t size)
@@ -426,8 +485,8 @@ static int find_first(struct columns *c, const struct columns_wish *wish, struct
         }
         if (shape.has_header && is_title(&rows.csv, &shape, wish) && ++n_titles < LOOK_TITLES)
             continue;
-        if (!shape.has_header && csv_n_cells(&rows.csv) < 2)
-            continue; /* a title */
+        if (!shape.has_header && is_title_by_shape(&rows.csv, &shape, wish))
+            continue;
         is_found = true;
         r = take_first_row(c, &rows.csv, wish, is_all && shape.n_rows == 1, why, size);
         break;
@@ -443,7 +502,12 @@ int columns_find(struct columns *c, const struct columns_wish *wish, struct slic
 {
     int r;
 
-    *c = (struct columns){.sort = COLUMNS_NONE, .value = 1};
+    *c = (struct columns){.key = key_templates_make_key(wish->templates) ? COLUMNS_NONE : 0,
+                          .sort = COLUMNS_NONE,
+                          .value = 1,
+                          .templates = wish->templates};
+    for (size_t i = 0; i < KEY_TEMPLATE_PARTS_MAX; i++)
+        c->of_part[i] = COLUMNS_NONE;
     if (text.len == 0)
         return 0; /* an empty file has no records, and needs no columns */
     r = find_separator(c, wish, text, is_all, why, size);
@@ -543,14 +607,28 @@ static int convert_sort_key(const struct columns *c, const struct csv *row, stru
     return types_write(c->types, c->sort, cell_at(row, c->sort), row->row_line, scratch);
 }
 
+bool columns_is_used(const struct columns *c, size_t column)
+{
+    for (size_t i = 0; i < key_templates_n_parts(c->templates); i++) {
+        if (c->of_part[i] == column)
+            return true;
+    }
+    return column == c->key || column == c->sort || column == c->value;
+}
+
+static size_t later_of(size_t last, size_t column)
+{
+    return column != COLUMNS_NONE && column > last ? column : last;
+}
+
 /* The last column that is stored. */
 static size_t last_stored(const struct columns *c)
 {
     size_t last = c->value == COLUMNS_ROW ? c->n_columns - 1 : c->value;
 
-    if (c->sort != COLUMNS_NONE && c->sort > last)
-        last = c->sort;
-    return c->key > last ? c->key : last;
+    for (size_t i = 0; i < key_templates_n_parts(c->templates); i++)
+        last = later_of(last, c->of_part[i]);
+    return later_of(later_of(last, c->sort), c->key);
 }
 
 /* True for the header of a second file that was appended. */
@@ -583,7 +661,7 @@ static const char *fault_of(const struct columns *c, const struct csv *row)
         return "not UTF-8: --encoding names what it is, as in windows-1252";
     if (is_header_again(c, row))
         return "the header again";
-    return cell_at(row, c->key).len == 0 ? "no key" : NULL;
+    return c->key != COLUMNS_NONE && cell_at(row, c->key).len == 0 ? "no key" : NULL;
 }
 
 bool columns_is_torn(const struct columns *c, const struct csv *row)
@@ -628,7 +706,7 @@ static void warn_left_out(const struct columns *c, const struct csv *row, struct
     char name[32];
 
     for (size_t i = 0; c->value != COLUMNS_ROW && i < csv_n_cells(row); i++) {
-        if (i == c->key || i == c->sort || i == c->value || csv_cell(row, i).len == 0 ||
+        if (columns_is_used(c, i) || csv_cell(row, i).len == 0 ||
             (i < c->n_columns && *c->names[i]))
             continue;
         snprintf(name, sizeof(name), "column %zu", i + 1);
@@ -654,22 +732,44 @@ static bool is_total(struct slice cell)
 static void warn_about(const struct columns *c, const struct csv *row, const struct line_record *r,
                        struct warnings *warnings)
 {
+    struct slice label = c->key == COLUMNS_NONE ? cell_at(row, 0) : r->key;
+
     if (csv_n_cells(row) <= last_stored(c))
         warnings_add(warnings, WARNING_SHORT);
     if (looks_like_rows(c, row))
         warnings_add(warnings, WARNING_SWALLOWED);
     if (csv_trimmed(r->key).len < r->key.len || csv_trimmed(r->sort_key).len < r->sort_key.len)
         warnings_add(warnings, WARNING_BLANK);
-    if (c->value == COLUMNS_ROW && is_total(r->key)) {
+    if (c->value == COLUMNS_ROW && is_total(label)) {
         warnings_add(warnings, WARNING_TOTAL);
-        warnings_name(warnings, WARNING_TOTAL, r->key);
+        warnings_name(warnings, WARNING_TOTAL, label);
     }
     warn_left_out(c, row, warnings);
 }
 
-int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
-                   struct warnings *warnings, struct line_record *ret, const char **ret_why)
+/* A cell as it goes into a key: its text, or the date that --types has made of it. */
+static struct slice key_cell(const struct columns *c, const struct csv *row, size_t i)
 {
+    return c->types && i != COLUMNS_NONE ? types_key(c->types, i, cell_at(row, i))
+                                         : cell_at(row, i);
+}
+
+static const char *build_keys(const struct columns *c, const struct csv *row,
+                              struct key_builder *keys, struct warnings *warnings,
+                              struct line_record *record)
+{
+    struct slice cells[KEY_TEMPLATE_PARTS_MAX];
+
+    for (size_t i = 0; i < c->templates->n_parts; i++)
+        cells[i] = key_cell(c, row, c->of_part[i]);
+    return key_templates_build(c->templates, cells, keys, warnings, record);
+}
+
+int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
+                   struct key_builder *keys, struct warnings *warnings, struct line_record *ret,
+                   const char **ret_why)
+{
+    struct line_record plain;
     int r = 0;
 
     if (is_blank(row))
@@ -678,18 +778,20 @@ int columns_record(const struct columns *c, const struct csv *row, struct buf *s
     if (*ret_why)
         return -ERR_BAD_REQUEST;
     scratch->len = 0;
-    *ret = (struct line_record){.key = csv_cell(row, c->key), .sort_key = cell_at(row, c->sort)};
     if (c->value == COLUMNS_ROW)
         r = row_as_json(c, row, scratch, ret_why);
     else if (c->types)
         r = convert_sort_key(c, row, scratch, ret_why);
-    ret->value = c->value == COLUMNS_ROW ? buf_slice(scratch) : cell_at(row, c->value);
-    if (r == 0 && c->types) {
-        ret->key = types_key(c->types, c->key, ret->key);
-        if (c->sort != COLUMNS_NONE)
-            ret->sort_key = types_key(c->types, c->sort, ret->sort_key);
-    }
-    if (r == 0)
-        warn_about(c, row, ret, warnings);
-    return r;
+    if (r < 0)
+        return r;
+    plain = (struct line_record){.key = key_cell(c, row, c->key),
+                                 .sort_key = key_cell(c, row, c->sort),
+                                 .value = c->value == COLUMNS_ROW ? buf_slice(scratch)
+                                                                  : cell_at(row, c->value)};
+    *ret = plain;
+    *ret_why = c->templates ? build_keys(c, row, keys, warnings, ret) : NULL;
+    if (*ret_why)
+        return -ERR_BAD_REQUEST;
+    warn_about(c, row, &plain, warnings);
+    return 0;
 }

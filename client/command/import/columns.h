@@ -2,12 +2,13 @@
  *
  * The separator and the header are detected from the first rows. Columns named key and value need
  * no option. Otherwise the user must name the columns, because a wrong guess would store records
- * under keys where nobody looks for them.
+ * under keys where nobody looks for them. Templates (key_template.h) name columns too.
  */
 #ifndef QUOIT_CLIENT_COLUMNS_H
 #define QUOIT_CLIENT_COLUMNS_H
 
 #include "client/command/import/csv.h"
+#include "client/command/import/key_template.h"
 #include "client/command/import/types.h"
 #include "client/command/import/warnings.h"
 #include "client/command/text/lines.h"
@@ -15,12 +16,13 @@
 /* The options from the command line. The strings must outlive the struct columns made from them. */
 struct columns_wish {
     const char *key, *sort, *value; /* column name, or number without a header; NULL: not given */
+    const struct key_templates *templates; /* in place of `key` or `sort`; NULL: none */
     bool no_header;
     char separator; /* '\0': detect it */
 };
 
 #define COLUMNS_ROW SIZE_MAX  /* as `value`: store the whole row as a JSON object */
-#define COLUMNS_NONE SIZE_MAX /* as `sort`: records have no sort key */
+#define COLUMNS_NONE SIZE_MAX /* as `key` or `sort`: no single column is that */
 
 /* Why a row is refused before columns_name_all. */
 #define COLUMNS_NAMELESS "several cells in columns without a name: give them names in the header"
@@ -34,6 +36,8 @@ struct columns {
     char **headings;   /* the cells of the header */
     char **names;      /* the same, but a repeated one has a number behind it, as tel_2 */
     size_t key, sort, value;
+    const struct key_templates *templates;
+    size_t of_part[KEY_TEMPLATE_PARTS_MAX]; /* the column that each of their parts reads */
     struct types *types; /* the caller may set it, with COLUMNS_ROW or `sort`. NULL: all is text */
 };
 
@@ -45,6 +49,12 @@ int columns_find(struct columns *c, const struct columns_wish *wish, struct slic
 int columns_name_all(struct columns *c);
 void columns_deinit(struct columns *c);
 
+/* The name by which the header is recognized: that of --key or, with a template for the key, the
+ * first that any option gives. NULL: there is none. */
+const char *columns_header_name(const struct columns_wish *wish);
+/* True if the column goes into the key, the sort key or a value of one cell. */
+bool columns_is_used(const struct columns *c, size_t column);
+
 /* True if the option may mean a column by its place, counted from 0 or 1. */
 bool columns_is_number(const char *option, size_t n_columns);
 
@@ -53,10 +63,11 @@ bool columns_is_number(const char *option, size_t n_columns);
  * any. */
 bool columns_is_torn(const struct columns *c, const struct csv *row);
 
-/* Makes a record of a row; its bytes are in the row or in `scratch`. 0; 1: the row is blank and
- * gives no record; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with the reason in *ret_why, valid until the
- * next call. */
+/* Makes a record of a row; its bytes are in the row, `scratch` or `keys`. 0; 1: the row is blank
+ * and gives no record; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with the reason in *ret_why, valid until
+ * the next call. */
 int columns_record(const struct columns *c, const struct csv *row, struct buf *scratch,
-                   struct warnings *warnings, struct line_record *ret, const char **ret_why);
+                   struct key_builder *keys, struct warnings *warnings, struct line_record *ret,
+                   const char **ret_why);
 
 #endif

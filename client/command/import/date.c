@@ -27,7 +27,7 @@ struct moment {
     struct tm tm;
     struct slice fraction; /* digits */
     int offset_s;
-    bool has_day, has_time, has_zone, has_short_year;
+    bool has_day, has_time, has_zone, has_short_year, has_order;
 };
 
 static bool take_word(const char **at, const char *word)
@@ -130,6 +130,7 @@ static bool take_day(const char **at, bool is_day_first, struct moment *m)
     }
     if (a.n_digits == 4)
         return set_day(m, a, b, c);
+    m->has_order = a.n_digits > 0 && b.n_digits > 0;
     return a.n_digits > 0 && (b.n_digits == 0 || is_day_first) ? set_day(m, c, b, a)
                                                                : set_day(m, c, a, b);
 }
@@ -186,7 +187,7 @@ static bool print(const struct moment *m, time_t seconds, struct date *ret)
 
     if (!gmtime_r(&seconds, &tm) || tm.tm_year < 1 - 1900 || tm.tm_year > 9999 - 1900)
         return false;
-    *ret = (struct date){.has_short_year = m->has_short_year};
+    *ret = (struct date){.has_short_year = m->has_short_year, .has_order = m->has_order};
     chars_append(ret->iso, sizeof(ret->iso), "%04d-%02d", tm.tm_year + 1900, tm.tm_mon + 1);
     if (m->has_day)
         chars_append(ret->iso, sizeof(ret->iso), "-%02d", tm.tm_mday);

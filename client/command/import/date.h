@@ -18,6 +18,7 @@
 struct date {
     char iso[sizeof("2024-03-14T09:30:00.123456789Z")];
     bool has_short_year;
+    bool has_order; /* is_day_first has decided which number is the day */
 };
 
 /* False if the text is no date of the calendar. is_day_first decides only between two numbers

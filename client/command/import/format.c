@@ -163,7 +163,7 @@ static int refuse_encoding(struct slice text, char *why, size_t size)
 static bool names_columns(const struct columns_wish *columns)
 {
     return columns->key || columns->sort || columns->value || columns->no_header ||
-           columns->separator;
+           columns->separator || columns->templates;
 }
 
 enum format_kind format_kind_of(const struct format_wish *wish, struct slice text)
@@ -188,8 +188,10 @@ static void find_json(struct format *f, const struct format_wish *wish, struct s
 
     f->is_document = f->kind == FORMAT_JSON && is_document(text);
     f->may_be_exported = is_guessed && !f->is_document && !names_columns(&wish->columns);
-    f->names = (struct json_names){
-        .key = wish->columns.key, .sort = wish->columns.sort, .value = wish->columns.value};
+    f->names = (struct json_names){.key = wish->columns.key,
+                                   .sort = wish->columns.sort,
+                                   .value = wish->columns.value,
+                                   .templates = wish->columns.templates};
     f->kind = FORMAT_JSON;
 }
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,6 +28,47 @@ static int open_file(struct input_file *in, const char *arg)
         in->file_bytes = (uint64_t)st.st_size;
     source_init(&in->source, in->fd, in->wish.file, in->cli->opt.of[OPT_ENCODING],
                 in->wish.kind == FORMAT_EXPORT);
+    return CLI_OK;
+}
+
+/* `plain` is the option that the template takes the place of. */
+static int take_template(struct input_file *in, enum opt_id id, enum opt_id plain)
+{
+    const char *text = in->cli->opt.of[id], *name = opt_find(id)->name, *why;
+
+    if (!text)
+        return CLI_OK;
+    if (in->cli->opt.of[plain])
+        return report_usage(in->cli, "give either --%s or --%s", opt_find(plain)->name, name);
+    why = key_templates_add(&in->templates, text, id == OPT_KEY_TEMPLATE);
+    if (why)
+        return report_usage(in->cli, "--%s '%s': %s", name, text_shown(slice_str(text), 100).s,
+                            why);
+    in->wish.columns.templates = &in->templates;
+    return CLI_OK;
+}
+
+static int take_templates(struct input_file *in)
+{
+    const char *const *of = in->cli->opt.of;
+    int code = take_template(in, OPT_KEY_TEMPLATE, OPT_KEY);
+
+    if (code == CLI_OK)
+        code = take_template(in, OPT_SORT_TEMPLATE, OPT_SORT);
+    if (code != CLI_OK)
+        return code;
+    if (of[OPT_SORT_TEMPLATE] && !of[OPT_KEY] && !of[OPT_KEY_TEMPLATE])
+        return report_usage(in->cli, "--sort-template needs --key or --key-template");
+    if (!of[OPT_TIME_FORMAT])
+        return CLI_OK;
+    in->templates.time_format = timestamp_format_named(of[OPT_TIME_FORMAT]);
+    if (in->templates.time_format == TIMESTAMP_FORMATS)
+        return report_usage(in->cli, "--time-format %s: it is one of %s", of[OPT_TIME_FORMAT],
+                            opt_find(OPT_TIME_FORMAT)->arg);
+    if (!key_templates_have(&in->templates, TEMPLATE_TIME))
+        return report_usage(in->cli, "--time-format is for a time in a template, as in "
+                                     "--key-template '{time:day}:{id}'. --types converts the dates "
+                                     "in a row");
     return CLI_OK;
 }
 
@@ -68,6 +110,8 @@ int input_file_open(struct input_file *in, const char *arg)
 {
     int code = take_wish(in);
 
+    if (code == CLI_OK)
+        code = take_templates(in);
     return code == CLI_OK ? open_file(in, arg) : code;
 }
 
@@ -157,6 +201,24 @@ int input_file_begin(struct input_file *in)
     return CLI_OK;
 }
 
+/* Ends the refusal of a file, if a name in the options looks like a mistake in a template. */
+static const char *template_advice(const struct input_file *in, const char *why)
+{
+    const struct columns_wish *wish = &in->wish.columns;
+
+    if ((wish->key && strchr(wish->key, '{')) || (wish->sort && strchr(wish->sort, '{')))
+        return " A template goes in --key-template or --sort-template.";
+    for (size_t i = 0; i < key_templates_n_parts(wish->templates); i++) {
+        const char *name = key_templates_column(wish->templates, i);
+
+        if (name && (strchr(name, ':') || !strcasecmp(name, "row")) &&
+            strstr(why, text_format("is named %s.", name).s))
+            return " A placeholder is {COLUMN}, {:row}, or {COLUMN:FORM} with the form hour, day, "
+                   "month, year, utc or utc-ns.";
+    }
+    return "";
+}
+
 int input_file_precheck(struct input_file *in, const char *after)
 {
     const char *verb = in->cli->verb->name, *why = in->precheck.why;
@@ -168,8 +230,11 @@ int input_file_precheck(struct input_file *in, const char *after)
     if (precheck_run(&in->precheck, &in->wish, buf_slice(&in->text), in->is_end,
                      in->source.had_mark) == 0)
         why = check_types(&in->precheck, &in->wish, &in->types, buf_slice(&in->text), in->is_end);
+    if (!why)
+        why = check_templates(&in->precheck, &in->wish, buf_slice(&in->text), in->is_end);
     if (why)
-        return report_exit(CLI_ERROR, "%s: %s: %s.%s", verb, in->name, why, after);
+        return report_exit(CLI_ERROR, "%s: %s: %s.%s%s", verb, in->name, why,
+                           template_advice(in, why), after);
     for (uint64_t i = 0; i < in->precheck.n_notes; i++) {
         if (!in->cli->quiet || in->precheck.is_warning[i])
             report("%s: %s: %s.", verb, in->name, in->precheck.notes[i]);

@@ -15,8 +15,8 @@
 
 /* The options that say how a file is read; OPT_JSONL does too. */
 #define OPTS_OF_INPUT_FILE                                                                         \
-    OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_TYPES, OPT_NULL, OPT_NO_HEADER, OPT_SEPARATOR,   \
-        OPT_ENCODING
+    OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_KEY_TEMPLATE, OPT_SORT_TEMPLATE,                 \
+        OPT_TIME_FORMAT, OPT_TYPES, OPT_NULL, OPT_NO_HEADER, OPT_SEPARATOR, OPT_ENCODING
 
 /* The caller sets the first four, and zeroes the rest. */
 struct input_file {
@@ -35,6 +35,7 @@ struct input_file {
     bool has_begun, is_end;
     struct precheck precheck;
     struct types types;
+    struct key_templates templates;
 };
 
 /* arg: FILE, @FILE or -. */

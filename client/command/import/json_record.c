@@ -68,11 +68,16 @@ static struct member find(const struct member *object, const char *path)
     return find(&found, dot + 1);
 }
 
-static int take_member(const struct member *m, struct buf *scratch)
+static struct slice bytes_of(const struct member *m)
 {
     if (json_is_string(m->value))
-        return buf_append(scratch, json_string_value(m->value), json_string_length(m->value));
-    return buf_append_slice(scratch, m->text);
+        return slice_of(json_string_value(m->value), json_string_length(m->value));
+    return m->text;
+}
+
+static int take_member(const struct member *m, struct buf *scratch)
+{
+    return buf_append_slice(scratch, bytes_of(m));
 }
 
 static int take_base64(const json_t *string, struct buf *scratch, const char **ret_why)
@@ -158,11 +163,11 @@ static int take_named(const struct member *object, const struct json_names *name
                       struct buf *scratch, struct parts *ret, const char **ret_why)
 {
     struct member value;
-    int r = take_key(object, names->key, scratch, ret_why);
+    int r = names->key ? take_key(object, names->key, scratch, ret_why) : 0;
 
     if (r < 0)
         return r;
-    if (!find(object, names->key).value)
+    if (names->key && !find(object, names->key).value)
         return missing("no such key", ret_why);
     ret->key_len = scratch->len;
     r = names->sort ? take_sort(object, names->sort, scratch, ret_why) : 0;
@@ -173,6 +178,30 @@ static int take_named(const struct member *object, const struct json_names *name
         return buf_append_slice(scratch, object->text);
     value = find(object, names->value);
     return value.value ? take_member(&value, scratch) : missing("no such value", ret_why);
+}
+
+static int build_keys(const struct member *object, const struct key_templates *templates,
+                      struct key_builder *keys, struct warnings *warnings,
+                      struct line_record *record, const char **ret_why)
+{
+    struct slice cells[KEY_TEMPLATE_PARTS_MAX] = {0};
+
+    for (size_t i = 0; i < templates->n_parts; i++) {
+        const char *name = key_templates_column(templates, i);
+        struct member m = name ? find(object, name) : (struct member){0};
+
+        if (name && !can_be_key(&m)) {
+            keys->why =
+                m.value
+                    ? text_format("%s is null, an object or an array, and cannot be part of a key",
+                                  text_safe(name).s)
+                    : text_format(JSON_RECORD_NO_MEMBER "%s", text_safe(name).s);
+            return missing(keys->why.s, ret_why);
+        }
+        cells[i] = bytes_of(&m);
+    }
+    *ret_why = key_templates_build(templates, cells, keys, warnings, record);
+    return *ret_why ? -ERR_BAD_REQUEST : 0;
 }
 
 static int take_exported(const struct member *object, const struct json_names *names,
@@ -258,7 +287,7 @@ static bool take_type(const json_t *member, struct slice value, enum value_type 
 
 /* The members that make up a record. Those of an object within share their first `at` bytes. */
 struct used {
-    const char *paths[5];
+    const char *paths[5 + KEY_TEMPLATE_PARTS_MAX];
     size_t n, at;
     bool has_b64; /* each may end in _b64 */
 };
@@ -308,16 +337,21 @@ static bool name_left_out(json_t *object, const struct used *used, struct warnin
 static void warn_left_out(json_t *object, const struct json_names *names, bool has_type,
                           struct warnings *warnings)
 {
+    bool has_key = json_names_have_key(names);
     struct used used = {
-        .paths = {names->key ? names->key : "key", names->value ? names->value : "value"},
-        .n = 2,
-        .has_b64 = !names->key};
+        .paths = {names->value ? names->value : "value"}, .n = 1, .has_b64 = !has_key};
 
-    if (names->key && !names->value)
+    if (has_key && !names->value)
         return; /* the whole object is stored */
-    if (names->sort || (!names->key && !names->origin))
+    if (names->key || !has_key)
+        used.paths[used.n++] = names->key ? names->key : "key";
+    for (size_t i = 0; i < key_templates_n_parts(names->templates); i++) {
+        if (key_templates_column(names->templates, i))
+            used.paths[used.n++] = key_templates_column(names->templates, i);
+    }
+    if (names->sort || (!has_key && !names->origin))
         used.paths[used.n++] = names->sort ? names->sort : "sort_key";
-    if (!names->key)
+    if (!has_key)
         used.paths[used.n++] = "expires_ms";
     if (has_type)
         used.paths[used.n++] = "type";
@@ -326,15 +360,14 @@ static void warn_left_out(json_t *object, const struct json_names *names, bool h
 }
 
 int json_record(struct slice text, const struct json_names *names, struct buf *scratch,
-                struct warnings *warnings, struct line_record *ret, const char **ret_why)
+                struct key_builder *keys, struct warnings *warnings, struct line_record *ret,
+                const char **ret_why)
 {
     json_t *value = json_loadb(text.len ? (const char *)text.data : "", text.len, JSON_FLAGS, NULL);
     struct member object = {.value = value, .text = text};
     struct parts parts = {0};
-    enum value_type type = TYPE_STRING;
-    bool has_type = false;
-    uint64_t expires_ms = 0;
-    size_t value_at;
+    struct line_record record = {.type = TYPE_STRING};
+    bool has_key = json_names_have_key(names), has_type = false;
     int r;
 
     scratch->len = 0;
@@ -345,16 +378,21 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
                     ret_why);
     else if (names->origin)
         r = take_foreign(&object, names->origin, scratch, &parts, ret_why);
-    else if (names->key)
+    else if (has_key)
         r = take_named(&object, names, scratch, &parts, ret_why);
     else
         r = take_exported(&object, names, scratch, &parts, ret_why);
-    if (r == 0 && !names->key)
-        r = take_moment(json_object_get(value, "expires_ms"), &expires_ms, ret_why);
-    value_at = parts.key_len + parts.sort_len;
-    if (r == 0 && !names->key && !names->value && !names->origin)
-        has_type = take_type(json_object_get(value, "type"),
-                             slice_from(buf_slice(scratch), value_at), &type);
+    if (r == 0) {
+        record.key = slice_of(scratch->data, parts.key_len);
+        record.sort_key = slice_of(scratch->data + parts.key_len, parts.sort_len);
+        record.value = slice_from(buf_slice(scratch), parts.key_len + parts.sort_len);
+    }
+    if (r == 0 && names->templates)
+        r = build_keys(&object, names->templates, keys, warnings, &record, ret_why);
+    if (r == 0 && !has_key)
+        r = take_moment(json_object_get(value, "expires_ms"), &record.expires_ms, ret_why);
+    if (r == 0 && !has_key && !names->value && !names->origin)
+        has_type = take_type(json_object_get(value, "type"), record.value, &record.type);
     if (r == 0)
         warn_left_out(value, names, has_type, warnings);
     json_decref(value);
@@ -362,11 +400,7 @@ int json_record(struct slice text, const struct json_names *names, struct buf *s
         return r;
     if (parts.lacks_value)
         warnings_add(warnings, WARNING_NO_VALUE);
-    ret->expires_ms = expires_ms;
-    ret->type = type;
-    ret->key = slice_of(scratch->data, parts.key_len);
-    ret->sort_key = slice_of(scratch->data + parts.key_len, parts.sort_len);
-    ret->value = slice_of(scratch->data + value_at, scratch->len - value_at);
+    *ret = record;
     return 0;
 }
 

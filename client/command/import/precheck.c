@@ -1,6 +1,7 @@
 /* precheck: see precheck.h. */
 #include "client/command/import/precheck.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -38,7 +39,7 @@ static struct precheck *warning(struct precheck *l)
 
 struct trial {
     uint64_t n_good, n_bad, first_bad;
-    char why[100], members[200];                /* of the first unreadable record */
+    char why[300], members[200];                /* of the first unreadable record */
     char first_members[200];                    /* of the first record, readable or not */
     bool is_header, is_quoted, has_tab, has_cr; /* seen in the records read */
     bool has_value, has_binary_key, has_binary_value, lacks_base64, lacks_names;
@@ -90,6 +91,11 @@ static bool on_record(void *ctx, uint64_t line, const struct line_record *r, str
     return true;
 }
 
+static bool lacks_member(const struct trial *t)
+{
+    return strstr(t->why, JSON_RECORD_NO_MEMBER) == t->why;
+}
+
 static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice source)
 {
     struct trial *t = ctx;
@@ -101,7 +107,7 @@ static bool on_mistake(void *ctx, uint64_t line, const char *why, struct slice s
     if (t->n_bad++ == 0) {
         t->first_bad = line;
         snprintf(t->why, sizeof(t->why), "%s", why);
-        if (strstr(why, "no ") == why && strstr(why, "key"))
+        if ((strstr(why, "no ") == why && strstr(why, "key")) || lacks_member(t))
             json_member_names(source, t->members, sizeof(t->members));
     }
     return true;
@@ -114,6 +120,7 @@ static void try_it(struct trial *t, const struct format *format, struct slice te
 
     *t = (struct trial){0};
     reader_init(&reader, format, &to);
+    reader.keys.is_off = true; /* check_templates tries them */
     reader_take(&reader, text, is_all);
     reader_deinit(&reader);
 }
@@ -138,7 +145,7 @@ static void try_json(struct trial *t, struct format *f, struct slice text, bool 
 
     f->names.origin = JSON_ORIGIN_NONE;
     try_it(t, f, text, is_all);
-    if (!f->names.key && !f->names.sort && !f->names.value)
+    if (!json_names_have_key(&f->names) && !f->names.sort && !f->names.value)
         f->names.origin = json_origin_of(t->first_members);
     if (f->names.origin == JSON_ORIGIN_NONE)
         return;
@@ -148,6 +155,14 @@ static void try_json(struct trial *t, struct format *f, struct slice text, bool 
         *t = decoded;
     else
         f->names.origin = JSON_ORIGIN_NONE;
+}
+
+/* True if no option names a member. The object around an array of records then is a record too. */
+static bool takes_any_object(const struct json_names *names)
+{
+    return key_templates_make_key(names->templates) && !names->sort && !names->value &&
+           !key_templates_have(names->templates, TEMPLATE_CELL) &&
+           !key_templates_have(names->templates, TEMPLATE_TIME);
 }
 
 /* The arrays of objects among the members of the first object. */
@@ -262,13 +277,15 @@ static bool on_no_record(void *ctx, uint64_t line, const char *why, struct slice
 static bool has_record(const struct format *format, struct slice text)
 {
     struct trial t = {0};
-    struct reader_to to = {.record = on_first_record, .mistake = on_no_record, .ctx = &t};
+    bool needs_two = takes_any_object(&format->names);
+    struct reader_to to = {
+        .record = needs_two ? on_record : on_first_record, .mistake = on_no_record, .ctx = &t};
     struct reader reader;
 
     reader_init(&reader, format, &to);
     reader_take(&reader, text, false);
     reader_deinit(&reader);
-    return t.n_good > 0 &&
+    return t.n_good > (needs_two ? 1 : 0) &&
            !(format->is_document && json_origin_of(t.first_members) == JSON_ORIGIN_CONSUL);
 }
 
@@ -326,7 +343,7 @@ static int guess_sort(struct format *f, const struct format_wish *wish, struct s
     struct reader reader;
     int r;
 
-    if (wish->columns.key || column == COLUMNS_NONE)
+    if (wish->columns.key || wish->columns.templates || column == COLUMNS_NONE)
         return 0;
     r = duplicates_init(&repeated.with);
     if (r == 0)
@@ -373,7 +390,8 @@ static void note_names(struct precheck *l, const char *key)
     if (*renamed.s)
         note(warning(l), "columns whose names are repeated or empty are named %s",
              text_shown(slice_str(renamed.s), 200).s);
-    if (c->n_columns > 0 && columns_is_number(key, c->n_columns) && *c->headings[c->key])
+    if (c->n_columns > 0 && columns_is_number(key, c->n_columns) &&
+        (c->key == COLUMNS_NONE || *c->headings[c->key]))
         note(warning(l),
              "the first row with a cell %s is taken for the header, and is not stored. If it is a "
              "record, say --no-header",
@@ -416,7 +434,8 @@ const char *check_types(struct precheck *l, const struct format_wish *wish, stru
 {
     static const char no_rows[] =
         "--types is for rows that are stored as JSON: it needs a table with a header, and --key "
-        "without --value. With --value it takes only a date type for the column of --sort";
+        "without --value. With --value it takes only a date type for the column of --sort; a "
+        "template reads dates as --time-format says";
     const struct columns *c = &l->format.columns;
     bool has_rows = c->value == COLUMNS_ROW, has_sort = c->n_columns > 0 && wish->columns.sort;
 
@@ -433,6 +452,55 @@ const char *check_types(struct precheck *l, const struct format_wish *wish, stru
     if (!has_rows && !types_is_only_date(types, c->sort))
         return no_rows;
     l->format.columns.types = types;
+    return NULL;
+}
+
+/* ---- templates ----------------------------------------------------------------------------- */
+
+/* No option names a column, so only its shape has shown the header. A number in it is a hint that
+ * the file has none. */
+static void note_header(struct precheck *l)
+{
+    const struct columns *c = &l->format.columns;
+    struct text names = {""};
+    bool has_number = false;
+
+    for (size_t i = 0; i < c->n_columns; i++) {
+        text_append(&names, "%s%s", i > 0 ? ", " : "", c->headings[i]);
+        has_number = has_number || isdigit((uint8_t)c->headings[i][c->headings[i][0] == '-']);
+    }
+    note(has_number ? warning(l) : l,
+         "the row %s is taken for the header, and is not stored. If it is a record, say "
+         "--no-header",
+         text_shown(slice_str(names.s), 200).s);
+}
+
+const char *check_templates(struct precheck *l, const struct format_wish *wish, struct slice text,
+                            bool is_all)
+{
+    struct trial t = {0};
+    struct reader_to to = {.record = on_first_record, .mistake = on_mistake, .ctx = &t};
+    struct reader reader;
+
+    if (!wish->columns.templates)
+        return NULL;
+    if (l->format.kind == FORMAT_EXPORT)
+        return "an export has no columns for a template: give --format tsv to read it as a table";
+    reader_init(&reader, &l->format, &to);
+    reader_take(&reader, text, is_all);
+    reader_deinit(&reader);
+    if (l->format.columns.types)
+        types_settle(l->format.columns.types); /* forgets the counts of this trial */
+    if (t.n_good == 0 && t.n_bad > 0) {
+        l->n_bad = t.n_bad;
+        snprintf(l->why, sizeof(l->why), "line %" PRIu64 ": %s", t.first_bad, t.why);
+        return l->why;
+    }
+    if (l->format.columns.n_columns > 0 && !columns_header_name(&wish->columns))
+        note_header(l);
+    if (key_templates_have(wish->columns.templates, TEMPLATE_ROW))
+        note(l, "row numbers begin at 1 in each file. So that other files do not overwrite its "
+                "records, give each its own template, as in 'march:{:row}'");
     return NULL;
 }
 
@@ -478,11 +546,14 @@ static void note_columns(struct precheck *l, const struct trial *t, bool no_head
     struct text names = {""};
 
     for (size_t i = 0; c->value != COLUMNS_ROW && i < c->n_columns; i++) {
-        if (i == c->key || i == c->sort || i == c->value || !*c->names[i])
+        if (columns_is_used(c, i) || !*c->names[i])
             continue;
         text_append(&names, "%s%s", *names.s ? ", " : "", c->names[i]);
     }
-    if (*names.s)
+    if (*names.s && c->templates)
+        note(l, "only the column %s and the keys are stored, and not %s", c->names[c->value],
+             text_shown(slice_str(names.s), 200).s);
+    else if (*names.s)
         note(l, "only the columns %s%s%s and %s are stored, and not %s%s", c->names[c->key],
              has_sort ? ", " : "", has_sort ? c->names[c->sort] : "", c->names[c->value],
              text_shown(slice_str(names.s), 200).s,
@@ -508,7 +579,8 @@ static void note_members(struct precheck *l, struct slice text)
     if (memmem(text.data, text.len, MOMENT_NAME, strlen(MOMENT_NAME)))
         note(l, "with --key the member expires_ms sets no expiry time; without --key, as in "
                 "an export, it does");
-    if (!l->format.names.sort && memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
+    if (!l->format.names.sort && !key_templates_make_sort_key(l->format.names.templates) &&
+        memmem(text.data, text.len, SORT_KEY_NAME, strlen(SORT_KEY_NAME)))
         note(l, "with --key the member sort_key is not a sort key, so records of one key replace "
                 "each other. Give --sort sort_key to make it the sort key");
 }
@@ -545,7 +617,7 @@ static void note_json(struct precheck *l, const struct trial *t, const struct ar
         note(l, "its records are read from the array %s", a->names[0]);
     if (t->origin != JSON_ORIGIN_NONE)
         note_origin(l, t->origin, a, text);
-    if (l->format.names.key && text.len > 0)
+    if (json_names_have_key(&l->format.names) && text.len > 0)
         note_members(l, text);
 }
 
@@ -595,17 +667,22 @@ static int ask_for_key(struct precheck *l, const struct trial *t, const struct a
     if (*a->names[0])
         snprintf(within, sizeof(within), "; those in its array %s have %s", a->names[0],
                  a->trial.first_members);
-    if (l->format.names.key)
+    if (lacks_member(t))
+        snprintf(l->why, sizeof(l->why),
+                 "%.150s. The first object has %s%s. {a.b} names a member of a member", t->why,
+                 t->members, within);
+    else if (l->format.names.key)
         snprintf(
             l->why, sizeof(l->why),
             "no member is named %.100s. The first object has %s%s. --key a.b names a member of a "
             "member; an array that is nested deeper can be extracted with `jq -c '.a.b[]'`",
             l->format.names.key, t->members, within);
     else
-        snprintf(l->why, sizeof(l->why),
-                 "which member is the key? The first object has %s%s. Name it with --key, and with "
-                 "--value the one to store; without --value the object is stored",
-                 t->members, within);
+        snprintf(
+            l->why, sizeof(l->why),
+            "which member is the key? The first object has %s%s. Name it with --key, and with "
+            "--value the one to store; without --value the object is stored. " KEY_TEMPLATE_HINT,
+            t->members, within);
     return -1;
 }
 
@@ -617,6 +694,14 @@ static int refuse(struct precheck *l, const struct trial *t, bool by_at)
              t->first_bad, t->why,
              by_at ? "@ before its name means an export: leave it out, or " : "");
     return -1;
+}
+
+/* True if the only record may be the object around the real ones. */
+static bool may_be_outer(const struct format *f, const struct format_wish *wish,
+                         const struct trial *t, struct slice text)
+{
+    return takes_any_object(&f->names) && t->n_good == 1 && t->n_bad == 0 &&
+           format_kind_of(wish, text) == FORMAT_JSON;
 }
 
 int precheck_run(struct precheck *l, const struct format_wish *wish, struct slice text, bool is_all,
@@ -642,7 +727,8 @@ int precheck_run(struct precheck *l, const struct format_wish *wish, struct slic
         try_json(&t, &l->format, text, is_all);
     else
         try_it(&t, &l->format, text, is_all);
-    if (l->format.kind == FORMAT_JSON && t.n_good == 0)
+    if (l->format.kind == FORMAT_JSON &&
+        (t.n_good == 0 || may_be_outer(&l->format, wish, &t, text)))
         find_arrays(&arrays, &l->format, text);
     if (arrays.n_readable == 1 && format_kind_of(wish, text) == FORMAT_JSON) {
         l->format = arrays.format;
@@ -667,7 +753,7 @@ int precheck_run(struct precheck *l, const struct format_wish *wish, struct slic
         note_columns(l, &t, wish->columns.no_header);
     else
         note_json(l, &t, &arrays, text);
-    note_names(l, wish->columns.key);
+    note_names(l, columns_header_name(&wish->columns));
     return 0;
 }
 

@@ -18,7 +18,7 @@ struct precheck {
     uint64_t n_notes;
     char notes[PRECHECK_NOTES_MAX][400];
     bool is_warning[PRECHECK_NOTES_MAX]; /* told with -q too: a guess decides what is stored */
-    char why[900];                       /* why the file is refused */
+    char why[1000];                      /* why the file is refused */
     uint64_t n_bad; /* unreadable records at the start; at least 1 if refused */
 };
 
@@ -42,6 +42,10 @@ int precheck_run(struct precheck *l, const struct format_wish *wish, struct slic
  * refused. */
 const char *check_types(struct precheck *l, const struct format_wish *wish, struct types *types,
                         struct slice text, bool is_all);
+/* After check_types, with the same text: tries the templates, which may need the types. NULL, or
+ * why the file is refused. */
+const char *check_templates(struct precheck *l, const struct format_wish *wish, struct slice text,
+                            bool is_all);
 void precheck_deinit(struct precheck *l);
 
 #endif

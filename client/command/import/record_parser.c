@@ -41,13 +41,16 @@ static bool take_json(struct reader *r, uint64_t line, struct slice text, struct
 {
     struct line_record record = {0};
     const char *why = "out of memory";
+    int code;
 
     while (text.len > 0 && json_skip_blanks(slice_from(text, text.len - 1)).len == 0)
         text.len--;
     if (text.len == 0)
         return true;
     r->warnings.line = line;
-    if (json_record(text, &r->format->names, &r->scratch, &r->warnings, &record, &why) < 0)
+    r->keys.row++;
+    code = json_record(text, &r->format->names, &r->scratch, &r->keys, &r->warnings, &record, &why);
+    if (code < 0)
         return mistake(r, line, why, source);
     return r->to.record(r->to.ctx, line, &record, source);
 }
@@ -110,6 +113,7 @@ static size_t take_lines(struct reader *r, struct slice text, bool is_end)
         rest = slice_from(rest, len + 1);
     }
     if (goes_on && rest.len > READER_RECORD_BYTES_MAX) {
+        r->keys.row += !r->skipping;
         if (!r->skipping)
             mistake(r, ++r->line, "longer than any record", slice_of(NULL, 0));
         r->skipping = true;
@@ -222,6 +226,7 @@ static bool refuse_lines(struct reader *r, struct slice source)
 {
     char why[120];
 
+    r->keys.row += r->csv.last_line - r->csv.row_line + 1;
     snprintf(why, sizeof(why),
              "a quote that is not closed? Lines %" PRIu64 " to %" PRIu64 " are not stored",
              r->csv.row_line, r->csv.last_line);
@@ -263,7 +268,10 @@ static bool take_row(struct reader *r)
     }
     if (columns_is_torn(&r->format->columns, &r->csv))
         return refuse_lines(r, source);
-    code = columns_record(&r->format->columns, &r->csv, &r->scratch, &r->warnings, &record, &why);
+    r->keys.row++;
+    code = columns_record(&r->format->columns, &r->csv, &r->scratch, &r->keys, &r->warnings,
+                          &record, &why);
+    r->keys.row -= code == 1;
     if (code < 0)
         return mistake(r, r->csv.row_line, why, source);
     return code == 1 || r->to.record(r->to.ctx, r->csv.row_line, &record, source);

@@ -3,6 +3,9 @@
  * Text that cannot be parsed is a *mistake*: it is reported with its line number, and parsing
  * continues after it. If the start of the next record cannot be found, as after an unclosed quote,
  * parsing stops and the reader is *lost*.
+ *
+ * Rows and objects are numbered for key_template.h. Titles, the header and blank rows have no
+ * number. Mistakes have one, so that correcting them changes no other row's key.
  */
 #ifndef QUOIT_CLIENT_RECORD_PARSER_H
 #define QUOIT_CLIENT_RECORD_PARSER_H
@@ -39,6 +42,7 @@ struct reader {
     uint64_t n_rows;
     struct buf row; /* csv: source text of the current row */
     struct buf scratch;
+    struct key_builder keys;
     struct warnings warnings;
 };
 

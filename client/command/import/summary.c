@@ -40,13 +40,32 @@ static void report_end(const struct summary *s)
         report("Ended at %s %" PRIu64 ", because of --stop-after.", unit(s), s->line);
 }
 
+/* A part of the file would number its rows from 1 again, and overwrite the first records. */
+static bool has_row_numbers(const struct summary *s)
+{
+    return key_templates_have(s->templates, TEMPLATE_ROW);
+}
+
+static void report_period(const struct summary *s)
+{
+    if (s->period)
+        report("The keys of this time bucket begin with their %s. Build them from a column of "
+               "times, as in --key-template '{COLUMN:%s}:NAME' --sort-template '{COLUMN:utc}'.",
+               s->period, s->period);
+}
+
 /* The --rejects file lacks lines that were not read, or whose text is not known. */
 static void report_advice(const struct summary *s)
 {
     bool is_all = !s->is_lost && !s->had_enough && !s->rejects->rejects_lack &&
                   !s->sender->stopped && !interrupted();
 
-    if (s->rejects->file && is_all)
+    if (has_row_numbers(s))
+        report(
+            "Correct that and import the whole file again, without adding or removing rows, since "
+            "their numbers are in the keys: %s.",
+            again(s));
+    else if (s->rejects->file && is_all)
         report("Correct what --rejects has written, and import that%s%s.", s->rejects_how,
                s->is_decoded ? ", without --encoding: it is UTF-8" : "");
     else
@@ -65,7 +84,7 @@ static void report_stop(const struct summary *s)
         report("import stopped: %s. Run it again: %s.", sender->stop_text, again(s));
         return;
     }
-    if (s->is_by_lines)
+    if (s->is_by_lines && !has_row_numbers(s))
         snprintf(from, sizeof(from), "Resume from there (`tail -n +%" PRIu64 "`), or run it again",
                  sender->first_left);
     report("import stopped: %s. What comes before line %" PRIu64 " is stored%s. %s%s: %s.",
@@ -91,6 +110,17 @@ static void report_lives(const struct summary *s)
                text_counted(s->sender->n_bucket_ttl, "record").s);
 }
 
+static const char *advice_on_duplicates(const struct summary *s)
+{
+    if (key_templates_make_sort_key(s->templates))
+        return " To keep all rows, add a column that tells them apart to --sort-template, or the "
+               "row number: /{:row}.";
+    if (!s->has_columns)
+        return "";
+    return " To keep all rows, name a --key that is unique, or with --sort the column that tells "
+           "the rows of a key apart. If there is none, give --sort-template '{:row}'.";
+}
+
 /* Told with -q too: a wrong key column would pass for a complete import. */
 static void report_duplicates(const struct summary *s, uint64_t n_records, bool is_trial)
 {
@@ -104,13 +134,12 @@ static void report_duplicates(const struct summary *s, uint64_t n_records, bool 
         remain = text_format(", which leaves %s", text_counted(n_records - r->n, "record").s);
     report(
         "import: %s%s %s the same key as an earlier one and %s it%s. The first is in line %s, key "
-        "%s.%s",
+        "%s.%s%s",
         r->has_forgotten ? "at least " : "", text_count(r->n).s,
         r->n == 1 ? "row has" : "rows have", is_trial ? "would replace" : "replaced", remain.s,
-        text_count(r->first_line).s, r->first_key,
-        s->has_columns ? " To keep all rows, name a --key that is unique, or with --sort the "
-                         "column that tells the rows of a key apart."
-                       : "");
+        text_count(r->first_line).s, r->first_key, advice_on_duplicates(s),
+        s->has_columns && !is_trial ? " Records with the old keys stay until you delete them."
+                                    : "");
 }
 
 static void report_left_out(const struct summary *s)
@@ -124,7 +153,7 @@ static void report_left_out(const struct summary *s)
            text_count(r->first_line).s);
 }
 
-/* Short rows, swallowed ones and totals are told of with -q too: results may be wrong. */
+/* Some are told of with -q too, because results may be wrong. */
 static void report_warnings(const struct summary *s)
 {
     static const struct {
@@ -143,13 +172,17 @@ static void report_warnings(const struct summary *s)
                               " The value is taken as empty."},
         [WARNING_TOTAL] = {"may be a row of totals, and is stored like the others: ", "row",
                            " A query counts it and adds it to sums; `quoit del` removes it."},
+        [WARNING_PADDED_PART] = {"a cell in a template begins or ends with a space", "row",
+                                 " The space is part of the key."},
+        [WARNING_NO_OFFSET] = {"a time without an offset is taken as UTC", "row", ""},
+        [WARNING_SHORT_YEAR] = {"a year of two digits is taken as 1969 to 2068", "row", ""},
     };
 
     for (size_t i = 0; i < WARNING_KINDS; i++) {
         const struct warning *r = &s->warnings->of[i];
 
-        if (r->n == 0 ||
-            (s->cli->quiet && i != WARNING_SHORT && i != WARNING_SWALLOWED && i != WARNING_TOTAL))
+        if (r->n == 0 || (s->cli->quiet && i != WARNING_SHORT && i != WARNING_SWALLOWED &&
+                          i != WARNING_TOTAL && i != WARNING_SHORT_YEAR))
             continue;
         if (i == WARNING_LEFT_OUT)
             report_left_out(s);
@@ -246,6 +279,7 @@ int summary_print(const struct summary *s)
     if (rejects_all(s->rejects) > 0)
         report_mistakes(s);
     report_end(s);
+    report_period(s);
     if (rejects_all(s->rejects) > 0 && !s->redis)
         report_advice(s);
     if (s->sender->n_denied > 0)
@@ -268,6 +302,7 @@ void summary_print_nothing(const struct summary *s)
     none.seconds = 1; /* there is a rate, and it is 0 */
     if (cli_is_json(s->cli) && !s->cli->opt.of[OPT_DRY_RUN])
         summary_json(&none);
+    report_period(s);
 }
 
 /* What a dry run cannot see, or what an import would delete. */

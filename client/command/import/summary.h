@@ -21,6 +21,8 @@ struct summary {
     uint64_t n_skipped;             /* expired records that were not put into a strong bucket */
     bool has_columns;               /* the format has columns or members that --sort can name */
     bool is_json;                   /* the format has members */
+    const struct key_templates *templates; /* NULL: none */
+    const char *period; /* "day" and so on, if keys lacked the period that the bucket needs */
     double seconds;
     uint64_t line;    /* the last line that was read */
     bool is_by_lines; /* the file can be cut at any line */
@@ -34,7 +36,8 @@ struct summary {
 
 /* Prints the summary. Returns an enum cli_exit. */
 int summary_print(const struct summary *s);
-/* For a refused file: prints the JSON object if JSON output was asked for. */
+/* For a refused file: prints the JSON object if JSON output was asked for, and what keys a time
+ * bucket needs. */
 void summary_print_nothing(const struct summary *s);
 /* The summary of --dry-run. Returns an enum cli_exit. */
 int summary_print_trial(const struct summary *s, uint64_t n_records, uint64_t n_expired);

@@ -20,6 +20,10 @@ enum warning_kind {
     WARNING_BLANK,     /* a row whose key or sort key has a blank at an end */
     WARNING_NO_VALUE,  /* an object whose missing value is taken as empty */
     WARNING_TOTAL,     /* a row whose key is a word like Total */
+    /* Rows whose keys come from a template. */
+    WARNING_PADDED_PART, /* a cell in it has a blank at an end */
+    WARNING_NO_OFFSET,   /* a time of day in it has no UTC offset */
+    WARNING_SHORT_YEAR,  /* a year in it has two digits */
     WARNING_KINDS
 };
 

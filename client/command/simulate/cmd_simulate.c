@@ -157,6 +157,7 @@ const struct verb verb_simulate = {
              "maximum.",
     .examples = "  quoit simulate orders.csv --key id shared 'range --at g,n,t' --nodes 6\n"
                 "  quoit simulate pages.csv --key url --counts hits 'hash --parts 64'\n"
+                "  quoit simulate log.csv --key-template '{time:day}:{id}' 'time --every day'\n"
                 "  quoit simulate events.sample 'time --every day --parts 8' -o json\n"
                 "  quoit export -b shop | quoit simulate - --requests shop.sample\n",
     .outputs = "table|json|jsonl",

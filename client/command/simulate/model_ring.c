@@ -205,7 +205,7 @@ const char *model_refusal(const struct model *m, const struct key_stats_entry *e
         return fault;
     return key_bounds_policy(ring_wire(m->ring), m->bucket)->every
                ? "a key of a time bucket begins with its period and a ':', such as 2026-12-29: for "
-                 "--every day"
+                 "--every day. --key-template '{COLUMN:day}:NAME' builds that from a time"
                : "its key prefix is not listed";
 }
 

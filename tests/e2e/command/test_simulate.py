@@ -69,6 +69,17 @@ def each_format_gives_the_same_counts(scratch):
         equal(round(s["load_skew"]["mean"], 6), 1.8)
 
 
+def templates_make_the_keys_of_a_time_bucket(_):
+    table = "t,v\n" + "".join(f"{1710374400 + 3600 * hour},1\n" for hour in range(48))
+    scheme = "time --every day"
+    has(told(table, "-", "--key", "t", scheme)["schemes"][0]["warnings"][0]["text"],
+        "--key-template '{COLUMN:day}:NAME'")
+    options = ["-", "--key-template", "{t:day}:x", "--sort-template", "{:row}", scheme]
+    has(simulate(table, *options, ok=ERROR).stderr, "give --time-format unix.")
+    t = told(table, *options, "--time-format", "unix")
+    equal((t["records"], t["keys"], t["schemes"][0]["refused_keys"]), (48, 2, 0))
+
+
 def a_list_of_keys_is_taken_with_a_note(_):
     p = simulate("a\r\n\nbc\na", "-", "hash", "-o", "json")
     has(p.stderr, "has no TAB")
@@ -155,7 +166,8 @@ def a_wrong_input_is_told_what_to_type(scratch):
 
 
 def main():
-    tests = [each_format_gives_the_same_counts, a_list_of_keys_is_taken_with_a_note,
+    tests = [each_format_gives_the_same_counts, templates_make_the_keys_of_a_time_bucket,
+             a_list_of_keys_is_taken_with_a_note,
              a_read_loads_the_replicas_that_its_level_needs,
              a_sample_gives_load_and_scans_and_an_export_the_sizes,
              the_steward_splits_and_spreads_unless_it_is_off,

@@ -501,7 +501,7 @@ static int read_json(struct slice line, struct buf *scratch, struct line_record 
 {
     static const struct json_names as_exported;
 
-    return json_record(line, &as_exported, scratch, &(struct warnings){0}, ret, ret_why);
+    return json_record(line, &as_exported, scratch, NULL, &(struct warnings){0}, ret, ret_why);
 }
 
 static void round_trip(line_writer write, line_reader read, bool sort_keys)

@@ -120,12 +120,34 @@ static void test_rows_that_replace_others_are_counted_with_the_cure(void **state
     check_said("2 rows have the same key as an earlier one and replaced it, which leaves 3 "
                "records. The first is in line 4, key a.",
                true);
-    check_said("--sort", true);
+    check_said("--sort-template '{:row}'", true);
     print(s, true);
     check_said("would replace it", true);
     sender.stored = 1;
     duplicates_deinit(&duplicates);
     duplicates.n = 0;
+    end();
+}
+
+/* A part of the file would start at row 1 again, and overwrite the first records. */
+static void test_a_file_with_row_numbers_is_only_imported_whole(void **state)
+{
+    struct key_templates templates = {0};
+    struct summary s = {.rejects_how = "", .is_by_lines = true};
+
+    (void)state;
+    begin();
+    rejects_refused(&rejects, 2, "not JSON", slice_str("a\n"));
+    assert_null(key_templates_add(&templates, "{:row}", true));
+    for (int i = 0; i < 2; i++, s.templates = &templates) {
+        print(s, false);
+        check_said("what --rejects has written", !s.templates);
+        check_said("import the whole file again", s.templates != NULL);
+        sender.stopped = true;
+        print(s, false);
+        sender.stopped = false;
+        check_said("tail -n", !s.templates);
+    }
     end();
 }
 
@@ -208,6 +230,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rejects_are_imported_if_they_are_all_that_is_missing),
         cmocka_unit_test(test_rows_that_replace_others_are_counted_with_the_cure),
+        cmocka_unit_test(test_a_file_with_row_numbers_is_only_imported_whole),
         cmocka_unit_test(test_beyond_its_memory_the_count_of_repeats_is_a_lower_bound),
         cmocka_unit_test(test_warnings_are_reported_with_their_names_and_first_line),
         cmocka_unit_test(test_possible_loss_is_told_with_quiet_too),
