@@ -77,6 +77,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
     'backup': [4, [quoitd, quoit_exe, meson.project_source_root()]],
+    'import_templates': [1, [quoitd, quoit_exe]],
     'redis_import': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
@@ -118,7 +119,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     }
     page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
       'hot_spots_page', 'partitioning_page', 'query_page', 'redis_page', 'security_page',
-      'transactions_page', 'tutorial_page']
+      'time_series_page', 'transactions_page', 'tutorial_page']
     page_tests += python_dep.found() ? ['python_pages'] : []
     foreach name : page_tests
       e2e_tests += {name: [1, [quoitd, quoit_exe, meson.project_source_root()]]}
