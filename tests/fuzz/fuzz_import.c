@@ -1,7 +1,8 @@
 /* The beginning of a file that somebody imports. The first byte says under which name it comes, the
  * second how it is cut into pieces. What is read whole and what is read in pieces must be the same
  * records and mistakes. If the first byte has its top bit set, the file follows a line with a
- * template for the key, a TAB, and one for the sort key. Finding a format, cells, and the ends of JSON values is code of our own.
+ * template for the key, a TAB, and one for the sort key. Finding a format, cells, and the ends of
+ * JSON values is code of our own.
  */
 #include "client/command/import/precheck.h"
 #include "client/command/import/record_parser.h"
