@@ -58,6 +58,8 @@ static void restart_later(struct world *w, const struct node *n)
 
     if (w->options.expiry && !w->healed && most < 8 * SECOND) /* often longer than the purge age */
         most = 8 * SECOND;
+    if (w->options.timelines && !w->healed && most < 16 * SECOND) /* many settling rounds */
+        most = 16 * SECOND;
     sim_push(w, w->now_us + 10 * MS + sim_delay(w, most),
              (struct item){.type = ITEM_START, .node = (uint16_t)n->index});
 }

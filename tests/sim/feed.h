@@ -45,6 +45,8 @@ struct question {
     uint32_t watch;
     uint64_t feed, time; /* these three as in Since */
     uint32_t area;
+    struct wire_timeline timeline; /* as in Since too */
+    uint32_t vouchers; /* a bit for each node that has been on it since the request was sent */
     bool keys_only, deletes;
     /* A bit for each key that was deleted while the reader had its copy, and of which no slot has a
      * record any more. */
@@ -93,6 +95,7 @@ struct feed_run {
     uint64_t n_ids;   /* of feeds */
     uint64_t on_us;   /* when a feed was last turned on */
     bool is_settling; /* readers hurry, and stop only when they are told */
+    bool is_outage;   /* a node stays down while they settle: quorum watermarks count */
     struct synced {
         struct version version;
         uint64_t ms; /* since when it is durable, by the node's monotonic clock */
@@ -139,7 +142,13 @@ void feed_answer(struct world *w, uint64_t id, const struct wire_response *res);
 void feed_pause_init(struct world *w, struct wire_ring *first, struct arena *arena);
 void feed_pause_act(struct world *w);
 
+/* timelines.c */
+void timelines_note_asked(const struct world *w, struct question *q);
+void timelines_check_page(struct world *w, const struct question *q, const struct worker *worker,
+                          const struct wire_source *source);
+
 /* feed_check.c */
+bool feed_has_wrong_clocks(const struct world *w);
 void feed_note_moment(const struct world *w, struct moment *ret);
 void feed_note_forgotten(const struct world *w, const struct reader *r, struct question *q);
 /* A worker is about to answer a reader. */
@@ -155,7 +164,8 @@ void feed_note_resumed(const struct world *w, struct reader *r);
 void feed_check_progress(struct world *w, const struct reader *r);
 /* The first key of which the copy differs from the disks, or -1. */
 int feed_find_unequal(const struct world *w, const struct reader *r);
-/* The first key whose time in the token lies below its record, or below `hlc`; or -1. */
+/* The first key whose time in the token lies below its record, or below `hlc`; or -1. During an
+ * outage the watermark counts as well. */
 int feed_find_unsettled(const struct world *w, const struct reader *r, uint64_t hlc);
 
 #endif

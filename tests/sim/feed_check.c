@@ -54,7 +54,7 @@ static bool is_void(const struct world *w, const struct moment *since, uint32_t 
     return check_is_dropped(w, key) || since->eras[key] != parts_era(w, key);
 }
 
-static bool has_wrong_clocks(const struct world *w)
+bool feed_has_wrong_clocks(const struct world *w)
 {
     return w->enabled[FAULT_BAD_CLOCK] || w->stats.covers[COVER_MISLED] > 0;
 }
@@ -209,7 +209,7 @@ static void check_too_old(struct world *w, struct reader *r, const struct questi
     }
     r->refusal = q->time ? COVER_FEED_TOO_OLD : COVER_FEED_TIMELESS;
     if (q->time == UINT64_MAX ||
-        (!has_wrong_clocks(w) && version_wall_ms(q->time) + w->feed->keep_ms > latest_ms &&
+        (!feed_has_wrong_clocks(w) && version_wall_ms(q->time) + w->feed->keep_ms > latest_ms &&
          version_wall_ms(q->time) > WALL_BASE_MS + w->feed->on_us / MS))
         sim_fail(w, "call %" PRIu64 " is told TOO_OLD within the keep time", q->call);
 }
@@ -231,14 +231,15 @@ static void check_kept(struct world *w, const struct question *q, const struct w
                        const struct wire_source *s)
 {
     bool needs_deletes = q->deletes && q->area == s->area;
+    uint64_t time = s->from_watermark ? q->timeline.watermark : q->time;
 
-    if (needs_deletes && s->kept > q->time)
+    if (needs_deletes && s->kept > time)
         sim_fail(w, "call %" PRIu64 " is served below the kept floor", q->call);
     for (uint32_t key = 0; worker_ring(worker) == rings_newest(w) && key < w->n_keys; key++) {
         const struct written *x = check_written(w, q->sent.floors[key], key);
 
         if (x && (q->forgotten >> key & 1) && !is_void(w, &q->sent, key) && lies_in(w, key, s) &&
-            ((needs_deletes && q->time < x->stamp) || (w->feed->on_us == 0 && s->kept < x->stamp)))
+            ((needs_deletes && time < x->stamp) || (w->feed->on_us == 0 && s->kept < x->stamp)))
             sim_fail(w, "call %" PRIu64 " is not told that the deletion of key %u is forgotten",
                      q->call, key);
     }
@@ -270,6 +271,7 @@ void feed_check_reply(struct world *w, const struct node *n, uint32_t worker, ui
         w->stats.covers[COVER_FEED_FOLLOWED] += changes->n_records;
         w->stats.covers[COVER_FEED_LOST] += changes->n_lost;
         w->stats.covers[COVER_FEED_RISEN] += changes->n_risen;
+        w->stats.covers[COVER_TIMELINE_ADVANCE] += changes->n_advances;
     } else if (res->u.scan.source) {
         const struct wire_source *s = res->u.scan.source;
 
@@ -278,8 +280,10 @@ void feed_check_reply(struct world *w, const struct node *n, uint32_t worker, ui
                   " from %" PRIx64 "; settled %" PRIx64 ", kept %" PRIx64,
                   id, s->partition, s->area, s->journal, s->position, s->tenure, s->settled,
                   s->kept);
-        if (s->journal) /* else it tells only bounds */
+        if (s->journal) { /* else it tells only bounds */
             check_kept(w, q, n->workers[worker], s);
+            timelines_check_page(w, q, n->workers[worker], s);
+        }
         w->stats.covers[COVER_FEED_CAUGHT_UP] += res->u.scan.n_records;
     }
 }
@@ -474,6 +478,23 @@ static void check_time(struct world *w, const struct reader *r, uint32_t key, ui
         sim_fail(w, "the token of reader %u has passed the last record of key %u", r->index, key);
 }
 
+/* An intent's outcome gets a later stamp. */
+static void check_watermark(struct world *w, const struct reader *r, uint32_t key,
+                            struct wire_timeline timeline)
+{
+    for (const struct node *n = w->nodes; !w->rotten[key] && n < w->nodes + w->n_nodes; n++) {
+        struct state s =
+            timelines_vouches(w, n, key, timeline) ? disk_stored(w, n, key) : (struct state){0};
+        struct version v = turned(w, key, state_shown_version(&s));
+
+        if (s.kind == STATE_NONE || s.intent || state_stamp(&s) > timeline.watermark ||
+            (state_is_gone(&s) && !r->copy[key].is_live) || has_at_least(w, r, key, v))
+            continue;
+        sim_fail(w, "the watermark of reader %u has passed %" PRIx64 ".%" PRIx64 " of key %u on %s",
+                 r->index, VERSION(v), key, n->name);
+    }
+}
+
 /* A strong record on one slot may never be chosen. */
 static void check_position(struct world *w, const struct reader *r, uint32_t key,
                            const struct watch_span_source *source)
@@ -509,9 +530,16 @@ void feed_check_progress(struct world *w, const struct reader *r)
 
         if (s)
             check_time(w, r, key, s->mark.time);
+        if (s && s->mark.timeline.watermark)
+            check_watermark(w, r, key, s->mark.timeline);
         if (s && s->step == WATCH_SPAN_FOLLOW && !r->watcher->first)
             check_position(w, r, key, &s->source);
     }
+}
+
+static uint64_t reach_of(const struct world *w, const struct watch_span *s)
+{
+    return max_u64(s->mark.time, w->feed->is_outage ? s->mark.timeline.watermark : 0);
 }
 
 /* A damaged record stops the rounds of its partition. A slot that starts or is born knows of its
@@ -522,13 +550,14 @@ int feed_find_unsettled(const struct world *w, const struct reader *r, uint64_t 
     for (uint32_t key = 0; key < w->n_keys; key++) {
         const struct watch_span *watch_span = watch_span_of(w, r, key);
         struct state s = newest_stored(w, key);
-        uint64_t stamp = has_wrong_clocks(w) ? 0
-                                             : minus_u64(state_stamp(&s),
-                                                         version_hlc_from_ms(LIMIT_CLOCK_AHEAD_MS));
+        uint64_t stamp =
+            feed_has_wrong_clocks(w)
+                ? 0
+                : minus_u64(state_stamp(&s), version_hlc_from_ms(LIMIT_CLOCK_AHEAD_MS));
 
         if (is_judged(w, r, key) && !parts_is_closed(w, key) &&
             !rings_has_rot(w, check_partition(w, key)) &&
-            (!watch_span || watch_span->mark.time < max_u64(hlc, stamp)))
+            (!watch_span || reach_of(w, watch_span) < max_u64(hlc, stamp)))
             return (int)key;
     }
     return -1;

@@ -218,8 +218,11 @@ static void send_ask(struct world *w, struct reader *r, const struct watcher_ask
                            .keys_only = since ? ask->request.u.scan.gives == GIVES_KEYS
                                               : r->config.keys_only};
     feed_note_moment(w, &q->sent);
-    if (since)
+    if (since) {
         feed_note_forgotten(w, r, q);
+        q->timeline = since->timeline;
+        timelines_note_asked(w, q);
+    }
     r->request = &ask->request;
     client_call(w, SIM_CLIENT_FEED, call);
     if (since)

@@ -14,6 +14,7 @@
  *   --partitions                  with any of these: most buckets have partitions of their own
  *   --feed                        with any of these too: readers keep copies of buckets
  *   --queries                     with any of these too: queries, and indexes
+ *   --timelines                   with --feed or --queries: they advance while nodes are down
  *   --balance                     with any of these too: balances change primaries and move slots
  *   --skew                        alone: one balance must even out twelve nodes
  *   --twice                       each seed twice; the event hashes must agree
@@ -182,7 +183,11 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "stories of a write that is never chosen",
                                                     "primaries changed by a balance",
                                                     "moves of a balance",
-                                                    "cutovers that did not wait for all"};
+                                                    "cutovers that did not wait for all",
+                                                    "quorum watermarks from journals",
+                                                    "pages that start from such a watermark",
+                                                    "pages that could not",
+                                                    "outages in which tokens advanced"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -326,6 +331,11 @@ static bool is_of_queries(uint32_t cover)
     return cover >= COVER_QUERY_ROW && cover < COVER_BALANCE_PRIMARY;
 }
 
+static bool is_of_timelines(uint32_t cover)
+{
+    return cover >= COVER_TIMELINE_ADVANCE && cover <= COVER_TIMELINE_OUTAGE;
+}
+
 /* With --cutover, --balance, --queries, --feed or --partitions, only its own lines count. A dozen
  * fresh seeds may miss some. */
 static int count_unseen(const struct report *r)
@@ -333,6 +343,11 @@ static int count_unseen(const struct report *r)
     const uint64_t *covers = r->stats.covers;
     int zeros = 0;
 
+    if (r->options.timelines) {
+        for (uint32_t i = 0; r->options.feed && i < COVER_TRACE; i++)
+            zeros += is_of_timelines(i) && covers[i] == 0;
+        return r->n_seeds >= COVERS_FEED && !r->is_fresh ? zeros : 0;
+    }
     if (r->options.cutover)
         return r->n_seeds >= COVERS_CUTOVER && !covers[COVER_CUTOVER_EARLY];
     if (r->options.balance)
@@ -376,6 +391,7 @@ static int summary(const struct report *r)
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
             (i >= COVER_BALANCE_PRIMARY && i < COVER_CUTOVER_EARLY && !r->options.balance) ||
             (i == COVER_CUTOVER_EARLY && !r->options.cutover) ||
+            (is_of_timelines(i) && !(r->options.timelines && r->options.feed)) ||
             (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
             (mode_of_cover(i) == MODE_SCANS && !r->options.scans))
             continue;
@@ -403,7 +419,7 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--balance] [--skew] [--cutover]\n",
+          "           [--queries] [--timelines] [--balance] [--skew] [--cutover]\n",
           stderr);
     return 2;
 }
@@ -435,6 +451,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.feed = true;
     if (strcmp(argv[0], "--queries") == 0)
         return r->options.queries = true;
+    if (strcmp(argv[0], "--timelines") == 0)
+        return r->options.timelines = true;
     if (strcmp(argv[0], "--balance") == 0)
         return r->options.balance = true;
     if (strcmp(argv[0], "--skew") == 0)
@@ -510,6 +528,7 @@ int main(int argc, char **argv)
         i += taken;
     }
     if (!option || (r.options.scans && r.options.strong) || is_skew_mixed(&r) ||
+        (r.options.timelines && !r.options.feed && !r.options.queries) ||
         (r.options.cutover && (r.options.feed || r.options.queries)))
         return usage();
     result = run_choice(&r, option, value);

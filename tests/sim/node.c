@@ -225,6 +225,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
         w->stats.covers[COVER_SHARED] += counters->n_shared - n_shared;
         strong_check_step(w, n, worker, in);
         parts_check_step(w, n, worker, in);
+        timelines_look(w, n, worker);
         carry_out(w, n, worker);
         if (w->moves)
             stages_look(w, n, worker);

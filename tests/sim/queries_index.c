@@ -286,6 +286,29 @@ static uint32_t kind_up_to(const struct world *w, uint32_t key, uint64_t time)
                : (uint32_t)(id % VALUES_KINDS);
 }
 
+/* True if a slot that is on the timeline holds the key's newest record. */
+static bool is_vouched_for(const struct world *w, uint32_t key, struct wire_timeline timeline)
+{
+    struct version newest = {0}, vouched = {0};
+
+    for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
+        struct version v = disk_stored(w, n, key).version;
+
+        if (version_compare(v, newest) > 0)
+            newest = v;
+        if (version_compare(v, vouched) > 0 && timelines_vouches(w, n, key, timeline))
+            vouched = v;
+    }
+    return version_compare(vouched, newest) == 0;
+}
+
+/* The time up to which the checkpoint says that the key's newest record has its entry. */
+static uint64_t reach_of(const struct world *w, const struct checkpoint *t, uint32_t key)
+{
+    return t->timeline.watermark && is_vouched_for(w, key, t->timeline) ? t->timeline.watermark
+                                                                        : t->time;
+}
+
 static void check_fed(struct world *w, const struct hidden *index, const struct store_op *op)
 {
     uint32_t base = expiry_bucket(w, index->key);
@@ -295,11 +318,13 @@ static void check_fed(struct world *w, const struct hidden *index, const struct 
         sim_fail(w, "a disk is given a token that cannot be read");
         return;
     }
-    for (uint32_t key = 0;
-         t->time && checkpoint_is_present(t, rings_newest(w), base) && key < w->n_keys; key++)
+    for (uint32_t key = 0; (t->time || t->timeline.watermark) &&
+                           checkpoint_is_present(t, rings_newest(w), base) && key < w->n_keys;
+         key++)
         if (expiry_bucket(w, key) == base && !check_is_dropped(w, key) &&
             check_partition(w, key) == t->extent.partition &&
-            values_field(kind_up_to(w, key, t->time), index->field).type != FIELD_NULL &&
+            values_field(kind_up_to(w, key, reach_of(w, t, key)), index->field).type !=
+                FIELD_NULL &&
             queries_count_entries(w, index, key) == 0)
             sim_fail(w, "a token of bucket %x has passed key %u, which has no entry", index->bucket,
                      key);

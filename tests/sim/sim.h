@@ -248,8 +248,12 @@ enum cover {
     COVER_STORY_UNCHOSEN,
     COVER_BALANCE_PRIMARY, /* these two only in runs with --balance */
     COVER_BALANCE_MOVE,
-    COVER_CUTOVER_EARLY, /* only in runs with --cutover */
-    COVER_TRACE,         /* + enum trace_type */
+    COVER_CUTOVER_EARLY,    /* only in runs with --cutover */
+    COVER_TIMELINE_ADVANCE, /* these four only in runs with --timelines and --feed */
+    COVER_TIMELINE_USED,
+    COVER_TIMELINE_FALLBACK,
+    COVER_TIMELINE_OUTAGE,
+    COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
 
@@ -522,6 +526,7 @@ struct sim_options {
     bool partitions; /* most keys lie in buckets with partitions of their own */
     bool feed;       /* buckets have feeds, and readers keep copies */
     bool queries;    /* values have fields, and buckets have indexes and are queried */
+    bool timelines;  /* with either: they advance with a majority, and nodes stay down for long */
     bool balance;    /* balances by load change primaries and move slots */
     bool skew;       /* the run begins with the story of a skewed cluster */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
@@ -1053,6 +1058,16 @@ void ambush_look(struct world *w, const struct node *n, const struct fill *f);
 /* How much later than others the message comes to node `to`. */
 uint64_t ambush_delays(struct world *w, uint32_t to, const struct wire_peer *msg);
 void ambush_item(struct world *w, const struct item *item);
+
+/* timelines.c. These do nothing, and draw nothing, in runs without --timelines. */
+void timelines_draw_cluster(struct world *w);
+/* Raises the level of the first ring. */
+void timelines_init(struct world *w);
+/* The worker has made a step. */
+void timelines_look(struct world *w, const struct node *n, uint32_t worker);
+/* True if the node's slot of the key is on that timeline, at least as far. */
+bool timelines_vouches(const struct world *w, const struct node *n, uint32_t key,
+                       struct wire_timeline timeline);
 
 void stages_look(struct world *w, struct node *n, uint32_t worker);
 void stages_ended(struct world *w, struct node *n, uint64_t incarnation);

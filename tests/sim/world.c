@@ -273,6 +273,7 @@ static void build(struct world *w)
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
+    timelines_draw_cluster(w);
     if (w->moves && !w->options.n_nodes && w->n_nodes <= w->replicas)
         w->n_nodes = w->replicas + 1; /* there is somewhere to go */
     w->replicas = w->replicas < w->n_nodes ? w->replicas : w->n_nodes;
@@ -304,6 +305,7 @@ static void build(struct world *w)
     strong_draw_keys(w);
     feed_init(w);
     queries_init(w);
+    timelines_init(w);
     cutover_init(w);
     parts_init(w);
     balance_init(w);

@@ -4,12 +4,13 @@
  * One key of an lww bucket on three slots, as in feed.pml. Versions 1 .. V reach any slot at any
  * time, or never; version 2 is a delete. A round is one step, among any two slots or all three;
  * feed_rounds.pml has its parts. Any round may start a new timeline, as after restarts. The reader
- * follows slot 0, and may resume from its token on any slot: the slots are then renumbered. A get is
- * one step; feed.pml has its parts.
+ * follows slot 0, and may resume from its token on any slot: the slots are then renumbered. A get
+ * is one step; feed.pml has its parts.
  *
  * Each round has a majority, so only the newest timeline can be continued. `line` and `mine` are
- * the sets of slots that are on the newest timeline, and on that of the token. Each round's floor is
- * higher than the last, also between the same two versions: `behind` marks who has missed that rise.
+ * the sets of slots that are on the newest timeline, and on that of the token. Each round's floor
+ * is higher than the last, also between the same two versions: `behind` marks who has missed that
+ * rise.
  *
  * With -DPURGE tombstones are removed. With -DREPLACE a slot is rebuilt from the two others.
  *
@@ -41,7 +42,7 @@
 #define VIEW(v) (DEL(v) -> 0 : (v))
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
 
-byte rec[3], opened[3], kept[3]; /* a slot's watermark is its opened floor, while it has a timeline */
+byte rec[3], opened[3], kept[3]; /* on a timeline, a slot's watermark is its opened floor */
 bit line[3], mine[3], next[3];   /* next: the timeline that the catch-up will put into the token */
 bit mine_is_line, next_is_line, behind[3];
 byte settled, top;
@@ -78,13 +79,15 @@ inline round(out) {
     if
     ::  g <= V && g >= opened[0] && g >= opened[1] && g >= opened[2] &&
         AGREE(0, 1, g, out) && AGREE(0, 2, g, out) && AGREE(1, 2, g, out) ->
-        goes_on = goes_on && (out != 0 && line[0]) + (out != 1 && line[1]) + (out != 2 && line[2]) >= ENOUGH;
+        goes_on = goes_on &&
+                  (out != 0 && line[0]) + (out != 1 && line[1]) + (out != 2 && line[2]) >= ENOUGH;
 #ifndef BUG_SAME_ID
         mine_is_line = mine_is_line && goes_on; next_is_line = next_is_line && goes_on;
 #endif
         for (k : 0 .. 2) {
             if
-            :: k != out -> opened[k] = g; line[k] = 1; mine[k] = mine_is_line; next[k] = next_is_line
+            :: k != out -> opened[k] = g; line[k] = 1;
+                           mine[k] = mine_is_line; next[k] = next_is_line
             :: else -> line[k] = line[k] && goes_on
             fi;
 #if !defined(BUG_SAME_FLOOR) && !defined(BUG_NO_HEIGHT)
@@ -101,9 +104,11 @@ inline round(out) {
 }
 
 #define PUSH(i, v) :: d_step { v <= V && v > rec[i] && v > opened[i] -> store(i, v) }
-#define PULL(i, j) :: d_step { rec[j] > rec[i] && !HIDES(i, rec[j]) && !HIDES(j, rec[j]) -> store(i, rec[j]) }
+#define PULL(i, j) :: d_step { \
+    rec[j] > rec[i] && !HIDES(i, rec[j]) && !HIDES(j, rec[j]) -> store(i, rec[j]) }
 #define SLOT(i, j, l) PUSH(i, 1) PUSH(i, 2) PUSH(i, 3) PULL(i, j) PULL(i, l)
-#define PURGES(i) :: d_step { kept[i] < 2 && settled >= 2 -> kept[i] = 2 } :: d_step { HIDES(i, rec[i]) -> rec[i] = 0 }
+#define PURGES(i) :: d_step { kept[i] < 2 && settled >= 2 -> kept[i] = 2 } \
+                  :: d_step { HIDES(i, rec[i]) -> rec[i] = 0 }
 
 active proctype cluster() {
     do
@@ -147,7 +152,8 @@ active proctype cluster() {
 
 inline probe() {
     mark = settled; height = (line[0] -> opened[0] : 0); next_is_line = line[0];
-    next[0] = line[0]; next[1] = line[0] && line[1] && !behind[1]; next[2] = line[0] && line[2] && !behind[2]
+    next[0] = line[0]; next[1] = line[0] && line[1] && !behind[1];
+    next[2] = line[0] && line[2] && !behind[2]
 }
 inline clear() {
     mark = 0; height = 0; next_is_line = 0; next[0] = 0; next[1] = 0; next[2] = 0;
@@ -156,10 +162,14 @@ inline clear() {
 inline rise() {
     token = MAX(token, mark);
     if
-    :: height > 0 -> quorum = height; mine_is_line = next_is_line; mine[0] = next[0]; mine[1] = next[1]; mine[2] = next[2]
+    :: height > 0 -> quorum = height; mine_is_line = next_is_line;
+                     mine[0] = next[0]; mine[1] = next[1]; mine[2] = next[2]
     :: else
     fi;
-    if :: quorum <= token -> quorum = 0; mine_is_line = 0; mine[0] = 0; mine[1] = 0; mine[2] = 0 :: else fi;
+    if
+    :: quorum <= token -> quorum = 0; mine_is_line = 0; mine[0] = 0; mine[1] = 0; mine[2] = 0
+    :: else
+    fi;
     clear()
 }
 
@@ -171,8 +181,9 @@ begin:
     atomic {
 #ifdef REPLACE /* between two catch-ups, since a new fence version ends a page and a position */
         if
-        :: rec[2] = NEWEST(1); opened[2] = MAX(opened[0], opened[1]); kept[2] = MAX(kept[0], kept[1]);
-           top = (rec[2] == 0 && top >= 2 -> kept[2] : rec[2]); /* what only the lost slot had is gone */
+        :: rec[2] = NEWEST(1); opened[2] = MAX(opened[0], opened[1]);
+           kept[2] = MAX(kept[0], kept[1]);
+           top = (rec[2] == 0 && top >= 2 -> kept[2] : rec[2]); /* only the lost slot had more */
 #ifndef BUG_FILL_INHERITS
            FORGET(2)
 #endif
@@ -181,7 +192,8 @@ begin:
 #endif
         if :: o = 0 :: o = 1 :: o = 2 fi;
         d_step {
-            SWAP(rec); SWAP(opened); SWAP(kept); SWAP(line); SWAP(mine); SWAP(behind); o = 0; noted = 0; probe();
+            SWAP(rec); SWAP(opened); SWAP(kept); SWAP(line); SWAP(mine); SWAP(behind);
+            o = 0; noted = 0; probe();
             due = (MAJORITY(3) -> 3 : (MAJORITY(2) -> 2 : (MAJORITY(1) -> 1 : 0)));
             due = (due > top || due <= token -> 0 : due)
         }

@@ -1,14 +1,14 @@
 /* feed_rounds.pml: the steps of settling rounds that run side by side, with different majorities
  * (server/core/upkeep/feed_timeline.h, W1 and W2). feed_quorum.pml takes a round as one step.
  *
- * One key on three slots, which all start on timeline 1. Versions 1 to 3 enter any slot at any time.
- * The first round has the floor 1 and the slots 0 and 1. The second has the floor 1 or 2 and the
- * slots 1 and 2. Their steps reach the slots in any order, or never. With -DFIRST=7 or -DSECOND=7 a
- * round has all slots. With -DRESTART slot 1 may restart at any time.
+ * One key on three slots, which all start on timeline 1. Versions 1 to 3 enter any slot at any
+ * time. The first round has the floor 1 and the slots 0 and 1. The second has the floor 1 or 2 and
+ * the slots 1 and 2. Their steps reach the slots in any order, or never. With -DFIRST=7 or
+ * -DSECOND=7 a round has all slots. With -DRESTART slot 1 may restart at any time.
  *
  * Checked: take a round that has ended, and a slot that is on its timeline with a watermark at or
- * above its floor. If that slot holds a record up to the floor, the round has agreed on this record.
- * So a consumer with the round's watermark has it (W3), and a majority has held it (W4).
+ * above its floor. If that slot holds a record up to the floor, the round has agreed on this
+ * record. So a consumer with the round's watermark has it (W3), and a majority has held it (W4).
  *
  * Planted mistakes, one at a time:
  *   BUG_NO_BREAK          a slot stays on its timeline when an old record enters

@@ -400,6 +400,56 @@ static void a_token_of_1024_times_is_exact_and_takes_a_few_kilobytes(void **stat
         assert_int_equal(t.w->watch_spans.list[i]->mark.time, t.rows[i].settled);
 }
 
+/* The first byte of the token's format. */
+static uint8_t format_of_token(void)
+{
+    struct buf bytes = {0};
+    uint8_t format;
+
+    assert_int_equal(page_token_unseal(slice_str(token()), &bytes), 0);
+    format = bytes.data[0];
+    buf_deinit(&bytes);
+    return format;
+}
+
+static void a_token_has_watermarks_only_until_all_replicas_agree(void **state)
+{
+    for (size_t i = 0; i < ARRAY_LEN(schemes); i++) {
+        follow(schemes[i]);
+        assert_int_equal(format_of_token(), 0x58); /* that of version 0.3 */
+        put("a:1");
+        advance(1ull << 63);
+        put("b:1");
+        pass(500);
+        assert_int_equal(format_of_token(), 0x59);
+        *t.told = '\0';
+        resume();
+        EXPECT("ready");
+        settle();
+        EXPECT("");
+        assert_int_equal(format_of_token(), 0x58);
+    }
+}
+
+static void a_catch_up_repeats_what_a_watermark_has_passed_only_after_its_timeline(void **state)
+{
+    begin_story(SCHEME_RANGE, Q);
+    t.config.once = true;
+    put("a:1");
+    advance(100);
+    begin_watch();
+    EXPECT("+a:1");
+    resume();
+    EXPECT("");
+    advance(200);
+    resume();
+    EXPECT("+a:1");
+    t.rows[0].kept = t.rows[0].timeline.watermark;
+    resume();
+    EXPECT("");
+    assert_int_equal(t.step, WATCHER_END);
+}
+
 static void refuses(const char *text, int code, const char *words)
 {
     const char *why;
@@ -569,6 +619,8 @@ int main(void)
         cmocka_unit_test(a_token_from_before_the_listing_tells_of_deletes_and_drops),
         cmocka_unit_test(the_token_of_once_carries_what_has_not_settled),
         cmocka_unit_test(a_token_of_1024_times_is_exact_and_takes_a_few_kilobytes),
+        cmocka_unit_test(a_token_has_watermarks_only_until_all_replicas_agree),
+        cmocka_unit_test(a_catch_up_repeats_what_a_watermark_has_passed_only_after_its_timeline),
         cmocka_unit_test(a_token_is_refused_if_it_is_damaged_or_foreign),
         cmocka_unit_test(only_the_last_events_are_remembered),
         cmocka_unit_test(a_copy_ends_equal_in_any_order_of_events),

@@ -24,6 +24,8 @@
 struct row {
     uint32_t area, node;
     uint64_t tenure, settled, settled_at, kept;
+    struct wire_timeline timeline;
+    uint64_t timeline_at;
     int refusal;  /* of probes and pages; it is lost too */
     bool is_mute; /* they get no answer */
 };
@@ -128,6 +130,15 @@ static inline void settle(void)
     }
 }
 
+/* A round by majority, in every row. */
+static inline void advance(uint64_t id)
+{
+    for (uint32_t i = 0; i < t.n_rows; i++) {
+        t.rows[i].timeline = (struct wire_timeline){id + i, tick()};
+        t.rows[i].timeline_at = tick();
+    }
+}
+
 /* Gives the keys from `first` to before `end` one new row; area 0 closes them. The rows that they
  * had begin a new tenure. This is a split, a merge, a drop or an opening. */
 static inline void assign(uint32_t first, uint32_t end, uint32_t area)
@@ -208,6 +219,7 @@ static inline struct wire_source source_of(const struct wire_scan_request *scan,
     source.tenure = row->tenure;
     source.settled = row->settled;
     source.kept = row->kept;
+    source.timeline = timeline_above(row->timeline, row->settled);
     *ret_end = end;
     return source;
 }
@@ -235,8 +247,11 @@ static inline bool serve_scan(const struct flight *f, const struct wire_scan_req
     struct wire_response res = {.type = RESULT_SCAN,
                                 .u.scan = {.records = records, .source = &source}};
     struct order_span span = {0};
+    uint64_t time = since->time;
     uint8_t cursor;
 
+    if (timeline_covers(row->timeline, since->timeline))
+        time = max_u64(time, since->timeline.watermark);
     if (scan->select)
         span = (struct order_span){scan->select->low, scan->select->high};
     if (end && row->is_mute && t.now_ms < f->until_ms)
@@ -246,7 +261,7 @@ static inline bool serve_scan(const struct flight *f, const struct wire_scan_req
         refuse(f->id, row->is_mute ? -ERR_DEADLINE : row->refusal);
         return true;
     }
-    if (since->deletes && since->area == source.area && source.kept > since->time) {
+    if (since->deletes && since->area == source.area && source.kept > time) {
         refuse(f->id, -ERR_TOO_OLD);
         return true;
     }
@@ -260,8 +275,8 @@ static inline bool serve_scan(const struct flight *f, const struct wire_scan_req
             res.u.scan.cursor = slice_of(&cursor, 1);
             break;
         }
-        if (s->version.hlc > since->time ? !s->deleted || since->deletes
-                                         : since->lists && s->version.hlc && !s->deleted)
+        if (s->version.hlc > time ? !s->deleted || since->deletes
+                                  : since->lists && s->version.hlc && !s->deleted)
             records[res.u.scan.n_records++] = record_of(i);
     }
     answer(f->id, &res);
@@ -273,6 +288,7 @@ static inline bool serve_changes(const struct flight *f, const struct wire_chang
 {
     static uint32_t lost[N_ROWS], risen[N_ROWS];
     static uint64_t settled[N_ROWS];
+    static struct wire_advance advances[N_ROWS];
     struct wire_record records[N_KEYS];
     struct wire_response res = {.type = RESULT_CHANGES};
     struct wire_changes_result *r = &res.u.changes;
@@ -282,7 +298,8 @@ static inline bool serve_changes(const struct flight *f, const struct wire_chang
                                       .lost = lost,
                                       .risen = risen,
                                       .settled = settled,
-                                      .at_end = true};
+                                      .at_end = true,
+                                      .advances = advances};
     for (uint32_t k = 0; k < req->n_partitions; k++) {
         const struct row *row = &t.rows[req->partitions[k]];
         uint64_t position = req->position + (req->ahead ? req->ahead[k] : 0);
@@ -302,8 +319,11 @@ static inline bool serve_changes(const struct flight *f, const struct wire_chang
             settled[r->n_risen] = row->settled;
             risen[r->n_risen++] = k;
         }
+        if (row->timeline_at > position)
+            advances[r->n_advances++] = (struct wire_advance){k, row->timeline};
     }
-    if (r->n_records + r->n_lost + r->n_risen == 0 && t.now_ms < f->until_ms && epoch == t.epoch)
+    if (r->n_records + r->n_lost + r->n_risen + r->n_advances == 0 && t.now_ms < f->until_ms &&
+        epoch == t.epoch)
         return false;
     answer(f->id, &res);
     return true;

@@ -1,0 +1,88 @@
+"""Planted mistakes of quorum watermarks, for mutants.py.
+
+W1 to W4 are their rules: server/core/upkeep/feed_timeline.h. They include the mistakes of the
+models feed_quorum.pml and feed_rounds.pml.
+"""
+
+CORE = "server/core"
+READER = "client/library"
+
+COVERS = "timeline_covers(place->timeline, c->since.timeline))"
+KEPT = "c->source.kept > catch_up_time(op))"
+ENTRY = "if (!f->timeline.at.id || version.hlc > f->timeline.guarded)"
+TAKES = "!has_joined(f, step) || step->entered != f->entered)"
+
+# By the command that catches them: (name, folder, text, replacement, seed). The search for a seed
+# that catches the mistake begins at this one.
+TIMELINE_MUTANTS = {
+    "sim --timelines --feed": [
+        # W1: a round continues the timeline that a majority brings
+        ("a round of a majority raises the settled floor", CORE,
+         "        if (!msg->u.purge.by_majority)\n", "", 1),
+        ("one slot continues a timeline", CORE,
+         "n_same >= quorum_need(LEVEL_QUORUM, n_counted))", "n_same >= 1)", 1),
+        ("a new timeline has the id of the old one", CORE,
+         "    return round;\n", "    return 1;\n", 1),
+        ("a round of a majority does not compare", CORE,
+         "if (first[i] != digests[i] && !r->differs[i]) {",
+         "if (first[i] != digests[i] && !r->differs[i] && !r->by_majority) {", 1),
+        ("no round runs without all slots", CORE,
+         "ring_wire(w->ring)->level >= LEVEL_TIMELINES && worker_reaches_majority(w, p)",
+         "false", 1),
+        # W2: a slot leaves its timeline when an old record enters
+        ("an old write breaks no timeline", CORE, ENTRY, "if (true)", 1),
+        # W3: every slot of a page is on the timeline, at least as far
+        ("a slot serves a watermark above its own", CORE,
+         COVERS, "place->timeline.id == c->since.timeline.id)", 1),
+        ("only the followed slot's timeline is checked", CORE,
+         COVERS, "(int)slot != feed_read_slot(op) || " + COVERS, 1),
+        ("only the other slots' timelines are checked", CORE,
+         COVERS, "(int)slot == feed_read_slot(op) || " + COVERS, 1),
+        ("a watermark below the kept floor is served", CORE,
+         KEPT, "!c->source.from_watermark && " + KEPT, 1),
+        ("a page that falls back gives up", CORE,
+         "if (op->scan.catch_up && catch_up_falls_back(w, op)) {", "if (false) {", 1),
+        ("a token takes a watermark before the program has the keys", READER,
+         "b->rises[b->n_rises++] = (struct watcher_rise){s, 0, result->advances[i].timeline};",
+         "watch_span_advance(s, 0, result->advances[i].timeline);", 1),
+        ("a token is written without its watermarks", READER,
+         "has_timelines(&w->watch_spans) ? FORMAT_TIMELINES : FORMAT;", "FORMAT;", 1),
+    ],
+}
+
+# By the unit test that catches them. Those of rounds need two drivers at once, or a lost result
+# together with a late write.
+TIMELINE_STORY_MUTANTS = {
+    "unit/test_feed_timeline": [
+        # W1
+        ("a slot joins two rounds with one floor", CORE,
+         "step->floor.hlc > f->opened.hlc)", "step->floor.hlc >= f->opened.hlc)"),
+        ("a round goes on although a slot has joined a later one", CORE,
+         "if (r->id && !r->is_overtaken)", "if (r->id)"),
+        ("a slot takes the result of a round that it has dropped", CORE,
+         TAKES, "step->entered != f->entered)"),
+        ("a slot takes a result after an old write", CORE, TAKES, "!has_joined(f, step))"),
+        # W2
+        ("a slot guards only the watermark that it has", CORE,
+         ENTRY, "if (!f->timeline.at.id || version.hlc > f->timeline.at.watermark)"),
+        ("a new incarnation inherits a timeline", CORE,
+         ".incarnation = incarnation, .fresh = true",
+         ".incarnation = incarnation, .timeline = before.timeline, .fresh = true"),
+        # W3
+        ("a watermark is refused by the consumer's settled time", CORE,
+         KEPT, "c->source.kept > c->since.time)"),
+        # W4
+        ("a strong slot trusts another slot's watermark", CORE,
+         "min_u64(s->asked.watermark, own)", "s->asked.watermark"),
+        ("a query uses no quorum watermark", CORE,
+         "s->final = max_u64(s->sieved.settled, s->sieved.watermark);",
+         "s->final = s->sieved.settled;"),
+    ],
+    "unit/test_indexer_outage": [
+        ("an indexer forgets the watermark of its checkpoint", CORE,
+         "s->timeline = s->stored_timeline = present[p]->timeline;", ";"),
+        ("an indexer's watermark passes a key that has failed", CORE,
+         "    s->rise_timeline = journal_timeline(w->journal, e);\n",
+         "    s->timeline = s->rise_timeline = journal_timeline(w->journal, e);\n"),
+    ],
+}
