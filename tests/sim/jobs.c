@@ -5,6 +5,7 @@
  *   jobs --twice --seeds 1..20        each must be the same run again
  *   jobs --partitions --seeds 1..100  with buckets that have partitions of their own: jobs_parts.c
  *   jobs --balance --seeds 1..100     the same, and the steward balances by load: jobs_balance.c
+ *   jobs --healing --seeds 1..13      instead, stories of self-healing: jobs_healing.c
  *
  * The seed is the run. One to five of up to eight nodes are members at first. Operators ask any
  * node to add, drain, remove and replace nodes, to change weights, also while a job is under way,
@@ -401,9 +402,11 @@ static void form(struct world *w, struct buf *out)
     for (uint32_t i = 0; i < in.n_members; i++)
         members[i] = newcomer(w, i);
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
-    if (ring_form(&in, &arena, &ring) < 0)
+    if (w->healing.story)
+        healings_form(w, &ring, &arena);
+    else if (ring_form(&in, &arena, &ring) < 0)
         abort();
-    if (w->has_parts)
+    else if (w->has_parts)
         parts_form(w, &ring, &arena);
     balances_form(w, &ring);
     if (wire_ring_pack(&ring, out) < 0 || ring_new(&ring, NULL, NULL, &w->ring) < 0)
@@ -451,6 +454,7 @@ static void world_init(struct world *w, uint64_t seed, bool trace, struct totals
     draw_faults(w);
     stewards_init(w);
     balances_init(w);
+    healings_init(w, seed);
     buf_init(&ring);
     form(w, &ring);
     for (uint32_t i = 0; i < w->n; i++) {
@@ -662,8 +666,12 @@ static uint64_t run_seed(uint64_t seed, bool trace, void *ctx)
     uint64_t hash;
 
     world_init(&w, seed, trace, totals);
-    run(&w, FAULTS_MS, false);
-    check_liveness(&w);
+    if (w.healing.story) {
+        healings_tell(&w);
+    } else {
+        run(&w, FAULTS_MS, false);
+        check_liveness(&w);
+    }
     totals->n_seeds++;
     hash = w.hash;
     world_deinit(&w);
@@ -728,9 +736,12 @@ int main(int argc, char **argv)
 {
     struct totals totals = {.has_balance = argc > 1 && strcmp(argv[1], "--balance") == 0};
 
-    totals.has_parts = totals.has_balance || (argc > 1 && strcmp(argv[1], "--partitions") == 0);
+    totals.has_healing = argc > 1 && strcmp(argv[1], "--healing") == 0;
+    totals.has_parts = totals.has_balance || totals.has_healing ||
+                       (argc > 1 && strcmp(argv[1], "--partitions") == 0);
     if (!seeds_run(argc - totals.has_parts, argv + totals.has_parts, "jobs", run_seed, &totals))
         return 2;
     print_totals(&totals);
-    return totals.has_parts && totals.n_seeds >= COVERS_PARTS && !has_seen_all(&totals);
+    return totals.has_parts && !totals.has_healing && totals.n_seeds >= COVERS_PARTS &&
+           !has_seen_all(&totals);
 }

@@ -148,8 +148,18 @@ struct sim_balance {
     uint32_t driver; /* stands for the node and the life that wanted the last deed; 0: none has */
 };
 
+/* Of runs with --healing. Members and nodes have the same numbers there. */
+struct sim_healing {
+    const struct story *story;       /* NULL in other runs */
+    uint64_t out_from_us[NODES_MAX]; /* it may go out from then on */
+    uint32_t blind[NODES_MAX];       /* bits: the nodes that it wrongly sees down */
+    uint64_t ahead_ms;               /* of all wall clocks */
+    uint32_t full;                   /* 1 + the node whose disk is too full; 0: none */
+    uint64_t full_us;                /* since when */
+};
+
 struct totals {
-    bool has_parts, has_balance; /* all runs have */
+    bool has_parts, has_balance, has_healing; /* all runs have */
     uint64_t n_seeds, n_events, n_epochs, n_crashes, n_reads, n_anew;
     uint64_t n_plans, n_jobs, n_done, n_cancelled, n_replaced, n_steps[STEP_GROW + 1];
     uint64_t n_errors[64]; /* of orders */
@@ -184,6 +194,7 @@ struct world {
     uint32_t dropped_periods[DEMANDS_PERIODS]; /* by an operator; at their remainders */
     struct sim_key keys[STEWARDS_BUCKETS][STEWARDS_KEYS];
     struct sim_balance balance;
+    struct sim_healing healing;
     /* By whoever sees everything. */
     struct ring *ring; /* the newest that is decided */
     /* By node, as of the last ring with no job under way; 0: it was no member, or was to leave. */
@@ -294,6 +305,14 @@ void balances_check_ring(struct world *w, const struct ring *decided);
 void balances_await_rest(struct world *w);
 /* Only for those runs: an edit that turns it on or off. */
 struct wire_change balances_wish(struct world *w);
+
+/* ---- jobs_healing.c: stories of self-healing. All but the first are only for those runs. */
+void healings_init(struct world *w, uint64_t seed);
+void healings_form(struct world *w, struct wire_ring *ret, struct arena *arena);
+/* Lives until the next call. */
+struct steward_report healings_report(const struct world *w, const struct sim_node *n);
+void healings_check_ring(const struct world *w, const struct ring *decided);
+void healings_tell(struct world *w);
 
 /* ---- jobs_recover.c */
 void recover(struct world *w);

@@ -27,7 +27,7 @@ uint32_t plan_of(const struct wire_job *job)
 {
     uint32_t plan = 0;
 
-    if (slice_equal(job->text, slice_str("recover")))
+    if (job->text.len == 0 || job->text.data[0] != 'p') /* "recover", "heal" */
         return 0;
     for (size_t i = strlen("plan "); i < job->text.len; i++)
         plan = plan * 10 + job->text.data[i] - '0';
@@ -215,7 +215,10 @@ void check_decided(struct world *w, struct slice packed)
         if (!parts_check_row(w, next, p))
             check_entry(w, next, p);
     parts_check_undo(w, next);
-    stewards_check_ring(w, ring_wire(next));
+    if (w->healing.story)
+        healings_check_ring(w, next);
+    else
+        stewards_check_ring(w, ring_wire(next));
     demands_check_ring(w, ring_wire(next));
     balances_check_ring(w, next);
     check_targets(ring_wire(next));

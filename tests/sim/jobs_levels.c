@@ -32,7 +32,7 @@
 #define FIELD_BYTES 6u
 #define DECIDED_MAX (1u << 16)
 
-static uint32_t known = LEVEL_PARTITIONS;
+static uint32_t known = LEVEL_HEALING;
 
 /* In the place of proto/level.c. */
 uint32_t level_max(void)
@@ -42,7 +42,7 @@ uint32_t level_max(void)
 
 void run_as(const struct sim_node *n)
 {
-    known = n ? n->knows : LEVEL_PARTITIONS;
+    known = n ? n->knows : LEVEL_HEALING;
 }
 
 /* ---- fields that this program does not know ------------------------------------------------ */
@@ -278,7 +278,7 @@ void levels_crash(struct world *w, struct sim_node *n)
 void levels_start(struct world *w, struct sim_node *n)
 {
     if (w->has_parts)
-        n->knows = LEVEL_PARTITIONS;
+        n->knows = w->healing.story ? LEVEL_HEALING : LEVEL_PARTITIONS;
     else if (w->healed || n->is_outdated)
         n->knows = LEVEL_NEW;
     else if (n->life > 0 && chance(w, w->version_percent))

@@ -253,7 +253,9 @@ void node_look(struct world *w, struct sim_node *n)
     stewards_judge_clock(w, n);
     for (uint32_t i = 0; i < w->n; i++) {
         struct rebalancer_event event = {.type = REBALANCER_SEEN};
-        bool up = w->nodes[i].r && !is_cut(w, n->index, i), cut;
+        bool up =
+                 w->nodes[i].r && !is_cut(w, n->index, i) && !(w->healing.blind[n->index] >> i & 1),
+             cut;
 
         if (!w->healed && chance(w, 2))
             up = !up; /* a rumour */
@@ -435,8 +437,8 @@ static void recv_message(struct world *w, struct sim_node *n, const struct item 
     if (wire_peer_unpack(blob_slice(item->bytes), &arena, &msg) < 0)
         failed("a message cannot be unpacked");
     if (msg.type == PEER_DEMAND || msg.type == PEER_REPORT || msg.type == PEER_REPORT_REPLY ||
-        msg.type == PEER_MARK || msg.type == PEER_MARK_REPLY || msg.type == PEER_REACH ||
-        msg.type == PEER_REACH_REPLY) {
+        msg.type == PEER_MARK || msg.type == PEER_OVERDUE || msg.type == PEER_MARK_REPLY ||
+        msg.type == PEER_REACH || msg.type == PEER_REACH_REPLY) {
         struct rebalancer_event event = {.type = REBALANCER_MESSAGE};
 
         event.u.message.from = id_of((uint32_t)item->a);
@@ -511,7 +513,9 @@ void node_handle(struct world *w, struct sim_node *n, const struct item *item)
         break;
     case ITEM_SIZES:
         feed(w, n,
-             (struct rebalancer_event){.type = REBALANCER_SIZES, .u.sizes = stewards_report(w, n)});
+             (struct rebalancer_event){.type = REBALANCER_SIZES,
+                                       .u.sizes = w->healing.story ? healings_report(w, n)
+                                                                   : stewards_report(w, n)});
         break;
     case ITEM_ASKED:
         feed(w, n,

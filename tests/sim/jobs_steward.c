@@ -44,7 +44,7 @@ static uint64_t mono_ms(const struct world *w)
 uint64_t stewards_wall_ms(const struct world *w, const struct sim_node *n)
 {
     if (!w->round_ms)
-        return BEGIN_MS + w->now_us / 1000;
+        return BEGIN_MS + w->now_us / 1000 + w->healing.ahead_ms;
     return BEGIN_MS + mono_ms(w) +
            (n && !w->healed && (w->jumped >> n->index & 1) ? w->jump_ms : 0);
 }

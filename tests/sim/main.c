@@ -17,6 +17,7 @@
  *   --timelines                   with --feed or --queries: they advance while nodes are down
  *   --balance                     with any of these too: balances change primaries and move slots
  *   --skew                        alone: one balance must even out twelve nodes
+ *   --healing                     alone: two of five nodes die an hour apart
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -419,7 +420,7 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--timelines] [--balance] [--skew] [--cutover]\n",
+          "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n",
           stderr);
     return 2;
 }
@@ -457,6 +458,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.balance = true;
     if (strcmp(argv[0], "--skew") == 0)
         return r->options.skew = true;
+    if (strcmp(argv[0], "--healing") == 0)
+        return r->options.healing = true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -502,7 +505,8 @@ static bool is_skew_mixed(const struct report *r)
 {
     const struct sim_options *o = &r->options;
 
-    return o->skew && (mode_of(r) != MODE_PLAIN || o->partitions || o->feed || o->queries);
+    return (o->skew || o->healing) && (mode_of(r) != MODE_PLAIN || o->skew == o->healing ||
+                                       o->partitions || o->feed || o->queries);
 }
 
 int main(int argc, char **argv)

@@ -8,6 +8,7 @@ sim_sources = files('ambush.c', 'balance.c', 'check.c', 'client.c', 'copies.c', 
   'strong_commands.c',
   'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c',
   'feed.c', 'feed_check.c', 'feed_pause.c', 'feed_reader.c', 'rests.c', 'timelines.c',
+  'healing.c',
   'queries.c', 'queries_check.c', 'queries_draw.c', 'queries_end.c', 'queries_index.c',
   'queries_plan.c', 'queries_values.c')
 exe = executable('sim', sim_sources, dependencies: [core_dep, storage_dep, client_dep],
@@ -33,7 +34,7 @@ registers_link = custom_target(input: exe, kwargs: as_link)
 
 # What changes the cluster: registers and rebalancers. See jobs.c.
 exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_balance.c', 'jobs_check.c',
-  'jobs_levels.c',
+  'jobs_healing.c', 'jobs_levels.c',
   'jobs_node.c', 'jobs_parts.c', 'jobs_recover.c', 'jobs_steward.c',
   'jobs_demand.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
@@ -79,6 +80,7 @@ sim_runs = {
   'balance seeds': [[sim_command, '--balance'], '2', ['1..40']],
   'balance strong': [[sim_command, '--balance', '--strong', '--partitions'], '2', ['1..15']],
   'balance txn': [[sim_command, '--balance', '--txn'], '2', ['1..8']],
+  'healing': [[sim_command, '--healing'], '1', ['2..20']],
   'repeats itself': [[sim_command, '--twice'], '2001..2002', ['2003..2010']],
   'scans repeats itself': [[sim_command, '--twice', '--scans'], '2001', ['2002..2003']],
   'strong repeats itself': [[sim_command, '--twice', '--strong'], '2001', ['2002..2003']],
@@ -91,6 +93,7 @@ sim_runs = {
   'jobs': [jobs_link[0], '1..10', ['1..100']],
   'jobs with partitions': [[jobs_link[0], '--partitions'], '1..3', ['1..30']],
   'jobs with balance': [[jobs_link[0], '--balance'], '1..2', ['1..25']],
+  'jobs with healing': [[jobs_link[0], '--healing'], '1..13', ['14..260']],
   'jobs repeats itself': [[jobs_link[0], '--twice'], '1001..1005', []],
 }
 foreach name, run : sim_runs

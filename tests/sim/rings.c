@@ -101,7 +101,8 @@ void rings_init(struct world *w)
     struct wire_ring wire;
     struct arena arena;
 
-    if (w->moves && !w->options.skew && sim_chance(w, 300)) /* there are to be more */
+    if (w->moves && !w->options.skew && !w->options.healing &&
+        sim_chance(w, 300)) /* there are to be more */
         in.replicas = 1 + (uint32_t)sim_below(w, w->replicas);
     qsort(w->nodes, w->n_nodes, sizeof(w->nodes[0]), compare_nodes);
     for (uint32_t i = 0; i < w->n_nodes; i++) {
@@ -115,6 +116,7 @@ void rings_init(struct world *w)
     expiry_init(w, &wire, &arena);
     strong_add_bucket(w, &wire, &arena);
     balance_form(w, &wire);
+    healing_form(w, &wire);
     add_first(w, wire);
     arena_deinit(&arena);
 }

@@ -14,6 +14,7 @@
  *   queries  queries and indexes (queries.h)        rests    keys rest, and disks refuse them
  *   balance  balances by load, beside any mode or as a story on twelve nodes
  *   cutover  the strong bucket is switched to a copy, while nodes are cut off
+ *   healing  two of five nodes die, and the cluster heals itself
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -529,6 +530,7 @@ struct sim_options {
     bool timelines;  /* with either: they advance with a majority, and nodes stay down for long */
     bool balance;    /* balances by load change primaries and move slots */
     bool skew;       /* the run begins with the story of a skewed cluster */
+    bool healing;    /* the run is the story of two nodes that die */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
 };
 
@@ -972,6 +974,13 @@ void balance_choose(struct world *w);
 void balance_draw_cluster(struct world *w);
 void balance_form(const struct world *w, struct wire_ring *first);
 void balance_init(struct world *w);
+
+/* Only for runs with --healing: the whole run. */
+void healing_tell(struct world *w);
+/* These do nothing, and draw nothing, in other runs. They are in the order of a start. */
+void healing_choose(struct world *w);
+void healing_draw_cluster(struct world *w);
+void healing_form(const struct world *w, struct wire_ring *first);
 
 /* Draws whether keys rest and disks jam. Without this call they do not. */
 void rests_init(struct world *w);

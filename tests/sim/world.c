@@ -270,6 +270,7 @@ static void build(struct world *w)
     feed_choose(w);
     queries_choose(w);
     balance_choose(w);
+    healing_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
     w->replicas = sim_chance(w, 600) ? 3 : 1 + (uint32_t)sim_below(w, 5);
@@ -297,6 +298,7 @@ static void build(struct world *w)
     }
     strong_draw_cluster(w);
     balance_draw_cluster(w);
+    healing_draw_cluster(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_init(w, i);
     rings_init(w);
@@ -318,6 +320,8 @@ static void build(struct world *w)
         balance_tell_skew(w);
         return;
     }
+    if (w->options.healing)
+        return;
     client_init(w);
     if (w->moves)
         sim_push(w, SECOND, (struct item){.type = ITEM_DRIVE});
@@ -524,7 +528,10 @@ bool sim_run(const struct sim_options *options, struct stats *stats, uint64_t *r
     arena_init(&w->arena, 0);
     buf_init(&w->scratch);
     build(w);
-    run(w);
+    if (options->healing)
+        healing_tell(w);
+    else
+        run(w);
     ok = !w->failed;
     memcpy(why, w->why, sizeof(w->why));
     *ret_hash = w->hash;

@@ -77,8 +77,12 @@ void job_restore_weights(struct job_edit *e, const bool *up)
     const struct wire_job *job = job_of(e);
     uint32_t weight;
 
-    for (uint32_t i = 0; i < e->next.n_members; i++)
-        if (find_weight(job->weights, &e->members[i].id, &weight) && (up[i] || is_needed(e, i)))
-            *(e->members[i].standby ? &e->members[i].standby_weight : &e->members[i].weight) =
-                weight;
+    for (uint32_t i = 0; i < e->next.n_members; i++) {
+        if (!find_weight(job->weights, &e->members[i].id, &weight) || !(up[i] || is_needed(e, i)))
+            continue;
+        if (e->members[i].standby)
+            e->members[i].standby_weight = weight;
+        else
+            e->members[i].weight = weight;
+    }
 }
