@@ -11,6 +11,8 @@
  *
  *   C1  RESUMED is decided when a majority of the replicas has confirmed SWITCHED. With CLOSED the
  *       key has no replicas, and reads as absent at once. Then all members must have confirmed.
+ *       VOTERS is the same key from level 6 on: nobody must confirm, and its reader asks the voters,
+ *       nodes 1, 2 and 3 (open_quorum.pml). The first two have accepted SWITCHED.
  *   C2  A replica or leader that has SWITCHED refuses a sender with an older ring.
  *   C3  A node that takes SWITCHED fails the read that it coordinates or leads.
  *
@@ -43,7 +45,7 @@ byte front = NONE, asker, answers;
 bool is_late, has_result;
 bool is_front_stale, is_leader_stale;
 
-#if defined(BUG_NO_WAIT)
+#if defined(BUG_NO_WAIT) || defined(VOTERS)
 #define MAY_RESUME true
 #elif defined(BUG_MEMBERS)
 #define MAY_RESUME (confirmed & (confirmed - 1))
@@ -56,6 +58,11 @@ bool is_front_stale, is_leader_stale;
 #define SERVES(n) true
 #else
 #define SERVES(n) (ring[n] <= ring[asker])
+#endif
+#ifdef VOTERS
+#define ANSWERS(n) ((n) >= 1 && SERVES(n) && ((n) == 3 || ring[asker] >= SWITCHED))
+#else
+#define ANSWERS(n) ((n) <= 2 && SERVES(n))
 #endif
 #ifdef BUG_LEADS
 #define LEADS(n) true
@@ -72,7 +79,9 @@ bool is_front_stale, is_leader_stale;
 #else
 #define LEADER_ANSWERS (!is_leader_stale)
 #endif
-#ifdef CLOSED
+#if defined(VOTERS)
+#define HAS_READ HAS_MAJORITY(answers >> 1)
+#elif defined(CLOSED)
 #define HAS_READ true
 #else
 #define HAS_READ HAS_MAJORITY(answers)
@@ -99,8 +108,8 @@ active [4] proctype node() {
     :: d_step { front != NONE && asker == front && N != front && N <= 2 && LEADS(N) ->
         printf("node %d leads it\n", N);
         asker = N; answers = 0 }
-    :: d_step { front != NONE && N <= 2 && SERVES(N) ->
-        printf("replica %d answers\n", N);
+    :: d_step { front != NONE && ANSWERS(N) ->
+        printf("node %d answers\n", N);
         answers = answers | 1 << N }
     :: d_step { front != NONE && asker == N && HAS_READ && LEADER_ANSWERS -> has_result = true }
     :: d_step { front == N && has_result && FRONT_ANSWERS ->

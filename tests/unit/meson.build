@@ -151,6 +151,8 @@ unit_tests = {
     'indexer': rigs['index'],
     'indexer_outage': rigs['index'],
     'partition_state': rigs['cluster'],
+    'epoch_read': rigs['cluster'],
+    'drop_fence': rigs['job'],
     'split_requests': rigs['cluster'],
     'own_rings': rigs['cluster'],
     'report': rigs['cluster'],

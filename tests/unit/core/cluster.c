@@ -590,6 +590,7 @@ void cluster_publish(struct cluster *c, uint32_t node)
                                       node, 0, 1, &facts),
                      0);
     assert_int_equal(store_indexes_define(c->stores[node], ring_wire(c->ring)), 0);
+    c->voted_epochs[node] = ring_epoch(c->ring);
     e.u.ring.ring = c->ring;
     e.u.ring.facts = facts.list;
     e.u.ring.n_facts = facts.n;
@@ -678,6 +679,7 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .clock_trust_ms = c->options.clock_trust_ms,
                                    .outcome_ms = c->options.outcome_ms,
                                    .ops_max = c->options.ops_max,
+                                   .voted_epoch = &c->voted_epochs[node],
                                    .name = slice_str("n"),
                                    .software = slice_str("quoitd test")};
 

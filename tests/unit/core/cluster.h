@@ -75,7 +75,8 @@ struct cluster {
     struct worker *workers[CLUSTER_NODES];
     struct store *stores[CLUSTER_NODES];
     uint32_t boots[CLUSTER_NODES];
-    struct ring *ring; /* the next to be published */
+    _Atomic uint64_t voted_epochs[CLUSTER_NODES]; /* that of its last ring, unless a test sets it */
+    struct ring *ring;                            /* the next to be published */
     struct arena ring_arena, arena, hand_arena;
     uint64_t now_ms, wall_ms;
     int64_t ahead_ms[CLUSTER_NODES]; /* of a node's wall clock */

@@ -2,6 +2,7 @@
  * refused. */
 #include "tests/unit/core/register_rig.h"
 
+#include "proto/level.h"
 #include "server/core/register/register_recover.h"
 
 /* ---- voters -------------------------------------------------------------------------------- */
@@ -201,6 +202,67 @@ static void nothing_follows_what_is_not_decided(void **state)
     rig_deinit(&rig);
 }
 
+/* Voter 2 alone accepts epoch 2. Then its proposer and voter 1 die. */
+static void leave_undecided(struct rig *rig, uint32_t level)
+{
+    struct wire_ring ring;
+    struct arena arena;
+    struct buf first = {0};
+
+    rig_init(rig, 3);
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    assert_int_equal(wire_ring_unpack(buf_slice(&rig->nodes[1].ring), &arena, &ring), 0);
+    ring.level = level;
+    assert_int_equal(wire_ring_pack(&ring, &first), 0);
+    for (uint32_t n = 1; n <= N; n++) {
+        keep(&rig->nodes[n].ring, buf_slice(&first));
+        restart(rig, n);
+        rig->nodes[n].held = true;
+    }
+    change(rig, 7, 1);
+    run(rig);
+    for (uint32_t n = 1; n <= 3; n++)
+        synced(rig, n);
+    run(rig);
+    synced(rig, 2);
+    crash(rig, 7);
+    crash(rig, 1);
+    restart(rig, 3);
+    rig->nodes[2].held = rig->nodes[3].held = false;
+    buf_deinit(&first);
+    arena_deinit(&arena);
+}
+
+static void from_level_6_on_a_voter_finishes_the_ring_that_it_has_accepted(void **state)
+{
+    struct rig rig;
+
+    for (uint32_t level = LEVEL_PARTITIONS; level <= LEVEL_DROP_FENCE; level++) {
+        leave_undecided(&rig, level);
+        assert_int_equal(register_voted_epoch(rig.nodes[2].r), 2);
+        assert_int_equal(register_voted_epoch(rig.nodes[3].r), 1);
+        pass(&rig, REGISTER_FINISH_MS / 2);
+        assert_true(rig.nodes[2].published < 2);
+        pass(&rig, 2 * REGISTER_FINISH_MS);
+        assert_int_equal(rig.nodes[2].published == 2, level == LEVEL_DROP_FENCE);
+        assert_int_equal(rig.nodes[2].outcome, NONE_SEEN);
+        rig_deinit(&rig);
+    }
+}
+
+static void a_voter_that_finishes_a_ring_is_not_busy_for_its_callers(void **state)
+{
+    struct rig rig;
+
+    leave_undecided(&rig, LEVEL_DROP_FENCE);
+    crash(&rig, 3);
+    pass(&rig, 2 * REGISTER_FINISH_MS + 100);
+    start(&rig, 3);
+    read_ring(&rig, 2);
+    ASSERT_OUTCOME(2, REGISTER_DECIDED, 2);
+    rig_deinit(&rig);
+}
+
 static void voters_change_while_others_change_the_ring(void **state)
 {
     static const char *const steps[] = {"1234", "234", "2345", "345", "3456", "456", "4567", "45"};
@@ -316,6 +378,8 @@ int main(void)
         cmocka_unit_test(whoever_has_old_voters_asks_the_new_ones),
         cmocka_unit_test(who_finishes_a_change_of_voters_needs_both_majorities),
         cmocka_unit_test(nothing_follows_what_is_not_decided),
+        cmocka_unit_test(from_level_6_on_a_voter_finishes_the_ring_that_it_has_accepted),
+        cmocka_unit_test(a_voter_that_finishes_a_ring_is_not_busy_for_its_callers),
         cmocka_unit_test(voters_change_while_others_change_the_ring),
         cmocka_unit_test(what_was_recovered_accepts_nothing_from_before),
         cmocka_unit_test(rings_that_must_not_follow_are_refused),
