@@ -20,6 +20,8 @@ struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
     if (w->scans)
         return scans_key(w, key);
+    if (w->options.week)
+        return week_key(w, key, text);
     if (w->options.skew)
         return balance_key(w, key, text);
     if (strong_has(w, key))
@@ -38,6 +40,8 @@ int client_key_index(const struct world *w, const struct key *key)
 
     if (w->scans)
         return scans_key_index(w, key);
+    if (w->options.week)
+        return week_key_index(w, key);
     if (w->options.skew)
         return balance_key_index(w, key);
     if (w->strong && strong_key_index(w, key) >= 0)
@@ -196,7 +200,10 @@ enum wire_level client_draw_level(struct world *w)
 {
     uint64_t r = sim_below(w, 100);
 
-    return r < 55 ? LEVEL_QUORUM : r < 75 ? LEVEL_ALL : r < 90 ? LEVEL_ONE : LEVEL_DEFAULT;
+    return majority_level(w, r < 55   ? LEVEL_QUORUM
+                             : r < 75 ? LEVEL_ALL
+                             : r < 90 ? LEVEL_ONE
+                                      : LEVEL_DEFAULT);
 }
 
 static enum wire_op draw_op(struct world *w)

@@ -35,6 +35,8 @@ uint32_t expiry_bucket(const struct world *w, uint32_t key)
                                        BUCKET_DEFAULT};
     uint32_t bucket = w->options.expiry ? buckets[key % 4] : BUCKET_DEFAULT;
 
+    if (w->options.week)
+        return parts_bucket(w, SIM_BUCKET_PLAIN);
     if (w->scans)
         return scans_key(w, key).bucket;
     if (strong_has(w, key))

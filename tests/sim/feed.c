@@ -106,6 +106,8 @@ void feed_init(struct world *w)
     if (!f)
         return;
     f->keep_ms = sim_chance(w, 300) ? FEED_LONG_MS : 2000 + sim_below(w, 6000);
+    if (w->options.week)
+        f->keep_ms = FEED_WEEK_MS;
     f->journal_bytes =
         sim_chance(w, 500) ? 4 * LIMIT_KEY_BYTES + (uint32_t)sim_below(w, 400) : 1u << 16;
     sim_trace(w, "feeds keep %llu ms", (unsigned long long)f->keep_ms);

@@ -19,6 +19,8 @@
 #define FEED_STEADY 3u
 /* A keep time that no run outlasts. */
 #define FEED_LONG_MS 3600000u
+/* That of --week: two days, so that tokens which stand still would become too old. */
+#define FEED_WEEK_MS 172800000u
 /* Time for two steps of the kept floor. Each may wait for the next round of an idle partition. */
 #define FEED_STEPS_MS(keep_ms) ((keep_ms)*5 / 2)
 
@@ -69,6 +71,7 @@ struct reader {
     uint64_t wake_us, busy_us, stop_us, start_us; /* of the next step, event, stop and watch */
     uint64_t nap_us;                              /* it does nothing until this time */
     bool is_open, is_ready;
+    uint64_t n_changes;   /* events that it has taken, but for READY */
     enum cover refusal;   /* the kind of the last TOO_OLD */
     uint64_t began_us;    /* when the copy began, if with no records */
     struct moment opened; /* when the present watch began */

@@ -317,6 +317,7 @@ static bool take_next(struct world *w, struct reader *r)
     } else if (step == WATCHER_EVENT && event.kind == QUOIT_EVENT_READY) {
         note_ready(w, r);
     } else if (step == WATCHER_EVENT) {
+        r->n_changes++;
         feed_take(w, r, &event);
     }
     if (step != WATCHER_EVENT)

@@ -18,6 +18,8 @@
  *   --balance                     with any of these too: balances change primaries and move slots
  *   --skew                        alone: one balance must even out twelve nodes
  *   --healing                     alone: two of five nodes die an hour apart
+ *   --majority                    as --partitions, at level 6: drops and opens wait for majorities
+ *   --week                        alone: one node is dead for a week, while periods open and drop
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
  *   --first                       stop at the first failure
@@ -184,6 +186,7 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "stories of a write that is never chosen",
                                                     "primaries changed by a balance",
                                                     "moves of a balance",
+                                                    "drops that did not wait for all",
                                                     "cutovers that did not wait for all",
                                                     "quorum watermarks from journals",
                                                     "pages that start from such a watermark",
@@ -284,6 +287,7 @@ static void run_minutes(struct report *r, double minutes)
 #define COVERS_QUERIES 8
 #define COVERS_BALANCE 8
 #define COVERS_CUTOVER 8
+#define COVERS_MAJORITY 20
 
 enum mode {
     MODE_PLAIN,
@@ -349,6 +353,8 @@ static int count_unseen(const struct report *r)
             zeros += is_of_timelines(i) && covers[i] == 0;
         return r->n_seeds >= COVERS_FEED && !r->is_fresh ? zeros : 0;
     }
+    if (r->options.majority)
+        return r->n_seeds >= COVERS_MAJORITY && !covers[COVER_DROP_EARLY];
     if (r->options.cutover)
         return r->n_seeds >= COVERS_CUTOVER && !covers[COVER_CUTOVER_EARLY];
     if (r->options.balance)
@@ -390,7 +396,8 @@ static int summary(const struct report *r)
         if (!text || !text[0] || mode_of_cover(i) > mode_of(r) ||
             (is_of_partitions(i) && !r->options.partitions) ||
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
-            (i >= COVER_BALANCE_PRIMARY && i < COVER_CUTOVER_EARLY && !r->options.balance) ||
+            (i >= COVER_BALANCE_PRIMARY && i < COVER_DROP_EARLY && !r->options.balance) ||
+            (i == COVER_DROP_EARLY && !r->options.majority) ||
             (i == COVER_CUTOVER_EARLY && !r->options.cutover) ||
             (is_of_timelines(i) && !(r->options.timelines && r->options.feed)) ||
             (mode_of_cover(i) == MODE_COPIES && !r->options.copies) ||
@@ -420,7 +427,8 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n",
+          "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
+          "           [--majority] [--week]\n",
           stderr);
     return 2;
 }
@@ -460,6 +468,11 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.skew = true;
     if (strcmp(argv[0], "--healing") == 0)
         return r->options.healing = true;
+    if (strcmp(argv[0], "--majority") == 0)
+        return r->options.majority = r->options.partitions = true;
+    if (strcmp(argv[0], "--week") == 0)
+        return r->options.week = r->options.majority = r->options.partitions = r->options.feed =
+                   true;
     if (strcmp(argv[0], "--twice") == 0)
         return r->twice = true;
     if (strcmp(argv[0], "--quiet") == 0)
@@ -501,10 +514,12 @@ static int run_choice(struct report *r, const char *option, const char *value)
     return usage();
 }
 
-static bool is_skew_mixed(const struct report *r)
+static bool is_story_mixed(const struct report *r)
 {
     const struct sim_options *o = &r->options;
 
+    if (o->week)
+        return mode_of(r) != MODE_PLAIN || o->queries || o->balance || o->skew || o->healing;
     return (o->skew || o->healing) && (mode_of(r) != MODE_PLAIN || o->skew == o->healing ||
                                        o->partitions || o->feed || o->queries);
 }
@@ -531,7 +546,7 @@ int main(int argc, char **argv)
         }
         i += taken;
     }
-    if (!option || (r.options.scans && r.options.strong) || is_skew_mixed(&r) ||
+    if (!option || (r.options.scans && r.options.strong) || is_story_mixed(&r) ||
         (r.options.timelines && !r.options.feed && !r.options.queries) ||
         (r.options.cutover && (r.options.feed || r.options.queries)))
         return usage();

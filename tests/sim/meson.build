@@ -1,6 +1,6 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'balance.c', 'check.c', 'client.c', 'copies.c', 'disk.c',
-  'cutover.c', 'expiry.c', 'fault.c',
+  'cutover.c', 'expiry.c', 'fault.c', 'majority.c', 'week.c',
   'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
@@ -60,6 +60,12 @@ sim_runs = {
   'partitions scans seeds': [[sim_command, '--partitions', '--scans'], '1..2', ['1..60']],
   'partitions strong seeds': [[sim_command, '--partitions', '--strong'], '1..2', ['1..15']],
   'partitions copies seeds': [[sim_command, '--partitions', '--copies'], '1..2', ['1..5']],
+  'majority seeds': [[sim_command, '--majority'], '1..2', ['1..40']],
+  'majority scans': [[sim_command, '--majority', '--scans'], '1', ['1..20']],
+  'majority strong': [[sim_command, '--majority', '--strong'], '1..2', ['1..20']],
+  'majority txn': [[sim_command, '--majority', '--txn'], '1', ['1..10']],
+  'majority queries': [[sim_command, '--majority', '--queries'], '2', ['1..6']],
+  'majority cutover': [[sim_command, '--majority', '--cutover'], '1', ['1..15']],
   'cutover seeds': [[sim_command, '--cutover'], '1..3', ['1..40']],
   'cutover txn partitions': [[sim_command, '--cutover', '--txn', '--partitions'], '1', ['1..15']],
   'feed partitions': [[sim_command, '--feed', '--partitions'], '3', ['1..12']],
@@ -104,6 +110,10 @@ foreach name, run : sim_runs
 endforeach
 test('sim kept seeds', env_exe, args: [sim_command, '--file', files('kept_seeds.txt')],
   suite: 'sim', kwargs: sim_test)
+foreach seed : sim_plain ? ['3', '4', '5'] : []
+  test('sim a week with a dead node ' + seed, env_exe,
+    args: [sim_command, '--week', '--seed', seed], suite: ['sim', 'long'], kwargs: sim_test)
+endforeach
 test('sim gossip', env_exe, args: [gossip_link[0], '--check'], suite: ['sim', 'long'],
   kwargs: sim_test)
 test('sim many partitions stay quiet', env_exe, suite: 'sim', kwargs: sim_test,

@@ -57,6 +57,7 @@ static void reply(struct world *w, struct node *n, uint32_t worker, const struct
 
     feed_pause_check_reply(w, n, item.a, &e->u.reply.response);
     cutover_check_reply(w, n, item.a, &e->u.reply.response);
+    majority_check_reply(w, n, worker, item.a, &e->u.reply.response);
     if (w->history.calls[item.a].reader)
         feed_check_reply(w, n, worker, item.a, &e->u.reply.response);
     else if (!w->history.calls[item.a].querier)
@@ -264,6 +265,7 @@ void node_publish(struct world *w, struct node *n, uint32_t ring)
     if (n->boot > 0 && !members_has(w, n->ring, n))
         return; /* nobody talks to it any more */
     n->ring = ring > n->ring ? ring : n->ring;
+    majority_raise_vote(n, w->rings[n->ring]);
     if (!members_has(w, n->ring, n)) {
         if (n->alive) {
             sim_trace(w, "%s is no member any more", n->name);
@@ -502,6 +504,7 @@ void node_start(struct world *w, struct node *n)
                                    .name = slice_str(n->name),
                                    .software = slice_str("sim"),
                                    .ops_max = 256,
+                                   .voted_epoch = &n->voted_epoch,
                                    .compare_ms =
                                        w->compare_ms || !w->moves ? w->compare_ms : HARDLY_EVER_MS,
                                    .purge_age_ms = w->purge_age_ms,

@@ -12,6 +12,7 @@ void parts_choose(struct world *w)
     if (!w->options.partitions)
         return;
     w->options.moves |= w->options.seed % 5 != 0;
+    w->options.timelines |= w->options.majority && (w->options.feed || w->options.queries);
     w->parts = calloc(1, sizeof(*w->parts));
     if (!w->parts)
         abort();
@@ -71,6 +72,8 @@ void parts_init(struct world *w)
             note_row(w, key);
     }
     all->n_homes = w->n_keys;
+    if (w->options.week) /* its steward is the real one, and it has no operator */
+        return;
     all->pause_us = (sim_chance(w, 500) ? 1 : 4) * SECOND;
     all->dropping = w->is_calm || sim_chance(w, 250) ? 0 : 100 + (uint32_t)sim_below(w, 400);
     all->leaves_closed = sim_chance(w, 400);
@@ -245,6 +248,7 @@ void parts_decided(struct world *w)
     parts_count_cuts(w);
     for (uint32_t key = 0; key < w->n_keys; key++)
         follow(w, key);
+    majority_decided(w);
 }
 
 bool parts_have_room(const struct world *w, const struct wire_member *members, size_t n)

@@ -3,6 +3,7 @@
  *
  *   parts         where each key lies              parts_check  what must hold
  *   parts_orders  an operator's orders             parts_slots  the same of born slots
+ *   majority      drops and opens at level 6
  *   parts_cuts    a steward's splits and merges    edits        draws buckets and orders
  *
  * A key's *era* counts its drops and opens. It is odd from the ring that drops the key until the
@@ -29,6 +30,8 @@ struct home {
     uint32_t n_tokens;
     uint64_t tokens[PARTS_AREAS_MAX]; /* one for each even era; the last is its token */
     uint32_t holders;                 /* a bit for each node that may store it */
+    uint32_t drop_ring;               /* of its drop, while that is pending at level 6; else 0 */
+    uint32_t probed_era;              /* see majority_probe */
     struct purge_floor closed; /* the highest that a worker has had before a ring, or a crash */
     uint32_t partitions[SIM_RINGS_MAX]; /* by ring; RING_CLOSED: none */
 };
@@ -73,6 +76,15 @@ void parts_cuts_init(struct world *w);
 void parts_lurk_for_fill(struct world *w, const struct node *n, uint32_t key);
 /* Counts what the newest ring has split and merged. */
 void parts_count_cuts(struct world *w);
+
+/* ---- majority.c ---- */
+
+/* The newest ring has just been decided, and the homes have followed it. */
+void majority_decided(struct world *w);
+/* Ends the drops that parts.reached confirms. */
+void majority_end_drops(struct world *w);
+/* Reads each key that was just dropped or opened through every node. */
+void majority_probe(struct world *w);
 
 /* ---- parts_check.c ---- */
 

@@ -2,8 +2,8 @@
  * the run's mode. See parts.h.
  *
  *   area       a key is never given an area that it has had, and keeps its area until it is dropped
- *   waits      no disk is given a record of a row that waits, and the wait ends only when all
- *              workers of all members have the row
+ *   waits      no disk is given a record of a row that waits, and at level 5 the wait ends only
+ *              when all workers of all members have the row (majority.c has level 6)
  *   dropped    a put is stored in one area at most. No call that begins after an open is shown a
  *              value from before the drop. Once all is healed, a closed interval reads as empty
  *              and refuses puts
@@ -57,6 +57,8 @@ static void check_area(struct world *w, uint32_t key)
     for (uint32_t i = 0; i < home->n_tokens; i++)
         if (order_area(home->tokens[i]) == order_area(place.token))
             sim_fail(w, "key %u is opened in an area that it has had", key);
+    if (majority_is_on(w))
+        return;
     for (uint32_t i = 0; i < w->n_nodes && !ring_row(rings_newest(w), place.partition)->waits_for;
          i++)
         if (members_has(w, w->n_rings - 1, &w->nodes[i]) && w->nodes[i].boot > 0 &&

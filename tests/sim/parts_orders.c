@@ -4,8 +4,8 @@
  * are up, so an interval is also opened while some are away. Of a plan's steps the job gets the
  * first of each row; the driver (rings.c) then moves what still lies against the tags.
  *
- * For the wait of an open, the workers of each member are asked for their ring and their times,
- * late and at any moment. The messages of that wait are in the simulator of jobs.
+ * For the wait of an open or a drop, the workers of each member are asked for their ring and their
+ * times, late and at any moment. The messages of that wait are in the simulator of jobs.
  */
 #include "tests/sim/parts.h"
 
@@ -43,12 +43,30 @@ static void crowd(struct world *w, struct wire_ring *ring, struct wire_row *rows
     ring->rows = rows;
 }
 
+static void create_buckets(struct world *w, struct wire_ring *ring, struct arena *arena)
+{
+    struct wire_bucket_request shared = {
+        .order = BUCKET_CREATE, .bucket = {.name = slice_str("sessions"), .kind = BUCKET_STRONG}};
+
+    create(w, ring, arena, SIM_BUCKET_PLAIN, (struct bucket){.name = slice_str("plain")});
+    create(
+        w, ring, arena, SIM_BUCKET_DOOMED,
+        (struct bucket){.name = slice_str("doomed"), .kind = w->txn ? BUCKET_STRONG : BUCKET_LWW});
+    if (w->txn && buckets_change(ring, &shared, arena, &w->parts->buckets[SIM_BUCKET_SESSIONS]) < 0)
+        abort();
+    if (w->options.expiry && !w->txn)
+        create(w, ring, arena, SIM_BUCKET_SESSIONS,
+               (struct bucket){.name = slice_str("sessions"), .ttl_ms = SIM_SESSION_TTL_MS});
+    if (w->strong)
+        create(w, ring, arena, SIM_BUCKET_STRONG,
+               (struct bucket){
+                   .name = slice_str("strong"), .kind = BUCKET_STRONG, .ttl_ms = strong_ttl_ms(w)});
+}
+
 void parts_create(struct world *w)
 {
     struct wire_member members[SIM_NODES_MAX];
     struct wire_row rows[SIM_ROWS_MAX];
-    struct wire_bucket_request shared = {
-        .order = BUCKET_CREATE, .bucket = {.name = slice_str("sessions"), .kind = BUCKET_STRONG}};
     struct ring *first = w->rings[0];
     struct wire_ring ring = *ring_wire(first);
     struct arena arena;
@@ -62,20 +80,10 @@ void parts_create(struct world *w)
     }
     ring.members = members;
     ring.level = LEVEL_PARTITIONS;
-    create(w, &ring, &arena, SIM_BUCKET_PLAIN, (struct bucket){.name = slice_str("plain")});
-    create(
-        w, &ring, &arena, SIM_BUCKET_DOOMED,
-        (struct bucket){.name = slice_str("doomed"), .kind = w->txn ? BUCKET_STRONG : BUCKET_LWW});
-    if (w->txn &&
-        buckets_change(&ring, &shared, &arena, &w->parts->buckets[SIM_BUCKET_SESSIONS]) < 0)
-        abort();
-    if (w->options.expiry && !w->txn)
-        create(w, &ring, &arena, SIM_BUCKET_SESSIONS,
-               (struct bucket){.name = slice_str("sessions"), .ttl_ms = SIM_SESSION_TTL_MS});
-    if (w->strong)
-        create(w, &ring, &arena, SIM_BUCKET_STRONG,
-               (struct bucket){
-                   .name = slice_str("strong"), .kind = BUCKET_STRONG, .ttl_ms = strong_ttl_ms(w)});
+    if (w->options.week)
+        w->parts->buckets[SIM_BUCKET_PLAIN] = week_create(w, &ring, &arena);
+    else
+        create_buckets(w, &ring, &arena);
     if (sim_chance(w, 600))
         crowd(w, &ring, rows);
     if (ring_new(&ring, members_intern, w, &w->rings[0]) < 0)
@@ -236,6 +244,7 @@ void parts_act(struct world *w)
     }
     if (rings_have_room(w) && !w->lurks)
         give_order(w);
+    majority_probe(w);
     sim_push(w, w->now_us + 10 * MS + sim_below(w, w->parts->pause_us),
              (struct item){.type = ITEM_OPERATOR});
 }
@@ -275,7 +284,9 @@ void parts_reach(struct world *w)
     uint64_t awaited = partitions_awaited(ring_wire(ring));
     struct wire_reached all = {.epoch = UINT64_MAX};
 
-    sim_push(w, w->now_us + 10 * MS + sim_delay(w, 500 * MS), (struct item){.type = ITEM_REACH});
+    if (awaited || !w->options.week) /* there the steward begins it */
+        sim_push(w, w->now_us + 10 * MS + sim_delay(w, 500 * MS),
+                 (struct item){.type = ITEM_REACH});
     for (uint32_t m = 0; awaited && m < ring_wire(ring)->n_members; m++) {
         const struct node *n = &w->nodes[ring_member_node(ring, m)];
         struct wire_reached *told = &w->parts->reached[n->index];
@@ -286,7 +297,9 @@ void parts_reach(struct world *w)
                                     .hlc = max_u64(all.hlc, told->hlc),
                                     .high = max_u64(all.high, told->high)};
     }
-    if (awaited && all.epoch >= awaited)
+    if (awaited && majority_is_on(w))
+        majority_end_drops(w);
+    else if (awaited && all.epoch >= awaited)
         end_wait(w, &all);
 }
 

@@ -264,7 +264,7 @@ void scans_delete_late(struct world *w, uint32_t key)
                         .partition = scans_partition(w, key),
                         .stamp = stamp ? stamp : w->history.floor[key].hlc - 1};
 
-    call.level = sim_chance(w, 300) ? LEVEL_ONE : client_draw_level(w);
+    call.level = sim_chance(w, 300) ? majority_level(w, LEVEL_ONE) : client_draw_level(w);
     call.node = (uint32_t)sim_below(w, w->n_nodes);
     client_draw_deadline(w, &call);
     w->stats.covers[COVER_LATE]++;

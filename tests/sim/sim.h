@@ -15,6 +15,7 @@
  *   balance  balances by load, beside any mode or as a story on twelve nodes
  *   cutover  the strong bucket is switched to a copy, while nodes are cut off
  *   healing  two of five nodes die, and the cluster heals itself
+ *   majority drops and opens at level 6             week     one node is dead for seven days
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -249,6 +250,7 @@ enum cover {
     COVER_STORY_UNCHOSEN,
     COVER_BALANCE_PRIMARY, /* these two only in runs with --balance */
     COVER_BALANCE_MOVE,
+    COVER_DROP_EARLY,       /* only in runs with --majority */
     COVER_CUTOVER_EARLY,    /* only in runs with --cutover */
     COVER_TIMELINE_ADVANCE, /* these four only in runs with --timelines and --feed */
     COVER_TIMELINE_USED,
@@ -384,8 +386,9 @@ struct node {
         bool is_agreed[SIM_WORKERS_MAX];
         int64_t error_ms[SIM_WORKERS_MAX]; /* of the time that a worker was last told to be right */
     } verdicts;
-    uint32_t ring; /* newest known: index in world.rings */
-    struct stage { /* of the slots that it fills, as last seen */
+    uint32_t ring;                /* newest known: index in world.rings */
+    _Atomic uint64_t voted_epoch; /* as in worker_config */
+    struct stage {                /* of the slots that it fills, as last seen */
         uint64_t incarnation;
         uint8_t stage;
     } stages[SIM_WORKERS_MAX][SIM_ROWS_MAX];
@@ -532,6 +535,8 @@ struct sim_options {
     bool skew;       /* the run begins with the story of a skewed cluster */
     bool healing;    /* the run is the story of two nodes that die */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
+    bool majority;   /* as partitions, at level 6 */
+    bool week;       /* as majority and feed: the story of a node that is dead for a week */
 };
 
 /* See rests.c. */
@@ -895,6 +900,27 @@ void cutover_check_reply(struct world *w, const struct node *n, uint64_t id,
                          const struct wire_response *res);
 /* When all is healed: waits until the bucket is back in its place. */
 void cutover_finish(struct world *w);
+
+/* majority.c. These do nothing, and draw nothing, below level 6 or without partitions. */
+void majority_init(struct world *w);
+bool majority_is_on(const struct world *w);
+/* The level that a client uses in place of this one. */
+enum wire_level majority_level(const struct world *w, enum wire_level level);
+/* The node has accepted this ring, or knows it to be decided. */
+void majority_raise_vote(struct node *n, const struct ring *ring);
+/* A worker is about to answer. */
+void majority_check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_t id,
+                          const struct wire_response *res);
+
+/* week.c. The first three do nothing in other runs. */
+void week_choose(struct world *w);
+void week_draw_cluster(struct world *w);
+bool week_withholds_ring(const struct world *w, const struct node *n);
+/* Adds the time bucket to the first ring, and returns its id. */
+uint32_t week_create(struct world *w, struct wire_ring *first, struct arena *arena);
+struct key week_key(const struct world *w, uint32_t key, char text[16]);
+int week_key_index(const struct world *w, const struct key *key);
+void week_run(struct world *w);
 
 /* Only for runs with --partitions. */
 uint32_t parts_partition(const struct world *w, uint32_t key);

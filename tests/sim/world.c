@@ -134,7 +134,7 @@ static void dispatch_world(struct world *w, struct item *item)
         client_act(w, (uint32_t)item->a);
         return;
     case ITEM_PUBLISH:
-        if (!cutover_delays_ring(w, item))
+        if (!cutover_delays_ring(w, item) && !week_withholds_ring(w, &w->nodes[item->node]))
             node_publish(w, &w->nodes[item->node], (uint32_t)item->a);
         return;
     case ITEM_DRIVE:
@@ -270,6 +270,7 @@ static void build(struct world *w)
     feed_choose(w);
     queries_choose(w);
     balance_choose(w);
+    week_choose(w);
     healing_choose(w);
     fault_draw(w);
     w->n_nodes = w->options.n_nodes ? w->options.n_nodes : 1 + (uint32_t)sim_below(w, 6);
@@ -298,6 +299,7 @@ static void build(struct world *w)
     }
     strong_draw_cluster(w);
     balance_draw_cluster(w);
+    week_draw_cluster(w);
     healing_draw_cluster(w);
     for (uint32_t i = 0; i < w->n_nodes; i++)
         node_init(w, i);
@@ -309,6 +311,7 @@ static void build(struct world *w)
     queries_init(w);
     timelines_init(w);
     cutover_init(w);
+    majority_init(w);
     parts_init(w);
     balance_init(w);
     fault_init(w);
@@ -320,7 +323,7 @@ static void build(struct world *w)
         balance_tell_skew(w);
         return;
     }
-    if (w->options.healing)
+    if (w->options.healing || w->options.week)
         return;
     client_init(w);
     if (w->moves)
@@ -530,6 +533,8 @@ bool sim_run(const struct sim_options *options, struct stats *stats, uint64_t *r
     build(w);
     if (options->healing)
         healing_tell(w);
+    else if (options->week)
+        week_run(w);
     else
         run(w);
     ok = !w->failed;
