@@ -93,6 +93,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'partitions': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'indexes': [4, [quoitd, quoit_exe, meson.project_source_root(), programs['library_indexes']]],
     'late_writes': [1, [quoitd, quoit_exe]],
+    'open_quorum': [1, [quoitd, quoit_exe]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # TSan and libfaketime do not go together.
@@ -155,7 +156,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
-    'dead_node', 'late_writes',
+    'dead_node', 'late_writes', 'open_quorum',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',

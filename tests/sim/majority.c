@@ -1,5 +1,5 @@
 /* majority: `sim --majority`, which is --partitions at level 6. Drops and opens wait only for
- * majorities (server/core/ring/drop_fence.h), so keys begin anew while nodes still have older rings.
+ * majorities (server/core/ring/drop_fence.h), so keys begin anew while nodes have older rings.
  *
  * Each ring is accepted by a bare majority of the old and of the new voters. The others hear of it
  * when it reaches them. These rules hold in every run that has partitions and that level:

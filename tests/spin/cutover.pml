@@ -11,8 +11,8 @@
  *
  *   C1  RESUMED is decided when a majority of the replicas has confirmed SWITCHED. With CLOSED the
  *       key has no replicas, and reads as absent at once. Then all members must have confirmed.
- *       VOTERS is the same key from level 6 on: nobody must confirm, and its reader asks the voters,
- *       nodes 1, 2 and 3 (open_quorum.pml). The first two have accepted SWITCHED.
+ *       VOTERS is the same key from level 6 on: nobody must confirm, and its reader asks the
+ *       voters, nodes 1, 2 and 3 (open_quorum.pml). The first two have accepted SWITCHED.
  *   C2  A replica or leader that has SWITCHED refuses a sender with an older ring.
  *   C3  A node that takes SWITCHED fails the read that it coordinates or leads.
  *

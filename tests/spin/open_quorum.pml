@@ -7,8 +7,8 @@
  *
  *   OLD       the key is stored on nodes 0, 1 and 2
  *   DROPPING  the drop is decided. Nodes with this ring serve nothing, and confirm it
- *   CLOSED    a majority of the old replicas has confirmed. The key reads as absent, once a majority
- *             of the voters has reported no later epoch
+ *   CLOSED    a majority of the old replicas has confirmed. The key reads as absent, once a
+ *             majority of the voters has reported no later epoch
  *   OPEN      it is stored on nodes 1, 3 and 4, which accept writes at once
  *
  * The voters are nodes 2, 3 and 4, so two old replicas can be cut off from them. Only OPEN is

@@ -351,7 +351,7 @@ const struct verb verb_admin_partitions = {
              "  drop   permanently deletes the records in KEYS and closes that key range:\n"
              "         reads find nothing, and puts are refused\n"
              "  open   creates partitions for closed keys, and waits until they accept\n"
-             "         writes. All nodes must be up\n"
+             "         writes. Below level 6, all nodes must be up\n"
              "Each change shows a plan and asks for confirmation. Reads and writes continue.\n\n"
              "KEYS is the start of the keys in a range bucket, a key prefix (up to the first\n"
              "':') in a list bucket, and a period in a time bucket, where 2026-11 means every\n"

@@ -83,8 +83,8 @@ int partitions_merge(struct partitions_edit *e);
 
 /* The highest epoch that a row or a drop waits for; 0: none waits. */
 uint64_t partitions_awaited(const struct wire_ring *ring);
-/* At level 5: ends the wait of the rows that wait for all->epoch or an earlier one. `all` holds the lowest
- * epoch and the highest times that the members have reported. */
+/* At level 5: ends the wait of the rows that wait for all->epoch or an earlier one. `all` holds the
+ * lowest epoch and the highest times that the members have reported. */
 int partitions_end_wait(struct partitions_edit *e, const struct wire_reached *all);
 
 /* Writes a sentence on what the operator risks with the partitions of the interval, or nothing. */

@@ -152,7 +152,8 @@ struct rebalancer_effect {
                                             -ERR_NO_QUORUM (nothing was changed),
                                             -ERR_UNKNOWN_OUTCOME, -ERR_OVERLOADED (another order
                                             is under way), -ERR_LEVEL (lower than the ring's, or
-                                            higher than this program knows), or as buckets_judge and
+                                            higher than this program knows), -ERR_NOT_YET (the name
+                                            is still being dropped), or as buckets_judge and
                                             access_change */
     const char *why;           /* DONE: a sentence, or NULL; lives until the next step */
     uint32_t job;              /* DONE: number of the job; 0: none was needed */

@@ -348,8 +348,8 @@ void open_recv(struct rebalancer *r, const struct wire_id *from, uint64_t epoch)
 void open_recv_reply(struct rebalancer *r, const struct wire_id *from,
                      const struct wire_reached *reached);
 void open_workers(struct rebalancer *r, const struct wire_reached *workers);
-/* True if the served ring has a drop, of this epoch or an earlier one, that the members which are up
- * are enough to end. */
+/* True if the served ring has a drop, of this epoch or an earlier one, that the members which are
+ * up are enough to end. */
 bool open_drop_is_ending(const struct rebalancer *r, uint64_t epoch);
 /* Comes before a job's next ring, of which one may always be due. */
 void open_propose(struct rebalancer *r);

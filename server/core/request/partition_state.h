@@ -72,7 +72,7 @@ enum partition_state_change partition_state_relocate(const struct worker *w, str
  * closed, and the key counts as absent. The text lasts until the next step. */
 struct wire_error partition_state_error(struct worker *w, const struct op *op,
                                         enum partition_state_need need, struct effects *out);
-/* For an operation that has asked no slot. False: it has ended, waits, or has passed to ../strong/. */
+/* For an operation that has asked no slot. False: it has ended, waits, or is now ../strong/'s. */
 bool partition_state_begins(struct worker *w, struct op *op, struct effects *out);
 /* For one that may have asked slots, before it takes over a new ring. False: it has ended. */
 bool partition_state_goes_on(struct worker *w, struct op *op, struct effects *out);

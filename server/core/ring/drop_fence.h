@@ -7,8 +7,9 @@
  * lack this ring still serve the old partitions, so the keys neither read as absent nor accept
  * writes yet. A replica confirms once all its workers have the ring, and reports its highest
  * timestamp (../rebalancer/rebalancer_open.c). After a quorum of each partition has confirmed, no
- * read or write at quorum can succeed there, and the highest report covers every acknowledged
- * write. The second ring removes the record, and keeps that timestamp as the bucket's dropped_hlc.
+ * read or write at quorum can succeed there, and the highest report covers every write that a
+ * quorum acknowledged. The second ring removes the record, and keeps that timestamp as the bucket's
+ * dropped_hlc.
  *
  * A partition that is opened starts above dropped_hlc, and accepts writes at once unless it
  * overlaps a pending drop. That is safe because no node says "closed" from its own ring alone

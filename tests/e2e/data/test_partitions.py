@@ -359,7 +359,8 @@ def a_lost_node_is_replaced_only_by_one_with_its_tag(c):
     c.stop([int(lost[1:])], signal.SIGKILL)
     c.problem("down")
     equal(c.told("admin partitions users")["unheard"], [lost])
-    has(c.run("admin partitions open shop x --yes", ok=REFUSED), f"{lost} is down")
+    c.run("admin partitions open shop x --yes")
+    c.run("put -b shop x:a 1")
     c.candidates(1)
     for line in f"admin remove {lost} --yes", f"admin replace {lost} n7 --yes":
         has(c.run(line, ok=REFUSED), "eu")
