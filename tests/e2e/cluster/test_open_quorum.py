@@ -110,8 +110,8 @@ def a_drop_without_a_majority_waits_for_the_removal_of_the_node(c):
         c.create(f"{bucket} {TENANTS} --replicas 1 --on last")
         c.run(f"put -b {bucket} eu:old 1")
     for bucket in c.told("admin bucket list")["buckets"]:  # their pins would forbid the removal
-        if bucket["name"].endswith(KINDS):
-            c.run(f"admin bucket drop {bucket['name']} --yes")
+        if bucket["bucket"].endswith(KINDS):
+            c.run(f"admin bucket drop {bucket['bucket']} --yes")
     kill(c)
     has(warnings(c, "admin partitions drop single eu"), "too few replicas can confirm")
     c.run("admin partitions drop single eu --yes")
