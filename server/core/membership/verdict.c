@@ -139,7 +139,7 @@ static void add_nodes(char *text, size_t size, const struct verdict *v)
         chars_append(text, size, "%u of %u nodes %s not up", n_away, v->n_members,
                      plural(n_away, "is", "are"));
     if (v->n_unneeded > 0)
-        chars_append(text, size, " (not counting %u that %s down and out, or spare)", v->n_unneeded,
+        chars_append(text, size, " (not counting %u that %s down but not needed)", v->n_unneeded,
                      plural(v->n_unneeded, "is", "are"));
 }
 

@@ -45,7 +45,7 @@ enum rebalancer_event_type {
     REBALANCER_RING,
     REBALANCER_SEEN,    /* gossip reports that a node is up or down */
     REBALANCER_FILLING, /* an EFFECT_FILLING from a worker of this node */
-    /* From another node, over its control link: PEER_REPORT, _MARK, _REACH, _DEMAND, or a reply. */
+    /* Over a control link: PEER_REPORT, _MARK, _REACH, _DEMAND, _OVERDUE, or a reply. */
     REBALANCER_MESSAGE,
     REBALANCER_DEMAND,  /* an EFFECT_DEMAND from a worker of this node */
     REBALANCER_CHANGED, /* a REBALANCER_CHANGE or REBALANCER_READ has completed */

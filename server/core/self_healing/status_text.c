@@ -148,7 +148,7 @@ static void describe_held(const struct wire_ring *w, uint32_t member, enum wire_
 static void describe_out(const struct wire_member *m, bool is_up, struct words *t)
 {
     if (!is_up) {
-        SAY(t, "%s is down and out, and holds no replica any more", t->name);
+        SAY(t, "%s is down and marked out, and holds no replica any more", t->name);
         ADVISE(t, "start quoitd on %s; if the machine is gone: quoit admin remove %s", t->name,
                t->name);
         return;

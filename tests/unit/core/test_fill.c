@@ -3,6 +3,8 @@
  * The test is the register and the driver: it writes the rings. What goes wrong in between at
  * random belongs to the simulator.
  */
+#include "proto/level.h"
+#include "server/core/ring/standby.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/tidy.h"
 #include "tests/unit/core/fill_scene.h"
@@ -361,6 +363,30 @@ static void what_has_moved_away_is_removed_after_a_while(void **state)
     cluster_free(c);
 }
 
+static void a_node_that_is_out_keeps_its_old_copy_until_the_rebuild_ends(void **state)
+{
+    struct scene s = scene_new();
+    struct cluster *c = s.c;
+    struct wire_member members[CLUSTER_NODES];
+    struct draft d;
+
+    draft_begin(c, 0, &d);
+    memcpy(members, d.wire.members, sizeof(members));
+    standby_begin(&members[s.from], STANDBY_OUT);
+    d.wire.members = members;
+    d.wire.level = LEVEL_HEALING;
+    draft_decide(c, &d);
+    begin_step(c, STEP_REPLACE, s.slot, s.to, MOVED);
+    cluster_publish_all(c);
+    cluster_pass(c, 2 * TIDY_GRACE_MS);
+    assert_has(c, s.from, N_KEYS, "old");
+    end_step(c, s.slot, s.to, MOVED, 1);
+    cluster_publish_all(c);
+    cluster_pass(c, 2 * TIDY_GRACE_MS);
+    assert_has(c, s.from, N_KEYS, NULL);
+    cluster_free(c);
+}
+
 static void purge_floors_move_along(void **state)
 {
     struct scene s = scene_new();
@@ -513,6 +539,7 @@ int main(void)
         cmocka_unit_test(a_slot_does_not_move_without_what_is_damaged),
         cmocka_unit_test(a_job_that_is_cancelled_does_not_wait_for_what_is_damaged),
         cmocka_unit_test(what_has_moved_away_is_removed_after_a_while),
+        cmocka_unit_test(a_node_that_is_out_keeps_its_old_copy_until_the_rebuild_ends),
         cmocka_unit_test(purge_floors_move_along),
         cmocka_unit_test(a_tombstone_does_not_outlive_its_floor_by_moving),
         cmocka_unit_test(one_more_slot_copies_what_all_have),

@@ -236,6 +236,19 @@ static void a_monitor_gets_no_plan_for_keys(void **state)
         assert_int_equal(lacking(u, req), RIGHT_ADMIN);
 }
 
+static void a_monitor_sees_self_healing_but_cannot_change_it(void **state)
+{
+    const struct access_user *u = ANN({RIGHT_MONITOR});
+    struct wire_heal_request heal = {HEAL_LOOK};
+    struct wire_request req = {.op = OP_HEAL, .u.heal = &heal};
+
+    assert_int_equal(lacking(u, req), 0);
+    for (heal.order = HEAL_SET_DELAY; heal.order <= HEAL_MAINTENANCE; heal.order++)
+        assert_int_equal(lacking(u, req), RIGHT_ADMIN);
+    heal.order = HEAL_LOOK;
+    assert_int_equal(lacking(ANN({RIGHT_READ}), req), RIGHT_MONITOR);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +264,7 @@ int main(void)
         cmocka_unit_test_teardown(admin_of_the_cluster_may_watch_but_not_read, forget),
         cmocka_unit_test_teardown(a_cluster_without_users_has_root, forget),
         cmocka_unit_test_teardown(a_monitor_gets_no_plan_for_keys, forget),
+        cmocka_unit_test_teardown(a_monitor_sees_self_healing_but_cannot_change_it, forget),
     };
 
     return cmocka_run_group_tests_name("permissions", tests, NULL, NULL);

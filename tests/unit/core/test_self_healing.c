@@ -1,0 +1,558 @@
+/* The rounds of self-healing, guard by guard. Members are n0, n1, ... in the order of the ring. */
+#include "tests/unit/test.h"
+
+#include "proto/level.h"
+#include "server/core/membership/trouble.h"
+#include "server/core/membership/verdict.h"
+#include "server/core/placement/choose_replicas.h"
+#include "server/core/placement/job.h"
+#include "server/core/placement/partitions.h"
+#include "server/core/ring/standby.h"
+#include "server/core/self_healing/self_healing.h"
+
+#define MEMBERS 16u
+#define Q 64u
+#define DELAY_MS 900000u
+#define HOUR_MS 3600000ull
+#define MIB (1ull << 20)
+
+static struct arena arena;
+static struct ring *ring;
+static const struct wire_ring *w;
+static struct healing_member seen[MEMBERS];
+static struct disk_use disks[MEMBERS];
+static struct healing_view view;
+
+static void decide(const struct wire_ring *wire)
+{
+    struct ring *next;
+
+    assert_int_equal(ring_new(wire, NULL, NULL, &next), 0);
+    if (ring && ring_next_fault(ring, next))
+        fail_msg("%s", ring_next_fault(ring, next));
+    ring_unref(ring);
+    ring = next;
+    w = ring_wire(ring);
+}
+
+static void revive(uint32_t member, uint64_t for_ms)
+{
+    seen[member] = (struct healing_member){.is_up = true, .is_fit = true, .for_ms = for_ms};
+}
+
+static void lose(uint32_t member)
+{
+    seen[member] = (struct healing_member){.is_overdue = true, .for_ms = DELAY_MS};
+}
+
+/* One letter per member. Roles: m is a member, e one with the tag eu, and s a spare. With any e
+ * there is a bucket that is pinned to eu. zones: NULL for one zone. */
+static void form_with(const char *roles, const char *zones, uint32_t replicas)
+{
+    static char names[MEMBERS][4];
+    struct wire_member members[MEMBERS];
+    struct ring_form_input in = {members, strlen(roles), replicas,
+                                 Q,       {{1}},         .level = LEVEL_HEALING};
+    struct wire_layout layout = {.scheme = SCHEME_HASH, .parts = 4, .tag = slice_str("eu")};
+    struct wire_bucket_request pinned = {
+        .order = BUCKET_CREATE_OWN, .bucket = {.name = slice_str("b")}, .layout = &layout};
+    struct wire_ring first;
+    struct partitions_edit e = {.ring = &first, .arena = &arena};
+    uint32_t id;
+
+    arena_init(&arena, HEALING_ARENA_BUDGET);
+    for (uint32_t i = 0; i < MEMBERS && roles[i]; i++) {
+        snprintf(names[i], sizeof(names[i]), "n%x", i);
+        members[i] = (struct wire_member){.id = {{(uint8_t)(i + 1)}},
+                                          .name = slice_str(names[i]),
+                                          .client_address = slice_str("c:1"),
+                                          .peer_address = slice_str("p:1"),
+                                          .zone = slice_of(zones ? &zones[i] : "z", 1),
+                                          .tags = slice_str(roles[i] == 'e' ? "eu" : ""),
+                                          .weight = 1};
+        if (roles[i] == 's')
+            standby_begin(&members[i], STANDBY_SPARE);
+        revive(i, 0);
+    }
+    assert_int_equal(ring_form(&in, &arena, &first), 0);
+    first.heal_after_ms = DELAY_MS;
+    assert_true(!strchr(roles, 'e') || partitions_change_bucket(&e, &pinned, &id) >= 0);
+    decide(&first);
+    view = (struct healing_view){.members = seen, .wall_ms = 1700000000000u};
+}
+
+static void form(const char *roles)
+{
+    form_with(roles, NULL, 3);
+}
+
+static int end(void **state)
+{
+    ring_unref(ring);
+    ring = NULL;
+    arena_deinit(&arena);
+    return 0;
+}
+
+/* Returns whether the round has changed the ring. A second one must agree with it. */
+static bool run_round(void)
+{
+    struct wire_ring next;
+    int rc = self_healing_round(ring, &view, &arena, &next);
+
+    assert_in_range(rc, 0, self_healing_has_work(ring, &view));
+    if (rc == 1) {
+        decide(&next);
+        assert_int_equal(self_healing_round(ring, &view, &arena, &next), 0);
+    }
+    return rc;
+}
+
+static struct job_edit *open_edit(void)
+{
+    static struct job_edit e;
+
+    assert_int_equal(job_open(&e, ring, &arena), 0);
+    return &e;
+}
+
+static void begin_step(struct job_edit *e, size_t step)
+{
+    bool up[MEMBERS];
+
+    for (size_t i = 0; i < MEMBERS; i++)
+        up[i] = seen[i].is_up;
+    job_begin(e, step, up);
+    decide(job_close(e));
+}
+
+static void finish_steps(void)
+{
+    while (w->n_steps > 0) {
+        struct job_edit *e;
+
+        if (!w->steps[0].incarnation)
+            begin_step(open_edit(), 0);
+        e = open_edit();
+        job_finish(e, 0);
+        decide(job_close(e));
+    }
+}
+
+/* As the driver would. */
+static void finish_job(void)
+{
+    struct job_edit *e;
+
+    finish_steps();
+    while (voters_next(w, NULL).move != VOTERS_STAY) {
+        e = open_edit();
+        job_vote(e, voters_next(w, NULL));
+        decide(job_close(e));
+    }
+    e = open_edit();
+    job_end(e, view.wall_ms);
+    decide(job_close(e));
+}
+
+static void heal(uint32_t member)
+{
+    lose(member);
+    assert_true(run_round());
+    assert_int_equal(w->members[member].standby, STANDBY_OUT);
+    finish_job();
+}
+
+static void commit(struct plan_change change)
+{
+    struct plan_state states[MEMBERS];
+    struct plan_input in = {ring, &change, 1, .states = states, .n_states = w->n_members};
+    struct job_edit *e = open_edit();
+    struct plan plan;
+
+    for (size_t i = 0; i < w->n_members; i++)
+        states[i] = (struct plan_state){.id = w->members[i].id, .up = seen[i].is_up};
+    assert_int_equal(plan_make(&in, &arena, &plan), 0);
+    assert_int_equal(plan.n_refusals, 0);
+    assert_int_equal(job_commit(e, &plan, slice_str("plan"), slice_str("ann"), view.wall_ms), 0);
+    decide(job_close(e));
+}
+
+static struct plan_change about(enum plan_change_kind kind, uint32_t member, uint32_t weight)
+{
+    return (struct plan_change){.kind = kind, .id = w->members[member].id, .weight = weight};
+}
+
+static void set(struct wire_heal_request request)
+{
+    struct job_edit *e = open_edit();
+    char why[LIMIT_ERROR_TEXT_BYTES];
+
+    assert_true(self_healing_set(&e->next, &request, view.wall_ms, &arena, why) > 0);
+    decide(&e->next);
+}
+
+static uint32_t n_slots(uint32_t member)
+{
+    return standby_count_slots(w, member);
+}
+
+static uint32_t n_steps_to(uint32_t member)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < w->n_steps; i++)
+        n += w->steps[i].member == member;
+    return n;
+}
+
+static void give_disks(void)
+{
+    for (uint32_t i = 0; i < w->n_members; i++)
+        disks[i] = (struct disk_use){1000 * MIB, n_slots(i) * MIB, n_slots(i) * MIB};
+    view.disks = disks;
+}
+
+/* The verdict and the problems, with their advice. */
+static void assert_status(const char *part, int n_faults)
+{
+    struct wire_member_status list[MEMBERS] = {0};
+    struct verdict_member states[MEMBERS] = {0};
+    struct wire_status_result s = {.members = list, .n_members = w->n_members, .n_partitions = Q};
+    struct wire_problem problems[LIMIT_PROBLEMS_MAX];
+    struct verdict v;
+    char text[4096];
+    int n;
+
+    for (uint32_t i = 0; i < w->n_members; i++) {
+        list[i].member = w->members[i];
+        list[i].n_slots = n_slots(i);
+        list[i].state = states[i].state = seen[i].is_up ? MEMBER_ALIVE : MEMBER_DOWN;
+        assert_int_equal(self_healing_describe(ring, &view, i, &arena, &list[i].healing), 0);
+    }
+    verdict_of(ring, states, &v);
+    s.n_replicas = v.n_replicas;
+    n = trouble_list(&s, w, !ring_job(ring), &arena, problems);
+    verdict_text(&v, text, sizeof(text));
+    for (int i = 0; i < n; i++)
+        test_note(text, sizeof(text), " | %s: %s", problems[i].text.data, problems[i].advice.data);
+    if (!strstr(text, part) || (int)trouble_count_faults(problems, (size_t)n) != n_faults)
+        fail_msg("`%s` lacks `%s`, or has not %d faults", text, part, n_faults);
+}
+
+static void assert_held(uint32_t member, enum wire_heal_guard guard)
+{
+    run_round();
+    assert_int_equal(w->members[member].guard, guard);
+    assert_int_equal(w->members[member].standby, STANDBY_NONE);
+    assert_int_equal(w->n_steps, 0);
+}
+
+/* ---- without a guard ----------------------------------------------------------------------- */
+
+static void nothing_happens_before_the_delay_but_a_countdown(void **state)
+{
+    form("mmmmm");
+    seen[1] = (struct healing_member){.for_ms = DELAY_MS - 250000};
+    assert_false(self_healing_has_work(ring, &view));
+    assert_false(run_round());
+    assert_status("; the replicas of n1 are rebuilt on other nodes in 4 min 10 s", 1);
+    assert_status("quoit admin maintenance n1 --for 4h", 1);
+}
+
+static void lost_replicas_are_spread_evenly_and_nothing_else_moves(void **state)
+{
+    form("mmmmm");
+    lose(1);
+    assert_true(run_round());
+    assert_int_equal(w->n_steps, n_slots(1));
+    assert_true(slice_equal(ring_job(ring)->text, slice_str("heal n1")));
+    assert_true(slice_equal(w->deeds[0].what, slice_str("n1 is marked out")));
+    assert_status("n1 is out, and its replicas are being rebuilt", 2);
+    finish_job();
+    for (uint32_t i = 0; i < 5; i++)
+        assert_in_range(n_slots(i), i == 1 ? 0 : 46, i == 1 ? 0 : 50);
+    assert_int_equal(w->n_voters, 3);
+    assert_false(self_healing_has_work(ring, &view));
+    assert_status("if the machine is gone: quoit admin remove n1", 0);
+    assert_status("4 of 4 nodes up (not counting 1 that is down but not needed); every key", 0);
+}
+
+static void a_spare_takes_all_and_the_member_comes_back_as_a_spare(void **state)
+{
+    form("mmms");
+    heal(0);
+    assert_int_equal(n_slots(3), Q);
+    assert_int_equal(w->members[3].weight, 1);
+    revive(0, DELAY_MS);
+    assert_true(run_round());
+    assert_int_equal(w->members[0].standby, STANDBY_SPARE);
+    assert_null(ring_job(ring));
+    heal(1);
+    assert_int_equal(n_slots(0), Q);
+}
+
+static void three_nodes_without_a_spare_wait(void **state)
+{
+    form("mmms");
+    lose(0);
+    lose(3);
+    assert_held(0, GUARD_FEW_NODES);
+    assert_status("quoit admin add NEW --spare", 2);
+    revive(3, 0);
+    heal(0);
+}
+
+static void off_means_off(void **state)
+{
+    form("mmmmm");
+    set((struct wire_heal_request){.order = HEAL_SET_DELAY});
+    lose(0);
+    assert_false(run_round());
+    assert_status("because self-healing is off", 1);
+}
+
+/* ---- guards -------------------------------------------------------------------------------- */
+
+static void a2_a_fifth_may_be_down_and_those_that_are_out_count(void **state)
+{
+    form("mmmmmmmmmm");
+    heal(0);
+    heal(1);
+    lose(2);
+    assert_held(2, GUARD_MANY_DOWN);
+    assert_status("more than a fifth of the nodes are down: if the machine is gone: quoit admin "
+                  "remove n2",
+                  2);
+    revive(2, 0);
+    assert_held(2, GUARD_NONE);
+}
+
+static void a3_a_zone_that_is_down_holds_all(void **state)
+{
+    form_with("mmmmmmmmmmmm", "aabbccddeeff", 3);
+    lose(0);
+    lose(1);
+    assert_held(0, GUARD_ZONE_DOWN);
+    revive(1, 0);
+    heal(0);
+    for (uint32_t p = 0; p < Q; p++)
+        assert_int_equal(spread_n_pairs(w->members, &w->slot_member[p * 3], 3), 0);
+}
+
+static void a3_no_zone_gets_a_second_replica(void **state)
+{
+    form_with("mmmmmss", "aabbcac", 3);
+    lose(4);
+    lose(6);
+    assert_held(4, GUARD_ZONE_SPREAD);
+    revive(6, 0);
+    heal(4);
+    assert_int_equal(n_slots(6), Q);
+    assert_int_equal(w->members[5].standby, STANDBY_SPARE);
+}
+
+static void a4_a_maintenance_holds_until_it_expires(void **state)
+{
+    form_with("mmmmmm", "aabbcc", 3);
+    set((struct wire_heal_request){HEAL_MAINTENANCE, HOUR_MS, .zone = slice_str("b")});
+    lose(2);
+    assert_held(2, GUARD_NONE);
+    assert_status("n2 is in maintenance for another 1 h", 1);
+    assert_int_equal(w->members[1].maintenance_ms, 0);
+    view.wall_ms += HOUR_MS;
+    heal(2);
+}
+
+static void a5_no_target_gets_more_than_three_quarters_full(void **state)
+{
+    form("mmmm");
+    give_disks();
+    for (uint32_t i = 1; i < 4; i++)
+        disks[i].used_bytes = 750 * MIB;
+    lose(0);
+    assert_held(0, GUARD_DISK);
+    disks[1].used_bytes -= 5 * MIB + MIB / 2;
+    assert_true(run_round());
+    assert_int_equal(w->n_steps, 5);
+    assert_int_equal(n_steps_to(1), 5);
+    finish_job();
+    assert_status("43 replicas of n0 are not rebuilt, because the other nodes would be more", 2);
+}
+
+static void a5_a_target_that_fills_up_loses_the_steps_that_wait(void **state)
+{
+    form("mmmms");
+    give_disks();
+    lose(0);
+    assert_true(run_round());
+    assert_int_equal(n_steps_to(4), 48);
+    begin_step(open_edit(), 0);
+    disks[4].used_bytes = 800 * MIB;
+    assert_true(run_round());
+    assert_int_equal(n_steps_to(4), 1);
+    assert_int_equal(w->n_steps, 48);
+    assert_int_equal(ring_job(ring)->n_steps, 48);
+}
+
+static void a6_a_pin_holds_only_its_own_partitions(void **state)
+{
+    form("eeemms");
+    heal(0);
+    assert_int_equal(n_slots(0), 4);
+    assert_int_equal(w->members[0].guard, GUARD_PIN);
+    assert_status("pinned to eu): give another node the tag", 3);
+    assert_false(run_round());
+}
+
+static uint32_t n_shared_by(uint32_t a, uint32_t b)
+{
+    uint32_t n = 0;
+
+    for (uint32_t p = 0; p < Q; p++)
+        n += ring_home(ring, p, a).stay == STAY_READY && ring_home(ring, p, b).stay == STAY_READY;
+    return n;
+}
+
+static void a7_a_partition_without_its_majority_is_left_alone(void **state)
+{
+    uint32_t n_lost;
+
+    form("mmmmmmmmmm");
+    n_lost = n_shared_by(0, 1);
+    assert_true(n_lost > 0);
+    lose(1);
+    heal(0);
+    assert_int_equal(n_slots(0), n_lost);
+    assert_int_equal(n_slots(1), n_lost);
+    assert_int_equal(w->members[0].guard, GUARD_NO_MAJORITY);
+    revive(1, 0);
+    heal(0);
+    assert_int_equal(n_slots(0), 0);
+}
+
+static void a7_one_of_two_replicas_is_no_majority(void **state)
+{
+    form_with("mmmm", NULL, 2);
+    lose(0);
+    assert_held(0, GUARD_FEW_REPLICAS);
+}
+
+static void a7_partitions_with_the_fewest_replicas_come_first(void **state)
+{
+    uint32_t n_urgent;
+
+    form_with("mmmmmmmmmm", NULL, 5);
+    n_urgent = n_shared_by(0, 1);
+    lose(0);
+    seen[1] = (struct healing_member){0};
+    assert_true(run_round());
+    assert_in_range(n_urgent, 1, w->n_steps - 1);
+    for (size_t i = 0; i < w->n_steps; i++)
+        assert_int_equal(ring_home(ring, w->steps[i].partition, 1).stay == STAY_READY,
+                         i < n_urgent);
+}
+
+static void a8_an_operators_job_goes_on_after_the_rebuilds(void **state)
+{
+    form("mmmmmm");
+    commit(about(PLAN_CHANGE_DRAIN, 5, 0));
+    lose(0);
+    assert_true(run_round());
+    assert_int_equal(w->n_steps, n_slots(0));
+    assert_int_equal(n_steps_to(5), 0);
+    finish_steps();
+    assert_true(run_round());
+    assert_false(ring_job(ring)->is_healing);
+    finish_job();
+    assert_int_equal(n_slots(0) + n_slots(5), 0);
+    assert_int_equal(w->n_jobs, 1);
+}
+
+static void a8_a_paused_job_stays_as_it_is(void **state)
+{
+    struct job_edit *e;
+
+    form("mmmmmm");
+    commit(about(PLAN_CHANGE_DRAIN, 5, 0));
+    e = open_edit();
+    job_set_state(e, JOB_PAUSED);
+    decide(job_close(e));
+    lose(0);
+    assert_true(run_round());
+    assert_int_equal(w->members[0].guard, GUARD_JOB_PAUSED);
+    assert_false(ring_job(ring)->is_healing);
+}
+
+static void an_operators_removal_is_left_alone(void **state)
+{
+    form("mmmmm");
+    lose(0);
+    commit(about(PLAN_CHANGE_REMOVE, 0, 0));
+    assert_false(run_round());
+}
+
+/* ---- a member that returns ----------------------------------------------------------------- */
+
+static void a_member_that_returns_keeps_what_has_not_begun(void **state)
+{
+    form("mmmmm");
+    lose(0);
+    assert_true(run_round());
+    begin_step(open_edit(), 0);
+    revive(0, 0);
+    assert_true(run_round());
+    assert_int_equal(w->n_steps, 1);
+    assert_int_not_equal(w->steps[0].incarnation, 0);
+}
+
+static void it_takes_its_share_back_after_the_delay_but_not_twice_a_day(void **state)
+{
+    form("mmmmm");
+    heal(0);
+    revive(0, DELAY_MS - 1000);
+    assert_false(run_round());
+    assert_status("n0 is up again, and takes its share back in 1 s", 0);
+    revive(0, DELAY_MS);
+    assert_true(run_round());
+    finish_job();
+    assert_in_range(n_slots(0), 38, 39);
+    assert_int_equal(w->n_voters, 5);
+    view.wall_ms += 23 * HOUR_MS;
+    heal(0);
+    revive(0, DELAY_MS);
+    assert_false(run_round());
+    assert_status("twice within a day: quoit admin weight n0 1", 0);
+    commit(about(PLAN_CHANGE_WEIGHT, 0, 1));
+    assert_int_equal(w->members[0].standby, STANDBY_NONE);
+}
+
+#define CASE(f) cmocka_unit_test_teardown(f, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(nothing_happens_before_the_delay_but_a_countdown),
+        CASE(lost_replicas_are_spread_evenly_and_nothing_else_moves),
+        CASE(a_spare_takes_all_and_the_member_comes_back_as_a_spare),
+        CASE(three_nodes_without_a_spare_wait),
+        CASE(off_means_off),
+        CASE(a2_a_fifth_may_be_down_and_those_that_are_out_count),
+        CASE(a3_a_zone_that_is_down_holds_all),
+        CASE(a3_no_zone_gets_a_second_replica),
+        CASE(a4_a_maintenance_holds_until_it_expires),
+        CASE(a5_no_target_gets_more_than_three_quarters_full),
+        CASE(a5_a_target_that_fills_up_loses_the_steps_that_wait),
+        CASE(a6_a_pin_holds_only_its_own_partitions),
+        CASE(a7_a_partition_without_its_majority_is_left_alone),
+        CASE(a7_one_of_two_replicas_is_no_majority),
+        CASE(a7_partitions_with_the_fewest_replicas_come_first),
+        CASE(a8_an_operators_job_goes_on_after_the_rebuilds),
+        CASE(a8_a_paused_job_stays_as_it_is),
+        CASE(an_operators_removal_is_left_alone),
+        CASE(a_member_that_returns_keeps_what_has_not_begun),
+        CASE(it_takes_its_share_back_after_the_delay_but_not_twice_a_day),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
