@@ -5,6 +5,7 @@
  *   jobs --twice --seeds 1..20        each must be the same run again
  *   jobs --partitions --seeds 1..100  with buckets that have partitions of their own: jobs_parts.c
  *   jobs --balance --seeds 1..100     the same, and the steward balances by load: jobs_balance.c
+ *   jobs --demand --seeds 1..100      --partitions at level 6, with late writes: jobs_demand.c
  *   jobs --healing --seeds 1..13      instead, stories of self-healing: jobs_healing.c
  *
  * The seed is the run. One to five of up to eight nodes are members at first. Operators ask any
@@ -737,7 +738,8 @@ int main(int argc, char **argv)
     struct totals totals = {.has_balance = argc > 1 && strcmp(argv[1], "--balance") == 0};
 
     totals.has_healing = argc > 1 && strcmp(argv[1], "--healing") == 0;
-    totals.has_parts = totals.has_balance || totals.has_healing ||
+    totals.has_demand = argc > 1 && strcmp(argv[1], "--demand") == 0;
+    totals.has_parts = totals.has_demand || totals.has_balance || totals.has_healing ||
                        (argc > 1 && strcmp(argv[1], "--partitions") == 0);
     if (!seeds_run(argc - totals.has_parts, argv + totals.has_parts, "jobs", run_seed, &totals))
         return 2;

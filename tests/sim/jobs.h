@@ -159,7 +159,7 @@ struct sim_healing {
 };
 
 struct totals {
-    bool has_parts, has_balance, has_healing; /* all runs have */
+    bool has_parts, has_balance, has_healing, has_demand; /* all runs have */
     uint64_t n_seeds, n_events, n_epochs, n_crashes, n_reads, n_anew;
     uint64_t n_plans, n_jobs, n_done, n_cancelled, n_replaced, n_steps[STEP_GROW + 1];
     uint64_t n_errors[64]; /* of orders */

@@ -1,4 +1,4 @@
-/* jobs_demand: late writes ask for periods of the steward's time bucket, from level 6 on.
+/* jobs_demand: in `jobs --demand`, late writes ask for periods of the steward's time bucket.
  *
  * Any node whose clock is right asks for any period around the present one, as a worker with an old
  * ring may. So the driver alone must refuse. What must hold: a ring that opens periods for writes
@@ -6,7 +6,6 @@
  */
 #include "tests/sim/jobs.h"
 
-#include "proto/level.h"
 #include "proto/wire/on_demand_periods.h"
 #include "server/core/placement/periods.h"
 
@@ -17,7 +16,7 @@ static uint32_t bucket_in(const struct wire_ring *ring)
 
 static bool has_demand(const struct world *w, const struct ring *ring)
 {
-    return w->round_ms && ring && ring_wire(ring)->level >= LEVEL_ON_DEMAND;
+    return w->round_ms && ring && w->totals->has_demand;
 }
 
 static uint32_t present(const struct world *w)
@@ -45,6 +44,7 @@ void demands_check_ring(struct world *w, const struct wire_ring *next)
 
     if (!has_demand(w, w->ring))
         return;
+    w->totals->n_opened += is_demanded;
     for (uint32_t number = present(w) - DEMANDS_PERIODS; number < present(w); number++) {
         uint32_t *dropped = &w->dropped_periods[number % DEMANDS_PERIODS];
         bool was_closed = periods_is_closed(before, bucket_in(before), number);

@@ -278,7 +278,7 @@ void levels_crash(struct world *w, struct sim_node *n)
 void levels_start(struct world *w, struct sim_node *n)
 {
     if (w->has_parts)
-        n->knows = w->healing.story ? LEVEL_HEALING : LEVEL_PARTITIONS;
+        n->knows = w->healing.story || w->totals->has_demand ? LEVEL_HEALING : LEVEL_PARTITIONS;
     else if (w->healed || n->is_outdated)
         n->knows = LEVEL_NEW;
     else if (n->life > 0 && chance(w, w->version_percent))

@@ -10,8 +10,8 @@
  *   - no ring is taken that was recovered from the one before a split, merge or drop;
  *   - an empty row is born in an area that no ring has had, with a higher fence version;
  *   - only a free row changes its band, and gets a fact of the new one;
- *   - a row that is opened waits. Its wait ends only when all workers of all members have it, and
- *     it is then born above their times;
+ *   - at level 5 a row that is opened waits. Its wait ends only when all workers of all members
+ *     have it, and it is then born above their times;
  *   - when all is well no row waits, and a last job leaves no slot against the tags.
  */
 #include "tests/sim/jobs.h"
@@ -46,7 +46,7 @@ void parts_form(struct world *w, struct wire_ring *ring, struct arena *arena)
         members[i].tags = edits_tags(&w->prng);
     }
     ring->members = members;
-    ring->level = LEVEL_PARTITIONS;
+    ring->level = w->totals->has_demand ? LEVEL_ON_DEMAND : LEVEL_PARTITIONS;
     for (size_t i = 0; i < 2; i++)
         (void)edits_create(&w->prng, ring, arena, bucket_of(w, i), true);
     stewards_form(w, ring, arena);
@@ -140,7 +140,7 @@ static void check_born(struct world *w, const struct ring *next, uint32_t p)
     ring_lookup(next, p, &e);
     if (row->area < before->next_area)
         failed("partition %u is born in an area that was given out before", p);
-    if (buckets_find(before, ring_bound(next, p)->bucket) >= 0 &&
+    if (!w->totals->has_demand && buckets_find(before, ring_bound(next, p)->bucket) >= 0 &&
         row->waits_for != ring_epoch(next))
         failed("partition %u is opened, and does not wait for its ring", p);
     if (e.n_ready != e.n_counted)
@@ -222,7 +222,7 @@ bool parts_check_row(struct world *w, const struct ring *next, uint32_t p)
         return true;
     }
     if (old && old->area == row->area) {
-        if (old->waits_for && !row->waits_for)
+        if (old->waits_for && !row->waits_for && !w->totals->has_demand)
             check_admitted(w, next, p, old->waits_for);
         return row->area == 0;
     }

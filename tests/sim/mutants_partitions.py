@@ -161,6 +161,10 @@ PARTITION_MUTANTS = {
         ("a write of a dropped row is done again after the open", CORE,
          "hlc = max_u64(hlc, ring_born_hlc(w->ring, op->partition));", "", 92),
     ],
+    "jobs --demand": [
+        ("a write opens a period that an operator has dropped", CORE,
+         "r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);", "", 1),
+    ],
     "jobs --partitions": [
         ("a partition is split while a job moves it", CORE,
          "        is_busy[ring->steps[i].partition] = true;", "        continue;", 2),
@@ -176,8 +180,6 @@ PARTITION_MUTANTS = {
         ("a clock that has jumped makes a period cold", CORE,
          "if (rc == 0 && r->report->is_steady && round_has_room(r))",
          "if (rc == 0 && round_has_room(r))", 120),
-        ("a write opens a period that an operator has dropped", CORE,
-         "r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);", "", 1),
         ("many periods are dropped at once", CORE,
          "if (due.n == 0 || due.n > PERIODS_DROPS_MAX)", "if (due.n == 0)", 2),
         ("the steward moves slots while a job runs", CORE,
