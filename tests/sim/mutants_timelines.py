@@ -22,7 +22,7 @@ TIMELINE_MUTANTS = {
         ("one slot continues a timeline", CORE,
          "n_same >= quorum_need(LEVEL_QUORUM, n_counted))", "n_same >= 1)", 1),
         ("a new timeline has the id of the old one", CORE,
-         "    return round;\n", "    return 1;\n", 1),
+         "r->timeline ? r->timeline : r->id;", "r->timeline ? r->timeline : 1;", 1),
         ("a round of a majority does not compare", CORE,
          "if (first[i] != digests[i] && !r->differs[i]) {",
          "if (first[i] != digests[i] && !r->differs[i] && !r->by_majority) {", 1),
@@ -62,6 +62,9 @@ TIMELINE_STORY_MUTANTS = {
         ("a slot takes the result of a round that it has dropped", CORE,
          TAKES, "step->entered != f->entered)"),
         ("a slot takes a result after an old write", CORE, TAKES, "!has_joined(f, step))"),
+        ("a slot that is up is never left out", CORE, " && leave_out_minority(r))", " && false)"),
+        ("a slot that differs is not left out", CORE, "view ^= reply->digests[i];", ";"),
+        ("a full driver waits for a write of its own", CORE, "|| misses_writes(w) ", ""),
         # W2
         ("a slot guards only the watermark that it has", CORE,
          ENTRY, "if (!f->timeline.at.id || version.hlc > f->timeline.at.watermark)"),
@@ -71,6 +74,8 @@ TIMELINE_STORY_MUTANTS = {
         # W3
         ("a watermark is refused by the consumer's settled time", CORE,
          KEPT, "c->source.kept > c->since.time)"),
+        ("a consumer gets only the watermark of its source", CORE,
+         "timeline_above(latest_timeline(op),", "timeline_above(place->timeline,"),
         # W4
         ("a strong slot trusts another slot's watermark", CORE,
          "min_u64(s->asked.watermark, own)", "s->asked.watermark"),

@@ -4,7 +4,8 @@
  * One key on three slots, which all start on timeline 1. Versions 1 to 3 enter any slot at any
  * time. The first round has the floor 1 and the slots 0 and 1. The second has the floor 1 or 2 and
  * the slots 1 and 2. Their steps reach the slots in any order, or never. With -DFIRST=7 or
- * -DSECOND=7 a round has all slots. With -DRESTART slot 1 may restart at any time.
+ * -DSECOND=7 a round has all slots, and may leave out any one of them before it settles. With
+ * -DRESTART slot 1 may restart at any time.
  *
  * Checked: take a round that has ended, and a slot that is on its timeline with a watermark at or
  * above its floor. If that slot holds a record up to the floor, the round has agreed on this
@@ -28,7 +29,6 @@
 #ifndef SECOND
 #define SECOND 6
 #endif
-#define MEMBERS(r) ((r) == 0 -> FIRST : SECOND)
 #define BIT(i) (1 << (i))
 #define ID(r) ((r) + 2)
 
@@ -41,7 +41,8 @@ byte rec[3], opened[3];
 byte line[3] = 1, mark[3], guarded[3], joined[3];
 
 byte floor[ROUNDS], step[ROUNDS];
-byte waits[ROUNDS];   /* these three have a bit for each slot: it has not taken this step */
+byte members[ROUNDS]; /* these four have a bit for each slot */
+byte waits[ROUNDS];   /* it has not taken this step */
 byte entered[ROUNDS]; /* its count of entries has changed since its list */
 byte listed[ROUNDS];
 byte agreed[ROUNDS];  /* the record up to the floor in those lists, or 0 */
@@ -95,7 +96,7 @@ inline store(i, v) {
 inline answered(r, i) {
     waits[r] = waits[r] & ~BIT(i);
     if
-    :: waits[r] == 0 && step[r] < SETTLE -> step[r]++; waits[r] = MEMBERS(r)
+    :: waits[r] == 0 && step[r] < SETTLE -> step[r]++; waits[r] = members[r]
     :: else
     fi;
     if
@@ -113,6 +114,15 @@ inline open(r, i) {
     answered(r, i)
 }
 
+#define MAY_LEAVE_OUT(r, i) \
+    (members[r] == 7 && step[r] < SETTLE && (step[r] > OPEN || waits[r] == BIT(i)))
+
+inline leave_out(r, i) {
+    members[r] = 7 - BIT(i); waits[r] = members[r]; step[r] = LIST;
+    listed[r] = 0; entered[r] = 0; agreed[r] = 0;
+    BROUGHT(r, 0) = 0; BROUGHT(r, 1) = 0; BROUGHT(r, 2) = 0
+}
+
 /* A step that would fail the round is simply never taken. */
 #define STEPS(r, i) \
     :: d_step { WAITS(r, i, OPEN) -> open(r, i) } \
@@ -123,6 +133,7 @@ inline open(r, i) {
                 BROUGHT(r, i) = line[i]; answered(r, i) } \
     :: d_step { WAITS(r, i, SETTLE) && MAY_TAKE(r, i) -> \
                 line[i] = result[r]; mark[i] = floor[r]; answered(r, i) } \
+    :: d_step { MAY_LEAVE_OUT(r, i) -> leave_out(r, i) } \
     :: d_step { result[r] && line[i] == result[r] && mark[i] >= floor[r] && SEEN(r, i) && \
                 rec[i] != agreed[r] -> assert(false) }
 
@@ -133,7 +144,7 @@ active proctype cluster() {
     atomic {
         floor[0] = 1;
         if :: floor[1] = 1 :: floor[1] = 2 fi;
-        waits[0] = MEMBERS(0); waits[1] = MEMBERS(1)
+        members[0] = FIRST; waits[0] = FIRST; members[1] = SECOND; waits[1] = SECOND
     }
     do
     SLOT(0) SLOT(1) SLOT(2)

@@ -176,6 +176,19 @@ static uint64_t kept_of(const struct op *op)
     return kept;
 }
 
+/* The latest quorum watermark of the slots that have answered. The source may be full or behind,
+ * and so be left out of rounds. Any slot's will do, since its page is read as the source's is. */
+static struct wire_timeline latest_timeline(const struct op *op)
+{
+    const struct wire_place *places = op->scan.catch_up->places;
+    struct wire_timeline latest = {0};
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->slots[i].phase == PHASE_DONE)
+            latest = timeline_later(latest, timeline_above(places[i].timeline, places[i].settled));
+    return latest;
+}
+
 static void take_source(const struct worker *w, struct op *op)
 {
     struct op_catch_up *c = op->scan.catch_up;
@@ -191,7 +204,7 @@ static void take_source(const struct worker *w, struct op *op)
                                      .tenure = place->tenure,
                                      .settled = place->settled,
                                      .kept = kept_of(op)};
-    c->source.timeline = timeline_above(place->timeline, place->settled);
+    c->source.timeline = timeline_above(latest_timeline(op), place->settled);
     c->source.from_watermark = c->since.timeline.watermark != 0;
     for (uint32_t i = 0; i < ring->n_members; i++) /* op.entry may be of an older ring */
         if (ring_member_node(w->ring, i) == op->entry.slots[slot].node)

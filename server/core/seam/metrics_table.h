@@ -52,7 +52,7 @@
     X(n_settling_rounds, counter, "quoit_feed_settling_rounds_total",                              \
       "Rounds coordinated by this node that advanced a partition's change feed watermark.")        \
     X(n_majority_rounds, counter, "quoit_feed_majority_rounds_total",                              \
-      "Watermark rounds that used only a majority, because a replica was down or moving.")         \
+      "Watermark rounds that used only a majority, because a replica was down or behind.")         \
     X(n_timelines_left, counter, "quoit_feed_timeline_breaks_total",                               \
       "Times that an old write reached a replica late and invalidated its quorum watermark.")      \
     X(n_fallbacks, counter, "quoit_feed_fallbacks_total",                                          \

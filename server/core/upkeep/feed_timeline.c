@@ -57,15 +57,15 @@ void timeline_note_entry(struct worker *w, struct floor *f, struct version versi
     w->stats.n_timelines_left++;
 }
 
-uint64_t timeline_choose(const uint64_t *brought, uint32_t n, uint32_t n_counted, uint64_t round)
+uint64_t timeline_majority(const uint64_t *values, uint32_t n, uint32_t n_counted)
 {
     for (uint32_t i = 0; i < n; i++) {
         uint32_t n_same = 0;
 
         for (uint32_t k = 0; k < n; k++)
-            n_same += brought[k] == brought[i];
-        if (brought[i] && n_same >= quorum_need(LEVEL_QUORUM, n_counted))
-            return brought[i];
+            n_same += values[k] == values[i];
+        if (values[i] && n_same >= quorum_need(LEVEL_QUORUM, n_counted))
+            return values[i];
     }
-    return round;
+    return 0;
 }

@@ -68,7 +68,7 @@ static struct purge_row *row_of(const struct purge_round *r)
 
 static bool is_left_out(const struct purge_round *r, uint32_t slot)
 {
-    return r->by_majority && r->slots[slot].was_down;
+    return r->by_majority && r->slots[slot].is_left_out;
 }
 
 /* ---- ends ---------------------------------------------------------------------------------- */
@@ -155,7 +155,9 @@ static void ask_all(struct worker *w, struct purge_round *r, struct effects *out
     r->question = ++w->purge->n_questions;
     r->until_ms = w->now_ms + answer_ms(w, r);
     r->error = 0;
-    r->entered_since = false;
+    r->entered_since = r->is_overtaken = false;
+    memset(r->brought, 0, sizeof r->brought);
+    memset(r->views, 0, sizeof r->views);
     memset(r->differs, 0, r->n_all * sizeof *r->differs);
     r->n_differ = 0;
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
@@ -230,6 +232,20 @@ static void take_answer(struct purge_round *r, struct purge_slot *s, const struc
         r->error = ERR_BAD_REQUEST;
 }
 
+/* See purge_round.views. Only detailed lists count, since writes in flight make the others
+ * differ. */
+static uint64_t view_of(const struct purge_round *r, const struct purge_slot *s,
+                        const struct wire_purge_reply *reply)
+{
+    uint64_t view = 0;
+
+    if (r->step != PURGE_OPEN && s->entered != reply->entered)
+        return 0;
+    for (size_t i = 0; r->n_leaves > 0 && i < reply->n_digests; i++)
+        view ^= reply->digests[i];
+    return view | 1;
+}
+
 static bool all_answered(const struct purge_round *r)
 {
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
@@ -266,10 +282,12 @@ void purge_recv_reply(struct worker *w, const struct wire_peer *msg)
     /* That ring may have a new feed: feed_watermarks.c. */
     if (!error && r->step == PURGE_FREEZE && !r->settles && msg->ring_epoch > ring_epoch(w->ring))
         error = ERR_NOT_YET;
-    if (!error)
+    if (!error) {
         take_answer(r, s, msg);
-    else if (!r->error || r->error == ERR_NOT_YET)
+        r->views[msg->replica.slot] = view_of(r, s, &msg->u.purge_reply);
+    } else if (!r->error || r->error == ERR_NOT_YET) {
         r->error = error;
+    }
 }
 
 void purge_node_gone(struct worker *w, uint32_t node)
@@ -295,16 +313,9 @@ static void compare_soon(struct worker *w, const struct purge_round *r)
             antientropy_heard(w, r->partition, i, false);
 }
 
-/* Repeats the step after a pause (afresh: from the first LIST), or abandons the round after
- * PURGE_TRIES. */
-static void again(struct worker *w, struct purge_round *r, bool afresh)
+/* Repeats the step after a pause; afresh: from the first LIST. */
+static void repeat_step(struct worker *w, struct purge_round *r, bool afresh)
 {
-    if (++r->n_tries > PURGE_TRIES) {
-        purge_round_end(w, r, false);
-        return;
-    }
-    if (r->n_tries == 1)
-        compare_soon(w, r);
     if (afresh) {
         r->step = PURGE_LIST;
         r->n_leaves = r->n_sifted = 0;
@@ -315,6 +326,42 @@ static void again(struct worker *w, struct purge_round *r, bool afresh)
     }
     purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms + PURGE_AGAIN_MS;
+}
+
+/* Leaves out the slots whose last reply differs from that of a majority. False: there is no such
+ * slot, or no such majority. */
+static bool leave_out_minority(struct purge_round *r)
+{
+    uint64_t view = timeline_majority(r->views, r->entry.n_slots, r->entry.n_counted);
+    bool has_left_out = false;
+
+    for (uint32_t i = 0; view && i < r->entry.n_slots; i++)
+        if (r->entry.slots[i].state == SLOT_READY && !is_left_out(r, i) && r->views[i] != view)
+            has_left_out = r->by_majority = r->slots[i].is_left_out = true;
+    return has_left_out;
+}
+
+/* The step has failed. That ends the round, unless it can still give a majority a watermark. */
+static void give_up(struct worker *w, struct purge_round *r)
+{
+    if (r->id && r->step < PURGE_CLOSE && leave_out_minority(r)) {
+        r->n_tries = 0;
+        repeat_step(w, r, true);
+    } else {
+        purge_round_end(w, r, r->step >= PURGE_CLOSE); /* a missed CLOSE is learned later */
+    }
+}
+
+/* Repeats the step, up to PURGE_TRIES times. */
+static void again(struct worker *w, struct purge_round *r, bool afresh)
+{
+    if (++r->n_tries > PURGE_TRIES) {
+        give_up(w, r);
+        return;
+    }
+    if (r->n_tries == 1)
+        compare_soon(w, r);
+    repeat_step(w, r, afresh);
 }
 
 /* Narrows r->leaves to the leaves that differ. */
@@ -438,7 +485,7 @@ static void decide(struct worker *w, struct purge_round *r, struct effects *out)
         return;
     }
     if (r->error || r->opens_only || !purge_round_holds(w, r)) {
-        purge_round_end(w, r, r->step >= PURGE_CLOSE);
+        give_up(w, r);
         return;
     }
     switch (r->step) {
@@ -458,8 +505,10 @@ static void decide(struct worker *w, struct purge_round *r, struct effects *out)
         }
         r->step = r->settles ? PURGE_SETTLE : PURGE_CLOSE;
         r->kept = floor_kept_after(w, r->partition, r->floor.hlc);
-        if (r->id && !r->is_overtaken)
-            r->timeline = timeline_choose(r->brought, r->entry.n_slots, r->entry.n_counted, r->id);
+        if (r->id && !r->is_overtaken) {
+            r->timeline = timeline_majority(r->brought, r->entry.n_slots, r->entry.n_counted);
+            r->timeline = r->timeline ? r->timeline : r->id;
+        }
         ask_all(w, r, out);
         break;
     case PURGE_CLOSE:
@@ -504,12 +553,10 @@ void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floo
     r->n_all = r->row ? 1 : ring_n_leaves(w->ring);
     memset(r->slots, 0, sizeof r->slots);
     for (uint32_t i = 0; i < r->entry.n_slots; i++)
-        r->slots[i].was_down = !worker_node_up(w, r->entry.slots[i].node);
+        r->slots[i].is_left_out = r->by_majority && !worker_node_up(w, r->entry.slots[i].node);
     r->id =
         r->settles && ring_wire(w->ring)->level >= LEVEL_TIMELINES ? prng_next(&w->prng) | 1 : 0;
-    r->is_overtaken = false;
     r->timeline = 0;
-    memset(r->brought, 0, sizeof r->brought);
     purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms;
 }
@@ -519,7 +566,7 @@ void purge_round_go_on(struct worker *w, struct purge_round *r, struct effects *
     if (r->stage == PURGE_ASKED && all_answered(r))
         decide(w, r, out);
     else if (r->stage == PURGE_ASKED)
-        purge_round_end(w, r, r->step >= PURGE_CLOSE); /* a missed CLOSE is learned later */
+        give_up(w, r);
     else if (purge_round_holds(w, r))
         ask_all(w, r, out);
     else

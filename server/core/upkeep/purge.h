@@ -49,7 +49,9 @@
  * floor does. Indexes bring such rounds too (floor_settles).
  *
  * While a slot is down, being filled or moving, a settling round runs among the READY slots that
- * are up, if they are a majority. It raises only their quorum watermark (feed_timeline.h).
+ * are up, if they are a majority. It raises only their quorum watermark (feed_timeline.h). A slot
+ * that is up may be full, hung or far behind. So before a settling round is abandoned, it leaves
+ * out the slots that do not agree with a majority, even the driver's own, and lists again.
  *
  * Readers wait for these rounds, so in such a partition no number of differing leaves ends one. The
  * list of all leaves is repeated while many differ, and only a leaf that differed each time is
@@ -125,7 +127,7 @@ enum purge_stage {
 
 struct purge_slot {
     bool answered, listed;
-    bool was_down;    /* when the round began */
+    bool is_left_out; /* of a round by majority */
     uint64_t entered; /* the slot's count of entered records at its first list */
 };
 
@@ -148,6 +150,9 @@ struct purge_round {
     uint64_t id;                       /* random; 0: the round gives no timeline */
     uint64_t brought[LIMIT_SLOTS_MAX]; /* each slot's timeline at the last FREEZE */
     uint64_t timeline;                 /* SETTLE */
+    /* Equal for slots whose replies to this step agree. 0: no reply, an error, or a record has
+     * entered. */
+    uint64_t views[LIMIT_SLOTS_MAX];
     struct ring_entry entry;
     struct purge_slot slots[LIMIT_SLOTS_MAX];
     int error;              /* from a reply to this step */

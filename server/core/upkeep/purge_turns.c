@@ -262,6 +262,12 @@ static uint64_t settle_ms(const struct purge *pu)
     return pu->age_ms < PURGE_SETTLE_MS ? pu->age_ms : PURGE_SETTLE_MS;
 }
 
+/* True if other slots may have records of which ours has no note. */
+static bool misses_writes(const struct worker *w)
+{
+    return w->nodes[w->node].full && ring_wire(w->ring)->level >= LEVEL_TIMELINES;
+}
+
 /* A floor that would rise by little from `from` is left as it is, however often rings come. Rounds
  * by majority go on while any record is above the settled floor, even without new writes: we would
  * not know if another slot had left the timeline. */
@@ -274,7 +280,7 @@ static bool wants_settling(const struct worker *w, uint32_t partition, uint64_t 
         return false;
     rise_ms = version_wall_ms(hlc - from);
     return rise_ms >= settle_ms(w->purge) / 2 &&
-           (f->fed > settled || rise_ms >= PURGE_IDLE_SETTLE_MS ||
+           (f->fed > settled || misses_writes(w) || rise_ms >= PURGE_IDLE_SETTLE_MS ||
             (floor_has_feed(w, partition) &&
              rise_ms >= w->floors->keep_ms / PURGE_IDLE_SETTLE_PARTS));
 }

@@ -186,6 +186,61 @@ static void the_watermark_advances_while_the_slot_is_replaced(void **state)
     assert_int_equal(timeline(r, DOWN).id, 0);
 }
 
+/* Slot 1's watermark passes a write, and the settled floor does not. Returns the write's hlc. */
+static uint64_t assert_majority_passes_a_write(struct round *r)
+{
+    struct wire_timeline before = timeline(r, 1);
+    uint64_t written = put_key(r, 0);
+
+    cluster_pass(r->c, 2 * PASSED_MS);
+    assert_int_equal(timeline(r, 1).id, before.id);
+    assert_true(timeline(r, 1).watermark >= written);
+    assert_true(settled(r) < written);
+    return written;
+}
+
+static void a_slot_that_hangs_is_left_out(void **state)
+{
+    struct round *r = *state;
+
+    r->faults[0] =
+        (struct round_fault){CLUSTER_LOSE, PEER_PURGE, PURGE_NONE, ALL, round_node(r, DOWN), ALL};
+    assert_majority_passes_a_write(r);
+}
+
+static void a_slot_that_is_behind_is_left_out_until_it_has_caught_up(void **state)
+{
+    struct round *r = *state;
+    uint32_t node = round_node(r, DOWN);
+    uint64_t written;
+
+    r->faults[0] = (struct round_fault){CLUSTER_LOSE, PEER_PUT, PURGE_NONE, ALL, node, ALL};
+    r->faults[1] = (struct round_fault){CLUSTER_LOSE, PEER_PULL, PURGE_NONE, node, ALL, ALL};
+    written = assert_majority_passes_a_write(r);
+    assert_true(timeline(r, DOWN).watermark < written);
+    r->faults[0].n = r->faults[1].n = 0;
+    cluster_pass(r->c, 2 * PASSED_MS + CLUSTER_COMPARE_MS);
+    assert_true(settled(r) >= written);
+}
+
+static void a_full_driver_leaves_itself_out_and_its_consumers_advance(void **state)
+{
+    struct round *r = *state;
+    struct wire_since since;
+    uint64_t written;
+
+    cluster_pass(r->c, PASSED_MS); /* the partition becomes idle */
+    store_mem_set_full(r->c->stores[round_node(r, 0)], true);
+    cluster_tell_full(r->c, round_node(r, 0), true);
+    written = assert_majority_passes_a_write(r);
+    assert_true(timeline(r, 0).watermark < written);
+    since = position(r);
+    since.probes = true;
+    assert_int_equal(catch_up(r, 0, since), 0);
+    assert_int_equal(source.node.b[0] - 1u, round_node(r, 0));
+    assert_true(source.timeline.watermark >= written);
+}
+
 /* ---- a slot's rules, with rounds by hand ---------------------------------------------------- */
 
 static struct wire_purge_reply ask(struct round *r, enum wire_purge_step step,
@@ -441,6 +496,9 @@ int main(void)
         STORY(a_majority_continues_the_timeline_and_leaves_the_settled_floor, all_up),
         STORY(a_minority_or_slots_that_differ_advance_nothing, all_up),
         STORY(the_watermark_advances_while_the_slot_is_replaced, one_down),
+        STORY(a_slot_that_hangs_is_left_out, all_up),
+        STORY(a_slot_that_is_behind_is_left_out_until_it_has_caught_up, all_up),
+        STORY(a_full_driver_leaves_itself_out_and_its_consumers_advance, all_up),
         STORY(a_slot_joins_only_a_higher_round_and_then_drops_the_one_before, all_up),
         STORY(a_slot_guards_the_floor_of_a_round_whose_result_it_has_missed, all_up),
         STORY(a_round_that_is_overtaken_on_one_slot_gives_no_watermark, all_up),
