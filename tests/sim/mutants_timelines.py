@@ -65,6 +65,7 @@ TIMELINE_STORY_MUTANTS = {
         ("a slot that is up is never left out", CORE, " && leave_out_minority(r))", " && false)"),
         ("a slot that differs is not left out", CORE, "view ^= reply->digests[i];", ";"),
         ("a full driver waits for a write of its own", CORE, "|| misses_writes(w) ", ""),
+        ("a round's floor may be opened already", CORE, "max_u64(hlc, opened + 1)", "hlc"),
         # W2
         ("a slot guards only the watermark that it has", CORE,
          ENTRY, "if (!f->timeline.at.id || version.hlc > f->timeline.at.watermark)"),

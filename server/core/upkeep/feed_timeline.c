@@ -57,6 +57,15 @@ void timeline_note_entry(struct worker *w, struct floor *f, struct version versi
     w->stats.n_timelines_left++;
 }
 
+/* Purge rounds for a full node keep opening floors that are only seconds old, and a new row
+ * inherits a floor. One in the future is not followed: other slots would refuse it. */
+uint64_t timeline_next_floor(const struct worker *w, uint32_t partition, uint64_t hlc)
+{
+    uint64_t opened = floor_of(w, partition)->opened.hlc;
+
+    return version_wall_ms(opened) < w->wall_ms ? max_u64(hlc, opened + 1) : hlc;
+}
+
 uint64_t timeline_majority(const uint64_t *values, uint32_t n, uint32_t n_counted)
 {
     for (uint32_t i = 0; i < n; i++) {

@@ -58,8 +58,10 @@ void timeline_take(struct worker *w, uint32_t partition, const struct wire_purge
 /* Call before a fetched record with this version is given to the store. */
 void timeline_note_entry(struct worker *w, struct floor *f, struct version version);
 
-/* The driver's side: the value that a majority of the slots has reported, or 0. values[n] has 0 for
- * a slot that has reported none; n_counted is the basis of the partition's quorums. */
+/* The driver's side: the floor of a round, at least `hlc`, that its own slot can join. */
+uint64_t timeline_next_floor(const struct worker *w, uint32_t partition, uint64_t hlc);
+/* The value that a majority of the slots has reported, or 0. values[n] has 0 for a slot that has
+ * reported none; n_counted is the basis of the partition's quorums. */
 uint64_t timeline_majority(const uint64_t *values, uint32_t n, uint32_t n_counted);
 
 #endif

@@ -556,6 +556,8 @@ void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floo
         r->slots[i].is_left_out = r->by_majority && !worker_node_up(w, r->entry.slots[i].node);
     r->id =
         r->settles && ring_wire(w->ring)->level >= LEVEL_TIMELINES ? prng_next(&w->prng) | 1 : 0;
+    if (r->id)
+        r->floor.hlc = timeline_next_floor(w, r->partition, floor.hlc);
     r->timeline = 0;
     purge_round_move(r, PURGE_WAITING);
     r->until_ms = w->now_ms;

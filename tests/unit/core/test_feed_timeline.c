@@ -241,6 +241,21 @@ static void a_full_driver_leaves_itself_out_and_its_consumers_advance(void **sta
     assert_true(source.timeline.watermark >= written);
 }
 
+static void the_watermark_advances_although_purge_rounds_open_later_floors(void **state)
+{
+    struct round *r = *state;
+    uint64_t written = put_key(r, 1);
+
+    for (uint32_t ms = 0; ms < PASSED_MS; ms += PURGE_PRESSED_TURN_MS / 2) {
+        uint64_t floor = round_hlc(r, PURGE_PRESSED_AGE_MS);
+
+        for (uint32_t slot = 0; slot < DOWN; slot++)
+            assert_int_equal(round_ask(r, slot, PURGE_OPEN, floor), 0);
+        cluster_pass(r->c, PURGE_PRESSED_TURN_MS / 2);
+    }
+    assert_true(timeline(r, 0).watermark >= written);
+}
+
 /* ---- a slot's rules, with rounds by hand ---------------------------------------------------- */
 
 static struct wire_purge_reply ask(struct round *r, enum wire_purge_step step,
@@ -499,6 +514,7 @@ int main(void)
         STORY(a_slot_that_hangs_is_left_out, all_up),
         STORY(a_slot_that_is_behind_is_left_out_until_it_has_caught_up, all_up),
         STORY(a_full_driver_leaves_itself_out_and_its_consumers_advance, all_up),
+        STORY(the_watermark_advances_although_purge_rounds_open_later_floors, one_down),
         STORY(a_slot_joins_only_a_higher_round_and_then_drops_the_one_before, all_up),
         STORY(a_slot_guards_the_floor_of_a_round_whose_result_it_has_missed, all_up),
         STORY(a_round_that_is_overtaken_on_one_slot_gives_no_watermark, all_up),
