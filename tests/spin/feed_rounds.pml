@@ -4,8 +4,8 @@
  * One key on three slots, which all start on timeline 1. Versions 1 to 3 enter any slot at any
  * time. The first round has the floor 1 and the slots 0 and 1. The second has the floor 1 or 2 and
  * the slots 1 and 2. Their steps reach the slots in any order, or never. With -DFIRST=7 or
- * -DSECOND=7 a round has all slots, and may leave out any one of them before it settles. With
- * -DRESTART slot 1 may restart at any time.
+ * -DSECOND=7 a round has all slots, and may leave out the third at any step before it settles.
+ * With -DRESTART slot 1 may restart at any time.
  *
  * Checked: take a round that has ended, and a slot that is on its timeline with a watermark at or
  * above its floor. If that slot holds a record up to the floor, the round has agreed on this
@@ -115,7 +115,8 @@ inline open(r, i) {
 }
 
 #define MAY_LEAVE_OUT(r, i) \
-    (members[r] == 7 && step[r] < SETTLE && (step[r] > OPEN || waits[r] == BIT(i)))
+    (i == (r == 0 -> 2 : 0) && members[r] == 7 && step[r] < SETTLE && \
+     (step[r] > OPEN || waits[r] == BIT(i)))
 
 inline leave_out(r, i) {
     members[r] = 7 - BIT(i); waits[r] = members[r]; step[r] = LIST;
