@@ -527,17 +527,17 @@ static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
                          const struct quoit_bucket *bucket, struct quoit_buckets *told,
                          const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct wire_request req = {.op = OP_BUCKET, .u.bucket = asked};
+    struct wire_request req = {.op = OP_BUCKET, .u.bucket = &asked};
 
     if (told && !sized_valid(told))
         return wrong(q, WIRE_MALFORMED "the size of struct quoit_buckets was not set");
     if (bucket)
-        req.u.bucket.bucket = (struct bucket){.id = bucket_plain_id(bucket->id),
-                                              .kind = bucket->kind,
-                                              .name = slice_str(bucket->name ? bucket->name : ""),
-                                              .ttl_ms = bucket->ttl_ms,
-                                              .policy = asked.bucket.policy,
-                                              .feed_ms = asked.bucket.feed_ms};
+        asked.bucket = (struct bucket){.id = bucket_plain_id(bucket->id),
+                                       .kind = bucket->kind,
+                                       .name = slice_str(bucket->name ? bucket->name : ""),
+                                       .ttl_ms = bucket->ttl_ms,
+                                       .policy = asked.bucket.policy,
+                                       .feed_ms = asked.bucket.feed_ms};
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 

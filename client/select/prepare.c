@@ -138,6 +138,7 @@ static int ask(struct quoit_select *s, unsigned question)
     struct session_request req = {.wire.op = OP_RING, .take = take_answer};
     const struct wire_index_request indexes = {.order = INDEX_LIST,
                                                .bucket = bucket_plain_id(s->bucket)};
+    struct wire_bucket_request find = {.order = BUCKET_FIND};
     int e;
 
     if (question == SELECT_ASKS_MAP) {
@@ -146,8 +147,8 @@ static int ask(struct quoit_select *s, unsigned question)
         req.wire = (struct wire_request){.op = OP_INDEX, .u.index = &indexes};
     } else if (question != SELECT_ASKS_RING) {
         req.ctx = question == SELECT_ASKS_BUCKET ? s->statement.bucket : s->statement.other;
-        req.wire = (struct wire_request){
-            .op = OP_BUCKET, .u.bucket = {.order = BUCKET_FIND, .bucket.name = slice_str(req.ctx)}};
+        find.bucket.name = slice_str(req.ctx);
+        req.wire = (struct wire_request){.op = OP_BUCKET, .u.bucket = &find};
     }
     e = select_submit(s, &req);
     if (e < 0 && e != -ERR_FULL) /* the requests that fill the handle end by their time-outs */

@@ -47,7 +47,7 @@ enum op_access {
     X(PLAN, "plan", PLAN, ADMIN, NO_RECORD, FIRST, req->u.plan.commit_epoch != 0)                  \
     X(JOB, "job", JOB, ADMIN, NO_RECORD, FIRST, req->u.job.order != JOB_LOOK)                      \
     X(UPGRADE, "upgrade", UPGRADE, ADMIN, NO_RECORD, FIRST, req->u.upgrade_level != 0)             \
-    X(BUCKET, "bucket", BUCKET, ADMIN, DEFINITIONS, BUCKETS, req->u.bucket.order > BUCKET_FIND)    \
+    X(BUCKET, "bucket", BUCKET, ADMIN, DEFINITIONS, BUCKETS, req->u.bucket->order > BUCKET_FIND)   \
     X(UPDATE, "update", UPDATE, WORKER, WRITES_KEY, STRONG, false)                                 \
     X(LOGIN, "login", LOGIN, DOOR, NO_RECORD, ACCESS, false)                                       \
     X(ACCESS, "access", ACCESS, ADMIN, DEFINITIONS, ACCESS,                                        \

@@ -164,7 +164,7 @@ struct need permissions_needed(const struct wire_request *req)
         return req->u.upgrade_level ? of_cluster(RIGHT_ADMIN, "raising the level")
                                     : of_cluster(RIGHT_MONITOR, "viewing levels");
     case OP_BUCKET:
-        return of_bucket(&req->u.bucket);
+        return of_bucket(req->u.bucket);
     case OP_INDEX:
         return of_index(req->u.index);
     case OP_LIMITS: /* a list is cut to what the user may know: edge/control/admin/limit_list.h */

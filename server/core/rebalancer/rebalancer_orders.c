@@ -388,11 +388,12 @@ static int keep_request(struct rebalancer_order_held *o, struct wire_request *re
 
 static int begin_bucket(struct rebalancer_order_held *o, const struct wire_bucket_request *order)
 {
-    struct wire_request copy = {.op = OP_BUCKET, .u.bucket = *order};
+    struct wire_request copy = {.op = OP_BUCKET, .u.bucket = order};
     int rc = keep_request(o, &copy);
 
     assert(bucket_name_is_valid(order->bucket.name));
-    o->bucket = copy.u.bucket;
+    if (rc == 0)
+        o->bucket = *copy.u.bucket;
     return rc;
 }
 

@@ -302,7 +302,7 @@ static struct need need_in(const struct ring *ring, const struct wire_request *r
 
     if (req->op == OP_BUCKET && need.scope == NEED_BUCKET)
         cost = policies_shared_cost(ring ? cutover_bucket(ring_wire(ring), need.bucket) : NULL,
-                                    &req->u.bucket);
+                                    req->u.bucket);
     return cost ? (struct need){.scope = NEED_CLUSTER, .rights = RIGHT_ADMIN, .what = cost} : need;
 }
 

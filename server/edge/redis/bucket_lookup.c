@@ -28,11 +28,9 @@ refuse(struct worker_loop *wl, struct wire_error *ret, int code, const char *for
 /* Any refusal may pass: the name may have been taken in a ring that is on its way here. */
 static int create(struct worker_loop *wl, const char *name, struct wire_error *ret)
 {
-    struct wire_request req = {
-        .op = OP_BUCKET,
-        .deadline_ms = ORDER_MS,
-        .u.bucket = {.order = BUCKET_CREATE,
-                     .bucket = {.name = slice_str(name), .kind = BUCKET_STRONG}}};
+    const struct wire_bucket_request order = {
+        .order = BUCKET_CREATE, .bucket = {.name = slice_str(name), .kind = BUCKET_STRONG}};
+    struct wire_request req = {.op = OP_BUCKET, .deadline_ms = ORDER_MS, .u.bucket = &order};
 
     question_ask_own(wl, &req);
     return refuse(wl, ret, ERR_NOT_YET, "the node could not create the bucket `%s` yet: %s", name,

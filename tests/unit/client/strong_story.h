@@ -56,7 +56,9 @@ static inline uint64_t await(struct story *t)
 
 static inline void list_buckets(struct story *t, uint64_t epoch, size_t n_buckets)
 {
-    struct session_request req = {.wire.op = OP_BUCKET, .timeout_ms = TIMEOUT_MS, .ctx = t->text};
+    static const struct wire_bucket_request list = {.order = BUCKET_LIST};
+    struct session_request req = {
+        .wire = {.op = OP_BUCKET, .u.bucket = &list}, .timeout_ms = TIMEOUT_MS, .ctx = t->text};
 
     assert_int_equal(session_submit(&t->s, t->now, &req), 0);
     run(t);

@@ -187,15 +187,15 @@ static void a_prefix_within_a_grant_still_hides_the_rest_of_a_list_bucket(void *
 static void admin_of_a_bucket_is_nothing_more(void **state)
 {
     const struct access_user *u = ANN({.rights = RIGHT_ADMIN, .bucket = ORDERS});
-    struct wire_request req = {.op = OP_BUCKET,
-                               .u.bucket = {.order = BUCKET_DROP, .bucket = {.id = ORDERS}}};
+    struct wire_bucket_request order = {.order = BUCKET_DROP, .bucket = {.id = ORDERS}};
+    struct wire_request req = {.op = OP_BUCKET, .u.bucket = &order};
 
     assert_int_equal(lacking(u, req), 0);
-    req.u.bucket.bucket.id = OTHER;
+    order.bucket.id = OTHER;
     assert_int_equal(lacking(u, req), RIGHT_ADMIN);
-    req.u.bucket.bucket.id = 0;
+    order.bucket.id = 0;
     assert_int_equal(lacking(u, req), RIGHT_ADMIN);
-    req.u.bucket = (struct wire_bucket_request){.order = BUCKET_CREATE, .bucket = {.id = ORDERS}};
+    order = (struct wire_bucket_request){.order = BUCKET_CREATE, .bucket = {.id = ORDERS}};
     assert_int_equal(lacking(u, req), RIGHT_ADMIN);
     assert_int_equal(lacking(u, (struct wire_request){.op = OP_STATUS}), RIGHT_MONITOR);
     assert_int_equal(lacking(u, on_key(OP_GET, ORDERS, "k")), RIGHT_READ);

@@ -60,13 +60,13 @@ static void only_orders_change_the_cluster(void **state)
 {
     static const struct wire_access_request list = {.order = ACCESS_LIST},
                                             drop = {.order = ACCESS_USER_DROP};
+    static const struct wire_bucket_request find = {BUCKET_FIND}, create = {BUCKET_CREATE};
     static const struct wire_heal_request look = {HEAL_LOOK}, delay = {HEAL_SET_DELAY};
     static const struct wire_request pairs[][2] = {
         {{.op = OP_PLAN}, {.op = OP_PLAN, .u.plan.commit_epoch = 3}},
         {{.op = OP_JOB}, {.op = OP_JOB, .u.job.order = JOB_PAUSE}},
         {{.op = OP_UPGRADE}, {.op = OP_UPGRADE, .u.upgrade_level = 2}},
-        {{.op = OP_BUCKET, .u.bucket.order = BUCKET_FIND},
-         {.op = OP_BUCKET, .u.bucket.order = BUCKET_CREATE}},
+        {{.op = OP_BUCKET, .u.bucket = &find}, {.op = OP_BUCKET, .u.bucket = &create}},
         {{.op = OP_ACCESS, .u.access = &list}, {.op = OP_ACCESS, .u.access = &drop}},
         {{.op = OP_HEAL, .u.heal = &look}, {.op = OP_HEAL, .u.heal = &delay}},
         {{.op = OP_PUT}, {.op = OP_JOIN}}};

@@ -299,8 +299,8 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
         assert_int_equal(a->u.life.forever, b->u.life.forever);
     }
     if (a->op == OP_BUCKET) {
-        assert_int_equal(a->u.bucket.order, b->u.bucket.order);
-        assert_buckets(&a->u.bucket.bucket, &b->u.bucket.bucket, 1);
+        assert_int_equal(a->u.bucket->order, b->u.bucket->order);
+        assert_buckets(&a->u.bucket->bucket, &b->u.bucket->bucket, 1);
     }
     if (a->op == OP_SCAN) {
         assert_int_equal(a->key.bucket, b->key.bucket);

@@ -137,8 +137,9 @@ static void a_scan_of_a_bucket_is_checked_like_any_scan(void **state)
 
 static int send_order(enum wire_bucket_order order, struct bucket bucket)
 {
-    return send_request(
-        (struct wire_request){.op = OP_BUCKET, .u.bucket = {.order = order, .bucket = bucket}});
+    const struct wire_bucket_request asked = {.order = order, .bucket = bucket};
+
+    return send_request((struct wire_request){.op = OP_BUCKET, .u.bucket = &asked});
 }
 
 static void orders_need_a_valid_bucket(void **state)
@@ -161,7 +162,7 @@ static void orders_of_a_later_version_are_unsupported(void **state)
 
     assert_int_equal(
         send_order(BUCKET_CREATE, (struct bucket){.name = name, .kind = BUCKET_STRONG}), 0);
-    assert_int_equal(request.u.bucket.bucket.kind, BUCKET_STRONG);
+    assert_int_equal(request.u.bucket->bucket.kind, BUCKET_STRONG);
     assert_int_equal(send_order(BUCKET_CREATE, (struct bucket){.name = name, .kind = 2}),
                      -ERR_UNSUPPORTED);
     assert_int_equal(read_request(BYTES("\xaa\x01\x02\x08\x7f")), -ERR_UNSUPPORTED); /* order 127 */
@@ -443,12 +444,10 @@ static void readme_shows_an_order_and_its_answers(void **state)
 {
     const struct bucket buckets[] = {{.id = 1, .name = slice_str("default")},
                                      {.id = 2, .name = slice_str("sessions"), .ttl_ms = 3600000}};
+    const struct wire_bucket_request create = {
+        .order = BUCKET_CREATE, .bucket = {.name = buckets[1].name, .ttl_ms = 3600000}};
 
-    show_request((struct wire_request){
-        .id = 2,
-        .op = OP_BUCKET,
-        .u.bucket = {.order = BUCKET_CREATE,
-                     .bucket = {.name = buckets[1].name, .ttl_ms = 3600000}}});
+    show_request((struct wire_request){.id = 2, .op = OP_BUCKET, .u.bucket = &create});
     show_response(
         (struct wire_response){.id = 2,
                                .ring_epoch = 2,

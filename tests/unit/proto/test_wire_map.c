@@ -42,15 +42,14 @@ static void a_layout_goes_with_its_own_order_and_no_other(void **state)
 {
     const struct slice at = slice_of("g\0", 2);
     struct wire_layout layout = {.scheme = SCHEME_RANGE, .at = &at, .n_at = 1};
-    struct wire_request got, req = {.op = OP_BUCKET};
+    struct wire_bucket_request order = {BUCKET_CREATE_OWN, {.name = slice_str("b")}, &layout};
+    struct wire_request got, req = {.op = OP_BUCKET, .u.bucket = &order};
 
-    req.u.bucket =
-        (struct wire_bucket_request){BUCKET_CREATE_OWN, {.name = slice_str("b")}, &layout};
     assert_int_equal(send_request(req, &got), 0);
-    assert_true(slice_equal(got.u.bucket.layout->at[0], at) && op_changes_cluster(&got));
-    req.u.bucket.order = BUCKET_CREATE;
+    assert_true(slice_equal(got.u.bucket->layout->at[0], at) && op_changes_cluster(&got));
+    order.order = BUCKET_CREATE;
     assert_int_equal(send_request(req, &got), -ERR_BAD_REQUEST);
-    req.u.bucket = (struct wire_bucket_request){BUCKET_CREATE_OWN, {.name = slice_str("b")}};
+    order = (struct wire_bucket_request){BUCKET_CREATE_OWN, {.name = slice_str("b")}};
     assert_int_equal(send_request(req, &got), -ERR_BAD_REQUEST);
 }
 

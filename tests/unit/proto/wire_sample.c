@@ -45,6 +45,7 @@ static void sample_bucket_requests(struct wire_request *out)
 {
     static const struct wire_life lives[] = {
         {.ttl_ms = LIMIT_TTL_MS}, {.expires_ms = LIMIT_EXPIRES_MS}, {.forever = true}};
+    static struct wire_bucket_request orders[3]; /* the first is a LIST */
 
     for (size_t i = 0; i < 3; i++) {
         out[i].op = OP_PUT;
@@ -57,11 +58,12 @@ static void sample_bucket_requests(struct wire_request *out)
     out[3].level = LEVEL_ALL;
     out[3].key.bucket = 7;
     out[3].u.scan = (struct wire_scan_request){63, 64, SLICE("cursor"), 512};
-    out[4].op = out[5].op = out[6].op = OP_BUCKET;
-    out[5].u.bucket =
-        (struct wire_bucket_request){.order = BUCKET_SET, .bucket = sample_buckets[1]};
-    out[6].u.bucket =
-        (struct wire_bucket_request){.order = BUCKET_DROP, .bucket = {.name = SLICE("9")}};
+    orders[1] = (struct wire_bucket_request){.order = BUCKET_SET, .bucket = sample_buckets[1]};
+    orders[2] = (struct wire_bucket_request){.order = BUCKET_DROP, .bucket = {.name = SLICE("9")}};
+    for (size_t i = 0; i < ARRAY_LEN(orders); i++) {
+        out[4 + i].op = OP_BUCKET;
+        out[4 + i].u.bucket = &orders[i];
+    }
 }
 
 static void sample_range_requests(struct wire_request *out)

@@ -230,12 +230,12 @@ static void warn_of_bucket(const struct wire_ring *ring, const struct letter *le
     int at = -1;
 
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
-    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket.order >= BUCKET_CREATE_OWN)
-        at = wire_ring_find_bucket(ring, req.u.bucket.bucket.name);
+    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket->order >= BUCKET_CREATE_OWN)
+        at = wire_ring_find_bucket(ring, req.u.bucket->bucket.name);
     if (at >= 0 && bucket_is_own(ring->buckets[at]))
         periods_warn(ring, ring->buckets[at], wall_ms, ret);
     if (at >= 0 && bucket_is_own(ring->buckets[at]) && !ret[0] &&
-        req.u.bucket.order == BUCKET_CREATE_OWN)
+        req.u.bucket->order == BUCKET_CREATE_OWN)
         partitions_warn(ring, (struct cut){.bucket = ring->buckets[at]}, ret);
     arena_deinit(&arena);
 }
@@ -588,7 +588,7 @@ static bool may_lack_index(const struct cluster *c, const struct asked *asked)
 
 static void take_bucket(struct admin *a, const struct asked *asked)
 {
-    const struct wire_bucket_request *req = &asked->req.u.bucket;
+    const struct wire_bucket_request *req = asked->req.u.bucket;
     struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
 
     if (!a->cluster->serving)

@@ -320,7 +320,7 @@ static void say_change(struct words *w, const struct cluster *c, const struct wi
     else if (req->op == OP_UPGRADE)
         say(w, "upgrade %u", req->u.upgrade_level);
     else if (req->op == OP_BUCKET)
-        say_bucket(w, &req->u.bucket);
+        say_bucket(w, req->u.bucket);
     else if (req->op == OP_INDEX)
         say_index(w, c, req->u.index);
     else if (req->op == OP_LIMITS)
