@@ -28,6 +28,20 @@ uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struc
     return n;
 }
 
+static bool fits_but_is_out(const struct wire_member *member, struct slice tag)
+{
+    return member->standby == STANDBY_OUT && member->standby_weight > 0 && spread_fits(member, tag);
+}
+
+uint32_t spread_n_fit_or_out(const struct wire_member *members, size_t n_members, struct slice tag)
+{
+    uint32_t n = spread_n_fit(members, n_members, tag);
+
+    for (size_t i = 0; i < n_members; i++)
+        n += fits_but_is_out(&members[i], tag);
+    return n;
+}
+
 uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas)
 {
     uint32_t n = 0;
@@ -221,6 +235,17 @@ uint32_t spread_pick(struct spread *s, const struct wire_bound *bound)
 {
     count_bucket(s, bound->bucket);
     return pick(s, bound, true);
+}
+
+uint32_t spread_pick_or_out(struct spread *s, const struct wire_bound *bound)
+{
+    uint32_t best = spread_pick(s, bound);
+
+    for (uint32_t i = 0; best == SPREAD_NONE && i < s->n_members; i++)
+        if (fits_but_is_out(&s->members[i], tag_of(s, bound)) &&
+            !array_has_u32(row_of(s, bound), s->n_slots, i))
+            best = i;
+    return best;
 }
 
 /* ---- balancing ----------------------------------------------------------------------------- */

@@ -43,6 +43,9 @@ struct spread {
 bool spread_fits(const struct wire_member *member, struct slice tag);
 /* The number of members that fit, and are not leaving. */
 uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struct slice tag);
+/* The same, with the members that are out. A new partition may have a replica on one of them, as on
+ * any member that is down. Otherwise self-healing would stop a pinned bucket from opening any. */
+uint32_t spread_n_fit_or_out(const struct wire_member *members, size_t n_members, struct slice tag);
 /* The number of such members that a new pin needs: one for each replica, as far as the cluster has
  * members. */
 uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas);
@@ -59,6 +62,8 @@ void spread_begin(struct spread *s);
 void spread_set(struct spread *s, const struct wire_bound *bound, uint32_t slot, uint32_t member);
 /* The best member for a further slot of the bound's partition; SPREAD_NONE: none is left. */
 uint32_t spread_pick(struct spread *s, const struct wire_bound *bound);
+/* The same for a new partition: if none is left, a member that is out. */
+uint32_t spread_pick_or_out(struct spread *s, const struct wire_bound *bound);
 /* Moves slots until no single move improves zones or shares. Partitions with a holder that is down
  * or does not fit are left as they are. */
 void spread_balance(struct spread *s);

@@ -130,7 +130,7 @@ static int lay_out(struct partitions_edit *e, const struct bucket *b, const stru
                    : key_bounds_refuse(
                          e->why,
                          "all nodes are reserved for pinned partitions: add --index-on TAG");
-    n_fit = spread_n_fit(w->members, w->n_members, ret->tag);
+    n_fit = spread_n_fit_or_out(w->members, w->n_members, ret->tag);
     n_needed =
         spread_n_needed(w->members, w->n_members, ret->replicas ? ret->replicas : w->n_replicas);
     if (n_fit >= n_needed)

@@ -50,7 +50,7 @@ static int count_seats(struct partitions_edit *e, const struct wire_row *like)
 {
     const struct wire_ring *w = e->ring;
     uint32_t n_wanted = like->n_replicas ? like->n_replicas : w->n_replicas;
-    uint32_t n_fit = spread_n_fit(w->members, w->n_members, like->tag);
+    uint32_t n_fit = spread_n_fit_or_out(w->members, w->n_members, like->tag);
     uint32_t n_needed = spread_n_needed(w->members, w->n_members, n_wanted);
 
     if (n_fit == 0 && like->tag.len == 0)
@@ -225,7 +225,7 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
         for (uint32_t slot = 0; slot < n_seats; slot++) {
             size_t at = (size_t)b->partition * w->n_slots + slot;
 
-            t->member[at] = spread_pick(&s, b);
+            t->member[at] = spread_pick_or_out(&s, b);
             t->state[at] = SLOT_READY;
             t->incarnation[at] = w->next_incarnation++;
             spread_set(&s, b, slot, t->member[at]);

@@ -1,7 +1,8 @@
 /* standby: members that are out or spare, and maintenance. Pure.
  *
- * A member on standby has the weight 0, so placement gives it no replica and it gets no vote.
- * Unlike a member that is being drained, it stays in the ring, which remembers its weight.
+ * A member on standby has the weight 0, so no replica moves to it and it gets no vote. Unlike a
+ * member that is being drained, it stays in the ring, which remembers its weight. A member that is
+ * out can still hold replicas, also of new partitions that no other member fits.
  */
 #ifndef QUOIT_CORE_STANDBY_H
 #define QUOIT_CORE_STANDBY_H

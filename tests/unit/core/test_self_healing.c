@@ -45,6 +45,19 @@ static void lose(uint32_t member)
     seen[member] = (struct healing_member){.is_overdue = true, .for_ms = DELAY_MS};
 }
 
+/* A bucket of four partitions that are pinned to eu. */
+static void create_pinned(struct wire_ring *next, const char *name)
+{
+    struct wire_layout layout = {.scheme = SCHEME_HASH, .parts = 4, .tag = slice_str("eu")};
+    struct wire_bucket_request order = {
+        .order = BUCKET_CREATE_OWN, .bucket = {.name = slice_str(name)}, .layout = &layout};
+    struct partitions_edit e = {.ring = next, .arena = &arena};
+    uint32_t id;
+
+    if (partitions_change_bucket(&e, &order, &id) < 0)
+        fail_msg("%s", e.why);
+}
+
 /* One letter per member. Roles: m is a member, e one with the tag eu, and s a spare. With any e
  * there is a bucket that is pinned to eu. zones: NULL for one zone. */
 static void form_with(const char *roles, const char *zones, uint32_t replicas)
@@ -53,12 +66,7 @@ static void form_with(const char *roles, const char *zones, uint32_t replicas)
     struct wire_member members[MEMBERS];
     struct ring_form_input in = {members, strlen(roles), replicas,
                                  Q,       {{1}},         .level = LEVEL_HEALING};
-    struct wire_layout layout = {.scheme = SCHEME_HASH, .parts = 4, .tag = slice_str("eu")};
-    struct wire_bucket_request pinned = {
-        .order = BUCKET_CREATE_OWN, .bucket = {.name = slice_str("b")}, .layout = &layout};
     struct wire_ring first;
-    struct partitions_edit e = {.ring = &first, .arena = &arena};
-    uint32_t id;
 
     arena_init(&arena, HEALING_ARENA_BUDGET);
     for (uint32_t i = 0; i < MEMBERS && roles[i]; i++) {
@@ -76,7 +84,8 @@ static void form_with(const char *roles, const char *zones, uint32_t replicas)
     }
     assert_int_equal(ring_form(&in, &arena, &first), 0);
     first.heal_after_ms = DELAY_MS;
-    assert_true(!strchr(roles, 'e') || partitions_change_bucket(&e, &pinned, &id) >= 0);
+    if (strchr(roles, 'e'))
+        create_pinned(&first, "b");
     decide(&first);
     view = (struct healing_view){.members = seen, .wall_ms = 1700000000000u};
 }
@@ -405,6 +414,31 @@ static void a6_a_pin_holds_only_its_own_partitions(void **state)
     assert_false(run_round());
 }
 
+static void open_pinned_without_n0(const char *roles)
+{
+    struct job_edit *e;
+
+    form(roles);
+    heal(0);
+    e = open_edit();
+    create_pinned(&e->next, "c");
+    decide(&e->next);
+}
+
+static void a6_a_pin_that_needs_the_member_still_opens_partitions(void **state)
+{
+    open_pinned_without_n0("eeemm");
+    for (uint32_t p = Q; p < Q + 8; p++)
+        for (uint32_t i = 0; i < 3; i++)
+            assert_int_equal(ring_home(ring, p, i).stay, STAY_READY);
+}
+
+static void a6_a_pin_that_can_do_without_it_gives_it_nothing(void **state)
+{
+    open_pinned_without_n0("eeeem");
+    assert_int_equal(n_slots(0), 0);
+}
+
 static uint32_t n_shared_by(uint32_t a, uint32_t b)
 {
     uint32_t n = 0;
@@ -544,6 +578,8 @@ int main(void)
         CASE(a5_no_target_gets_more_than_three_quarters_full),
         CASE(a5_a_target_that_fills_up_loses_the_steps_that_wait),
         CASE(a6_a_pin_holds_only_its_own_partitions),
+        CASE(a6_a_pin_that_needs_the_member_still_opens_partitions),
+        CASE(a6_a_pin_that_can_do_without_it_gives_it_nothing),
         CASE(a7_a_partition_without_its_majority_is_left_alone),
         CASE(a7_one_of_two_replicas_is_no_majority),
         CASE(a7_partitions_with_the_fewest_replicas_come_first),
