@@ -23,6 +23,23 @@ bool healing_comeback_is_due(const struct wire_ring *w, const struct healing_vie
            !standby_in_maintenance(m, view->wall_ms);
 }
 
+/* The planner knows only whether a member is up. A move from a faulty store would never end. */
+static bool has_unsafe_step(const struct healing_round *h, const struct plan *plan)
+{
+    for (const struct plan_step *s = plan->steps; s < plan->steps + plan->n_steps; s++) {
+        uint32_t to = (uint32_t)ring_member_of(h->ring, &plan->members[s->to].id), from;
+
+        if (!healing_can_copy_from(h->view, to))
+            return true;
+        if (s->kind == PLAN_STEP_GROW)
+            continue;
+        from = (uint32_t)ring_member_of(h->ring, &plan->members[s->from].id);
+        if (s->kind == PLAN_STEP_MOVE && !healing_can_copy_from(h->view, from))
+            return true;
+    }
+    return false;
+}
+
 /* change: may be NULL. Returns 1 with a plan that can be committed, 0, or -ERR_NO_MEMORY. */
 static int make_plan(struct healing_round *h, const struct plan_change *change, bool keeps_shares,
                      struct plan *ret)
@@ -45,7 +62,9 @@ static int make_plan(struct healing_round *h, const struct plan_change *change, 
                                         .up = v->members[i].is_up,
                                         .disk_used_bytes = v->disks ? v->disks[i].used_bytes : 0,
                                         .disk_bytes = v->disks ? v->disks[i].capacity_bytes : 0};
-    return plan_make(&in, h->edit.arena, ret) < 0 ? -ERR_NO_MEMORY : ret->n_refusals == 0;
+    if (plan_make(&in, h->edit.arena, ret) < 0)
+        return -ERR_NO_MEMORY;
+    return ret->n_refusals == 0 && !has_unsafe_step(h, ret);
 }
 
 /* Nobody has looked at this plan, so its targets must be well, and pass A5. */

@@ -138,7 +138,7 @@ static uint32_t count_live(const struct healing_round *h, uint32_t partition)
 
     for (size_t at = (size_t)partition * w->n_slots; at < (size_t)(partition + 1) * w->n_slots;
          at++)
-        n += w->slot_state[at] == SLOT_READY && h->view->members[w->slot_member[at]].is_up;
+        n += w->slot_state[at] == SLOT_READY && healing_can_copy_from(h->view, w->slot_member[at]);
     return n;
 }
 

@@ -18,7 +18,8 @@
  *   A4  The delay starts when a maintenance ends.
  *   A5  No target gets more than HEALING_DISK_PERMILLE full.
  *   A6  No pin is violated. A partition without a target is skipped, and the others are rebuilt.
- *   A7  So is a partition that has lost its majority, or has fewer than three replicas.
+ *   A7  So is a partition that has lost its majority, or has fewer than three replicas. A replica
+ *       in a faulty store does not count.
  *   A8  The steward's moves are dropped. An operator's job is interrupted for the rebuilds, and
  *       then planned again under its own number. A paused job stays paused.
  *

@@ -38,6 +38,11 @@ static inline bool healing_is_gone(const struct wire_member *m, const struct hea
            (m->standby == STANDBY_OUT || (m->standby == STANDBY_NONE && seen->is_overdue));
 }
 
+static inline bool healing_can_copy_from(const struct healing_view *view, uint32_t member)
+{
+    return view->members[member].is_up && !(view->disks && view->disks[member].is_faulty);
+}
+
 /* The bytes that a member may still take in. */
 uint64_t healing_room_bytes(const struct healing_view *view, uint32_t member);
 

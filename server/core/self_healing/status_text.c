@@ -39,7 +39,7 @@ static const struct {
     [GUARD_DISK] = {"the other nodes would be more than 75 % full",
                     "make room, or add a spare; to fill them up to 95 %: quoit admin remove NODE"},
     [GUARD_NO_MAJORITY] = {"a partition has lost the majority of its replicas",
-                           "start the nodes that are down; quoit export --consistency one reads "
+                           "start or repair the other nodes; quoit export --consistency one reads "
                            "what is left"},
 };
 

@@ -33,6 +33,7 @@ struct loads {
 struct disk_use {
     uint64_t capacity_bytes, used_bytes; /* the space open to writes; 0: not known yet */
     uint64_t data_bytes;                 /* its store's part of used_bytes */
+    bool is_faulty; /* the store hangs, was deleted or is suspect, so no copy can rely on it */
 };
 
 /* Nothing is told yet. The caller frees it with free(). NULL: no memory. */

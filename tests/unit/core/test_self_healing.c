@@ -465,6 +465,20 @@ static void a7_a_partition_without_its_majority_is_left_alone(void **state)
     assert_int_equal(n_slots(0), 0);
 }
 
+static void a7_a_faulty_store_is_no_source(void **state)
+{
+    uint32_t n_lost;
+
+    form("mmmmm");
+    give_disks();
+    n_lost = n_shared_by(0, 1);
+    disks[1].is_faulty = true;
+    seen[1].is_fit = false;
+    heal(0);
+    assert_int_equal(n_slots(0), n_lost);
+    assert_int_equal(w->members[0].guard, GUARD_NO_MAJORITY);
+}
+
 static void a7_one_of_two_replicas_is_no_majority(void **state)
 {
     form_with("mmmm", NULL, 2);
@@ -540,6 +554,18 @@ static void a_member_that_returns_keeps_what_has_not_begun(void **state)
     assert_int_not_equal(w->steps[0].incarnation, 0);
 }
 
+static void it_takes_nothing_from_a_faulty_store(void **state)
+{
+    form("mmmmm");
+    heal(0);
+    give_disks();
+    disks[1].is_faulty = true;
+    revive(0, DELAY_MS);
+    assert_false(run_round());
+    disks[1].is_faulty = false;
+    assert_true(run_round());
+}
+
 static void it_takes_its_share_back_after_the_delay_but_not_twice_a_day(void **state)
 {
     form("mmmmm");
@@ -581,12 +607,14 @@ int main(void)
         CASE(a6_a_pin_that_needs_the_member_still_opens_partitions),
         CASE(a6_a_pin_that_can_do_without_it_gives_it_nothing),
         CASE(a7_a_partition_without_its_majority_is_left_alone),
+        CASE(a7_a_faulty_store_is_no_source),
         CASE(a7_one_of_two_replicas_is_no_majority),
         CASE(a7_partitions_with_the_fewest_replicas_come_first),
         CASE(a8_an_operators_job_goes_on_after_the_rebuilds),
         CASE(a8_a_paused_job_stays_as_it_is),
         CASE(an_operators_removal_is_left_alone),
         CASE(a_member_that_returns_keeps_what_has_not_begun),
+        CASE(it_takes_nothing_from_a_faulty_store),
         CASE(it_takes_its_share_back_after_the_delay_but_not_twice_a_day),
     };
 

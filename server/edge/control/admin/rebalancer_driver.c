@@ -204,8 +204,8 @@ void rebalancer_driver_workers(struct rebalancer_driver *j, const struct wire_re
 
 void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *sizes)
 {
-    const uint32_t unfit =
-        LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_HANGS | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
+    const uint32_t faulty = LOAD_HANGS | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
+    const uint32_t unfit = LOAD_NO_SPACE | LOAD_LOW_SPACE | faulty;
     const struct ring *ring = j->cluster->decided;
     bool is_unfit[LIMIT_MEMBERS_MAX] = {false};
     uint64_t room_bytes[LIMIT_MEMBERS_MAX] = {0};
@@ -226,8 +226,10 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
         if (!membership_driver_view(&j->cluster->membership, ring_member_node(ring, i), &view))
             continue;
         is_unfit[i] = view.load.flags & unfit;
-        disks[i] =
-            (struct disk_use){view.load.disk_bytes, view.load.disk_used_bytes, view.load.n_bytes};
+        disks[i] = (struct disk_use){.capacity_bytes = view.load.disk_bytes,
+                                     .used_bytes = view.load.disk_used_bytes,
+                                     .data_bytes = view.load.n_bytes,
+                                     .is_faulty = view.load.flags & faulty};
         room_bytes[i] = minus_u64(view.load.disk_bytes / 1000 * STEWARD_DISK_PERMILLE,
                                   view.load.disk_used_bytes);
     }
