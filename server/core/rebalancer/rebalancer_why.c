@@ -268,9 +268,8 @@ const char *rebalancer_why(const struct rebalancer *r, const struct wire_step *s
         return why;
     find_up(r, step, up);
     if (!step && job->replan && w->n_steps == 0)
-        return "self-healing has interrupted the job, and plans the rest of it again: if that "
-               "lasts, "
-               "`quoit admin balance --dry-run` says why";
+        return "self-healing has interrupted the job, which continues after the rebuilds: if that "
+               "lasts, `quoit admin status` or `quoit admin balance --dry-run` says why";
     if (!step)
         return why_unended(r, a);
     if (step->incarnation != 0)

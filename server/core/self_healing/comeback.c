@@ -23,7 +23,8 @@ bool healing_comeback_is_due(const struct wire_ring *w, const struct healing_vie
            !standby_in_maintenance(m, view->wall_ms);
 }
 
-/* The planner knows only whether a member is up. A move from a faulty store would never end. */
+/* The planner knows only whether a member is up. A move from a faulty store would never end. It
+ * also takes a member that is out and down for lost, and would rebuild what a guard holds. */
 static bool has_unsafe_step(const struct healing_round *h, const struct plan *plan)
 {
     for (const struct plan_step *s = plan->steps; s < plan->steps + plan->n_steps; s++) {
@@ -34,7 +35,9 @@ static bool has_unsafe_step(const struct healing_round *h, const struct plan *pl
         if (s->kind == PLAN_STEP_GROW)
             continue;
         from = (uint32_t)ring_member_of(h->ring, &plan->members[s->from].id);
-        if (s->kind == PLAN_STEP_MOVE && !healing_can_copy_from(h->view, from))
+        if (s->kind == PLAN_STEP_MOVE
+                ? !healing_can_copy_from(h->view, from)
+                : healing_is_gone(&h->w->members[from], &h->view->members[from]))
             return true;
     }
     return false;

@@ -21,7 +21,8 @@
  *   A7  So is a partition that has lost its majority, or has fewer than three replicas. A replica
  *       in a faulty store does not count.
  *   A8  The steward's moves are dropped. An operator's job is interrupted for the rebuilds, and
- *       then planned again under its own number. A paused job stays paused.
+ *       then planned again under its own number. It waits while that plan would rebuild what a
+ *       guard holds. A paused job stays paused.
  *
  * A member is marked out only if that helps: a replica of it can be rebuilt, or it has none.
  */

@@ -517,6 +517,22 @@ static void a8_an_operators_job_goes_on_after_the_rebuilds(void **state)
     assert_int_equal(w->n_jobs, 1);
 }
 
+static void a8_an_interrupted_job_does_not_rebuild_what_a_guard_holds(void **state)
+{
+    form("mmmmmm");
+    commit(about(PLAN_CHANGE_DRAIN, 5, 0));
+    lose(0);
+    assert_true(run_round());
+    set((struct wire_heal_request){HEAL_MAINTENANCE, HOUR_MS, &w->members[0].name, 1});
+    assert_true(run_round());
+    assert_int_equal(w->n_steps, 0);
+    assert_false(run_round());
+    revive(0, 0);
+    assert_true(run_round());
+    finish_job();
+    assert_int_equal(n_slots(5), 0);
+}
+
 static void a8_a_paused_job_stays_as_it_is(void **state)
 {
     struct job_edit *e;
@@ -611,6 +627,7 @@ int main(void)
         CASE(a7_one_of_two_replicas_is_no_majority),
         CASE(a7_partitions_with_the_fewest_replicas_come_first),
         CASE(a8_an_operators_job_goes_on_after_the_rebuilds),
+        CASE(a8_an_interrupted_job_does_not_rebuild_what_a_guard_holds),
         CASE(a8_a_paused_job_stays_as_it_is),
         CASE(an_operators_removal_is_left_alone),
         CASE(a_member_that_returns_keeps_what_has_not_begun),
