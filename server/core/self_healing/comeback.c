@@ -23,6 +23,14 @@ bool healing_comeback_is_due(const struct wire_ring *w, const struct healing_vie
            !standby_in_maintenance(m, view->wall_ms);
 }
 
+/* A comeback waits for all members, so without this a second death would leave both idle. */
+bool healing_can_stand_in(const struct wire_ring *w, const struct healing_view *view,
+                          uint32_t member)
+{
+    return w->members[member].standby == STANDBY_SPARE ||
+           (w->members[member].standby_weight > 0 && healing_comeback_is_due(w, view, member));
+}
+
 /* The planner knows only whether a member is up. A move from a faulty store would never end. It
  * also takes a member that is out and down for lost, and would rebuild what a guard holds. */
 static bool has_unsafe_step(const struct healing_round *h, const struct plan *plan)

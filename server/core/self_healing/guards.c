@@ -60,13 +60,13 @@ uint32_t healing_count_others(const struct wire_member *members, size_t n, uint3
 }
 
 /* With fewer than three members in use there would be a single voter. */
-static bool has_few_nodes(const struct wire_ring *w, const struct healing_member *seen,
+static bool has_few_nodes(const struct wire_ring *w, const struct healing_view *view,
                           uint32_t member)
 {
     bool has_spare = false;
 
-    for (size_t i = 0; i < w->n_members; i++)
-        has_spare |= w->members[i].standby == STANDBY_SPARE && seen[i].is_up;
+    for (uint32_t i = 0; i < w->n_members; i++)
+        has_spare |= healing_can_stand_in(w, view, i) && view->members[i].is_up;
     return healing_count_others(w->members, w->n_members, member) + has_spare < VOTERS_THREE_FROM;
 }
 
@@ -78,7 +78,7 @@ enum wire_heal_guard self_healing_guard(const struct ring *ring, const struct he
 
     if (standby_in_maintenance(&w->members[member], view->wall_ms))
         return GUARD_MAINTENANCE;
-    if (has_few_nodes(w, view->members, member))
+    if (has_few_nodes(w, view, member))
         return GUARD_FEW_NODES;
     if (w->heal_after_ms == 0)
         return GUARD_OFF;

@@ -237,18 +237,19 @@ static uint32_t find_target(struct rebuild *b, size_t at, enum wire_heal_guard *
     return best;
 }
 
-/* The replicas of the lost member that the spare could take. Once that member is out, only those
- * count that no member in use can take. */
+/* The replicas of the lost member that the spare could take. Once that member is out, or if
+ * the spare still has a share to take back, only those count that no member in use can take. */
 static uint32_t count_takes(struct rebuild *b, uint32_t lost, uint32_t spare)
 {
     const struct wire_ring *w = b->h->w;
+    bool is_last_resort = w->members[lost].standby || healing_keeps_share(&w->members[spare]);
     enum wire_heal_guard guard;
     uint32_t n = 0;
 
     for (size_t at = 0; at < (size_t)w->n_partitions * w->n_slots; at++)
         n += b->table[at] == lost && guard_of_partition(b->h, partition_of(b, at)) == GUARD_NONE &&
              guard_of_target(b, at, spare) == GUARD_NONE &&
-             (!w->members[lost].standby || find_target(b, at, &guard) == SPREAD_NONE);
+             (!is_last_resort || find_target(b, at, &guard) == SPREAD_NONE);
     return n;
 }
 
@@ -259,7 +260,8 @@ static void choose_spare(struct rebuild *b, uint32_t lost)
     uint32_t most = 0;
 
     for (uint32_t i = 0; i < h->w->n_members; i++) {
-        uint32_t n = h->edit.members[i].standby == STANDBY_SPARE ? count_takes(b, lost, i) : 0;
+        bool is_free = h->edit.members[i].standby && healing_can_stand_in(h->w, h->view, i);
+        uint32_t n = is_free ? count_takes(b, lost, i) : 0;
 
         if (n > most) {
             most = n;

@@ -124,10 +124,12 @@ static int mark_member(struct healing_round *h, uint32_t member)
         (c->n_planned > 0 || c->spare || (c->n_open == 0 && m->weight > 0)))
         rc = mark_out(h, m);
     if (rc == 0 && c->spare) {
-        m->comeback = m->comeback == COMEBACK_NEVER ? COMEBACK_NEVER : COMEBACK_SPARE;
-        rc = healing_record(h, h->w->members[c->spare - 1].name, "is put to use",
-                            "this spare takes the place of %.*s", (int)m->name.len,
-                            (const char *)m->name.data);
+        const struct wire_member *spare = &h->w->members[c->spare - 1];
+
+        if (m->comeback == COMEBACK_SHARE && !healing_keeps_share(spare))
+            m->comeback = COMEBACK_SPARE;
+        rc = healing_record(h, spare->name, "is put to use", "it takes the place of %.*s",
+                            (int)m->name.len, (const char *)m->name.data);
     }
     return rc < 0 ? rc : record_guard(h, member);
 }

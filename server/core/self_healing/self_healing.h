@@ -24,7 +24,8 @@
  *       then planned again under its own number. It waits while that plan would rebuild what a
  *       guard holds. A paused job stays paused.
  *
- * A member is marked out only if that helps: a replica of it can be rebuilt, or it has none.
+ * A member is marked out only if that helps: a replica of it can be rebuilt, or it has none. One
+ * that is due to come back serves as a spare if another member dies first.
  */
 #ifndef QUOIT_CORE_SELF_HEALING_H
 #define QUOIT_CORE_SELF_HEALING_H

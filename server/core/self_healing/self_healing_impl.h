@@ -17,7 +17,7 @@ struct healing_case {
     uint32_t guard_partition;
     uint32_t n_open;    /* if it is gone: its slots that no operator's step rebuilds */
     uint32_t n_planned; /* those of them that have a step now */
-    uint32_t spare;     /* 1 + the spare that this round has put in its place; 0: none */
+    uint32_t spare;     /* 1 + the member that this round has put in its place; 0: none */
 };
 
 struct healing_round {
@@ -36,6 +36,12 @@ static inline bool healing_is_gone(const struct wire_member *m, const struct hea
 {
     return !seen->is_up &&
            (m->standby == STANDBY_OUT || (m->standby == STANDBY_NONE && seen->is_overdue));
+}
+
+/* True if the member is out, and no spare has taken its place. */
+static inline bool healing_keeps_share(const struct wire_member *m)
+{
+    return m->standby == STANDBY_OUT && m->comeback == COMEBACK_SHARE;
 }
 
 static inline bool healing_can_copy_from(const struct healing_view *view, uint32_t member)
@@ -60,6 +66,9 @@ int healing_plan_rebuilds(struct healing_round *h);
 /* comeback.c. The edit must be unchanged so far. */
 bool healing_comeback_is_due(const struct wire_ring *w, const struct healing_view *view,
                              uint32_t member);
+/* True for a spare, and for a member that is out but due to come back. */
+bool healing_can_stand_in(const struct wire_ring *w, const struct healing_view *view,
+                          uint32_t member);
 int healing_comeback_or_replan(struct healing_round *h);
 
 /* status_text.c: the guard as a clause, such as "a whole zone is down". */

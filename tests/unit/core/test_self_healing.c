@@ -570,6 +570,33 @@ static void a_member_that_returns_keeps_what_has_not_begun(void **state)
     assert_int_not_equal(w->steps[0].incarnation, 0);
 }
 
+static void it_stands_in_for_a_second_dead_member(void **state)
+{
+    form("mmmm");
+    heal(0);
+    lose(1);
+    revive(0, DELAY_MS - 1);
+    assert_held(1, GUARD_FEW_NODES);
+    revive(0, DELAY_MS);
+    heal(1);
+    assert_int_equal(n_slots(0), Q);
+    assert_int_equal(w->members[0].standby, STANDBY_NONE);
+    assert_int_equal(w->members[1].comeback, COMEBACK_SHARE);
+}
+
+static void it_stands_in_for_a_spare_that_dies_half_way(void **state)
+{
+    form("mmms");
+    lose(0);
+    assert_true(run_round());
+    begin_step(open_edit(), 0);
+    lose(3);
+    revive(0, DELAY_MS);
+    heal(3);
+    assert_int_equal(n_slots(0), Q);
+    assert_status("every key has its 3 replicas", 0);
+}
+
 static void it_takes_nothing_from_a_faulty_store(void **state)
 {
     form("mmmmm");
@@ -631,6 +658,8 @@ int main(void)
         CASE(a8_a_paused_job_stays_as_it_is),
         CASE(an_operators_removal_is_left_alone),
         CASE(a_member_that_returns_keeps_what_has_not_begun),
+        CASE(it_stands_in_for_a_second_dead_member),
+        CASE(it_stands_in_for_a_spare_that_dies_half_way),
         CASE(it_takes_nothing_from_a_faulty_store),
         CASE(it_takes_its_share_back_after_the_delay_but_not_twice_a_day),
     };
