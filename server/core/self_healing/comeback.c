@@ -78,11 +78,20 @@ static int make_plan(struct healing_round *h, const struct plan_change *change, 
     return ret->n_refusals == 0 && !has_unsafe_step(h, ret);
 }
 
+/* A plan that evens out shares would need the member that is down. */
+static bool are_all_up(const struct healing_round *h)
+{
+    for (size_t i = 0; i < h->w->n_members; i++)
+        if (!h->view->members[i].is_up && !h->w->members[i].standby)
+            return false;
+    return true;
+}
+
 /* Nobody has looked at this plan, so its targets must be well, and pass A5. */
 static int make_careful_plan(struct healing_round *h, const struct plan_change *change,
                              struct plan *ret)
 {
-    int rc = make_plan(h, change, false, ret);
+    int rc = are_all_up(h) ? make_plan(h, change, false, ret) : 0;
 
     for (size_t i = 0; rc == 1 && i < ret->n_members; i++) {
         uint32_t member = (uint32_t)ring_member_of(h->ring, &ret->members[i].id);
@@ -93,16 +102,6 @@ static int make_careful_plan(struct healing_round *h, const struct plan_change *
             rc = 0;
     }
     return rc;
-}
-
-/* The plan may have put the members in another order. */
-static struct wire_member *find_edited(struct healing_round *h, const struct wire_id *id)
-{
-    struct wire_member *m = h->edit.members;
-
-    while (!wire_id_equal(&m->id, id))
-        m++;
-    return m;
 }
 
 static int commit(struct healing_round *h, const struct plan *plan, struct slice name)
@@ -125,8 +124,8 @@ static int record_comeback(struct healing_round *h, const struct wire_member *m,
                           format_units_time(h->w->heal_after_ms).s);
 }
 
-/* A spare first hands over the replicas that it still has. If nobody can take them, it is needed,
- * and takes its share back. */
+/* It becomes a spare only after it has handed over its replicas, since the death of a spare is not
+ * healed. If nobody can take them, it is needed, and takes its share back. */
 static int come_back(struct healing_round *h, uint32_t member)
 {
     const struct wire_member *m = &h->w->members[member];
@@ -139,32 +138,20 @@ static int come_back(struct healing_round *h, uint32_t member)
         standby_end(&h->edit.members[member]);
         return record_comeback(h, m, "is no longer out");
     }
-    if (m->comeback == COMEBACK_SPARE) {
-        bool is_idle = standby_is_idle(h->w, member);
-
-        rc = is_idle ? 1 : make_careful_plan(h, NULL, &plan);
-        if (rc == 1 && !is_idle && commit(h, &plan, m->name) < 0)
-            return -ERR_NO_MEMORY;
-    }
-    if (rc == 1) {
-        standby_begin(find_edited(h, &m->id), STANDBY_SPARE);
+    if (m->comeback == COMEBACK_SPARE && standby_is_idle(h->w, member)) {
+        standby_begin(&h->edit.members[member], STANDBY_SPARE);
         return record_comeback(h, m, "becomes a spare");
     }
+    if (m->comeback == COMEBACK_SPARE)
+        rc = make_careful_plan(h, NULL, &plan);
+    if (rc == 1)
+        return commit(h, &plan, m->name);
     if (rc == 0)
         rc = make_careful_plan(h, &weigh, &plan);
     if (rc <= 0)
         return rc;
     return commit(h, &plan, m->name) < 0 ? -ERR_NO_MEMORY
                                          : record_comeback(h, m, "takes its share back");
-}
-
-/* A plan that evens out shares would need the member that is down. */
-static bool are_all_up(const struct healing_round *h)
-{
-    for (size_t i = 0; i < h->w->n_members; i++)
-        if (!h->view->members[i].is_up && !h->w->members[i].standby)
-            return false;
-    return true;
 }
 
 int healing_comeback_or_replan(struct healing_round *h)
@@ -176,7 +163,7 @@ int healing_comeback_or_replan(struct healing_round *h)
     if (job && (job->state != JOB_RUNNING || !job->replan || h->w->n_steps > 0))
         return 0;
     for (uint32_t i = 0; i < h->w->n_members && rc == 0 && !h->edit.is_edited; i++)
-        if (healing_comeback_is_due(h->w, h->view, i) && are_all_up(h))
+        if (healing_comeback_is_due(h->w, h->view, i))
             rc = come_back(h, i);
     if (rc < 0 || h->edit.is_edited || !job)
         return rc;

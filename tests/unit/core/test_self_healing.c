@@ -570,6 +570,23 @@ static void a_member_that_returns_keeps_what_has_not_begun(void **state)
     assert_int_not_equal(w->steps[0].incarnation, 0);
 }
 
+static void it_is_healed_again_if_it_dies_before_it_is_a_spare(void **state)
+{
+    form("mmms");
+    lose(0);
+    assert_true(run_round());
+    revive(0, 0);
+    assert_true(run_round());
+    finish_job();
+    revive(0, DELAY_MS);
+    assert_true(run_round());
+    assert_int_equal(w->steps[0].kind, STEP_MOVE);
+    lose(0);
+    assert_true(run_round());
+    finish_steps();
+    assert_int_equal(n_slots(0), 0);
+}
+
 static void it_stands_in_for_a_second_dead_member(void **state)
 {
     form("mmmm");
@@ -658,6 +675,7 @@ int main(void)
         CASE(a8_a_paused_job_stays_as_it_is),
         CASE(an_operators_removal_is_left_alone),
         CASE(a_member_that_returns_keeps_what_has_not_begun),
+        CASE(it_is_healed_again_if_it_dies_before_it_is_a_spare),
         CASE(it_stands_in_for_a_second_dead_member),
         CASE(it_stands_in_for_a_spare_that_dies_half_way),
         CASE(it_takes_nothing_from_a_faulty_store),
