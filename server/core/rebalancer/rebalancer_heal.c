@@ -194,21 +194,34 @@ static void follow_changes(struct rebalancer *r)
 
 /* ---- rounds -------------------------------------------------------------------------------- */
 
+static uint64_t round_interval_ms(const struct rebalancer *r)
+{
+    uint64_t after_ms = ring_wire(r->ring)->heal_after_ms;
+
+    return after_ms ? min_u64(after_ms / 2, HEALING_ROUND_MS) : HEALING_ROUND_MS;
+}
+
+/* A voter that is cut off, or has just started, believes that it drives and that others are down.
+ * It would drop the rebuilds, or fence the replicas of a member that is out but has returned. */
+static bool may_run_round(const struct rebalancer *r)
+{
+    return rebalancer_drives(r) && reaches_majority(r) &&
+           minus_u64(r->now_ms, r->heal.majority_ms) >= round_interval_ms(r);
+}
+
 static void ask_for_round(struct rebalancer *r)
 {
     struct healing_member members[LIMIT_MEMBERS_MAX];
     struct healing_view view = {.members = members, .wall_ms = r->wall_ms};
-    uint64_t after_ms = ring_wire(r->ring)->heal_after_ms;
 
-    if (r->now_ms < r->heal.round_ms)
+    if (r->now_ms < r->heal.round_ms || !may_run_round(r))
         return;
     look_at_members(r, NULL, r->now_ms, r->wall_ms, members);
     if (!self_healing_has_work(r->ring, &view))
         return;
     rebalancer_emit(r, REBALANCER_ASK_SIZES);
     r->heal.is_asking = true;
-    r->heal.round_ms =
-        r->now_ms + (after_ms ? min_u64(after_ms / 2, HEALING_ROUND_MS) : HEALING_LOOK_MS);
+    r->heal.round_ms = r->now_ms + round_interval_ms(r);
 }
 
 void healing_recv_sizes(struct rebalancer *r, const struct steward_report *report)
@@ -221,10 +234,11 @@ void healing_recv_sizes(struct rebalancer *r, const struct steward_report *repor
                                 .wall_ms = r->wall_ms};
     struct wire_ring next;
     struct arena arena;
+    bool approves;
     int rc;
 
     r->heal.is_asking = false;
-    if (!rebalancer_drives(r))
+    if (!may_run_round(r))
         return;
     look_at_members(r, report->is_unfit, r->now_ms, r->wall_ms, members);
     arena_init(&arena, HEALING_ARENA_BUDGET);
@@ -234,8 +248,10 @@ void healing_recv_sizes(struct rebalancer *r, const struct steward_report *repor
     arena_deinit(&arena);
     if (rc > 0) /* the next look tries again, or approves the new steps */
         r->heal.round_ms = 0;
-    r->heal.approved_ms = rc == 0 ? r->now_ms + HEALING_APPROVAL_MS : 0;
-    r->is_due |= rc == 0;
+    /* A round leaves the steps of a paused job unjudged. */
+    approves = rc == 0 && ring_job(r->ring) && ring_job(r->ring)->state == JOB_RUNNING;
+    r->heal.approved_ms = approves ? r->now_ms + HEALING_APPROVAL_MS : 0;
+    r->is_due |= approves;
 }
 
 bool healing_lets_begin(const struct rebalancer *r, const struct wire_step *step, uint32_t n_begun)

@@ -8,8 +8,11 @@
 /* For the voters' reports, and for the rounds that follow. */
 #define SOON_MS 2000u
 
+static uint32_t n_reports;
+
 static void report(struct steward_report *ret)
 {
+    n_reports++;
     *ret = (struct steward_report){0};
 }
 
@@ -64,6 +67,18 @@ static void see(uint32_t at, uint32_t n, bool up)
 {
     feed(&rig, at,
          (struct rebalancer_event){.type = REBALANCER_SEEN, .u.seen = {rig.members[n].id, up}});
+}
+
+/* Node 5 is out, and its job is paused with rebuilds that have not begun. */
+static void pause_half_way(void)
+{
+    begin_with(5);
+    set_up(&rig, 5, false);
+    assert_out_in(5, DELAY_MS);
+    order(&rig, 2, ORDER_PAUSE);
+    ASSERT_DONE(2, 0);
+    finish_job_steps(&rig);
+    assert_true(n_slots_of(&rig, 5) > 0);
 }
 
 static void below_level_6_nothing_heals_and_no_order_is_taken(void **state)
@@ -142,6 +157,25 @@ static void a1_time_without_a_majority_does_not_count(void **state)
     assert_out_in(5, DELAY_MS);
 }
 
+static void a1_a_voter_that_has_just_met_the_others_fences_nothing(void **state)
+{
+    uint64_t epoch;
+
+    pause_half_way();
+    set_up(&rig, 5, true);
+    order(&rig, 2, ORDER_RESUME);
+    ASSERT_DONE(2, 0);
+    finish_job(&rig);
+    epoch = ring_epoch(rig.ring);
+    for (uint32_t n = 2; n <= 5; n++)
+        see(1, n, false);
+    pass(&rig, SOON_MS);
+    for (uint32_t n = 2; n <= 4; n++)
+        see(1, n, true);
+    pass(&rig, SOON_MS);
+    assert_int_equal(ring_epoch(rig.ring), epoch);
+}
+
 static void a4_the_delay_starts_when_the_maintenance_ends(void **state)
 {
     begin_with(5);
@@ -152,6 +186,29 @@ static void a4_the_delay_starts_when_the_maintenance_ends(void **state)
     pass(&rig, 3 * DELAY_MS);
     assert_int_equal(set_maintenance("n5", 0), 0);
     assert_out_in(5, DELAY_MS);
+}
+
+static void a_resume_fences_nothing_of_a_member_that_has_returned(void **state)
+{
+    uint32_t n_kept;
+
+    pause_half_way();
+    n_kept = n_slots_of(&rig, 5);
+    set_up(&rig, 5, true);
+    pass(&rig, SOON_MS);
+    order(&rig, 2, ORDER_RESUME);
+    ASSERT_DONE(2, 0);
+    finish_job(&rig);
+    assert_int_equal(n_slots_of(&rig, 5), n_kept);
+}
+
+static void a_job_that_waits_while_healing_is_off_costs_few_rounds(void **state)
+{
+    pause_half_way();
+    assert_int_equal(set_delay(0), 0);
+    n_reports = 0;
+    pass(&rig, 2 * DELAY_MS);
+    assert_in_range(n_reports, 1, 6);
 }
 
 static void off_stops_the_job_that_a_cancel_does_not(void **state)
@@ -211,7 +268,10 @@ int main(void)
         CASE(a1_the_delay_starts_again_with_each_return),
         CASE(a1_neither_the_wall_clock_nor_a_standstill_counts),
         CASE(a1_time_without_a_majority_does_not_count),
+        CASE(a1_a_voter_that_has_just_met_the_others_fences_nothing),
         CASE(a4_the_delay_starts_when_the_maintenance_ends),
+        CASE(a_resume_fences_nothing_of_a_member_that_has_returned),
+        CASE(a_job_that_waits_while_healing_is_off_costs_few_rounds),
         CASE(off_stops_the_job_that_a_cancel_does_not),
         CASE(a_spare_is_added_at_once_and_takes_the_place_and_the_vote),
         CASE(an_add_that_waits_for_a_dead_node_ends_all_the_same),
