@@ -85,7 +85,7 @@ void job_give_up(struct job_edit *e, size_t step);
 void job_set_addresses(struct job_edit *e, uint32_t member, struct slice client, struct slice peer);
 
 void job_vote(struct job_edit *e, struct voters_step change);
-/* Removes the members that have weight 0, no slot and no vote, are not on standby, and are the
+/* Removes the members that have no weight, not even on standby, no slot and no vote, and are the
  * target of no step. A voter of the base ring stays for one more ring, because it may be asked to
  * accept this one. Returns the number of members that stay only for that reason. */
 uint32_t job_drop_leavers(struct job_edit *e);

@@ -33,13 +33,15 @@ void job_vote(struct job_edit *e, struct voters_step change)
     e->next.n_voters = n;
 }
 
-/* Marks the members that must stay: those with a weight, a vote or a slot, and targets of steps. */
+/* Marks the members that must stay: those with a weight, a vote or a slot, and targets of steps. A
+ * member that went out while it was leaving may still run, so it also stays while a drop waits. */
 static void mark_needed(const struct job_edit *e, bool *needed)
 {
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;
 
     for (size_t i = 0; i < e->next.n_members; i++)
-        needed[i] = e->members[i].weight > 0 || e->members[i].standby;
+        needed[i] = wire_member_weight(&e->members[i]) > 0 ||
+                    (e->members[i].standby && e->next.n_drops > 0);
     for (size_t i = 0; i < e->next.n_voters; i++)
         needed[e->voters[i]] = true;
     for (size_t k = 0; k < n_flat; k++)

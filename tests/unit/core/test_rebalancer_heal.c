@@ -243,6 +243,17 @@ static void a_spare_is_added_at_once_and_takes_the_place_and_the_vote(void **sta
     assert_int_equal(member_of(&rig, 3), -1);
 }
 
+static void a_member_that_dies_during_its_drain_leaves_all_the_same(void **state)
+{
+    begin_with(5);
+    commit_sound(plan_for(about(PLAN_CHANGE_DRAIN, 5)));
+    set_up(&rig, 5, false);
+    assert_out_in(5, DELAY_MS);
+    finish_job(&rig);
+    assert_int_equal(last_job(&rig)->state, JOB_DONE);
+    assert_int_equal(member_of(&rig, 5), -1);
+}
+
 static void an_add_that_waits_for_a_dead_node_ends_all_the_same(void **state)
 {
     begin_with(5);
@@ -274,6 +285,7 @@ int main(void)
         CASE(a_job_that_waits_while_healing_is_off_costs_few_rounds),
         CASE(off_stops_the_job_that_a_cancel_does_not),
         CASE(a_spare_is_added_at_once_and_takes_the_place_and_the_vote),
+        CASE(a_member_that_dies_during_its_drain_leaves_all_the_same),
         CASE(an_add_that_waits_for_a_dead_node_ends_all_the_same),
     };
 
