@@ -56,31 +56,41 @@ uint64_t healing_room_bytes(const struct healing_view *view, uint32_t member)
                      view->disks[member].used_bytes);
 }
 
+/* NULL for the shared ring, and if no holder has weighed the partition in time. */
+static const struct wire_size *size_of(const struct healing_round *h, uint32_t partition)
+{
+    uint32_t n_shared = wire_ring_n_shared(h->w), row = partition - n_shared;
+
+    return partition >= n_shared && row < h->view->n_rows && h->view->rows[row].fence
+               ? &h->view->rows[row]
+               : NULL;
+}
+
 /* The holders tell the size of a bucket's own partition. The rest of their data is divided evenly
- * over their slots of the shared ring. */
+ * over their other slots. */
 static void estimate_bytes(struct healing_round *h)
 {
     const struct wire_ring *w = h->w;
     const struct healing_view *v = h->view;
-    uint32_t n_shared = wire_ring_n_shared(w);
     uint64_t rest_bytes = 0, n_slots = 0;
 
     for (size_t i = 0; v->disks && i < w->n_members; i++)
         rest_bytes += v->members[i].is_up ? v->disks[i].data_bytes : 0;
     for (uint32_t p = 0; p < w->n_partitions; p++) {
-        bool is_told = p >= n_shared && p - n_shared < v->n_rows;
-        uint64_t told_bytes = is_told ? v->rows[p - n_shared].n_bytes : 0;
+        const struct wire_size *size = size_of(h, p);
 
-        h->bytes[p] = DISK_OVERHEAD * told_bytes;
         for (size_t at = (size_t)p * w->n_slots; at < (size_t)(p + 1) * w->n_slots; at++) {
             if (w->slot_state[at] != SLOT_READY || !v->members[w->slot_member[at]].is_up)
                 continue;
-            n_slots += p < n_shared;
-            rest_bytes = minus_u64(rest_bytes, told_bytes);
+            n_slots += !size;
+            rest_bytes = minus_u64(rest_bytes, size ? size->n_bytes : 0);
         }
     }
-    for (uint32_t p = 0; p < n_shared; p++)
-        h->bytes[p] = n_slots ? rest_bytes / n_slots : 0;
+    for (uint32_t p = 0; p < w->n_partitions; p++) {
+        const struct wire_size *size = size_of(h, p);
+
+        h->bytes[p] = size ? DISK_OVERHEAD * size->n_bytes : rest_bytes / max_u64(n_slots, 1);
+    }
 }
 
 /* ---- the table ----------------------------------------------------------------------------- */

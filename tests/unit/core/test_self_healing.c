@@ -404,6 +404,20 @@ static void a5_a_target_that_fills_up_loses_the_steps_that_wait(void **state)
     assert_int_equal(ring_job(ring)->n_steps, 48);
 }
 
+static void a5_a_partition_of_unknown_size_needs_room_too(void **state)
+{
+    static const struct wire_size untold[4];
+
+    form("eeee");
+    give_disks();
+    view.rows = untold;
+    view.n_rows = 4;
+    for (uint32_t i = 1; i < 4; i++)
+        disks[i].used_bytes = 750 * MIB - MIB / 2;
+    lose(0);
+    assert_held(0, GUARD_DISK);
+}
+
 static void a6_a_pin_holds_only_its_own_partitions(void **state)
 {
     form("eeemms");
@@ -663,6 +677,7 @@ int main(void)
         CASE(a4_a_maintenance_holds_until_it_expires),
         CASE(a5_no_target_gets_more_than_three_quarters_full),
         CASE(a5_a_target_that_fills_up_loses_the_steps_that_wait),
+        CASE(a5_a_partition_of_unknown_size_needs_room_too),
         CASE(a6_a_pin_holds_only_its_own_partitions),
         CASE(a6_a_pin_that_needs_the_member_still_opens_partitions),
         CASE(a6_a_pin_that_can_do_without_it_gives_it_nothing),
