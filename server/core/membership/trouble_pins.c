@@ -141,8 +141,7 @@ static void tell_drop(const struct wire_ring *ring, const struct wire_drop *d,
 
     if (d->name.len)
         snprintf(w->text, sizeof(w->text),
-                 "the bucket %s was dropped, and its name cannot be reused until %s has confirmed "
-                 "that",
+                 "the bucket %s was dropped, and %s may still serve it until it has confirmed that",
                  key_bounds_show(d->name).s, name.s);
     else if (buckets_find(ring, d->bucket) >= 0)
         snprintf(w->text, sizeof(w->text),

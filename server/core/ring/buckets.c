@@ -18,10 +18,6 @@
 #include "server/core/ring/policies.h"
 #include "server/core/ring/tenant_limits.h"
 
-#define TEXT_NAME_HELD                                                                             \
-    "a bucket of this name is still being dropped, because too many of its replicas are down: "    \
-    "`quoit admin status` names the nodes. Start or remove them, or choose another name"
-
 /* ---- rules --------------------------------------------------------------------------------- */
 
 int buckets_find(const struct wire_ring *ring, uint32_t id)
@@ -221,8 +217,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     if (creates(order) && creation_fault(order))
         return refuse(creation_fault(order), ret_why);
     if (at < 0 && creates(order))
-        return buckets_awaits_drop(ring, order) ? refuse(TEXT_NAME_HELD, ret_why)
-                                                : judge_new(ring, ret_why);
+        return judge_new(ring, ret_why);
     if (at < 0)
         return order->order == BUCKET_DROP && buckets_has_dropped(ring, order->bucket.id)
                    ? 0

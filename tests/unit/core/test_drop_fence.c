@@ -218,7 +218,22 @@ static struct wire_bucket_request about_bucket(enum wire_bucket_order order, con
     return (struct wire_bucket_request){.order = order, .bucket.name = slice_str(name)};
 }
 
-static void a_name_is_reused_only_after_a_majority_has_confirmed_its_drop(void **state)
+static void a_name_is_reused_only_after_the_replicas_that_are_up_have_confirmed(void **state)
+{
+    begin(BUCKET_LWW);
+    rig.nodes[replicas[1]].deaf = rig.nodes[replicas[2]].deaf = true;
+    order_bucket(&rig, 1, about_bucket(BUCKET_DROP, "b"));
+    pass(&rig, UNTIL_MS);
+    ASSERT_DONE(1, 0);
+    order_bucket(&rig, 1, about_bucket(BUCKET_CREATE, "b"));
+    pass(&rig, UNTIL_MS / 4);
+    assert_false(rig.nodes[1].done);
+    rig.nodes[replicas[2]].deaf = false;
+    pass(&rig, 200);
+    ASSERT_DONE(1, 0);
+}
+
+static void a_lost_majority_does_not_hold_a_name(void **state)
 {
     const char *const names[] = {"b", "shared"};
 
@@ -227,15 +242,9 @@ static void a_name_is_reused_only_after_a_majority_has_confirmed_its_drop(void *
     lose_two_replicas();
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         assert_int_equal(order_bucket_at_1(&rig, about_bucket(BUCKET_DROP, names[i])), 0);
-        assert_int_equal(order_bucket_at_1(&rig, about_bucket(BUCKET_CREATE, names[i])),
-                         -ERR_REFUSED);
-        assert_non_null(strstr(rig.nodes[1].why, "still being dropped"));
-    }
-    assert_int_equal(order_bucket_at_1(&rig, about_bucket(BUCKET_CREATE, "other")), 0);
-    set_up(&rig, replicas[1], true);
-    pass(&rig, 200);
-    for (size_t i = 0; i < ARRAY_LEN(names); i++)
         assert_int_equal(order_bucket_at_1(&rig, about_bucket(BUCKET_CREATE, names[i])), 0);
+        assert_int_equal(n_drops(), i + 1);
+    }
 }
 
 static void a_name_also_waits_for_the_earlier_drops_of_its_partitions(void **state)
@@ -278,7 +287,8 @@ int main(void)
         STORY(a_replica_that_is_being_replaced_cannot_confirm),
         STORY(a_lost_majority_holds_a_drop_until_an_operator_removes_the_nodes),
         STORY(a_recovery_asks_the_replicas_again),
-        STORY(a_name_is_reused_only_after_a_majority_has_confirmed_its_drop),
+        STORY(a_name_is_reused_only_after_the_replicas_that_are_up_have_confirmed),
+        STORY(a_lost_majority_does_not_hold_a_name),
         STORY(a_name_also_waits_for_the_earlier_drops_of_its_partitions),
         STORY(opens_wait_until_all_members_have_the_ring_of_level_6),
     };
