@@ -26,6 +26,10 @@ def warnings(c, line):
     return " ".join(c.told(line + " --dry-run")["warnings"])
 
 
+def dropping(c, bucket):
+    return [p["dropping"] for p in c.told(f"admin partitions {bucket}")["partitions"]]
+
+
 def create_with_a_record(c, name):
     """Returns a bucket of each kind. The node that fails is a replica of their only tenant."""
     buckets = [f"{name}_{kind}" for kind in KINDS]
@@ -117,6 +121,8 @@ def a_drop_without_a_majority_waits_for_the_removal_of_the_node(c):
     c.run("admin partitions drop single eu --yes")
     c.run("admin bucket drop gone --yes")
     has(c.problem("opening", "was dropped, and refuses requests until n3")["advice"], "remove n3")
+    has(c.run("admin partitions single"), "closed, dropping")
+    equal(dropping(c, "single"), [True])
     done = c.quoit(0, "--timeout", "500ms", "get", "-b", "single", "eu:old")
     check(done.returncode not in (OK, NOT_FOUND), f"a read of the dropped key: {done}")
     c.run("get -b single us:a", ok=NOT_FOUND)
@@ -125,6 +131,7 @@ def a_drop_without_a_majority_waits_for_the_removal_of_the_node(c):
     has(warnings(c, "admin remove n3"), "make sure that it is off")
     c.run("admin remove n3 --yes")
     c.settle()
+    wait_until("the drop has ended", lambda: dropping(c, "single") == [False])
     c.run("admin partitions open single eu --on any --yes")
     c.run("put -b single eu:new 2")
     check_has_only_the_new_record(c, "single")

@@ -422,7 +422,7 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
                    {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
                    {"obstacle", 18}, {"is_part", 19}, {"has_own_replicas", 20},
-                   {"has_shared_replicas", 21});
+                   {"has_shared_replicas", 21}, {"is_dropping", 22});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},
