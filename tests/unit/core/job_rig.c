@@ -454,14 +454,19 @@ void allow_partitions(struct rig *rig)
     raise_level(rig, LEVEL_PARTITIONS);
 }
 
-int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order)
+void order_bucket(struct rig *rig, uint32_t at, struct wire_bucket_request order)
 {
     struct rebalancer_event event = {
         .type = REBALANCER_ORDER,
         .u.order = {.order = ORDER_BUCKET, .until_ms = rig->now_ms + UNTIL_MS, .bucket = order}};
 
-    rig->nodes[1].done = false;
-    feed(rig, 1, event);
+    rig->nodes[at].done = false;
+    feed(rig, at, event);
+}
+
+int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order)
+{
+    order_bucket(rig, 1, order);
     settle(rig);
     assert_true(rig->nodes[1].done);
     return rig->nodes[1].error;

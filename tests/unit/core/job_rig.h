@@ -98,6 +98,7 @@ void raise_level(struct rig *rig, uint32_t level);
 void allow_partitions(struct rig *rig);
 /* Orders a bucket with partitions of its own at node 1. Returns its id; 0: the order has failed. */
 uint32_t create_own(struct rig *rig, const char *name, uint32_t kind, struct wire_layout layout);
+void order_bucket(struct rig *rig, uint32_t at, struct wire_bucket_request order);
 /* Gives any order about a bucket to node 1. Returns its outcome. */
 int order_bucket_at_1(struct rig *rig, struct wire_bucket_request order);
 /* The ring that node 1 would recover from the decided one. The caller has the reference. */
