@@ -85,9 +85,12 @@ static bool find_slot(const struct worker *w, const struct key *key, struct fast
 static bool serves_client(const struct worker *w, const struct wire_request *req,
                           uint64_t waited_ms, struct fast_read *ret)
 {
+    const struct wire_ring *ring = ring_wire(w->ring);
+
     if (req->op != OP_GET || req->is_watch || waited_ms >= worker_patience_ms(req))
         return false;
-    if (req->level != LEVEL_ONE && ring_wire(w->ring)->n_slots > 1)
+    /* A reopened partition must not answer "absent" while the old one may still serve. */
+    if (req->level != LEVEL_ONE && (ring->n_slots > 1 || ring->n_drops > 0))
         return false;
     if (w->has_switch && pause_error(w, req).code)
         return false;

@@ -58,6 +58,8 @@ MAJORITY_STORY_MUTANTS = {
         ("a scan passes over closed keys without the voters", CORE,
          "return met_closed ? partition_state_closed_refusal(w, op, aim->client_epoch) : 0;",
          "aim->met_closed = false;\nreturn 0;"),
+        ("the fast path reads keys that are being dropped", CORE,
+         "ring->n_slots > 1 || ring->n_drops > 0", "ring->n_slots > 1"),
         ("a scan passes over keys that are being dropped", CORE,
          "    if (aim->is_dropping)\n        return ERR_NOT_YET;\n", ""),
     ],

@@ -11,7 +11,7 @@ SHORT_STORY_MUTANTS = {
         ("the short way reads a dropped bucket", "server/core",
          "return ring_has_bucket(w->ring, key->bucket);", "return true;"),
         ("one slot is a quorum on the short way", "server/core",
-         "req->level != LEVEL_ONE && ring_wire(w->ring)->n_slots > 1", "false"),
+         "ring->n_slots > 1 || ring->n_drops > 0", "ring->n_drops > 0"),
         ("a sealed slot answers the short way", "server/core",
          "!= w->index || !floor_serves(w, partition))", "!= w->index)"),
         ("the short way overlooks a joining slot", "server/core",

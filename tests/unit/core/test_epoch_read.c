@@ -210,7 +210,8 @@ static void assert_dropping(struct scene *s)
 {
     struct wire_request r = get(s->lww);
 
-    assert_int_equal(ask(s, 0, r), ERR_NOT_YET);
+    for (uint32_t node = 0; node < ring_wire(s->c->ring)->n_members; node++)
+        assert_int_equal(ask(s, node, r), ERR_NOT_YET);
     assert_non_null(strstr(s->why, "being dropped"));
     assert_int_equal(ask(s, 0, put(s->lww, NULL)), ERR_NOT_YET);
     assert_int_equal(ask(s, 0, scan(s->lww, &(struct wire_selection){0})), ERR_NOT_YET);
@@ -246,6 +247,7 @@ int main(void)
         TEST(later_requests_share_the_next_round_and_not_the_present_one),
         TEST(one_voter_may_be_down_but_not_two),
         TEST(keys_that_are_being_dropped_are_not_absent_yet),
+        TEST_ALONE(keys_that_are_being_dropped_are_not_absent_yet),
     };
 
     return cmocka_run_group_tests_name("epoch_read", tests, NULL, NULL);
