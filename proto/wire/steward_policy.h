@@ -11,7 +11,7 @@
 #define POLICY_BYTES_MIN 64000u
 /* Requests per second; well below what the one worker that owns a partition can do. */
 #define POLICY_RATE_DEFAULT 5000u
-/* A period is opened only while all members are up. These leave a day or more to mend one. */
+/* Below level 6 a new period needs all members. These leave a day or more to fix one. */
 #define POLICY_AHEAD_DEFAULT 2u
 #define POLICY_AHEAD_HOURS 24u
 /* Most periods ahead, and most parts of each: all are opened by one ring. */
