@@ -60,7 +60,7 @@ static void sample_bucket_requests(struct wire_request *out)
     out[3].u.scan = (struct wire_scan_request){63, 64, SLICE("cursor"), 512};
     orders[1] = (struct wire_bucket_request){.order = BUCKET_SET, .bucket = sample_buckets[1]};
     orders[2] = (struct wire_bucket_request){.order = BUCKET_DROP, .bucket = {.name = SLICE("9")}};
-    for (size_t i = 0; i < ARRAY_LEN(orders); i++) {
+    for (size_t i = 0; i < 3; i++) {
         out[4 + i].op = OP_BUCKET;
         out[4 + i].u.bucket = &orders[i];
     }
