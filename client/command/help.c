@@ -87,8 +87,8 @@ static void help_overview(void)
            "  quoit put user:42 Ada      store         quoit get user:42      read\n"
            "  quoit scan room:7          in order      quoit ls user:         by prefix\n\n");
     for (size_t i = 0; verb_at(i); i++)
-        printf("  %-16s %s\n", verb_at(i)->name, verb_at(i)->summary);
-    printf("  %-16s %s\n\n", "help",
+        printf("  %-17s %s\n", verb_at(i)->name, verb_at(i)->summary);
+    printf("  %-17s %s\n\n", "help",
            "Explain a subcommand, exit-codes, environment, login, shell.");
     for (id = OPT_END + 1; id < OPT_COUNT; id++) {
         if (opt_find((enum opt_id)id)->env)
@@ -108,7 +108,7 @@ static void help_group(const char *word)
     printf("Usage: quoit %s SUBCOMMAND [ARGUMENTS]\n\n", word);
     for (size_t i = 0; verb_at(i); i++) {
         if (!strncmp(verb_at(i)->name, word, len) && verb_at(i)->name[len] == ' ')
-            printf("  %-16s %s\n", verb_at(i)->name, verb_at(i)->summary);
+            printf("  %-17s %s\n", verb_at(i)->name, verb_at(i)->summary);
     }
     printf("\nSee `quoit %s SUBCOMMAND --help`.\n", word);
 }

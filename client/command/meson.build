@@ -39,6 +39,8 @@ verbs = {
   'admin_balance': 'admin/cmd_balance.c',
   'admin_tag': 'admin/cmd_change.c',
   'admin_untag': 'admin/cmd_change.c',
+  'admin_heal': 'admin/cmd_heal.c',
+  'admin_maintenance': 'admin/cmd_heal.c',
   'admin_job': 'admin/cmd_job.c',
   'admin_jobs': 'admin/cmd_job.c',
   'admin_history': 'admin/cmd_job.c',

@@ -298,6 +298,7 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"add", OPT_YES, nodes},
         {"add", OPT_DRY_RUN, nodes},
         {"add", OPT_DETACH, nodes},
+        {"add", OPT_SPARE, nodes},
         {"add", OPT_REPEAT, "it is retried automatically, and never applied twice"},
         {"expire", OPT_TTL, "the time is its argument: `quoit expire KEY 10m`"},
         {"admin bucket set", OPT_BY,

@@ -141,6 +141,10 @@
     X(OPT_DROP, 0, "drop", NULL, NULL, "withdraw this node's join token")                          \
     X(OPT_OLDER, 0, "older", NULL, NULL, "keep the newest key")                                    \
     X(OPT_FORCE, 0, "force", NULL, NULL, "revoke even a key that is in use")                       \
+    X(OPT_SPARE, 0, "spare", NULL, NULL, "add as a spare, which stores no data yet")               \
+    X(OPT_AFTER, 0, "after", "TIME", NULL, "rebuild a node that is down this long")                \
+    X(OPT_FOR, 0, "for", "TIME", NULL, "duration of the maintenance")                              \
+    X(OPT_ZONE, 0, "zone", "ZONE", NULL, "all nodes of this zone")                                 \
     X(OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless HEALTHY, for monitoring")                 \
     X(OPT_INTERVAL, 0, "interval", "TIME", NULL, "refresh interval [1s]")                          \
     X(OPT_RECORD, 0, "record", "FILE", NULL, "write a sample of the requests to FILE")             \

@@ -151,12 +151,15 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
     struct quoit_share *shares = arena_alloc(arena, (from->n_shares + 1) * sizeof(*shares));
     struct quoit_step *steps = arena_alloc(arena, (from->n_steps + 1) * sizeof(*steps));
     struct quoit_job *replaces = arena_alloc(arena, sizeof(*replaces));
-    bool ok = to && shares && steps && replaces;
+    enum quoit_standby *standby = arena_alloc(arena, (from->n_shares + 1) * sizeof(*standby));
+    bool ok = to && shares && steps && replaces && standby;
 
     if (!ok)
         return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < from->n_shares; i++)
+    for (size_t i = 0; i < from->n_shares; i++) {
         fill_share(&from->shares[i], arena, &ok, &shares[i]);
+        standby[i] = (enum quoit_standby)from->shares[i].member.standby;
+    }
     if (from->replaces)
         jobs_fill_one(from->replaces, arena, &ok, replaces);
     if (!ok)
@@ -189,6 +192,7 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .balance = keep_balance(from, arena, &ok),
         .n_placed = from->n_placed,
         .n_pending = from->n_pending,
+        .standby = standby,
         .auto_balance = status_auto_balance(&from->auto_balance)};
     if (!ok)
         return -ERR_NO_MEMORY;

@@ -9,6 +9,7 @@
 
 #include "client/library/admin.h"
 #include "client/library/handle.h"
+#include "client/library/heal_settings.h"
 #include "client/library/indexes.h"
 #include "client/library/spread.h"
 #include "client/library/tenant_limits.h"
@@ -168,6 +169,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? indexes_fill(&res->u.index, handle_arena_for(q, res), told) : 0;
     case RESULT_LIMITS:
         return told ? tenants_fill(&res->u.limits, handle_arena_for(q, res), told) : 0;
+    case RESULT_HEAL:
+        return told ? heal_settings_fill(&res->u.heal, handle_arena_for(q, res), told) : 0;
     case RESULT_ACTIVITY:
         return told ? activity_fill(res->u.activity, handle_arena_for(q, res), told) : 0;
     case RESULT_LOGIN:

@@ -55,6 +55,7 @@ while [ $# -gt 0 ]; do
                 admin:role-rights:*) verb=rights ;;
                 admin:roles:*) ;;
                 admin:user*:* | admin:role*:* | admin:rights:*) exit 0 ;;
+                admin:heal:* | admin:maintenance:off) exit 0 ;;
                 admin:job:[0-9]*) n_args=$((n_args + 1)) ;;
                 admin:job:* | admin:status:* | admin:hot:* | admin:clients:*) exit 0 ;;
                 # One line may hold several changes: add n4 drain n1.
@@ -84,6 +85,11 @@ case $group:$verb:$((n_args % 2)) in
     admin:clients:*) ask status nodes node ;;
     admin:add:* | admin:replace:1) ask status candidates node ;;
     admin:drain:* | admin:remove:* | admin:replace:0 | admin:weight:0) ask status nodes node ;;
+    admin:heal:*) echo off ;;
+    admin:maintenance:*)
+        ask status nodes node
+        echo off
+        ;;
     admin:tag:* | admin:untag:*) [ "$n_args" -gt 0 ] || ask status 'nodes|candidates' node ;;
     admin:partitions:*)
         printf '%s\n' show split merge pin open drop

@@ -43,8 +43,8 @@
  *   - NEVER resends another put or del that may have been received: the call ends with
  *     QUOIT_ERR_UNKNOWN_OUTCOME, and the write may have been stored or may still be. Where writing
  *     the same value twice does no harm, QUOIT_REPEAT in the call's options allows resending.
- *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade, quoit_buckets) are not resent
- *     either, even with QUOIT_REPEAT.
+ *     Changes of the cluster (quoit_plan, quoit_job, quoit_upgrade, quoit_buckets, quoit_heal) are
+ *     not resent either, even with QUOIT_REPEAT.
  *
  * For TLS, passwords, users and rights, see quoit_access.h.
  *
@@ -106,6 +106,7 @@ extern "C" {
 #include "quoit_api/status.h"
 #include "quoit_api/cluster.h"
 #include "quoit_api/partitions.h"
+#include "quoit_api/healing.h"
 #include "quoit_api/indexes.h"
 #include "quoit_api/tenants.h"
 #include "quoit_api/activity.h"

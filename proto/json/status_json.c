@@ -72,6 +72,42 @@ const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
     return m->candidate ? &nothing : &s->tags[m - s->members];
 }
 
+const struct quoit_healing *status_healing_of(const struct quoit_status *s,
+                                              const struct quoit_member *m)
+{
+    static const struct quoit_healing nothing = {.text = "", .advice = ""};
+
+    return m->candidate ? &nothing : s->healing[m - s->members];
+}
+
+#define WORD_OR_NULL(words, i)                                                                     \
+    ((size_t)(i) < sizeof(words) / sizeof((words)[0]) ? (words)[i] : NULL)
+
+const char *status_standby_word(enum quoit_standby standby)
+{
+    static const char *const words[] = {NULL, "spare", "out"};
+
+    return WORD_OR_NULL(words, standby);
+}
+
+const char *status_healing_word(enum quoit_heal_state state)
+{
+    static const char *const words[] = {NULL,  "countdown", "held",  "rebuilding",
+                                        "out", "returning", "spare", "maintenance"};
+
+    return WORD_OR_NULL(words, state);
+}
+
+const char *status_guard_word(enum quoit_heal_guard guard)
+{
+    static const char *const words[] = {NULL,           "off",        "maintenance", "voters",
+                                        "zone_down",    "many_down",  "few_nodes",   "job_paused",
+                                        "few_replicas", "no_target",  "pin",         "zone_spread",
+                                        "disk",         "no_majority"};
+
+    return WORD_OR_NULL(words, guard);
+}
+
 static const char *problem_word(uint32_t kind)
 {
     return kind < sizeof(problem_words) / sizeof(problem_words[0]) ? problem_words[kind]
@@ -215,6 +251,19 @@ static json_t *load_json(const struct quoit_status *s, const struct quoit_member
     });
 }
 
+static json_t *healing_json(const struct quoit_healing *h)
+{
+    if (!h->state)
+        return json_null();
+    return FIELDS({
+        field_text("state", status_healing_word(h->state)),
+        field_text("guard", status_guard_word(h->guard)),
+        field_int("left_ms", h->left_ms),
+        field_text("text", h->text),
+        field_text("advice", h->advice),
+    });
+}
+
 static json_t *member_json(const struct quoit_status *s, const struct quoit_member *m)
 {
     return FIELDS({
@@ -234,6 +283,8 @@ static json_t *member_json(const struct quoit_status *s, const struct quoit_memb
         field_text("software", m->software),
         field_text("clients", m->client),
         field_text("peers", m->peer),
+        field_text("standby", status_standby_word(status_healing_of(s, m)->standby)),
+        field_json("healing", healing_json(status_healing_of(s, m))),
         field_json("load", m->has_load ? load_json(s, m) : json_null()),
     });
 }
@@ -327,6 +378,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         field_int("partitions", s->n_partitions),
         field_int("own_partitions", s->n_own_partitions),
         field_json("auto_balance", status_auto_balance_json(&s->auto_balance)),
+        field_known("heal_after_ms", s->heal_after_ms > 0, s->heal_after_ms),
         field_int("replicas", s->n_replicas),
         field_int("nodes_up", s->n_up),
         field_json("partitions_by_live", by_live),

@@ -45,6 +45,14 @@ enum quoit_wait status_wait_of(const struct quoit_status *s, const struct quoit_
 const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
                                                const struct quoit_member *m);
 
+/* What self-healing does about a member; nothing for a candidate. */
+const struct quoit_healing *status_healing_of(const struct quoit_status *s,
+                                              const struct quoit_member *m);
+/* The names in JSON and metrics; NULL for none, or for a value of a newer version. */
+const char *status_standby_word(enum quoit_standby standby);
+const char *status_healing_word(enum quoit_heal_state state);
+const char *status_guard_word(enum quoit_heal_guard guard);
+
 struct bucket_view {
     struct quoit_bucket bucket;
     const struct quoit_policy *policy; /* NULL: it lies on the shared ring */

@@ -141,6 +141,7 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                 .node = slice_of_text(e->node),
                                 .by = slice_of_text(e->by),
                                 .weight = e->weight,
+                                .is_spare = e->is_spare,
                                 .tags = tags,
                                 .n_tags = e->tags.n,
                                 .only = e->is_only,
@@ -176,6 +177,8 @@ int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct aren
             return wrong(WRONG_SIZE("quoit_edit"), ret_why);
         if (e.tags.n > LIMIT_TAGS_MAX)
             return wrong("a node has at most 8 tags: give fewer", ret_why);
+        if (e.is_spare && e.kind != QUOIT_CHANGE_ADD)
+            return wrong("is_spare is only for a change of kind ADD", ret_why);
         if (e.n_at > LIMIT_PARTITIONS_MAX)
             return wrong(TOO_MANY_BOUNDS, ret_why);
         r = read_edit(&e, arena, &ret[i]);

@@ -1,6 +1,8 @@
 /* status: see status.h. A result is a deep copy, because it must outlive its frame. */
 #include "proto/results/status.h"
 
+#include <assert.h>
+
 #include "proto/order_key.h"
 #include "proto/wire/steward_policy.h"
 
@@ -281,6 +283,33 @@ static int fill_tags(const struct wire_status_result *from, struct arena *arena,
     return ok ? 0 : -ERR_NO_MEMORY;
 }
 
+static_assert((int)QUOIT_STANDBY_OUT == STANDBY_OUT && (int)QUOIT_GUARD_NO_MAJORITY == GUARD_LAST &&
+                  (int)QUOIT_HEALING_MAINTENANCE == HEAL_STATE_MAINTENANCE,
+              "the states and guards of quoit.h are those of the wire");
+
+static int fill_healing(const struct wire_status_result *from, struct arena *arena,
+                        struct quoit_status *to)
+{
+    const struct quoit_healing **list = arena_alloc(arena, (from->n_members + 1) * sizeof(*list));
+    struct quoit_healing *all = arena_alloc(arena, (from->n_members + 1) * sizeof(*all));
+    bool ok = list && all;
+
+    for (size_t i = 0; ok && i < from->n_members; i++) {
+        const struct wire_member_status *m = &from->members[i];
+
+        all[i] = (struct quoit_healing){.standby = (enum quoit_standby)m->member.standby,
+                                        .state = (enum quoit_heal_state)m->healing.state,
+                                        .guard = (enum quoit_heal_guard)m->healing.guard,
+                                        .left_ms = m->healing.left_ms,
+                                        .text = status_text(arena, m->healing.text, &ok),
+                                        .advice = status_text(arena, m->healing.advice, &ok)};
+        list[i] = &all[i];
+    }
+    to->healing = list;
+    to->heal_after_ms = from->heal_after_ms;
+    return ok ? 0 : -ERR_NO_MEMORY;
+}
+
 struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *from)
 {
     return (struct quoit_auto_balance){(enum quoit_balance_by)from->by, balance_budget_bytes(from)};
@@ -336,7 +365,8 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->problems = problems;
     to->candidates = candidates;
     if (!ok || fill_buckets(from, arena, to) < 0 || fill_strong(from, arena, to) < 0 ||
-        fill_tags(from, arena, to) < 0 || (from->ring && fill_partitions(from, arena, to) < 0))
+        fill_tags(from, arena, to) < 0 || fill_healing(from, arena, to) < 0 ||
+        (from->ring && fill_partitions(from, arena, to) < 0))
         return -ERR_NO_MEMORY;
     *ret = to;
     return 0;

@@ -67,7 +67,7 @@ static int cmd_admin_balance(struct cli *cli)
 const struct verb verb_admin_balance = {
     .name = "admin balance",
     .usage = "",
-    .summary = "Rebalance the nodes by slot count, request load or data size.",
+    .summary = "Rebalance nodes by slot count, request load or data size.",
     .about = "Without options, evens out the number of slots (partition replicas) per node, as\n"
              "every other cluster change does. Use it after a replacement or a cancelled job,\n"
              "or to reach the replication factor once there are enough nodes.\n\n"

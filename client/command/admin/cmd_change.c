@@ -14,7 +14,7 @@ struct sentence {
     struct cli *cli;
     struct quoit_edit list[CHANGES_MAX];
     size_t n;
-    bool has_tags;
+    bool has_tags, has_spares;
 };
 
 /* ---- the sentence ------------------------------------------------------------------------ */
@@ -68,6 +68,8 @@ static int read_change(struct sentence *c, const struct word *word, const char *
     struct quoit_edit *change = &c->list[c->n++];
 
     *change = (struct quoit_edit){.size = sizeof(*change), .kind = word->kind, .node = args[0]};
+    change->is_spare = word->kind == QUOIT_CHANGE_ADD && c->cli->opt.of[OPT_SPARE];
+    c->has_spares |= change->is_spare;
     if (word->kind == QUOIT_CHANGE_REPLACE)
         change->by = args[1];
     return word->kind == QUOIT_CHANGE_WEIGHT ? read_weight(c->cli, args[1], &change->weight)
@@ -116,6 +118,8 @@ static int read_sentence(struct sentence *c)
     }
     if (o->of[OPT_ONLY] && !c->has_tags)
         return report_usage(c->cli, "--only goes with a tag: add n7 tag n7 TAG --only");
+    if (o->of[OPT_SPARE] && !c->has_spares)
+        return report_usage(c->cli, "--spare goes with add: quoit admin add n6 --spare");
     return CLI_OK;
 }
 
@@ -130,6 +134,8 @@ static struct text describe(const struct sentence *c)
         if (i == 0 || c->list[i - 1].kind != change->kind || change->kind >= QUOIT_CHANGE_TAG)
             text_append(&t, "%s%s", i ? ", " : "", word_of(change->kind));
         text_append(&t, " %s", change->node);
+        if (change->is_spare)
+            text_append(&t, " as a spare");
         if (change->by)
             text_append(&t, " by %s", change->by);
         if (change->weight)
@@ -166,20 +172,23 @@ static int cmd_admin_change(struct cli *cli)
     "Only one job runs at a time. A new plan replaces the running job, and shows how\n"            \
     "far that job got."
 #define CHANGE_TAKES                                                                               \
-    .outputs = "table|json|jsonl", .options = OPTIONS(OPT_ONLY, OPT_YES, OPT_DRY_RUN, OPT_DETACH), \
+    .outputs = "table|json|jsonl",                                                                 \
+    .options = OPTIONS(OPT_ONLY, OPT_SPARE, OPT_YES, OPT_DRY_RUN, OPT_DETACH),                     \
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET), .exits = CHANGE_EXITS, .run = cmd_admin_change
 
 const struct verb verb_admin_add = {
     .name = "admin add",
     .usage = "NODE...",
     .summary = "Add nodes to the cluster and rebalance data onto them.",
-    .about = ABOUT_CHANGE,
+    .about = "With --spare, the nodes store nothing until self-healing gives one the replicas\n"
+             "of a dead node, or until `quoit admin weight` puts it to use.\n" ABOUT_CHANGE,
     .examples = "  quoit admin add n4                  show the plan, confirm, watch the job\n"
                 "  quoit admin add n4 n5 drain n1      one plan: no slot moves twice\n"
                 "  quoit admin add n4 --dry-run        only the plan\n"
+                "  quoit admin add n6 --spare          keep n6 in reserve\n"
                 "  quoit admin add n4 --yes --detach   for scripts\n",
     CHANGE_TAKES,
-    .see_also = "quoit admin job, quoit admin status",
+    .see_also = "quoit admin job, quoit admin status, quoit admin heal",
     .min_args = 1,
     .max_args = CHANGES_MAX,
 };
@@ -232,7 +241,7 @@ const struct verb verb_admin_weight = {
     .usage = "NODE WEIGHT",
     .summary = "Change a node's share of the data.",
     .about = "A node of weight 2 stores twice as much as a node of weight 1, as far as zones\n"
-             "allow.\n" ABOUT_CHANGE,
+             "allow. A weight also puts a spare to use, or a node that is out.\n" ABOUT_CHANGE,
     .examples = "  quoit admin weight n4 2\n"
                 "  quoit admin weight n4 2 n5 2 --dry-run\n",
     CHANGE_TAKES,

@@ -16,6 +16,7 @@
 #include "client/command/cli.h"
 #include "client/command/text/shell_quote.h"
 #include "proto/json/status_json.h"
+#include "proto/level.h"
 #include "proto/text/text.h"
 
 #define COUNT_TIMEOUT_MS 1500u /* a node counts for one second at most */
@@ -93,6 +94,8 @@ static void print_cluster(const struct quoit_status *s)
                text_counted(s->n_own_partitions, "partition").s);
     if (s->auto_balance.by)
         printf("the cluster rebalances itself %s\n", balance_show_auto(&s->auto_balance).s);
+    if (s->level >= LEVEL_HEALING && s->heal_after_ms == 0)
+        printf("self-healing is off: see quoit admin heal\n");
 }
 
 /* A line for each set of tags, with the members that have it: "eu ssd: n4 n5". */
@@ -141,7 +144,8 @@ static int compare_members(const void *a, const void *b)
     return strverscmp(m->name, n->name);
 }
 
-static void add_row(struct table *t, const struct quoit_member *m, const struct job_view *job)
+static void add_row(struct table *t, const struct quoit_status *s, const struct quoit_member *m,
+                    const struct job_view *job)
 {
     struct text load = {"-\t-\t-\t-"};
 
@@ -149,7 +153,8 @@ static void add_row(struct table *t, const struct quoit_member *m, const struct 
         load = text_format("%s\t%u %%\t%s\t%s", text_bytes(m->n_bytes).s, m->disk_percent,
                            show_rate(m->ops_per_s).s, show_p99(m).s);
     table_row(t, "%s\t%s\t%s\t%s\t%u\t%u\t%s", m->name, m->voter ? "v" : "",
-              member_show_state(m, job).s, *m->zone ? m->zone : "-", m->weight, m->n_slots, load.s);
+              member_show_state(s, m, job).s, *m->zone ? m->zone : "-", m->weight, m->n_slots,
+              load.s);
 }
 
 static bool has_strong_bucket(const struct quoit_status *s)
@@ -249,7 +254,7 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
         sorted[i] = status_node(s, i);
     qsort(sorted, n_all, sizeof(*sorted), compare_members);
     for (size_t i = 0; i < n_all; i++)
-        add_row(&t, sorted[i], job);
+        add_row(&t, s, sorted[i], job);
     putchar('\n');
     table_print(&t);
     print_tags(s, sorted);
@@ -266,9 +271,10 @@ static void print_detail(void *ctx, const char *label, const char *text)
 }
 
 /* Prints all details of one member. */
-static void print_member(const struct quoit_member *m, const struct job_view *job)
+static void print_member(const struct quoit_status *s, const struct quoit_member *m,
+                         const struct job_view *job)
 {
-    member_details(m, job, print_detail, NULL);
+    member_details(s, m, job, print_detail, NULL);
     if (member_has_load(m))
         printf("requests  %s per second, p99 %s\n", show_rate(m->ops_per_s).s, show_p99(m).s);
 }
@@ -359,13 +365,35 @@ static void print_problems(const struct quoit_status *s, const struct quoit_memb
         screen_words("TO DO", LABEL_COLUMNS, "nothing");
 }
 
+static bool is_in_a_problem(const struct quoit_status *s, const char *text)
+{
+    for (size_t i = 0; i < s->n_problems; i++)
+        if (strstr(s->problems[i].text, text))
+            return true;
+    return false;
+}
+
+/* Prints what self-healing does about the members, unless a problem has said it. */
+static void print_healing(const struct quoit_status *s, const struct quoit_member *only)
+{
+    size_t n_lines = 0;
+
+    for (size_t i = 0; i < s->n_members; i++) {
+        const struct quoit_healing *h = s->healing[i];
+
+        if (h->state && status_concerns(&s->members[i], only) && !is_in_a_problem(s, h->text))
+            screen_words(n_lines++ ? "" : "HEALING", LABEL_COLUMNS, "%s%s%s", h->text,
+                         *h->advice ? "; " : "", h->advice);
+    }
+}
+
 static int print_screen(const struct cli *cli, const struct quoit_status *s,
                         const struct quoit_member *only, const struct job_view *job)
 {
     int code = CLI_OK;
 
     if (only) {
-        print_member(only, job);
+        print_member(s, only, job);
         if (*member_show_tags(status_tags_of(s, only)).s)
             screen_words("tags", 10, "%s", member_show_tags(status_tags_of(s, only)).s);
         if (has_strong_bucket(s))
@@ -378,6 +406,7 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
             print_job(job);
     }
     print_problems(s, only);
+    print_healing(s, only);
     if (!only) {
         for (size_t i = 0; i < s->n_pending; i++)
             screen_words(i ? "" : "PENDING", LABEL_COLUMNS, "%s", s->pending[i]);

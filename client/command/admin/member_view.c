@@ -52,12 +52,15 @@ static bool is_filling(const struct quoit_member *m, const struct job_view *job)
     return job && m->n_joining > 0;
 }
 
-static const char *state_word(const struct quoit_member *m, const struct job_view *job)
+static const char *state_word(const struct quoit_status *s, const struct quoit_member *m,
+                              const struct job_view *job)
 {
+    const char *standby = status_standby_word(status_healing_of(s, m)->standby);
+
     if (m->candidate)
         return "candidate";
     if (status_is_up(m) && m->weight == 0)
-        return "leaving";
+        return standby ? standby : "leaving";
     if (member_has_load(m) && m->hangs)
         return "hangs";
     if (status_is_up(m) && is_filling(m, job))
@@ -65,14 +68,16 @@ static const char *state_word(const struct quoit_member *m, const struct job_vie
     return member_has_load(m) && m->behind ? "behind" : status_state_word(m->state);
 }
 
-struct text member_show_state(const struct quoit_member *m, const struct job_view *job)
+struct text member_show_state(const struct quoit_status *s, const struct quoit_member *m,
+                              const struct job_view *job)
 {
     if (m->state == QUOIT_DOWN)
         return text_format("DOWN %s", member_show_duration(m->state_ms).s);
-    return text_format("%s", state_word(m, job));
+    return text_format("%s", state_word(s, m, job));
 }
 
-void member_details(const struct quoit_member *m, const struct job_view *job,
+void member_details(const struct quoit_status *s, const struct quoit_member *m,
+                    const struct job_view *job,
                     void (*line)(void *ctx, const char *label, const char *text), void *ctx)
 {
     struct text heard = {"never"};
@@ -80,7 +85,7 @@ void member_details(const struct quoit_member *m, const struct job_view *job,
     if (m->heard_ms >= 0)
         heard = text_format("%s ago", member_show_duration((uint64_t)m->heard_ms).s);
     line(ctx, "node", text_format("%s%s", m->name, m->voter ? ", a voter" : "").s);
-    line(ctx, "state", text_format("%s; heard %s", member_show_state(m, job).s, heard.s).s);
+    line(ctx, "state", text_format("%s; heard %s", member_show_state(s, m, job).s, heard.s).s);
     line(ctx, "id",
          text_format("%s, start %" PRIu64 ", %s", text_id(m->id).s, m->boot,
                      *m->software ? m->software : "software not known")

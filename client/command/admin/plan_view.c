@@ -244,6 +244,20 @@ static void print_left(const struct quoit_plan *p)
                      text_plural(p->n_left));
 }
 
+/* Explains why these nodes get no slots. */
+static void print_standby(const struct quoit_plan *p)
+{
+    for (size_t i = 0; i < p->n_shares; i++) {
+        const char *name = p->shares[i].name;
+
+        if (p->standby[i] == QUOIT_STANDBY_SPARE)
+            screen_words("Spare", LABEL_COLUMNS, "%s gets no data until it replaces a dead node",
+                         name);
+        else if (p->standby[i] == QUOIT_STANDBY_OUT)
+            screen_words("Out", LABEL_COLUMNS, "%s was marked out, and gets no data", name);
+    }
+}
+
 static void print_time(const struct quoit_plan *p)
 {
     uint64_t seconds = plan_seconds(p);
@@ -361,6 +375,8 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
             text_counted(p->n_placed, "partition").s);
     if (p->balance)
         balance_print_outcome(p, LABEL_COLUMNS);
+    if (!p->is_at_once || kind == QUOIT_CHANGE_ADD)
+        print_standby(p);
     print_warnings(p);
     if (balance_is_empty(p)) {
         screen_words("Moves", LABEL_COLUMNS, "none: there is nothing to commit");
@@ -390,7 +406,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
-static json_t *share_json(const struct quoit_share *s)
+static json_t *share_json(const struct quoit_share *s, enum quoit_standby standby)
 {
     return FIELDS({
         field_text("node", s->name),
@@ -400,6 +416,7 @@ static json_t *share_json(const struct quoit_share *s)
         field_bool("joins", s->joins),
         field_bool("up", s->up),
         field_bool("leaving", s->leaving),
+        field_text("standby", status_standby_word(standby)),
         field_int("slots_before", s->slots_before),
         field_int("slots_after", s->slots_after),
         field_int("bytes_before", s->bytes_before),
@@ -438,7 +455,7 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
     json_t *nodes = json_array(), *steps = json_array();
 
     for (size_t i = 0; i < p->n_shares; i++)
-        json_array_append_new(nodes, share_json(&p->shares[i]));
+        json_array_append_new(nodes, share_json(&p->shares[i], p->standby[i]));
     for (size_t i = 0; i < p->n_steps; i++)
         json_array_append_new(steps, step_json(&p->steps[i]));
     return FIELDS({

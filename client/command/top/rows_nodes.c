@@ -59,7 +59,7 @@ static void fill(const struct poller *f, size_t i, struct list_row *row)
 {
     const struct quoit_member *m = status_node(f->status, i);
     const struct quoit_node_activity *a = rows_activity_of(f, m);
-    struct text state = member_show_state(m, running_job(f));
+    struct text state = member_show_state(f->status, m, running_job(f));
 
     list_identify(row, m->id, sizeof(m->id));
     row->alarm = alarm_of(f->status, m);
@@ -104,7 +104,7 @@ static void describe(const struct poller *f, size_t i, struct buf *pane)
     const struct quoit_node_activity *a = rows_activity_of(f, m);
     struct text tags = member_show_tags(status_tags_of(f->status, m));
 
-    member_details(m, running_job(f), add_detail, pane);
+    member_details(f->status, m, running_job(f), add_detail, pane);
     if (*tags.s)
         text_pane_line(pane, "tags", "%s", tags.s);
     if (a) {

@@ -31,17 +31,36 @@ PyObject *native_sentence(const struct native_handle *h, const struct quoit_resu
     return native_text(r->text);
 }
 
+static PyObject *healing_tuple(const struct quoit_healing *h)
+{
+    static const char *const states[] = {NULL,  "countdown", "held",  "rebuilding",
+                                         "out", "returning", "spare", "maintenance"};
+    static const char *const guards[] = {NULL,           "off",        "maintenance", "voters",
+                                         "zone_down",    "many_down",  "few_nodes",   "job_paused",
+                                         "few_replicas", "no_target",  "pin",         "zone_spread",
+                                         "disk",         "no_majority"};
+
+    if (!h->state)
+        return Py_NewRef(Py_None);
+    return Py_BuildValue("szKNN", WORD(states, h->state), WORD(guards, h->guard),
+                         (unsigned long long)h->left_ms, native_text(h->text),
+                         native_text(h->advice));
+}
+
 static PyObject *status_tuple(const struct quoit_status *s)
 {
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
     static const char *const states[] = {"unheard", "up", "suspect", "down", "stopped"};
+    static const char *const standbys[] = {NULL, "spare", "out"};
     PyObject *nodes = PyList_New(0), *problems = PyList_New(0), *pending = PyList_New(0);
 
     for (size_t i = 0; nodes && i < s->n_members; i++) {
         const struct quoit_member *m = &s->members[i];
 
-        nodes = native_append(nodes, Py_BuildValue("sssss", m->name, WORD(states, m->state),
-                                                   m->zone, m->client, m->software));
+        nodes = native_append(nodes, Py_BuildValue("ssssszN", m->name, WORD(states, m->state),
+                                                   m->zone, m->client, m->software,
+                                                   WORD(standbys, s->healing[i]->standby),
+                                                   healing_tuple(s->healing[i])));
     }
     for (size_t i = 0; nodes && problems && i < s->n_problems; i++) {
         const struct quoit_problem *p = &s->problems[i];
@@ -52,8 +71,8 @@ static PyObject *status_tuple(const struct quoit_status *s)
     }
     for (size_t i = 0; nodes && problems && pending && i < s->n_pending; i++)
         pending = native_append(pending, native_text(s->pending[i]));
-    return Py_BuildValue("ssIINNN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
-                         nodes, problems, pending);
+    return Py_BuildValue("ssIINNNK", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
+                         nodes, problems, pending, (unsigned long long)s->heal_after_ms);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

@@ -28,8 +28,8 @@ from ._indexes import IndexInfo
 from ._limits import Limit, LimitUse
 from ._periods import period
 from ._query import QueryPlan, Row
-from ._results import (BucketInfo, Explanation, Item, Node, Partition, Policy, Problem, Record,
-                       Status)
+from ._results import (BucketInfo, Explanation, Healing, Item, Node, Partition, Policy, Problem,
+                       Record, Status)
 from ._trace import trace
 from ._txn import ticket_of
 from ._types import Hash, Set
@@ -38,12 +38,12 @@ __version__ = _native.VERSION
 __all__ = [
     "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
-    "Hash", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo", "Invalid",
-    "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket", "Node",
-    "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan", "Ready",
-    "Record", "Refused", "ResultsLost", "Row", "Scan", "Set", "SlowRequest", "Status", "Switched",
-    "Throttled", "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch", "WrongType",
-    "connect", "period", "ticket_of", "trace",
+    "Hash", "Healing", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo",
+    "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",
+    "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan",
+    "Ready", "Record", "Refused", "ResultsLost", "Row", "Scan", "Set", "SlowRequest", "Status",
+    "Switched", "Throttled", "TooOld", "Traffic", "Transaction", "Tx", "Unavailable", "Watch",
+    "WrongType", "connect", "period", "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -141,14 +141,36 @@ class Explanation:
 
 
 @dataclass(frozen=True)
+class Healing:
+    """What self-healing does about a node. `text` says it in a sentence.
+
+    state: "countdown", "held", "rebuilding", "out", "returning", "spare" or "maintenance".
+    guard: why replicas are not rebuilt, as listed by `quoit admin heal --help`; or None.
+    left: the time until it is marked out, is put to use again, or its maintenance ends.
+    advice: the command that overrides it, or "".
+    """
+
+    state: str
+    guard: str | None
+    left: timedelta
+    text: str
+    advice: str
+
+
+@dataclass(frozen=True)
 class Node:
-    """A member of the cluster. `state` is "up", "suspect", "down", "stopped" or "unheard"."""
+    """A member of the cluster. `state` is "up", "suspect", "down", "stopped" or "unheard".
+
+    standby: "spare" or "out" if it gets no replicas for that reason.
+    """
 
     name: str
     state: str
     zone: str
     address: str
     software: str
+    standby: str | None = None
+    healing: Healing | None = None
 
 
 @dataclass(frozen=True)
@@ -167,6 +189,7 @@ class Status:
     verdict: "HEALTHY"; "DEGRADED" if something is wrong, but all can be read and written at quorum;
         otherwise "UNAVAILABLE". `text` says it in a sentence.
     pending: sentences about the work that waits for nodes that are down.
+    heal_after: the delay of self-healing; None if it is off.
     """
 
     verdict: str
@@ -176,6 +199,7 @@ class Status:
     nodes: tuple[Node, ...]
     problems: tuple[Problem, ...]
     pending: tuple[str, ...] = ()
+    heal_after: timedelta | None = None
 
 
 def version(hlc: int, actor: int) -> str:
@@ -225,6 +249,14 @@ def explanation(told: "_native.Reach") -> Explanation:
         for is_closed, number, low, high, tag, nodes, is_counted, n_records, size in told[3]))
 
 
-def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str]]) -> Status:
-    return Status(*told[:4], tuple(Node(*n) for n in told[4]), tuple(Problem(*p) for p in told[5]),
-                  tuple(told[6]))
+def _healing(state: str, guard: str | None, left_ms: int, text: str, advice: str) -> Healing:
+    return Healing(state, guard, left_ms * _MS, text, advice)
+
+
+def _node(told: tuple[str, str, str, str, str, str | None, Any]) -> Node:
+    return Node(*told[:6], _healing(*told[6]) if told[6] else None)
+
+
+def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int]) -> Status:
+    return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
+                  tuple(told[6]), told[7] * _MS or None)

@@ -36,7 +36,7 @@ struct quoit_change {
 struct quoit_share {
     uint8_t id[16];
     const char *name, *zone;
-    uint32_t weight; /* requested weight; 0: the node leaves */
+    uint32_t weight; /* requested weight; 0: the node leaves, or is on standby */
     bool joins, up;
     bool leaving;                       /* was already to leave; this plan does not name it */
     uint32_t slots_before, slots_after; /* replicas of partitions */
@@ -118,6 +118,7 @@ struct quoit_plan {
     /* Since 0.4.0: steps of a pin that wait for a member that is down. The job cannot end until
      * that member is back, or is replaced. */
     uint32_t n_pending;
+    const enum quoit_standby *standby; /* [n_shares], after this plan. Since 0.4.0 */
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that
@@ -178,10 +179,10 @@ struct quoit_job_step {
 
 /* One thing that the steward has done with partitions. */
 struct quoit_deed {
-    uint64_t number;        /* from 1 */
-    uint64_t at_ms;         /* since 1970 */
-    const char *verb;       /* "split", "merge", "move", "open", "pin", "drop" or "balance" */
-    const char *bucket;     /* empty for a balance */
+    uint64_t number;    /* from 1 */
+    uint64_t at_ms;     /* since 1970 */
+    const char *verb;   /* "split", "merge", "move", "open", "pin", "drop", "balance" or "heal" */
+    const char *bucket; /* empty for the last two */
     const char *what, *why; /* "g .. n at k", "it has 530 MiB, more than 512 MiB" */
 };
 

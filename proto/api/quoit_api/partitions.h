@@ -217,6 +217,7 @@ struct quoit_edit {
     bool has_shown;
     uint32_t shown_steps;
     uint64_t shown_bytes;
+    bool is_spare; /* ADD: the candidate becomes a spare. Needs level 6. Since 0.4.0 */
 };
 
 /* Like quoit_plan, for changes of all kinds. */

@@ -117,6 +117,53 @@ struct quoit_auto_balance {
     uint64_t budget_bytes;    /* most bytes that it copies in an hour */
 };
 
+/* A member on standby has the weight 0, and gets no replicas and no vote, but it does not leave.
+ * This list and the next two may get further values. */
+enum quoit_standby {
+    QUOIT_STANDBY_NONE = 0,
+    QUOIT_STANDBY_SPARE = 1, /* it takes the replicas of the next member that is marked out */
+    QUOIT_STANDBY_OUT = 2    /* it was down for the delay of self-healing */
+};
+
+enum quoit_heal_state {
+    QUOIT_HEALING_NONE = 0,
+    QUOIT_HEALING_COUNTDOWN = 1,  /* down; it is marked out in left_ms */
+    QUOIT_HEALING_HELD = 2,       /* down; a guard keeps replicas from being rebuilt */
+    QUOIT_HEALING_REBUILDING = 3, /* down and out; a job rebuilds its replicas */
+    QUOIT_HEALING_OUT = 4,        /* down without a replica; or up, and it stays out */
+    QUOIT_HEALING_RETURNING = 5,  /* up and out; in left_ms it is put to use, or becomes a spare */
+    QUOIT_HEALING_SPARE = 6,
+    QUOIT_HEALING_MAINTENANCE = 7 /* which ends in left_ms */
+};
+
+/* Why replicas of a member are not rebuilt. `quoit admin heal --help` explains each. */
+enum quoit_heal_guard {
+    QUOIT_GUARD_NONE = 0,
+    QUOIT_GUARD_OFF = 1,
+    QUOIT_GUARD_MAINTENANCE = 2,
+    QUOIT_GUARD_VOTERS = 3,
+    QUOIT_GUARD_ZONE_DOWN = 4,
+    QUOIT_GUARD_MANY_DOWN = 5,
+    QUOIT_GUARD_FEW_NODES = 6,
+    QUOIT_GUARD_JOB_PAUSED = 7,
+    QUOIT_GUARD_FEW_REPLICAS = 8,
+    QUOIT_GUARD_NO_TARGET = 9,
+    QUOIT_GUARD_PIN = 10,
+    QUOIT_GUARD_ZONE_SPREAD = 11,
+    QUOIT_GUARD_DISK = 12,
+    QUOIT_GUARD_NO_MAJORITY = 13
+};
+
+/* What self-healing does about a member. Since 0.4.0. */
+struct quoit_healing {
+    enum quoit_standby standby;
+    enum quoit_heal_state state;
+    enum quoit_heal_guard guard;
+    uint64_t left_ms;
+    const char *text;   /* the state in a sentence, or "" */
+    const char *advice; /* the command that overrides it, or "" */
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -150,6 +197,8 @@ struct quoit_status {
     /* Since 0.4.0: sentences about the work that waits for members that are down. */
     const char *const *pending;
     size_t n_pending;
+    uint64_t heal_after_ms;                     /* the delay of self-healing; 0: it is off */
+    const struct quoit_healing *const *healing; /* [n_members] */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

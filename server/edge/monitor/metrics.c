@@ -11,6 +11,7 @@
  * second old. Counts and times of responses are up to date.
  */
 #include "server/edge/monitor/metrics.h"
+#include "proto/json/status_json.h"
 #include "proto/os/clocks.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/buckets.h"
@@ -454,12 +455,6 @@ static void write_status(struct prometheus *p, const struct wire_status_result *
 /* status: NULL while there is no ring. */
 static void write_healing(struct prometheus *p, const struct wire_status_result *status)
 {
-    static const char *const states[] = {"",    "countdown", "held",  "rebuilding",
-                                         "out", "returning", "spare", "maintenance"};
-    static const char *const guards[GUARD_LAST + 1] = {
-        "",          "off",         "maintenance", "voters",       "zone_down",
-        "many_down", "few_nodes",   "job_paused",  "few_replicas", "no_target",
-        "pin",       "zone_spread", "disk",        "no_majority"};
     size_t n = status ? status->n_members : 0;
 
     prom_real(p, METRIC_GAUGE, "quoit_heal_after_seconds",
@@ -469,11 +464,12 @@ static void write_healing(struct prometheus *p, const struct wire_status_result 
               "1 for each member that is down, out, spare or in maintenance, with its guard.");
     for (size_t i = 0; i < n; i++) {
         const struct wire_member_status *m = &status->members[i];
+        const char *state = status_healing_word((enum quoit_heal_state)m->healing.state);
+        const char *guard = status_guard_word((enum quoit_heal_guard)m->healing.guard);
 
-        if (m->healing.state)
+        if (state)
             prom_series(p, "{node=\"%s\",state=\"%s\",guard=\"%s\"} 1",
-                        prom_escape(m->member.name).s, states[m->healing.state],
-                        guards[m->healing.guard]);
+                        prom_escape(m->member.name).s, state, guard ? guard : "");
     }
     prom_head(p, METRIC_GAUGE, "quoit_heal_left_seconds",
               "Time until a member is marked out, comes back, or ends its maintenance.");

@@ -19,7 +19,23 @@ function stateOf(node, filling) {
   if (node.load?.no_space) return ['bad', 'full'];
   if (node.load?.clock_off) return ['warn', 'clock off'];
   if (node.load?.behind) return ['warn', 'behind'];
+  if (node.standby) return ['plain', node.standby];
   return node.slots_joining || filling.has(node.node) ? ['busy', 'filling'] : ['good', 'up'];
+}
+
+// The countdown or the guard in a few words. The list of problems has the whole sentence.
+function healingOf({ healing, state }) {
+  if (!healing) return null;
+  const left = duration(healing.left_ms);
+
+  switch (healing.state) {
+    case 'countdown': return `heals in ${left}`;
+    case 'held': return `held: ${healing.guard?.replaceAll('_', ' ') ?? 'unknown'}`;
+    case 'maintenance': return `maintenance ${left}`;
+    case 'returning': return healing.left_ms ? `back in ${left}` : 'returning';
+    case 'rebuilding': return 'out, rebuilding';
+    default: return state === 'up' ? null : healing.state; // if it is up, stateOf has that word
+  }
 }
 
 function columns(view, most, hasZones) {
@@ -31,10 +47,12 @@ function columns(view, most, hasZones) {
     : h(percent >= FULL_PERCENT ? 'span.toned.bad' : 'span', `${percent} %`));
   const tags = (n) => n.tags.length > 0
     && h('small.below', `${n.only ? 'only ' : ''}${n.tags.join(', ')}`);
+  const state = (n) => [h(`span.dot.${n.tone}.${n.tone === 'good' ? '' : 'toned'}`, n.word),
+    healingOf(n) && h('small.below', { title: n.healing.text }, healingOf(n))];
 
   return [
     ['Node', '', (n) => [name(n), n.voter && h('small.wide', ' voter'), tags(n)]],
-    ['State', '', (n) => h(`span.dot.${n.tone}.${n.tone === 'good' ? '' : 'toned'}`, n.word)],
+    ['State', '', state],
     hasZones && ['Zone', 'named.widest', (n) => n.zone || UNKNOWN],
     ['Requests/s', 'long.figure', requests],
     ['p99', 'short.figure', (n) => micros(n.now?.p99_us)],

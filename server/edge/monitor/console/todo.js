@@ -30,6 +30,13 @@ function findingRow(f) {
     [subject, f.text], f.advice);
 }
 
+// What self-healing does about the nodes, unless a problem says it. A spare needs no attention.
+function healingRows({ nodes, problems }) {
+  return nodes
+    .filter((n) => n.healing?.advice && !problems.some((p) => p.text.includes(n.healing.text)))
+    .map((n) => row(`healing of ${n.id}`, 'plain', 'Healing', n.healing.text, n.healing.advice));
+}
+
 export function showTodo({ told: { status }, activity, view }) {
   const tone = status.verdict === 'UNAVAILABLE' ? 'bad' : 'warn';
   const findings = activity?.findings ?? [];
@@ -39,6 +46,7 @@ export function showTodo({ told: { status }, activity, view }) {
     ...status.problems.filter((p) => !p.note).map((p) => problemRow(p, tone)),
     ...findings.map(findingRow),
     ...notes.map(problemRow),
+    ...healingRows(status),
     ...status.pending.map((text, i) => row(`pending ${i}`, 'plain', 'Pending', text)),
   ], ROWS);
 
