@@ -82,7 +82,7 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 
 static void repeated_fields_are_the_known_ones(void **state)
 {
-    assert_int_equal(count_repeated(&quoit__ring__descriptor), 21);
+    assert_int_equal(count_repeated(&quoit__ring__descriptor), 22);
     assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
     assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
