@@ -183,6 +183,10 @@ static void a_zone_is_cut_off(struct world *w, uint32_t victim)
 {
     w->side = 3u << victim / 2 * 2;
     expect_guard(w, victim, GUARD_ZONE_DOWN);
+    w->side = 1u << victim; /* the other node of the zone returns first */
+    run_for(w, DELAY_MS - 1000);
+    w->side = 0;
+    expect_guard(w, victim, GUARD_NONE);
 }
 
 static void the_last_of_a_zone_dies(struct world *w, uint32_t victim)

@@ -44,12 +44,17 @@ static bool reaches_majority(const struct rebalancer *r)
     return n > w->n_voters / 2;
 }
 
+static uint64_t since_maintenance_ms(const struct rebalancer *r, uint32_t member, uint64_t wall_ms)
+{
+    return minus_u64(wall_ms, ring_wire(r->ring)->members[member].maintenance_ms);
+}
+
 /* How much of the delay has passed for a member that is down. */
 static uint64_t silence_ms(const struct rebalancer *r, uint32_t member, uint64_t now_ms,
                            uint64_t wall_ms)
 {
     uint64_t from_ms = max_u64(r->since_ms[member], r->heal.majority_ms);
-    uint64_t unattended_ms = minus_u64(wall_ms, ring_wire(r->ring)->members[member].maintenance_ms);
+    uint64_t unattended_ms = since_maintenance_ms(r, member, wall_ms);
 
     return min_u64(minus_u64(now_ms, from_ms), unattended_ms);
 }
@@ -62,7 +67,8 @@ static bool is_overdue_here(const struct rebalancer *r, uint32_t member)
            silence_ms(r, member, r->now_ms, r->wall_ms) >= w->heal_after_ms;
 }
 
-/* A report counts only if it came after this node saw the member go down. */
+/* A report counts only if it came after this node saw the member go down. Reports also outlast a
+ * ring that starts the delay again, so the driver checks that itself. */
 static bool is_overdue(const struct rebalancer *r, uint32_t member)
 {
     const struct wire_ring *w = ring_wire(r->ring);
@@ -77,7 +83,8 @@ static bool is_overdue(const struct rebalancer *r, uint32_t member)
             n_witnesses += v->is_overdue[member] && v->at_ms > r->since_ms[member] &&
                            r->now_ms - v->at_ms <= HEALING_REPORT_VALID_MS;
     }
-    return !r->up[member] && n_witnesses > w->n_voters / 2;
+    return !r->up[member] && n_witnesses > w->n_voters / 2 &&
+           since_maintenance_ms(r, member, r->wall_ms) >= w->heal_after_ms;
 }
 
 static void look_at_members(const struct rebalancer *r, const bool *is_unfit, uint64_t now_ms,

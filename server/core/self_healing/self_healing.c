@@ -71,6 +71,18 @@ bool self_healing_has_work(const struct ring *ring, const struct healing_view *v
 
 /* ---- members ------------------------------------------------------------------------------- */
 
+/* True if the member was held as part of a larger outage, from which another has just returned. */
+static bool is_outage_ending(const struct healing_round *h, const struct wire_member *m)
+{
+    if (m->standby || (m->guard != GUARD_ZONE_DOWN && m->guard != GUARD_MANY_DOWN))
+        return false;
+    for (size_t i = 0; i < h->w->n_members; i++)
+        if (h->view->members[i].is_up && h->view->members[i].for_ms < h->w->heal_after_ms &&
+            !h->w->members[i].standby)
+            return true;
+    return false;
+}
+
 static void judge_members(struct healing_round *h)
 {
     for (uint32_t i = 0; i < h->w->n_members; i++) {
@@ -78,6 +90,8 @@ static void judge_members(struct healing_round *h)
 
         c->is_gone = healing_is_gone(&h->w->members[i], &h->view->members[i]);
         c->guard = c->is_gone ? self_healing_guard(h->ring, h->view, i) : GUARD_NONE;
+        c->is_late = c->is_gone && c->guard == GUARD_NONE && is_outage_ending(h, &h->w->members[i]);
+        c->is_gone &= !c->is_late;
         c->is_lost = c->is_gone && c->guard == GUARD_NONE;
     }
 }
@@ -92,6 +106,15 @@ static int mark_out(struct healing_round *h, struct wire_member *m)
     return healing_record(h, m->name, "is marked out", "it has been down for %s%s",
                           format_units_time(h->w->heal_after_ms).s,
                           is_flapping ? ", for the second time within a day" : "");
+}
+
+/* A maintenance that ends now makes every voter start the delay again. */
+static int restart_delay(struct healing_round *h, struct wire_member *m)
+{
+    m->maintenance_ms = h->view->wall_ms;
+    m->guard = GUARD_NONE;
+    m->guard_partition = 0;
+    return healing_record(h, m->name, "gets more time", "other nodes have just returned");
 }
 
 /* A member that is down but not overdue keeps its guard: a new driver has yet to hear the voters. */
@@ -120,6 +143,8 @@ static int mark_member(struct healing_round *h, uint32_t member)
     const struct healing_case *c = &h->cases[member];
     int rc = 0;
 
+    if (c->is_late)
+        return restart_delay(h, m);
     if (c->is_lost && !m->standby &&
         (c->n_planned > 0 || c->spare || (c->n_open == 0 && m->weight > 0)))
         rc = mark_out(h, m);

@@ -15,7 +15,8 @@
  *       that are out count, so overload cannot take out one node after another.
  *   A3  Nothing begins while a whole zone of two or more is down. No step puts more replicas of a
  *       partition into one zone.
- *   A4  The delay starts when a maintenance ends.
+ *   A4  The delay starts when a maintenance ends. It also starts again when A2 or A3 stops holding
+ *       because members have returned, since they never all return at the same moment.
  *   A5  No target gets more than HEALING_DISK_PERMILLE full.
  *   A6  No pin is violated. A partition without a target is skipped, and the others are rebuilt.
  *   A7  So is a partition that has lost its majority, or has fewer than three replicas. A replica

@@ -339,11 +339,18 @@ static void a2_a_fifth_may_be_down_and_those_that_are_out_count(void **state)
 
 static void a3_a_zone_that_is_down_holds_all(void **state)
 {
+    struct wire_ring next;
+
     form_with("mmmmmmmmmmmm", "aabbccddeeff", 3);
     lose(0);
     lose(1);
     assert_held(0, GUARD_ZONE_DOWN);
     revive(1, 0);
+    assert_int_equal(self_healing_round(ring, &view, &arena, &next), 1);
+    decide(&next);
+    assert_int_equal(w->members[0].standby, STANDBY_NONE);
+    assert_int_equal(w->members[0].maintenance_ms, view.wall_ms); /* its delay starts again */
+    view.wall_ms += DELAY_MS;
     heal(0);
     for (uint32_t p = 0; p < Q; p++)
         assert_int_equal(spread_n_pairs(w->members, &w->slot_member[p * 3], 3), 0);
