@@ -103,9 +103,9 @@ def only_closed_keys_cost_a_round_trip_to_the_voters(c):
     before = c.total("quoit_epoch_reads_total")
     c.run("put -b counted eu:a 1")
     c.run("get -b counted eu:absent", ok=NOT_FOUND)
-    equal(c.total("quoit_epoch_reads_total"), before)
     c.run("get -b counted us:a", ok=NOT_FOUND)
-    check(c.total("quoit_epoch_reads_total") > before, "the voters were asked")
+    wait_until("the voters are asked", lambda: c.total("quoit_epoch_reads_total") > before)
+    equal(c.total("quoit_epoch_reads_total"), before + 1)
 
 
 def a_drop_without_a_majority_waits_for_the_removal_of_the_node(c):

@@ -55,6 +55,11 @@ def await_watermark(c):
     wait_until("the token passes the writes", has_passed)
 
 
+def await_count(c, metric):
+    """Workers publish their counters at intervals."""
+    wait_until(f"{metric} rises", lambda: c.total(metric, [0, 1]) > 0)
+
+
 def read_during_outage(c):
     equal(changed_keys(c), [])
     c.stop([DOWN], signal.SIGKILL)
@@ -68,7 +73,7 @@ def a_watch_repeats_nothing_while_a_node_is_down_or_when_it_returns():
         create(c)
         read_during_outage(c)
         equal(changed_keys(c), [])
-        check(c.total("quoit_feed_majority_rounds_total", [0, 1]) > 0, "no round by majority")
+        await_count(c, "quoit_feed_majority_rounds_total")
         c.start([DOWN])
         c.wait_healthy()
         equal(changed_keys(c), [])
@@ -82,7 +87,7 @@ def a_restart_of_a_second_replica_repeats_the_outage_once():
         c.start([1])
         wait_until("a quorum", lambda: c.quoit(0, "get", "-b", "orders", KEYS[0]).returncode == 0)
         equal(changed_keys(c), KEYS)
-        check(c.total("quoit_feed_fallbacks_total", [0, 1]) > 0, "no fallback was counted")
+        await_count(c, "quoit_feed_fallbacks_total")
         await_watermark(c)
         equal(changed_keys(c), [])
 
@@ -103,7 +108,7 @@ def an_old_write_that_only_the_absent_node_has_is_delivered():
         wait_until("the write spreads", lambda: c.quoit(
             0, "get", "-b", "orders", "lonely", "-c", "all").returncode == 0)
         check("lonely" in changed_keys(c), "the watch has missed it")
-        check(c.total("quoit_feed_timeline_breaks_total") > 0, "no break was counted")
+        await_count(c, "quoit_feed_timeline_breaks_total")
 
 
 def incremental_backups_become_empty_while_a_node_is_down():
