@@ -486,6 +486,7 @@ static struct wire_interval interval_at(const struct work *w, const struct wire_
     const struct wire_size *size = sizes_of(w->sizes, old, old->bounds[at].partition);
     struct cut whole = key_bounds_at(old, at), named;
 
+    v.counted |= !old->bounds[at].partition && !v.waits; /* it opens at once, and is empty */
     if (v.counted || !size)
         return v;
     named = w->sizes->named;
