@@ -230,7 +230,8 @@ def a_sign_up_follows_a_cutover(c):
         shop = new_shop(db)
         db.open_tenant(shop.name, "bolt")
         c.settle()
-        c.run(f"admin bucket copy {shop.name} retired --switch --yes")
+        c.run(f"admin bucket copy {shop.name} retired --by list --listed first,bolt --only-listed "
+              "--switch --yes")
         db.open_tenant(shop.name, "cog")
         c.settle()
         equal(["cog" in c.partitions(name) for name in (shop.name, "retired")], [True, False])
