@@ -215,9 +215,9 @@ def the_json_is_what_the_page_says(c):
             walk(item, prefix + name)
 
     walk_fields(status(c.members[0], "--vnodes"), "")
-    # problems and the automatic balance are walked while there are some, below
-    equal({r for r in rows if not r.startswith(("problems[]", "auto_balance."))} - seen, set(),
-          "on the page only")
+    # These are walked below, once there are some.
+    later = "problems[]", "pending[]", "auto_balance.", "nodes[].healing."
+    equal({r for r in rows if not r.startswith(later)} - seen, set(), "on the page only")
     c.rows_walked = walk_fields, rows, seen
 
 
