@@ -478,6 +478,16 @@ def a_job_and_a_killed_node_are_shown_with_what_to_do(b, c):
     b.shows("#job", "done")
     b.shows("#verdict", "Healthy", "4 of 4")
     b.shows("#ring-legend", "all replicas up 1,024")
+    c.stop([1], signal.SIGKILL)
+    b.shows("#nodes tbody tr", "n1", "heals in 14 min")
+    c.do("admin", "heal", "off")
+    b.shows("#nodes tbody tr", "n1", "held: off")
+    b.shows("#todo", "quoit admin heal --after 15m")
+    c.do("admin", "maintenance", "n2", "--for", "1h")
+    b.shows("#todo", "Healing", "n2 is in maintenance")
+    is_sound(b)
+    c.start([1])
+    b.shows("#verdict", "Healthy")
 
 
 TESTS = [

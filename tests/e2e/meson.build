@@ -40,6 +40,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'splits': [1, [quoitd, quoit_exe, meson.project_source_root()]],
     'hot': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'rates': [2, [quoitd, quoit_exe, proto_dir]],
+    'healing': [3, [quoitd, quoit_exe]],
     'steward': [1, [quoitd, quoit_exe]],
     'balance': [4, [quoitd, quoit_exe, proto_dir]],
     'auto_balance': [1, [quoitd, quoit_exe]],
@@ -112,6 +113,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   quoitd_4 = custom_target(input: exe, kwargs: as_link)
   test_targets += quoitd_4
   e2e_tests += {'redis_walk': [4, [quoitd, quoit_exe, quoitd_4[0]]]}
+  e2e_tests += {
+    'heal_commands': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
   e2e_tests += {'dead_node': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
   # Programs of users cannot load a library that a sanitizer has changed.
   if get_option('b_sanitize') == 'none'
@@ -156,13 +159,13 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
-    'dead_node', 'late_writes', 'open_quorum',
+    'dead_node', 'heal_commands', 'late_writes', 'open_quorum',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'residency', 'rings', 'skew', 'sqlite',
-    'volume']
+    'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}

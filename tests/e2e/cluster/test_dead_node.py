@@ -157,6 +157,11 @@ admin jobs
 admin history -> listed
 admin upgrade
 admin recover -> nothing to recover
+admin heal -> fewer than three nodes
+admin heal off
+admin heal --after 1h
+admin maintenance n2 --for 1h -> n2 is in maintenance
+admin maintenance n2 off -> No node
 """
 # On three nodes with three replicas, `weight` and `balance` move nothing. The last row ends the
 # outage.
@@ -166,6 +171,7 @@ admin untag n1 ssd --yes
 admin weight n0 2 --yes
 admin balance --yes
 admin remove n2 add n3 tag n3 eu last --dry-run
+admin add n4 --spare --yes
 admin replace n2 n3 tag n3 eu last --yes
 """
 # By the words in the manual's table. The last one needs a cluster below the highest level.
@@ -190,7 +196,7 @@ class Secure(rig.Cluster):
     def __init__(self):
         super().__init__(3, redis=True, programs=(QUOITD, QUOIT))
         self.certs = self.root / "certs"
-        for i in range(4):
+        for i in range(5):
             self.run(f"cert {'node' if i else 'init'} n{i} {self.host} --dir", self.certs)
         self.authority = self.certs
 
@@ -238,7 +244,7 @@ def everything_works_or_is_refused_as_listed():
         c.settle()
         equal(failures_of(c, SETUP), [], "the setup")
         c.settle()
-        c.candidates(1)
+        c.candidates(2)
         kill_a_node(c)
         failures = [f for bucket in KINDS for f in failures_of(c, DATA, bucket)]
         refused = [rows for words, rows in REFUSED.items() if words != "admin upgrade"]

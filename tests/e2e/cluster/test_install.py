@@ -246,7 +246,8 @@ def nodes_and_jobs_are_completed_as_text():
             "admin partitions merge def": ["default"], "admin hot pa": ["partitions"],
             "admin clients n": ["n0"], "admin hot --by w": ["writes"],
             "admin index re": ["rebuild"], "admin limit se": ["set"],
-            "admin limit set def": ["default"],
+            "admin limit set def": ["default"], "admin heal o": ["off"],
+            "admin maintenance --for 1h n": ["n0"], "admin maintenance n0 o": ["off"],
         }.items():
             for shell in "bash", "fish":
                 # fish offers any word that contains what was typed when none begins with it.

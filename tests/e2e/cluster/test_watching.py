@@ -42,6 +42,8 @@ def a_node_has_the_metrics_and_labels_that_rules_and_dashboard_name(c):
     equal(named - told, set(), "names without a metric")
     queries = " ".join(panel_queries() + [rule["expr"] for rule in rules()])
     for metric, matchers in re.findall(r"(quoit_\w+)\{(.*?)\}", queries, re.S):
+        if metric == "quoit_heal_state":  # it needs a dead node: command/test_heal_commands.py
+            continue
         for label, words in re.findall(r'(\w+)[=!~]+\s*"(.*?)"', matchers):
             for word in words.split("|") if label not in ("job", "instance", "bucket") else []:
                 check(re.search(f'^{metric}{{.*{label}="{word}"', page, re.M), (metric, word))

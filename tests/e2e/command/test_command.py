@@ -247,7 +247,7 @@ def help_is_on_stdout_and_80_columns_wide(n):
              "add", "lock",
              *(f"admin {v}" for v in ("status", "add", "drain", "remove", "replace", "weight",
                                       "balance", "job", "jobs", "bucket", "partitions", "tag",
-                                      "untag", "index"))]
+                                      "untag", "index", "heal", "maintenance"))]
     topics += [[*v.split(), "--help"] for v in verbs] + [["help", *v.split()] for v in verbs]
     topics += [["help", "admin"], ["admin", "--help"], ["help", "shell"]]
     for args in topics:

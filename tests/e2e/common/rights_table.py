@@ -18,7 +18,7 @@ PARTITIONS = 64
 DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
 INSIDE, ELSEWHERE = b"in/", b"out/"  # prefixes
 PASSWORD = "correct horse"
-NO_JOB = 35
+REFUSED, NO_JOB = 34, 35
 
 
 def on(rights, prefix):
@@ -274,6 +274,10 @@ def of_balance(kind, commits, **balance):
     return make
 
 
+def heal(order, **fields):
+    return {"heal": {"order": "HEAL_" + order, **fields}}
+
+
 def bucket(order, **definition):
     return {"bucket": {"order": "BUCKET_" + order, "bucket": definition}}
 
@@ -335,7 +339,8 @@ CLUSTER = [
         {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": 2}], "by": b"me"}}),
     *(Row(f"plan, {kind}", MONITORS,
           {"plan": {"changes": [{"kind": "CHANGE_" + kind, "node": b"n0", **more}]}})
-      for kind, more in (("ADD", {}), ("DRAIN", {}), ("REMOVE", {}), ("REPLACE", {"by": b"n1"}))),
+      for kind, more in (("ADD", {}), ("ADD_SPARE", {}), ("DRAIN", {}), ("REMOVE", {}),
+                         ("REPLACE", {"by": b"n1"}))),
     Row("plan, commit", ADMINS, commit),
     *(Row(f"plan, {name}{', commit' * commits}", ADMINS if commits else MONITORS,
           of_balance(kind, commits, **balance))
@@ -354,6 +359,11 @@ CLUSTER = [
           NO_JOB) for order in ("LIMIT", "LEAST", "SLOTS")),
     Row("upgrade, report", MONITORS, {"upgrade": {}}),
     Row("upgrade, level", ADMINS, lambda root: {"upgrade": {"level": root.call(upgrade={}).level}}),
+    Row("heal, look", MONITORS, heal("LOOK")),
+    Row("heal, set the delay", ADMINS, lambda _: heal("SET_DELAY", ms=10**6 + next(NUMBERS))),
+    Row("heal, maintenance of a node", ADMINS, heal("MAINTENANCE", nodes=[b"n0"], ms=10**6)),
+    Row("heal, maintenance of a zone", ADMINS, heal("MAINTENANCE", zone=b"none", ms=1), REFUSED),
+    Row("heal, end all maintenance", ADMINS, heal("MAINTENANCE", all=True)),
     Row("bucket, list", LOGGED_IN, bucket("LIST")),
     Row("bucket, find", LOGGED_IN, bucket("FIND", name=b"strong")),
     Row("bucket, create", ADMINS, lambda _: bucket("CREATE", name=new_name(), kind=1, ttl_ms=9000)),

@@ -292,6 +292,9 @@ def a_gap_never_looks_like_the_end(_):
         for db in (blocking, aio):
             wait_until("a problem", lambda: [p.node for p in db.status().problems] == ["n2"])
             equal(db.status().verdict, "DEGRADED")
+            equal(db.status().heal_after, timedelta(minutes=15))
+            equal([(n.name, n.standby, n.healing.state, n.healing.guard)
+                   for n in db.status().nodes if n.healing], [("n2", None, "held", "few_nodes")])
             raises(quoit.Unavailable, "", db.put, "k", "v", consistency="all")
             db.put("gone", "v")
             equal(raises(quoit.Incomplete, "n2", db.delete_range, "gone").count, 1)

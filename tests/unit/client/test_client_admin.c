@@ -1,8 +1,13 @@
 /* Plans, jobs and levels between the public structs and the wire's. */
 #include "tests/unit/test.h"
 
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <unistd.h>
+
 #include "client/library/admin.h"
 #include "client/library/handle.h"
+#include "client/library/heal_settings.h"
 #include "proto/results/jobs.h"
 #include "proto/results/partitions.h"
 #include "proto/results/sized.h"
@@ -252,6 +257,58 @@ static void a_struct_without_its_size_is_refused(void **state)
     quoit_free(q);
 }
 
+static void only_a_maintenance_that_has_not_expired_is_listed(void **state)
+{
+    struct wire_member members[] = {{.name = slice_str("n1")},
+                                    {.name = slice_str("n2"), .maintenance_ms = 5000},
+                                    {.name = slice_str("n3"), .maintenance_ms = 5001}};
+    struct wire_heal_result result = {.now_ms = 5000, .members = members, .n_members = 3};
+    struct quoit_heal_settings told = {.size = sizeof(told)};
+    struct arena arena;
+
+    arena_init(&arena, HANDLE_RESULT_BYTES);
+    assert_int_equal(heal_settings_fill(&result, &arena, &told), 0);
+    assert_int_equal(told.maintenance.n, 1);
+    assert_string_equal(told.maintenance.names[0], "n3");
+    assert_int_equal(told.maintenance_left_ms[0], 1);
+    arena_deinit(&arena);
+}
+
+static void wrong_requests_of_self_healing_are_not_sent(void **state)
+{
+    const size_t size = sizeof(struct quoit_heal_request);
+    const struct quoit_heal_request wrong[] = {
+        {.order = QUOIT_HEAL_LOOK},
+        {.size = size, .order = QUOIT_HEAL_SET_DELAY, .ms = QUOIT_HEAL_AFTER_MS_MIN - 1},
+        {.size = size, .order = QUOIT_HEAL_MAINTENANCE, .ms = 1000},
+        {.size = size, .order = QUOIT_HEAL_MAINTENANCE, .zone = "a", .all = true},
+        {.size = size, .order = QUOIT_HEAL_MAINTENANCE, .nodes.n = LIMIT_CHANGES_MAX + 1}};
+    struct quoit_edit drain = {
+        .size = sizeof(drain), .kind = QUOIT_CHANGE_DRAIN, .node = "n1", .is_spare = true};
+    struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof(own);
+    int fd = socket(AF_INET, SOCK_STREAM, 0); /* if a request is sent, it reaches no real node */
+    struct quoit_config config;
+    struct quoit_result r;
+    struct quoit *q;
+    char endpoint[32];
+
+    assert_int_equal(bind(fd, (struct sockaddr *)&own, len), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&own, &len), 0);
+    snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%d", ntohs(own.sin_port));
+    quoit_config_init(&config);
+    config.endpoints = endpoint;
+    assert_int_equal(quoit_new(&config, &q), 0);
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++) {
+        assert_int_equal(quoit_heal(q, &wrong[i], NULL, NULL, &r), -QUOIT_ERR_BAD_REQUEST);
+        assert_int_equal(r.attempts, 0);
+    }
+    assert_int_equal(quoit_plan_edits(q, &drain, 1, 0, NULL, &r), -QUOIT_ERR_BAD_REQUEST);
+    assert_non_null(strstr(r.text, "is_spare"));
+    quoit_free(q);
+    close(fd);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -265,6 +322,8 @@ int main(void)
         cmocka_unit_test(a_program_with_an_older_struct_gets_what_fits),
         cmocka_unit_test(a_program_with_a_newer_struct_gets_zeros_for_the_rest),
         cmocka_unit_test(a_struct_without_its_size_is_refused),
+        cmocka_unit_test(only_a_maintenance_that_has_not_expired_is_listed),
+        cmocka_unit_test(wrong_requests_of_self_healing_are_not_sent),
     };
     return cmocka_run_group_tests_name("client_admin", tests, NULL, NULL);
 }
