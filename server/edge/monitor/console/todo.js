@@ -44,9 +44,9 @@ export function showTodo({ told: { status }, activity, view }) {
   const notes = status.problems.filter((p) => p.note && !(p.kind === 'skew' && findings.length));
   const [rows, more] = shorten(view, 'todo', [
     ...status.problems.filter((p) => !p.note).map((p) => problemRow(p, tone)),
+    ...healingRows(status),
     ...findings.map(findingRow),
     ...notes.map(problemRow),
-    ...healingRows(status),
     ...status.pending.map((text, i) => row(`pending ${i}`, 'plain', 'Pending', text)),
   ], ROWS);
 
