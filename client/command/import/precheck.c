@@ -1,7 +1,6 @@
 /* precheck: see precheck.h. */
 #include "client/command/import/precheck.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -457,19 +456,16 @@ const char *check_types(struct precheck *l, const struct format_wish *wish, stru
 
 /* ---- templates ----------------------------------------------------------------------------- */
 
-/* No option names a column, so only its shape has shown the header. A number in it is a hint that
- * the file has none. */
+/* No option names a column, so only its shape has shown the header. If the file has none, its first
+ * record is lost. */
 static void note_header(struct precheck *l)
 {
     const struct columns *c = &l->format.columns;
     struct text names = {""};
-    bool has_number = false;
 
-    for (size_t i = 0; i < c->n_columns; i++) {
+    for (size_t i = 0; i < c->n_columns; i++)
         text_append(&names, "%s%s", i > 0 ? ", " : "", c->headings[i]);
-        has_number = has_number || isdigit((uint8_t)c->headings[i][c->headings[i][0] == '-']);
-    }
-    note(has_number ? warning(l) : l,
+    note(warning(l),
          "the row %s is taken for the header, and is not stored. If it is a record, say "
          "--no-header",
          text_shown(slice_str(names.s), 200).s);

@@ -310,10 +310,9 @@ static void the_way_a_table_is_saved_changes_no_row_number(void **state)
     for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
         check(&o, tables[i], "0000000001 0000000002 ");
         assert_non_null(strstr(notes, "is taken for the header"));
-        assert_null(strchr(notes, '!'));
     }
-    check(&o, "x,-1.5\nx,2\n", "0000000001 ");
-    assert_non_null(strstr(notes, "!the row x, -1.5 is taken for the header"));
+    check(&o, "Ada\nGrace\n", "0000000001 ");
+    assert_non_null(strstr(notes, "!the row Ada is taken for the header"));
     check(&o, "a,b\nx,1\nTotal,1\n", "0000000001 0000000002 ");
     assert_string_equal(warnings.of[WARNING_TOTAL].names, "Total");
     check(&o, "", "");
