@@ -160,7 +160,7 @@ static int refuse_encoding(struct slice text, char *why, size_t size)
     return 0;
 }
 
-static bool names_columns(const struct columns_wish *columns)
+bool format_names_columns(const struct columns_wish *columns)
 {
     return columns->key || columns->sort || columns->value || columns->no_header ||
            columns->separator || columns->templates;
@@ -168,7 +168,7 @@ static bool names_columns(const struct columns_wish *columns)
 
 enum format_kind format_kind_of(const struct format_wish *wish, struct slice text)
 {
-    bool has_columns = wish->is_utf16 || names_columns(&wish->columns);
+    bool has_columns = wish->is_utf16 || format_names_columns(&wish->columns);
     enum format_kind kind = wish->kind;
 
     if (kind == FORMAT_UNKNOWN && wish->at_file && !has_columns)
@@ -187,7 +187,7 @@ static void find_json(struct format *f, const struct format_wish *wish, struct s
     bool is_guessed = wish->kind == FORMAT_UNKNOWN && kind_of_name(wish->file) == FORMAT_UNKNOWN;
 
     f->is_document = f->kind == FORMAT_JSON && is_document(text);
-    f->may_be_exported = is_guessed && !f->is_document && !names_columns(&wish->columns);
+    f->may_be_exported = is_guessed && !f->is_document && !format_names_columns(&wish->columns);
     f->names = (struct json_names){.key = wish->columns.key,
                                    .sort = wish->columns.sort,
                                    .value = wish->columns.value,

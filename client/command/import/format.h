@@ -64,6 +64,8 @@ bool format_is_exported(struct slice line, struct buf *scratch, struct line_reco
  * -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a sentence in `why`. */
 int format_find(struct format *f, const struct format_wish *wish, struct slice text, bool is_all,
                 char *why, size_t size);
+/* True if an option is given that only a table or JSON can obey. */
+bool format_names_columns(const struct columns_wish *columns);
 void format_deinit(struct format *f);
 
 /* Words for a message that say how to import another file in this format: " with --format csv". */

@@ -743,6 +743,9 @@ int precheck_run(struct precheck *l, const struct format_wish *wish, struct slic
     }
     if (is_refused(l, wish, &t, is_all))
         return *t.members ? ask_for_key(l, &t, &arrays) : refuse(l, &t, by_at);
+    if (l->format.kind == FORMAT_EXPORT && format_names_columns(&wish->columns))
+        note(warning(l), "an export has no columns, so --key, --sort, --value, --no-header and "
+                         "--separator are ignored. Give --format tsv to read it as a table");
     if (l->format.kind == FORMAT_EXPORT)
         note_export(l, &t, had_mark, by_at);
     else if (l->format.kind != FORMAT_JSON)

@@ -8,6 +8,7 @@
 /* The options of an import. */
 struct options {
     const char *file, *key_template, *sort_template, *types;
+    enum format_kind format;
     enum timestamp_format time_format;
     struct columns_wish columns;
 };
@@ -51,10 +52,11 @@ static void read_in_pieces(const struct format *format, struct slice text, size_
 
 static struct format_wish wish_of(const struct options *o, struct key_templates *templates)
 {
-    struct format_wish wish = {.file = o->file ? o->file : "x.csv", .columns = o->columns};
+    struct format_wish wish = {
+        .file = o->file ? o->file : "x.csv", .kind = o->format, .columns = o->columns};
 
     *templates = (struct key_templates){.time_format = o->time_format};
-    wish.columns.templates = templates;
+    wish.columns.templates = o->key_template || o->sort_template ? templates : NULL;
     assert_true(!o->key_template || !key_templates_add(templates, o->key_template, true));
     assert_true(!o->sort_template || !key_templates_add(templates, o->sort_template, false));
     return wish;
@@ -348,6 +350,21 @@ static void rows_are_those_of_an_array_and_not_the_object_around_it(void **state
     check(&o, outer, "0000000001 ");
 }
 
+static void an_export_warns_of_the_options_that_it_ignores(void **state)
+{
+    const struct columns_wish ignored[] = {
+        {.key = "b"}, {.sort = "b"}, {.value = "a"}, {.no_header = true}, {.separator = ','}};
+    struct options o = {.format = FORMAT_EXPORT};
+
+    check(&o, "a\tb\n1\t2\n", "a 1 ");
+    assert_string_equal(notes, "");
+    for (size_t i = 0; i < ARRAY_LEN(ignored); i++) {
+        o.columns = ignored[i];
+        check(&o, "a\tb\n1\t2\n", "a 1 ");
+        assert_non_null(strstr(notes, "!an export has no columns"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -364,6 +381,7 @@ int main(void)
         cmocka_unit_test(the_way_a_table_is_saved_changes_no_row_number),
         cmocka_unit_test(correcting_a_row_changes_no_other_key),
         cmocka_unit_test(rows_are_those_of_an_array_and_not_the_object_around_it),
+        cmocka_unit_test(an_export_warns_of_the_options_that_it_ignores),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
