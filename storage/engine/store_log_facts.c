@@ -3,7 +3,7 @@
  * Each fact written since the start stays in memory: its newest durable value, and later values
  * that are not durable yet. So reading a fact needs no matching snapshot, and the apply thread may
  * write all dirty facts in any one transaction. The clock bound is a fact like the others, except
- * that it never falls. A node has up to one fact per partition and may write each several times a
+ * that it never falls. A node has about one fact per partition and may write each several times a
  * second, so facts are found by a hash of their name, and the dirty ones are kept in a list.
  * FACTS_MAX stops a bug from adding facts without end.
  *

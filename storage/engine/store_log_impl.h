@@ -58,8 +58,9 @@
 #define TABLE_RANGE_BITS 4u
 #define TABLE_RANGES (1u << TABLE_RANGE_BITS)
 #define TABLE_RANGE_ZONES (ZONES / TABLE_RANGES)
-/* Most distinct facts. A node has one per partition and some dozens more, never one per key. */
-#define FACTS_MAX (LIMIT_PARTITIONS_MAX + 1024u)
+/* Most distinct facts. A node has one per partition and some dozens more, never one per key. A
+ * partition that moves to another band may add one there, and leaves its old one behind. */
+#define FACTS_MAX (LIMIT_PARTITIONS_MAX * (1 + ORDER_BANDS) + 1024u)
 /* Lists in the hash table of facts. */
 #define FACTS_CHAINS 2048u
 /* The highest version of a zone is kept for each group of buckets, by id modulo this number. The

@@ -253,6 +253,9 @@ static struct store_op fact_op(struct slot_fact *f, unsigned partition, unsigned
         .type = STORE_OP_META, .name = slice_str(f->name), .value = slice_of(f->value, FACT_BYTES)};
 }
 
+/* Each partition has moved to another band, and has left a fact behind. */
+#define N_FACTS (2 * LIMIT_PARTITIONS_MAX)
+
 /* Writes the facts of the partitions 0, step, 2 * step and so on. */
 static void set_facts(struct rig *rig, unsigned step, unsigned round)
 {
@@ -261,7 +264,7 @@ static void set_facts(struct rig *rig, unsigned step, unsigned round)
     static struct store_done dones[ARRAY_LEN(facts)];
     uint64_t lsn;
 
-    for (unsigned partition = 0; partition < LIMIT_PARTITIONS_MAX;) {
+    for (unsigned partition = 0; partition < N_FACTS;) {
         for (size_t i = 0; i < ARRAY_LEN(ops); i++, partition += step)
             ops[i] = fact_op(&facts[i], partition, round);
         assert_int_equal(rig_submit(rig, 0, ops, ARRAY_LEN(ops), &lsn), 0);
@@ -274,7 +277,7 @@ static void set_facts(struct rig *rig, unsigned step, unsigned round)
 /* Round 0 has written all facts, round 1 every second, round 2 every fourth. */
 static void assert_facts(struct rig *rig)
 {
-    for (unsigned partition = 0; partition < LIMIT_PARTITIONS_MAX; partition++) {
+    for (unsigned partition = 0; partition < N_FACTS; partition++) {
         struct slot_fact fact;
         struct store_op op = fact_op(&fact, partition, partition % 2 ? 0 : partition % 4 ? 1 : 2);
         struct buf found;

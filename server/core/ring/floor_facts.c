@@ -12,7 +12,7 @@
  * incarnation counts as missing. The fact of the next incarnation overwrites it. This is safe
  * because a node holds at most one slot of a partition, and writes for a new incarnation only after
  * the ring that names it is on disk. A name per incarnation would add a fact for every slot that
- * the node ever held, and a store can take thousands of facts, not millions.
+ * the node ever held, and a store keeps each fact that it has written in memory.
  *
  * The fact of a row is read whatever its incarnation, also if the node has no slot there: it holds
  * a part of its band's legacy (upkeep/floor.h).
