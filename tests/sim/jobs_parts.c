@@ -215,7 +215,7 @@ bool parts_check_row(struct world *w, const struct ring *next, uint32_t p)
 
     if (!row)
         return false;
-    if (old && old->band != row->band && (old->area || !row->fact))
+    if (old && old->band != row->band && (old->area == row->area || !row->fact))
         failed("partition %u has another band", p);
     if (edits_is_cut(ring_wire(next), p)) {
         check_cut(w, next, p);

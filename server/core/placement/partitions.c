@@ -127,7 +127,8 @@ static const struct wire_row *like_at(const struct likes *likes, size_t n_before
     return &likes->rows[likes->n > 1 ? n_before : 0];
 }
 
-/* The index of a free row in the least used band. It is a new row if none is free. */
+/* The index of a free row in the least used band. It is a new row if none is free. Below level 6
+ * a free row cannot move, so only the bands that have one count. */
 static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_in_band,
                        size_t *n_free)
 {
@@ -138,12 +139,14 @@ static size_t take_row(struct wire_ring *w, struct table *t, const uint32_t *n_i
         if (t->rows[i].area == 0 &&
             (best == w->n_rows || n_in_band[t->rows[i].band] < n_in_band[t->rows[best].band]))
             best = i;
-    if (best < w->n_rows) {
-        --*n_free;
-        return best;
-    }
     for (uint32_t b = 1; b < ORDER_BANDS; b++)
         band = n_in_band[b] < n_in_band[band] ? b : band;
+    if (best < w->n_rows) {
+        --*n_free;
+        if (w->level >= LEVEL_ANY_BAND && n_in_band[band] < n_in_band[t->rows[best].band])
+            return table_take_row(w, t, band) - wire_ring_n_shared(w);
+        return best;
+    }
     t->rows[best].band = band;
     w->n_partitions++;
     return w->n_rows++;

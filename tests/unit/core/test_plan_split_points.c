@@ -112,6 +112,24 @@ static void a_freed_row_serves_any_band_from_level_6_on(void **state)
     assert_int_equal(ring_wire(rig.ring)->last_fact, 1);
 }
 
+/* All free rows lie in one band, and a band has one worker. */
+static void new_partitions_spread_over_the_bands_after_a_range_was_dropped(void **state)
+{
+    uint32_t b = begin_whole(3);
+    uint64_t bands = 0;
+
+    raise_level(&rig, LEVEL_ANY_BAND);
+    commit_sound(plan_of(split_at(b, "g")));
+    commit_sound(plan_of(split_at(b, "m")));
+    commit_sound(plan_of(split_at(b, "t")));
+    commit_sound(plan_of(edit(CHANGE_DROP, b, NULL, NULL)));
+    create_own(&rig, "c", BUCKET_LWW, (struct wire_layout){.scheme = SCHEME_HASH, .parts = 4});
+    assert_int_equal(ring_wire(rig.ring)->n_rows, 4);
+    for (uint32_t p = Q; p < Q + 4; p++)
+        bands |= 1ull << ring_row(rig.ring, p)->band;
+    assert_int_equal(bands, 0xf);
+}
+
 static void a_pin_of_some_keys_moves_only_those(void **state)
 {
     uint32_t b = begin_whole(6);
@@ -251,6 +269,8 @@ int main(void)
         cmocka_unit_test_teardown(a_split_is_one_ring_with_new_slots_on_the_same_members, end),
         cmocka_unit_test_teardown(a_split_and_a_merge_need_no_holder_to_be_up, end),
         cmocka_unit_test_teardown(a_freed_row_serves_any_band_from_level_6_on, end),
+        cmocka_unit_test_teardown(new_partitions_spread_over_the_bands_after_a_range_was_dropped,
+                                  end),
         cmocka_unit_test_teardown(a_freed_row_of_the_band_is_used_again_with_a_higher_fence_version,
                                   end),
         cmocka_unit_test_teardown(a_pin_of_some_keys_moves_only_those, end),
