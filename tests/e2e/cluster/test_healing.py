@@ -3,7 +3,8 @@
 fails if an acknowledged write is lost or a deleted key comes back.
 
 A cluster keeps the default delay until a case has set up its fault. Otherwise a busy machine could
-get a node marked out that the case has not touched.
+get a node marked out that the case has not touched. No case races a job or a delay: times are
+checked only against lower bounds.
 
     test_healing.py QUOITD QUOIT [NAME...]       prints TAP
 """
@@ -32,9 +33,9 @@ DELAY_S = 3
 class Healing(moves.Moving):
     """`members` are the nodes that are in the ring and run."""
 
-    def __init__(self, name, n, n_partitions=64, options=(), **more):
+    def __init__(self, name, n, options=(), **more):
         # With a small map, the disk guard does not depend on how full this machine is.
-        super().__init__(Tools(QUOITD, QUOIT, rig.schemas(), n_partitions=n_partitions),
+        super().__init__(Tools(QUOITD, QUOIT, rig.schemas(), n_partitions=64),
                          SCRATCH / name, n, name, rate=300, keys=300, clients=24,
                          options=["--map-size", "256MiB", *options], **more)
 
@@ -68,8 +69,10 @@ class Healing(moves.Moving):
     def jobs(self):
         return [(job["asked"], job["state"]) for job in self.told("jobs")["jobs"]]
 
-    def actions(self):
-        return [action["what"] for action in self.told("history")["steward"]]
+    def marked_out(self):
+        """When each node was marked out, by its name."""
+        return {action["what"].split()[0]: action["at_ms"]
+                for action in self.told("history")["steward"] if "marked out" in action["what"]}
 
     def driver(self):
         """The voter that drives jobs: of those that run, the one with the lowest id."""
@@ -85,6 +88,12 @@ class Healing(moves.Moving):
         self.restart(node)
         node.wait_stores()
         self.members.append(node)
+
+    def wait_down_for(self, node, seconds):
+        def is_due():
+            row = self.row(node)
+            return row["state"] != "up" and row["state_ms"] > seconds * 1000
+        wait_until(f"{node.name} has been down for {seconds} s", is_due)
 
     def wait_state(self, node, state, guard=None):
         def has_it():
@@ -169,72 +178,93 @@ def a_spare_takes_all_replicas_and_the_node_returns_as_the_spare():
 
         t.bring_back(victim)
         t.wait_state(victim, "spare")
+        t.admin("heal --after 1h")
         t.wait_healthy()
         equal(t.slots(), after)
         t.end()
 
 
+def in_namespaces(name, n):
+    if NO_NETWORK:
+        raise Skip(NO_NETWORK)
+    return partitions.trial_with_network(Healing, name, n)
+
+
 def a_node_that_returns_half_way_keeps_the_rest():
-    with Healing("return", 4, n_partitions=None) as t:
+    """A rebuild reads both other replicas. So while two of the three survivors cannot reach each
+    other, the job stops half way: only the rebuilds on the third can finish."""
+    net, t = in_namespaces("return", 4)
+    with net, t:
         t.form(4)
-        victim = t.nodes[3]
-        share = t.slots()[victim.name]
+        driver = t.driver()
+        one, other, victim = (node for node in t.nodes if node is not driver)
+        t.members = [driver, one, other, victim]
+        before = t.slots()
+        share, n_partitions = before[victim.name], sum(before.values()) // 3
         t.lose(victim)
+        net.cut(one.index, other.index)
         t.admin(f"heal --after {DELAY_S}s")
-        wait_until("the first replicas are rebuilt", lambda: 0 < t.ask("job").n_left < share)
-        with t.driver().client() as client:  # through another node, the steps could outrun it
-            client.job("PAUSE")
-        t.wait_state(victim, "held", "job_paused")
-        wait_until("the steps under way are done", lambda: t.told("job")["slots_under_way"] == 0)
+        wait_until("the driver's rebuilds are done", lambda: t.slots()[driver.name] == n_partitions)
+        t.wait_state(victim, "rebuilding")
         t.admin("heal --after 1h")
-        rest = t.slots()[victim.name]
-        check(0 < rest < share, f"it has {rest} of its {share} replicas")
+        t.admin("job pause")
+        t.wait_state(victim, "held", "job_paused")
+        job = t.ask("job")
+        rest = job.n_left - job.n_begun
+        check(0 < rest < job.n_left < share, f"of {share} rebuilds, {rest} have not begun")
 
         t.bring_back(victim)
-        for node in t.members:
-            wait_until(f"{node.name} sees it", lambda: t.told("status", node)["nodes_up"] == 4)
-        t.admin("job resume")
-        t.wait_healthy()
         t.wait_state(victim, "returning")
+        t.admin("job resume")
+        wait_until("only the begun rebuilds are left", lambda: t.ask("job").n_left == job.n_begun)
+        net.heal()
+        t.wait_healthy()
         equal(t.slots()[victim.name], rest, "its replicas after the job")
         t.check_replicas()
 
         t.admin(f"heal --after {DELAY_S}s")
-        wait_until("it has its share back", lambda: t.slots()[victim.name] == share)
+        wait_until("it is in use again", lambda: t.row(victim)["standby"] is None)
+        t.admin("heal --after 1h")
         t.wait_healthy()
-        equal((t.row(victim)["standby"], t.row(victim)["healing"]), (None, None))
+        equal((t.slots(), t.row(victim)["healing"]), (before, None))
         t.check_replicas()
         t.end()
 
 
 def a_network_partition_of_a_zone_moves_nothing():
-    """Nor does its end, although one node of the zone returns later than the other."""
-    if NO_NETWORK:
-        raise Skip(NO_NETWORK)
-    net, t = partitions.trial_with_network(Healing, "zone", 6)
+    """If one node of the zone then fails to return, it gets a whole delay from that moment."""
+    net, t = in_namespaces("zone", 6)
     for node, zone in zip(t.nodes, "aabbcc"):
         node.options = ["--zone", zone]
-    with net, t:
-        t.form(6)
-        early, late = t.nodes[4:]
-        before = t.placement(), t.jobs()
+    early, late = t.nodes[4:]
+
+    def cut_off_zone():
         partitions.isolate(net, [early.index, late.index], range(4))
         t.wait_state(late, "held", "zone_down")
-        t.admin(f"heal --after {2 * DELAY_S}s")
+        t.admin(f"heal --after {DELAY_S}s")
         for node in early, late:
             has(t.wait_held(node, "zone_down")["text"], "may be a network partition")
-        equal((t.placement(), t.jobs()), before)
 
-        late.suspend()
-        net.heal()
-        verdicts = {f"{late.name} gets more time", f"{late.name} is marked out"}
-        wait_until(f"a round has judged {late.name}", lambda: verdicts & set(t.actions()))
+    with net, t:
+        t.form(6)
+        before = t.placement(), t.jobs()
+        cut_off_zone()
+        t.wait_down_for(late, 3 * DELAY_S)
         t.admin("heal --after 1h")
-        late.resume()
+        net.heal()
         t.wait_healthy()
-        equal([what for what in t.actions() if "marked out" in what], [])
-        equal((t.placement(), t.jobs()), before)
+        equal((t.placement(), t.jobs(), t.marked_out()), (*before, {}))
         t.check_replicas()
+
+        cut_off_zone()
+        t.lose(late)
+        ended_ms = time.time() * 1000
+        net.heal()
+        t.wait_healed(late)
+        equal(list(t.marked_out()), [late.name])
+        waited_ms = t.marked_out()[late.name] - ended_ms
+        check(waited_ms > DELAY_S * 1000 - 100, f"it was marked out after {waited_ms:.0f} ms")
+        equal(t.slots()[early.name], len(before[0]), "replicas on the zone's other node")
         t.end()
 
 
@@ -246,10 +276,9 @@ def the_delay_starts_when_a_maintenance_expires():
         t.members.remove(victim)
         victim.terminate()
         t.admin(f"heal --after {DELAY_S}s")
-        wait_until("it has been away for three delays", lambda: (row := t.row(victim))[
-            "state"] != "up" and row["state_ms"] > 3 * DELAY_S * 1000)
+        t.wait_down_for(victim, 3 * DELAY_S)
         t.wait_state(victim, "maintenance", "maintenance")
-        equal((t.placement(), t.actions()), (before, []))
+        equal((t.placement(), t.marked_out()), (before, {}))
 
         asked_ms = time.time() * 1000
         t.admin(f"maintenance {victim.name} --for 2s")
