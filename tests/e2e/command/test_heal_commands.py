@@ -52,7 +52,8 @@ def the_delay_is_shown_and_set():
         has(c.run("admin heal off"), "Self-healing is off")
         has(c.run("admin status"), "self-healing is off")
         equal((c.told("admin heal")["heal_after_ms"], c.run("admin heal -q")), (None, ""))
-        equal(c.told("admin history")["changes"][-1]["asked"], "heal off")
+        equal([change["asked"] for change in c.told("admin history")["changes"][-2:]],
+              ["heal after 2 hours", "heal off"])
 
 
 def a_maintenance_is_for_nodes_a_zone_or_all():

@@ -12,6 +12,7 @@
 #include "server/core/access/permissions.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/bucket_cutover.h"
+#include "server/core/value/format_units.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/security/audit.h"
 
@@ -227,7 +228,8 @@ static void say_heal(struct words *w, const struct wire_heal_request *req)
         say_word(w, " zone ", req->zone);
     say(w, "%s", req->all ? " all" : "");
     if (req->ms)
-        say(w, " %s %" PRIu64 "ms", req->order == HEAL_SET_DELAY ? "after" : "for", req->ms);
+        say(w, " %s %s", req->order == HEAL_SET_DELAY ? "after" : "for",
+            format_units_time(req->ms).s);
     else
         say(w, " off");
 }
