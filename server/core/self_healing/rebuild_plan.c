@@ -23,8 +23,8 @@
 struct rebuild {
     struct healing_round *h;
     /* Per slot: its holder once all steps are done, or SPREAD_NONE; the target of the step that an
-     * earlier round has planned, or SPREAD_NONE; whether it is on a gone member, and no operator's
-     * step rebuilds it. */
+     * earlier round has planned, or SPREAD_NONE; whether it is lost or unfinished, and no
+     * operator's step rebuilds it. */
     uint32_t *table, *earlier;
     bool *is_open;
     uint64_t room_bytes[LIMIT_MEMBERS_MAX];
@@ -116,6 +116,14 @@ static void read_step(struct rebuild *b, const struct wire_step *step)
     take_room(b, step->member, step->partition);
 }
 
+/* A target that goes out half way loses its step, so its return does not finish the replica. */
+static bool needs_rebuild(const struct rebuild *b, size_t at)
+{
+    const struct healing_case *c = &b->h->cases[b->table[at]];
+
+    return c->is_gone || (c->is_back && b->h->w->slot_state[at] == SLOT_REPLACING);
+}
+
 static void read_ring(struct rebuild *b)
 {
     struct healing_round *h = b->h;
@@ -133,7 +141,7 @@ static void read_ring(struct rebuild *b)
     for (size_t i = 0; i < w->n_steps; i++)
         read_step(b, &w->steps[i]);
     for (size_t at = 0; at < n_flat; at++) {
-        b->is_open[at] = b->table[at] != SPREAD_NONE && h->cases[b->table[at]].is_gone;
+        b->is_open[at] = b->table[at] != SPREAD_NONE && needs_rebuild(b, at);
         if (b->table[at] == SPREAD_NONE)
             continue;
         counts_of(b, at)[b->table[at]]++;
@@ -337,9 +345,12 @@ int healing_plan_rebuilds(struct healing_round *h)
         if (h->cases[i].is_lost)
             choose_spare(b, i);
     for (uint32_t n_live = 0; n_live < w->n_slots; n_live++)
-        for (size_t at = 0; at < n_flat; at++)
-            if (b->is_open[at] && h->cases[w->slot_member[at]].is_lost &&
+        for (size_t at = 0; at < n_flat; at++) {
+            const struct healing_case *c = &h->cases[w->slot_member[at]];
+
+            if (b->is_open[at] && (c->is_lost || c->is_back) &&
                 count_live(h, partition_of(b, at)) == n_live)
                 plan_slot(b, at);
+        }
     return 0;
 }

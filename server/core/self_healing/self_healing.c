@@ -63,7 +63,9 @@ bool self_healing_has_work(const struct ring *ring, const struct healing_view *v
         return true;
     for (uint32_t i = 0; i < w->n_members; i++)
         if (w->members[i].guard || healing_comeback_is_due(w, view, i) ||
-            (w->heal_after_ms && healing_is_gone(&w->members[i], &view->members[i]) &&
+            (w->heal_after_ms &&
+             (w->members[i].standby == STANDBY_OUT ||
+              healing_is_gone(&w->members[i], &view->members[i])) &&
              !standby_is_idle(w, i)))
             return true;
     return false;
@@ -93,6 +95,8 @@ static void judge_members(struct healing_round *h)
         c->is_late = c->is_gone && c->guard == GUARD_NONE && is_outage_ending(h, &h->w->members[i]);
         c->is_gone &= !c->is_late;
         c->is_lost = c->is_gone && c->guard == GUARD_NONE;
+        c->is_back = h->w->members[i].standby == STANDBY_OUT && !c->is_gone &&
+                     self_healing_guard(h->ring, h->view, i) == GUARD_NONE;
     }
 }
 

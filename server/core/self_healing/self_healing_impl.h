@@ -14,6 +14,7 @@ struct healing_case {
     bool is_gone; /* down, and out or overdue */
     bool is_lost; /* gone, and no guard holds all its replicas */
     bool is_late; /* overdue, but the outage that held it is just ending, so not gone */
+    bool is_back; /* out but up again, and no guard holds: only unfinished replicas are rebuilt */
     enum wire_heal_guard guard;
     uint32_t guard_partition;
     uint32_t n_open;    /* if it is gone: its slots that no operator's step rebuilds */

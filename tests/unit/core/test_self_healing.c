@@ -58,8 +58,8 @@ static void create_pinned(struct wire_ring *next, const char *name)
         fail_msg("%s", e.why);
 }
 
-/* One letter per member. Roles: m is a member, e one with the tag eu, and s a spare. With any e
- * there is a bucket that is pinned to eu. zones: NULL for one zone. */
+/* One letter per member. Roles: m is a member, and s a spare; e has the tag eu, and the others us.
+ * With any e there is a bucket that is pinned to eu. zones: NULL for one zone. */
 static void form_with(const char *roles, const char *zones, uint32_t replicas)
 {
     static char names[MEMBERS][4];
@@ -76,7 +76,7 @@ static void form_with(const char *roles, const char *zones, uint32_t replicas)
                                           .client_address = slice_str("c:1"),
                                           .peer_address = slice_str("p:1"),
                                           .zone = slice_of(zones ? &zones[i] : "z", 1),
-                                          .tags = slice_str(roles[i] == 'e' ? "eu" : ""),
+                                          .tags = slice_str(roles[i] == 'e' ? "eu" : "us"),
                                           .weight = 1};
         if (roles[i] == 's')
             standby_begin(&members[i], STANDBY_SPARE);
@@ -172,19 +172,27 @@ static void heal(uint32_t member)
     finish_job();
 }
 
-static void commit(struct plan_change change)
+/* Returns the number of steps that are pending. */
+static uint32_t commit_plan(struct plan_input in)
 {
     struct plan_state states[MEMBERS];
-    struct plan_input in = {ring, &change, 1, .states = states, .n_states = w->n_members};
     struct job_edit *e = open_edit();
     struct plan plan;
 
+    in.states = states;
+    in.n_states = w->n_members;
     for (size_t i = 0; i < w->n_members; i++)
         states[i] = (struct plan_state){.id = w->members[i].id, .up = seen[i].is_up};
     assert_int_equal(plan_make(&in, &arena, &plan), 0);
     assert_int_equal(plan.n_refusals, 0);
     assert_int_equal(job_commit(e, &plan, slice_str("plan"), slice_str("ann"), view.wall_ms), 0);
     decide(job_close(e));
+    return plan.n_pending;
+}
+
+static void commit(struct plan_change change)
+{
+    commit_plan((struct plan_input){ring, &change, 1});
 }
 
 static struct plan_change about(enum plan_change_kind kind, uint32_t member, uint32_t weight)
@@ -554,6 +562,52 @@ static void a8_an_interrupted_job_does_not_rebuild_what_a_guard_holds(void **sta
     assert_int_equal(n_slots(5), 0);
 }
 
+/* The member is down when the bucket's pin changes from eu to us. */
+static void heal_beside_a_pending_pin(uint32_t member)
+{
+    struct wire_change pin = {.kind = CHANGE_PIN, .tag = slice_str("us")};
+
+    form("eeemmm");
+    pin.keys.bucket = w->bounds[0].bucket;
+    lose(member);
+    assert_true(commit_plan((struct plan_input){ring, .edits = &pin, .n_edits = 1}) > 0);
+    assert_true(run_round());
+    assert_int_equal(w->n_steps, n_slots(member));
+    finish_steps();
+    assert_int_equal(n_slots(member), 0);
+    assert_true(run_round());
+    assert_int_equal(n_steps_to(member), 0);
+    finish_job();
+    assert_int_equal(w->n_jobs, 1);
+}
+
+static uint32_t n_pinned_in_eu(void)
+{
+    uint32_t n = 0;
+
+    for (uint32_t at = Q * 3; at < w->n_partitions * 3; at++)
+        n += w->slot_member[at] < 3;
+    return n;
+}
+
+static void a8_a_pin_that_waits_for_its_source_ends_after_the_rebuilds(void **state)
+{
+    heal_beside_a_pending_pin(0);
+    assert_int_equal(n_pinned_in_eu(), 0);
+    assert_status("every key has its 3 replicas", 0);
+}
+
+static void a8_a_pin_that_waits_for_its_target_is_met_when_that_returns(void **state)
+{
+    heal_beside_a_pending_pin(3);
+    assert_int_equal(n_pinned_in_eu(), 4);
+    assert_status("is pinned to us, which 2 nodes have, and 3 should", 1);
+    revive(3, DELAY_MS);
+    assert_true(run_round());
+    finish_job();
+    assert_int_equal(n_pinned_in_eu(), 0);
+}
+
 static void a8_a_paused_job_stays_as_it_is(void **state)
 {
     struct job_edit *e;
@@ -635,6 +689,23 @@ static void it_stands_in_for_a_spare_that_dies_half_way(void **state)
     assert_status("every key has its 3 replicas", 0);
 }
 
+static void its_unfinished_replica_is_rebuilt_all_the_same(void **state)
+{
+    uint32_t target;
+
+    form("mmmmmmmmmm");
+    lose(0);
+    assert_true(run_round());
+    target = w->steps[0].member;
+    begin_step(open_edit(), 0);
+    lose(target);
+    assert_true(run_round());
+    revive(target, 0);
+    assert_true(run_round());
+    finish_job();
+    assert_status("every key has its 3 replicas", 0);
+}
+
 static void it_takes_nothing_from_a_faulty_store(void **state)
 {
     form("mmmmm");
@@ -694,12 +765,15 @@ int main(void)
         CASE(a7_partitions_with_the_fewest_replicas_come_first),
         CASE(a8_an_operators_job_goes_on_after_the_rebuilds),
         CASE(a8_an_interrupted_job_does_not_rebuild_what_a_guard_holds),
+        CASE(a8_a_pin_that_waits_for_its_source_ends_after_the_rebuilds),
+        CASE(a8_a_pin_that_waits_for_its_target_is_met_when_that_returns),
         CASE(a8_a_paused_job_stays_as_it_is),
         CASE(an_operators_removal_is_left_alone),
         CASE(a_member_that_returns_keeps_what_has_not_begun),
         CASE(it_is_healed_again_if_it_dies_before_it_is_a_spare),
         CASE(it_stands_in_for_a_second_dead_member),
         CASE(it_stands_in_for_a_spare_that_dies_half_way),
+        CASE(its_unfinished_replica_is_rebuilt_all_the_same),
         CASE(it_takes_nothing_from_a_faulty_store),
         CASE(it_takes_its_share_back_after_the_delay_but_not_twice_a_day),
     };
