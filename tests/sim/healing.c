@@ -1,8 +1,10 @@
 /* healing: `sim --healing` runs the real decision of self-healing beside the real workers.
  *
- * Of five nodes, two die an hour apart, and no operator acts. Clients use half of the keys all the
- * time. The other half is written only before the first death, so only a rebuild can copy it.
+ * Of five nodes, two die an hour apart, and no operator acts. Clients write at quorum all the
+ * time, and read each write back. A quarter of the keys gets its last write before the first death,
+ * one before the rebuild and one during it, so that no later write can hide a loss.
  *
+ *   - Every request succeeds.
  *   - Nothing moves before the delay is over.
  *   - Within the hour, the first node is out and holds nothing.
  *   - After the second death every key can be read and written at quorum, each replica that is up
@@ -20,6 +22,7 @@
 #include <stdlib.h>
 
 #define HEALING_NODES 5u
+#define QUARTER (SIM_PLAIN_KEYS_MAX / 4)
 #define HOUR (3600 * SECOND)
 #define DELAY_US (LIMIT_HEAL_AFTER_MS_DEFAULT * MS)
 /* Between two turns of the clients and the driver, while no job runs and while one does. */
@@ -126,7 +129,7 @@ static struct node *some_alive(struct world *w)
     return n;
 }
 
-static void call_keys(struct world *w, enum wire_op op, uint32_t n_keys, bool must_succeed)
+static void call_keys(struct world *w, enum wire_op op, uint32_t n_keys)
 {
     for (uint32_t key = 0; key < n_keys; key++)
         client_call(w, 0,
@@ -135,16 +138,22 @@ static void call_keys(struct world *w, enum wire_op op, uint32_t n_keys, bool mu
                                   .node = some_alive(w)->index,
                                   .key = key,
                                   .deadline_us = 3 * SECOND,
-                                  .must_succeed = must_succeed});
+                                  .must_succeed = true});
 }
 
-static void go_on_until(struct world *w, uint64_t end_us)
+/* Clients use the first n_keys, or two quarters while a job runs. */
+static void go_on_until(struct world *w, uint64_t end_us, uint32_t n_keys)
 {
     while (!w->failed && w->now_us < end_us) {
+        bool is_busy;
+
         decide(w);
         drive(w);
-        call_keys(w, sim_chance(w, 700) ? OP_PUT : OP_GET, w->n_keys / 2, false);
-        sim_run_for(w, ring_job(rings_newest(w)) ? BUSY_TURN_US : IDLE_TURN_US);
+        is_busy = ring_job(rings_newest(w)) != NULL;
+        call_keys(w, OP_PUT, is_busy ? 2 * QUARTER : n_keys);
+        sim_run_for(w, (is_busy ? BUSY_TURN_US : IDLE_TURN_US) / 2);
+        call_keys(w, OP_GET, is_busy ? 2 * QUARTER : n_keys);
+        sim_run_for(w, (is_busy ? BUSY_TURN_US : IDLE_TURN_US) / 2);
     }
 }
 
@@ -152,7 +161,7 @@ static void check_old_keys(struct world *w)
 {
     struct ring_entry e;
 
-    for (uint32_t key = w->n_keys / 2; key < w->n_keys; key++) {
+    for (uint32_t key = 2 * QUARTER; key < w->n_keys; key++) {
         check_lookup(w, rings_newest(w), key, &e);
         for (const struct ring_slot *s = e.slots; s < e.slots + e.n_slots; s++)
             if (s->state != SLOT_READY ||
@@ -169,23 +178,23 @@ void healing_tell(struct world *w)
 
     sim_run_for(w, SIM_STARTED_US);
     drive(w); /* ends the job of the first ring */
-    call_keys(w, OP_PUT, w->n_keys, true);
+    call_keys(w, OP_PUT, w->n_keys);
     sim_run_for(w, IDLE_TURN_US);
     n_rings = w->n_rings;
     first = some_alive(w);
     node_crash(w, first);
-    go_on_until(w, first->disturbed_us + DELAY_US - IDLE_TURN_US);
+    go_on_until(w, first->disturbed_us + DELAY_US - IDLE_TURN_US, 3 * QUARTER);
     if (w->n_rings != n_rings)
         sim_fail(w, "the ring has changed before the delay was over");
-    go_on_until(w, first->disturbed_us + HOUR);
+    go_on_until(w, first->disturbed_us + HOUR, QUARTER);
     if (ring_job(rings_newest(w)) || !standby_is_idle(ring_wire(rings_newest(w)), first->index))
         sim_fail(w, "%s is not healed an hour after its death", first->name);
     check_old_keys(w);
     node_crash(w, some_alive(w));
-    go_on_until(w, w->now_us + 2 * DELAY_US);
-    call_keys(w, OP_GET, w->n_keys, true);
+    go_on_until(w, w->now_us + 2 * DELAY_US, QUARTER);
+    call_keys(w, OP_GET, w->n_keys);
     sim_run_for(w, 4 * SECOND);
-    call_keys(w, OP_PUT, w->n_keys, true);
+    call_keys(w, OP_PUT, w->n_keys);
     sim_run_for(w, 4 * SECOND);
     if (!w->failed)
         linear_check(w);

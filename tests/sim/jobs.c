@@ -6,7 +6,7 @@
  *   jobs --partitions --seeds 1..100  with buckets that have partitions of their own: jobs_parts.c
  *   jobs --balance --seeds 1..100     the same, and the steward balances by load: jobs_balance.c
  *   jobs --demand --seeds 1..100      --partitions at level 6, with late writes: jobs_demand.c
- *   jobs --healing --seeds 1..13      instead, stories of self-healing: jobs_healing.c
+ *   jobs --healing --seeds 1..15      instead, stories of self-healing: jobs_healing.c
  *
  * The seed is the run. One to five of up to eight nodes are members at first. Operators ask any
  * node to add, drain, remove and replace nodes, to change weights, also while a job is under way,

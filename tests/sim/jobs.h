@@ -156,6 +156,7 @@ struct sim_healing {
     uint64_t ahead_ms;               /* of all wall clocks */
     uint32_t full;                   /* 1 + the node whose disk is too full; 0: none */
     uint64_t full_us;                /* since when */
+    uint32_t faulty;                 /* 1 + the node whose store hangs; 0: none */
 };
 
 struct totals {

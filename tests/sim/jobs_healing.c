@@ -30,8 +30,8 @@
 #define SLOT_BYTES (1ull << 20)
 #define NEVER UINT64_MAX
 
-/* One letter per node in `zones` and `roles`. Roles: m is a member, e one with the tag eu, s a
- * spare, and c a candidate. With any e there is a bucket that is pinned to eu. */
+/* One letter per node in `zones` and `roles`. Roles: m is a member, s a spare, and c a candidate; e
+ * has the tag eu, and the others us. With any e there is a bucket that is pinned to eu. */
 struct story {
     const char *name, *roles, *zones;
     uint32_t replicas;
@@ -123,6 +123,26 @@ static void give_order(struct world *w, struct rebalancer_event event)
         run_for(w, 10);
     if (n->error)
         failed("an order comes to %d", n->error);
+}
+
+/* Returns the number of steps that are pending. */
+static uint32_t commit_plan(struct world *w, struct plan_input in)
+{
+    struct plan_state states[NODES_MAX];
+    struct arena arena;
+    struct plan plan;
+
+    in.ring = w->nodes[0].ring;
+    in.states = states;
+    in.n_states = w->n;
+    for (uint32_t i = 0; i < w->n; i++)
+        states[i] = (struct plan_state){.id = id_of(i), .up = w->nodes[i].r != NULL};
+    arena_init(&arena, 64u << 20);
+    if (plan_make(&in, &arena, &plan) < 0 || plan.n_refusals > 0)
+        failed("the operator's plan is refused");
+    give_order(w, (struct rebalancer_event){.u.order = {.order = ORDER_COMMIT, .plan = &plan}});
+    arena_deinit(&arena);
+    return plan.n_pending;
 }
 
 /* ---- the stories --------------------------------------------------------------------------- */
@@ -239,28 +259,15 @@ static void it_dies_during_an_add(struct world *w, uint32_t victim)
     uint32_t added = w->n - 1;
     struct wire_member newcomer = *member_of(w, 0);
     struct plan_change add = {.kind = PLAN_CHANGE_ADD, .member = &newcomer};
-    struct plan_state states[NODES_MAX];
-    struct plan_input in = {.ring = w->nodes[0].ring,
-                            .changes = &add,
-                            .n_changes = 1,
-                            .states = states,
-                            .n_states = w->n};
-    struct arena arena;
-    struct plan plan;
 
     newcomer.id = id_of(added);
     newcomer.name = slice_str("new");
-    for (uint32_t i = 0; i < w->n; i++)
-        states[i] = (struct plan_state){.id = id_of(i), .up = true};
-    arena_init(&arena, 64u << 20);
-    if (plan_make(&in, &arena, &plan) < 0)
-        abort();
+    newcomer.weight = 2; /* the rebuilds alone must not fill its share */
     w->fill_ms = SLOW_FILL_MS;
-    give_order(w, (struct rebalancer_event){.u.order = {.order = ORDER_COMMIT, .plan = &plan}});
-    arena_deinit(&arena);
+    commit_plan(w, (struct plan_input){.changes = &add, .n_changes = 1});
     kill_node(w, victim);
     await_healing(w, victim);
-    if (ring_wire(w->ring)->n_jobs != 1 || n_slots_of(w, added) < Q * 3 / (w->n - 1))
+    if (ring_wire(w->ring)->n_jobs != 1 || n_slots_of(w, added) < Q * 3 * 2 / w->n)
         failed("the operator's job has not reached its aim");
 }
 
@@ -282,6 +289,37 @@ static void it_returns_half_way(struct world *w, uint32_t victim)
         failed("node %u has not become the spare", victim);
 }
 
+static void a_pin_waits_for_it(struct world *w, uint32_t victim)
+{
+    struct wire_change pin = {.kind = CHANGE_PIN,
+                              .keys.bucket = ring_wire(w->ring)->bounds[0].bucket,
+                              .tag = slice_str("us")};
+    const struct wire_ring *ring;
+
+    victim = 1 + victim % 2; /* in eu; node 0 takes the order */
+    kill_node(w, victim);
+    run_for(w, 1000);
+    if (commit_plan(w, (struct plan_input){.edits = &pin, .n_edits = 1}) == 0)
+        failed("the pin does not wait for node %u", victim);
+    await_healing(w, victim);
+    ring = ring_wire(w->ring);
+    for (uint32_t at = Q * ring->n_slots; at < ring->n_partitions * ring->n_slots; at++)
+        if (!spread_fits(&ring->members[ring->slot_member[at]], pin.tag))
+            failed("the pin of partition %u is not met after the healing", at / ring->n_slots);
+}
+
+/* The partitions that the two nodes share have one survivor. */
+static void another_store_hangs(struct world *w, uint32_t victim)
+{
+    w->healing.faulty = 1 + (victim + 1) % w->n;
+    kill_node(w, victim);
+    await(w, is_out_and_done, victim, "is not healed beside a store that hangs");
+    expect_guard(w, victim, GUARD_NO_MAJORITY);
+    w->healing.faulty = 0;
+    run_for(w, ROUND_MS);
+    await_healing(w, victim);
+}
+
 /* Seed N tells story N, counted from 1 and round. The mutants name their seeds. */
 static const struct story stories[] = {
     {"two die", "mmmmm", ".....", 3, two_die},
@@ -297,6 +335,8 @@ static const struct story stories[] = {
     {"one of two replicas dies", "mmmm", "....", 2, one_of_two_replicas_dies},
     {"it dies during an add", "mmmmmc", "......", 3, it_dies_during_an_add},
     {"it returns half way", "mmms", "....", 3, it_returns_half_way},
+    {"a pin waits for it", "eeemmm", "......", 3, a_pin_waits_for_it},
+    {"another store hangs", "mmmmm", ".....", 3, another_store_hangs},
 };
 
 /* ---- the world ----------------------------------------------------------------------------- */
@@ -345,7 +385,7 @@ void healings_form(struct world *w, struct wire_ring *ret, struct arena *arena)
                                           .client_address = slice_str("c:1"),
                                           .peer_address = node_address(&w->nodes[i]),
                                           .zone = slice_of(&story->zones[i], 1),
-                                          .tags = slice_str(story->roles[i] == 'e' ? "eu" : ""),
+                                          .tags = slice_str(story->roles[i] == 'e' ? "eu" : "us"),
                                           .weight = 1};
         if (story->roles[i] == 's')
             standby_begin(&members[i], STANDBY_SPARE);
@@ -360,15 +400,17 @@ void healings_form(struct world *w, struct wire_ring *ret, struct arena *arena)
 struct steward_report healings_report(const struct world *w, const struct sim_node *n)
 {
     static struct disk_use disks[NODES_MAX];
+    static bool is_unfit[NODES_MAX];
 
     for (uint32_t i = 0; i < ring_wire(n->ring)->n_members; i++) {
         uint64_t bytes = SLOT_BYTES * standby_count_slots(ring_wire(n->ring), i);
 
-        disks[i] = (struct disk_use){DISK_BYTES, bytes, bytes};
+        is_unfit[i] = w->healing.faulty == i + 1;
+        disks[i] = (struct disk_use){DISK_BYTES, bytes, bytes, .is_faulty = is_unfit[i]};
         if (w->healing.full == i + 1)
             disks[i].used_bytes += DISK_BYTES / 5 * 4;
     }
-    return (struct steward_report){.disks = disks};
+    return (struct steward_report){.disks = disks, .is_unfit = is_unfit};
 }
 
 void healings_tell(struct world *w)
@@ -393,7 +435,9 @@ static void check_rebuild(const struct world *w, const struct wire_ring *next,
     ring_lookup(w->ring, step->partition, &e);
     if (step->kind != STEP_REPLACE)
         failed("a job that heals moves a replica of partition %u", step->partition);
-    if (e.n_counted < 3)
+    if (e.n_counted < 3 ||
+        (w->healing.faulty &&
+         ring_home(w->ring, step->partition, w->healing.faulty - 1).stay == STAY_READY))
         failed("partition %u is to be rebuilt from one survivor", step->partition);
     if (step->incarnation < ring_wire(w->ring)->next_incarnation)
         return;

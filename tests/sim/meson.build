@@ -100,7 +100,7 @@ sim_runs = {
   'jobs with partitions': [[jobs_link[0], '--partitions'], '1..3', ['1..30']],
   'jobs with late writes': [[jobs_link[0], '--demand'], '1', ['1..30']],
   'jobs with balance': [[jobs_link[0], '--balance'], '1..2', ['1..25']],
-  'jobs with healing': [[jobs_link[0], '--healing'], '1..13', ['14..260']],
+  'jobs with healing': [[jobs_link[0], '--healing'], '1..15', ['16..300']],
   'jobs repeats itself': [[jobs_link[0], '--twice'], '1001..1005', []],
 }
 foreach name, run : sim_runs

@@ -45,9 +45,13 @@ HEALING_MUTANTS = {
          "    if (rc == 0)\n        rc = update_job(h);", 10),
         ("healing copies from one survivor", HEALING,
          "guard = guard_of_partition(h, p);", "guard = GUARD_NONE;", 11),
+        ("a partition without a majority is rebuilt", HEALING,
+         "count_live(h, partition) <= entry.n_counted / 2", "false", 15),
         ("healing waits for a job that waits for the dead node", HEALING,
          "job->state != JOB_RUNNING || !needs_other_steps(h)",
          "!job->is_healing || !needs_other_steps(h)", 12),
+        ("healing forgets a pending pin", HEALING,
+         "return REPLAN_PINS;", "return REPLAN_NONE;", 14),
         ("an interrupted job ends after the rebuilds", CORE,
          "if (job_of(e)->replan && !is_cancelled)", "if (false)", 12),
         ("rebuilds go on although their node is back", HEALING,
@@ -63,7 +67,7 @@ HEALING_MUTANTS = {
 HEALING_STORY_MUTANTS = {
     "unit/test_self_healing": [
         ("healing goes on while a zone is down", HEALING, "return n_down >= 2;", "return false;"),
-        ("a partition without a majority is rebuilt", HEALING,
-         "count_live(h, partition) <= entry.n_counted / 2", "false"),
+        ("an unfinished replica waits for its node's comeback", HEALING,
+         "(c->is_lost || c->is_back)", "c->is_lost"),
     ],
 }
