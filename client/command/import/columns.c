@@ -729,18 +729,6 @@ static bool is_total(struct slice cell)
     return false;
 }
 
-/* A converted time keeps the decimals of its cell, and 09:30:00.5Z sorts before 09:30:00Z. Without
- * the Z the shorter one comes first, as it should. */
-static void warn_fraction(struct slice time, struct warnings *warnings)
-{
-    if (time.data[time.len - 1] != 'Z')
-        return;
-    if (warnings->time_len == 0)
-        warnings->time_len = time.len;
-    if (time.len != warnings->time_len)
-        warnings_add(warnings, WARNING_FRACTION);
-}
-
 static void warn_about(const struct columns *c, const struct csv *row, const struct line_record *r,
                        struct warnings *warnings)
 {
@@ -756,8 +744,6 @@ static void warn_about(const struct columns *c, const struct csv *row, const str
         warnings_add(warnings, WARNING_TOTAL);
         warnings_name(warnings, WARNING_TOTAL, label);
     }
-    if (r->sort_key.len > 0 && r->sort_key.data != cell_at(row, c->sort).data)
-        warn_fraction(r->sort_key, warnings); /* it is not the cell, so it is a date */
     warn_left_out(c, row, warnings);
 }
 

@@ -235,3 +235,16 @@ bool date_read_serial(struct slice text, struct date *ret)
     seconds = (time_t)(days * DAY_S + 0.5) - (time_t)SERIAL_OF_1970 * DAY_S;
     return print(&(struct moment){.has_day = true, .has_time = seconds % DAY_S != 0}, seconds, ret);
 }
+
+struct date date_padded(struct date date)
+{
+    char padded[sizeof(date.iso)] = "0000-00-00T00:00:00.000000000";
+    size_t len = strcspn(date.iso, "Z");
+
+    if (!strchr(date.iso, 'T'))
+        return date;
+    memcpy(padded, date.iso, len);
+    padded[sizeof(padded) - 2] = date.iso[len]; /* the Z, if there is one */
+    memcpy(date.iso, padded, sizeof(padded));
+    return date;
+}

@@ -27,5 +27,7 @@ bool date_read(struct slice text, bool is_day_first, struct date *ret);
 /* The same for a spreadsheet's serial number: days since 1899-12-30, with the time as a
  * fraction. */
 bool date_read_serial(struct slice text, struct date *ret);
+/* Pads a time of day to nine decimals, for keys: 09:30:00.5Z would sort before 09:30:00Z. */
+struct date date_padded(struct date date);
 
 #endif

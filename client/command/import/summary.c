@@ -172,9 +172,6 @@ static void report_warnings(const struct summary *s)
                               " The value is taken as empty."},
         [WARNING_TOTAL] = {"may be a row of totals, and is stored like the others: ", "row",
                            " A query counts it and adds it to sums; `quoit del` removes it."},
-        [WARNING_FRACTION] = {"times in sort keys differ in their number of decimals", "row",
-                              " Within a second they may sort wrongly. In place of --sort, give "
-                              "--sort-template '{COLUMN:utc-ns}'."},
         [WARNING_PADDED_PART] = {"a cell in a template begins or ends with a space", "row",
                                  " The space is part of the key."},
         [WARNING_NO_OFFSET] = {"a time without an offset is taken as UTC", "row", ""},
@@ -185,7 +182,7 @@ static void report_warnings(const struct summary *s)
         const struct warning *r = &s->warnings->of[i];
 
         if (r->n == 0 || (s->cli->quiet && i != WARNING_SHORT && i != WARNING_SWALLOWED &&
-                          i != WARNING_TOTAL && i != WARNING_FRACTION && i != WARNING_SHORT_YEAR))
+                          i != WARNING_TOTAL && i != WARNING_SHORT_YEAR))
             continue;
         if (i == WARNING_LEFT_OUT)
             report_left_out(s);

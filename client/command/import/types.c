@@ -484,7 +484,7 @@ int types_write(struct types *t, size_t column, struct slice cell, uint64_t line
 
     read_cell(t, c, cell, &r);
     count(&c->became[r.became], cell, line);
-    c->date = *r.date.iso ? r.date : (struct date){0};
+    c->date = *r.date.iso ? date_padded(r.date) : (struct date){0};
     if (c->date.has_short_year)
         count(&c->short_years, cell, line);
     if (*c->date.iso)

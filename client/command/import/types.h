@@ -71,7 +71,7 @@ struct types_column {
     const char *name;
     enum type type;
     struct slice unit; /* is dropped from its numbers */
-    struct date date;  /* what the last cell was converted to; else empty */
+    struct date date;  /* the last cell as a key, if it was converted; else empty */
     struct types_count became[BECAME_KINDS];
     uint64_t n_dates;               /* texts that were converted */
     struct types_count short_years; /* those of them without a century */

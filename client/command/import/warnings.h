@@ -20,7 +20,6 @@ enum warning_kind {
     WARNING_BLANK,     /* a row whose key or sort key has a blank at an end */
     WARNING_NO_VALUE,  /* an object whose missing value is taken as empty */
     WARNING_TOTAL,     /* a row whose key is a word like Total */
-    WARNING_FRACTION,  /* a row whose sort key is a time of another width than the first */
     /* Rows whose keys come from a template. */
     WARNING_PADDED_PART, /* a cell in it has a blank at an end */
     WARNING_NO_OFFSET,   /* a time of day in it has no UTC offset */
@@ -34,8 +33,7 @@ struct warning {
 };
 
 struct warnings {
-    uint64_t line;   /* that is being read */
-    size_t time_len; /* of the first sort key that --types has made a UTC time; 0: none yet */
+    uint64_t line; /* that is being read */
     struct warning of[WARNING_KINDS];
 };
 

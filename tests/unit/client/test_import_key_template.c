@@ -365,25 +365,19 @@ static void an_export_warns_of_the_options_that_it_ignores(void **state)
     }
 }
 
-static void converted_sort_keys_that_may_missort_are_counted(void **state)
+static void converted_times_in_keys_have_a_fixed_width(void **state)
 {
-    const char *table = "k,t\na,2024-03-14 09:30Z\na,\na,2024-03-14 09:30:00.5Z\n";
+    const char *table = "k,t\na,2024-03-14 09:30Z\na,\na,2024-03-14 10:30:00.5+01\n";
     struct options o = {.types = "t=date", .columns = {.key = "k", .sort = "t"}};
 
-    check(&o, table, "a|2024-03-14T09:30:00Z a a|2024-03-14T09:30:00.5Z ");
-    assert_int_equal(warnings.of[WARNING_FRACTION].n, 1);
-    assert_int_equal(warnings.of[WARNING_FRACTION].first_line, 4);
-    check(&o, "k,t\na,2024-03-14 09:30:00.25Z\na,2024-03-14 10:30:00.50+01\n",
-          "a|2024-03-14T09:30:00.25Z a|2024-03-14T09:30:00.50Z ");
-    assert_int_equal(warnings.of[WARNING_FRACTION].n, 0);
-    check(&o, "k,t\na,2024-03-14 09:30\na,2024-03-14 09:30:00.5\n",
-          "a|2024-03-14T09:30:00 a|2024-03-14T09:30:00.5 ");
-    assert_int_equal(warnings.of[WARNING_FRACTION].n, 0);
-    o.columns.sort = NULL;
-    o.sort_template = "{t:utc-ns}";
-    check(&o, "k,t\na,2024-03-14 09:30Z\na,2024-03-14 09:30:00.5Z\n",
-          "a|2024-03-14T09:30:00.000000000Z a|2024-03-14T09:30:00.500000000Z ");
-    assert_int_equal(warnings.of[WARNING_FRACTION].n, 0);
+    check(&o, table, "a|2024-03-14T09:30:00.000000000Z a a|2024-03-14T09:30:00.500000000Z ");
+    check(&o, "k,t\na,2024/3/14\na,2024-03-14 09:30\na,2024-03-14 09:30:00.123456789Z\n",
+          "a|2024-03-14 a|2024-03-14T09:30:00.000000000 a|2024-03-14T09:30:00.123456789Z ");
+    o.columns = (struct columns_wish){.key = "t"};
+    check(&o, "k,t\na,2024-03-14 09:30:00.25Z\n", "2024-03-14T09:30:00.250000000Z ");
+    o = (struct options){.types = "t=date", .key_template = "{t}/{t:utc}"};
+    check(&o, "k,t\na,2024-03-14 09:30Z\n",
+          "2024-03-14T09:30:00.000000000Z/2024-03-14T09:30:00.000Z ");
 }
 
 int main(void)
@@ -403,7 +397,7 @@ int main(void)
         cmocka_unit_test(correcting_a_row_changes_no_other_key),
         cmocka_unit_test(rows_are_those_of_an_array_and_not_the_object_around_it),
         cmocka_unit_test(an_export_warns_of_the_options_that_it_ignores),
-        cmocka_unit_test(converted_sort_keys_that_may_missort_are_counted),
+        cmocka_unit_test(converted_times_in_keys_have_a_fixed_width),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
