@@ -154,6 +154,7 @@ PyObject *native_drops(PyObject *module, PyObject *args);
 
 /* Bytes that are no UTF-8 are replaced: a sentence may have been cut within a character. */
 PyObject *native_text(const char *text);
+PyObject *native_texts(const char *const *texts, size_t n); /* a list */
 /* The text of a failure, with the endpoints, the node or the limit that it is about. */
 PyObject *native_sentence(const struct native_handle *h, const struct quoit_result *r);
 PyObject *native_answer(const struct native_handle *h, const struct quoit_result *r,

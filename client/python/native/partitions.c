@@ -1,15 +1,6 @@
 /* partitions: the plan that opens or pins a key prefix, and the list of its partitions. */
 #include "client/python/native/native.h"
 
-static PyObject *text_list(const char *const *texts, size_t n)
-{
-    PyObject *list = PyList_New(0);
-
-    for (size_t i = 0; list && i < n; i++)
-        list = native_append(list, native_text(texts[i]));
-    return list;
-}
-
 static PyObject *plan_tuple(const struct quoit_plan *plan)
 {
     const struct quoit_job *job = plan->replaces;
@@ -18,10 +9,10 @@ static PyObject *plan_tuple(const struct quoit_plan *plan)
     for (size_t i = 0; moved && i < plan->n_steps; i++)
         moved = native_append(moved, PyLong_FromUnsignedLong(plan->steps[i].partition));
     return Py_BuildValue("KNNnNINi", (unsigned long long)plan->epoch,
-                         text_list(plan->refusals, plan->n_refusals),
-                         text_list(plan->warnings, plan->n_warnings), (Py_ssize_t)plan->n_intervals,
-                         moved, job ? job->number : 0, native_text(job ? job->text : ""),
-                         job && job->state == QUOIT_JOB_RUNNING);
+                         native_texts(plan->refusals, plan->n_refusals),
+                         native_texts(plan->warnings, plan->n_warnings),
+                         (Py_ssize_t)plan->n_intervals, moved, job ? job->number : 0,
+                         native_text(job ? job->text : ""), job && job->state == QUOIT_JOB_RUNNING);
 }
 
 PyObject *native_plan(PyObject *self, PyObject *args)

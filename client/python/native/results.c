@@ -16,6 +16,15 @@ PyObject *native_append(PyObject *list, PyObject *item)
     return list;
 }
 
+PyObject *native_texts(const char *const *texts, size_t n)
+{
+    PyObject *list = PyList_New(0);
+
+    for (size_t i = 0; list && i < n; i++)
+        list = native_append(list, native_text(texts[i]));
+    return list;
+}
+
 PyObject *native_sentence(const struct native_handle *h, const struct quoit_result *r)
 {
     bool is_size = r->code == -QUOIT_ERR_KEY_TOO_LARGE || r->code == -QUOIT_ERR_VALUE_TOO_LARGE ||
@@ -52,7 +61,7 @@ static PyObject *status_tuple(const struct quoit_status *s)
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
     static const char *const states[] = {"unheard", "up", "suspect", "down", "stopped"};
     static const char *const standbys[] = {NULL, "spare", "out"};
-    PyObject *nodes = PyList_New(0), *problems = PyList_New(0), *pending = PyList_New(0);
+    PyObject *nodes = PyList_New(0), *problems = PyList_New(0);
 
     for (size_t i = 0; nodes && i < s->n_members; i++) {
         const struct quoit_member *m = &s->members[i];
@@ -69,10 +78,10 @@ static PyObject *status_tuple(const struct quoit_status *s)
             native_append(problems, Py_BuildValue("zNN", p->member ? p->member->name : NULL,
                                                   native_text(p->text), native_text(p->advice)));
     }
-    for (size_t i = 0; nodes && problems && pending && i < s->n_pending; i++)
-        pending = native_append(pending, native_text(s->pending[i]));
     return Py_BuildValue("ssIINNNK", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
-                         nodes, problems, pending, (unsigned long long)s->heal_after_ms);
+                         nodes, problems,
+                         nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
+                         (unsigned long long)s->heal_after_ms);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

@@ -34,15 +34,6 @@ static struct quoit_value *read_parameters(PyObject *tuple, size_t n)
     return values;
 }
 
-static PyObject *text_list(const char *const *texts, size_t n)
-{
-    PyObject *list = PyList_New(0);
-
-    for (size_t i = 0; list && i < n; i++)
-        list = native_append(list, native_text(texts[i]));
-    return list;
-}
-
 static PyObject *plan_tuple(struct native_handle *h)
 {
     struct quoit_select_plan p = {.size = sizeof(p)};
@@ -58,7 +49,7 @@ static PyObject *plan_tuple(struct native_handle *h)
         return NULL;
     if (code < 0)
         return Py_BuildValue("iN", code, native_sentence(h, &r));
-    return Py_BuildValue("i(NNsIIsiNiK)", 0, text_list(names, n), native_text(p.text), p.bucket,
+    return Py_BuildValue("i(NNsIIsiNiK)", 0, native_texts(names, n), native_text(p.text), p.bucket,
                          p.n_needed, p.n_partitions, p.index, p.is_global,
                          native_text(p.why_no_index), p.streams, (unsigned long long)p.limit);
 }
@@ -199,7 +190,7 @@ static PyObject *batch_tuple(const struct native_handle *h, const struct batch *
         return NULL;
     return Py_BuildValue("N(iNKIzi)N", rows, code, native_sentence(h, r),
                          (unsigned long long)p->n_rows, p->n_done, p->page, 0,
-                         text_list(p->remarks, p->n_remarks));
+                         native_texts(p->remarks, p->n_remarks));
 }
 
 PyObject *native_select_next(PyObject *self, PyObject *unused)
