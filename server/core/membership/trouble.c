@@ -342,7 +342,7 @@ static void tell_bad_files(const struct subject *s, char *text, char *advice)
              s->name_len, s->name);
 }
 
-/* Out or spare, and without a replica: nothing is missing while it is away. */
+/* Out or spare, and without a replica: nothing is missing while it is down. */
 static bool is_unneeded(const struct wire_member_status *m)
 {
     return m->member.standby && m->n_slots == 0;
@@ -549,6 +549,15 @@ static int keep(struct arena *arena, const char *text, struct slice *ret)
         return -ERR_NO_MEMORY;
     *ret = slice_str(copy);
     return 0;
+}
+
+int trouble_keep_problem(enum wire_problem_kind kind, const char *text, const char *advice,
+                         struct arena *arena, struct wire_problem *ret)
+{
+    *ret = (struct wire_problem){.kind = kind};
+    return keep(arena, text, &ret->text) < 0 || keep(arena, advice, &ret->advice) < 0
+               ? -ERR_NO_MEMORY
+               : 1;
 }
 
 static int tell(size_t kind, const struct wire_status_result *status, size_t index,

@@ -30,6 +30,10 @@ int trouble_of_pause(const struct wire_status_result *status, const struct wire_
 /* trouble_index.c: the same for PROBLEM_INDEX_LAG or PROBLEM_INDEX_PAUSED. ring: may be NULL. */
 int trouble_of_indexes(enum wire_problem_kind kind, const struct wire_status_result *status,
                        const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret);
+/* Makes a problem that concerns no single member, with its texts in the arena. Returns 1 or
+ * -ERR_NO_MEMORY. */
+int trouble_keep_problem(enum wire_problem_kind kind, const char *text, const char *advice,
+                         struct arena *arena, struct wire_problem *ret);
 /* A member that cannot learn of a new ring now, or NULL. */
 const struct wire_member *trouble_find_silent(const struct wire_status_result *status);
 /* The slots that the partitions of buckets have, and those that a plan would add. */

@@ -69,7 +69,6 @@ static void tell_paused(const struct wire_status_result *status, struct words *w
 int trouble_of_indexes(enum wire_problem_kind kind, const struct wire_status_result *status,
                        const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret)
 {
-    const char *text, *advice;
     struct words w = {0};
 
     if (ring && kind == PROBLEM_INDEX_LAG)
@@ -78,11 +77,5 @@ int trouble_of_indexes(enum wire_problem_kind kind, const struct wire_status_res
         tell_paused(status, &w);
     if (!w.text[0])
         return 0;
-    text = chars_keep(arena, slice_str(w.text));
-    advice = chars_keep(arena, slice_str(w.advice));
-    if (!text || !advice)
-        return -ERR_NO_MEMORY;
-    *ret =
-        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
-    return 1;
+    return trouble_keep_problem(kind, w.text, w.advice, arena, ret);
 }

@@ -40,7 +40,6 @@ int trouble_of_pause(const struct wire_status_result *status, const struct wire_
                      struct arena *arena, struct wire_problem *ret)
 {
     char text[TROUBLE_TEXT_BYTES] = "", advice[TROUBLE_TEXT_BYTES];
-    const char *kept_text, *kept_advice;
     const struct bucket *first = NULL;
     uint32_t n = 0;
 
@@ -54,11 +53,5 @@ int trouble_of_pause(const struct wire_status_result *status, const struct wire_
         chars_append(text, sizeof(text), " (and %u more like it)", n - 1);
     snprintf(advice, sizeof(advice), "quoit admin bucket resume %.*s", (int)first->name.len,
              (const char *)first->name.data);
-    kept_text = chars_keep(arena, slice_str(text));
-    kept_advice = chars_keep(arena, slice_str(advice));
-    if (!kept_text || !kept_advice)
-        return -ERR_NO_MEMORY;
-    *ret = (struct wire_problem){
-        .kind = PROBLEM_PAUSED, .text = slice_str(kept_text), .advice = slice_str(kept_advice)};
-    return 1;
+    return trouble_keep_problem(PROBLEM_PAUSED, text, advice, arena, ret);
 }

@@ -159,31 +159,23 @@ static void tell_drop(const struct wire_ring *ring, const struct wire_drop *d,
 static int keep(enum wire_problem_kind kind, struct words *w, uint32_t n, struct arena *arena,
                 struct wire_problem *ret)
 {
-    const char *text, *advice;
-
     if (n > 1)
         chars_append(w->text, sizeof(w->text), " (and %u more like it)", n - 1);
-    text = chars_keep(arena, slice_str(w->text));
-    advice = chars_keep(arena, slice_str(w->advice));
-    if (!text || !advice)
-        return -ERR_NO_MEMORY;
-    *ret =
-        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
-    return 1;
+    return trouble_keep_problem(kind, w->text, w->advice, arena, ret);
 }
 
-/* The drops that the members which are well cannot end. Returns as `tell`. */
+/* The drops that the healthy members cannot end. Returns as `tell`. */
 static int tell_drops(const struct wire_status_result *status, const struct wire_ring *ring,
                       struct arena *arena, struct wire_problem *ret)
 {
-    bool is_well[LIMIT_MEMBERS_MAX] = {0};
+    bool is_healthy[LIMIT_MEMBERS_MAX] = {0};
     struct words w;
     uint32_t n = 0;
 
     for (size_t i = 0; i < status->n_members; i++)
-        is_well[i] = !is_silent(&status->members[i]);
+        is_healthy[i] = !is_silent(&status->members[i]);
     for (size_t i = 0; i < ring->n_drops; i++) {
-        const struct wire_member *silent = drop_fence_blocker(ring, &ring->drops[i], is_well);
+        const struct wire_member *silent = drop_fence_blocker(ring, &ring->drops[i], is_healthy);
 
         if (silent && n++ == 0)
             tell_drop(ring, &ring->drops[i], silent, &w);

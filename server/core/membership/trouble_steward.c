@@ -150,7 +150,6 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
                        struct arena *arena, struct wire_problem *ret)
 {
     struct words w, other;
-    const char *text, *advice;
     uint32_t n = 0;
 
     for (size_t i = 0; ring && ring->definitions && i < ring->n_buckets; i++) {
@@ -165,11 +164,5 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
     if (n > 1)
         chars_append(w.text, sizeof(w.text), " (and %u more %s like it)", n - 1,
                      n == 2 ? "bucket" : "buckets");
-    text = chars_keep(arena, slice_str(w.text));
-    advice = chars_keep(arena, slice_str(w.advice));
-    if (!text || !advice)
-        return -ERR_NO_MEMORY;
-    *ret =
-        (struct wire_problem){.kind = kind, .text = slice_str(text), .advice = slice_str(advice)};
-    return 1;
+    return trouble_keep_problem(kind, w.text, w.advice, arena, ret);
 }
