@@ -311,10 +311,10 @@ void pb_read_heal_request(const Quoit__HealRequest *pb, struct pb_reader *r,
         pb_fail(r, -ERR_UNSUPPORTED);
     pb_need(r,
             (ret->n_nodes > 0) + (ret->zone.len > 0) + ret->all == (ret->order == HEAL_MAINTENANCE),
-            WIRE_MALFORMED "a maintenance is for nodes, a zone or all; the delay is for none");
+            WIRE_MALFORMED "maintenance takes nodes, a zone or all; the delay takes none");
     if (ret->order == HEAL_MAINTENANCE)
         pb_need(r, ret->ms <= LIMIT_MAINTENANCE_MS,
-                WIRE_MALFORMED "a maintenance lasts 7 days at most");
+                WIRE_MALFORMED "maintenance lasts at most 7 days");
     else
         pb_need(r,
                 !ret->ms || (ret->ms >= LIMIT_HEAL_AFTER_MS_MIN && ret->ms <= LIMIT_HEAL_AFTER_MS),

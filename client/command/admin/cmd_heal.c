@@ -149,7 +149,7 @@ static int cmd_admin_maintenance(struct cli *cli)
     if (n_subjects > 0 && !is_change)
         return report_usage(cli, "admin maintenance needs --for TIME, such as --for 4h, or off");
     if (read_time(cli, OPT_FOR, QUOIT_MAINTENANCE_MS_MAX,
-                  "from 1s to 7d. A maintenance always expires, and you can renew it",
+                  "from 1s to 7d. Maintenance always expires, and you can renew it",
                   &request.ms) != CLI_OK)
         return CLI_USAGE;
     if (is_change)
@@ -170,14 +170,14 @@ const struct verb verb_admin_heal = {
              "replicas on a spare or on the other nodes. The delay is 15m in a new cluster,\n"
              "and off in an upgraded one. A new delay counts the time that a node has already\n"
              "been down. Without arguments, shows each node's countdown or guard.\n\n"
-             "These guards hold self-healing (the names are those of JSON and metrics):\n"
+             "These guards block self-healing (the names are those of JSON and metrics):\n"
              "  off, maintenance  self-healing is off; the node is in maintenance\n"
              "  voters            no majority of the voters is up\n"
              "  zone_down         a whole zone of two or more nodes is down\n"
              "  many_down         more than one node and more than a fifth are down or out\n"
              "  few_nodes         fewer than three nodes would be left\n"
              "  job_paused        the running job is paused\n"
-             "These hold single partitions, while the others are rebuilt:\n"
+             "These block single partitions, while the others are rebuilt:\n"
              "  no_target, pin    no other healthy node can take it, or has its tag\n"
              "  zone_spread       one zone would get more of its replicas\n"
              "  disk              the target would be more than 75 % full\n"
@@ -202,7 +202,7 @@ const struct verb verb_admin_maintenance = {
     .about = "Use it before planned downtime: stopping a node cleanly does not postpone\n"
              "self-healing. A node in maintenance serves as usual while it is up. It is not\n"
              "marked out, and self-healing rebuilds no replica on it.\n\n"
-             "A maintenance always expires, after 7d at most; run the command again to renew\n"
+             "Maintenance always expires, after 7d at most; run the command again to renew\n"
              "it. The delay of self-healing starts when it ends. Without arguments, lists the\n"
              "nodes that are in maintenance.",
     .examples = "  quoit admin maintenance n3 --for 4h\n"

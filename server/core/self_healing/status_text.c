@@ -25,11 +25,11 @@ static const struct {
                          "if the machine is gone: quoit admin remove NODE"},
     [GUARD_FEW_NODES] = {"fewer than three nodes would be left, and no spare fits",
                          "start another node, and then: quoit admin add NEW --spare"},
-    [GUARD_JOB_PAUSED] = {"the job under way is paused, or is being cancelled",
+    [GUARD_JOB_PAUSED] = {"the current job is paused, or is being cancelled",
                           "quoit admin job resume"},
     [GUARD_FEW_REPLICAS] = {"a partition has fewer than three replicas",
                             "start NODE: only it can restore that partition's majority"},
-    [GUARD_NO_TARGET] = {"no node that is well lacks a replica of a partition",
+    [GUARD_NO_TARGET] = {"no other healthy node can take a partition",
                          "start another node, and then: quoit admin add NEW --spare"},
     [GUARD_PIN] = {"no other node fits the pin of a partition",
                    "give another node the tag: quoit admin tag OTHER TAG"},
@@ -148,7 +148,7 @@ static void describe_held(const struct wire_ring *w, uint32_t member, enum wire_
 static void describe_out(const struct wire_member *m, bool is_up, struct words *t)
 {
     if (!is_up) {
-        SAY(t, "%s is down and marked out, and holds no replica any more", t->name);
+        SAY(t, "%s is down and marked out, and no longer holds any replicas", t->name);
         ADVISE(t, "start quoitd on %s; if the machine is gone: quoit admin remove %s", t->name,
                t->name);
         return;
@@ -166,7 +166,7 @@ static void describe_returning(const struct wire_member *m, uint64_t left_ms, st
     if (left_ms > 0)
         SAY(t, "in %s", t->left);
     else
-        SAY(t, "once all nodes are up and have room, and no job is under way");
+        SAY(t, "once all nodes are up and have room, and no job is running");
     ADVISE(t, "quoit admin weight %s %u puts it to use now", t->name,
            m->standby_weight ? m->standby_weight : 1);
 }
