@@ -181,6 +181,7 @@ REFUSED = {
     "admin bucket copy --switch":
         "9 admin bucket copy hashed other --by range --switch --yes -> n2 is down",
     "admin add": "9 admin add n3 --yes -> n2 is down",
+    "admin balance --by": "9 admin balance --by size --yes -> n2 is down",
     "admin drain": "9 admin drain n1 add n3 tag n3 eu --yes -> n2 is down",
     "admin upgrade": "9 admin upgrade 6 --yes -> n2 is not up",
 }
