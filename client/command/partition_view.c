@@ -65,8 +65,6 @@ static struct text show_nodes(const struct quoit_interval *v)
         text_append(&t, " (%zu of %u)", v->nodes.n, v->n_replicas);
     if (v->is_opening)
         text_append(&t, ", opening");
-    if (v->is_dropping)
-        text_append(&t, ", dropping");
     return t;
 }
 
@@ -97,7 +95,7 @@ void partition_view_print(const struct quoit_interval *const *list, size_t n, co
     for (size_t i = 0; i < n; i++) {
         const struct quoit_interval *v = list[i];
 
-        if (v->is_closed && !v->is_dropping && !strcmp(scheme, "time"))
+        if (v->is_closed && !strcmp(scheme, "time"))
             continue;
         table_row(&t, "%s\t%s\t%s\t%s",
                   v->is_closed ? "-" : text_format("%s%u", v->is_auto ? "*" : "", v->partition).s,
@@ -127,7 +125,6 @@ static json_t *interval_json(const struct quoit_interval *v)
         field_bound("end", v, v->high),
         field_bool("closed", v->is_closed),
         field_bool("opening", v->is_opening),
-        field_bool("dropping", v->is_dropping),
         field_text("tag", *v->tag ? v->tag : NULL),
         field_int("replicas", v->n_replicas),
         field_known("records", v->is_counted, v->n_records),

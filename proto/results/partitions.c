@@ -231,8 +231,7 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
                                   .is_auto = from->is_auto,
                                   .obstacle = (enum quoit_obstacle)from->obstacle,
                                   .has_own_replicas = from->has_own_replicas,
-                                  .has_shared_replicas = from->has_shared_replicas,
-                                  .is_dropping = from->is_dropping};
+                                  .has_shared_replicas = from->has_shared_replicas};
     return to;
 }
 

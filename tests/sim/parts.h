@@ -57,6 +57,10 @@ struct parts {
     struct bar bars[SIM_NODES_MAX][SIM_KEYS_MAX];
     uint32_t least_strong, n_strikes;
     struct wire_reached reached[SIM_NODES_MAX]; /* what each has told last */
+    /* The ambush of majority.c. */
+    uint32_t hidden_ring, hidden_key; /* the ring has opened the key; 0: none was hidden yet */
+    uint64_t hidden_until_us;
+    const struct node *wiped; /* the voter that has lost that ring, or NULL */
 };
 
 /* ---- parts.c ---- */
@@ -83,7 +87,7 @@ void parts_count_cuts(struct world *w);
 void majority_decided(struct world *w);
 /* Ends the drops that parts.reached confirms. */
 void majority_end_drops(struct world *w);
-/* Reads each key that was just dropped or opened through every node. */
+/* Reads each key that was just dropped or opened through every node. It may hide an open. */
 void majority_probe(struct world *w);
 
 /* ---- parts_check.c ---- */

@@ -301,6 +301,7 @@ void parts_reach(struct world *w)
         majority_end_drops(w);
     else if (awaited && all.epoch >= awaited)
         end_wait(w, &all);
+    majority_probe(w);
 }
 
 uint32_t parts_unfinished(const struct world *w)

@@ -908,6 +908,10 @@ bool majority_is_on(const struct world *w);
 enum wire_level majority_level(const struct world *w, enum wire_level level);
 /* The node has accepted this ring, or knows it to be decided. */
 void majority_raise_vote(struct node *n, const struct ring *ring);
+/* True if it has put this ITEM_PUBLISH off. */
+bool majority_delays_ring(struct world *w, const struct item *item);
+/* True if the node has lost a ring that it had accepted. */
+bool majority_is_suspect(const struct world *w, const struct node *n);
 /* A worker is about to answer. */
 void majority_check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_t id,
                           const struct wire_response *res);

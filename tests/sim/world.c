@@ -134,7 +134,8 @@ static void dispatch_world(struct world *w, struct item *item)
         client_act(w, (uint32_t)item->a);
         return;
     case ITEM_PUBLISH:
-        if (!cutover_delays_ring(w, item) && !week_withholds_ring(w, &w->nodes[item->node]))
+        if (!cutover_delays_ring(w, item) && !majority_delays_ring(w, item) &&
+            !week_withholds_ring(w, &w->nodes[item->node]))
             node_publish(w, &w->nodes[item->node], (uint32_t)item->a);
         return;
     case ITEM_DRIVE:

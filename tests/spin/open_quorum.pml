@@ -7,6 +7,8 @@
  *
  *   OLD       the key is stored on nodes 0, 1 and 2
  *   DROPPING  the drop is decided. Nodes with this ring serve nothing, and confirm it
+ *   STALLED   only with STALLS: the driver has not reached a majority of the old replicas. The key
+ *             reads as absent, as under CLOSED, and the drop still waits for confirmations
  *   CLOSED    a majority of the old replicas has confirmed. The key reads as absent, once a
  *             majority of the voters has reported no later epoch
  *   OPEN      it is stored on nodes 1, 3 and 4, which accept writes at once
@@ -16,12 +18,15 @@
  *
  * What holds, for reads and writes at quorum:
  *   - A read shows a write that the opened partition acknowledged before the read began.
- *   - Once "closed" was answered, no read or write that begins later succeeds under OLD.
+ *   - Once "closed" was answered, no read or write that begins later succeeds under OLD. An answer
+ *     under STALLED is the one exception.
  *   - `born` covers every acknowledged write of the old partition.
  *
  * Variants:
  *   REPLACING  at the drop, node 3 is being filled in place of node 0, which still runs
  *   WIPED      after OPEN, node 4 may come back without what it had accepted
+ *   STALLS     the drop may stall at any time, since the failure detector may be wrong. With
+ *              LINEARIZABLE the run must fail, which shows that the exception is needed
  *   DEAD=n     node n does nothing. With REACH the run must fail, which shows that a read of the
  *              closed key and a write to the opened one both complete
  *
@@ -39,11 +44,13 @@
  *   BUG_ON_DISK        a node confirms before its workers have the ring
  *   BUG_COUNT_FILLING  with REPLACING: the replica that is being filled counts
  *   BUG_EARLY_ABSENT   DROPPING reads as absent
+ *   BUG_OPEN_STALLED   with STALLS: OPEN may follow STALLED
  *   BUG_LAST_STAMP     `born` comes from the last confirmation, not the highest */
 #define OLD 0
 #define DROPPING 1
-#define CLOSED 2
-#define OPEN 3
+#define STALLED 2
+#define CLOSED 3
+#define OPEN 4
 #define NONE 9
 #ifndef DEAD
 #define DEAD NONE
@@ -59,6 +66,8 @@ bool old_acked, old_late, born, said_closed, is_wiped;
 byte read_ring = NONE, asked; /* the read: its coordinator's ring, and who has answered */
 bool must_show, is_late, has_seen;
 
+#define IS_PENDING (decided == DROPPING || decided == STALLED)
+#define READS_CLOSED (read_ring == STALLED || read_ring == CLOSED)
 #define GONE(n) (is_wiped && (n) == 4)
 #define HOLDS(n, r) ((r) == OLD && (n) <= 2 || (r) == OPEN && HAS(NEW_NODES, n))
 #define SERVES(n, r) (ring[n] <= (r) && (r) <= decided && !GONE(n) && HOLDS(n, r))
@@ -101,6 +110,16 @@ bool must_show, is_late, has_seen;
 #else
 #define IS_VOTER(n) ((n) >= 2)
 #endif
+#ifdef BUG_OPEN_STALLED
+#define MAY_OPEN (decided == STALLED || decided == CLOSED)
+#else
+#define MAY_OPEN (decided == CLOSED)
+#endif
+#ifdef LINEARIZABLE
+#define IS_FINAL true
+#else
+#define IS_FINAL (read_ring == CLOSED)
+#endif
 #if defined(BUG_NO_CHECK)
 #define NEEDED 0
 #elif defined(BUG_ONE_VOTER)
@@ -121,9 +140,9 @@ inline end_read() {
 #define N _pid
 active [5] proctype node() provided (N != DEAD) {
     do
-    :: d_step { decided == DROPPING && HAS(CONFIRMERS, N) ->
+    :: d_step { IS_PENDING && HAS(CONFIRMERS, N) ->
         TAKE_DROP(N); confirmed = confirmed | 1 << N; born = BORN(N) }
-    :: d_step { decided == CLOSED && N >= 2 -> accepted = accepted | 1 << N }
+    :: d_step { MAY_OPEN && N >= 2 -> accepted = accepted | 1 << N }
     :: d_step { SERVES(N, OLD) && !old_acked ->
         old_late = (old_put == 0 -> said_closed : old_late);
         old_put = old_put | 1 << N; old_acked = COUNT(old_put) >= 2;
@@ -137,7 +156,7 @@ active [5] proctype node() provided (N != DEAD) {
         :: asked == 0 -> asked = 1 << N
         :: else -> assert(has_seen || !must_show); assert(read_ring == OPEN || !is_late); end_read()
         fi }
-    :: d_step { read_ring == CLOSED && IS_VOTER(N) && NO_NEWER(N) && COUNT(asked) < 2 ->
+    :: d_step { READS_CLOSED && IS_VOTER(N) && NO_NEWER(N) && COUNT(asked) < 2 ->
         asked = asked | 1 << N }
     od
 }
@@ -145,14 +164,18 @@ active [5] proctype node() provided (N != DEAD) {
 active proctype cluster() {
     do
     :: d_step { decided == OLD -> decided = DROPPING }
-    :: d_step { decided == DROPPING && FENCED -> decided = CLOSED; confirmed = 0 }
-    :: d_step { decided == CLOSED && COUNT(accepted) >= 2 -> decided = OPEN }
+    :: d_step { IS_PENDING && FENCED -> decided = CLOSED; confirmed = 0 }
+    :: d_step { MAY_OPEN && COUNT(accepted) >= 2 -> decided = OPEN }
     :: begin_read(OLD)
     :: begin_read(CLOSED)
     :: begin_read(OPEN)
-    :: d_step { read_ring == CLOSED && COUNT(asked) >= NEEDED ->
-        assert(!must_show); said_closed = true; end_read() }
+    :: d_step { READS_CLOSED && COUNT(asked) >= NEEDED ->
+        assert(!must_show); said_closed = said_closed || IS_FINAL; end_read() }
     :: d_step { decided >= CLOSED && old_acked && !born -> assert(born) }
+#ifdef STALLS
+    :: d_step { decided == DROPPING -> decided = STALLED }
+    :: begin_read(STALLED)
+#endif
 #ifdef WIPED
     :: d_step { decided == OPEN -> is_wiped = true }
 #endif

@@ -74,22 +74,17 @@ static void print_bucket(struct quoit *q, const struct quoit_interval *const *li
 
 static void print_waits(const struct quoit_map *map)
 {
-    bool moves = false, opens = false, drops = false;
+    bool moves = false, opens = false;
 
     for (size_t i = 0; i < map->n_intervals; i++) {
         moves |= map->intervals[i]->targets.n > 0;
         opens |= map->intervals[i]->is_opening;
-        drops |= map->intervals[i]->is_dropping;
     }
     if (moves)
         screen_words("Moving", LABEL_COLUMNS, "to the nodes after ->: see `quoit admin history`");
     if (opens)
         screen_words("Opening", LABEL_COLUMNS,
                      "such a partition accepts no writes until other nodes have confirmed it");
-    if (drops)
-        screen_words("Dropping", LABEL_COLUMNS,
-                     "requests for the dropped keys wait until their replicas have confirmed the "
-                     "drop: see `quoit admin status`");
     if (map->unheard.n > 0)
         screen_words("Unheard", LABEL_COLUMNS, "no answer from %s: see `quoit admin status`",
                      names_show(map->unheard).s);

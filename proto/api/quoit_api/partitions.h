@@ -160,9 +160,6 @@ struct quoit_interval {
     /* Since 0.4.0: n_replicas was given for this partition, or is that of the shared ring. An older
      * node sets neither. */
     bool has_own_replicas, has_shared_replicas;
-    /* Since 0.4.0, in any map: requests for some of its keys wait, because their replicas have yet
-     * to confirm a drop. */
-    bool is_dropping;
 };
 
 /* Its lists are valid until the next quoit_map. */

@@ -145,7 +145,7 @@ static void tell_drop(const struct wire_ring *ring, const struct wire_drop *d,
                  key_bounds_show(d->name).s, name.s);
     else if (buckets_find(ring, d->bucket) >= 0)
         snprintf(w->text, sizeof(w->text),
-                 "%s was dropped, and refuses requests until %s has confirmed that",
+                 "%s was dropped, and cannot be opened again until %s has confirmed that",
                  key_bounds_show_cut(ring, (struct cut){d->bucket, d->low, d->high}).s, name.s);
     else
         snprintf(w->text, sizeof(w->text),

@@ -239,8 +239,8 @@ static int warn_of_fence(struct edits *x)
         node = find_awaited(x, &ring->drops[ring->n_drops - 1]);
     if (node.len)
         key_bounds_refuse(text,
-                          "%s is down, so too few replicas can confirm the drop. These keys refuse "
-                          "requests until that node is back, or is removed",
+                          "%s is down, so too few replicas can confirm the drop. Until it is back "
+                          "or removed, it may still serve these keys, and they cannot be opened",
                           key_bounds_show(node).s);
     return warn(x, text);
 }

@@ -349,7 +349,7 @@ void open_recv_reply(struct rebalancer *r, const struct wire_id *from,
                      const struct wire_reached *reached);
 void open_workers(struct rebalancer *r, const struct wire_reached *workers);
 /* True if the served ring has a drop, of this epoch or an earlier one, that the members which are
- * up are enough to end. */
+ * up are enough to end, or that has yet to be marked as stalled. */
 bool open_drop_is_ending(const struct rebalancer *r, uint64_t epoch);
 /* Comes before a job's next ring, of which one may always be due. */
 void open_propose(struct rebalancer *r);

@@ -40,15 +40,27 @@ static bool have_all_answered(const struct rebalancer *r)
     return true;
 }
 
+/* ret: by member. A node that reaches no majority of the voters is itself cut off, or has just
+ * started, so it gives up on nobody. */
+static void find_may_confirm(const struct rebalancer *r, bool *ret)
+{
+    for (size_t i = 0; i < ring_wire(r->ring)->n_members; i++)
+        ret[i] = r->opening.has_answered[i] || (r->up[i] && !r->cut[i]) ||
+                 r->heal.majority_ms == REBALANCER_NEVER;
+}
+
 /* The driver's own reply is needed too, so that a drop records a time even if all its replicas have
  * been removed. */
 static bool can_end_wait(const struct rebalancer *r)
 {
     const struct wire_ring *w = ring_wire(r->ring);
     int self = ring_member_of(r->ring, &r->self);
+    bool may_confirm[LIMIT_MEMBERS_MAX];
 
+    find_may_confirm(r, may_confirm);
     for (size_t i = 0; i < w->n_drops && self >= 0 && r->opening.has_answered[self]; i++)
-        if (!drop_fence_blocker(w, &w->drops[i], r->opening.has_answered))
+        if (!drop_fence_blocker(w, &w->drops[i], r->opening.has_answered) ||
+            (!w->drops[i].is_stalled && drop_fence_blocker(w, &w->drops[i], may_confirm)))
             return true;
     return have_all_answered(r);
 }
@@ -56,12 +68,11 @@ static bool can_end_wait(const struct rebalancer *r)
 bool open_drop_is_ending(const struct rebalancer *r, uint64_t epoch)
 {
     const struct wire_ring *w = ring_wire(r->ring);
-    bool is_reached[LIMIT_MEMBERS_MAX];
+    bool may_confirm[LIMIT_MEMBERS_MAX];
 
-    for (size_t i = 0; i < w->n_members; i++)
-        is_reached[i] = r->up[i] && !r->cut[i];
+    find_may_confirm(r, may_confirm);
     for (size_t i = 0; i < w->n_drops && w->drops[i].epoch <= epoch; i++)
-        if (!drop_fence_blocker(w, &w->drops[i], is_reached))
+        if (!w->drops[i].is_stalled || !drop_fence_blocker(w, &w->drops[i], may_confirm))
             return true;
     return false;
 }
@@ -182,11 +193,14 @@ static void ask_go_on(struct rebalancer *r)
 static int end_waits(const struct rebalancer *r, struct wire_ring *next, struct arena *arena)
 {
     const struct rebalancer_opening *o = &r->opening;
-    int rc =
-        next->level >= LEVEL_DROP_FENCE
-            ? drop_fence_end(next, o->has_answered, &o->all, arena)
-            : partitions_end_wait(&(struct partitions_edit){.ring = next, .arena = arena}, &o->all);
+    bool may_confirm[LIMIT_MEMBERS_MAX];
+    int rc;
 
+    find_may_confirm(r, may_confirm);
+    if (next->level >= LEVEL_DROP_FENCE)
+        rc = drop_fence_end(next, o->has_answered, may_confirm, &o->all, arena);
+    else
+        rc = partitions_end_wait(&(struct partitions_edit){.ring = next, .arena = arena}, &o->all);
     return rc < 0 || !have_all_answered(r) ? rc : cutover_end_wait(next, o->all.epoch, arena);
 }
 

@@ -31,10 +31,11 @@
  * marked their directories (rebalancer_level.c).
  *
  * An order that drops partitions or a bucket ends only when their replicas have confirmed that
- * (FENCING), so that no later request finds the old records. If they are down or slow it succeeds
- * without that, since the drop is decided. An order that reuses a bucket's name waits too, but not
- * for replicas that are down: the new bucket shares no data with the old one, and dropping and
- * creating a bucket is how a script recovers from their loss.
+ * (FENCING), so that no later request finds the old records. If they are down it ends when the drop
+ * is marked as stalled, and if they are slow it succeeds anyway, since the drop is decided. An
+ * order that reuses a bucket's name waits too, but not for replicas that are down: the new bucket
+ * shares no data with the old one, and dropping and creating a bucket is how a script recovers from
+ * their loss.
  *
  * BUCKET is recomputed too. Any outcome without a change is told only after the register was read:
  * the bucket may have just been made or changed through another node. So are INDEX, and ACCESS

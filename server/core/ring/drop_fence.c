@@ -175,9 +175,12 @@ bool drop_fence_concerns(const struct wire_drop *drop, uint32_t bucket, struct o
 
 bool drop_fence_overlaps(const struct wire_ring *ring, uint32_t bucket, struct order_span keys)
 {
-    for (size_t i = 0; i < ring->n_drops; i++)
-        if (ring->drops[i].bucket && drop_fence_concerns(&ring->drops[i], bucket, keys))
+    for (size_t i = 0; i < ring->n_drops; i++) {
+        const struct wire_drop *d = &ring->drops[i];
+
+        if (d->bucket && !d->is_stalled && drop_fence_concerns(d, bucket, keys))
             return true;
+    }
     return false;
 }
 
@@ -186,7 +189,8 @@ bool drop_fence_has_key(const struct wire_ring *ring, uint32_t bucket, struct sl
     for (size_t i = 0; i < ring->n_drops; i++) {
         const struct wire_drop *d = &ring->drops[i];
 
-        if (d->bucket == bucket && order_span_has((struct order_span){d->low, d->high}, key))
+        if (d->bucket == bucket && !d->is_stalled &&
+            order_span_has((struct order_span){d->low, d->high}, key))
             return true;
     }
     return false;
@@ -299,7 +303,7 @@ static int end_waits(struct wire_ring *ring, struct arena *arena)
     return 0;
 }
 
-int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed,
+int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed, const bool *may_confirm,
                    const struct wire_reached *all, struct arena *arena)
 {
     struct wire_drop *left;
@@ -315,10 +319,12 @@ int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed,
     for (size_t i = 0; i < ring->n_drops; i++) {
         const struct wire_drop *d = &ring->drops[i];
 
-        if (d->epoch <= all->epoch && !drop_fence_blocker(ring, d, has_confirmed))
+        if (d->epoch <= all->epoch && !drop_fence_blocker(ring, d, has_confirmed)) {
             raise_times(buckets, ring->n_buckets, d->bucket, all);
-        else
-            left[n_left++] = *d;
+            continue;
+        }
+        left[n_left] = *d;
+        left[n_left++].is_stalled |= drop_fence_blocker(ring, d, may_confirm) != NULL;
     }
     ring->drops = left;
     ring->n_drops = n_left;

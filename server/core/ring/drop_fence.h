@@ -15,6 +15,11 @@
  * overlaps a pending drop. That is safe because no node says "closed" from its own ring alone
  * (../request/epoch_read.h). tests/spin/open_quorum.pml is the model.
  *
+ * If the driver cannot reach such a quorum, a ring marks the drop as stalled. Its keys then read as
+ * closed, as they do at level 5, so that scans and backups of the bucket go on. Only such a drop is
+ * not linearizable: replicas that are cut off may serve the old records a while longer. The record
+ * stays until it is confirmed, and partitions that are opened over it still wait for that.
+ *
  * A replica that is no longer a member is not waited for, if the others are too few for a quorum.
  * Only an operator removes a member, and must make sure that it is off.
  *
@@ -43,7 +48,7 @@ int drop_fence_begin(struct wire_ring *ring, uint32_t bucket, struct order_span 
 /* For the ring that raises the level from `level_before`. */
 int drop_fence_upgrade(struct wire_ring *ring, uint32_t level_before, struct arena *arena);
 
-/* True if some of these order keys, or this one, are still being dropped. */
+/* True if some of these order keys, or this one, are in a drop that is pending and not stalled. */
 bool drop_fence_overlaps(const struct wire_ring *ring, uint32_t bucket, struct order_span keys);
 bool drop_fence_has_key(const struct wire_ring *ring, uint32_t bucket, struct slice key);
 /* True if a partition that is opened for them must not accept writes yet, because of this drop, or
@@ -63,8 +68,9 @@ const struct wire_member *drop_fence_blocker(const struct wire_ring *ring,
                                              const struct wire_drop *drop,
                                              const bool *has_confirmed);
 /* Removes the drops that are confirmed, and lets the partitions that waited for them accept writes.
- * `all` has the highest times that these members have reported. 0 or -ERR_NO_MEMORY. */
-int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed,
+ * `all` has the highest times that these members have reported. Marks the drops as stalled for which
+ * the members in `may_confirm` are too few. 0 or -ERR_NO_MEMORY. */
+int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed, const bool *may_confirm,
                    const struct wire_reached *all, struct arena *arena);
 
 #endif

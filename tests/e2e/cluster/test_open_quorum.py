@@ -6,10 +6,11 @@
 
 import signal
 import sys
+import tempfile
 
 import rig
-from harness import check, chosen, equal, has, run_all, wait_until
-from partition_nodes import NOT_FOUND, OK, REFUSED
+from harness import chosen, equal, has, run_all, wait_until
+from partition_nodes import NOT_FOUND, REFUSED
 
 LOST = 3
 TENANTS = "--by list --listed eu --only-listed"
@@ -24,10 +25,6 @@ def kill(c):
 
 def warnings(c, line):
     return " ".join(c.told(line + " --dry-run")["warnings"])
-
-
-def dropping(c, bucket):
-    return [p["dropping"] for p in c.told(f"admin partitions {bucket}")["partitions"]]
 
 
 def create_with_a_record(c, name):
@@ -108,11 +105,13 @@ def only_closed_keys_cost_a_round_trip_to_the_voters(c):
     equal(c.total("quoit_epoch_reads_total"), before + 1)
 
 
-def a_drop_without_a_majority_waits_for_the_removal_of_the_node(c):
+def a_drop_without_a_majority_closes_its_keys_and_only_an_open_waits(c):
     """The last case: the node does not return."""
     for bucket in "single", "gone":
         c.create(f"{bucket} {TENANTS} --replicas 1 --on last")
         c.run(f"put -b {bucket} eu:old 1")
+    c.run("admin partitions open single kept --on first --yes")
+    c.run("put -b single kept:a 1")
     for bucket in c.told("admin bucket list")["buckets"]:  # their pins would forbid the removal
         if bucket["bucket"].endswith(KINDS):
             c.run(f"admin bucket drop {bucket['bucket']} --yes")
@@ -120,18 +119,17 @@ def a_drop_without_a_majority_waits_for_the_removal_of_the_node(c):
     has(warnings(c, "admin partitions drop single eu"), "too few replicas can confirm")
     c.run("admin partitions drop single eu --yes")
     c.run("admin bucket drop gone --yes")
-    has(c.problem("opening", "was dropped, and refuses requests until n3")["advice"], "remove n3")
-    has(c.run("admin partitions single"), "closed, dropping")
-    equal(dropping(c, "single"), [True])
-    done = c.quoit(0, "--timeout", "500ms", "get", "-b", "single", "eu:old")
-    check(done.returncode not in (OK, NOT_FOUND), f"a read of the dropped key: {done}")
-    c.run("get -b single us:a", ok=NOT_FOUND)
+    has(c.problem("opening", "cannot be opened again until n3")["advice"], "remove n3")
+    c.run("get -b single eu:old", ok=NOT_FOUND)
+    c.run("put -b single eu:new 2", ok=REFUSED)
+    equal(c.run("ls -b single").split(), ["kept:a"])
+    with tempfile.TemporaryDirectory() as work:
+        c.run(f"backup {work}/backup -b single")
     has(c.run("admin partitions open single eu --on any --yes", ok=REFUSED), "n3 is down")
     c.run("admin bucket create gone")
     has(warnings(c, "admin remove n3"), "make sure that it is off")
     c.run("admin remove n3 --yes")
     c.settle()
-    wait_until("the drop has ended", lambda: dropping(c, "single") == [False])
     c.run("admin partitions open single eu --on any --yes")
     c.run("put -b single eu:new 2")
     check_has_only_the_new_record(c, "single")
@@ -142,10 +140,10 @@ def main():
              a_dead_replica_stops_no_drop_or_open,
              a_hung_replica_stops_none_and_wakes_with_an_old_ring,
              a_name_is_reused_while_a_replica_is_dead,
-             a_drop_without_a_majority_waits_for_the_removal_of_the_node]
+             a_drop_without_a_majority_closes_its_keys_and_only_an_open_waits]
     with rig.cluster(4, monitors=True, steward_every="1h") as c:
         c.settle()
-        c.run("admin tag n1 old tag n2 old tag n3 old last --yes")
+        c.run("admin tag n1 old first tag n2 old tag n3 old last --yes")
         return run_all(chosen(tests, sys.argv[3:]), c)
 
 

@@ -49,6 +49,15 @@ static const struct wire_row *row_of(const char *key)
     return ring_row(rig.ring, partition_of(bucket, key));
 }
 
+static bool is_unreadable(const char *key)
+{
+    const struct wire_ring *ring = ring_wire(rig.ring);
+    bool has_key = drop_fence_has_key(ring, bucket, slice_str(key));
+
+    assert_true(has_key == drop_fence_overlaps(ring, bucket, (struct order_span){0}));
+    return has_key;
+}
+
 static struct plan plan_drop(void)
 {
     return plan_of(edit(CHANGE_DROP, bucket, "g", "n"));
@@ -71,6 +80,7 @@ static void drop_slowly(void)
     pass(&rig, UNTIL_MS / 2);
     ASSERT_DONE(1, 0);
     assert_int_equal(n_drops(), 1);
+    assert_true(is_unreadable("h"));
 }
 
 static void lose_two_replicas(void)
@@ -174,7 +184,7 @@ static void a_replica_that_is_being_replaced_cannot_confirm(void **state)
                      &ring.members[e.slots[2].member]);
 }
 
-static void a_lost_majority_holds_a_drop_until_an_operator_removes_the_nodes(void **state)
+static void a_lost_majority_holds_an_open_until_an_operator_removes_the_nodes(void **state)
 {
     bool has_confirmed[N] = {0};
     struct wire_member members[N];
@@ -187,6 +197,7 @@ static void a_lost_majority_holds_a_drop_until_an_operator_removes_the_nodes(voi
     assert_non_null(strstr(plan.warning, "too few replicas can confirm"));
     commit_sound(plan);
     assert_int_equal(n_drops(), 1);
+    assert_false(is_unreadable("h"));
     assert_non_null(strstr(plan_open().why, "has yet to confirm the drop"));
 
     ring = *ring_wire(rig.ring);
@@ -198,6 +209,24 @@ static void a_lost_majority_holds_a_drop_until_an_operator_removes_the_nodes(voi
     assert_null(drop_fence_blocker(&ring, ring.drops, has_confirmed));
     has_confirmed[member_of(&rig, replicas[0])] = false;
     assert_non_null(drop_fence_blocker(&ring, ring.drops, has_confirmed));
+}
+
+static void a_drop_stalls_when_its_replicas_fail_and_writes_still_wait(void **state)
+{
+    begin(BUCKET_STRONG);
+    rig.nodes[replicas[1]].high = 90;
+    drop_slowly();
+    commit_sound(plan_open());
+    set_up(&rig, replicas[1], false);
+    pass(&rig, 200);
+    assert_true(is_unreadable("h"));
+    set_up(&rig, replicas[2], false);
+    pass(&rig, 200);
+    assert_true(!is_unreadable("h") && row_of("h")->waits_for != 0);
+    rig.nodes[replicas[1]].deaf = false;
+    set_up(&rig, replicas[1], true);
+    pass(&rig, 200);
+    assert_true(n_drops() == 0 && row_of("h")->waits_for == 0 && row_of("h")->born_hlc == 90);
 }
 
 static void a_recovery_asks_the_replicas_again(void **state)
@@ -285,7 +314,8 @@ int main(void)
         STORY(a_replica_confirms_only_once_all_its_workers_have_the_ring),
         STORY(only_an_open_that_overlaps_a_pending_drop_waits),
         STORY(a_replica_that_is_being_replaced_cannot_confirm),
-        STORY(a_lost_majority_holds_a_drop_until_an_operator_removes_the_nodes),
+        STORY(a_lost_majority_holds_an_open_until_an_operator_removes_the_nodes),
+        STORY(a_drop_stalls_when_its_replicas_fail_and_writes_still_wait),
         STORY(a_recovery_asks_the_replicas_again),
         STORY(a_name_is_reused_only_after_the_replicas_that_are_up_have_confirmed),
         STORY(a_lost_majority_does_not_hold_a_name),

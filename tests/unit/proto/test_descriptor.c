@@ -192,7 +192,7 @@ static void field_numbers_never_change(void **state)
                    {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
                    {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50});
     ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
-                   {"name", 5}, {"nodes", 6}, {"quorums", 7});
+                   {"name", 5}, {"nodes", 6}, {"quorums", 7}, {"is_stalled", 8});
     ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
@@ -422,7 +422,7 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
                    {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
                    {"obstacle", 18}, {"is_part", 19}, {"has_own_replicas", 20},
-                   {"has_shared_replicas", 21}, {"is_dropping", 22});
+                   {"has_shared_replicas", 21});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},

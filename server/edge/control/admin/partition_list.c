@@ -5,7 +5,6 @@
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
@@ -151,8 +150,6 @@ static int add_cut(struct work *w, struct cut cut, const struct sizes *sizes)
             v->low = cut.low;
         if (i + 1 == end)
             v->high = cut.high;
-        v->is_dropping =
-            drop_fence_overlaps(w->ring, v->bucket, (struct order_span){v->low, v->high});
         if (v->partition && add_members(w, v) < 0)
             return -ERR_NO_MEMORY;
     }
