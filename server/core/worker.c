@@ -26,6 +26,7 @@
 #include "server/core/txn/sweeper.h"
 #include "server/core/txn/txn.h"
 #include "server/core/upkeep/antientropy.h"
+#include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -446,6 +447,7 @@ static void recv_full(struct worker *w, uint32_t node, bool full, bool clock_off
     if (w->nodes[node].full == full)
         return;
     w->nodes[node].full = full;
+    journal_note_full(w);
     purge_room_changed(w);
 }
 

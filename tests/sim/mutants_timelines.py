@@ -77,6 +77,11 @@ TIMELINE_STORY_MUTANTS = {
          KEPT, "c->source.kept > c->since.time)"),
         ("a consumer gets only the watermark of its source", CORE,
          "timeline_above(latest_timeline(op),", "timeline_above(place->timeline,"),
+        ("a page falls back into TOO_OLD past a slow slot", CORE, " || needs_watermark(op);", ";"),
+        ("a full node keeps its consumers", CORE, "    journal_note_full(w);\n", ""),
+        ("a full slot is chosen as a source", CORE,
+         "if (may_be_source(w, op, (int)i) && !is_full(w, op, i))", "if (false)"),
+        ("a node whose disk hangs keeps its consumers", CORE, "&& disk_hangs(w);", "&& false;"),
         # W4
         ("a strong slot trusts another slot's watermark", CORE,
          "min_u64(s->asked.watermark, own)", "s->asked.watermark"),

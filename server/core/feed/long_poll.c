@@ -7,6 +7,7 @@
  * from the requested position, which are called *lost*.
  */
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "proto/order_span.h"
 #include "server/core/feed/feed.h"
 #include "server/core/replica/replica.h"
@@ -109,11 +110,21 @@ static uint32_t span_of(const struct journal *j, const struct wire_journal *ask,
     return (uint32_t)req->n_partitions;
 }
 
-/* Lists the lost spans in feed.lost, and returns their number. A node that is cut off gets no
- * writes, so with `is_idle` it checks that it is not. */
+/* True if the store still has a put whose deadline passed long ago. */
+static bool disk_hangs(const struct worker *w)
+{
+    for (const struct pending *p = w->pendings; p < w->pendings + w->pendings_high; p++)
+        if (p->kind == PENDING_PUT && p->until_ms && p->until_ms + FEED_SILENT_MS < w->now_ms)
+            return true;
+    return false;
+}
+
+/* Lists the lost spans in feed.lost, and returns their number. A node that is cut off, or whose
+ * disk hangs, stores no writes. So with `is_idle` it checks that neither is the cause. */
 static size_t find_lost(struct worker *w, const struct listener *l, bool is_idle)
 {
     const struct wire_changes_request *req = l->msg.u.journal.changes;
+    bool hangs = is_idle && ring_wire(w->ring)->level >= LEVEL_TIMELINES && disk_hangs(w);
     size_t n = 0;
 
     for (uint32_t i = 0; i < req->n_partitions; i++) {
@@ -121,7 +132,7 @@ static size_t find_lost(struct worker *w, const struct listener *l, bool is_idle
                               ? UINT64_MAX
                               : journal_tenure(w, req->partitions[i]);
 
-        if (tenure == UINT64_MAX || tenure > max_u64(position_of(req, i), l->reached) ||
+        if (tenure == UINT64_MAX || tenure > max_u64(position_of(req, i), l->reached) || hangs ||
             (is_idle && !worker_reaches_majority(w, req->partitions[i])))
             w->feed->lost[n++] = i;
     }

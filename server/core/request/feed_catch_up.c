@@ -2,6 +2,7 @@
 #include "server/core/request/feed_catch_up.h"
 
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "proto/wire/timeline.h"
 #include "server/core/request/feed_read.h"
 #include "server/core/request/scan_route.h"
@@ -42,8 +43,19 @@ bool catch_up_recv(struct op *op, uint32_t slot, const struct wire_place *place)
     return false;
 }
 
-/* True if the slot's page counts, or may soon. One that hangs or refuses is not waited for: a
- * consumer is better served by repeats than by nothing. */
+/* True if a slot's reply has shown that a page from the consumer's time would be TOO_OLD. */
+static bool needs_watermark(const struct op *op)
+{
+    const struct op_catch_up *c = op->scan.catch_up;
+
+    for (uint32_t i = 0; c->since.deletes && i < op->entry.n_slots; i++)
+        if (op->slots[i].phase == PHASE_DONE && c->places[i].kept > c->since.time)
+            return true;
+    return false;
+}
+
+/* True if the slot's page counts, or may soon. A slow one is waited for only if there is no other
+ * way: a consumer is better served by repeats than by a delay, and by a delay than by TOO_OLD. */
 static bool may_count(const struct worker *w, const struct op *op, uint32_t slot)
 {
     const struct op_slot *s = &op->slots[slot];
@@ -51,9 +63,11 @@ static bool may_count(const struct worker *w, const struct op *op, uint32_t slot
     if (s->phase == PHASE_DONE)
         return true;
     if (op->entry.slots[slot].state != SLOT_READY || !op_slot_reachable(w, op, slot) ||
-        s->phase == PHASE_REFUSED || s->phase == PHASE_RETRY)
+        s->phase == PHASE_REFUSED)
         return false;
-    return s->phase != PHASE_ASKED || (s->tries == 1 && w->now_ms < read_silent_ms(w, op, slot));
+    if (s->phase == PHASE_ASKED && s->tries == 1 && w->now_ms < read_silent_ms(w, op, slot))
+        return true;
+    return (s->phase != PHASE_ASKED && s->phase != PHASE_RETRY) || needs_watermark(op);
 }
 
 bool catch_up_falls_back(struct worker *w, struct op *op)
@@ -83,6 +97,15 @@ static bool may_be_source(const struct worker *w, const struct op *op, int slot)
            !w->nodes[op->entry.slots[slot].node].suspect;
 }
 
+/* A full slot refuses puts, so its journal does not list them. */
+static bool is_full(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    uint32_t node = op->entry.slots[slot].node;
+
+    return node < WORKER_NODES_MAX && w->nodes[node].full &&
+           ring_wire(w->ring)->level >= LEVEL_TIMELINES;
+}
+
 /* The incarnation of the n-th READY slot, from 0 and counted round; 0: there is none. */
 static uint64_t nth_ready(const struct ring_entry *entry, uint32_t n)
 {
@@ -101,6 +124,9 @@ void catch_up_choose(const struct worker *w, struct op *op)
 
     if (!may_be_source(w, op, slot))
         slot = (int)op->entry.primary;
+    for (uint32_t i = 0; i < op->entry.n_slots && is_full(w, op, (uint32_t)slot); i++)
+        if (may_be_source(w, op, (int)i) && !is_full(w, op, i))
+            slot = (int)i;
     op->required = replica                      ? nth_ready(&op->entry, replica - 1)
                    : may_be_source(w, op, slot) ? op->entry.slots[slot].incarnation
                                                 : 0;
@@ -152,8 +178,9 @@ bool catch_up_waits(const struct worker *w, const struct op *op)
            (op->slots[slot].tries == 1 && w->now_ms < read_silent_ms(w, op, (uint32_t)slot));
 }
 
-/* The chosen slot if it has answered, else the first that has, from the primary on. */
-static uint32_t source_slot(const struct op *op)
+/* The chosen slot if it has answered, else the first that has, from the primary on. One that is
+ * not full is preferred. */
+static uint32_t source_slot(const struct worker *w, const struct op *op)
 {
     int chosen = feed_read_slot(op);
     uint32_t slot = op->entry.primary;
@@ -162,6 +189,9 @@ static uint32_t source_slot(const struct op *op)
         return (uint32_t)chosen;
     while (op->slots[slot].phase != PHASE_DONE)
         slot = (slot + 1) % op->entry.n_slots;
+    for (uint32_t i = 0; i < op->entry.n_slots && is_full(w, op, slot); i++)
+        if (op->slots[i].phase == PHASE_DONE && !is_full(w, op, i))
+            slot = i;
     return slot;
 }
 
@@ -192,7 +222,7 @@ static struct wire_timeline latest_timeline(const struct op *op)
 static void take_source(const struct worker *w, struct op *op)
 {
     struct op_catch_up *c = op->scan.catch_up;
-    uint32_t slot = source_slot(op);
+    uint32_t slot = source_slot(w, op);
     const struct wire_place *place = &c->places[slot];
     const struct wire_ring *ring = ring_wire(w->ring);
 
@@ -220,7 +250,7 @@ bool catch_up_goes_on(struct worker *w, struct op *op, struct effects *out)
     struct op_catch_up *c = op->scan.catch_up;
     struct wire_response res = {0};
 
-    if (c->since.replica && op->entry.slots[source_slot(op)].incarnation != op->required) {
+    if (c->since.replica && op->entry.slots[source_slot(w, op)].incarnation != op->required) {
         op_reply_error(w, op, ERR_NOT_YET, out);
         return false;
     }

@@ -8,7 +8,8 @@
  * (scan_reread_keys.h).
  *
  * The scan prefers the slot that the consumer follows, and reports the slot that it read as its
- * source. If that is a different one, the consumer knows that it has to catch up once more.
+ * source. If that is a different one, the consumer knows that it has to catch up once more. A slot
+ * on a full node is avoided, unless the consumer asks for that replica.
  *
  * A consumer may also name a timeline and a quorum watermark above its time
  * (../upkeep/feed_timeline.h). The page starts from that watermark, and does not count the replies

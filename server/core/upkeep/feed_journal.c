@@ -2,9 +2,13 @@
  * same order. A key is never split at the end of its buffer, but starts again at the beginning. */
 #include "server/core/upkeep/feed_journal.h"
 
+#include "proto/level.h"
 #include "server/core/upkeep/floor.h"
 
 #include <stdlib.h>
+
+/* Time in which all nodes hear that one is full, so that none chooses it as a source again. */
+#define FULL_SPREAD_MS 5000u
 
 _Static_assert(LIMIT_PARTITIONS_MAX <= UINT16_MAX + 1u, "a partition fits an entry");
 
@@ -110,6 +114,13 @@ void journal_note_gap(struct worker *w, uint32_t partition)
     w->has_news = w->has_upheaval = true;
 }
 
+/* Only once for each such change: consumers that have no other slot must be able to stay. */
+void journal_note_full(struct worker *w)
+{
+    if (w->journal && w->nodes[w->node].full && ring_wire(w->ring)->level >= LEVEL_TIMELINES)
+        w->journal->cutoff = (w->now_ms + FULL_SPREAD_MS) << VERSION_COUNTER_BITS;
+}
+
 void journal_note_settled(struct worker *w, uint32_t partition, uint64_t hlc)
 {
     if (w->journal)
@@ -158,6 +169,7 @@ uint64_t journal_tenure(struct worker *w, uint32_t partition)
         return UINT64_MAX;
     slot = &j->slots[partition];
     if (slot->incarnation != home.incarnation ||
+        (slot->tenure < j->cutoff && j->cutoff <= w->now_ms << VERSION_COUNTER_BITS) ||
         slot->fence != ring_wire(w->ring)->fence[partition])
         *slot = (struct journal_slot){home.incarnation, journal_position(w),
                                       ring_wire(w->ring)->fence[partition]};

@@ -12,7 +12,8 @@
  *
  * A slot's *tenure* is the lowest position from which the journal has everything that the slot has
  * stored. It advances with a new incarnation or fence version, after a gap, and as entries are
- * overwritten.
+ * overwritten. It also advances soon after the node has become full, so that consumers choose
+ * another slot: this one refuses puts, and they would hear of none.
  *
  * Private to server/core.
  */
@@ -41,6 +42,7 @@ struct journal {
     uint64_t last;   /* the highest position so far */
     uint64_t tail;   /* the position of the last entry that was overwritten */
     uint64_t n_gaps; /* calls of journal_note_gap */
+    uint64_t cutoff; /* a position: when the clock reaches it, all tenures begin again */
     /* Entries have numbers from 0; those from `first` to below `end` are there. */
     uint64_t first, end;
     uint32_t n_entries, keys_bytes, keys_at;
@@ -59,6 +61,8 @@ void journal_note(struct worker *w, uint32_t partition, uint64_t token, const st
                   const struct state *state);
 /* Call in its place if the key is not known any more. The slot's readers have to catch up. */
 void journal_note_gap(struct worker *w, uint32_t partition);
+/* Call when any node has become full, or has space again. */
+void journal_note_full(struct worker *w);
 void journal_note_settled(struct worker *w, uint32_t partition, uint64_t hlc);
 void journal_note_timeline(struct worker *w, uint32_t partition, struct wire_timeline timeline);
 

@@ -14,11 +14,13 @@
 #define DOWN 2u
 /* Time in which each partition has a round whose floor lies above all writes so far. */
 #define PASSED_MS (2 * AGE_MS + 4000)
+/* Time after which a slot that stores no puts sends its consumers away. */
+#define MOVED_MS 10000u
 
 static uint32_t strong_bucket;
 /* Of the last response. */
 static struct wire_source source;
-static size_t n_risen;
+static size_t n_risen, n_lost;
 static struct wire_timeline advanced;
 
 static void on_reply(struct cluster *c, const struct wire_response *res)
@@ -28,6 +30,7 @@ static void on_reply(struct cluster *c, const struct wire_response *res)
     if (res->error.code || res->type != RESULT_CHANGES)
         return;
     n_risen = res->u.changes.n_risen;
+    n_lost = res->u.changes.n_lost;
     advanced = (struct wire_timeline){0};
     for (size_t i = 0; i < res->u.changes.n_advances; i++)
         advanced = res->u.changes.advances[i].timeline;
@@ -141,6 +144,39 @@ static int catch_up(struct round *r, uint32_t slot, struct wire_since since)
     return r->c->answer.error ? -r->c->answer.error : (int)r->c->answer.n_records;
 }
 
+/* Reads the journal of the last catch-up's source, from that position on. */
+static void follow(struct round *r)
+{
+    struct wire_changes_request changes = {.bucket = BUCKET_DEFAULT,
+                                           .feed = position(r).feed,
+                                           .node = source.node,
+                                           .journal = source.journal,
+                                           .position = source.position,
+                                           .partitions = &r->p,
+                                           .n_partitions = 1};
+
+    cluster_request(r->c, 0, &(struct wire_request){.op = OP_CHANGES, .u.changes = &changes});
+    cluster_await_answer(r->c);
+    assert_int_equal(r->c->answer.error, 0);
+}
+
+static bool is_source(struct round *r, uint32_t slot)
+{
+    return source.node.b[0] - 1u == round_node(r, slot);
+}
+
+/* A slot that is up, and not on the node that coordinates all requests. */
+static uint32_t remote_slot(struct round *r)
+{
+    return round_node(r, 0) == 0 ? 1 : 0;
+}
+
+static void fill_disk(struct round *r, uint32_t slot)
+{
+    store_mem_set_full(r->c->stores[round_node(r, slot)], true);
+    cluster_tell_full(r->c, round_node(r, slot), true);
+}
+
 /* ---- rounds -------------------------------------------------------------------------------- */
 
 static void a_majority_continues_the_timeline_and_leaves_the_settled_floor(void **state)
@@ -230,14 +266,14 @@ static void a_full_driver_leaves_itself_out_and_its_consumers_advance(void **sta
     uint64_t written;
 
     cluster_pass(r->c, PASSED_MS); /* the partition becomes idle */
-    store_mem_set_full(r->c->stores[round_node(r, 0)], true);
-    cluster_tell_full(r->c, round_node(r, 0), true);
+    fill_disk(r, 0);
     written = assert_majority_passes_a_write(r);
     assert_true(timeline(r, 0).watermark < written);
     since = position(r);
     since.probes = true;
+    since.replica = 1;
     assert_int_equal(catch_up(r, 0, since), 0);
-    assert_int_equal(source.node.b[0] - 1u, round_node(r, 0));
+    assert_true(is_source(r, 0));
     assert_true(source.timeline.watermark >= written);
 }
 
@@ -366,19 +402,10 @@ static void a_catch_up_starts_from_the_watermark_if_the_consumer_has_one(void **
 static void a_journal_tells_of_a_watermark_apart_from_settled_floors(void **state)
 {
     struct round *r = *state;
-    struct wire_changes_request changes;
 
     assert_int_equal(catch_up(r, 0, position(r)), 0);
-    changes = (struct wire_changes_request){.bucket = BUCKET_DEFAULT,
-                                            .feed = position(r).feed,
-                                            .node = source.node,
-                                            .journal = source.journal,
-                                            .position = source.position,
-                                            .partitions = &r->p,
-                                            .n_partitions = 1};
     cluster_pass(r->c, PASSED_MS);
-    cluster_request(r->c, 0, &(struct wire_request){.op = OP_CHANGES, .u.changes = &changes});
-    cluster_await_answer(r->c);
+    follow(r);
     assert_int_equal(n_risen, 0);
     assert_true(advanced.watermark > source.timeline.watermark);
     assert_true(timeline_covers(timeline(r, 0), advanced));
@@ -391,7 +418,7 @@ static void a_slot_that_returns_with_nothing_of_its_own_causes_no_repeat(void **
 
     set_up(r, DOWN, true);
     assert_int_equal(catch_up(r, DOWN, since), 0);
-    assert_int_not_equal(source.node.b[0] - 1u, round_node(r, DOWN));
+    assert_false(is_source(r, DOWN));
     cluster_pass(r->c, PASSED_MS);
     assert_true(settled(r) > since.timeline.watermark);
     set_up(r, 1, false);
@@ -456,6 +483,64 @@ static void the_kept_floor_is_compared_with_the_time_that_is_used(void **state)
     f->feed.hlc--;
     since.timeline.id++;
     assert_int_equal(catch_up(r, 0, since), -ERR_TOO_OLD);
+}
+
+static void a_slow_slot_is_waited_for_if_a_fallback_would_be_too_old(void **state)
+{
+    struct round *r = *state;
+    struct wire_since since = position(r);
+    uint32_t slow = round_node(r, remote_slot(r));
+
+    set_up(r, DOWN, true);
+    for (uint32_t slot = 0; slot < N_NODES; slot++)
+        floor_of(worker_of(r, slot), r->p)->feed.hlc = since.time + 1;
+    r->faults[0] = (struct round_fault){CLUSTER_LOSE, PEER_SCAN, PURGE_NONE, ALL, slow, 1};
+    assert_int_equal(catch_up(r, DOWN, since), 0);
+    assert_int_equal(r->faults[0].n, 0);
+}
+
+/* The slot has stopped storing puts. Its consumer must be sent to another one. */
+static void assert_consumer_moves_on(struct round *r, uint32_t slot, struct wire_since since)
+{
+    put_key(r, 0);
+    cluster_pass(r->c, MOVED_MS);
+    follow(r);
+    assert_int_equal(n_lost, 1);
+    assert_int_equal(catch_up(r, slot, since), 1);
+    assert_false(is_source(r, slot));
+}
+
+static void a_consumer_leaves_a_full_slot(void **state)
+{
+    struct round *r = *state;
+
+    assert_int_equal(catch_up(r, 0, position(r)), 0);
+    fill_disk(r, 0);
+    assert_consumer_moves_on(r, 0, position(r));
+}
+
+static void a_consumer_leaves_a_slot_whose_disk_hangs(void **state)
+{
+    struct round *r = *state;
+    uint32_t slot = remote_slot(r);
+
+    assert_int_equal(catch_up(r, slot, position(r)), 0);
+    r->c->hung[round_node(r, slot)] = true;
+    assert_consumer_moves_on(r, slot, position(r));
+}
+
+static void a_consumer_stays_with_a_full_slot_if_all_are_full(void **state)
+{
+    struct round *r = *state;
+
+    for (uint32_t slot = 0; slot < N_NODES; slot++)
+        fill_disk(r, slot);
+    cluster_pass(r->c, MOVED_MS);
+    assert_int_equal(catch_up(r, DOWN, position(r)), 0);
+    assert_true(is_source(r, DOWN));
+    cluster_pass(r->c, MOVED_MS);
+    follow(r);
+    assert_int_equal(n_lost, 0);
 }
 
 /* ---- queries ------------------------------------------------------------------------------- */
@@ -526,6 +611,10 @@ int main(void)
         STORY(a_restart_of_a_second_slot_ends_the_timeline, one_down),
         STORY(an_old_write_of_the_absent_slot_reaches_the_consumer, all_up),
         STORY(the_kept_floor_is_compared_with_the_time_that_is_used, one_down),
+        STORY(a_slow_slot_is_waited_for_if_a_fallback_would_be_too_old, one_down),
+        STORY(a_consumer_leaves_a_full_slot, all_up),
+        STORY(a_consumer_leaves_a_slot_whose_disk_hangs, all_up),
+        STORY(a_consumer_stays_with_a_full_slot_if_all_are_full, all_up),
         STORY(a_strong_record_is_final_up_to_the_slots_own_watermark, all_up),
     };
 
