@@ -128,6 +128,8 @@ static void recv_ring(struct rebalancer *r, struct ring *ring)
         put_replaced(r);
         orders_replaced(r);
     }
+    if (r->put.kind == PUT_ORDER && ring_epoch(ring) > r->put.epoch)
+        report_order_lost(r); /* the register may not get through to say so */
     orders_ring(r);
 }
 

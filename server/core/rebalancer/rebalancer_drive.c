@@ -79,6 +79,8 @@ void drive_ring(struct rebalancer *r)
     /* `owed` is indexed by member, and indices may have changed. The nodes will report again. */
     memset(r->owed, 0, sizeof(r->owed));
     r->n_owed = 0;
+    if (ring_epoch(r->ring) != r->put.epoch) /* another node has proposed it */
+        r->yield_ms = 0;
     r->is_due = true;
 }
 
@@ -161,6 +163,8 @@ static void begin_steps(struct drive *d)
     const struct job_edit *e = &d->edit;
     uint32_t member, n_max = drive_begun_max(job_of(&d->edit));
 
+    if (r->now_ms < r->yield_ms)
+        return;
     for (size_t i = 0; i < e->next.n_steps; i++)
         if (e->steps[i].kind != STEP_NONE && e->steps[i].incarnation != 0)
             d->taken[e->steps[i].partition] = true;

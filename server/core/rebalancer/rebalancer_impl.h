@@ -55,6 +55,9 @@
 #define REBALANCER_BUSY_MS 20u
 #define REBALANCER_FAILED_MS 200u
 #define REBALANCER_REFUSED_MS 5000u
+/* Longest time for which the driver begins no step after an order on another node has lost against
+ * it: longer than that node needs to collect sizes, plan again and propose. */
+#define REBALANCER_YIELD_MS 5000u
 /* Pause before a voter is added after a new voter did not answer. Other changes go on meanwhile. */
 #define REBALANCER_VOTE_MS 5000u
 /* Pause between two attempts to update this node's addresses in the ring. It leaves the register
@@ -253,6 +256,7 @@ struct rebalancer {
     bool is_due;                  /* the next ring must be computed */
     uint64_t look_ms;             /* next periodic computation */
     uint64_t vote_ms;             /* no voter is added before this time */
+    uint64_t yield_ms;            /* no step begins before this time, or another node's ring */
     bool owed[LIMIT_MEMBERS_MAX]; /* the member waits for a permit */
     uint32_t n_owed;              /* number of `owed` flags set */
     /* Members that did not answer as new voters; all other candidates are tried first. */
@@ -387,6 +391,7 @@ void report_filling(struct rebalancer *r, const struct wire_filling *filling);
 void report_recv(struct rebalancer *r, const struct wire_id *from, const struct wire_peer *msg);
 void report_recv_reply(struct rebalancer *r, const struct wire_peer *msg);
 void report_ring(struct rebalancer *r);
+void report_order_lost(struct rebalancer *r); /* asks the driver to yield */
 void report_go_on(struct rebalancer *r, bool is_tick);
 /* True if a node waits for a permit and the register's last answer is too old to give one. */
 bool report_wants_answer(const struct rebalancer *r);

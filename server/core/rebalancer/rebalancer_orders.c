@@ -21,7 +21,8 @@
  * a job. Any later ring shows whether the proposal won, by the job's number, text and start time.
  * Until such a ring arrives the same bytes are proposed again, which cannot create two jobs. While
  * a job is under way, each of its steps makes a new ring, and a plan can lose against those too
- * (STALE_PLAN). The caller then makes a new plan and orders again.
+ * (STALE_PLAN). The caller then makes a new plan and orders again, while the driver yields
+ * (rebalancer_report.c).
  *
  * A plan that takes effect at once leaves no job by which a later ring could show that it has won.
  * Only the ring of its own epoch, or the register's answer, tells that. Without both the outcome is

@@ -107,6 +107,7 @@ void put_changed(struct rebalancer *r, enum register_outcome outcome, uint64_t e
             r->n_vain_votes = 0;
         break;
     case REGISTER_CONFLICT:
+        r->yield_ms = 0;
         r->put.wait_epoch = r->put.epoch;
         r->put.wait_ms = r->now_ms + REBALANCER_SERVED_MS;
         break;
@@ -124,6 +125,8 @@ void put_changed(struct rebalancer *r, enum register_outcome outcome, uint64_t e
     if (!wire_id_is_zero(&r->put.voter) && outcome != REGISTER_DECIDED && outcome != REGISTER_BUSY)
         pass_over(r);
     r->is_due |= outcome != REGISTER_DECIDED; /* DECIDED: set when the ring is served */
+    if (kind == PUT_ORDER && (outcome == REGISTER_CONFLICT || outcome == REGISTER_UNKNOWN))
+        report_order_lost(r);
     if (kind == PUT_ORDER)
         orders_changed(r, outcome, why);
     else if (kind == PUT_READ)

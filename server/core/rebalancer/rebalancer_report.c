@@ -11,6 +11,11 @@
  * A report lists all fillings of the node, and a reply needs no matching report, so any of these
  * messages may be lost. A filling is identified by its incarnation; one that is not in the ring is
  * ignored.
+ *
+ * An empty report says that an order on its sender has lost against another ring. A busy driver
+ * would win every time, because it is the first to know each ring. So it yields: it begins no step
+ * until another node's ring is decided, or REBALANCER_YIELD_MS have passed. Begun steps still
+ * finish, since their slots may be sealed. Drivers of 0.3 and earlier do not yield.
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
@@ -65,6 +70,18 @@ void report_filling(struct rebalancer *r, const struct wire_filling *filling)
         report_by(r, r->now_ms + REBALANCER_GATHER_MS);
     else
         r->report_ms = r->now_ms;
+}
+
+void report_order_lost(struct rebalancer *r)
+{
+    const struct wire_id *driver = rebalancer_driver(r);
+    struct rebalancer_effect *e;
+
+    if (!driver || wire_id_equal(driver, &r->self) || ring_wire(r->ring)->n_steps == 0)
+        return;
+    e = rebalancer_emit(r, REBALANCER_SEND);
+    e->to = *driver;
+    e->msg = (struct wire_peer){.type = PEER_REPORT};
 }
 
 static void permit(struct rebalancer *r)
@@ -169,6 +186,8 @@ static void take_report(struct rebalancer *r, const struct wire_id *from,
 
     if (member < 0)
         return;
+    if (n == 0)
+        r->yield_ms = r->now_ms + REBALANCER_YIELD_MS;
     for (size_t i = 0; i < n; i++)
         waits |= take_filling(r, (uint32_t)member, &fillings[i]);
     if (waits && seal_left_ms(r) < REBALANCER_SEAL_LEAST_MS) {

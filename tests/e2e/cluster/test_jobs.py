@@ -14,7 +14,6 @@ import signal
 import subprocess
 import sys
 import time
-from pathlib import Path
 
 import rig
 from client import QuoitError
@@ -24,7 +23,6 @@ NOT_YET, STALE_PLAN, REFUSED, NO_JOB = 17, 33, 34, 35
 JOB_PAUSED, JOB_DONE, JOB_CANCELLED = 2, 3, 4
 WEIGHT, REPLACE = 4, 5
 LONG_JOBS = {"partitions": None}  # dozens of rings, for cases that act in the middle of a job
-SANITIZED = any(mark in Path(sys.argv[1]).read_bytes() for mark in (b"__asan_init", b"__tsan_init"))
 
 
 class Cluster(rig.Cluster):
@@ -57,14 +55,11 @@ class Cluster(rig.Cluster):
         check(done.job > 0, "it has a number")
         return done.job
 
-    def driver(self):
-        """The voter that drives jobs, which puts an order before its next step. An order through
-        another node competes with the steps, and may lose until the job has ended."""
-        ring = self.ring(0)
-        return int(min((ring.members[v].id, ring.members[v].name) for v in ring.voters)[1][1:])
-
     def commit_paused(self, *changes):
-        driver = self.driver()
+        """Through the voter that drives jobs, which puts an order before its next step. An order
+        through another node may lose against the begun steps, which can be the last ones."""
+        ring = self.ring(0)
+        driver = int(min((ring.members[v].id, ring.members[v].name) for v in ring.voters)[1][1:])
         number = self.commit(driver, *changes)
         self.ask(driver, "job", "PAUSE")
         return number
@@ -516,8 +511,7 @@ def a_plan_is_good_while_the_job_goes_on_and_until_another_is_committed():
         other = c.ask(2, "plan", *theirs)
         n_left = c.ask(1, "job", "RESUME").n_left
         wait_until("the ring changes by steps", lambda: c.ask(1, "job").n_left < n_left)
-        through = c.driver() if SANITIZED else 1  # there a job can outlast the deadline
-        done = c.ask(through, "plan", *mine, commit_epoch=plan.epoch, deadline_ms=60000)
+        done = c.ask(1, "plan", *mine, commit_epoch=plan.epoch, deadline_ms=60000)
         equal(done.job, first + 1)
         try:
             c.ask(1, "plan", *theirs, commit_epoch=other.epoch, deadline_ms=30000)

@@ -2,6 +2,7 @@
  * register does not always say what one would like to hear. */
 #include "job_rig.h"
 
+#include "proto/level.h"
 #include "server/core/register/register_recover.h"
 
 static struct rig rig;
@@ -718,6 +719,98 @@ static void of_two_plans_one_becomes_a_job(void **state)
     rig_deinit(&rig);
 }
 
+/* A job of 48 steps, which takes one at a time. The register answers when the test says so. */
+static void start_slow_job(void)
+{
+    struct rebalancer_event event = {.type = REBALANCER_ORDER};
+
+    rig_init(&rig, 3, 3);
+    raise_level(&rig, LEVEL_HEALING);
+    commit_change(1, add(&rig, 4));
+    event.u.order.order = ORDER_SLOTS;
+    event.u.order.value = 1;
+    event.u.order.until_ms = rig.now_ms + UNTIL_MS;
+    feed(&rig, 1, event);
+    ASSERT_DONE(1, 0);
+    finish_job_steps(&rig);
+    assert_int_equal(n_begun(&rig), 1);
+    assert_int_equal(ring_wire(rig.ring)->n_steps, 16);
+    rig.slow = true;
+}
+
+/* Finishes the begun step, and decides the driver's ring ahead of any other. False if the driver
+ * has proposed none. */
+static bool driver_wins(void)
+{
+    finish_job_steps(&rig);
+    if (!rig.nodes[1].asked)
+        return false;
+    answer(&rig, 1, REGISTER_DECIDED, true);
+    settle(&rig);
+    return true;
+}
+
+static void commit_at_2(struct plan_change change)
+{
+    struct plan plan;
+
+    make_plan(&rig, &change, 1, &plan);
+    commit(&rig, 2, &plan);
+}
+
+static void a_plan_gets_past_a_driver_that_is_always_faster(void **state)
+{
+    (void)state;
+    for (int is_spare = 0; is_spare < 2; is_spare++) {
+        struct plan_change change;
+        uint32_t n_lost = 0;
+
+        start_slow_job();
+        change = add(&rig, 5);
+        change.is_spare = is_spare;
+        for (commit_at_2(change); driver_wins(); commit_at_2(change)) {
+            answer(&rig, 2, REGISTER_CONFLICT, false);
+            ASSERT_DONE(2, -ERR_STALE_PLAN);
+            assert_in_range(++n_lost, 1, 2); /* the second time to the step that had begun */
+        }
+        rig.slow = false;
+        ASSERT_DONE(2, 0);
+        assert_true(member_of(&rig, 5) >= 0);
+        assert_true(n_begun(&rig) > 0); /* the driver goes on at once */
+        rig_deinit(&rig);
+    }
+}
+
+/* The driver's ballots can keep the register of another node from reaching any outcome. */
+static void a_pause_gets_past_a_driver_that_is_always_faster(void **state)
+{
+    (void)state;
+    start_slow_job();
+    order(&rig, 2, ORDER_PAUSE);
+    for (uint32_t n_lost = 1; driver_wins(); n_lost++)
+        assert_in_range(n_lost, 1, 3);
+    rig.slow = false;
+    ASSERT_DONE(2, 0);
+    assert_int_equal(last_job(&rig)->state, JOB_PAUSED);
+    rig_deinit(&rig);
+}
+
+static void the_driver_yields_only_for_a_while(void **state)
+{
+    (void)state;
+    start_slow_job();
+    commit_at_2(add(&rig, 5));
+    assert_true(driver_wins());
+    rig.slow = false;
+    ASSERT_DONE(2, -ERR_STALE_PLAN);
+    finish_job_steps(&rig);
+    pass(&rig, 4000);
+    assert_int_equal(n_begun(&rig), 0);
+    pass(&rig, 2000);
+    assert_int_equal(n_begun(&rig), 1);
+    rig_deinit(&rig);
+}
+
 static void a_job_that_is_paused_begins_nothing(void **state)
 {
     (void)state;
@@ -1197,6 +1290,9 @@ int main(void)
         cmocka_unit_test(what_was_begun_towards_a_node_that_is_to_leave_is_given_up),
         cmocka_unit_test(who_was_given_up_as_lost_is_lost_for_the_next_plan_as_well),
         cmocka_unit_test(of_two_plans_one_becomes_a_job),
+        cmocka_unit_test(a_plan_gets_past_a_driver_that_is_always_faster),
+        cmocka_unit_test(a_pause_gets_past_a_driver_that_is_always_faster),
+        cmocka_unit_test(the_driver_yields_only_for_a_while),
         cmocka_unit_test(a_job_that_is_paused_begins_nothing),
         cmocka_unit_test(a_job_of_which_a_node_has_not_heard_takes_its_orders),
         cmocka_unit_test(a_job_that_is_cancelled_finishes_what_it_has_begun),

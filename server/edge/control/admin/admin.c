@@ -17,7 +17,8 @@
  * bounds of the plan that was shown. Any other equals what the operator saw unless another plan was
  * committed in between; then it is refused as stale. Steps of a running job do not make it stale:
  * they go on while the operator reads, and the plan replaces the job's remaining steps. If such a
- * step reaches the register first, the plan is made again from the newer ring, until the deadline.
+ * step reaches the register first, the job's driver is asked to yield, and the plan is made again
+ * from the newer ring, until the deadline.
  *
  * If buckets have partitions of their own, a plan, and a map with details, first wait for their
  * sizes (partition_stats.c). So does a list of indexes with details.
@@ -734,6 +735,8 @@ void admin_look(struct admin *a)
         take(a, wait->letter, wait->until_ms, wait->newcomer_ms, NULL);
         free(wait);
     }
+    if (ring_keeper_is_idle(&a->cluster->keeper))
+        admin_ring_kept(a); /* a plan may learn of its loss after the last ring was written */
 }
 
 /* ---- once more ----------------------------------------------------------------------------- */
