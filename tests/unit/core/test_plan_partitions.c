@@ -318,6 +318,87 @@ static void a_plan_that_replaces_a_pin_job_keeps_its_moves(void **state)
     assert_string_equal(status(), "7 of 7 nodes up; every key has its 3 replicas");
 }
 
+/* A pin replaces the job, so it must plan the rest again. An open, split or drop leaves it. */
+static void edits_during_an_add_or_a_drain_do_not_cut_it_short(void **state)
+{
+    for (int is_drain = 0; is_drain < 2; is_drain++) {
+        uint32_t b, number;
+
+        if (is_drain)
+            rig_deinit(&rig);
+        begin(4);
+        tag_all("134");
+        b = create_three("b", BUCKET_LWW);
+        create_hashed("c", 128); /* more steps than begin at once */
+        commit_sound(plan_for(is_drain ? about(PLAN_CHANGE_DRAIN, 2) : add(&rig, 5)));
+        number = last_job(&rig)->number;
+        commit_sound(plan_of(edit(CHANGE_DROP, b, "n", "")));
+        commit_sound(plan_of(edit(CHANGE_OPEN, b, "n", "")));
+        assert_int_equal(ring_job(rig.ring)->number, number);
+        assert_true(n_begun(&rig) < ring_wire(rig.ring)->n_steps);
+        carry_out(plan_of(pin(b, "eu", 0)));
+        assert_true(!is_drain || member_of(&rig, 2) < 0);
+        assert_int_equal(balance().n_steps, 0);
+    }
+}
+
+/* Starts a job of 48 steps, all of pinned partitions. Returns a bucket that is not pinned. */
+static uint32_t begin_adding_for_pins(void)
+{
+    struct wire_change all = edit(CHANGE_PIN, 0, "", ""), only;
+    struct plan_change newcomer;
+    struct plan plan;
+    uint32_t b;
+
+    begin(6);
+    tag_all("456");
+    b = create_three("b", BUCKET_LWW);
+    all.keys.bucket = create_hashed("c", 64);
+    all.tag = eu;
+    carry_out(plan_of(all));
+    carry_out(balance());
+    newcomer = add(&rig, 7);
+    only = tag(CHANGE_TAG, 7);
+    only.only = true;
+    make_plan_with(&rig, &newcomer, 1, &only, 1, &plan);
+    assert_int_equal(plan.n_steps, 48);
+    commit_sound(plan);
+    return b;
+}
+
+static void a_pin_continues_an_add_that_moves_only_pinned_partitions(void **state)
+{
+    carry_out(plan_of(pin(begin_adding_for_pins(), "eu", 0)));
+    assert_in_range(n_own_slots(7), 48, 49);
+    assert_int_equal(balance().n_steps, 0);
+}
+
+/* Self-healing has dropped the steps of the job, and has yet to plan them again. */
+static void a_pin_continues_an_add_that_healing_has_interrupted(void **state)
+{
+    uint32_t b = begin_adding_for_pins();
+    struct ring *running = rig.ring;
+    struct job_edit e;
+
+    assert_int_equal(job_open(&e, running, &rig.arena), 0);
+    for (size_t i = 0; i < e.next.n_steps; i++)
+        job_give_up(&e, i);
+    job_of(&e)->is_healing = true;
+    job_of(&e)->replan = REPLAN_SHARES;
+    e.next.level = LEVEL_HEALING;
+    assert_int_equal(ring_new(job_close(&e), NULL, NULL, &rig.ring), 0);
+    assert_in_range(plan_of(pin(b, "any", 0)).n_steps, 48, 49);
+    ring_unref(running);
+}
+
+static void an_add_that_cannot_continue_does_not_block_a_pin(void **state)
+{
+    uint32_t b = begin_adding_for_pins();
+
+    set_up(&rig, 7, false);
+    assert_int_equal(plan_of(pin(b, "any", 0)).n_refusals, 0);
+}
+
 static void an_open_does_not_seem_to_pin_what_is_open_already(void **state)
 {
     struct wire_change open;
@@ -639,6 +720,10 @@ int main(void)
         cmocka_unit_test_teardown(more_replicas_than_nodes_get_a_warning_and_can_be_taken_back,
                                   end),
         cmocka_unit_test_teardown(a_plan_that_replaces_a_pin_job_keeps_its_moves, end),
+        cmocka_unit_test_teardown(edits_during_an_add_or_a_drain_do_not_cut_it_short, end),
+        cmocka_unit_test_teardown(a_pin_continues_an_add_that_moves_only_pinned_partitions, end),
+        cmocka_unit_test_teardown(a_pin_continues_an_add_that_healing_has_interrupted, end),
+        cmocka_unit_test_teardown(an_add_that_cannot_continue_does_not_block_a_pin, end),
         cmocka_unit_test_teardown(an_open_does_not_seem_to_pin_what_is_open_already, end),
         cmocka_unit_test_teardown(a_cancelled_pin_is_a_problem_until_a_balance, end),
         cmocka_unit_test_teardown(a_drop_ends_the_steps_of_its_partitions_and_no_others, end),
