@@ -3,6 +3,7 @@
 #include "server/core/record/update_rule.h"
 
 #include "proto/base/err.h"
+#include "server/base/decimal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,29 +26,11 @@ bool update_rule_needs_time(const struct wire_update *update, uint64_t bucket_tt
     return wire_life_is_set(&update->life) ? !update->life.forever : bucket_ttl_ms != 0;
 }
 
-static bool read_number(struct slice text, int64_t *ret)
-{
-    bool is_negative = text.len > 0 && text.data[0] == '-';
-    int64_t n = 0;
-
-    if (text.len == (size_t)is_negative)
-        return false;
-    for (size_t i = is_negative; i < text.len; i++) {
-        int digit = text.data[i] - '0';
-
-        if (digit < 0 || digit > 9 || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, is_negative ? -digit : digit, &n))
-            return false;
-    }
-    *ret = n;
-    return true;
-}
-
 /* An absent key counts as 0. False: the value is no number. */
 static bool number_of(const struct state *present, int64_t *ret)
 {
     *ret = 0;
-    return !present || read_number(present->value, ret);
+    return !present || decimal_read(present->value, ret);
 }
 
 /* That of a value is its version, whose actor is a term and never 0. That of an absent key is the

@@ -3,6 +3,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/limits.h"
+#include "server/base/decimal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -155,20 +156,9 @@ bool resp_is_word(struct slice arg, const char *word)
 
 bool resp_read_integer(struct slice text, int64_t *ret)
 {
-    bool is_negative = text.len > 0 && text.data[0] == '-';
-    int64_t n = 0;
+    bool has_leading_zero = text.len > 1 && text.data[text.data[0] == '-'] == '0';
 
-    if (text.len == (size_t)is_negative || (text.len > 1 && text.data[is_negative] == '0'))
-        return false;
-    for (size_t i = is_negative; i < text.len; i++) {
-        int digit = text.data[i] - '0';
-
-        if (digit < 0 || digit > 9 || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, is_negative ? -digit : digit, &n))
-            return false;
-    }
-    *ret = n;
-    return true;
+    return !has_leading_zero && decimal_read(text, ret);
 }
 
 struct slice resp_decimal(int64_t number, uint8_t room[RESP_NUMBER_BYTES])
