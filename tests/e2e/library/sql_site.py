@@ -6,9 +6,10 @@ import subprocess
 from collections import Counter
 
 import rig
-from harness import START_S, check, equal, wait_until
+from harness import START_S, check, comes_true, equal, wait_until
 from sql_queries import GLOBAL, LOCAL, OTHER, Query
 
+ONE = 1  # the consistency level
 # How the buckets of the comparison are made.
 LAYOUTS = {"shared": "", "range": "--by range --at L:2,M,N:8,S",
            "list": "--by list --listed L,N --parts 2", "hash": "--by hash --parts 3"}
@@ -84,16 +85,33 @@ class Site(rig.Cluster):
         self.wait_for_indexes()
 
 
+def fits(query, rows):
+    try:
+        query.check(rows, query.limit)
+    except AssertionError:
+        return False
+    return True
+
+
 def compare_one(handle, query, rng, seen, is_lookup):
     limit = query.limit
-    # Records are loaded at `all`, but a global index is written at `quorum`: `one` may miss some.
-    levels = [0, 0, 0 if is_lookup else 1, 3]
     if query.streams and limit and len(query.expected()) < 8 * limit and rng.random() < 0.5:
         seen["paged"] += 1
         return query.check(handle.pages(query.sql, limit, *query.parameters), None)
-    answer = handle.ends("END", query.sql + ("" if limit is None else f" LIMIT {limit}"),
-                         *query.parameters, polls=rng.random() < 0.2, explain=rng.random() < 0.2,
-                         parallel=rng.choice([0, 0, 0, 2, 64]), level=rng.choice(levels))
+    sql, answer = query.sql + ("" if limit is None else f" LIMIT {limit}"), {}
+    options = {"polls": rng.random() < 0.2, "explain": rng.random() < 0.2,
+               "parallel": rng.choice([0, 0, 0, 2, 64]), "level": rng.choice([0, 0, ONE, 3])}
+
+    def ask():
+        answer.update(handle.ends("END", sql, *query.parameters, **options))
+        return answer["rows"]
+
+    # A global index is written at quorum. A node that learns of it late refuses the first entries,
+    # and lacks them until its next repair.
+    if is_lookup and options["level"] == ONE:
+        comes_true(lambda: fits(query, ask()), START_S)
+    else:
+        ask()
     seen["sifted"] += answer["n_read"] > 0 and "through the index by_" in answer["summary"]
     return query.check(answer["rows"], limit)
 
