@@ -121,7 +121,7 @@ static int restart_delay(struct healing_round *h, struct wire_member *m)
     return healing_record(h, m->name, "gets more time", "other nodes have just returned");
 }
 
-/* A member that is down but not overdue keeps its guard: a new driver has yet to hear the voters. */
+/* A member that is down but not overdue keeps its guard: a new driver has not heard the voters. */
 static int record_guard(struct healing_round *h, uint32_t member)
 {
     struct wire_member *m = &h->edit.members[member];

@@ -124,8 +124,8 @@ static enum partition_state_change follow_key(const struct worker *w, struct op 
     return change;
 }
 
-/* False: the operation has ended, or waits. Scans and upkeep ask about one record, and do not follow
- * its key into another area. */
+/* False: the operation has ended, or waits. Scans and upkeep ask about one record, and do not
+ * follow its key into another area. */
 static bool finds_row(struct worker *w, struct op *op, struct effects *out)
 {
     bool has_moved = follow_key(w, op) == PARTITION_STATE_MOVED,
