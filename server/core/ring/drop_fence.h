@@ -68,8 +68,8 @@ const struct wire_member *drop_fence_blocker(const struct wire_ring *ring,
                                              const struct wire_drop *drop,
                                              const bool *has_confirmed);
 /* Removes the drops that are confirmed, and lets the partitions that waited for them accept writes.
- * `all` has the highest times that these members have reported. Marks the drops as stalled for which
- * the members in `may_confirm` are too few. 0 or -ERR_NO_MEMORY. */
+ * `all` has the highest times that these members have reported. Marks a drop as stalled if the
+ * members in `may_confirm` are too few. 0 or -ERR_NO_MEMORY. */
 int drop_fence_end(struct wire_ring *ring, const bool *has_confirmed, const bool *may_confirm,
                    const struct wire_reached *all, struct arena *arena);
 

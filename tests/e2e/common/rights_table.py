@@ -249,6 +249,8 @@ def changes(**fields):
 
 FEEDS = [
     Row("catch_up of a key", READERS, catch_up(of_a_key(), time=1, deletes=True, area=0)),
+    Row("catch_up of a key, timeline", READERS,
+        catch_up(of_a_key(), time=1, timeline={"id": 1, "watermark": 2})),
     Row("catch_up of a key, probe", READERS,
         catch_up(of_a_key(), probes=True, node=b"n" * 16, replica=1)),
     Row("catch_up of a partition", READERS_OF_SOME,
@@ -421,7 +423,8 @@ def of_a_policy(sets, **policy):
 def create_timed(root, every):
     wait_open(root)
     made = create_own(scheme=2)
-    made["bucket"]["bucket"]["policy"] = {"every": "PERIOD_" + every, "ahead": 1, "is_manual": True}
+    made["bucket"]["bucket"]["policy"] = {"every": "PERIOD_" + every, "ahead": 1, "is_manual": True,
+                                          "on_demand": [1]}
     return made
 
 
@@ -644,7 +647,7 @@ LEFT_OUT = {
     **{name: "no order reads it" for name in (
         "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
         "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Pause.limit_ms",
-        "Bucket.indexes", "Bucket.base_bucket",
+        "Bucket.indexes", "Bucket.base_bucket", "Bucket.dropped_hlc",
         "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on", "Limit.id")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",
