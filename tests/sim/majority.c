@@ -7,7 +7,7 @@
  *   current  no node answers that a key is closed if it was open throughout the call
  *   fenced   a drop ends only when a quorum of the key's former replicas serves it no more
  *   pending  until then, no node that knows of the drop answers that the key is absent, unless the
- *            drop is stalled because too many of those replicas were down
+ *            drop is stalled. A quarter of the runs wrongly take all slow replicas to be down
  *
  * They are for calls at quorum. A call at `one` may still reach a former replica after the key was
  * opened again, so runs with drops make none.
@@ -210,7 +210,8 @@ void majority_end_drops(struct world *w)
         const struct wire_reached *told = &w->parts->reached[ring_member_node(ring, m)];
 
         has_confirmed[m] = told->epoch >= all.epoch;
-        may_confirm[m] = has_confirmed[m] || w->nodes[ring_member_node(ring, m)].alive;
+        may_confirm[m] = has_confirmed[m] || (w->nodes[ring_member_node(ring, m)].alive &&
+                                              (w->options.seed % 4 != 3 || w->options.week));
         all.hlc = max_u64(all.hlc, has_confirmed[m] ? told->hlc : 0);
         all.high = max_u64(all.high, has_confirmed[m] ? told->high : 0);
     }

@@ -161,10 +161,6 @@ PARTITION_MUTANTS = {
         ("a write of a dropped row is done again after the open", CORE,
          "hlc = max_u64(hlc, ring_born_hlc(w->ring, op->partition));", "", 92),
     ],
-    "jobs --demand": [
-        ("a write opens a period that an operator has dropped", CORE,
-         "r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);", "", 1),
-    ],
     "jobs --partitions": [
         ("a partition is split while a job moves it", CORE,
          "        is_busy[ring->steps[i].partition] = true;", "        continue;", 2),

@@ -203,6 +203,23 @@ static enum wire_change_kind draw_kind(struct world *w)
     return kinds[sim_below(w, sizeof(kinds) / sizeof(kinds[0]))];
 }
 
+/* At level 6: a replica that is being filled must not confirm a drop, which is rare by chance. */
+static bool drops_during_replacement(struct world *w)
+{
+    for (uint32_t key = 0; majority_is_on(w) && w->parts->dropping && key < w->n_keys; key++) {
+        struct ring_entry e;
+
+        if (parts_bound_of(w, key) < 0 || has_no_row(w, key))
+            continue;
+        ring_lookup(rings_newest(w), parts_partition(w, key), &e);
+        if (e.n_ready < e.n_counted) {
+            order_at(w, CHANGE_DROP, key);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void give_order(struct world *w)
 {
     const struct wire_ring *ring = ring_wire(rings_newest(w));
@@ -242,7 +259,7 @@ void parts_act(struct world *w)
         open_all(w);
         return;
     }
-    if (rings_have_room(w) && !w->lurks)
+    if (rings_have_room(w) && !w->lurks && !drops_during_replacement(w))
         give_order(w);
     majority_probe(w);
     sim_push(w, w->now_us + 10 * MS + sim_below(w, w->parts->pause_us),

@@ -4,10 +4,12 @@
  * and drops its periods. Time passes as in any other run, with the intervals of a real node. There
  * is no other fault. Every six hours the day's keys are written, and the readers resume twice.
  *
- *   periods  the current day and the next two accept writes, and expired days are dropped
+ *   periods  the current day and the next two accept writes, and expired days are dropped, also
+ *            those with a replica on the dead node
  *   served   every request at quorum succeeds, also for closed keys
- *   resumed  each reader's copy becomes equal to the bucket. A reader that resumes again at once
- *            gets no event, so its token has advanced without the dead node
+ *   resumed  each reader continues from its token, gets the new writes, and its copy becomes equal
+ *            to the bucket. A reader that resumes again at once gets no event, so its token has
+ *            advanced without the dead node
  *
  * Then the node returns with the ring of a week ago. The rules of majority.c, feed_check.c and
  * parts_check.c hold throughout.
@@ -185,13 +187,15 @@ static void serve(struct world *w, enum wire_level level)
         }
 }
 
-/* Returns the number of changes that the readers have got. */
-static uint64_t resume_readers(struct world *w)
+/* has_news: the day's keys were written since the readers last ran. */
+static void resume_readers(struct world *w, bool has_news)
 {
-    uint64_t limit_us = w->now_us + RESUMED_US, n_changes = 0;
+    uint64_t limit_us = w->now_us + RESUMED_US;
     struct reader *first = w->feed->readers, *end = first + FEED_READERS;
+    uint32_t n_watches[FEED_READERS];
 
     for (struct reader *r = first; r < end; r++) {
+        n_watches[r->index] = r->n_watches;
         r->n_changes = 0;
         feed_reader_stop(w, r, w->now_us);
     }
@@ -202,23 +206,20 @@ static uint64_t resume_readers(struct world *w)
             sim_run_for(w, 100 * MS);
         }
         feed_reader_stop(w, r, SIM_NEVER);
-        n_changes += r->n_changes;
+        if (r->n_watches != n_watches[r->index] + 1 || r->token.len == 0)
+            sim_fail(w, "reader %u loses its token on day %u", r->index, today(w));
+        if (has_news ? r->n_watches > 1 && r->n_changes < KEYS_PER_DAY : r->n_changes > 0)
+            sim_fail(w, "reader %u gets %llu changes%s on day %u", r->index,
+                     (unsigned long long)r->n_changes, has_news ? "" : " again", today(w));
     }
-    return n_changes;
 }
 
 static void visit(struct world *w, enum wire_level level)
 {
-    uint64_t n_repeated;
-
     serve(w, level);
     sim_run_for(w, SETTLED_US);
-    if (resume_readers(w) == 0 && w->feed->readers[0].n_watches > 1)
-        sim_fail(w, "the readers get no change on day %u", today(w));
-    n_repeated = resume_readers(w);
-    if (n_repeated > 0)
-        sim_fail(w, "readers that resume get %llu changes again on day %u",
-                 (unsigned long long)n_repeated, today(w));
+    resume_readers(w, true);
+    resume_readers(w, false);
 }
 
 /* ---- the run ------------------------------------------------------------------------------- */
@@ -254,6 +255,8 @@ void week_run(struct world *w)
         if (hour % VISIT_HOURS == 0)
             visit(w, LEVEL_QUORUM);
     }
+    if (w->stats.covers[COVER_DROP_EARLY] == 0)
+        sim_fail(w, "no dropped period had a replica on the dead node");
     if (!w->failed)
         bring_back(w, dead);
     if (!w->failed)
