@@ -4,14 +4,11 @@
  * Some buckets never have one. Whenever nothing is written, the readers must *settle*: each copy
  * becomes equal, and each token rises.
  *
- * With --timelines they must also settle while one node stays down.
- *
  * At the end of some runs all lww keys are deleted. Their tombstones go within two keep times where
  * there is a feed, and as soon as ever where there is none.
  */
 #include "tests/sim/feed.h"
 
-#include "client/library/watch/watcher_state.h"
 #include "proto/level.h"
 #include "server/core/placement/job.h"
 #include "server/core/ring/buckets.h"
@@ -23,8 +20,6 @@
 #define SETTLE_US (30 * SECOND)
 /* Time in which rounds remove tombstones without a feed, when nothing goes wrong. */
 #define PURGED_MS 8000u
-/* Time in which a node that starts catches up with a few keys. */
-#define START_US (5 * SECOND)
 
 /* ---- feeds ------------------------------------------------------------------------------- */
 
@@ -153,13 +148,12 @@ uint64_t feed_keeps_ms(const struct world *w, uint32_t key)
 
 /* ---- settling ---------------------------------------------------------------------------- */
 
-static bool has_bucket(const struct world *w, const struct reader *r)
+bool feed_has_bucket(const struct world *w, const struct reader *r)
 {
     return !ring_has_dropped(rings_newest(w), r->config.bucket);
 }
 
-/* False for a reader that insists on all replicas or on a certain one, during an outage. */
-static bool can_read(const struct world *w, const struct reader *r)
+bool feed_can_read(const struct world *w, const struct reader *r)
 {
     return !w->feed->is_outage || (r->config.level != LEVEL_ALL && !r->config.replica);
 }
@@ -168,7 +162,7 @@ static bool can_read(const struct world *w, const struct reader *r)
 static const char *lack_of(struct world *w, struct reader *r, uint64_t hlc, int *ret_key)
 {
     *ret_key = -1;
-    if (!has_bucket(w, r) || !can_read(w, r))
+    if (!feed_has_bucket(w, r) || !feed_can_read(w, r))
         return NULL;
     if (!r->is_ready)
         return "is not ready";
@@ -180,7 +174,7 @@ static const char *lack_of(struct world *w, struct reader *r, uint64_t hlc, int 
 }
 
 /* With a short keep time, the tokens must also rise where nothing is written. */
-static void await_readers(struct world *w)
+void feed_await_readers(struct world *w)
 {
     uint64_t limit_us = w->now_us + SETTLE_US;
     uint64_t hlc = w->feed->keep_ms == FEED_LONG_MS ? 0 : version_hlc_from_ms(verdict_true_ms(w));
@@ -197,7 +191,7 @@ static void await_readers(struct world *w)
                 feed_reader_stop(w, r, w->now_us);
             sim_run_for(w, 500 * MS);
         }
-        w->stats.covers[COVER_FEED_EQUAL] += has_bucket(w, r);
+        w->stats.covers[COVER_FEED_EQUAL] += feed_has_bucket(w, r);
     }
 }
 
@@ -207,7 +201,7 @@ void feed_settle(struct world *w)
         return;
     sim_trace(w, "readers settle");
     w->feed->is_settling = true;
-    await_readers(w);
+    feed_await_readers(w);
     for (struct reader *r = w->feed->readers; r < w->feed->readers + FEED_READERS; r++)
         if (r->life_us || r->config.once)
             feed_reader_stop(w, r, w->now_us + sim_delay(w, r->away_us));
@@ -247,13 +241,13 @@ static void await_purge(struct world *w)
     w->stats.covers[COVER_FEED_PURGED] += w->feed->keep_ms != FEED_LONG_MS;
 }
 
-static void write_all(struct world *w, enum wire_op op, uint32_t node)
+void feed_write_all(struct world *w, enum wire_op op, enum wire_level level, uint32_t node)
 {
     for (uint32_t key = 0; key < w->n_keys - w->n_strong_keys; key++)
         if (!check_is_dropped(w, key))
             client_call(w, 0,
                         (struct call){.op = op,
-                                      .level = LEVEL_QUORUM,
+                                      .level = majority_level(w, level),
                                       .node = node,
                                       .life.forever = op == OP_PUT,
                                       .key = key,
@@ -261,69 +255,14 @@ static void write_all(struct world *w, enum wire_op op, uint32_t node)
     sim_run_for(w, SECOND);
 }
 
-/* A floor that a wrong clock has opened keeps slots from joining rounds until that time. */
-static bool survives_a_node(const struct world *w)
-{
-    for (uint32_t p = 0; p < ring_wire(rings_newest(w))->n_partitions; p++) {
-        struct ring_entry e;
-
-        ring_lookup(rings_newest(w), p, &e);
-        if (e.n_counted > 0 && e.n_ready < 3)
-            return false;
-    }
-    return !feed_has_wrong_clocks(w);
-}
-
-/* Stops the readers with their tokens saved, and lets them resume once all slots have the results
- * of the rounds that those tokens are from. True if some token has a watermark. */
-static bool resume_readers(struct world *w)
-{
-    bool has_watermark = false;
-
-    for (struct reader *r = w->feed->readers; r < w->feed->readers + FEED_READERS; r++) {
-        for (size_t i = 0; r->is_open && can_read(w, r) && i < r->watcher->watch_spans.n; i++)
-            has_watermark |= r->watcher->watch_spans.list[i]->mark.timeline.watermark != 0;
-        if (has_bucket(w, r))
-            feed_reader_stop(w, r, w->now_us + 400 * MS);
-    }
-    sim_run_for(w, 500 * MS);
-    return has_watermark;
-}
-
-static void stage_outage(struct world *w)
-{
-    uint32_t n_members = (uint32_t)ring_wire(rings_newest(w))->n_members;
-    uint32_t member = (uint32_t)sim_below(w, n_members);
-    struct node *down = &w->nodes[ring_member_node(rings_newest(w), member)];
-    uint64_t n_used;
-    bool has_watermark;
-
-    sim_trace(w, "readers settle while %s stays down", down->name);
-    node_crash(w, down);
-    write_all(w, OP_PUT, ring_member_node(rings_newest(w), (member + 1) % n_members));
-    w->feed->is_settling = w->feed->is_outage = true;
-    await_readers(w);
-    n_used = w->stats.covers[COVER_TIMELINE_USED];
-    has_watermark = resume_readers(w);
-    await_readers(w);
-    if (has_watermark && n_used == w->stats.covers[COVER_TIMELINE_USED])
-        sim_fail(w, "no reader resumes from its watermark while a node is down");
-    w->stats.covers[COVER_TIMELINE_OUTAGE] += has_watermark;
-    w->feed->is_settling = w->feed->is_outage = false;
-    node_start(w, down);
-    sim_run_for(w, START_US);
-    feed_settle(w);
-}
-
 void feed_finish(struct world *w)
 {
     if (!w->feed || w->failed)
         return;
     feed_settle(w);
-    if (w->options.timelines && !w->failed && survives_a_node(w))
-        stage_outage(w);
+    feed_stage_outages(w);
     if (sim_chance(w, 300)) { /* it takes as long as the faults */
-        write_all(w, OP_DELETE, ring_member_node(rings_newest(w), 0));
+        feed_write_all(w, OP_DELETE, LEVEL_QUORUM, ring_member_node(rings_newest(w), 0));
         await_purge(w);
         feed_settle(w);
     }

@@ -3,6 +3,7 @@
  *
  *   feed         the feeds, and the end                     feed_check  what must hold
  *   feed_reader  the programs that read, stop and resume    feed_pause  pauses of a bucket
+ *   feed_outage  outages that are staged at the end
  *
  * A later write of a key would make up for a lost event. So keys rest, and disks jam (rests.c).
  * A program also *naps*: it stands still, mostly between two pages, until the kept floor may have
@@ -129,6 +130,17 @@ void feed_pause_check_reply(struct world *w, const struct node *n, uint64_t id,
 
 /* Turns the feed of the key's bucket on or off. */
 void feed_turn(struct world *w, uint32_t key);
+
+bool feed_has_bucket(const struct world *w, const struct reader *r);
+/* False for a reader that insists on all replicas or on a certain one, during an outage. */
+bool feed_can_read(const struct world *w, const struct reader *r);
+/* Runs until all readers have settled. Needs is_settling. */
+void feed_await_readers(struct world *w);
+/* Writes all lww keys through that node, and runs for a second. */
+void feed_write_all(struct world *w, enum wire_op op, enum wire_level level, uint32_t node);
+
+/* feed_outage.c. Does nothing without --timelines. */
+void feed_stage_outages(struct world *w);
 
 /* feed_reader.c */
 void feed_reader_init(struct world *w, struct reader *r, uint32_t key);

@@ -1,7 +1,8 @@
 """Planted mistakes of quorum watermarks, for mutants.py.
 
 W1 to W4 are their rules: server/core/upkeep/feed_timeline.h. They include the mistakes of the
-models feed_quorum.pml and feed_rounds.pml.
+models feed_quorum.pml and feed_rounds.pml. The simulator catches all of the former; a comment
+gives the model's name for each, without BUG_.
 """
 
 CORE = "server/core"
@@ -17,36 +18,43 @@ TAKES = "!has_joined(f, step) || step->entered != f->entered)"
 TIMELINE_MUTANTS = {
     "sim --timelines --feed": [
         # W1: a round continues the timeline that a majority brings
-        ("a round of a majority raises the settled floor", CORE,
-         "        if (!msg->u.purge.by_majority)\n", "", 1),
-        ("one slot continues a timeline", CORE,
-         "n_same >= quorum_need(LEVEL_QUORUM, n_counted))", "n_same >= 1)", 1),
-        ("a new timeline has the id of the old one", CORE,
-         "r->timeline ? r->timeline : r->id;", "r->timeline ? r->timeline : 1;", 1),
-        ("a round of a majority does not compare", CORE,
+        ("a round of a majority raises the settled floor", CORE,  # MAJORITY_SETTLES
+         "        if (!msg->u.purge.by_majority)\n", "", 4),
+        ("one slot continues a timeline", CORE,  # ONE_CONTINUES
+         "n_same >= quorum_need(LEVEL_QUORUM, n_counted))", "n_same >= 1)", 4),
+        ("a new timeline has the id of the old one", CORE,  # SAME_ID
+         "r->timeline ? r->timeline : r->id;", "r->timeline ? r->timeline : 1;", 4),
+        ("a round of a majority does not compare", CORE,  # NO_AGREE
          "if (first[i] != digests[i] && !r->differs[i]) {",
-         "if (first[i] != digests[i] && !r->differs[i] && !r->by_majority) {", 1),
+         "if (first[i] != digests[i] && !r->differs[i] && !r->by_majority) {", 4),
+        ("a slot joins two rounds with one floor", CORE,  # SAME_FLOOR
+         "step->floor.hlc > f->opened.hlc)", "step->floor.hlc >= f->opened.hlc)", 4),
         ("no round runs without all slots", CORE,
          "ring_wire(w->ring)->level >= LEVEL_TIMELINES && worker_reaches_majority(w, p)",
-         "false", 1),
+         "false", 4),
         # W2: a slot leaves its timeline when an old record enters
-        ("an old write breaks no timeline", CORE, ENTRY, "if (true)", 1),
+        ("an old write breaks no timeline", CORE, ENTRY, "if (true)", 4),  # NO_BREAK
         # W3: every slot of a page is on the timeline, at least as far
-        ("a slot serves a watermark above its own", CORE,
-         COVERS, "place->timeline.id == c->since.timeline.id)", 1),
-        ("only the followed slot's timeline is checked", CORE,
-         COVERS, "(int)slot != feed_read_slot(op) || " + COVERS, 1),
-        ("only the other slots' timelines are checked", CORE,
-         COVERS, "(int)slot == feed_read_slot(op) || " + COVERS, 1),
-        ("a watermark below the kept floor is served", CORE,
-         KEPT, "!c->source.from_watermark && " + KEPT, 1),
+        ("a slot serves a watermark above its own", CORE,  # NO_HEIGHT
+         COVERS, "place->timeline.id == c->since.timeline.id)", 5),
+        ("only the followed slot's timeline is checked", CORE,  # FOLLOWED_ONLY
+         COVERS, "(int)slot != feed_read_slot(op) || " + COVERS, 5),
+        ("only the other slots' timelines are checked", CORE,  # OTHER_ONLY
+         COVERS, "(int)slot == feed_read_slot(op) || " + COVERS, 4),
+        ("a watermark below the kept floor is served", CORE,  # NO_HORIZON
+         KEPT, "!c->source.from_watermark && " + KEPT, 30),
         ("a page that falls back gives up", CORE,
-         "if (op->scan.catch_up && catch_up_falls_back(w, op)) {", "if (false) {", 1),
-        ("a token takes a watermark before the program has the keys", READER,
+         "if (op->scan.catch_up && catch_up_falls_back(w, op)) {", "if (false) {", 4),
+        ("a token takes a watermark before the program has the keys", READER,  # MARK_EARLY
          "b->rises[b->n_rises++] = (struct watcher_rise){s, 0, result->advances[i].timeline};",
-         "watch_span_advance(s, 0, result->advances[i].timeline);", 1),
+         "watch_span_advance(s, 0, result->advances[i].timeline);", 4),
         ("a token is written without its watermarks", READER,
-         "has_timelines(&w->watch_spans) ? FORMAT_TIMELINES : FORMAT;", "FORMAT;", 1),
+         "has_timelines(&w->watch_spans) ? FORMAT_TIMELINES : FORMAT;", "FORMAT;", 4),
+    ],
+    "sim --timelines --feed --moves --nodes 4": [
+        ("a new incarnation inherits a timeline", CORE,  # FILL_INHERITS
+         ".incarnation = incarnation, .fresh = true",
+         ".incarnation = incarnation, .timeline = before.timeline, .fresh = true", 5),
     ],
 }
 
@@ -55,8 +63,6 @@ TIMELINE_MUTANTS = {
 TIMELINE_STORY_MUTANTS = {
     "unit/test_feed_timeline": [
         # W1
-        ("a slot joins two rounds with one floor", CORE,
-         "step->floor.hlc > f->opened.hlc)", "step->floor.hlc >= f->opened.hlc)"),
         ("a round goes on although a slot has joined a later one", CORE,
          "if (r->id && !r->is_overtaken)", "if (r->id)"),
         ("a slot takes the result of a round that it has dropped", CORE,
@@ -69,9 +75,6 @@ TIMELINE_STORY_MUTANTS = {
         # W2
         ("a slot guards only the watermark that it has", CORE,
          ENTRY, "if (!f->timeline.at.id || version.hlc > f->timeline.at.watermark)"),
-        ("a new incarnation inherits a timeline", CORE,
-         ".incarnation = incarnation, .fresh = true",
-         ".incarnation = incarnation, .timeline = before.timeline, .fresh = true"),
         # W3
         ("a watermark is refused by the consumer's settled time", CORE,
          KEPT, "c->source.kept > c->since.time)"),

@@ -8,8 +8,9 @@
  *              reader's watermark that its copy lacks. The same goes for an index's checkpoint
  *   majority   a page starts from a watermark only if a majority of the slots was on that timeline,
  *              at least as far, at some time during the request
+ *   filled     a slot that is being filled is on no timeline
  *   progress   while one node stays down, tokens pass all writes, and catch-ups start from them.
- *              feed.c stages that at the end of the run
+ *              feed_outage.c stages that at the end of the run
  */
 #include "tests/sim/feed.h"
 
@@ -73,10 +74,23 @@ void timelines_note_asked(const struct world *w, struct question *q)
             note_voucher(n, i, q);
 }
 
+static void check_filled(struct world *w, const struct node *n, const struct worker *worker)
+{
+    const struct ring *ring = worker_ring(worker);
+
+    for (size_t i = 0; ring && i < ring_wire(ring)->n_steps; i++) {
+        uint32_t p = ring_wire(ring)->steps[i].partition;
+
+        if (timeline_of(worker, p).id && ring_home(ring, p, n->index).stay != STAY_READY)
+            sim_fail(w, "%s is on a timeline of partition %u while it is being filled", n->name, p);
+    }
+}
+
 void timelines_look(struct world *w, const struct node *n, uint32_t worker)
 {
     if (!w->options.timelines || !w->feed)
         return;
+    check_filled(w, n, n->workers[worker]);
     for (struct reader *r = w->feed->readers; r < w->feed->readers + FEED_READERS; r++)
         for (size_t i = 0; i < r->n_questions; i++)
             if (r->questions[i].timeline.watermark)
