@@ -86,6 +86,9 @@ def a_restart_of_a_second_replica_repeats_the_outage_once():
         c.stop([1])
         c.start([1])
         wait_until("a quorum", lambda: c.quoit(0, "get", "-b", "orders", KEYS[0]).returncode == 0)
+        token = (c.root / "token").read_text()
+        wait_until("the replicas are on a new timeline", lambda: not changed_keys(c))
+        (c.root / "token").write_text(token)  # a reader that comes back only now
         equal(changed_keys(c), KEYS)
         await_count(c, "quoit_feed_fallbacks_total")
         await_watermark(c)
