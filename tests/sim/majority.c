@@ -12,9 +12,9 @@
  * They are for calls at quorum. A call at `one` may still reach a former replica after the key was
  * opened again, so runs with drops make none.
  *
- * Half of the runs have one ambush. A ring that opens a key is decided, but reaches no node for some
- * seconds, while all of them are asked for that key. Without strong keys, a voter that has accepted
- * the ring also restarts without it, on a suspect store.
+ * Half of the runs have one ambush. A ring that opens a key is decided, but reaches no node for
+ * some seconds, while all of them are asked for that key. Without strong keys, a voter that has
+ * accepted the ring also restarts without it, on a suspect store.
  */
 #include "tests/sim/parts.h"
 

@@ -267,6 +267,7 @@ def with_a_node_down_only_its_own_tenants_wait(_):
             shop.put(tenant + ":name", "v")
         raises(quoit.Incomplete, "still moving", pin, "bolt", on="c", wait=0.05)
         pin("cog", on="b")
+        wait_until("status names what waits", lambda: "n2" in " ".join(db.status().pending))
 
         c.run("admin job pause")
         raises(quoit.Unavailable, "waits for job", pin, "cog", on="a", wait=0.05)
