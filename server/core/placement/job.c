@@ -517,3 +517,20 @@ void job_give_up(struct job_edit *e, size_t step)
     }
     drop(e, step);
 }
+
+bool job_evens_pinned(const struct ring *ring)
+{
+    const struct wire_ring *w = ring_wire(ring);
+
+    for (size_t i = 0; !ring_job(ring)->is_balance && i < w->n_steps; i++) {
+        const struct wire_step *step = &w->steps[i];
+        const struct wire_bound *bound = ring_bound(ring, step->partition);
+        const struct wire_member *from =
+            &w->members[w->slot_member[(size_t)step->partition * w->n_slots + step->slot]];
+
+        if (bound && !bound->is_leaving && step->kind == STEP_MOVE && from->weight > 0 &&
+            spread_fits(from, wire_own_row(w, step->partition)->tag))
+            return true;
+    }
+    return false;
+}

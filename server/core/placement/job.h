@@ -80,6 +80,9 @@ void job_begin_anew(struct job_edit *e, size_t step);
 /* Drops a step unfinished. If it has begun, a GROW's slot is removed, and a REPLACE's slot stays
  * REPLACING, for the next plan to replace. */
 void job_give_up(struct job_edit *e, size_t step);
+/* True if the job under way moves a pinned partition only to even out shares: no pin, drain or
+ * merge asks for that step, so only a claim would plan it again. */
+bool job_evens_pinned(const struct ring *ring);
 
 /* Sets a member's addresses. The strings are borrowed until the ring is packed. */
 void job_set_addresses(struct job_edit *e, uint32_t member, struct slice client, struct slice peer);

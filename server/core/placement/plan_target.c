@@ -13,6 +13,7 @@
  */
 #include "proto/base/number.h"
 #include "server/core/placement/balance_overrides.h"
+#include "server/core/placement/job.h"
 #include "server/core/placement/plan_impl.h"
 #include "server/core/ring/standby.h"
 
@@ -351,29 +352,13 @@ static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
     return others;
 }
 
-/* True if the step of a pinned partition only evens out shares: no pin, drain or merge asks for it,
- * so nothing but a claim would plan it again. */
-static bool evens_pinned(const struct ring *ring, const struct wire_step *step)
-{
-    const struct wire_ring *w = ring_wire(ring);
-    const struct wire_bound *bound = ring_bound(ring, step->partition);
-    const struct wire_member *from =
-        &w->members[w->slot_member[(size_t)step->partition * w->n_slots + step->slot]];
-
-    return bound && !bound->is_leaving && step->kind == STEP_MOVE && from->weight > 0 &&
-           spread_fits(from, wire_own_row(w, step->partition)->tag);
-}
-
 /* True if the job under way aims at even shares, although its steps concern only pinned partitions
  * or wait for self-healing. False while a member is down: the claim could get the edits refused. */
 static bool job_still_balances(const struct plan_work *w)
 {
-    const struct wire_ring *ring = ring_wire(w->in->ring);
     const struct wire_job *job = ring_job(w->in->ring);
-    bool balances = job && job->replan == REPLAN_SHARES;
+    bool balances = job && (job->replan == REPLAN_SHARES || job_evens_pinned(w->in->ring));
 
-    for (size_t i = 0; job && !job->is_balance && i < ring->n_steps; i++)
-        balances |= evens_pinned(w->in->ring, &ring->steps[i]);
     for (size_t i = 0; i < w->plan.n_members; i++)
         balances &= w->plan.shares[i].up || w->plan.members[i].standby;
     return balances;

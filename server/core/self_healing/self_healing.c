@@ -191,8 +191,12 @@ static bool needs_other_steps(const struct healing_round *h)
 }
 
 /* As in plan_target.c, a job that moves more than pins aims at even shares. */
-static enum wire_replan aim_of(const struct wire_ring *w, const struct wire_job *job)
+static enum wire_replan aim_of(const struct ring *ring, const struct wire_job *job)
 {
+    const struct wire_ring *w = ring_wire(ring);
+
+    if (job_evens_pinned(ring))
+        return REPLAN_SHARES;
     for (size_t i = 0; !job->is_balance && i < w->n_steps; i++) {
         const struct wire_row *row = wire_ring_row(w, w->steps[i].partition);
 
@@ -253,7 +257,7 @@ static int update_job(struct healing_round *h)
         return 0;
     if (job && !job->is_healing) {
         job->is_healing = true;
-        job->replan = aim_of(h->w, job);
+        job->replan = aim_of(h->ring, job);
     }
     if (job)
         drop_steps(h);

@@ -623,6 +623,23 @@ static void a8_a_paused_job_stays_as_it_is(void **state)
     assert_false(ring_job(ring)->is_healing);
 }
 
+static void a_job_that_evens_out_only_pinned_partitions_keeps_its_aim(void **state)
+{
+    struct job_edit *e;
+
+    form("eeeeem");
+    commit(about(PLAN_CHANGE_WEIGHT, 0, 4));
+    e = open_edit();
+    for (size_t i = 0; i < w->n_steps; i++)
+        if (!wire_ring_row(w, w->steps[i].partition))
+            job_give_up(e, i);
+    decide(job_close(e));
+    assert_true(w->n_steps > 0);
+    lose(5);
+    assert_true(run_round());
+    assert_int_equal(ring_job(ring)->replan, REPLAN_SHARES);
+}
+
 static void an_operators_removal_is_left_alone(void **state)
 {
     form("mmmmm");
@@ -768,6 +785,7 @@ int main(void)
         CASE(a8_a_pin_that_waits_for_its_source_ends_after_the_rebuilds),
         CASE(a8_a_pin_that_waits_for_its_target_is_met_when_that_returns),
         CASE(a8_a_paused_job_stays_as_it_is),
+        CASE(a_job_that_evens_out_only_pinned_partitions_keeps_its_aim),
         CASE(an_operators_removal_is_left_alone),
         CASE(a_member_that_returns_keeps_what_has_not_begun),
         CASE(it_is_healed_again_if_it_dies_before_it_is_a_spare),
