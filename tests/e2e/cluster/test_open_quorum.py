@@ -110,7 +110,7 @@ def a_drop_without_a_majority_closes_its_keys_and_only_an_open_waits(c):
     for bucket in "single", "gone":
         c.create(f"{bucket} {TENANTS} --replicas 1 --on last")
         c.run(f"put -b {bucket} eu:old 1")
-    c.run("admin partitions open single kept --on first --yes")
+    c.run("admin partitions open single kept --on first --replicas 1 --yes")
     c.run("put -b single kept:a 1")
     for bucket in c.told("admin bucket list")["buckets"]:  # their pins would forbid the removal
         if bucket["bucket"].endswith(KINDS):
