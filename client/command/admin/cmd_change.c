@@ -226,7 +226,7 @@ const struct verb verb_admin_replace = {
     .summary = "Replace a lost node with a new one.",
     .about = "NEW receives exactly the data that DEAD stored, copied from the other replicas.\n"
              "If it has the same name, it also inherits DEAD's tags, unless you give it\n"
-             "others.\n" ABOUT_CHANGE,
+             "others. NEW may also be a spare, which keeps its own tags.\n" ABOUT_CHANGE,
     .examples = "  quoit admin replace n4 n9 --dry-run\n"
                 "  quoit admin replace n4 n9\n"
                 "  quoit admin replace n4 n9 tag n9 eu     another name inherits no tags\n",

@@ -149,6 +149,23 @@ def three_nodes_heal_once_they_get_a_spare():
         equal(sorted(n["node"] for n in c.status(0)["nodes"]), ["n0", "n1", "n3"])
 
 
+def a_spare_replaces_a_dead_node_on_request():
+    """With three nodes, neither `remove` nor `weight` could do that."""
+    with Cluster(3) as c:
+        c.fill("default", "k:", 50)
+        c.candidates(1)
+        c.run("admin add n3 --spare --yes")
+        has(c.run("admin replace n2 n3 --yes", ok=REFUSED), "n2 is up")
+        c.stop([2], signal.SIGKILL)
+        c.wait_metric("n2", "countdown")
+        wait_until("all miss it", lambda: {c.status(i)["nodes_up"] for i in (0, 1, 3)} == {3})
+        has(c.run("admin replace n2 n3 --yes"), "replace n2 by n3")
+        c.wait_healthy([0, 1, 3])
+        equal({n["node"]: (n["slots"], n["standby"]) for n in c.status(0)["nodes"]},
+              {name: (c.n_partitions, None) for name in ("n0", "n1", "n3")})
+        equal(c.count("default", "k:"), 50)
+
+
 def an_upgraded_cluster_says_that_it_does_not_heal():
     with Cluster(1, QUOITD_4) as c:
         c.stop()
@@ -173,5 +190,5 @@ def an_older_node_is_named():
 if __name__ == "__main__":
     main([the_delay_is_shown_and_set, a_maintenance_is_for_nodes_a_zone_or_all,
           wrong_lines_change_nothing, a_spare_stays_empty_until_it_gets_a_weight,
-          three_nodes_heal_once_they_get_a_spare, an_upgraded_cluster_says_that_it_does_not_heal,
-          an_older_node_is_named], sys.argv[5:])
+          three_nodes_heal_once_they_get_a_spare, a_spare_replaces_a_dead_node_on_request,
+          an_upgraded_cluster_says_that_it_does_not_heal, an_older_node_is_named], sys.argv[5:])

@@ -213,6 +213,24 @@ static enum plan_change_kind kind_of(enum wire_change_kind kind)
     return PLAN_CHANGE_ADD;
 }
 
+/* A spare is a member already, so it replaces a lost one by two changes: that one is removed, and
+ * the spare gets its weight. Returns false if `by` names no spare. */
+static bool take_spare(struct work *w, struct slice by, const struct wire_member *lost)
+{
+    const struct wire_member *spare = find_member(w, by);
+    struct plan_change *to = &w->changes[w->in.n_changes];
+
+    if (!spare || spare == lost || spare->standby != STANDBY_SPARE)
+        return false;
+    to[0] = (struct plan_change){.kind = PLAN_CHANGE_REMOVE, .id = lost->id};
+    to[1] =
+        (struct plan_change){.kind = PLAN_CHANGE_WEIGHT,
+                             .id = spare->id,
+                             .weight = wire_member_weight(wire_member_weight(lost) ? lost : spare)};
+    w->in.n_changes += 2;
+    return true;
+}
+
 /* 0, 1: it was refused, or negative. */
 static int take_change(struct work *w, const struct wire_change *change)
 {
@@ -240,6 +258,8 @@ static int take_change(struct work *w, const struct wire_change *change)
             return rc < 0 ? rc : 1;
         }
         to->id = member->id;
+        if (change->kind == CHANGE_REPLACE && take_spare(w, change->by, member))
+            return 0;
     }
     rc = 0;
     if (change->kind == CHANGE_ADD)
@@ -628,7 +648,7 @@ static int prepare(struct work *w)
     struct arena *arena = &w->out->arena;
     size_t n = w->request->n_changes;
 
-    w->changes = arena_alloc(arena, (n + 1) * sizeof(*w->changes));
+    w->changes = arena_alloc(arena, (2 * n + 1) * sizeof(*w->changes)); /* see take_spare */
     w->states = arena_alloc(arena, (n + ring->n_members) * sizeof(*w->states));
     w->partition_bytes = arena_alloc(arena, ring->n_partitions * sizeof(uint64_t));
     w->row_sizes = arena_alloc(arena, (ring->n_rows + 1) * sizeof(*w->row_sizes));
