@@ -192,15 +192,18 @@ static enum wire_heal_guard guard_of_target(const struct rebuild *b, size_t at, 
     const struct wire_member *m = &h->w->members[member];
     const struct wire_row *row = wire_ring_row(h->w, partition_of(b, at));
     uint32_t n_slots = h->w->n_slots;
+    bool is_full = b->room_bytes[member] <= h->bytes[partition_of(b, at)];
+    /* A member that is low on space is unfit too, but then the disk is the guard to name. */
+    bool is_unfit =
+        !h->view->members[member].is_fit && !(is_full && healing_can_copy_from(h->view, member));
 
-    if (!h->view->members[member].is_fit || standby_in_maintenance(m, h->view->wall_ms) ||
-        has_replica(b, at, member))
+    if (is_unfit || standby_in_maintenance(m, h->view->wall_ms) || has_replica(b, at, member))
         return GUARD_NO_TARGET;
     if (!spread_fits(m, row ? row->tag : (struct slice){0}))
         return GUARD_PIN;
     if (!spread_suits(h->w->members, row_of(b, at), n_slots, (uint32_t)(at % n_slots), member))
         return GUARD_ZONE_SPREAD;
-    return b->room_bytes[member] <= h->bytes[partition_of(b, at)] ? GUARD_DISK : GUARD_NONE;
+    return is_full ? GUARD_DISK : GUARD_NONE;
 }
 
 /* ---- targets ------------------------------------------------------------------------------- */

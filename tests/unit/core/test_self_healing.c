@@ -404,6 +404,18 @@ static void a5_no_target_gets_more_than_three_quarters_full(void **state)
     assert_status("43 replicas of n0 are not rebuilt, because the other nodes would be more", 2);
 }
 
+static void a5_names_the_disk_of_a_target_that_is_low_on_space(void **state)
+{
+    form("mmmm");
+    give_disks();
+    for (uint32_t i = 1; i < 4; i++) {
+        disks[i].used_bytes = 900 * MIB;
+        seen[i].is_fit = false;
+    }
+    lose(0);
+    assert_held(0, GUARD_DISK);
+}
+
 static void a5_a_target_that_fills_up_loses_the_steps_that_wait(void **state)
 {
     form("mmmms");
@@ -771,6 +783,7 @@ int main(void)
         CASE(a3_no_zone_gets_a_second_replica),
         CASE(a4_a_maintenance_holds_until_it_expires),
         CASE(a5_no_target_gets_more_than_three_quarters_full),
+        CASE(a5_names_the_disk_of_a_target_that_is_low_on_space),
         CASE(a5_a_target_that_fills_up_loses_the_steps_that_wait),
         CASE(a5_a_partition_of_unknown_size_needs_room_too),
         CASE(a6_a_pin_holds_only_its_own_partitions),
