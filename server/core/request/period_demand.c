@@ -20,11 +20,8 @@ static void ask(struct worker *w, uint64_t period, struct effects *out)
 }
 
 /* What follows the advice to open the period by hand. */
-static const char *why_closed(const struct worker *w, const struct wire_policy *p, uint32_t number,
-                              enum on_demand_verdict verdict)
+static const char *why_closed(enum on_demand_verdict verdict)
 {
-    if (p->keep_ms && period_begin_ms(p->every, number + 1) + p->keep_ms <= w->wall_ms)
-        return ". It is older than the bucket's --keep, so raise that first";
     switch (verdict) {
     case ON_DEMAND_OPENS:
         return ". Writes open no past period once 90 % of the cluster's partitions are in use";
@@ -72,9 +69,14 @@ int period_demand(struct worker *w, const struct bucket *bucket, struct slice pr
                      word, period.s, len, name, period.s);
         return ERR_NOT_YET;
     }
+    if (p->keep_ms && period_begin_ms(p->every, number + 1) + p->keep_ms <= w->wall_ms) {
+        chars_append(text, LIMIT_ERROR_TEXT_BYTES, "the %s %s is older than the bucket's --keep",
+                     word, period.s);
+        return ERR_REFUSED;
+    }
     chars_append(text, LIMIT_ERROR_TEXT_BYTES,
                  "the %s %s is not open, and accepts no writes. `quoit admin partitions %.*s` "
                  "shows which are, and `quoit admin partitions open %.*s %s` opens it%s",
-                 word, period.s, len, name, len, name, period.s, why_closed(w, p, number, verdict));
+                 word, period.s, len, name, len, name, period.s, why_closed(verdict));
     return ERR_REFUSED;
 }

@@ -65,7 +65,7 @@ def no_write_opens_what_is_dropped_expired_too_early_or_manual(c):
     c.run(f"admin partitions drop kept {ago(5)} --yes")
     c.settle()
     c.refuses([(f"put -b kept {ago(5)}:a 2", REFUSED, "it was dropped"),
-               (f"put -b kept {ago(40)}:a 2", REFUSED, "--keep"),
+               (f"put -b kept {ago(40)}:a 2", REFUSED, f"{ago(40)} is older than the bucket's"),
                (f"put -b kept {ago(-10)}:a 2", REFUSED, "--ahead"),
                (f"put -b manual {ago(5)}:a 2", REFUSED, f"partitions open manual {ago(5)}"),
                ("put -b tenants us:a 2", REFUSED, "partitions open tenants us")])
