@@ -4,7 +4,8 @@
 #include "client/command/cli.h"
 #include "client/command/text/ttl.h"
 
-#define NODES_MAX 256 /* as many as a cluster has */
+#define NODES_MAX 256       /* as many as a cluster has */
+#define HEALING_NODES_MIN 4 /* three must be left after a death */
 
 /* ---- output -------------------------------------------------------------------------------- */
 
@@ -46,6 +47,8 @@ static int print_members(const struct cli *cli)
 
     if (quoit_status(cli->q, false, &cli_at_once, &r) < 0)
         return report_request(cli, cli->verb->name, &r);
+    if (r.status->n_members < HEALING_NODES_MIN)
+        printf("This cluster cannot heal: that takes four nodes, or three and a spare.\n");
     for (size_t i = 0; i < r.status->n_members; i++) {
         const struct quoit_healing *h = r.status->healing[i];
 
@@ -104,7 +107,7 @@ static int read_time(const struct cli *cli, enum opt_id id, uint64_t max_ms, con
 
     if (text && (text_duration_ms(text, ret_ms) < 0 || *ret_ms < QUOIT_HEAL_AFTER_MS_MIN ||
                  *ret_ms > max_ms))
-        return report_usage(cli, "--%s %s: give a time with its unit, %s", opt_find(id)->name,
+        return report_usage(cli, "--%s %s: give one number with its unit, %s", opt_find(id)->name,
                             text_safe(text).s, range);
     return CLI_OK;
 }
@@ -117,8 +120,9 @@ static int cmd_admin_heal(struct cli *cli)
 
     if (is_off && strcmp(o->args[1], "off") != 0)
         return report_usage(cli,
-                            "admin heal takes --after TIME, or off. To rebuild a node's replicas "
-                            "now, use `quoit admin remove` or `quoit admin replace`");
+                            "admin heal takes off, or --after TIME, as in --after 15m, which turns "
+                            "it on. To rebuild a node's replicas now, use `quoit admin remove` or "
+                            "`quoit admin replace`");
     if (is_off && o->of[OPT_AFTER])
         return report_usage(cli, "admin heal takes --after TIME or off, not both");
     if (read_time(cli, OPT_AFTER, QUOIT_HEAL_AFTER_MS_MAX,

@@ -141,8 +141,8 @@ static void print_changes(const struct quoit_jobs *all)
 
 static void print_deeds(const struct quoit_jobs *all)
 {
-    printf("%s%-*sWHAT THE STEWARD DID, AND WHY\n", all->n_jobs + all->n_changes > 0 ? "\n" : "",
-           WHEN_COLUMNS, "WHEN");
+    printf("%s%-*sWHAT THE STEWARD AND SELF-HEALING DID, AND WHY\n",
+           all->n_jobs + all->n_changes > 0 ? "\n" : "", WHEN_COLUMNS, "WHEN");
     for (size_t i = 0; i < all->n_deeds; i++) {
         const struct quoit_deed *d = all->deeds[i];
 

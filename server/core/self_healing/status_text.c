@@ -176,7 +176,7 @@ static void describe(const struct wire_ring *w, uint32_t member, bool is_up,
 {
     switch (healing->state) {
     case HEAL_STATE_COUNTDOWN:
-        SAY(t, "the replicas of %s are rebuilt on other nodes in %s", t->name, t->left);
+        SAY(t, "the replicas of %s will be rebuilt on other nodes in %s", t->name, t->left);
         ADVISE(t, "quoit admin maintenance %s --for 4h postpones that", t->name);
         break;
     case HEAL_STATE_HELD:

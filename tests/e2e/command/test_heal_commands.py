@@ -42,6 +42,7 @@ class Cluster(rig.Cluster):
 def the_delay_is_shown_and_set():
     with Cluster(1) as c:
         has(c.run("admin heal"), "a node that is down for 15 min")
+        has(c.run("admin heal"), "This cluster cannot heal")
         check("self-healing" not in c.run("admin status"), "the default needs no line")
         has(c.run("admin heal --after 2h"), "down for 2 h")
         equal((c.status(0)["heal_after_ms"], c.total("quoit_heal_after_seconds")),
@@ -83,6 +84,7 @@ def wrong_lines_change_nothing():
     with Cluster(1) as c:
         c.refuses([
             ("admin heal n0", USAGE, "use `quoit admin remove`"),
+            ("admin heal on", USAGE, "--after 15m, which turns it on"),
             ("admin heal off --after 1h", USAGE, "not both"),
             *((f"admin heal --after {time}", USAGE, "from 1s to 30d")
               for time in ("15", "0s", "999ms", "31d", "off")),
@@ -134,13 +136,15 @@ def three_nodes_heal_once_they_get_a_spare():
 
         c.run("admin add n3 --spare --yes")
         c.wait_metric("n2", "countdown")
-        equal(" ".join(c.run("admin status").split()).count("n2 are rebuilt on other nodes in"), 1)
+        check("cannot heal" not in c.run("admin heal"), "three nodes and a spare can")
+        equal(" ".join(c.run("admin status").split()).count("n2 will be rebuilt on other nodes"), 1)
         c.run("admin heal --after 3s")
         c.wait_metric("n2", "out")
         c.wait_healthy([0, 1, 3])
         wait_until("the job is done", lambda: c.told("admin job")["state"] == "done")
         has(c.run("admin status --check"), "NOTE n2 is down and marked out")
         has(c.run("admin history"), "heal n2 is marked out: it has been down for 3 seconds")
+        has(c.run("admin history"), "SELF-HEALING DID")
         has(c.run("admin balance --dry-run"), "Out n2 was marked out")
         equal([c.count(name, "k:") for name in buckets], [50] * len(buckets))
         equal({tuple(c.holders(name, keys)) for name in ("ranged", "tenants")

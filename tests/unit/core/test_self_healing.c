@@ -273,7 +273,7 @@ static void nothing_happens_before_the_delay_but_a_countdown(void **state)
     seen[1] = (struct healing_member){.for_ms = DELAY_MS - 250000};
     assert_false(self_healing_has_work(ring, &view));
     assert_false(run_round());
-    assert_status("; the replicas of n1 are rebuilt on other nodes in 4 min 10 s", 1);
+    assert_status("; the replicas of n1 will be rebuilt on other nodes in 4 min 10 s", 1);
     assert_status("quoit admin maintenance n1 --for 4h", 1);
 }
 
