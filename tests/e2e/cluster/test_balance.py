@@ -19,7 +19,7 @@ from partition_nodes import REFUSED, USAGE, Repeating, row
 
 KEYS = [f"k{i}" for i in range(900)]
 GOAL = 1250  # thousandths of a node's share
-FAIR_ROUNDS = 15  # buckets are written in turn, so few rounds give them unequal figures
+FAIR_ROUNDS = 15  # buckets and nodes get their work in turn, so few rounds skew the figures
 
 
 class Site(rig.Cluster):
@@ -181,7 +181,11 @@ def reads_at_one_are_evened_out_by_primaries_alone(c):
     by_node = c.keys_by_node(KEYS)
     keys = [k for node, own in by_node.items() for k in own[:100 if node == "n1" else 20]]
     c.store(keys, "-c all")
-    c.await_skew(2500, read)
+    for _ in range(FAIR_ROUNDS):
+        read()
+    c.await_plan("the figures are true to 5 %", lambda b: all(
+        abs(n["permille_before"] / (3000 if n["node"] == "n1" else 600) - 1) <= 0.05
+        for n in b["nodes"]), work=read)
     plan = c.told("admin balance --by load --yes")
     equal(plan["steps"], [])
     check(plan["balance"]["primaries"] >= 40, plan["balance"])
