@@ -188,7 +188,7 @@ static int open_alike(struct round *r, const uint64_t *periods, size_t n, struct
     rc = n_cuts ? partitions_open_periods(&r->e, cuts, n_cuts, tag) : -ERR_REFUSED;
     if (rc == 0)
         return round_tell(r, "open", bucket, show_periods(p->every, first, last).s,
-                          "writes were waiting for %zu %s%s", n_cuts, period_word(p->every),
+                          "writes were waiting for %zu %s%s to open", n_cuts, period_word(p->every),
                           n_cuts == 1 ? "" : "s");
     r->next = before;
     return rc == -ERR_REFUSED ? 0 : rc;

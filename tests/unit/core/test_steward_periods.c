@@ -377,7 +377,7 @@ static void late_writes_of_all_nodes_share_a_ring_and_the_next_one_waits(void **
     assert_int_equal(n_open(), 2 * (3 + 3));
     assert_false(ring_row_waits(rig.ring, day(-7)));
     assert_string_equal(deed("open"),
-                        "2022-10-10 through 2023-11-11: writes were waiting for 3 days");
+                        "2022-10-10 through 2023-11-11: writes were waiting for 3 days to open");
     demand(1, -8);
     pass(&rig, 200);
     assert_int_equal(day(-8), RING_CLOSED);
