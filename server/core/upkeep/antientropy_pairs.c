@@ -79,6 +79,20 @@ static int own_slot(const struct worker *w, const struct ring_entry *entry)
     return own >= 0 && entry->slots[own].state == SLOT_READY ? own : -1;
 }
 
+/* True if we may lack something that the other slot of pairs[i] can give us now. */
+static bool is_behind_in(const struct worker *w, size_t i)
+{
+    const struct antientropy *a = w->antientropy;
+    uint32_t slot = (uint32_t)(i % a->n_slots);
+    struct ring_entry entry;
+
+    if (!a->pairs[i].ours)
+        return false;
+    ring_lookup(w->ring, (uint32_t)(i / a->n_slots), &entry);
+    return own_slot(w, &entry) >= 0 && slot < entry.n_slots &&
+           entry.slots[slot].state == SLOT_READY && worker_node_up(w, entry.slots[slot].node);
+}
+
 /* ---- events -------------------------------------------------------------------------------- */
 
 /* A table for the ring's partitions and slots, with the pairs that we have; NULL: no memory. */
@@ -99,6 +113,17 @@ static struct pair *pairs_new(struct worker *w, const struct wire_ring *ring)
     return pairs;
 }
 
+/* A pair whose other node is down is put off for a round. If that slot is rebuilt on another node,
+ * we count as behind again, but no node comes back to make the pair due. */
+static void resume_rebuilt_pairs(struct worker *w)
+{
+    struct antientropy *a = w->antientropy;
+
+    for (size_t i = 0; a->pairs && !antientropy_is_full(w) && i < n_pairs(a); i++)
+        if (a->pairs[i].due_ms > w->now_ms + ANTIENTROPY_BEHIND_MS && is_behind_in(w, i))
+            set_due(a, &a->pairs[i], w->now_ms + ANTIENTROPY_ECHO_MS);
+}
+
 void antientropy_recv_ring(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
@@ -112,8 +137,10 @@ void antientropy_recv_ring(struct worker *w)
         a->n_partitions = 0;
     }
     if (a->n_partitions == ring->n_partitions && a->n_slots == ring->n_slots &&
-        (a->pairs || a->round_ms == 0))
+        (a->pairs || a->round_ms == 0)) {
+        resume_rebuilt_pairs(w);
         return;
+    }
     pairs = a->round_ms ? pairs_new(w, ring) : NULL;
     if (!pairs)
         antientropy_forget(w); /* retried with the next ring */
@@ -127,6 +154,7 @@ void antientropy_recv_ring(struct worker *w)
     a->n_pairs_differ = 0;
     for (size_t i = 0; a->pairs && i < n_pairs(a); i++)
         a->n_pairs_differ += a->pairs[i].differs;
+    resume_rebuilt_pairs(w);
     missed_sort(w);
 }
 
@@ -298,16 +326,8 @@ uint32_t antientropy_n_behind(const struct worker *w)
     const struct antientropy *a = w->antientropy;
     uint32_t n = 0;
 
-    for (size_t i = 0; a->pairs && i < n_pairs(a); i++) {
-        uint32_t slot = (uint32_t)(i % a->n_slots);
-        struct ring_entry entry;
-
-        if (!a->pairs[i].ours)
-            continue;
-        ring_lookup(w->ring, (uint32_t)(i / a->n_slots), &entry);
-        n += own_slot(w, &entry) >= 0 && slot < entry.n_slots &&
-             entry.slots[slot].state == SLOT_READY && worker_node_up(w, entry.slots[slot].node);
-    }
+    for (size_t i = 0; a->pairs && i < n_pairs(a); i++)
+        n += is_behind_in(w, i);
     return n;
 }
 

@@ -371,6 +371,22 @@ static void a_false_rumour_does_not_keep_a_node_behind_for_long(void **state)
     cluster_free(c);
 }
 
+static void a_rebuilt_replica_does_not_keep_a_node_behind_for_long(void **state)
+{
+    struct cluster *c = cluster_with_node_behind(NULL);
+    struct ring_entry e;
+    uint32_t slot;
+
+    ring_lookup(c->ring, BUSY, &e);
+    slot = (uint32_t)ring_entry_slot(&e, 1); /* not the primary, which must be READY */
+    cluster_change_slot(c, BUSY, slot, SLOT_REPLACING, 1000, e.fence + 1);
+    cluster_publish_all(c);
+    cluster_pass(c, 2000);
+    cluster_change_slot(c, BUSY, slot, SLOT_READY, 1000, e.fence + 1);
+    cluster_publish_all(c);
+    assert_catches_up(c, 2000);
+}
+
 static void what_is_no_replica_any_more_does_not_differ(void **state)
 {
     struct cluster *c = cluster_new(NULL);
@@ -1214,6 +1230,7 @@ int main(void)
         cmocka_unit_test(a_node_that_goes_on_refusing_puts_does_not_compare_without_a_pause),
         cmocka_unit_test(comparisons_that_failed_do_not_keep_a_node_behind_for_long),
         cmocka_unit_test(a_false_rumour_does_not_keep_a_node_behind_for_long),
+        cmocka_unit_test(a_rebuilt_replica_does_not_keep_a_node_behind_for_long),
         cmocka_unit_test(what_is_no_replica_any_more_does_not_differ),
         cmocka_unit_test(a_damaged_record_keeps_no_node_behind),
         cmocka_unit_test(what_a_coordinator_could_not_send_is_there_soon_after_it_can),
