@@ -58,7 +58,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
     'page_api': [1, [quoitd, quoit_exe, proto_dir]],
     'slow': [1, [quoitd, quoit_exe, proto_dir]],
-    'redis_twin': [3, [quoitd, quoit_exe]],
+    'redis_twin': [4, [quoitd, quoit_exe]],
     'redis_kills': [3, [quoitd, quoit_exe]],
     'redis_full': [1, [quoitd, quoit_exe]],
     'volume': [1, [quoitd, proto_dir]],
@@ -164,8 +164,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
-    'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'residency', 'rings', 'skew', 'sqlite',
-    'healing', 'volume']
+    'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
+    'rings', 'skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}

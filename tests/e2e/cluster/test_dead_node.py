@@ -3,6 +3,7 @@
 
 The tables below have a row for each, and docs/reference/failures.md must list exactly those that
 are refused. A new subcommand, or a new action of one, fails this test until it has a row.
+test_redis_twin.py has the case that sends every Redis command.
 
     test_dead_node.py QUOITD QUOIT QUOITD_OF_LEVEL_4 SOURCE [NAME...]        prints TAP
 """
@@ -37,6 +38,7 @@ admin bucket create listed --by list --listed eu --only-listed --kind strong --f
 admin bucket create hashed --by hash --parts 2 --feed 1h
 admin bucket create daily --by time --every day --keep 30d --feed 1h
 admin bucket create single --by range --replicas 1 --on first
+admin bucket create lost --by range --replicas 1 --on last
 """
 # Run on each kind of bucket, with a key prefix {p} that it accepts.
 KINDS = {"shared": "eu:", "ranged": "eu:", "listed": "eu:", "hashed": "eu:", "daily": TODAY + ":"}
@@ -78,7 +80,7 @@ admin partitions show listed -> us
 admin partitions drop listed us --yes
 admin partitions open listed us --yes
 3 get -b listed us:a
-put -b daily {earlier}:late v
+put -b daily {earlier}:late overdue
 admin partitions split ranged --at t --yes
 admin partitions merge ranged --start m --yes
 admin partitions pin ranged --all --on eu --yes
@@ -132,6 +134,8 @@ admin user revoke ann app
 whoami -> root
 cert user ann --dir {certs}
 cert revoke user ann --yes --dir {certs}
+cert node n8 127.0.0.1 --dir {certs}
+cert revoke node n8 --yes --dir {certs}
 cert token n9 127.0.0.1 --file {root}/token --dir {certs}
 cert crl --dir {certs}
 cert show --dir {certs}
@@ -174,7 +178,7 @@ admin remove n2 add n3 tag n3 eu last --dry-run
 admin add n4 --spare --yes
 admin replace n2 n3 tag n3 eu last --yes
 """
-# By the words in the manual's table. The last one needs a cluster below the highest level.
+# By the words in the manual's table. The last two need other clusters.
 REFUSED = {
     "--consistency all": """8 get eu:a --consistency all -> Down: n2
                             8 put -b locks a v --consistency all -> Down: n2""",
@@ -182,10 +186,14 @@ REFUSED = {
         "9 admin bucket copy hashed other --by range --switch --yes -> n2 is down",
     "admin add": "9 admin add n3 --yes -> n2 is down",
     "admin balance --by": "9 admin balance --by size --yes -> n2 is down",
+    "admin partitions open": """admin partitions drop lost --all --yes -> n2 is down
+                                9 admin partitions open lost --all --yes -> n2 is down""",
+    "admin remove": "9 admin remove n2 --yes -> replicas",
     "admin drain": "9 admin drain n1 add n3 tag n3 eu --yes -> n2 is down",
+    "admin weight": "9 admin weight n0 2 --yes -> n2 is down",
     "admin upgrade": "9 admin upgrade 6 --yes -> n2 is not up",
 }
-ON_A_TERMINAL = "top"
+ON_A_TERMINAL, PROMPT = "top", b"> "
 REDIS = [(("SET", "k", "v"), "OK"), (("GET", "k"), b"v"), (("INCR", "n"), 1),
          (("HSET", "h", "f", "v"), 1), (("SADD", "s", "m"), 1), (("DEL", "k", "n"), 2),
          (("DBSIZE",), 2)]
@@ -232,10 +240,10 @@ def failures_of(c, table, bucket=None):
     return failures
 
 
-def kill_a_node(c):
+def kill_a_node(c, n_up=2):
     c.stop([DEAD], signal.SIGKILL)
     for i in range(DEAD):
-        wait_until(f"n{i} sees it down", lambda i=i: c.status(i).get("nodes_up") == 2)
+        wait_until(f"n{i} sees it down", lambda i=i: c.status(i).get("nodes_up") == n_up)
 
 
 def everything_works_or_is_refused_as_listed():
@@ -248,8 +256,7 @@ def everything_works_or_is_refused_as_listed():
         c.candidates(2)
         kill_a_node(c)
         failures = [f for bucket in KINDS for f in failures_of(c, DATA, bucket)]
-        refused = [rows for words, rows in REFUSED.items() if words != "admin upgrade"]
-        for table in STRONG, *refused, PARTITIONS, DEFINITIONS, ACCESS, TOOLS:
+        for table in STRONG, *list(REFUSED.values())[:-2], PARTITIONS, DEFINITIONS, ACCESS, TOOLS:
             failures += failures_of(c, table)
         check(not failures, "\n".join(failures))
         with c.resp() as redis:
@@ -259,10 +266,23 @@ def everything_works_or_is_refused_as_listed():
             terminal.until(b"DEGRADED")
             terminal.type("q")
             terminal.ends(0)
+        with Terminal([QUOIT, "-e", c.address(0), "--tls", c.folder_of("root")]) as shell:
+            shell.until(PROMPT)
+            shell.type("get -b daily " + EARLIER + ":late\r")
+            shell.until(b"overdue")
+            shell.until(PROMPT)
+            shell.type("exit\r")
+            shell.ends(0)
         wait_until("status counts the tombstones", lambda: re.search(
             r"stores [1-9]\d* tombstones, at least [1-9]", c.status(0)["pending"][0]))
         equal(failures_of(c, MEMBERS), [])
         wait_until("nothing is pending", lambda: c.status(0).get("pending") == [])
+
+
+def four_nodes_are_not_rebalanced():
+    with rig.cluster(4, programs=(QUOITD, QUOIT)) as c:
+        kill_a_node(c, n_up=3)
+        equal(failures_of(c, REFUSED["admin weight"]), [])
 
 
 def the_level_is_not_raised():
@@ -302,4 +322,5 @@ def the_manual_lists_exactly_what_is_refused():
 
 if __name__ == "__main__":
     main([every_subcommand_has_a_row, the_manual_lists_exactly_what_is_refused,
-          everything_works_or_is_refused_as_listed, the_level_is_not_raised], sys.argv[5:])
+          everything_works_or_is_refused_as_listed, four_nodes_are_not_rebalanced,
+          the_level_is_not_raised], sys.argv[5:])

@@ -11,13 +11,14 @@ of `scripts/setup redis`.
 import argparse
 import contextlib
 import os
+import signal
 import sys
 import tempfile
 from collections import Counter
 from pathlib import Path
 
 import rig
-from harness import check, chosen, equal, run_all
+from harness import check, chosen, equal, run_all, wait_until
 from redis_draws import NEWER, TABLE, Draws
 from redis_nodes import TOOLS, RedisServer
 from redis_twin import Twin
@@ -29,7 +30,7 @@ N_CONNECTIONS = 3
 ENDS_OF_EXEC = {"EXEC", "EXEC: nil", "EXEC: EXECABORT"}
 
 
-def compare(n_nodes, n_rounds, newer=None, program=None):
+def compare(n_nodes, n_rounds, newer=None, program=None, n_dead=0):
     """Even seeds begin in RESP2, odd ones in RESP3."""
     seen = Counter()
     seeds = range(ARGS.seed, ARGS.seed + (ARGS.rounds or n_rounds))
@@ -38,7 +39,12 @@ def compare(n_nodes, n_rounds, newer=None, program=None):
             RedisServer(scratch, "--databases", 1, program=program) as server, \
             rig.cluster(n_nodes, redis=True, programs=(ARGS.quoitd, ARGS.quoit)) as c:
         c.wait_bucket()
-        ports = [c.redis[i % n_nodes] for i in range(N_CONNECTIONS)]
+        alive = range(n_nodes - n_dead)
+        if n_dead:
+            c.stop(range(len(alive), n_nodes), signal.SIGKILL)
+            wait_until("the others see it down",
+                       lambda: all(c.status(i).get("nodes_up") == len(alive) for i in alive))
+        ports = [c.redis[i % len(alive)] for i in range(N_CONNECTIONS)]
         for seed in seeds:
             draws = Draws(seed, N_CONNECTIONS, newer)
             with contextlib.closing(Twin(ports, server.port, 2 + seed % 2, not newer)) as twin:
@@ -50,7 +56,7 @@ def compare(n_nodes, n_rounds, newer=None, program=None):
                 except AssertionError as error:
                     raise AssertionError(f"{error}\nin the round with --seed {seed}") from None
                 seen += twin.seen
-        c.stop()
+        c.stop(alive)
     print(f"# {seen.total()} answers that are no error", flush=True)
     # Redis without a password refuses every AUTH of one word.
     wanted = {newer} if newer else set(TABLE) - set(NEWER) - {"AUTH"}
@@ -81,6 +87,10 @@ def three_nodes_answer_as_redis():
     compare(3, long(12))
 
 
+def two_nodes_of_three_answer_as_redis():
+    compare(3, 2, n_dead=1)
+
+
 def ifeq_and_delifeq_answer_as_valkey():
     compare(3, ROUNDS_WITH_ALL, "DELIFEQ", newer_server("valkey"))
 
@@ -98,7 +108,8 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--newer", action="store_true")
     ARGS = parser.parse_intermixed_args()
-    tests = [a_short_run_has_every_command, one_node_answers_as_redis, three_nodes_answer_as_redis]
+    tests = [a_short_run_has_every_command, one_node_answers_as_redis, three_nodes_answer_as_redis,
+             two_nodes_of_three_answer_as_redis]
     if ARGS.newer:
         tests += [ifeq_and_delifeq_answer_as_valkey, ifeq_and_delex_answer_as_redis_8]
     sys.exit(run_all(chosen(tests, ARGS.cases)))
