@@ -432,10 +432,6 @@ def a_dead_node_fails_only_what_needs_it_and_a_token_fetches_that_later(c):
             break
     lost = [key for key in holder if holder[key] == holder["hare"]]
     dead = int(holder["hare"][1:])
-    tenants = bucket(c, "--by list --listed a,b,c --only-listed --replicas 1",
-                     {(b"%c:1" % tenant, b""): b"v" for tenant in b"abc"})
-    alive = next(tenant for tenant in "abc"
-                 if told(c, "where", *tenants, tenant)["owners"][0]["node"] != holder["hare"])
     c.stop([dead], signal.SIGKILL)
     try:
         c.wait_all_up([i for i in range(3) if i != dead])
@@ -443,8 +439,6 @@ def a_dead_node_fails_only_what_needs_it_and_a_token_fetches_that_later(c):
         equal(keys_of(quoit(c, "ls", *b, "--start", "n", "--end", "t")), ["newt", "otter"])
         has(quoit(c, "ls", *b, "h", "--explain").stdout, holder["hare"])
         equal(selected(c, b, "_key LIKE 'n%' OR _key LIKE 'z%'")[0], ["newt", "zebra"])
-        equal(sorted(keys_of(quoit(c, "ls", *tenants, "--start", alive, "--end", alive + ":z"))),
-              [alive + ":1"])
         quoit(c, "ls", *b, "h", "--timeout", "3s", ok=NO_QUORUM)
         tokens = {}
         for args in ("export",), ("ls", "--reverse", "--start", "b"):
@@ -459,6 +453,36 @@ def a_dead_node_fails_only_what_needs_it_and_a_token_fetches_that_later(c):
         rest = set(keys_of(quoit(c, *args, *b, "--page", token)))
         equal(sorted([*had, *rest]), [key for key in holder if "b" not in args or key >= "b"])
         check(rest >= set(lost) - {"ant"}, rest)
+
+
+@case
+def key_ranges_need_no_other_period_or_tenant(c):
+    """The others are on a dead node, so a request for them would fail."""
+    days = [day.decode() for day in DAYS]
+    daily = bucket(c, "--by time --every day --steward off --replicas 1")
+    quoit(c, "admin", "partitions", "open", daily[1], "--start", days[0], "--end", "2024-07-03",
+          "--yes")
+    alive = {daily: [], bucket(c, f"--by list --listed {','.join(days)} --replicas 1"): []}
+    for b in alive:
+        store(c, READINGS, *b)
+        alive[b] = [d for d in days if told(c, "where", *b, d)["owners"][0]["node"] != "n2"]
+    c.stop([2], signal.SIGKILL)
+    try:
+        c.wait_all_up([0, 1])
+        for b, (one, other, *_) in alive.items():
+            quoit(c, "export", *b, "--timeout", "1s", ok=PARTIAL)
+            keys, bounds = [one + ":a", one + ":b"], ("--start", one + ":a", "--end", one + ":b:")
+            equal(sorted(selected(c, b, f"_key BETWEEN '{one}:a' AND '{one}:b'")[0]), keys)
+            equal(sorted(selected(c, b, f"_key LIKE '{one}:a%' OR _key LIKE '{other}:a%'")[0]),
+                  [one + ":a", other + ":a"])
+            equal(sorted(keys_of(quoit(c, "ls", *b, *bounds))), keys)
+            same(sorted(exported(c, *b, *bounds)), [((key.encode(), b""), b"1") for key in keys],
+                 "export")
+            equal(quoit(c, "count", *b, *bounds).stdout, b"2\n")
+            equal(told(c, "del", *b, *bounds, "--yes")["deleted"], 2)
+    finally:
+        c.start([2])
+        c.wait_all_up()
 
 
 if __name__ == "__main__":
