@@ -108,6 +108,10 @@ class Healing(moves.Moving):
             problem["kind"] for problem in self.told(f"status {node.name}")["problems"]])
         return self.wait_state(node, "held", guard)
 
+    def wait_writes(self):
+        n_acknowledged = self.history.n_acknowledged
+        wait_until("writes go on", lambda: self.history.n_acknowledged > n_acknowledged + 100)
+
     def wait_healthy(self):
         def is_healthy():
             seen = [self.told("status", node) for node in self.members]
@@ -149,8 +153,7 @@ def two_of_five_die_one_after_the_other():
         has(t.wait_held(second, "many_down")["advice"], f"quoit admin remove {second.name}")
         status = t.told("status")
         equal((status["verdict"], status["partitions_no_write"]), ("DEGRADED", 0))
-        n_acknowledged = t.history.n_acknowledged
-        wait_until("writes go on", lambda: t.history.n_acknowledged > n_acknowledged + 100)
+        t.wait_writes()
         t.check_living()
         equal(t.placement(), healed, "placement while the guard holds")
 
@@ -205,6 +208,7 @@ def a_node_that_returns_half_way_keeps_the_rest():
         net.cut(one.index, other.index)
         t.admin(f"heal --after {DELAY_S}s")
         wait_until("the driver's rebuilds are done", lambda: t.slots()[driver.name] == n_partitions)
+        t.wait_writes()
         t.wait_state(victim, "rebuilding")
         t.admin("heal --after 1h")
         t.admin("job pause")
@@ -250,6 +254,7 @@ def a_network_partition_of_a_zone_moves_nothing():
         before = t.placement(), t.jobs()
         cut_off_zone()
         t.wait_down_for(late, 3 * DELAY_S)
+        t.wait_writes()
         t.admin("heal --after 1h")
         net.heal()
         t.wait_healthy()
