@@ -181,7 +181,8 @@ def concurrent_sign_ups_all_succeed(c):
         asyncio.run(run())
         equal({t: (placement(c, shop, t), shop.count(prefix=t + ":")) for t in tags},
               {t: ([(tag, NODE_OF[tag])], 2) for t, tag in tags.items()})
-        equal([x.first_part.decode() for x in db.limits() if x.bucket == shop.name], list(tags))
+        equal([(x.first_part.decode(), x.rate) for x in db.limits() if x.bucket == shop.name],
+              [(tenant, 100) for tenant in tags])
 
 
 @TESTS.append
@@ -267,7 +268,7 @@ def with_a_node_down_only_its_own_tenants_wait(_):
             shop.put(tenant + ":name", "v")
         raises(quoit.Incomplete, "still moving", pin, "bolt", on="c", wait=0.05)
         pin("cog", on="b")
-        wait_until("status names what waits", lambda: "n2" in " ".join(db.status().pending))
+        wait_until("the pin is pending", lambda: "cannot move yet" in str(db.status().pending))
 
         c.run("admin job pause")
         raises(quoit.Unavailable, "waits for job", pin, "cog", on="a", wait=0.05)
