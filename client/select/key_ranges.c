@@ -77,7 +77,8 @@ const struct order_span *key_ranges_find(const struct program *p, struct arena *
         return NULL;
     for (size_t i = 0; i < n_boundaries; i++) {
         bool is_last = i + 1 == n_boundaries;
-        struct order_span range = {boundaries[i], is_last ? (struct slice){0} : boundaries[i + 1]};
+        /* The first boundary is empty, which as an end means none. */
+        struct order_span range = {boundaries[i], boundaries[is_last ? 0 : i + 1]};
 
         if ((!is_last && slice_equal(range.low, range.high)) || !program_may_match(p, range.low))
             continue;
