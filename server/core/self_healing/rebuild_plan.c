@@ -15,6 +15,8 @@
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
 
+#include <assert.h>
+
 /* Of a partition with fewer replicas, the others are no majority. */
 #define REPLICAS_MIN 3u
 /* Records take up to this many times their bytes on a disk. */
@@ -33,6 +35,7 @@ struct rebuild {
 
 static uint32_t partition_of(const struct rebuild *b, size_t at)
 {
+    assert(b->h->w->n_slots > 0);
     return (uint32_t)(at / b->h->w->n_slots);
 }
 
