@@ -177,7 +177,7 @@ static bool append_part(struct draft *d, const struct key_templates *t, size_t i
 static const char *refuse_cell(const struct key_templates *t, size_t i, struct slice cell,
                                struct key_builder *b)
 {
-    struct text name = text_shown(slice_str(key_templates_column(t, i)), SHOWN_BYTES);
+    struct text name = text_shown(slice_str(t->texts + t->parts[i].at), SHOWN_BYTES);
 
     if (csv_trimmed(cell).len == 0)
         b->why = text_format("%s is empty, and --%s-template needs it", name.s,

@@ -15,6 +15,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 struct words {
@@ -115,11 +116,13 @@ static void tell_unkept(const struct wire_ring *ring, uint32_t partition, struct
 
 static void tell_unmet(const struct wire_ring *ring, uint32_t partition, struct words *w)
 {
+    const struct wire_member *misfit = find_misfit(ring, partition);
     struct slice tag = tag_of(ring, partition);
 
+    assert(misfit);
     chars_append(
         w->text, sizeof(w->text), " is still stored on %s, which %s%s, and no job is moving it",
-        key_bounds_show(find_misfit(ring, partition)->name).s,
+        key_bounds_show(misfit->name).s,
         tag.len ? "lacks its tag " : "is reserved for pinned partitions", key_bounds_show(tag).s);
     snprintf(w->advice, sizeof(w->advice), "quoit admin balance");
 }

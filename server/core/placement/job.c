@@ -285,6 +285,7 @@ int job_replan(struct job_edit *e, const struct plan *plan)
         return -ERR_NO_MEMORY;
     show(e);
     job = job_of(e);
+    assert(job);
     job->n_steps += (uint32_t)plan->n_steps;
     job->n_bytes += plan->bytes;
     job->is_healing = false;
@@ -314,8 +315,10 @@ int job_prepend_steps(struct job_edit *e, const struct wire_step *first, size_t 
 {
     struct wire_step *steps = copy(e->arena, first, n, n + e->n_left, sizeof(*steps));
     struct wire_job *job = job_of(e);
-    uint32_t n_done = (uint32_t)minus_u64(job->n_steps, e->next.n_steps);
+    uint32_t n_done;
 
+    assert(job);
+    n_done = (uint32_t)minus_u64(job->n_steps, e->next.n_steps);
     if (!steps)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < e->next.n_steps; i++)
