@@ -18,10 +18,6 @@ CPPCHECK = ("cppcheck", "-q", "--std=c11", "--enable=warning,performance,portabi
             "--inline-suppr", "--suppress=missingInclude", "--suppress=missingIncludeSystem",
             "--suppress=nullPointerRedundantCheck", "--suppress=ctunullpointer",
             "--suppress=ctuuninitvar", "--error-exitcode=1", "-I.", "-Ibuild")
-# The analyzer's search takes nearly all of clang-tidy's time. In `lint-new` it ends after a third
-# of its usual steps for each function, so that .ci/run keeps its time; `lint` searches in full.
-SHORT_SEARCH = [f"--extra-arg={word}" for word in
-                ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=75000")]
 # Trailing blanks and long lines, in whatever clang-format does not read.
 TEXT = r"""! git grep --untracked -nIE $'[ \t]+$' -- ':!LICENSE' ':!tests/**/kept/**' ':!*.bin' &&
 ! LC_ALL=C.UTF-8 git grep --untracked -nE '^.{101,}' -- '*.c' '*.h' '*.py' '*.proto' '*.js' \
@@ -90,11 +86,10 @@ def changed_since_release() -> list[Path]:
     return changed
 
 
-def tidy(source: Path, is_short: bool) -> Task:
+def tidy(source: Path) -> Task:
     """One file per process: in clang 14 the check of va_lists remembers the file before."""
     name = str(source.relative_to(ROOT))
-    return Task(f"clang-tidy {name}{' (short)' * is_short}",
-                ["clang-tidy", "-p", "build", "--quiet", *(SHORT_SEARCH if is_short else []), name],
+    return Task(f"clang-tidy {name}", ["clang-tidy", "-p", "build", "--quiet", name],
                 inputs=lambda: [*with_headers([source]), *files(suffixes=(".clang-tidy",))],
                 definition=in_build()[source], needs=[PLAIN.name], targets=["all", "tests"])
 
@@ -111,4 +106,4 @@ def lint(only_new: bool) -> list[Task]:
     sources = {*changed_since_release(), *([] if only_new else product)}
     folders = {source.parent for source in sources.intersection(product)}
     return ([cppcheck(folder, product) for folder in sorted(folders)]
-            + [tidy(source, only_new) for source in sorted(sources) if source in in_build()])
+            + [tidy(source) for source in sorted(sources) if source in in_build()])
