@@ -121,6 +121,7 @@
     X(OPT_KEYS, 0, "keys", "N", NULL, "number of keys, loaded first [100000]")                     \
     X(OPT_VALUE_SIZE, 0, "value-size", "BYTES", NULL, "size of each value [100]")                  \
     X(OPT_CLIENTS, 0, "clients", "N", NULL, "connections to each node [50]")                       \
+    X(OPT_CONNECTIONS, 0, "connections", "auto|N", NULL, "let the library route, over N per node") \
     X(OPT_DEPTH, 0, "depth", "N", NULL, "requests in flight per client [1]")                       \
     X(OPT_DISTRIBUTION, 0, "distribution", "uniform|zipf|latest", NULL,                            \
       "key distribution [uniform, or the mix's]")                                                  \

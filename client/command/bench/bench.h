@@ -2,7 +2,8 @@
  *
  * A client is one connection to each node, with `depth` operations in flight. Clients are spread
  * over threads, each with its own handle; running threads share only the counter of inserted keys,
- * and the versions for compare-and-set.
+ * and the versions for compare-and-set. With --connections the clients have no connections of their
+ * own: the handle chooses one for each request, as it does in most programs.
  *
  * Closed loop: an operation starts when the previous one ends, and its latency counts from then.
  * Open loop: operations follow a schedule. If no client is free, an operation starts late, but its
@@ -44,7 +45,8 @@ struct bench_config {
     char mix;       /* a b c d f, or 0 */
     uint64_t reads; /* percent */
     uint64_t keys, value_size, clients, depth, threads, seed;
-    uint64_t rate; /* operations per second, 0 = closed loop */
+    uint64_t connections; /* of each handle, as in quoit_config; 0: one for each of its clients */
+    uint64_t rate;        /* operations per second, 0 = closed loop */
     uint64_t duration_us, warmup_us;
     enum bench_distribution distribution;
     enum bench_write write;

@@ -24,7 +24,7 @@ struct hand {
     struct hand *next_idle;
     uint64_t start_ns; /* when it started, or should have */
     uint64_t key;
-    uint32_t lane;
+    uint32_t client, lane;
     enum op_kind kind;
 };
 
@@ -33,7 +33,7 @@ struct bench_thread {
     struct quoit *q;
     struct hand *hands, *idle;
     uint64_t n_hands, n_busy, n_clients;
-    uint64_t *client_ops; /* by lane - 1 */
+    uint64_t *client_ops; /* by client */
     struct bench_random random;
     uint64_t next_ns, gap_ns; /* open loop: when the next operation is due */
     uint64_t now_ns;          /* of this wake-up */
@@ -180,7 +180,7 @@ static void count(struct bench_thread *t, const struct hand *h, int code)
         s->error_codes[-code < BENCH_ERROR_CODES ? -code : 0]++;
         return;
     }
-    t->client_ops[h->lane - 1]++;
+    t->client_ops[h->client]++;
     if (code == QUOIT_CONFLICT) {
         if (t->bench->config->write == BENCH_TRANSFER)
             s->refused++;
@@ -448,9 +448,10 @@ static int check_strong(const struct cli *cli)
 static int connect_thread(struct bench_thread *t, uint64_t clients)
 {
     struct cli cli = *t->bench->cli;
+    uint64_t connections = t->bench->config->connections;
     int code;
 
-    cli.config.connections = (uint32_t)clients;
+    cli.config.connections = (uint32_t)(connections ? connections : clients);
     cli.config.max_requests = (uint32_t)t->n_hands;
     cli.config.max_bytes = SIZE_MAX; /* bounded by the hands */
     code = cli_connect_bucket(&cli);
@@ -479,7 +480,8 @@ int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **
     t->n_hands = clients * c->depth;
     for (i = 0; i < t->n_hands; i++) {
         t->hands[i].thread = t;
-        t->hands[i].lane = 1 + (uint32_t)(i % clients);
+        t->hands[i].client = (uint32_t)(i % clients);
+        t->hands[i].lane = c->connections ? 0 : 1 + t->hands[i].client;
         t->hands[i].next_idle = t->idle;
         t->idle = &t->hands[i];
     }

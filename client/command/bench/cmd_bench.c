@@ -91,6 +91,16 @@ static int parse_numbers(const struct cli *cli, struct bench_config *c)
     return code;
 }
 
+static int parse_connections(const struct cli *cli, struct bench_config *c)
+{
+    const char *text = cli->opt.of[OPT_CONNECTIONS];
+
+    if (!text || strcmp(text, "auto") != 0)
+        return cli_number(cli, OPT_CONNECTIONS, 1, QUOIT_CONNECTIONS_MAX, &c->connections);
+    c->connections = cli->config.connections;
+    return CLI_OK;
+}
+
 static int parse_config(const struct cli *cli, struct bench_config *c)
 {
     char message[256];
@@ -104,6 +114,8 @@ static int parse_config(const struct cli *cli, struct bench_config *c)
         return report_usage(cli, "the writes of --mix d are inserts; leave out --write");
     if (code == CLI_OK)
         code = parse_numbers(cli, c);
+    if (code == CLI_OK)
+        code = parse_connections(cli, c);
     if (code == CLI_OK)
         code = cli_duration_us(cli, OPT_DURATION, &c->duration_us);
     if (code == CLI_OK)
@@ -319,6 +331,7 @@ static json_t *result_json(const struct team *team)
         field_int("depth", c->depth),
         field_text("distribution", distributions[c->distribution]),
         field_int("rate", c->rate),
+        FIELD_IF(c->connections, field_text("connections", cli->opt.of[OPT_CONNECTIONS])),
         FIELD_IF(cli->opt.of[OPT_BUCKET], field_text("bucket", cli->opt.of[OPT_BUCKET])),
         FIELD_IF(cli->life.ttl_ms, field_int("ttl_ms", cli->life.ttl_ms)),
     });
@@ -553,6 +566,8 @@ const struct verb verb_bench = {
              "the scheduled time, so stalls are not hidden. Throughput is successful\n"
              "operations per second of --duration; with --rate, that time extends to the last\n"
              "success, but never to a failure.\n\n"
+             "Each client keeps to its own connections. With --connections, a thread's clients\n"
+             "share one handle, which routes each request; `auto` is the library's default.\n\n"
              "In a strong bucket, --write add increments counters that start at 0. --write cas\n"
              "puts only if the key still has the version that bench last saw; a lost race\n"
              "counts as a conflict, not as an operation.\n"
@@ -566,9 +581,10 @@ const struct verb verb_bench = {
                 "  quoit bench -b accounts --write transfer --keys 10    ten hot accounts\n"
                 "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS,
-                       OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP, OPT_THREADS,
-                       OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT),
+    .options =
+        OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS,
+                OPT_CONNECTIONS, OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP,
+                OPT_THREADS, OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked\n"
              "      or the sum has changed",

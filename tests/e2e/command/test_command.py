@@ -550,7 +550,8 @@ BENCH_NAMES = ["ops", "seconds", "ops_per_s", "errors", "not_found", "p50_us", "
 def bench_measures_every_mix(n):
     cases = [["--mix", m] for m in "abcdf"]
     cases += [["--reads", "30"], ["--distribution", "zipf"], ["--distribution", "latest"],
-              ["--depth", "8"], ["--value-size", "0"], ["--threads", "2"], ["--direct"]]
+              ["--depth", "8"], ["--value-size", "0"], ["--threads", "2"], ["--direct"],
+              ["--connections", "auto"], ["--connections", "2"]]
     for case in cases:
         b = quoit("bench", *BENCH, *case, "-o", "json", e=n).json()
         for name in BENCH_NAMES:
