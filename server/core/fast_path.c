@@ -1,24 +1,26 @@
-/* fast_path: serves the common case of a get or put without the machinery for waiting on other
- * replicas.
+/* fast_path: lets a get or put use this worker's own slot in place.
  *
  * The slow path creates an operation with a timer, a message to this worker, a pending entry and a
  * count of replies. The fast path requires a slot on this worker that is READY, not sealed and not
  * suspect, in a partition that has no joining slot.
  *
- * A fast read keeps no state. It is a client's get that needs only one slot, or another
- * coordinator's get that is not a leader's quorum read. Its record must be durable, intact,
- * unexpired and not an intent:
+ * A fast read is a client's get, or another coordinator's get that is not a leader's quorum read.
+ * Its record must be durable, intact, unexpired and not an intent:
  *
- *   event --> worker_wants_fast_read --> caller reads the record --> worker_step_fast --> reply
+ *   event --> worker_wants_fast_read --> caller reads the record --> worker_step_fast --> effects
  *                    | no                                                  | no
  *                    '----------------------> worker_step <----------------'
  *
- * No event can come between the check and the reply, so the check is not repeated after the read.
+ * No event can come between the check and the effects, so the check is not repeated after the read.
+ * If one slot suffices, the effect is the reply, and no state is kept. If the get needs more, it
+ * becomes an ordinary operation whose own slot has already replied, and which asks the others. A
+ * get of a hot key must not read before it is coalesced, so it takes the slow path then.
  *
- * If the ring has one slot per partition, a write to an lww bucket goes straight to the store, and
- * is acknowledged straight from the store's completion. It keeps its operation and its pending
- * entry, because it must be answered at its deadline if the disk hangs, and get a new timestamp if
- * it is superseded. So it can fall back to the slow path at either end.
+ * A write to an lww bucket goes to the other slots as usual, and straight to the store. If the ring
+ * has one slot per partition, it is also acknowledged straight from the store's completion. It
+ * keeps its operation and its pending entry, because it must be answered at its deadline if the
+ * disk hangs, and get a new timestamp if it is superseded. So it can fall back to the slow path at
+ * either end.
  *
  * The fast path handles no errors. Anything that could be refused takes the slow path, which
  * decides as if this file did not exist. tests/unit/core/test_fast_path.c compares the results of
@@ -28,10 +30,10 @@
 #include "server/core/replica/recent_writes.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
+#include "server/core/request/coalesce.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/cutover_pause.h"
 #include "server/core/request/hedge.h"
-#include "server/core/request/partition_state.h"
 #include "server/core/request/slow_trace.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -61,7 +63,8 @@ static int own_slot(const struct worker *w, uint32_t partition, const struct rin
 /* ---- a read, before the store is asked ----------------------------------------------------- */
 
 /* Finds this worker's slot of the key. False: there is none that may answer on the fast path. */
-static bool find_slot(const struct worker *w, const struct key *key, struct fast_read *ret)
+static bool find_slot(const struct worker *w, const struct key *key, enum wire_level level,
+                      struct fast_read *ret)
 {
     struct ring_place place = ring_locate(w->ring, key);
     struct ring_entry entry;
@@ -75,6 +78,9 @@ static bool find_slot(const struct worker *w, const struct key *key, struct fast
         return false;
     ret->key = key;
     ret->token = place.token;
+    ret->asks_others = level != LEVEL_ONE && entry.n_slots > 1;
+    if (ret->asks_others && entry.n_counted < 2)
+        return false;
     ret->replica = (struct wire_replica){.partition = place.partition,
                                          .slot = (uint32_t)own,
                                          .incarnation = entry.slots[own].incarnation,
@@ -82,20 +88,23 @@ static bool find_slot(const struct worker *w, const struct key *key, struct fast
     return ring_has_bucket(w->ring, key->bucket);
 }
 
-static bool serves_client(const struct worker *w, const struct wire_request *req,
-                          uint64_t waited_ms, struct fast_read *ret)
+static bool serves_client(const struct worker *w, const struct event *in, struct fast_read *ret)
 {
-    const struct wire_ring *ring = ring_wire(w->ring);
+    const struct wire_request *req = in->u.request.request;
+    uint64_t waited_ms = in->u.request.waited_ms;
 
-    if (req->op != OP_GET || req->is_watch || waited_ms >= worker_patience_ms(req))
-        return false;
-    /* A reopened partition must not answer "absent" while the old one may still serve. */
-    if (req->level != LEVEL_ONE && (ring->n_slots > 1 || ring->n_drops > 0))
+    if (req->is_watch || waited_ms >= worker_patience_ms(req))
         return false;
     if (w->has_switch && pause_error(w, req).code)
         return false;
     ret->left_ms = worker_patience_ms(req) - waited_ms;
-    return find_slot(w, &req->key, ret);
+    if (!find_slot(w, &req->key, req->level, ret))
+        return false;
+    if (ret->asks_others)
+        return !coalesce_may_gather(w, ret->token) &&
+               !hedge_is_slow(&w->nodes[w->node], in->now_ms);
+    /* A reopened partition must not answer "absent" while the old one may still serve. */
+    return req->level == LEVEL_ONE || ring_wire(w->ring)->n_drops == 0;
 }
 
 static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uint64_t waited_ms,
@@ -103,23 +112,32 @@ static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uin
 {
     const struct wire_replica *asked = &msg->replica, *own = &ret->replica;
 
-    if (msg->type != PEER_GET || msg->term || waited_ms >= msg->deadline_ms)
+    if (msg->term || waited_ms >= msg->deadline_ms)
         return false;
     if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))
         return false;
     ret->left_ms = msg->deadline_ms - waited_ms;
-    return find_slot(w, &msg->u.get.key, ret) && asked->partition == own->partition &&
+    return find_slot(w, &msg->u.get.key, LEVEL_ONE, ret) && asked->partition == own->partition &&
            asked->slot == own->slot && asked->incarnation == own->incarnation &&
            asked->fence == own->fence;
 }
 
-bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret)
+/* Not inlined, so that other events do not pay for its stack frame. */
+static __attribute__((noinline)) bool serves_get(const struct worker *w, const struct event *in,
+                                                 struct fast_read *ret)
 {
     if (!is_open(w))
         return false;
     if (in->type == EVENT_REQUEST)
-        return serves_client(w, in->u.request.request, in->u.request.waited_ms, ret);
-    return in->type == EVENT_PEER && serves_peer(w, in->u.peer.msg, in->u.peer.waited_ms, ret);
+        return serves_client(w, in, ret);
+    return serves_peer(w, in->u.peer.msg, in->u.peer.waited_ms, ret);
+}
+
+bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret)
+{
+    if (in->type == EVENT_REQUEST)
+        return in->u.request.request->op == OP_GET && serves_get(w, in, ret);
+    return in->type == EVENT_PEER && in->u.peer.msg->type == PEER_GET && serves_get(w, in, ret);
 }
 
 /* ---- a read, with its record --------------------------------------------------------------- */
@@ -184,6 +202,35 @@ static void answer_peer(struct worker *w, const struct event *in, const struct f
     replica_show(w, &g->state, msg->u.get.brief, &e->u.send.msg);
 }
 
+static inline void note_read(struct worker *w, const struct fast_read *g)
+{
+    replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
+    w->n_served[g->replica.partition]++;
+    if (bucket_is_own(g->key->bucket))
+        gauge_note(w, g->replica.partition, g->token, g->key, NULL);
+}
+
+/* Begins the get's operation, with the record as the reply of its own slot. */
+static void ask_others(struct worker *w, const struct event *in, const struct fast_read *g,
+                       struct effects *out)
+{
+    const struct wire_request *req = in->u.request.request;
+    struct ring_place place = {.token = g->token, .partition = g->replica.partition};
+    struct wire_peer reply;
+    struct op *op;
+
+    worker_adopt_time(w, req->hlc, out);
+    w->tag = in->u.request.tag;
+    w->queued_ms = in->u.request.queued_ms;
+    op = coordinator_take_at(w, in->u.request.conn, req, in->u.request.waited_ms, &place, out);
+    if (!op || coalesce_gathers(w, op) || !coordinator_prepare(w, op, out))
+        return;
+    note_read(w, g);
+    reply.replica = g->replica;
+    replica_show(w, &g->state, false, &reply);
+    get_start_local(w, op, g->replica.slot, &reply.u.get_reply, out);
+}
+
 bool worker_step_fast(struct worker *w, const struct event *in, const struct fast_read *g,
                       struct effects *out)
 {
@@ -192,12 +239,13 @@ bool worker_step_fast(struct worker *w, const struct event *in, const struct fas
     worker_begin_step(w, in, out);
     if (g->error || g->lsn > w->durable_lsn || g->state.intent || !lives(w, &g->state, &ttl_ms))
         return false;
+    if (g->asks_others) {
+        ask_others(w, in, g, out);
+        return true;
+    }
     if (g->state.type && in->type == EVENT_REQUEST && !in->u.request.request->any_type)
         return false;
-    replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
-    w->n_served[g->replica.partition]++;
-    if (bucket_is_own(g->key->bucket))
-        gauge_note(w, g->replica.partition, g->token, g->key, NULL);
+    note_read(w, g);
     if (in->type == EVENT_REQUEST)
         answer_client(w, in, g, ttl_ms, out);
     else
@@ -213,17 +261,24 @@ bool fast_path_write(struct worker *w, const struct event *in, struct effects *o
     struct addr self = {.kind = ADDR_SELF, .node = w->node, .worker = w->index};
     struct wire_peer msg;
     struct op *op;
+    int own;
 
-    if ((req->op != OP_PUT && req->op != OP_DELETE) || !is_open(w) ||
-        ring_wire(w->ring)->n_slots != 1 || w->uprooted || !list_empty(&w->stamping))
+    if ((req->op != OP_PUT && req->op != OP_DELETE) || !is_open(w) || w->uprooted ||
+        !list_empty(&w->stamping))
         return false;
     op = coordinator_take(w, in->u.request.conn, req, in->u.request.waited_ms, out);
-    if (!op || (op_is_own(op) && !partition_state_begins(w, op, out)))
+    if (!op)
         return true;
-    op_enter(w, op);
-    if (op->is_strong || op->stamp || own_slot(w, op->partition, &op->entry) < 0)
+    if (op->is_strong || op->stamp) {
         coordinator_begin(w, op, out);
-    else if (put_start_alone(w, op, &msg, out))
+        return true;
+    }
+    if (!coordinator_prepare(w, op, out))
+        return true;
+    own = own_slot(w, op->partition, &op->entry);
+    if (own < 0)
+        put_start(w, op, out);
+    else if (put_start_local(w, op, (uint32_t)own, &msg, out))
         replica_store(w, self, &msg, op->token, op->deadline_ms, op->bytes, out);
     return true;
 }

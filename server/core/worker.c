@@ -156,9 +156,9 @@ static void drain_self(struct worker *w, struct effects *out)
     struct addr self = {.kind = ADDR_SELF, .node = w->node, .worker = w->index};
 
     while (w->self_at < w->self_n) {
-        struct self_message m = w->self[w->self_at++];
+        const struct self_message *m = &w->self[w->self_at++];
 
-        recv_peer(w, self, w->node, &m.msg, 0, m.owner, out);
+        recv_peer(w, self, w->node, &m->msg, 0, m->owner, out);
     }
     w->self_n = w->self_at = 0;
 }
@@ -337,13 +337,18 @@ static bool drain_sweeper(struct worker *w, struct effects *out)
     return true;
 }
 
+static bool strong_has_work(const struct worker *w)
+{
+    return !list_empty(&w->runnable) || w->settles->n_queued > 0;
+}
+
 /* Comes last, because the others make work for it. Upkeep may wait for the answers that it gives,
  * and then gets another turn. */
 static bool drain_strong(struct worker *w, struct effects *out)
 {
     uint32_t n_settles = w->settles->n_queued + w->settles->n_taken;
 
-    while (!list_empty(&w->runnable) || w->settles->n_queued > 0) {
+    while (strong_has_work(w)) {
         if (!worker_room(w, out))
             return false;
         strong_go_on(w, out);
@@ -680,9 +685,10 @@ int worker_step(struct worker *w, const struct event *in, struct effects *out)
 {
     worker_begin_step(w, in, out);
     recv_event(w, in, out);
-    drain_self(w, out);
+    if (w->self_n > 0)
+        drain_self(w, out);
     if (in->is_in_batch && is_of_request(in))
-        return drain_strong(w, out) ? 0 : STEP_MORE;
+        return !strong_has_work(w) || drain_strong(w, out) ? 0 : STEP_MORE;
     wheel_expire(&w->wheel, w->now_ms, &w->expired);
     return drain(w, out);
 }

@@ -78,7 +78,7 @@ MAJORITY_STORY_MUTANTS = {
          "return met_closed ? partition_state_closed_refusal(w, op, aim->client_epoch) : 0;",
          "aim->met_closed = false;\nreturn 0;"),
         ("the fast path reads keys that are being dropped", CORE,
-         "ring->n_slots > 1 || ring->n_drops > 0", "ring->n_slots > 1"),
+         "req->level == LEVEL_ONE || ring_wire(w->ring)->n_drops == 0", "true"),
         ("a scan passes over keys that are being dropped", CORE,
          "    if (aim->is_dropping)\n        return ERR_NOT_YET;\n", ""),
     ],

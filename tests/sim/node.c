@@ -190,7 +190,7 @@ static bool step_fast(struct world *w, struct node *n, uint32_t worker, const st
     carry_out(w, n, worker);
     if (n->alive)
         s->ops->read_end(s, worker);
-    w->stats.covers[COVER_SHORT] += is_answered;
+    w->stats.covers[g.asks_others ? COVER_SHORT_QUORUM : COVER_SHORT] += is_answered;
     return is_answered;
 }
 
@@ -215,8 +215,11 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
     queries_note_step(w, n, worker);
-    if (step_fast(w, n, worker, in))
+    if (step_fast(w, n, worker, in)) {
+        if (n->alive && n->generation == generation)
+            arm_tick(w, n, worker);
         return;
+    }
     join_batch(w, n, worker, in);
     do {
         const struct worker_stats *counters = worker_counters(n->workers[worker]);

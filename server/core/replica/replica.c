@@ -150,7 +150,12 @@ void replica_deinit(struct worker *w)
 void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wire_peer_type type,
                         uint64_t id, const struct wire_replica *replica, int error)
 {
-    memset(&reply->u, 0, sizeof reply->u);
+    if (type == PEER_GET_REPLY) /* the whole union is slow to clear */
+        reply->u.get_reply = (struct wire_peer_get_reply){0};
+    else if (type == PEER_PUT_REPLY)
+        reply->u.put_reply = (struct wire_peer_put_reply){0};
+    else
+        memset(&reply->u, 0, sizeof reply->u);
     reply->type = type;
     reply->id = id;
     reply->replica = *replica;

@@ -47,9 +47,9 @@ bool coalesce_gathers(struct worker *w, struct op *op)
     struct share_cell *cell = &w->shares[hot_detector_cell(op->token)];
     const struct op *asker;
 
-    op->is_hot = hot_detector_add(&cell->heat, op->token);
-    if (!op->is_hot)
+    if (!hot_detector_add(&cell->heat, op->token))
         return false;
+    op->spreads = true;
     asker = open_asker(cell);
     if (asker && !asks_the_same(asker, op))
         return false;

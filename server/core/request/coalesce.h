@@ -25,6 +25,14 @@
  * which lets them all borrow the same bytes. */
 #define COALESCE_GETS_MAX (WORKER_UNIT_EFFECTS / 2)
 
+/* False if coalesce_gathers would not make the next get of this token wait. */
+static inline bool coalesce_may_gather(const struct worker *w, uint64_t token)
+{
+    struct hot_detector heat = w->shares[hot_detector_cell(token)].heat;
+
+    return hot_detector_add(&heat, token);
+}
+
 /* Counts an admitted get of a client. True: it waits, and the caller must not begin it. */
 bool coalesce_gathers(struct worker *w, struct op *op);
 

@@ -168,18 +168,25 @@ static bool is_watch(const struct op *op)
     return op->is_strong && op->strong.update.condition == IF_UNCHANGED;
 }
 
-void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
+bool coordinator_prepare(struct worker *w, struct op *op, struct effects *out)
 {
     if (bucket_is_own(op->key.bucket) &&
         !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_begins(w, op, out)))
-        return;
+        return false;
     op_enter(w, op);
     op->need = (uint8_t)quorum_need((enum wire_level)op->level, op->entry.n_counted);
     if (awaits_links(w, op)) {
         op_move(op, STAGE_MEET);
         op_arm(w, op, w->meet_until_ms < op->deadline_ms ? w->meet_until_ms : op->deadline_ms);
-        return;
+        return false;
     }
+    return true;
+}
+
+void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
+{
+    if (!coordinator_prepare(w, op, out))
+        return;
     op_arm(w, op, op->deadline_ms);
     if (op->kind == OP_GET && !is_watch(op))
         get_start(w, op, out);
@@ -235,8 +242,8 @@ static int take_own(const struct worker *w, struct op *op, const struct wire_req
     return req->ring_epoch > op->placed_epoch ? ERR_NOT_YET : 0;
 }
 
-int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
-                      struct op **ret, struct effects *out)
+static int admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
+                 const struct ring_place *known, struct op **ret, struct effects *out)
 {
     uint64_t ms = worker_patience_ms(req);
     int err = waited_ms >= ms ? ERR_DEADLINE : request_refusal(w, req);
@@ -269,7 +276,7 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
         return ERR_NO_MEMORY;
     }
     if (req->op != OP_SCAN) {
-        struct ring_place place = ring_locate(w->ring, &op->key);
+        struct ring_place place = known ? *known : ring_locate(w->ring, &op->key);
 
         op->token = place.token;
         op->partition = place.partition;
@@ -282,6 +289,12 @@ int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t
     return 0;
 }
 
+int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
+                      struct op **ret, struct effects *out)
+{
+    return admit(w, req, waited_ms, NULL, ret, out);
+}
+
 static const char *refusal_text(const struct worker *w, const struct wire_request *req, int err)
 {
     if (err == ERR_REFUSED && req->op == OP_SCAN && req->u.scan.question)
@@ -291,15 +304,16 @@ static const char *refusal_text(const struct worker *w, const struct wire_reques
     return req->op == OP_SCAN ? scan_wrong(w, req) : order_key_fault(&req->key);
 }
 
-struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_request *req,
-                            uint64_t waited_ms, struct effects *out)
+struct op *coordinator_take_at(struct worker *w, uint64_t conn, const struct wire_request *req,
+                               uint64_t waited_ms, const struct ring_place *place,
+                               struct effects *out)
 {
     struct op *op = NULL;
     int err;
 
     if (w->has_switch && pause_refuses(w, conn, req, out))
         return NULL;
-    err = coordinator_admit(w, req, waited_ms, &op, out);
+    err = admit(w, req, waited_ms, place, &op, out);
     if (!op) {
         worker_reply_refusal(w, conn, req->id, err, refusal_text(w, req, err), out);
         if (w->queued_ms >= w->slow_ms)

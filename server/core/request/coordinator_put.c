@@ -78,6 +78,17 @@ static void put_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
     op_send(w, op, slot, &msg, out);
 }
 
+/* When the write is sent to an ASKED slot again, or an earlier time: within COORDINATOR_RESEND_MS
+ * none is, which spares most writes the computation. */
+static inline uint64_t put_due_ms(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    uint64_t asked_ms = op->slots[slot].asked_ms;
+
+    if (w->now_ms < asked_ms + COORDINATOR_RESEND_MS)
+        return asked_ms + COORDINATOR_RESEND_MS;
+    return asked_ms + op_resend_ms(w, op, slot);
+}
+
 /* Sends the write to every slot that has not replied and is due. Returns when the next is due. */
 static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out)
 {
@@ -101,12 +112,12 @@ static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out
         if (s->phase == PHASE_RETRY) {
             due = op_retry_ms(op, s);
         } else if (s->phase == PHASE_ASKED) {
-            due = s->asked_ms + op_resend_ms(w, op, i);
+            due = put_due_ms(w, op, i);
         }
         if (due <= w->now_ms) {
             s->lost = s->lost || s->phase == PHASE_ASKED;
             put_ask(w, op, i, out);
-            due = w->now_ms + op_resend_ms(w, op, i);
+            due = put_due_ms(w, op, i);
         }
         next = due < next ? due : next;
     }
@@ -229,13 +240,14 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
 
     if (!put_take_version(w, op, out))
         return;
-    err = put_check_slots(w, op); /* the quorum may have gone during the wait for the clock */
+    /* The quorum may have gone during the wait for the clock. */
+    err = op->stage == STAGE_STAMP ? put_check_slots(w, op) : 0;
     if (err) {
         op_reply_error(w, op, err, out);
         return;
     }
     op_move(op, STAGE_WRITE);
-    put_review(w, op, out);
+    op_arm(w, op, put_ask_due(w, op, out));
 }
 
 /* The version of a delete with a stamp: above all others of that time. */
@@ -260,17 +272,27 @@ static void put_start_stamped(struct worker *w, struct op *op, struct effects *o
     put_review(w, op, out);
 }
 
-void put_start(struct worker *w, struct op *op, struct effects *out)
+static void put_set_kind(struct op *op)
 {
-    int err;
-
     op->state.kind = STATE_LWW;
     op->state.deleted = op->kind == OP_DELETE;
-    err = put_check_slots(w, op);
-    if (err) {
+}
+
+/* False: the write has been refused. */
+static bool put_may_start(struct worker *w, struct op *op, struct effects *out)
+{
+    int err = put_check_slots(w, op);
+
+    if (err)
         op_reply_error(w, op, err, out);
+    return !err;
+}
+
+void put_start(struct worker *w, struct op *op, struct effects *out)
+{
+    put_set_kind(op);
+    if (!put_may_start(w, op, out))
         return;
-    }
     if (op->stamp && op->is_entry) { /* it has its version */
         op_move(op, STAGE_WRITE);
         put_review(w, op, out);
@@ -287,16 +309,17 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
     put_stamp(w, op, out);
 }
 
-bool put_start_alone(struct worker *w, struct op *op, struct wire_peer *ret, struct effects *out)
+bool put_start_local(struct worker *w, struct op *op, uint32_t own, struct wire_peer *ret,
+                     struct effects *out)
 {
-    op->need = 1;
-    op->state.kind = STATE_LWW;
-    op->state.deleted = op->kind == OP_DELETE;
-    if (!put_take_version(w, op, out))
+    bool is_alone = op->entry.n_slots == 1;
+
+    put_set_kind(op);
+    if ((!is_alone && !put_may_start(w, op, out)) || !put_take_version(w, op, out))
         return false;
     op_move(op, STAGE_WRITE);
-    put_message(w, op, 0, ret);
-    op_arm(w, op, w->now_ms + COORDINATOR_RESEND_MS);
+    put_message(w, op, own, ret);
+    op_arm(w, op, is_alone ? put_due_ms(w, op, own) : put_ask_due(w, op, out));
     return true;
 }
 
@@ -503,7 +526,7 @@ struct put_answers {
     uint32_t stored; /* have it, or had it */
     uint32_t hidden; /* never had it, for they have a newer record */
     uint32_t never;  /* hidden, or below a purge floor; neither doubted nor with a lost message */
-    uint32_t late;   /* have not replied, and are still waited for */
+    uint32_t late;   /* from op.split_ms on: have not replied, and are still waited for */
 };
 
 static struct put_answers put_answers(const struct worker *w, const struct op *op)
@@ -516,7 +539,7 @@ static struct put_answers put_answers(const struct worker *w, const struct op *o
         if (op->entry.slots[i].state != SLOT_READY)
             continue;
         if (s->phase != PHASE_DONE) {
-            a.late += s->phase != PHASE_REFUSED && s->phase != PHASE_DOWN &&
+            a.late += op->split_ms && s->phase != PHASE_REFUSED && s->phase != PHASE_DOWN &&
                       w->now_ms < put_patience_ends_ms(w, op, i);
             continue;
         }
@@ -582,15 +605,17 @@ static bool put_is_beaten(struct worker *w, struct op *op, struct put_answers *a
 /* True when the operation has ended. */
 static bool put_decide(struct worker *w, struct op *op, struct effects *out)
 {
-    struct op_tally t = op_tally(op);
     struct put_answers a = put_answers(w, op);
     uint32_t acks = put_acks(op, &a);
-    bool may_restamp = op->round < COORDINATOR_ROUNDS_MAX && !put_would_overreach(op);
+    struct op_tally t;
+    bool may_restamp;
 
     if (acks >= op->need) {
         put_reply(w, op, acks, out);
         return true;
     }
+    t = op_tally(op);
+    may_restamp = op->round < COORDINATOR_ROUNDS_MAX && !put_would_overreach(op);
     if (t.done >= op->need && may_restamp) {
         uint64_t last = op->state.version.hlc;
         int err;

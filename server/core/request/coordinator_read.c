@@ -152,8 +152,10 @@ static struct op_tally read_ask_more(struct worker *w, struct op *op, read_ask_f
     uint32_t wanted =
         op->held == HELD_ASKED || op->all_until_ms ? op->entry.n_slots : read_need(op);
 
-    while (t.done + t.asked < wanted && read_ask_one(w, op, ask, out) >= 0)
-        t = op_tally(op);
+    while (t.done + t.asked < wanted && read_ask_one(w, op, ask, out) >= 0) {
+        t.idle--;
+        t.asked++;
+    }
     return t;
 }
 

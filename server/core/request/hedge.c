@@ -3,8 +3,11 @@
  * Order: first nodes that reply in time, then nodes that were late recently, then suspects. Among
  * equals: this node's own slot, then the same zone, then the primary, then by random lot. A node's
  * lot holds for one millisecond, so the reads of one wake-up go to one node in one write and their
- * replies come back together. Over time reads spread evenly. Preferring the primary keeps a key in
- * few nodes' memory; a hot key prefers none, so that its replicas take turns.
+ * replies come back together. Over time reads spread evenly.
+ *
+ * Preferring the primary keeps a key in few nodes' memory. A hot key prefers none, so that its
+ * replicas take turns. Nor does a get whose coordinator is a replica: that would divide a client's
+ * pipeline among the primaries, and its replies would leave in as many writes.
  *
  * Delay: a read hedges after the recent 95th percentile of the fastest slot that it has not asked.
  * So the delay does not grow with the slow node's latency, and a near slot is not hedged by a far
@@ -40,13 +43,13 @@ bool hedge_take(struct worker *w)
     return true;
 }
 
-static uint32_t rank_of(const struct worker *w, const struct op *op, uint32_t slot)
+static inline uint32_t rank_of(const struct worker *w, const struct op *op, uint32_t slot)
 {
     const struct node_state *n = &w->nodes[op->entry.slots[slot].node];
-    uint32_t trust = n->suspect ? 0 : w->now_ms < n->reads.slow_until_ms ? 1 : 2;
+    uint32_t trust = n->suspect ? 0 : hedge_is_slow(n, w->now_ms) ? 1 : 2;
 
     return 8 * trust + 4 * (op->entry.slots[slot].node == w->node) + 2 * n->near +
-           (slot == op->entry.primary && !op->is_hot);
+           (slot == op->entry.primary && !op->spreads);
 }
 
 static uint64_t lot_of(struct worker *w, const struct op *op, uint32_t slot)

@@ -30,6 +30,12 @@ void hedge_earn(struct worker *w);
 /* Takes the credit for one hedge. False: there is not enough. */
 bool hedge_take(struct worker *w);
 
+/* True if reads ask the node after the others, because its replies have been late. */
+static inline bool hedge_is_slow(const struct node_state *n, uint64_t now_ms)
+{
+    return now_ms < n->reads.slow_until_ms;
+}
+
 /* Whether `slot` is asked before `other`. Both are reachable. */
 bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_t other);
 /* Time to wait for a reply before one more slot is asked. UINT32_MAX: no slot is left to ask. */

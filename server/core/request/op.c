@@ -65,6 +65,28 @@ void op_move(struct op *op, enum op_stage to)
 
 /* ---- table --------------------------------------------------------------------------------- */
 
+#define CACHE_LINE_BYTES 64u
+/* Slots that op_prefetch covers: the default number of replicas. */
+#define PREFETCH_SLOTS 3u
+
+static inline void prefetch_bytes(const void *op, size_t from, size_t to)
+{
+#pragma GCC unroll 8
+    for (size_t at = from; at < to + CACHE_LINE_BYTES - 1; at += CACHE_LINE_BYTES)
+        __builtin_prefetch((const char *)op + at, 1);
+}
+
+/* Loads the parts of an operation that a get or put uses. Hundreds of operations are in flight, and
+ * do not stay in the CPU's cache during a round trip. `op` need not point to one. */
+static inline void op_prefetch(const void *op)
+{
+    prefetch_bytes(op, 0, offsetof(struct op, entry.slots[PREFETCH_SLOTS]));
+    prefetch_bytes(op, offsetof(struct op, slots), offsetof(struct op, slots[PREFETCH_SLOTS]));
+    prefetch_bytes(op, offsetof(struct op, key), offsetof(struct op, scans));
+    prefetch_bytes(op, offsetof(struct op, all_until_ms),
+                   offsetof(struct op, small[OP_INLINE_BYTES / 2]));
+}
+
 struct op *op_new(struct worker *w)
 {
     struct op *op;
@@ -72,6 +94,8 @@ struct op *op_new(struct worker *w)
     if (w->ops_free != OP_NONE_INDEX) {
         op = &w->ops[w->ops_free];
         w->ops_free = op->next_free;
+        if (w->ops_free != OP_NONE_INDEX)
+            op_prefetch(&w->ops[w->ops_free]);
     } else if (w->ops_high < w->ops_max) {
         op = &w->ops[w->ops_high++];
     } else {
@@ -83,7 +107,7 @@ struct op *op_new(struct worker *w)
     list_init(&op->sharing);
     list_init(&op->sharers);
     op->used = true;
-    op->is_hot = false;
+    op->spreads = false;
     op->is_strong = false;
     op->is_inside = false;
     op->is_entry = false;
@@ -253,6 +277,7 @@ void op_enter(struct worker *w, struct op *op)
     }
 }
 
+_Static_assert(offsetof(struct op, timer.link) == 0, "a timer's link points to its operation");
 _Static_assert(WORKER_OPS_MAX <= 0x10000, "an index fits its bits of a message id");
 
 /* Generation (28 bits), round (8), slot (8), index (16). */
@@ -275,22 +300,12 @@ struct op *op_of_message(struct worker *w, uint64_t id, uint32_t *ret_slot)
     *ret_slot = (uint32_t)(id >> 16) & 0xf;
     if (!op->used || *ret_slot >= op->entry.n_slots || op_message_id(w, op, *ret_slot) != id)
         return NULL;
+    /* Replies mostly come in the order of the requests, in which their timers were set too. */
+    op_prefetch(op->timer.link.next);
     return op;
 }
 
 /* ---- slots --------------------------------------------------------------------------------- */
-
-static bool is_barred(const struct worker *w, const struct op *op, uint32_t slot)
-{
-    return op->is_strong && worker_node_barred(w, op->entry.slots[slot].node, &op->entry);
-}
-
-bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot)
-{
-    const struct ring_slot *s = &op->entry.slots[slot];
-
-    return s->state != SLOT_NONE && worker_node_up(w, s->node) && !is_barred(w, op, slot);
-}
 
 void op_address(const struct worker *w, const struct op *op, uint32_t slot, struct wire_peer *msg)
 {
@@ -403,38 +418,28 @@ static int refusal_weight(int err)
 
 struct op_tally op_tally(const struct op *op)
 {
-    struct op_tally t = {0};
+    uint32_t n[PHASE_DOWN + 1] = {0};
+    bool maybe = false;
+    int refusal = 0;
 
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         const struct op_slot *s = &op->slots[i];
 
-        t.maybe = t.maybe || s->maybe;
+        maybe |= s->maybe;
         if (op->entry.slots[i].state != SLOT_READY)
             continue; /* JOINING slots get every put, uncounted */
-        switch ((enum op_slot_phase)s->phase) {
-        case PHASE_IDLE:
-            t.idle++;
-            break;
-        case PHASE_ASKED:
-            t.asked++;
-            break;
-        case PHASE_DONE:
-            t.done++;
-            break;
-        case PHASE_RETRY:
-            t.retry++;
-            break;
-        case PHASE_REFUSED:
-            break;
-        case PHASE_DOWN:
-            t.down++;
-            break;
-        }
+        n[s->phase]++;
         if ((s->phase == PHASE_RETRY || s->phase == PHASE_REFUSED) &&
-            refusal_weight(s->refusal) > refusal_weight(t.refusal))
-            t.refusal = s->refusal;
+            refusal_weight(s->refusal) > refusal_weight(refusal))
+            refusal = s->refusal;
     }
-    return t;
+    return (struct op_tally){.done = n[PHASE_DONE],
+                             .asked = n[PHASE_ASKED],
+                             .retry = n[PHASE_RETRY],
+                             .down = n[PHASE_DOWN],
+                             .idle = n[PHASE_IDLE],
+                             .maybe = maybe,
+                             .refusal = refusal};
 }
 
 /* ---- replies ------------------------------------------------------------------------------- */
@@ -566,7 +571,7 @@ static struct blob *no_quorum_text(const struct worker *w, const struct op *op)
         starts |= is_awaited(w, &op->entry.slots[s]);
         if (op->entry.slots[s].state == SLOT_NONE || op_slot_reachable(w, op, s))
             continue;
-        if (is_barred(w, op, s))
+        if (op_slot_is_barred(w, op, s))
             barred |= 1u << s;
         else
             unreached |= 1u << s;

@@ -36,7 +36,8 @@
  * too. */
 #define COORDINATOR_MEET_MS 2000u
 
-#define OP_INLINE_BYTES 128u
+/* A key and value of up to this size together need no allocation. */
+#define OP_INLINE_BYTES 256u
 /* Room for the names of all slots' nodes, with commas and the final zero. */
 #define OP_NAMES_BYTES (LIMIT_SLOTS_MAX * (LIMIT_NAME_BYTES + 2) + 1)
 
@@ -221,7 +222,7 @@ struct op {
     uint32_t generation;
     uint32_t next_free;
     bool used;
-    bool is_hot;    /* get: of a hot key */
+    bool spreads;   /* get: it prefers no primary (hedge.c) */
     bool is_strong; /* of a strong bucket: `strong` is set */
     bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
     bool is_entry;  /* a write of an entry of a global index (global_index_entry.h) */
@@ -258,7 +259,7 @@ struct op {
     uint64_t stamp;     /* delete: versions above it must stay; 0: an ordinary write */
     uint64_t ttl_ms;    /* put: time to live, from its stamp on; 0: none, or state has a moment */
     struct state state; /* put: what is written; get: newest full state known */
-    struct blob *value; /* get: holds state.value */
+    struct blob *value; /* get: holds state.value, unless that lies in `small` */
     struct scan_answer scans[LIMIT_SLOTS_MAX];
     struct op_scan scan;
     uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
@@ -332,8 +333,19 @@ struct op_tally {
     int refusal; /* the refusal that tells the client most */
 };
 struct op_tally op_tally(const struct op *op);
-/* False also for a strong key's slot that is known not to count (worker_node_barred). */
-bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot);
+/* True for a strong key's slot that is known not to count (worker_node_barred). */
+static inline bool op_slot_is_barred(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    return op->is_strong && worker_node_barred(w, op->entry.slots[slot].node, &op->entry);
+}
+
+static inline bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    const struct ring_slot *s = &op->entry.slots[slot];
+
+    return s->state != SLOT_NONE && worker_node_up(w, s->node) && !op_slot_is_barred(w, op, slot);
+}
+
 /* True if the refusal is temporary: a retry within the deadline may succeed. */
 bool op_refusal_passes(int err);
 /* The pause after a refusal with `err`, when n_pauses have gone before it. */
@@ -372,9 +384,11 @@ void put_start(struct worker *w, struct op *op, struct effects *out);
 void put_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void put_review(struct worker *w, struct op *op, struct effects *out);
-/* As put_start, for a write without a stamp whose only slot is READY here, while none waits for the
- * clock. True: the caller hands *ret to that slot. False: the write has ended, or waits. */
-bool put_start_alone(struct worker *w, struct op *op, struct wire_peer *ret, struct effects *out);
+/* As put_start, for a write without a stamp whose slot `own` is READY on this worker, while none
+ * waits for the clock. True: the other slots have been asked, and the caller hands *ret to `own`.
+ * False: the write has ended, or waits. */
+bool put_start_local(struct worker *w, struct op *op, uint32_t own, struct wire_peer *ret,
+                     struct effects *out);
 /* Acknowledges the write, which `acks` slots have stored. */
 void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out);
 /* Stamps a version and begins the write, or goes on waiting for the clock. */
@@ -398,6 +412,10 @@ void read_refused(struct worker *w, struct op *op, uint32_t slot, int err, read_
                   struct effects *out);
 
 void get_start(struct worker *w, struct op *op, struct effects *out);
+/* As get_start, for a get that needs several slots, of which `own` has given its whole reply
+ * already. Call only in the step that has admitted the get. */
+void get_start_local(struct worker *w, struct op *op, uint32_t own,
+                     const struct wire_peer_get_reply *reply, struct effects *out);
 void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void get_review(struct worker *w, struct op *op, struct effects *out);

@@ -100,6 +100,7 @@ struct fast_read {
     uint64_t token;
     struct wire_replica replica; /* the slot that answers */
     uint64_t left_ms;            /* until the deadline of the read */
+    bool asks_others;            /* the get needs other slots too */
     /* Filled in by the caller, as the store's get gives them: */
     int error;
     struct state state;
@@ -119,8 +120,8 @@ int worker_step(struct worker *w, const struct event *in, struct effects *out);
 /* The fast path of a plain read, which a caller may try before worker_step (fast_path.c). True: the
  * caller reads ret->key if that takes no wait for the disk, and calls worker_step_fast at once. */
 bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret);
-/* True: the effects answer the event, and borrow the record's bytes. False: there are none, and
- * the event goes to worker_step. */
+/* True: the event has been handled. The effects may borrow the record's bytes, and
+ * worker_deadline_ms may have changed. False: there are none, and the event goes to worker_step. */
 bool worker_step_fast(struct worker *w, const struct event *in, const struct fast_read *g,
                       struct effects *out);
 /* This thread has not listened to other nodes or the disk between these times (monotonic). Only

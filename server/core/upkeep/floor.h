@@ -64,19 +64,21 @@
  * such leftovers up to this many times, at the turns of purge.h. */
 #define FLOOR_LOOKS 3u
 
+/* Every get and put reads the first fields, so they lie together. */
 struct floor {
     uint64_t incarnation;       /* of our slot, or of the one that we fill; 0: neither */
+    uint64_t sealed_for;        /* the incarnation for which it was last sealed (fill.h); 0: none */
+    uint8_t handoff;            /* enum split_handoff_stage */
+    bool passes_on;             /* it is the source of a row's MOVE: fill_forward.c */
     struct purge_floor opened;  /* in force; read by the store while it takes an operation */
     struct purge_floor closed;  /* durable */
     struct purge_floor closing; /* to be closed, once no request or merge of ours is under way */
     uint64_t entered;           /* changes with each record at or below `opened` that we take in */
     uint64_t frozen_ms;         /* frozen until this time; 0: not frozen */
-    uint64_t sealed_for;        /* the incarnation for which it was last sealed (fill.h); 0: none */
     bool noted;                 /* a fact of this incarnation is on disk */
     struct purge_floor writing; /* closed floor of the fact being written; hlc 0: none */
     bool is_writing;            /* a fact that closes or keeps is being written */
     uint8_t n_looks;            /* remaining checks for leftover tombstones */
-    uint8_t handoff;            /* enum split_handoff_stage */
     bool fresh;                 /* new with the ring that is being taken */
     bool purge;                 /* there may be records to remove or to hollow */
     bool dropped_only;          /* purge: only those of dropped buckets */
@@ -91,7 +93,6 @@ struct floor {
     uint64_t settled;         /* an hlc, from a settling round; use floor_settled */
     uint64_t fed;            /* an hlc: the slot holds no record of a feed that was stamped later */
     uint64_t begun_ms;       /* wall clock when the slot or its feed began here */
-    bool passes_on;          /* it is the source of a row's MOVE: fill_forward.c */
     bool has_copies_landing; /* it is READY, but merges of its fill may still be under way */
     struct slot_timeline timeline;
 };

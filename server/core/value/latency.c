@@ -27,10 +27,10 @@ static void forget(struct latency *l, uint64_t now_ms)
 static uint32_t find_p95(const struct latency *l)
 {
     uint32_t above = l->n / 20; /* samples that may lie above the percentile */
-    uint32_t i = LATENCY_BUCKETS - 1;
+    uint32_t i = 0;
 
-    for (uint32_t seen = l->counts[i]; i > 0 && seen <= above; seen += l->counts[i])
-        i--;
+    for (uint32_t seen = l->counts[0]; seen < l->n - above; seen += l->counts[i])
+        i++;
     return (uint32_t)scale_highest(i, SCALE_BITS);
 }
 

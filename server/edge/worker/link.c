@@ -88,13 +88,15 @@ static void recv_hello_reply(struct link *link, const struct wire_peer *msg)
 
 static void recv_message(struct link *link, const struct wire_peer *msg)
 {
-    struct event event = {
-        .type = EVENT_PEER,
-        .u.peer = {.from = {.kind = ADDR_LINK, .node = link->node, .link = link->conn.id},
-                   .node = link->node,
-                   .msg = msg,
-                   .owner = msg->type == PEER_PUT ? link->conn.large : NULL,
-                   .waited_ms = link->conn.waited_ms}};
+    struct event event; /* an initializer would clear the whole union */
+
+    event.type = EVENT_PEER;
+    event.is_in_batch = false;
+    event.u.peer.from = (struct addr){.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
+    event.u.peer.node = link->node;
+    event.u.peer.msg = msg;
+    event.u.peer.owner = msg->type == PEER_PUT ? link->conn.large : NULL;
+    event.u.peer.waited_ms = link->conn.waited_ms;
     if (!link->greeted) {
         conn_close(&link->conn, -ERR_BAD_REQUEST);
         return;

@@ -100,7 +100,8 @@ static void feed_dones(struct worker_loop *wl)
 void worker_loop_feed(struct worker_loop *wl, struct event *event)
 {
     step_once(wl, event);
-    feed_dones(wl);
+    if (wl->dones.n > 0)
+        feed_dones(wl);
 }
 
 /* Logs records healed and fetched from other replicas, at most once per REPAIRS_TELL_MS. */

@@ -1,7 +1,7 @@
 /* test_fast_path: two clusters get the same requests and faults. One may take the fast path and the
- * other may not, and all their answers must be the same bytes. */
+ * other may not. All their answers must be the same bytes, for as many gets and puts between nodes. */
 #include "server/base/prng.h"
-#include "server/core/seam/core.h"
+#include "server/core/request/op.h"
 #include "tests/unit/core/fill_scene.h"
 
 #define SEEDS 12u
@@ -15,7 +15,7 @@ struct twin {
     struct prng prng;
     struct buf answers;  /* of this round, packed */
     uint32_t buckets[3]; /* lww, strong, and one that is dropped */
-    uint32_t n_corrupt, n_unknown;
+    uint32_t n_corrupt, n_unknown, n_no_quorum;
     char text[32];
 };
 
@@ -31,6 +31,7 @@ static void note_answer(struct cluster *c, const struct wire_response *res)
     assert_int_equal(wire_response_pack(res, &t->answers), 0);
     t->n_corrupt += res->error.code == ERR_CORRUPT;
     t->n_unknown += res->error.code == ERR_UNKNOWN_OUTCOME;
+    t->n_no_quorum += res->error.code == ERR_NO_QUORUM;
 }
 
 static void twin_begin(struct twin *t, uint64_t seed, uint32_t replicas, bool is_short)
@@ -70,6 +71,14 @@ static uint32_t owner_of(struct twin *t, struct key key)
     return entry_of(t, key).slots[0].node;
 }
 
+/* Some lengths lie around the most that an operation holds inline. */
+static struct slice draw_value(struct twin *t)
+{
+    static const char text[2 * OP_INLINE_BYTES] = "0123456789abcdefghij";
+
+    return slice_of(text + draw(t, 10), draw(t, 11) + (draw(t, 3) ? 0 : OP_INLINE_BYTES - 12));
+}
+
 static struct wire_request draw_request(struct twin *t, enum wire_op op, struct key key)
 {
     struct wire_request r = {.op = op, .key = key, .deadline_ms = 1000, .level = draw(t, 4)};
@@ -77,7 +86,7 @@ static struct wire_request draw_request(struct twin *t, enum wire_op op, struct 
     if (draw(t, 4) == 0) /* some of these are too far ahead to be adopted */
         r.hlc = version_hlc_from_ms(t->c->wall_ms + draw(t, 2 * LIMIT_CLOCK_AHEAD_MS));
     if (op == OP_PUT) {
-        r.value = slice_of("0123456789", draw(t, 11));
+        r.value = draw_value(t);
         r.u.life.ttl_ms = draw(t, 3) ? 0 : 1 + draw(t, 300);
     }
     if (op != OP_GET && draw(t, 20) == 0)
@@ -124,6 +133,42 @@ static void write_from_the_future(struct twin *t, struct key key)
     request(t, OP_PUT, key);
 }
 
+/* One replica has a write that the others lack, so the get may fetch it and write it back. */
+static void diverge(struct twin *t, struct key key)
+{
+    struct ring_entry entry;
+    struct slice value = draw_value(t);
+    uint32_t node;
+
+    key.bucket = BUCKET_DEFAULT;
+    entry = entry_of(t, key);
+    node = entry.slots[draw(t, entry.n_slots)].node;
+    cluster_write_record(t->c, node, key, 0, value, draw(t, 4) == 0);
+    request(t, OP_GET, key);
+}
+
+/* Node 0 has lost one or both of the others, and may not have noticed yet. */
+static void lose_nodes(struct twin *t, struct key key)
+{
+    uint32_t first = 1 + draw(t, 2), is_known = draw(t, 2);
+
+    key.bucket = BUCKET_DEFAULT;
+    for (uint32_t node = first; node < CLUSTER_NODES; node++) {
+        t->c->cut[node] = true;
+        cluster_tell_link(t->c, 0, node, !is_known);
+    }
+    for (uint32_t i = 0; i < 2; i++) {
+        struct wire_request r = draw_request(t, i ? OP_GET : OP_PUT, key);
+
+        cluster_request(t->c, 0, &r);
+        cluster_await_answer(t->c);
+    }
+    for (uint32_t node = first; node < CLUSTER_NODES; node++) {
+        t->c->cut[node] = false;
+        cluster_tell_link(t->c, 0, node, true);
+    }
+}
+
 /* As another coordinator. Some name a partition that is not the key's. */
 static void ask_slot(struct twin *t, struct key key)
 {
@@ -137,7 +182,7 @@ static void ask_slot(struct twin *t, struct key key)
 static void play_round(struct twin *t, uint32_t round)
 {
     struct key key = draw_key(t);
-    uint32_t what = draw(t, 40);
+    uint32_t what = draw(t, 44);
 
     /* The slow path draws lots for the slots that it asks. Both twins are to draw the same,
      * and to find no key hot: only the slow path counts its gets. */
@@ -159,35 +204,44 @@ static void play_round(struct twin *t, uint32_t round)
         hang_disk(t, key);
     else if (what == 38)
         write_from_the_future(t, key);
+    else if (what == 40)
+        lose_nodes(t, key);
+    else if (what > 40)
+        diverge(t, key);
     else if (t->c->options.replicas == 1 && round > ROUNDS * 3 / 4) /* nobody can heal it */
         store_mem_corrupt(t->c->stores[owner_of(t, key)], ring_token(t->c->ring, &key), &key);
 }
 
 static void test_both_ways_give_the_same_answers(void **state)
 {
-    uint32_t n_corrupt = 0, n_unknown = 0;
+    uint32_t n_corrupt = 0, n_unknown = 0, n_no_quorum = 0;
+    uint64_t n_repairs = 0;
 
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         struct twin twins[2];
 
         for (int i = 0; i < 2; i++)
-            twin_begin(&twins[i], seed, seed % 3 ? 1 : 3, i);
+            twin_begin(&twins[i], seed, 1 + (uint32_t)(seed % 3), i);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             play_round(&twins[0], round);
             play_round(&twins[1], round);
             if (!slice_equal(buf_slice(&twins[0].answers), buf_slice(&twins[1].answers)))
                 fail_msg("the answers differ in round %u of seed %u", round, (unsigned)seed);
+            assert_int_equal(twins[0].c->n_sent[PEER_GET], twins[1].c->n_sent[PEER_GET]);
+            assert_int_equal(twins[0].c->n_sent[PEER_PUT], twins[1].c->n_sent[PEER_PUT]);
         }
         assert_int_equal(twins[0].c->n_short, 0);
         assert_true(twins[1].c->n_short > ROUNDS / 4);
         n_corrupt += twins[1].n_corrupt;
         n_unknown += twins[1].n_unknown;
+        n_no_quorum += twins[1].n_no_quorum;
+        n_repairs += worker_counters(twins[1].c->workers[0])->n_read_repairs;
         for (int i = 0; i < 2; i++) {
             cluster_free(twins[i].c);
             buf_deinit(&twins[i].answers);
         }
     }
-    assert_true(n_corrupt > 0 && n_unknown > 0);
+    assert_true(n_corrupt > 0 && n_unknown > 0 && n_no_quorum > 0 && n_repairs > 0);
 }
 
 /* ---- slots that may not take it ------------------------------------------------------------ */
@@ -241,6 +295,72 @@ static void test_a_suspect_or_stopping_node_goes_the_long_way(void **state)
     cluster_free(s.c);
 }
 
+/* ---- quorum gets ---------------------------------------------------------------------------- */
+
+static struct cluster *three_replicas(void)
+{
+    struct cluster *c =
+        cluster_new(&(struct cluster_options){.glances = true, .never_compares = true});
+
+    cluster_start(c);
+    return c;
+}
+
+/* Through node 0. Its answer comes in c->beside[number]. */
+static void quorum_get(struct cluster *c, uint32_t number, uint32_t key)
+{
+    char text[32];
+    struct wire_request r = {.op = OP_GET, .level = LEVEL_QUORUM, .key = cluster_key(key, text)};
+
+    cluster_request_beside(c, 0, number, &r);
+}
+
+static void test_a_quorum_get_reads_its_own_slot_in_place_and_asks_one_other(void **state)
+{
+    struct cluster *c = three_replicas();
+
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        cluster_write_key(c, node, 1, 0, "v");
+    quorum_get(c, 0, 1);
+    assert_int_equal(c->n_short, 1);
+    assert_int_equal(c->workers[0]->pendings_high, 0);
+    assert_false(c->beside[0].done);
+    cluster_settle(c);
+    assert_int_equal(c->n_sent[PEER_GET], 1);
+    assert_string_equal(c->beside[0].value, "v");
+    assert_int_equal(c->beside[0].replicas, 2);
+    cluster_free(c);
+}
+
+static void test_a_hot_key_is_not_read_before_it_is_coalesced(void **state)
+{
+    struct cluster *c = three_replicas();
+
+    for (uint32_t i = 1; i <= HOT_DETECTOR_MAX; i++) {
+        uint64_t n_short = c->n_short;
+
+        quorum_get(c, 0, 1);
+        assert_int_equal(c->n_short - n_short, i < HOT_DETECTOR_THRESHOLD);
+        cluster_settle(c);
+        assert_true(c->beside[0].done);
+    }
+    cluster_free(c);
+}
+
+static void test_a_pipeline_asks_one_other_node_whatever_its_primaries(void **state)
+{
+    struct cluster *c = three_replicas();
+    uint32_t first = c->n;
+
+    for (uint32_t key = 0; key < CLUSTER_BESIDE_MAX; key++)
+        quorum_get(c, key, key);
+    assert_int_equal(c->n - first, CLUSTER_BESIDE_MAX);
+    for (uint32_t i = first; i < c->n; i++)
+        assert_int_equal(c->queue[i].to, c->queue[first].to);
+    cluster_settle(c);
+    cluster_free(c);
+}
+
 /* ---- batches ------------------------------------------------------------------------------- */
 
 static void test_a_timer_that_is_due_waits_for_the_last_step_of_a_batch(void **state)
@@ -268,6 +388,9 @@ int main(void)
         cmocka_unit_test(test_a_sealed_slot_goes_the_long_way),
         cmocka_unit_test(test_a_slot_beside_a_joining_one_goes_the_long_way),
         cmocka_unit_test(test_a_suspect_or_stopping_node_goes_the_long_way),
+        cmocka_unit_test(test_a_quorum_get_reads_its_own_slot_in_place_and_asks_one_other),
+        cmocka_unit_test(test_a_hot_key_is_not_read_before_it_is_coalesced),
+        cmocka_unit_test(test_a_pipeline_asks_one_other_node_whatever_its_primaries),
         cmocka_unit_test(test_a_timer_that_is_due_waits_for_the_last_step_of_a_batch),
     };
 
