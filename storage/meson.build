@@ -15,6 +15,7 @@ storage_sources = files(
   'range_fold.c', 'scan_page.c', 'scan_span.c',
   'disk/fault_guard.c', 'disk/fs_kind.c', 'disk/space.c', 'disk/store_dir.c', 'disk/suspect.c',
   'engine/chunk_writer.c', 'engine/store_log_estimate.c', 'engine/store_log_range_stats.c',
+  'engine/store_log_schedule.c',
   'engine/reader_pool.c', 'engine/store_log.c', 'engine/store_log_apply.c',
   'engine/store_log_cold.c', 'engine/store_log_facts.c', 'engine/store_log_load.c',
   'engine/store_log_mark.c', 'engine/local_index_writer.c', 'engine/store_log_local_index_build.c',

@@ -38,6 +38,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/base/limits.h"
+#include "proto/base/scheduler.h"
 #include "proto/level.h"
 #include "proto/order_key.h"
 #include "proto/state.h"
@@ -402,6 +403,7 @@ struct store_stats {
     uint64_t in_memory_bytes; /* space that such records of all queues may take in the data file */
     uint64_t n_tombstones;    /* deleted and hollow records in the data file; of store_log only */
     STORE_FIGURES(STORE_STATS_FIELD)
+    uint64_t work_us[WORK_CLASSES]; /* time of the store's own background work */
     uint64_t durable;
     bool space_low; /* puts are refused, or some were a moment ago */
     bool map_low;   /* the cause of space_low is the map, not a disk */

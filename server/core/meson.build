@@ -12,7 +12,7 @@ core_lib = static_library('core', [
   'request/feed_read.c',
   'request/internal_request.c', 'request/global_index_entry.c', 'request/scan_query.c',
   'request/scan_global_index.c',
-  'replica/query_filter.c', 'replica/query_throttle.c', 'index/lookup_admit.c',
+  'replica/query_filter.c', 'replica/read_queue.c', 'index/lookup_admit.c',
   'index/delete_stale_entries.c',
   'index/indexer.c', 'index/follow_journal.c', 'index/index.c', 'index/backfill.c',
   'index/checkpoint.c', 'index/build_complete_check.c',

@@ -11,7 +11,7 @@
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/index/lookup_admit.h"
-#include "server/core/replica/query_filter.h"
+#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/background_read_repair.h"
@@ -186,27 +186,21 @@ static bool drain_timers(struct worker *w, struct effects *out)
     return true;
 }
 
-static bool drain_feed(struct worker *w, struct effects *out)
-{
-    while (feed_deadline_ms(w) <= w->now_ms) {
-        if (!worker_room(w, out))
-            return false;
-        feed_go_on(w, out);
-        drain_self(w, out);
-    }
-    return true;
-}
+/* Parts that have PART_deadline_ms, and PART_go_on, which does one unit of the work that is due. */
+#define TIMED_PARTS(X) X(feed) X(index) X(purge) X(sweeper)
 
-static bool drain_index(struct worker *w, struct effects *out)
-{
-    while (index_deadline_ms(w) <= w->now_ms) {
-        if (!worker_room(w, out))
-            return false;
-        index_go_on(w, out);
-        drain_self(w, out);
+#define DEFINE_DRAIN(part)                                                                         \
+    static bool drain_##part(struct worker *w, struct effects *out)                                \
+    {                                                                                              \
+        while (part##_deadline_ms(w) <= w->now_ms) {                                               \
+            if (!worker_room(w, out))                                                              \
+                return false;                                                                      \
+            part##_go_on(w, out);                                                                  \
+            drain_self(w, out);                                                                    \
+        }                                                                                          \
+        return true;                                                                               \
     }
-    return true;
-}
+TIMED_PARTS(DEFINE_DRAIN)
 
 /* Begins the gets of feeds, and those of hot keys that have waited for the end of the batch
  * (request/coalesce.h). */
@@ -239,33 +233,15 @@ static bool drain_gate(struct worker *w, struct effects *out)
     return true;
 }
 
-static bool drain_resting(struct worker *w, struct effects *out)
+static bool drain_reads(struct worker *w, enum event_type step, struct effects *out)
 {
-    while (!list_empty(&w->resting)) {
-        struct pending *p = list_entry(w->resting.next, struct pending, gated);
+    bool is_done;
 
-        if (p->rest_ms > w->now_ms)
-            break;
-        if (!worker_room(w, out))
-            return false;
-        if (p->kind == PENDING_PURGE)
-            replica_purge_go_on(w, p, out);
-        else
-            replica_compare_go_on(w, p, out);
-        drain_self(w, out);
-    }
-    return true;
-}
-
-static bool drain_sieving(struct worker *w, struct effects *out)
-{
-    while (!list_empty(&w->sieving) && query_filter_turn_ms(w) <= w->now_ms) {
-        if (!worker_room(w, out))
-            return false;
-        query_filter_go_on(w, out);
-        drain_self(w, out);
-    }
-    return true;
+    if (!w->has_queued_reads)
+        return true;
+    is_done = read_queue_drain(w, step, out);
+    drain_self(w, out);
+    return is_done;
 }
 
 /* Stamps operations that wait for the clock, oldest first, until one has to go on waiting. */
@@ -314,29 +290,6 @@ static void start_sweep(struct worker *w)
     index_stir(w);
 }
 
-/* A purge round also sends requests to this worker, hence drain_self. */
-static bool drain_purge(struct worker *w, struct effects *out)
-{
-    while (purge_deadline_ms(w) <= w->now_ms) {
-        if (!worker_room(w, out))
-            return false;
-        purge_go_on(w, out);
-        drain_self(w, out);
-    }
-    return true;
-}
-
-static bool drain_sweeper(struct worker *w, struct effects *out)
-{
-    while (sweeper_deadline_ms(w) <= w->now_ms) {
-        if (!worker_room(w, out))
-            return false;
-        sweeper_go_on(w, out);
-        drain_self(w, out);
-    }
-    return true;
-}
-
 static bool strong_has_work(const struct worker *w)
 {
     return !list_empty(&w->runnable) || w->settles->n_queued > 0;
@@ -368,15 +321,14 @@ static bool drain_epoch_read(struct worker *w, struct effects *out)
     return list_empty(&w->expired);
 }
 
-static int drain(struct worker *w, struct effects *out)
+static int drain(struct worker *w, enum event_type step, struct effects *out)
 {
     return drain_timers(w, out) && drain_feed(w, out) && drain_index(w, out) &&
-                   drain_gathered(w, out) && drain_gate(w, out) && drain_resting(w, out) &&
-                   drain_sieving(w, out) && drain_sweep(w, out) && drain_stamping(w, out) &&
-                   heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
-                   fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_sweeper(w, out) && drain_strong(w, out) && drain_epoch_read(w, out) &&
-                   list_empty(&w->gathered)
+                   drain_gathered(w, out) && drain_gate(w, out) && drain_reads(w, step, out) &&
+                   drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
+                   drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
+                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_sweeper(w, out) &&
+                   drain_strong(w, out) && drain_epoch_read(w, out) && list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -533,8 +485,35 @@ static void recv_stored(struct worker *w, const struct event *in, struct effects
     }
 }
 
+/* Notes the class of work that a finished read was for. */
+static void note_read(struct worker *w, uint64_t cookie, bool is_scan)
+{
+    enum id_owner owner = id_owner(cookie);
+    const struct pending *p = owner == OWNER_PENDING ? pending_of(w, cookie) : NULL;
+
+    if (owner == OWNER_COMPARISON)
+        w->read_work = is_scan ? WORK_STREAMING : WORK_REPAIR;
+    else if (owner == OWNER_HEAL)
+        w->read_work = WORK_REPAIR;
+    else if (owner != OWNER_PENDING)
+        w->read_work = WORK_CLEANUP;
+    else if (p && p->work != WORK_CLASSES)
+        w->read_work = p->work;
+}
+
+void worker_charge_reads(struct worker *w, uint64_t took_us)
+{
+    if (w->read_work == WORK_CLASSES)
+        return;
+    if (w->read_work == WORK_QUERY)
+        w->was_page_long = took_us >= SCHEDULER_TURN_FREE_US;
+    scheduler_charge(&w->scheduler, w->read_work, w->now_ms, took_us);
+    w->read_work = WORK_CLASSES;
+}
+
 static void recv_scanned(struct worker *w, const struct event *in, struct effects *out)
 {
+    note_read(w, in->u.scanned.cookie, true);
     switch (id_owner(in->u.scanned.cookie)) {
     case OWNER_PENDING:
         replica_scanned(w, in, out);
@@ -558,6 +537,7 @@ static void recv_scanned(struct worker *w, const struct event *in, struct effect
 
 static void recv_leaves(struct worker *w, const struct event *in, struct effects *out)
 {
+    note_read(w, in->u.leaves.cookie, false);
     if (id_owner(in->u.leaves.cookie) == OWNER_COMPARISON)
         antientropy_recv_leaves(w, in, out);
     else
@@ -566,6 +546,7 @@ static void recv_leaves(struct worker *w, const struct event *in, struct effects
 
 static void recv_summed(struct worker *w, const struct event *in, struct effects *out)
 {
+    note_read(w, in->u.summed.cookie, false);
     if (id_owner(in->u.summed.cookie) == OWNER_COMPARISON)
         antientropy_recv_summed(w, in, out);
     else if (id_owner(in->u.summed.cookie) == OWNER_PURGE)
@@ -576,6 +557,7 @@ static void recv_summed(struct worker *w, const struct event *in, struct effects
 
 static void recv_info(struct worker *w, const struct event *in)
 {
+    note_read(w, in->u.info.cookie, false);
     if (id_owner(in->u.info.cookie) == OWNER_TIDY)
         tidy_recv_info(w, in);
     else
@@ -690,33 +672,24 @@ int worker_step(struct worker *w, const struct event *in, struct effects *out)
     if (in->is_in_batch && is_of_request(in))
         return !strong_has_work(w) || drain_strong(w, out) ? 0 : STEP_MORE;
     wheel_expire(&w->wheel, w->now_ms, &w->expired);
-    return drain(w, out);
+    return drain(w, in->type, out);
 }
+
+#define TAKE_DEADLINE(part) at_ms = min_u64(at_ms, part##_deadline_ms(w));
 
 uint64_t worker_deadline_ms(struct worker *w)
 {
-    uint64_t at_ms = wheel_next_ms(&w->wheel), compare_ms = antientropy_deadline_ms(w);
-    uint64_t heal_ms = heal_deadline_ms(w), floor_ms = floors_deadline_ms(w);
-    uint64_t purge_ms = purge_deadline_ms(w), fill_ms = fill_deadline_ms(w);
-    uint64_t tidy_ms = tidy_deadline_ms(w), sweeper_ms = sweeper_deadline_ms(w);
+    uint64_t at_ms = wheel_next_ms(&w->wheel);
 
-    if (!list_empty(&w->resting)) {
-        uint64_t rest_ms = list_entry(w->resting.next, struct pending, gated)->rest_ms;
-
-        at_ms = rest_ms < at_ms ? rest_ms : at_ms;
-    }
-    if (!list_empty(&w->sieving))
-        at_ms = min_u64(at_ms, max_u64(query_filter_turn_ms(w), w->now_ms));
+    TIMED_PARTS(TAKE_DEADLINE)
+    TAKE_DEADLINE(heal)
+    TAKE_DEADLINE(floors)
+    TAKE_DEADLINE(fill)
+    TAKE_DEADLINE(antientropy)
+    TAKE_DEADLINE(tidy)
+    if (w->has_queued_reads)
+        TAKE_DEADLINE(read_queue)
     if (epoch_read_is_wanted(w))
-        at_ms = min_u64(at_ms, max_u64(w->epoch_read.ask_ms, w->now_ms));
-    if (w->feed)
-        at_ms = min_u64(at_ms, max_u64(feed_deadline_ms(w), w->now_ms));
-    at_ms = min_u64(at_ms, max_u64(index_deadline_ms(w), w->now_ms));
-    at_ms = floor_ms < at_ms ? floor_ms : at_ms;
-    at_ms = fill_ms < at_ms ? fill_ms : at_ms;
-    at_ms = tidy_ms < at_ms ? tidy_ms : at_ms;
-    at_ms = sweeper_ms < at_ms ? sweeper_ms : at_ms;
-    at_ms = purge_ms < at_ms ? purge_ms : at_ms;
-    at_ms = compare_ms < at_ms ? compare_ms : at_ms;
-    return heal_ms < at_ms ? heal_ms : at_ms;
+        at_ms = min_u64(at_ms, w->epoch_read.ask_ms);
+    return max_u64(at_ms, w->now_ms);
 }

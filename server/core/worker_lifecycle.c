@@ -21,6 +21,16 @@
 #include "server/core/upkeep/tidy.h"
 #include <stdlib.h>
 
+/* Under full load, clients keep over half of a worker even if all classes have work. Repair is
+ * mostly idle, but a rolling restart waits for it. Streaming never asks: it has a rate in bytes,
+ * which operators can set (upkeep/fill_pace.c). */
+static const struct scheduler_policy policy = {.min_percent = {[WORK_QUERY] = 6,
+                                                               [WORK_REPAIR] = 20,
+                                                               [WORK_INDEX] = 6,
+                                                               [WORK_CLEANUP] = 6,
+                                                               [WORK_COUNTING] = 6},
+                                               .pause_max_ms = 200};
+
 /* An actor is 48 bits of node id, 9 of the boot number, 1 that marks forced versions
  * (coordinator_put.c) and 6 of the worker. */
 static uint64_t actor_of(const struct worker_config *config, bool forced)
@@ -75,8 +85,10 @@ struct worker *worker_new(const struct worker_config *config)
     list_init(&w->epoch_read.waiting);
     w->voted_epoch = config->voted_epoch;
     list_init(&w->gate);
-    list_init(&w->resting);
-    list_init(&w->sieving);
+    w->scheduler.policy = &policy;
+    w->read_work = WORK_CLASSES;
+    for (size_t i = 0; i < WORK_CLASSES; i++)
+        list_init(&w->read_queues[i]);
     list_init(&w->runnable);
     w->name = blob_copy(config->name);
     w->software = blob_copy(config->software);
@@ -122,6 +134,11 @@ void worker_free(struct worker *w)
     free(w->ops);
     free(w->pendings);
     free(w);
+}
+
+struct scheduler *worker_scheduler(struct worker *w)
+{
+    return &w->scheduler;
 }
 
 const struct ring *worker_ring(const struct worker *w)

@@ -121,6 +121,8 @@ static int log_store_stats(struct store *store, uint32_t queue, struct store_sta
 
     STORE_FIGURES(COPY)
     stats.n_syncs = log_n_syncs(s->log); /* the log counts them itself */
+    for (size_t i = 0; i < WORK_CLASSES; i++)
+        stats.work_us[i] = atomic_load_explicit(&s->apply.work_us[i], memory_order_relaxed);
     store_log_space_stats(s, &stats);
     lmdb_file_stats(&s->env, &stats);
     if (r == 0)

@@ -28,6 +28,7 @@
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 #include "storage/engine/store_log_impl.h"
+#include "storage/engine/store_log_schedule.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -48,6 +49,7 @@ int apply_init(struct store_log *s)
     struct apply *a = &s->apply;
 
     *a = (struct apply){.wait_lsn = LSN_NONE, .remake.zone = ZONES, .stray.zone = ZONES};
+    a->scheduler.policy = &schedule_policy;
     a->loads_tail = &a->loads;
     a->frozen = calloc(s->n_parts, sizeof(struct table *));
     a->taken = calloc(s->n_parts, sizeof(struct table *));

@@ -203,6 +203,7 @@ struct part {
     _Atomic uint64_t active_first, frozen_first;
     _Atomic uint64_t active_last; /* LSN of the newest entry; shows whether the part is idle */
     _Atomic uint64_t bytes; /* estimated size on disk of everything ever put into its tables */
+    _Atomic uint64_t n_read_ends;  /* wake-ups in which the owner has read */
     _Atomic uint64_t active_bytes; /* of the active table, in memory */
     _Atomic uint32_t progress;     /* 0 .. PACE_WHOLE: as pass_progress */
     /* Ranges of the frozen table that are on disk and may be freed. */
@@ -284,7 +285,6 @@ struct apply {
     bool loaded_last;     /* the last work was a slice of loads */
     bool purged_last;     /* the last work was a slice of a purge */
     uint32_t purge_queue; /* whose purge comes next */
-    uint64_t purge_ms;    /* earliest time of the next purge slice */
     uint64_t others_ms;   /* earliest time of the next lmdb_look_at_others */
     uint64_t give_ms;     /* earliest time of the next lmdb_give_back */
     bool stopping, kicked;
@@ -302,6 +302,10 @@ struct apply {
     uint64_t rest_seen;        /* sum of all parts' active_last when a pass last paused */
     uint64_t seq_applied;      /* the last pass's `seq`, as on disk */
     struct zone *zone;         /* scratch */
+    /* store_log_schedule.c */
+    struct scheduler scheduler;
+    uint64_t sampled_ms, n_sampled;         /* the last sample of the owners' activity */
+    _Atomic uint64_t work_us[WORK_CLASSES]; /* scheduler.used_us, for other threads */
 };
 
 enum scrub_state {

@@ -8,13 +8,14 @@
  *
  * Each slice is one transaction, and does the first of these that is needed: delete marks, sweep,
  * create a mark, build. All its state is in the data file, so a crash loses one slice. Slices run
- * between all other work, even between those of a pass, and are throttled like a purge.
+ * between all other work, even between those of a pass, when the scheduler allows.
  *
  * Records have priority. A build stops while there is still space for puts. If records cannot be
  * written together with their entries, for lack of space or because of damage, all marks are
  * deleted, which takes a few pages. The records then need no entries, and the sweep frees space.
  */
 #include "storage/engine/store_log_impl.h"
+#include "storage/engine/store_log_schedule.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -35,10 +36,8 @@
 #define BUILD_YIELD_RECORDS 64u
 /* Records per slice after a full-sized slice found no space. */
 #define BUILD_RECORDS_FEW 64u
-/* Pause after a slice, in units of the slice's time: others get three quarters of the disk. */
-#define BUILD_REST_SLICES 3u
-/* Longest such pause, and the pause of a build that has no room, or no memory. */
-#define BUILD_REST_MS_MAX 1000u
+/* Pause of a build that has no room, or no memory. */
+#define BUILD_RETRY_MS 1000u
 /* Pause after a damaged page. The next attempt may well meet it again, and warns each time. */
 #define BUILD_DAMAGE_MS 60000u
 
@@ -382,39 +381,38 @@ bool build_is_due(struct store_log *s, uint64_t *ret_wait_ms)
     if (!atomic_load(&s->indexes.has_work) || atomic_load(&s->format) < FORMAT_DERIVED)
         return false;
     now_ms = clock_ms();
-    if (now_ms >= s->indexes.next_ms)
-        return true;
+    if (now_ms >= s->indexes.next_ms) /* puts may wait for the space that a sweep frees */
+        return (s->indexes.sweep_from != 0 && atomic_load(&s->space.low)) ||
+               schedule_allows(s, WORK_INDEX, ret_wait_ms);
     *ret_wait_ms = min_u64(*ret_wait_ms, s->indexes.next_ms - now_ms);
     return false;
 }
 
-/* The pause after a slice with the result r. A sweep has none while puts wait for its space. */
-static uint64_t rest_ms(const struct build *b, int r, uint64_t took_ms)
+/* The pause after a slice with the result r, if it has met trouble. */
+static uint64_t rest_ms(const struct build *b, int r)
 {
     if (r == -ERR_CORRUPT && b->step != DOES_SWEEP)
         return BUILD_DAMAGE_MS;
     if (r != COMMIT_OK || b->step == DOES_PAUSE || atomic_load(&b->s->indexes.is_damaged))
-        return BUILD_REST_MS_MAX;
-    if (b->step == DOES_SWEEP && atomic_load(&b->s->space.low))
-        return 0;
-    return min_u64(BUILD_REST_SLICES * took_ms, BUILD_REST_MS_MAX);
+        return BUILD_RETRY_MS;
+    return 0;
 }
 
 int build_run(struct store_log *s)
 {
     struct indexes *x = &s->indexes;
-    uint64_t wait_ms = 0, begin_ms;
+    uint64_t wait_ms = 0, begin_ns;
     struct build b = {.s = s};
     int r;
 
     if (!build_is_due(s, &wait_ms))
         return 0;
-    begin_ms = clock_ms();
+    begin_ns = clock_ns();
     atomic_store(&x->has_work, false); /* before all that may have raised it is read */
     if (atomic_load(&x->is_damaged))
         build_give_up(s, "an entry of an index is missing or damaged");
     b.set = indexes_defined(x);
-    r = atomic_load(&s->failed) ? -ERR_IO : try_slice(&b, s->slice_records);
+    r = atomic_load(&s->failed) ? -ERR_IO : try_slice(&b, schedule_records(s));
     if (r == COMMIT_FULL && s->slice_records > BUILD_RECORDS_FEW)
         r = try_slice(&b, BUILD_RECORDS_FEW);
     index_set_unref(b.set);
@@ -426,7 +424,7 @@ int build_run(struct store_log *s)
     atomic_store(&x->is_paused, r == COMMIT_FULL || b.step == DOES_PAUSE);
     if (r != COMMIT_OK || b.step != DOES_NOTHING || atomic_load(&x->is_damaged))
         atomic_store(&x->has_work, true);
-    x->next_ms = clock_ms();
-    x->next_ms += rest_ms(&b, r, x->next_ms - begin_ms);
+    schedule_charge(s, WORK_INDEX, begin_ns);
+    x->next_ms = clock_ms() + rest_ms(&b, r);
     return 0;
 }

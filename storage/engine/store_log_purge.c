@@ -36,21 +36,18 @@
  * the purge waits until it is on disk. The next table's tombstones are younger, so however many
  * ranges are purged in a row, a table is frozen only once per tombstone lifetime.
  *
- * Pace: a slice is limited in records read and pages dirtied. The purge then pauses for a multiple
- * of the time that the slice took. It does not pause while puts are refused for lack of space,
- * because they wait for the space that it frees.
+ * Pace: a slice is limited in records read and pages dirtied. The next one waits for the scheduler
+ * (store_log_schedule.h), but not while puts are refused for lack of space, because they wait for
+ * the space that it frees.
  */
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
+#include "storage/engine/store_log_schedule.h"
 
 #include <assert.h>
 
 #include "storage/store_check.h"
 
-/* Pause after a slice, in units of the slice's time: others get three quarters of the disk. */
-#define PURGE_REST_SLICES 3u
-/* Longest pause after a slice, however long the slice waited for a cold disk. */
-#define PURGE_REST_MS_MAX 1000u
 /* Records per slice after a full-sized slice found no space: fewer pages need less at once. */
 #define PURGE_RECORDS_FEW 64u
 
@@ -267,19 +264,13 @@ static uint32_t next_queue(struct store_log *s, uint32_t from)
 bool purge_is_due(struct store_log *s, uint64_t *ret_wait_ms)
 {
     struct apply *a = &s->apply;
-    uint64_t now_ms;
 
     a->purge_queue = next_queue(s, a->purge_queue);
     if (a->purge_queue == s->n_parts) {
         a->purge_queue = 0;
         return false;
     }
-    now_ms = clock_ms();
-    if (now_ms >= a->purge_ms)
-        return true;
-    if (a->purge_ms - now_ms < *ret_wait_ms)
-        *ret_wait_ms = a->purge_ms - now_ms;
-    return false;
+    return atomic_load(&s->space.low) || schedule_allows(s, WORK_CLEANUP, ret_wait_ms);
 }
 
 static int run_slice(struct store_log *s, void *what, size_t records_max,
@@ -293,17 +284,15 @@ int purge_run(struct store_log *s)
     struct apply *a = &s->apply;
     uint32_t queue = a->purge_queue;
     struct purge *purge = &s->parts[queue].purge;
-    uint64_t begin_ms = clock_ms(), end_ms, rest_ms;
-    int r = apply_try_slice(s, run_slice, purge, s->slice_records);
+    uint64_t begin_ns = clock_ns();
+    int r = apply_try_slice(s, run_slice, purge, schedule_records(s));
 
     if (r == COMMIT_FULL && s->slice_records > PURGE_RECORDS_FEW)
         r = apply_try_slice(s, run_slice, purge, PURGE_RECORDS_FEW);
     if (r < 0)
         return r;
     apply_look_at_space(s);
-    end_ms = clock_ms();
-    rest_ms = atomic_load(&s->space.low) ? 0 : PURGE_REST_SLICES * (end_ms - begin_ms);
-    a->purge_ms = end_ms + (rest_ms < PURGE_REST_MS_MAX ? rest_ms : PURGE_REST_MS_MAX);
+    schedule_charge(s, WORK_CLEANUP, begin_ns);
     a->purge_queue = (queue + 1) % s->n_parts;
     if (r > 0)
         purge->error = r == COMMIT_NO_MEMORY ? -ERR_NO_MEMORY : -ERR_NO_SPACE;

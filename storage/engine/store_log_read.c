@@ -52,6 +52,10 @@ void part_end(struct store_log *s, uint32_t queue)
 
 void store_log_read_end(struct store *store, uint32_t queue)
 {
+    _Atomic uint64_t *n = &log_of(store)->parts[queue].n_read_ends;
+
+    atomic_store_explicit(n, atomic_load_explicit(n, memory_order_relaxed) + 1,
+                          memory_order_relaxed);
     part_end(log_of(store), queue);
 }
 

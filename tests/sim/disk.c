@@ -434,7 +434,6 @@ static void leaves(struct world *w, struct node *n, const struct read *r)
     in.u.leaves.error = s->ops->leaves(s, r->worker, r->range, all, &in.u.leaves.lsn);
     in.u.leaves.leaves = all;
     in.u.leaves.n = sizeof(all) / sizeof(all[0]);
-    in.u.leaves.cost_us = (uint32_t)sim_below(w, 200);
     node_step(w, n, r->worker, &in);
     if (n->alive)
         s->ops->read_end(s, r->worker);

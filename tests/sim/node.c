@@ -215,6 +215,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
     queries_note_step(w, n, worker);
+    background_before_step(w, n, worker);
     if (step_fast(w, n, worker, in)) {
         if (n->alive && n->generation == generation)
             arm_tick(w, n, worker);
@@ -235,8 +236,10 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
             stages_look(w, n, worker);
         in = &more;
     } while (r == STEP_MORE && !w->failed);
-    if (n->alive && n->generation == generation)
-        arm_tick(w, n, worker);
+    if (!n->alive || n->generation != generation)
+        return;
+    background_after_step(w, n, worker);
+    arm_tick(w, n, worker);
 }
 
 void node_tell(struct world *w, struct node *n, uint32_t worker, uint64_t delay_us,
@@ -489,6 +492,7 @@ static void free_workers(struct node *n)
         n->reaping[i] = false;
     }
     memset(n->mail_us, 0, sizeof(n->mail_us));
+    memset(n->queue_heads, 0, sizeof(n->queue_heads));
 }
 
 void node_deinit(struct world *w, struct node *n)

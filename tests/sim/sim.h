@@ -16,6 +16,7 @@
  *   cutover  the strong bucket is switched to a copy, while nodes are cut off
  *   healing  two of five nodes die, and the cluster heals itself
  *   majority drops and opens at level 6             week     one node is dead for seven days
+ *   background   the time of background work, of which none may starve
  *   disk     store_mem behind delays, and a shadow of what is durable
  *
  * Everything that happens is an item on one heap, ordered by (time, sequence number); everything
@@ -375,6 +376,9 @@ struct node {
     uint64_t owed_us[SIM_WORKERS_MAX]; /* when the last step of a batch comes; 0: none is owed */
     uint64_t mail_us[SIM_WORKERS_MAX + 1][SIM_WORKERS_MAX]; /* last arrival; [0]: of control */
     bool reaping[SIM_WORKERS_MAX];
+    struct queue_head { /* of a read queue, as last seen */
+        uint64_t cookie, since_ms;
+    } queue_heads[SIM_WORKERS_MAX][WORK_CLASSES];
     uint64_t started_us, paused_us, slow_us;
     uint64_t disturbed_us;             /* when something last excused late answers */
     uint64_t wall_most_ms;             /* highest seen by this process */
@@ -537,6 +541,7 @@ struct sim_options {
     bool healing;    /* the run is the story of two nodes that die */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
     bool majority;   /* as partitions, at level 6 */
+    bool busy;       /* clients leave no time for background work */
     bool week;       /* as majority and feed: the story of a node that is dead for a week */
 };
 
@@ -1098,6 +1103,10 @@ void ambush_look(struct world *w, const struct node *n, const struct fill *f);
 /* How much later than others the message comes to node `to`. */
 uint64_t ambush_delays(struct world *w, uint32_t to, const struct wire_peer *msg);
 void ambush_item(struct world *w, const struct item *item);
+
+/* background.c. These draw nothing from the run's generator. */
+void background_before_step(struct world *w, struct node *n, uint32_t worker);
+void background_after_step(struct world *w, struct node *n, uint32_t worker);
 
 /* timelines.c. These do nothing, and draw nothing, in runs without --timelines. */
 void timelines_draw_cluster(struct world *w);

@@ -48,6 +48,7 @@ unit_tests = {
     'time_period': proto_dep,
     'on_demand_periods': proto_dep,
     'scan_bounds': proto_dep,
+    'scheduler': proto_dep,
     'select': proto_dep,
     'slice': [proto_dep, threads_dep],
     'spread_key': proto_dep,

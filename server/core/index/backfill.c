@@ -8,13 +8,11 @@
  * page, from our replica and a majority. Rules F1 to F3 in ../feed/README.md explain why.
  *
  * Spans take *turns*. A turn is one page with the puts of its entries, or the put of a checkpoint.
- * Pages are short and each turn is followed by a pause, so that client requests get through. A span
- * whose turn fails backs off, and keeps its cursor.
+ * A span whose turn fails backs off, and keeps its cursor.
  *
  * Builds and other work have separate queues, which alternate. A build finishes one span before it
- * starts the next, so that a restart loses little. While this worker has clients, a build is
- * throttled (*gentle*): its pages are shorter and further apart. Catch-ups are not throttled,
- * because readers see their lag.
+ * starts the next, so that a restart loses little. The worker's scheduler sets the size and the
+ * pace of its pages. Catch-ups do not wait for it, because readers see their lag.
  */
 #include "server/core/index/build_complete_check.h"
 #include "server/core/index/indexer.h"
@@ -33,11 +31,12 @@
 /* Bytes that a slot reads for a page. They follow what is needed to fill it. */
 #define PASS_BYTES_MIN (2u << 10)
 #define PASS_BYTES_MAX (64u << 10)
-/* The rest after a page is as long as the page took, up to this time. */
+/* The rest after a page of a catch-up is as long as the page took, up to this time. */
 #define PASS_REST_MAX_MS 100u
-/* Records of a gentle page, which take about as long as a slow get, and the time between two. */
-#define PASS_GENTLE_RECORDS 8u
-#define PASS_GENTLE_MS 4u
+/* Estimated time of the puts of a page: wake-ups and a sync on each replica, and each entry. That
+ * is spent on several workers, but each of them also builds, and causes as much here. */
+#define PASS_PAGE_US 200u
+#define PASS_ENTRY_US 16u
 
 struct turn {
     struct span *span;             /* NULL: the turn is free from `ms` on */
@@ -243,11 +242,12 @@ static int move_on(struct span *s, const struct turn *turn)
 static void end_page(struct worker *w, struct turn *turn)
 {
     struct span *s = turn->span;
+    uint64_t rest_ms = s->is_whole ? min_u64(w->now_ms - turn->ms, PASS_REST_MAX_MS) : 0;
 
     if (!turn->error && s->indexer)
         turn->error = move_on(s, turn);
     s->is_held |= turn->error && turn->error != ERR_OVERLOADED;
-    end_turn(w, turn, min_u64(w->now_ms - turn->ms, PASS_REST_MAX_MS));
+    end_turn(w, turn, rest_ms);
 }
 
 static void recv_put(struct worker *w, uint64_t cookie, const struct wire_response *res,
@@ -265,13 +265,12 @@ static void recv_put(struct worker *w, uint64_t cookie, const struct wire_respon
 static void pace_page(struct worker *w, struct turn *turn)
 {
     turn->limit = min_u32((indexer_window(w) + PASS_TURNS - 1) / PASS_TURNS, PASS_RECORDS);
-    if (turn->span->is_whole || !latency_felt_ms(&w->front, w->now_ms))
+    if (turn->span->is_whole || scheduler_load(&w->scheduler, w->now_ms) == 0)
         return;
-    turn->limit = min_u32(turn->limit, PASS_GENTLE_RECORDS);
-    w->indexers->turns->build_ms = w->now_ms + PASS_GENTLE_MS;
+    turn->limit = min_u32(turn->limit, scheduler_turn_us(&w->scheduler, w->now_ms) / PASS_ENTRY_US);
+    w->indexers->turns->build_ms = w->now_ms + PASS_REST_MAX_MS; /* or until the page is charged */
 }
 
-/* A partition without records has cost next to nothing. */
 static void fit_page(struct worker *w, const struct turn *turn, const struct wire_scan_result *page)
 {
     struct span *s = turn->span;
@@ -280,8 +279,6 @@ static void fit_page(struct worker *w, const struct turn *turn, const struct wir
         s->indexer->page_bytes /= 2;
     else if (page->cursor.len > 0 && 2 * page->n_records < turn->limit)
         s->indexer->page_bytes *= 2;
-    else if (page->n_records == 0 && !s->is_whole && !s->cursor)
-        w->indexers->turns->build_ms = w->now_ms;
 }
 
 /* A page for whose puts there is no room ends early, so that a crowded worker still gets on. */
@@ -308,6 +305,16 @@ static void put_entries(struct worker *w, struct turn *turn, const struct wire_s
     }
 }
 
+/* Under load, the next page of a build waits for the share of this one. */
+static void charge_page(struct worker *w, const struct turn *turn)
+{
+    if (turn->n_puts > 0)
+        scheduler_charge(&w->scheduler, WORK_INDEX, w->now_ms,
+                         PASS_PAGE_US + turn->n_puts * PASS_ENTRY_US);
+    if (!turn->span->is_whole)
+        w->indexers->turns->build_ms = scheduler_next_ms(&w->scheduler, WORK_INDEX, w->now_ms);
+}
+
 static void recv_page(struct worker *w, uint64_t cookie, const struct wire_response *res,
                       struct effects *out)
 {
@@ -322,6 +329,7 @@ static void recv_page(struct worker *w, uint64_t cookie, const struct wire_respo
         fit_page(w, turn, page);
         put_entries(w, turn, page);
     }
+    charge_page(w, turn);
     if (turn->n_puts == 0)
         end_page(w, turn);
 }

@@ -106,7 +106,6 @@ int query_filter_new(const struct worker *w, const struct wire_peer *msg, struct
     s->is_brief = scan->brief;
     s->limit = scan->limit && !asked->follows ? scan->limit : UINT32_MAX;
     s->page_bytes = scan->page_bytes && !asked->follows ? scan->page_bytes : UINT32_MAX;
-    s->charged = 0;
     s->tally = (struct wire_tally){0};
     choose_final(w, s, msg->replica.partition);
     choose_via(w, s, scan->bucket);

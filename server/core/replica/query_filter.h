@@ -39,7 +39,6 @@ struct query_filter {
     struct query_filter_by_index via;
     struct store_scan what; /* these two: what the store is to read */
     uint32_t n_max;
-    size_t charged; /* of worker.sieved_bytes */
     uint8_t after[STORE_CURSOR_BYTES_MAX], cursor[STORE_CURSOR_BYTES_MAX + 1];
     uint8_t bytes[];
 };
@@ -60,17 +59,5 @@ void query_filter_narrow(struct query_filter *s, const struct store_scan *scan);
 /* Keeps the proposed ones of the reply's records, which are records[], and completes the reply. */
 void query_filter_run(const struct worker *w, struct query_filter *s, struct wire_record *records,
                       bool is_sifted, struct wire_scan_reply *reply);
-
-/* ---- query_throttle.c
- * -------------------------------------------------------------------------- */
-
-/* Has the store read the page now, or lets it wait in worker.sieving. */
-void query_filter_read(struct worker *w, struct pending *p, struct effects *out);
-/* When query_filter_go_on may begin the first of those. */
-uint64_t query_filter_turn_ms(const struct worker *w);
-void query_filter_go_on(struct worker *w, struct effects *out);
-/* Call with what the store has read; NULL: nothing. */
-void query_filter_note_read(struct worker *w, const struct query_filter *s,
-                            const struct store_page *page);
 
 #endif

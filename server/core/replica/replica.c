@@ -119,12 +119,6 @@ void pending_free(struct worker *w, struct pending *p)
     w->pendings_used--;
 }
 
-void pending_rest(struct worker *w, struct pending *p)
-{
-    p->rest_ms = w->now_ms + SUMS_REST_MS;
-    list_append(&w->resting, &p->gated);
-}
-
 uint64_t replica_bands_landing(const struct worker *w)
 {
     uint64_t bands = 0;
@@ -417,6 +411,8 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
         replica_refuse(w, from, msg, ERR_OVERLOADED, out);
         return;
     }
+    if (!w->has_feed || !ring_hides(w->ring, msg->u.put.key.bucket)) /* not an index entry */
+        scheduler_note_client(&w->scheduler, w->now_ms);
     antientropy_note_put(w, msg->replica.partition);
     w->n_served[msg->replica.partition]++;
     if (bucket_is_own(msg->u.put.key.bucket))
@@ -647,7 +643,7 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms)
 {
-    w->shown_ms = w->now_ms;
+    scheduler_note_client(&w->scheduler, w->now_ms);
     heal_note_reply(w, token, until_ms);
     if (state->kind != STATE_STRONG &&
         version_wall_ms(state->version.hlc) + RECENT_WRITES_MS > w->wall_ms)

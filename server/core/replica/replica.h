@@ -48,8 +48,9 @@ struct pending {
     bool fills;            /* COMPARE, PULL, FILL: on behalf of a fill */
     uint32_t source;       /* PUT, write-back: 1 + a slot that holds the record; else 0 */
     struct pull_job *pull; /* PULL: its progress */
-    struct list gated;     /* in worker.gate, or in worker.resting */
-    uint64_t rest_ms;      /* resting: until then */
+    struct list gated;     /* in worker.gate, or in one of worker.read_queues */
+    enum work_class work;  /* SCAN, COMPARE, PULL, PURGE: of its reads; WORK_CLASSES: a client's */
+    uint64_t overdue_ms;   /* in a read queue: from then on it does not wait for the scheduler */
     uint64_t lsn;          /* gated: answer when durable */
     struct wire_peer reply; /* gated */
     size_t gated_bytes;     /* of worker.gated_bytes */
@@ -98,8 +99,6 @@ struct pending *pending_of(struct worker *w, uint64_t cookie);
 /* After the request's deadline: frees it without a reply. Else, if err is not 0: as pending_refuse.
  * False: neither, and the request goes on. */
 bool pending_gives_up(struct worker *w, struct pending *p, int err, struct effects *out);
-/* Lets a long read rest for SUMS_REST_MS, in worker.resting. */
-void pending_rest(struct worker *w, struct pending *p);
 /* Answers with an error, and frees. */
 void pending_refuse(struct worker *w, struct pending *p, int err, struct effects *out);
 /* Sends the reply, or gates it until lsn is durable. Its bytes must lie in p->bytes. */

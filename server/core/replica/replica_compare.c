@@ -7,6 +7,7 @@
  * A row has no tree. The interval that a request names is cut and summed anew each time
  * (upkeep/range_digest.h).
  */
+#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
@@ -131,7 +132,7 @@ static void begin_row(struct worker *w, struct pending *p, const struct compare_
     row = row_ask_of(p);
     row->ask = *ask;
     row->ask.is_first = msg->u.compare.low.len == 0;
-    sums_init(&row->sums, interval, fill_is_sealed(w, p->replica.partition));
+    sums_init(w, &row->sums, interval, fill_is_sealed(w, p->replica.partition));
     row->sums.cuts = true;
     sums_emit(&row->sums, pending_cookie(w, p), out);
 }
@@ -155,7 +156,6 @@ static void answer_row(struct worker *w, struct pending *p, struct effects *out)
 
 void replica_compare_go_on(struct worker *w, struct pending *p, struct effects *out)
 {
-    list_remove(&p->gated);
     sums_emit(&row_ask_of(p)->sums, pending_cookie(w, p), out);
 }
 
@@ -174,12 +174,11 @@ void replica_summed(struct worker *w, const struct event *in, struct effects *ou
     err = in->u.summed.error ? -in->u.summed.error : pending_check(w, p);
     if (pending_gives_up(w, p, err, out))
         return;
-    antientropy_charge(w, (uint32_t)in->u.summed.result->work);
     next = sums_take(&row_ask_of(p)->sums, in->u.summed.result);
     if (next == SUMS_DONE)
         answer_row(w, p, out);
     else if (next == SUMS_REST)
-        pending_rest(w, p);
+        read_queue_resume(w, p, p->fills);
     else
         sums_emit(&row_ask_of(p)->sums, pending_cookie(w, p), out);
 }
@@ -221,6 +220,8 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
         replica_refuse(w, from, msg, err ? err : ERR_OVERLOADED, out);
         return;
     }
+    p->work = fills ? WORK_STREAMING : WORK_REPAIR;
+    p->overdue_ms = w->now_ms + READ_QUEUE_PATIENCE_MS;
     if (ring_row(w->ring, msg->replica.partition)) {
         begin_row(w, p, &ask, msg, out);
         return;
@@ -249,7 +250,6 @@ void replica_leaves(struct worker *w, const struct event *in, struct effects *ou
     struct compare_ask ask;
     int err;
 
-    antientropy_charge(w, in->u.leaves.cost_us);
     if (!p)
         return;
     if (p->kind == PENDING_PURGE) {

@@ -211,6 +211,7 @@ static void emit_scan(struct worker *w, struct pending *p, struct slice cursor, 
     const struct pull_job *job = p->pull;
     struct effect *e = worker_emit_scan(out, pending_cookie(w, p), cursor);
 
+    p->work = WORK_STREAMING;
     e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, job->leaves[job->at],
                                            job->leaves[job->end - 1]);
     if (job->low.len > 0) {

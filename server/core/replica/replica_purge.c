@@ -18,15 +18,17 @@
  * them and another not yet. That includes those that a feed keeps: an earlier round has compared
  * them. So lists agree although slots differ for a while on feeds or on the kept floor.
  */
+#include "proto/base/number.h"
+#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/purge.h"
 #include "storage/merge.h"
 
-/* A LIST reads this many records in one go (some milliseconds), then rests for about as long. A
- * leaf may be of any size, and this thread has other work. */
-#define PURGE_LOOKED_MAX 4096u
+/* Records of a leaf that a LIST reads in a microsecond. A leaf may be of any size. */
+#define PURGE_RECORDS_PER_US 1u
 
 /* The request and its progress, kept in pending.bytes. */
 struct purge_ask {
@@ -60,6 +62,17 @@ static void answer(struct worker *w, struct pending *p, uint64_t entered, const 
 
 /* ---- lists --------------------------------------------------------------------------------- */
 
+static uint32_t turn_records(const struct worker *w)
+{
+    return min_u32(scheduler_turn_us(&w->scheduler, w->now_ms) * PURGE_RECORDS_PER_US,
+                   LIMIT_SCAN_PAGE_RECORDS);
+}
+
+static void rest(struct worker *w, struct pending *p)
+{
+    read_queue_resume(w, p, purge_is_pressed(w, p->replica.partition));
+}
+
 static void read_all(struct worker *w, struct pending *p, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_LEAVES);
@@ -75,6 +88,7 @@ static void read_leaf(struct worker *w, struct pending *p, struct effects *out)
     struct effect *e = worker_emit_scan(out, pending_cookie(w, p), place_slice(&ask->after));
 
     e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, leaf, leaf);
+    e->u.scan.n_max = turn_records(w);
 }
 
 /* 0, or the error to answer with. */
@@ -133,11 +147,11 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
     ask->at += !page->more;
     if (ask->at == ask->n) {
         answer(w, p, ask->entered, ask->digests, ask->n, ask->lsn, out);
-    } else if (ask->n_looked < PURGE_LOOKED_MAX) {
+    } else if (ask->n_looked < turn_records(w)) {
         read_leaf(w, p, out);
     } else {
         ask->n_looked = 0;
-        pending_rest(w, p);
+        rest(w, p);
     }
 }
 
@@ -146,7 +160,7 @@ static void read_interval(struct worker *w, struct pending *p, const struct wire
 {
     struct purge_ask *ask = ask_of(p);
 
-    sums_init(&ask->sums, interval, false);
+    sums_init(w, &ask->sums, interval, false);
     ask->sums.filters = msg->u.purge.n_leaves > 0;
     ask->sums.filter = (struct store_filter){ask->floor, ask->closed};
     sums_emit(&ask->sums, pending_cookie(w, p), out);
@@ -166,12 +180,11 @@ void replica_purge_summed(struct worker *w, struct pending *p, const struct even
     else if (sums_take(&ask->sums, result) == SUMS_DONE)
         answer(w, p, ask->entered, ask->sums.digests, 1, ask->sums.lsn, out);
     else
-        pending_rest(w, p);
+        rest(w, p);
 }
 
 void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *out)
 {
-    list_remove(&p->gated);
     if (pending_gives_up(w, p, 0, out))
         return;
     if (ask_of(p)->sums.n > 0)
@@ -239,6 +252,8 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
     struct purge_ask *ask = ask_of(p);
     struct store_range interval;
 
+    p->work = WORK_CLEANUP;
+    p->overdue_ms = w->now_ms + READ_QUEUE_PATIENCE_MS;
     ask->entered = f->entered;
     switch (msg->u.purge.step) {
     case PURGE_NONE:

@@ -13,6 +13,7 @@
  */
 #include "server/core/record/records.h"
 #include "server/core/replica/query_filter.h"
+#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/upkeep/antientropy.h"
@@ -174,9 +175,12 @@ static void read_page(struct worker *w, struct pending *p, const struct wire_sca
     struct effect *e;
 
     narrow(p, scan, &what);
+    p->work = p->sieve ? WORK_QUERY : scan->feed == FEED_OF_WORKER ? WORK_INDEX : WORK_CLASSES;
+    if (p->work == WORK_CLASSES && !ring_hides(w->ring, p->bucket))
+        scheduler_note_client(&w->scheduler, w->now_ms);
     if (p->sieve) {
         query_filter_narrow(query_filter_of(p), &what);
-        query_filter_read(w, p, out);
+        read_queue_page(w, p, out);
         return;
     }
     e = worker_emit_scan(out, pending_cookie(w, p), scan->cursor);
@@ -267,8 +271,6 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     int err = pending_check_read(w, p, in->u.scanned.error);
     struct wire_peer reply;
 
-    if (p->sieve)
-        query_filter_note_read(w, query_filter_of(p), in->u.scanned.error ? NULL : page);
     if (!err && wish && wish->feed)
         err = worker_feed_refusal(w, p->bucket, wish->feed, 0);
     if (err == ERR_CORRUPT && page && page->cursor_len > 0)

@@ -172,11 +172,13 @@ struct worker {
     struct pending *pendings;
     uint32_t pendings_free, pendings_used, pendings_high;
     struct list gate;
-    size_t gated_bytes;    /* of gated replies; at most inflight_bytes_max, or one reply */
-    struct list resting;   /* pendings that resume reading at their rest_ms, soonest first */
-    struct list sieving;   /* pendings of queries that wait to read (../replica/query_throttle.c) */
-    uint64_t sieved_bytes; /* the time up to which they have used their share, in bytes */
-    uint64_t shown_ms;     /* when a slot here last answered a get; 0: never */
+    size_t gated_bytes; /* of gated replies; at most inflight_bytes_max, or one reply */
+
+    struct scheduler scheduler;
+    enum work_class read_work; /* what worker_charge_reads charges; WORK_CLASSES: nothing */
+    struct list read_queues[WORK_CLASSES]; /* of pendings: ../replica/read_queue.h */
+    bool has_queued_reads;                 /* false: they are all empty */
+    bool was_page_long;                    /* the last page of a query took a turn's time */
 
     struct self_message self[WORKER_SELF_MAX];
     uint32_t self_n, self_at;
@@ -257,6 +259,15 @@ static inline void worker_bury(struct worker *w, struct blob *blob)
         return;
     assert(w->graves_n < WORKER_GRAVES_MAX); /* a step frees at most what its effects allow */
     w->graves[w->graves_n++] = blob;
+}
+
+/* When background work of this class may take its next step. Never at once: clients are served in
+ * between. */
+static inline uint64_t worker_next_turn_ms(const struct worker *w, enum work_class work)
+{
+    uint64_t ms = scheduler_next_ms(&w->scheduler, work, w->now_ms);
+
+    return ms > w->now_ms ? ms : w->now_ms + 1;
 }
 
 static inline bool worker_node_up(const struct worker *w, uint32_t node)

@@ -159,7 +159,7 @@ static void recv_page(struct worker *w, struct op_internal *asker, const struct 
     struct slice cursor = reply->result.value;
 
     (void)asker, (void)op, (void)out;
-    s->due_ms = w->now_ms + SWEEPER_PAUSE_MS;
+    s->due_ms = worker_next_turn_ms(w, WORK_CLEANUP);
     if (!reply->error.code && cursor.len > 0) {
         slice_put(s->cursor, cursor);
         s->cursor_len = cursor.len;
@@ -318,7 +318,7 @@ void sweeper_recv_scanned(struct worker *w, const struct event *in)
     uint8_t bytes[DECISION_LIST_BYTES];
     struct slice list = decision_list(s->lists[s->at].number, bytes);
 
-    s->due_ms = w->now_ms + SWEEPER_PAUSE_MS;
+    s->due_ms = worker_next_turn_ms(w, WORK_CLEANUP);
     if (in->u.scanned.error || page->n == 0) {
         leave_list(s, in->u.scanned.error || s->is_within ? 0 : range_of_list(w).last);
         return;

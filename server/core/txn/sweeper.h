@@ -25,10 +25,8 @@
 #define SWEEPER_TURNS 16u
 /* Age below which a decision is left to its coordinator; one turn if that is shorter. */
 #define SWEEPER_GRACE_MS 5000u
-/* Records of one read of the store, and the pause after each read or page, in which clients are
- * served. */
+/* Records of one read of the store. */
 #define SWEEPER_PAGE_RECORDS 256u
-#define SWEEPER_PAUSE_MS 1u
 /* Decisions and their bytes from which those held are finished before the period ends. */
 #define SWEEPER_HELD_MAX 256u
 #define SWEEPER_HELD_BYTES (1u << 20)

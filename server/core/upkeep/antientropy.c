@@ -303,24 +303,12 @@ static void start_reading(struct worker *w, struct comparison *s, struct effects
     pull_start(w, s, out);
 }
 
-/* Limits reading trees to a small share of the time. Our own comparisons count, and those of
- * others. */
-void antientropy_charge(struct worker *w, uint32_t cost_us)
-{
-    struct antientropy *a = w->antientropy;
-    uint64_t now_us = w->now_ms * 1000;
-
-    a->rest_us = (a->rest_us > now_us ? a->rest_us : now_us) +
-                 (uint64_t)cost_us * (ANTIENTROPY_TIME_SHARE - 1);
-}
-
 void antientropy_recv_leaves(struct worker *w, const struct event *in, struct effects *out)
 {
     uint32_t number;
     struct comparison *s = comparison_of_cookie(w, in->u.leaves.cookie, &number);
     const struct tree_view *v;
 
-    antientropy_charge(w, in->u.leaves.cost_us);
     if (!s)
         return;
     assert(s->stage == COMPARISON_LEAVES);

@@ -85,13 +85,10 @@
  * store in one piece, bypassing the log. Each piece makes the store rewrite a summary of about 8
  * KiB. */
 #define ANTIENTROPY_LOAD_BYTES (64u << 10)
-/* A worker spends at most 1/ANTIENTROPY_TIME_SHARE of its time reading its trees. Urgent pairs, and
- * those in which we may lack something, are not held back. */
-#define ANTIENTROPY_TIME_SHARE 20u
 /* All records under one partition key lie in one leaf, and both sides read them all whenever that
  * leaf differs. ANTIENTROPY_RECORDS_PER_MS estimates the speed of that. If it yielded nothing, the
- * pair rests long enough to keep within the same share of time, but at most ANTIENTROPY_REST_ROUNDS
- * rounds. */
+ * pair rests ANTIENTROPY_TIME_SHARE times as long, but at most ANTIENTROPY_REST_ROUNDS rounds. */
+#define ANTIENTROPY_TIME_SHARE 20u
 #define ANTIENTROPY_RECORDS_PER_MS 1000u
 #define ANTIENTROPY_REST_ROUNDS 10u
 /* Pause after a full store has refused fetched records: only deletions are pulled meanwhile. It
@@ -270,7 +267,7 @@ struct antientropy {
     uint32_t cursor;    /* is looked at next */
     struct missed missed;
     uint64_t look_ms;       /* when to look for due pairs */
-    uint64_t rest_us;       /* only pairs that are urgent or ours begin before this time */
+    uint64_t rest_ms;       /* only pairs that are urgent or ours begin before this time */
     uint64_t pull_us;       /* the rate of repairs is used up until this time */
     uint64_t fill_us;       /* the same for the rate of fills */
     uint64_t full_until_ms; /* the store is full: only deletions are fetched until then */
@@ -308,8 +305,6 @@ void antientropy_recv_stored(struct worker *w, const struct event *in);
 void antientropy_recv_settled(struct worker *w, uint64_t cookie, int error, struct version chosen,
                               struct effects *out);
 void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struct effects *out);
-/* Charges time that was spent reading a tree. */
-void antientropy_charge(struct worker *w, uint32_t cost_us);
 /* Notes whether a slot that compared itself with ours was equal. slot: the other's number. */
 void antientropy_heard(struct worker *w, uint32_t partition, uint32_t slot, bool equal);
 /* Number of reachable remote slots that may have records which ours lack, because we missed or

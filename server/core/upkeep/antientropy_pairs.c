@@ -648,7 +648,7 @@ bool pair_next(struct worker *w, struct comparison *s)
     uint64_t next_ms = UINT64_MAX, wait_ms;
     bool waiting = false; /* for a comparison to end */
     bool behind = false;  /* a pair is ours and will soon be due */
-    bool resting = a->rest_us > w->now_ms * 1000;
+    bool resting = a->rest_ms > w->now_ms;
 
     if (fill_next(w, s)) {
         a->more_due = true;
@@ -674,6 +674,8 @@ bool pair_next(struct worker *w, struct comparison *s)
             continue;
         if (p->due_ms <= w->now_ms && (p->urgent || p->ours || !resting)) {
             if (pair_take(w, at / a->n_slots, at % a->n_slots, s)) {
+                if (!resting && scheduler_load(&w->scheduler, w->now_ms) > 0)
+                    a->rest_ms = worker_next_turn_ms(w, WORK_REPAIR);
                 a->more_due = true;
                 return true;
             }
@@ -684,7 +686,9 @@ bool pair_next(struct worker *w, struct comparison *s)
     /* Nothing can begin now. Due pairs wait for a comparison or the rest to end. Pairs that are not
      * due yet are batched, because wake-ups cost more than comparisons, unless we are behind. */
     a->more_due = waiting;
-    wait_ms = waiting || resting || behind ? ANTIENTROPY_RETRY_MS : ANTIENTROPY_BATCH_MS;
+    wait_ms = waiting || behind ? ANTIENTROPY_RETRY_MS : ANTIENTROPY_BATCH_MS;
     a->look_ms = next_ms > w->now_ms + wait_ms ? next_ms : w->now_ms + wait_ms;
+    if (resting && next_ms <= w->now_ms && a->rest_ms < a->look_ms)
+        a->look_ms = a->rest_ms;
     return false;
 }

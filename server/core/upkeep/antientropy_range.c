@@ -60,7 +60,7 @@ void row_start(struct worker *w, struct comparison *s, struct effects *out)
         pull_part(w, s, out);
         return;
     }
-    sums_init(&row_of(s)->ours, row_interval(s), s->sealed);
+    sums_init(w, &row_of(s)->ours, row_interval(s), s->sealed);
     row_sum(w, s, out);
 }
 
@@ -92,7 +92,7 @@ void row_recv_parts(struct worker *w, struct comparison *s, const struct wire_pe
     struct row_descent *row = row_of(s);
     bool is_sound = msg->u.compare_reply.n_sums > 0;
 
-    sums_init(&row->ours, row_interval(s), s->sealed);
+    sums_init(w, &row->ours, row_interval(s), s->sealed);
     for (size_t i = 0; is_sound && i < msg->u.compare_reply.n_sums; i++) {
         is_sound = i == 0 || sums_cut_at(&row->ours, sums[i].low);
         row->theirs[i] = sums[i].digest;
@@ -141,12 +141,11 @@ void antientropy_recv_summed(struct worker *w, const struct event *in, struct ef
         comparison_end(w, s, COMPARISON_FAILED);
         return;
     }
-    antientropy_charge(w, (uint32_t)in->u.summed.result->work);
     ours = &row_of(s)->ours;
     next = sums_take(ours, in->u.summed.result);
     s->lsn = ours->lsn > s->lsn ? ours->lsn : s->lsn;
     if (next == SUMS_REST) {
-        s->until_ms = w->now_ms + SUMS_REST_MS;
+        s->until_ms = s->filling || s->urgent ? w->now_ms + 1 : worker_next_turn_ms(w, WORK_REPAIR);
     } else if (next == SUMS_MORE) {
         row_sum(w, s, out);
     } else if (s->n_arcs > 0) {

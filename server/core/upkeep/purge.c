@@ -389,7 +389,7 @@ static bool descend(struct worker *w, struct purge_round *r, struct effects *out
         ask_all(w, r, out);
     } else if (r->n_leaves == 0) {
         purge_round_move(r, PURGE_CUT);
-        sums_init(&row->cut, descent_interval(&row->descent), false);
+        sums_init(w, &row->cut, descent_interval(&row->descent), false);
         row->cut.cuts = true;
         sums_emit(&row->cut, id_make(OWNER_PURGE, r->question), out);
     } else if (++r->n_quick < PURGE_QUICK_TRIES) {

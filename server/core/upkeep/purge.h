@@ -214,6 +214,12 @@ static inline uint64_t purge_deadline_ms(const struct worker *w)
     return w->purge->turns && !w->stopping ? w->purge->due_ms : UINT64_MAX;
 }
 
+/* True if a node that holds the partition was full, and waits for what a purge frees. */
+static inline bool purge_is_pressed(const struct worker *w, uint32_t partition)
+{
+    return partition < w->purge->n && w->purge->turns[partition].pressed;
+}
+
 /* Does one unit of work, once purge_deadline_ms has come. More may be due. */
 void purge_go_on(struct worker *w, struct effects *out);
 

@@ -13,6 +13,7 @@
  * where it is needed. Each ring begins a pass too, since it may bring a feed, a split or the end of
  * a move.
  */
+#include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
@@ -149,6 +150,9 @@ static bool next_turn(struct worker *w, struct purge_round *r)
             turn->due_ms = w->now_ms + period_ms(pu, turn);
             if (take_turn(w, r, p)) {
                 pu->look_ms = w->now_ms + pause_ms(pu, pu->age_ms, turn->pressed);
+                if (!turn->pressed)
+                    pu->look_ms = max_u64(
+                        pu->look_ms, scheduler_next_ms(&w->scheduler, WORK_CLEANUP, w->now_ms));
                 return true;
             }
         }

@@ -1,5 +1,6 @@
 /* range_digest: see range_digest.h. */
 #include "server/core/upkeep/range_digest.h"
+#include "proto/base/number.h"
 #include <assert.h>
 
 static struct store_range between(const struct store_bound *low, const struct store_bound *high)
@@ -39,9 +40,10 @@ bool interval_has_leaf(const struct worker *w, uint32_t partition, struct slice 
 
 /* ---- sums ---------------------------------------------------------------------------------- */
 
-void sums_init(struct sums *s, struct store_range interval, bool is_sealed)
+void sums_init(const struct worker *w, struct sums *s, struct store_range interval, bool is_sealed)
 {
-    size_t turn = (size_t)STORE_SUM_BUDGET * (is_sealed ? SUMS_SEALED_TURNS : 1);
+    size_t turn = is_sealed ? (size_t)STORE_SUM_BUDGET * SUMS_SEALED_TURNS
+                            : max_u64(scheduler_turn_us(&w->scheduler, w->now_ms), SUMS_TURN_MIN);
 
     *s = (struct sums){.n = 1, .turn = turn, .left = turn};
     store_bound_set(&s->bounds[0], interval.low);

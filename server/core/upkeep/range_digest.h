@@ -17,9 +17,9 @@
 
 #include "server/core/seam/core.h"
 
-/* Rest after each turn of reading: about as long as the turn. */
-#define SUMS_REST_MS 4u
-/* Turns without a rest if the slot is sealed: nobody serves it meanwhile. */
+/* Least work of a turn. The store caches no digests of much shorter stretches. */
+#define SUMS_TURN_MIN 256u
+/* Full turns without a rest if the slot is sealed: nobody serves it meanwhile. */
 #define SUMS_SEALED_TURNS 8u
 /* Parts that a descent holds: nine cuts deep, which is 8^9 of the store's smallest parts. */
 #define DESCENT_PARTS_MAX 64u
@@ -49,11 +49,11 @@ struct sums {
 enum sums_next {
     SUMS_DONE,
     SUMS_MORE, /* call sums_emit again */
-    SUMS_REST  /* the same, after SUMS_REST_MS */
+    SUMS_REST  /* the same, in another turn */
 };
 
 /* One part: the interval. The caller may then set `cuts` or the filter, or call sums_cut_at. */
-void sums_init(struct sums *s, struct store_range interval, bool is_sealed);
+void sums_init(const struct worker *w, struct sums *s, struct store_range interval, bool is_sealed);
 /* Cuts the last part in two. False: the bound does not lie inside it, or there are too many. */
 bool sums_cut_at(struct sums *s, struct slice bound);
 /* Emits the next read, which borrows from *s. */

@@ -101,7 +101,7 @@ static void next(struct worker *w, uint64_t again_ms)
     if (t->partition < t->n && t->due_ms[t->partition] && t->due_ms[t->partition] <= w->now_ms)
         t->due_ms[t->partition] = again_ms ? w->now_ms + again_ms : 0;
     tidy_move(t, TIDY_IDLE);
-    t->look_ms = w->now_ms + TIDY_PAUSE_MS;
+    t->look_ms = worker_next_turn_ms(w, WORK_CLEANUP);
 }
 
 void tidy_recv_info(struct worker *w, const struct event *in)

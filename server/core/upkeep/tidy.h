@@ -5,7 +5,7 @@
  * after the ring took the slot away. That does not make a move back cheaper, but an operator who
  * has made a mistake is glad of every copy.
  *
- * Partitions are tidied slowly, one at a time. After a start, each partition that is not ours is
+ * Partitions are tidied one at a time. After a start, each partition that is not ours is
  * checked once. Slots that are to be filled are left alone: a fill wipes its own range (fill.h).
  *
  * Rows (proto/order_key.h) leave records behind in the same ways, and when they or their bucket are
@@ -23,10 +23,6 @@
 #include "server/core/seam/core.h"
 
 #define TIDY_GRACE_MS 60000u
-/* Pause between two partitions. */
-#define TIDY_PAUSE_MS 20u
-/* Pause of a sweep after a row that stays: a band may have hundreds. */
-#define TIDY_SKIP_MS 1u
 /* Pause before a retry after the store failed to wipe. */
 #define TIDY_AGAIN_MS 5000u
 

@@ -199,11 +199,11 @@ static bool stays(struct worker *w, uint32_t partition)
     return t->due_ms[partition] > w->now_ms;
 }
 
-static void go_past(struct worker *w, uint64_t pause_ms)
+static void go_past(struct worker *w)
 {
     w->tidy->from = w->tidy->to;
     tidy_move(w->tidy, TIDY_SEEK);
-    w->tidy->look_ms = w->now_ms + pause_ms;
+    w->tidy->look_ms = worker_next_turn_ms(w, WORK_CLEANUP);
 }
 
 static void judge(struct worker *w, struct effects *out)
@@ -214,7 +214,7 @@ static void judge(struct worker *w, struct effects *out)
     struct effect *e;
 
     if (partition != RING_CLOSED && stays(w, partition)) {
-        go_past(w, TIDY_SKIP_MS);
+        go_past(w);
         return;
     }
     tidy_move(t, TIDY_CLEAR);
@@ -238,5 +238,5 @@ void tidy_cleared(struct worker *w, int error)
     if (error)
         end(w, true);
     else
-        go_past(w, TIDY_PAUSE_MS);
+        go_past(w);
 }

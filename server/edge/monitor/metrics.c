@@ -64,6 +64,22 @@ static void write_node(struct prometheus *p, const struct control *c)
               "User and system CPU time of the process, in seconds.", clock_cpu_seconds());
 }
 
+#define WORK_LABEL(name, label) [name] = (label),
+static const char *const work_labels[WORK_CLASSES] = {WORK_CLASS_TABLE(WORK_LABEL)};
+
+static void write_background(struct prometheus *p, const struct control *c)
+{
+    const uint64_t *store_us = c->usage.load.store.work_us;
+
+    prom_head(p, METRIC_COUNTER, "quoit_background_seconds_total",
+              "Time spent on background work, by class.");
+    for (size_t i = 0; i < WORK_CLASSES; i++) {
+        uint64_t us = workers_sum(c->node, offsetof(struct meters, work_us) + i * sizeof(meter));
+
+        prom_series(p, "{class=\"%s\"} %.6f", work_labels[i], (double)(us + store_us[i]) / 1e6);
+    }
+}
+
 static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_NOT_FOUND] = "not_found",
                                                           [METER_CONFLICT] = "conflict",
@@ -147,6 +163,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
     METER_FIGURES(OF_WORKERS)
     WORKER_REPLICA_FIGURES(OF_WORKERS)
     WORKER_INDEX_FIGURES(OF_INDEXES)
+    write_background(p, c);
     write_unsettled(p, n);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is out of sync, so that it timestamps no writes.",

@@ -65,6 +65,7 @@ struct meters {
     /* Copied when control asks (LETTER_LOOK), as are the gauges of METER_FIGURES. */
     WORKER_FIGURES(METER_FIELD)
     meter unsettled_ms; /* as in worker_stats */
+    meter work_us[WORK_CLASSES];
     meter waiting[STRONG_WAITS];
     meter longest;     /* wait: time, reason and node in one number, so that they belong together */
     meter plain_conns; /* connections in plain text, until --plain-until */

@@ -415,7 +415,7 @@ static void run_leaves(struct worker_loop *wl, const struct effect *e)
     struct store_range range = e->u.leaves.range;
     uint32_t n = (uint32_t)((range.last >> (64 - STORE_LEAF_BITS)) -
                             (range.first >> (64 - STORE_LEAF_BITS)) + 1);
-    uint64_t *leaves = malloc(n * sizeof(*leaves)), begin_ns = uv_hrtime(), lsn = 0;
+    uint64_t *leaves = malloc(n * sizeof(*leaves)), lsn = 0;
     int error = -ERR_NO_MEMORY;
 
     if (leaves) {
@@ -429,7 +429,6 @@ static void run_leaves(struct worker_loop *wl, const struct effect *e)
     done->event.u.leaves.leaves = leaves;
     done->event.u.leaves.n = n;
     done->event.u.leaves.lsn = lsn;
-    done->event.u.leaves.cost_us = (uint32_t)((uv_hrtime() - begin_ns) / 1000);
 }
 
 static void run_sum(struct worker_loop *wl, const struct effect *e)
@@ -738,15 +737,19 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             run_get(wl, e);
             break;
         case EFFECT_SCAN:
+            worker_loop_time_read(wl);
             run_scan(wl, e);
             break;
         case EFFECT_LEAVES:
+            worker_loop_time_read(wl);
             run_leaves(wl, e);
             break;
         case EFFECT_SUM:
+            worker_loop_time_read(wl);
             run_sum(wl, e);
             break;
         case EFFECT_INFO:
+            worker_loop_time_read(wl);
             run_info(wl, e);
             break;
         case EFFECT_PURGE:

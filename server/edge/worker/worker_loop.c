@@ -58,7 +58,7 @@ static bool step_fast(struct worker_loop *wl, const struct event *event)
 
 static void step_long(struct worker_loop *wl, struct event *event)
 {
-    wl->owes_step = event->is_in_batch = event->type != EVENT_TICK;
+    wl->owes_step = event->is_in_batch = event->type != EVENT_TICK && event->type != EVENT_MORE;
     int more = worker_step(wl->core, event, wl->effects);
     worker_effects_run(wl, wl->effects);
     while (more == STEP_MORE) {
@@ -94,6 +94,10 @@ static void feed_dones(struct worker_loop *wl)
         }
         step_once(wl, &done.event);
         dones_release(&wl->dones, &done);
+    }
+    if (wl->reads_ns) {
+        worker_charge_reads(wl->core, (uv_hrtime() - wl->reads_ns) / 1000);
+        wl->reads_ns = 0;
     }
 }
 
@@ -277,6 +281,8 @@ static void take_look(struct worker_loop *wl)
 
     worker_stats(wl->core, &core);
     meter_set_core(m, &core);
+    for (size_t i = 0; i < WORK_CLASSES; i++)
+        meter_set(&m->work_us[i], worker_scheduler(wl->core)->used_us[i]);
     meter_set(&m->conns, wl->loop.n_conns);
     if (loop_wall_ms(&wl->loop) < wl->node->config.plain_until_ms)
         meter_set(&m->plain_conns, loop_count_plain(&wl->loop));
@@ -453,7 +459,7 @@ static void on_flush(struct loop *l)
         if (!list_empty(&wl->wakes.now))
             client_wakes_run(wl);
         if (wl->owes_step)
-            worker_loop_feed(wl, &(struct event){.type = EVENT_TICK});
+            worker_loop_feed(wl, &(struct event){.type = EVENT_MORE});
         worker_effects_submit(wl);
         again = wl->dones.n > 0;
         feed_dones(wl);

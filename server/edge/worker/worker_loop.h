@@ -97,6 +97,7 @@ struct worker_loop {
     uint64_t quiet_ms;    /* stopping: time of the last request; finishing: its start */
     uint64_t armed_ms;    /* due time of `timer`; UINT64_MAX = not set */
     uint64_t armed_at_ms; /* when it was set */
+    uint64_t reads_ns;    /* when the long reads whose dones are queued began; 0: there are none */
     uint64_t durable;     /* the durable LSN last reported to the core */
     uint64_t given;       /* LSN of the last operation that the store took */
     uint64_t moved_ms;    /* when `durable` last advanced, or fell behind `given` */
@@ -131,6 +132,14 @@ void worker_loop_free(struct worker_loop *wl);
 /* Fills in the event's times, steps the core and carries out the effects. Loop thread only, and not
  * from inside a step. */
 void worker_loop_feed(struct worker_loop *wl, struct event *event);
+
+/* Call before a scan or another long read. Its time is charged to the worker's scheduler once the
+ * core has taken its result. */
+static inline void worker_loop_time_read(struct worker_loop *wl)
+{
+    if (!wl->reads_ns)
+        wl->reads_ns = uv_hrtime();
+}
 
 /* The sum of a meter over all workers, as in WORKERS_SUM(node, took[verb][0]). Any thread. */
 #define WORKERS_SUM(node, field) workers_sum(node, offsetof(struct meters, field))

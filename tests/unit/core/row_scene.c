@@ -60,6 +60,12 @@ void row_put_some(struct row_scene *s, uint32_t n, uint32_t n_keys)
         row_set(s, s->n_written++ * 7919 % n_keys, "new");
 }
 
+void row_pass(struct row_scene *s, uint32_t ms)
+{
+    for (; ms > 0; ms--)
+        cluster_pass(s->c, 1);
+}
+
 uint64_t row_count(struct row_scene *s, uint32_t node, struct store_range interval)
 {
     struct store *store = s->c->stores[node];

@@ -30,6 +30,8 @@ void row_load(struct row_scene *s, uint32_t n_nodes, uint32_t n);
 void row_set(struct row_scene *s, uint32_t number, const char *value);
 /* Puts to n keys that lie all over the first n_keys. */
 void row_put_some(struct row_scene *s, uint32_t n, uint32_t n_keys);
+/* As cluster_pass, but with a tick in each millisecond: under load a sum takes many short turns. */
+void row_pass(struct row_scene *s, uint32_t ms);
 /* What the node's store has in an interval. */
 uint64_t row_count(struct row_scene *s, uint32_t node, struct store_range interval);
 bool row_is_equal(struct row_scene *s, uint32_t node, uint32_t other);

@@ -353,7 +353,7 @@ static void comparisons_that_failed_do_not_keep_a_node_behind_for_long(void **st
 
     c->fate = lose_busy;
     cluster_pass(c, 2ull * WORKER_COMPARE_MS);
-    antientropy_charge(c->workers[2], 10 * 1000 * 1000);
+    c->workers[2]->antientropy->rest_ms = c->now_ms + 190 * 1000;
     c->fate = write_in_flight;
     assert_catches_up(c, ANTIENTROPY_ANSWER_MS + ANTIENTROPY_MUTE_MS + 5000);
 }

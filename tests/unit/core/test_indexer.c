@@ -34,22 +34,32 @@ static void each_kind_of_bucket_is_built_and_then_followed(void **state)
     }
 }
 
-static void a_build_is_gentle_only_while_there_are_clients(void **state)
+static void pass_with_clients(uint32_t ms)
+{
+    for (; ms > 0; ms--) {
+        for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+            scheduler_note_clients(worker_scheduler(s.c->workers[node]), s.c->now_ms,
+                                   SCHEDULER_WINDOW_MS);
+        cluster_pass(s.c, 1);
+    }
+}
+
+static void a_build_is_slow_only_while_there_are_clients(void **state)
 {
     uint32_t id;
 
     begin();
     load(0, 300);
-    for (uint32_t i = 0; i < LATENCY_COUNT_MIN + LATENCY_FRESH_MAX; i++)
-        cluster_request(s.c, 0, &(struct wire_request){.op = OP_GET, .key = key_of(0)});
+    pass_with_clients(1);
     id = define("a", true);
     publish();
-    for (uint32_t ms = 0; ms < 40; ms++)
-        cluster_pass(s.c, 1);
+    pass_with_clients(40);
     assert_in_range(s.n_entry_puts / 2, 40, 100);
-    s.c->now_ms += LATENCY_NOW_MS;
-    s.c->wall_ms += LATENCY_NOW_MS;
+    s.c->now_ms += 1000;
+    s.c->wall_ms += 1000;
     cluster_pass(s.c, 1);
+    assert_true(s.n_entry_puts / 2 > 200); /* then a get of the index's mark counts as load */
+    cluster_pass(s.c, CLUSTER_TICK_MS);
     assert_entries(id, 0, 300);
 }
 
@@ -627,7 +637,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(each_kind_of_bucket_is_built_and_then_followed),
-        TEST(a_build_is_gentle_only_while_there_are_clients),
+        TEST(a_build_is_slow_only_while_there_are_clients),
         TEST(one_get_serves_all_indexes_and_all_writes_of_a_hot_key),
         TEST(a_new_index_gets_a_write_whose_key_an_older_index_was_about_to_read),
         TEST(a_record_that_one_slot_holds_is_fed_whenever_it_comes),

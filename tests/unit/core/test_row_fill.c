@@ -172,7 +172,7 @@ static void a_replacement_ends_beside_constant_writes(void **state)
     row_begin_step(&s, STEP_REPLACE, TO, TO);
     for (uint32_t i = 0; i < 200 && s.c->filling[TO].phase != FILL_READY; i++) {
         row_put_some(&s, 5, N);
-        cluster_pass(s.c, CLUSTER_TICK_MS);
+        row_pass(&s, CLUSTER_TICK_MS);
     }
     assert_int_equal(s.c->filling[TO].phase, FILL_READY);
     assert_true(row_is_equal(&s, 1, TO));

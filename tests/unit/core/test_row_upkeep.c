@@ -69,7 +69,7 @@ static void a_node_catches_up_beside_constant_writes(void **state)
     assert_true(row_stats(&s, 2).n_behind > 0);
     for (; i < 1000 && row_stats(&s, 2).n_behind > 0; i++) {
         row_put_some(&s, 1, N);
-        cluster_pass(s.c, CLUSTER_TICK_MS);
+        row_pass(&s, CLUSTER_TICK_MS);
     }
     assert_int_equal(row_stats(&s, 2).n_behind, 0);
     assert_true(row_is_equal(&s, 0, 2));

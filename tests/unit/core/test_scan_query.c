@@ -319,27 +319,34 @@ static void rows_that_outgrow_the_page_end_it(void **state)
     assert_string_equal(next_page(s), "b");
 }
 
-static void pages_are_small_and_apart_while_the_worker_answers_gets(void **state)
+static void pages_are_small_and_wait_only_under_load(void **state)
 {
     struct scene *s = *state;
+    struct scheduler *scheduler = worker_scheduler(s->c->workers[0]);
     struct wire_request get = {.op = OP_GET, .key = key_of(s, "none")};
     char name[16], value[1024];
     uint64_t begun_ms;
-    int n_pages = 1;
 
     snprintf(value, sizeof value, "%-1000s", LOW);
     for (int i = 0; i < 200; i++) {
         snprintf(name, sizeof name, "%03d", i);
         put(s, name, value);
     }
+    assert_int_equal(scheduler_load(scheduler, s->c->now_ms), 1);
     assert_string_equal(match(s), "");
-    cluster_request(s->c, 0, &get);
-    cluster_await_answer(s->c);
+    worker_charge_reads(s->c->workers[0], 0);
+    for (uint32_t ms = 0; ms < SCHEDULER_WINDOW_MS; ms++) {
+        cluster_pass(s->c, 1);
+        cluster_request(s->c, 0, &get);
+    }
     begun_ms = s->c->now_ms;
-    for (match(s); s->cursor.len > 0; next_page(s))
-        n_pages++;
-    assert_int_equal(n_pages, 5);
-    assert_true(s->c->now_ms > begun_ms);
+    assert_string_equal(match(s), "...");
+    assert_in_range(s->tally.n_read, 30, 34);
+    assert_int_equal(s->c->now_ms, begun_ms);
+    worker_charge_reads(s->c->workers[0], 2000);
+    assert_int_equal(scheduler->used_us[WORK_QUERY], 2000);
+    next_page(s);
+    assert_int_equal(s->c->now_ms, begun_ms + 2 * CLUSTER_TICK_MS); /* 2 ms are 6 % of 33 */
 }
 
 static void what_cannot_be_answered_is_refused(void **state)
@@ -379,7 +386,7 @@ int main(void)
         TEST(a_limit_counts_matches_and_no_record_is_counted_twice, strong),
         TEST(many_differences_take_several_pages, own),
         TEST(rows_that_outgrow_the_page_end_it, shared),
-        TEST(pages_are_small_and_apart_while_the_worker_answers_gets, own),
+        TEST(pages_are_small_and_wait_only_under_load, own),
         TEST(what_cannot_be_answered_is_refused, shared),
     };
 

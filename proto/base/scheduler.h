@@ -1,0 +1,87 @@
+/* scheduler: shares one thread between clients and classes of background work. Pure: the caller
+ * passes the time. Each worker has one, and so has the store's apply thread.
+ *
+ * Background work runs in short turns. Before a turn the caller asks when it may begin and how long
+ * it should take, and afterwards charges the time that it took:
+ *
+ *     if (scheduler_next_ms(s, WORK_REPAIR, now_ms) <= now_ms) {
+ *         ... work for about scheduler_turn_us(s, now_ms) ...
+ *         scheduler_charge(s, WORK_REPAIR, now_ms, took_us);
+ *     }
+ *
+ * The *load* is the share of recent milliseconds in which a client was served. Without load, turns
+ * are long and nothing waits. As it rises, turns get shorter and the *spare* time, which all
+ * classes share, shrinks to nothing. Each class also has a minimum share that no load and no other
+ * class can take away. So together they use at most the spare time plus their minimum shares.
+ *
+ * Urgent work does not ask, but is charged all the same.
+ */
+#ifndef QUOIT_PROTO_SCHEDULER_H
+#define QUOIT_PROTO_SCHEDULER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* X(class, its label in the metrics) */
+#define WORK_CLASS_TABLE(X)                                                                        \
+    X(WORK_QUERY, "query")                                                                         \
+    X(WORK_REPAIR, "repair")       /* comparing replicas */                                        \
+    X(WORK_STREAMING, "streaming") /* copying records for a move or a repair */                    \
+    X(WORK_INDEX, "index")                                                                         \
+    X(WORK_CLEANUP, "cleanup") /* tombstones, moved data, stale index entries, old transactions */ \
+    X(WORK_COUNTING, "counting")
+
+#define WORK_CLASS_ENUM(name, label) name,
+enum work_class {
+    WORK_CLASS_TABLE(WORK_CLASS_ENUM) WORK_CLASSES
+};
+
+/* Milliseconds over which the load is measured: one bit each. */
+#define SCHEDULER_WINDOW_MS 64u
+/* A turn under load is about as long as a get's round trip, so it at most doubles its latency. */
+#define SCHEDULER_TURN_MIN_US 128u
+/* A turn without load. The first client that comes may have to wait for it. */
+#define SCHEDULER_TURN_MAX_US 4096u
+/* A turn below this costs no more than a client's request, and causes no pause. */
+#define SCHEDULER_TURN_FREE_US 32u
+/* Unused time is saved up for this long, so that a timer that fires late loses nothing. */
+#define SCHEDULER_CREDIT_MS 4u
+
+struct scheduler_policy {
+    /* Minimum share of the thread's time. 0: the class has only spare time. */
+    uint8_t min_percent[WORK_CLASSES];
+    uint32_t pause_max_ms; /* however long a turn took, for it may have waited for a disk */
+};
+
+/* All zero but for the policy: no clients so far. */
+struct scheduler {
+    const struct scheduler_policy *policy;
+    uint64_t client_ms;             /* when a client was last served */
+    uint64_t client_bits;           /* bit i: one was served at client_ms - i */
+    uint64_t spare_us;              /* the spare time is used up until this time */
+    uint64_t own_us[WORK_CLASSES];  /* likewise each minimum share */
+    uint64_t used_us[WORK_CLASSES]; /* all that was charged */
+};
+
+/* Notes that clients were served in n_ms of the milliseconds since client_ms, up to now_ms. For a
+ * thread that only samples their activity. */
+void scheduler_note_clients(struct scheduler *s, uint64_t now_ms, uint64_t n_ms);
+
+/* Notes that a client is being served. Cheap enough for every request. */
+static inline void scheduler_note_client(struct scheduler *s, uint64_t now_ms)
+{
+    if (s->client_ms != now_ms)
+        scheduler_note_clients(s, now_ms, 1);
+}
+
+/* Of the last SCHEDULER_WINDOW_MS milliseconds, those in which a client was served. */
+uint32_t scheduler_load(const struct scheduler *s, uint64_t now_ms);
+/* How long a turn that begins now should take. */
+uint32_t scheduler_turn_us(const struct scheduler *s, uint64_t now_ms);
+/* The earliest time for the next turn of the class; now_ms if it need not wait. */
+uint64_t scheduler_next_ms(const struct scheduler *s, enum work_class work, uint64_t now_ms);
+/* Charges a turn that began at begun_ms. */
+void scheduler_charge(struct scheduler *s, enum work_class work, uint64_t begun_ms,
+                      uint64_t took_us);
+
+#endif
