@@ -341,9 +341,8 @@ static inline bool op_slot_is_barred(const struct worker *w, const struct op *op
 
 static inline bool op_slot_reachable(const struct worker *w, const struct op *op, uint32_t slot)
 {
-    const struct ring_slot *s = &op->entry.slots[slot];
-
-    return s->state != SLOT_NONE && worker_node_up(w, s->node) && !op_slot_is_barred(w, op, slot);
+    return op->entry.slots[slot].state != SLOT_NONE &&
+           worker_node_up(w, op->entry.slots[slot].node) && !op_slot_is_barred(w, op, slot);
 }
 
 /* True if the refusal is temporary: a retry within the deadline may succeed. */
