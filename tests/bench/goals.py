@@ -31,7 +31,7 @@ GOALS = [
     Goal("get, one client", "get-lone", "p50_us", "quoit", 1.15, "redis", PEERS),
     Goal("synced put, 64 clients", "set-64", "ops_per_s", "quoit", 1.4, "redis", PEERS),
     Goal("synced put, 50 clients, depth 16", "set-deep", "ops_per_s", "quoit", 1.5, "redis", PEERS),
-    Goal("quorum get, three nodes, depth 16", "get-deep", "cpu_us", "quoit x3", 3.5, "redis"),
+    Goal("quorum get, three nodes, depth 16", "get-deep", "cpu_us", "quoit x3", 2.5, "redis"),
     Goal("quorum put, three nodes, 64 clients", "set-64", "ops_per_s", "quoit x3", 5, "etcd x3"),
     Goal("get of 1 MB, 8 clients", "get-large", "cpu_us", "quoit", 1.1, "redis", PEERS),
     Goal("get, depth 16, 30 times the keys", "get-many-keys", "cpu_us", "quoit 3M", 1.3, "quoit",
