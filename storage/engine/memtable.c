@@ -51,6 +51,8 @@
 #define CACHE_LINE_BYTES 64u
 /* Entries by which a walk asks for memory in advance. */
 #define WALK_AHEAD 4u
+/* Bytes of an entry that it asks for: the key and a small value. */
+#define ENTRY_PREFETCH_BYTES (4 * CACHE_LINE_BYTES)
 
 struct chunk {
     struct chunk *next;
@@ -336,7 +338,7 @@ static uint32_t node_find(const struct node *x, uint32_t first, const struct pro
 
 /* A node below the root is seldom in the processor's cache. Its lines are asked for together: a
  * binary search would wait for one after the other. */
-static void node_prefetch(const struct node *x)
+static inline __attribute__((always_inline)) void node_prefetch(const struct node *x)
 {
     for (size_t at = 0; at < sizeof(*x); at += CACHE_LINE_BYTES)
         __builtin_prefetch((const uint8_t *)x + at);
@@ -634,13 +636,12 @@ const struct memtable_entry *memtable_put_newer(struct memtable *m, struct slice
 /* ---- walks -------------------------------------------------------------------------------- */
 
 /* Entries lie in the order of their puts, so the processor cannot guess which one a walk needs
- * next. An index outside the node is ignored. */
-static void entry_prefetch(const struct node *x, uint32_t at)
+ * next. An index outside the node is ignored. It must be inlined: gcc takes a function that only
+ * prefetches for one without effects, and removes its calls. */
+static inline __attribute__((always_inline)) void entry_prefetch(const struct node *x, uint32_t at)
 {
-    if (at >= x->n)
-        return;
-    __builtin_prefetch(x->entry[at]);
-    __builtin_prefetch(x->entry[at]->key + STORE_KEY_HEADER_BYTES);
+    for (size_t i = 0; at < x->n && i < ENTRY_PREFETCH_BYTES; i += CACHE_LINE_BYTES)
+        __builtin_prefetch((const uint8_t *)x->entry[at] + i);
 }
 
 static void stand_at(struct memtable_iter *it, const struct leaf *leaf, uint32_t at)
@@ -670,10 +671,15 @@ void memtable_seek(const struct memtable *m, struct slice from, struct memtable_
 void memtable_next(struct memtable_iter *it)
 {
     const struct leaf *leaf = it->leaf;
+    uint32_t ahead = it->index + WALK_AHEAD;
 
     if (!it->entry)
         return;
-    entry_prefetch(&leaf->node, it->index + WALK_AHEAD);
+    if (it->index == 0 && leaf->next)
+        node_prefetch(&leaf->next->node);
+    entry_prefetch(&leaf->node, ahead);
+    if (ahead >= leaf->node.n && leaf->next)
+        entry_prefetch(&leaf->next->node, ahead - leaf->node.n);
     stand_at(it, leaf, it->index + 1);
 }
 
