@@ -12,8 +12,9 @@ Factors are relative to a case's first line. valkey-server and kvrocks take part
 the PATH, etcd where `scripts/setup bench` has put it. Absolute figures belong to the machine and
 its disk; ratios are what to quote. The table of goals comes last, as Markdown.
 
-    tests/bench/compare.py                      every case: 11 minutes; with --rounds 4, 6 minutes
+    tests/bench/compare.py                      every case: 13 minutes; with --rounds 4, 7 minutes
     tests/bench/compare.py get-deep set-64      these cases
+    tests/bench/compare.py --only mix           gets beside puts: 2 minutes
     tests/bench/compare.py -o json >run.json
     tests/bench/compare.py --from run.json --svg speed.svg
 """
@@ -33,9 +34,11 @@ import drawing
 import goals
 import servers
 from servers import CLIENTS
-from stores import Etcd, Quoit, Resp, lone_bench
+from stores import Etcd, Quoit, Resp, lone_bench, resp_bench
 
 MANY_KEYS = 30 * servers.KEYS
+MIXED_KEYS = 20 * servers.KEYS
+MIXED_ROUNDS = 3  # times those of other cases: at 5 % puts a memtable takes that long to fill
 QUIET_SHARE = 0.1  # of a core: servers that use less have put away what was loaded
 QUIET_S = 60  # the longest wait for that
 
@@ -59,6 +62,8 @@ CASES = [
     make_case("set-16", "set", 16),
     make_case("set", "set", CLIENTS),
     make_case("set-64", "set", 64),
+    make_case("mix-95", "mix", CLIENTS, 16, keys=MIXED_KEYS, reads=95, warm_s=3),
+    make_case("mix-50", "mix", CLIENTS, 16, keys=MIXED_KEYS, reads=50, warm_s=3),
     make_case("add-hot", "add", 64, keys=10_000),
 ]
 # What tells an arm from another of the same store.
@@ -73,6 +78,8 @@ def arms_of(args, case):
     if name == "get-many-keys":
         return {"redis": Resp("redis"), "redis 3M": Resp("redis", MANY_KEYS),
                 "quoit": Quoit(1), "quoit 3M": Quoit(1, keys=MANY_KEYS)}
+    if case["op"] == "mix":
+        return {"redis": Resp("redis"), "quoit": Quoit(1)}
     if name == "get-hot":
         return {level: Quoit(3, level=level) for level in ("quorum", "one")}
     if name == "add-hot":
@@ -129,7 +136,7 @@ def take_turns(args, case, arms):
         arm.generate(case.get("warm_s", args.seconds / 2))  # to warm up
     turns = {name: [] for name in arms}
     since = {name: arm.cpu_of_each() for name, arm in arms.items()}
-    for _ in range(args.rounds):
+    for _ in range(args.rounds * (MIXED_ROUNDS if case["op"] == "mix" else 1)):
         for name, arm in random.sample(list(arms.items()), len(arms)):
             turns[name].append(arm.measure(args.seconds, since[name] if case["durable"] else None))
             since[name] = arm.cpu_of_each()
@@ -161,6 +168,8 @@ def compare_case(args, case, stage):
     if case["name"] == "instructions":
         return count_instructions(args)
     if case.get("blocking") and not os.path.exists(lone_bench(args.build)):
+        return {}
+    if case["op"] == "mix" and not os.path.exists(resp_bench(args.build)):
         return {}
     arms = {name: arm for name, arm in arms_of(args, case).items()
             if not args.nodes or arm.nodes in (0, args.nodes)}
@@ -221,7 +230,7 @@ def parse_args():
     parser.add_argument("--build", default="build", type=os.path.abspath)
     parser.add_argument("--rounds", type=int, default=9, help="turns of each store in a case [9]")
     parser.add_argument("--seconds", type=float, default=0.8, help="of a turn [0.8]")
-    parser.add_argument("--only", choices=["get", "set", "add"], help="only these cases")
+    parser.add_argument("--only", choices=["get", "set", "mix", "add"], help="only these cases")
     parser.add_argument("--depth", type=int, choices=[1, 16], help="only these cases")
     parser.add_argument("--clients", type=int, help="only these cases",
                         choices=sorted({case["clients"] for case in CASES}))

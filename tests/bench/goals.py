@@ -36,6 +36,8 @@ GOALS = [
     Goal("get of 1 MB, 8 clients", "get-large", "cpu_us", "quoit", 1.1, "redis", PEERS),
     Goal("get, depth 16, 30 times the keys", "get-many-keys", "cpu_us", "quoit 3M", 1.3, "quoit",
          ("redis 3M", "redis")),
+    Goal("95 % gets, 2 M keys, depth 16", "mix-95", "cpu_us", "quoit", 1.0, "redis"),
+    Goal("50 % gets, 2 M keys, depth 16", "mix-50", "cpu_us", "quoit", 1.3, "redis"),
     Goal("adds to one strong key, 64 clients", "add-hot", "ops_per_s", "one key", 1, "spread"),
     Goal("reads of one hot key at quorum", "get-hot", "busiest", "quorum", 0.45),
     Goal("reads of one hot key at one", "get-hot", "busiest", "one", 0.45),

@@ -3,7 +3,8 @@
 All get the same keys (key:000000000000 and so on) with random values of the same size. Every key
 is stored before anything is measured, and a get that finds nothing ends the benchmark.
 
-A case is a dict: op (get, set or add), clients, depth, durable, and perhaps keys and value (bytes).
+A case is a dict: op (get, set, add or mix), clients, depth, durable, and perhaps keys and value
+(bytes). A mix also has reads: the percentage of gets among its gets and puts.
 """
 import json
 import os
@@ -67,8 +68,12 @@ def lone_bench(build):
     return os.path.join(build, "tests/bench/lone_bench")
 
 
+def resp_bench(build):
+    return os.path.join(build, "tests/bench/resp_bench")
+
+
 class Resp(Arm):
-    """Redis, Valkey or Kvrocks, under redis-benchmark."""
+    """Redis, Valkey or Kvrocks, under redis-benchmark; for a mix, under resp_bench."""
 
     def __init__(self, store, keys=None):
         super().__init__(keys)
@@ -101,6 +106,8 @@ class Resp(Arm):
 
     def aim(self, case):
         self.case = case
+        if case["op"] == "mix":
+            return
         keys, value = self.data(case)
         self.command = ["redis-benchmark", "-p", self.port, "-d", str(value), "-r", str(keys),
                         "-c", str(case["clients"]), "-t", case["op"], "-P", str(case["depth"]),
@@ -119,6 +126,10 @@ class Resp(Arm):
         if self.case.get("blocking"):
             return json.loads(run([lone_bench(self.build), "resp", self.port, str(seconds),
                                    *map(str, self.data(self.case))]))
+        if self.case["op"] == "mix":
+            numbers = (seconds, *self.data(self.case), self.case["clients"], self.case["depth"],
+                       self.case["reads"])
+            return json.loads(run([resp_bench(self.build), self.port, *map(str, numbers)]))
         # It wants a number of operations: those that took as long the last time.
         n = max(self.n_least, int(self.ops_per_s * seconds))
         return {"ops": n, "ops_per_s": self.load_n(n)}
@@ -156,9 +167,9 @@ class Quoit(Arm):
 
     def aim(self, case):
         self.case = case
+        reads = case.get("reads", 100 if case["op"] == "get" else 0)
         self.command = self.bench + ["--clients", str(case["clients"]), "--depth",
-                                     str(case["depth"]), "--no-load",
-                                     "--reads", "100" if case["op"] == "get" else "0"]
+                                     str(case["depth"]), "--no-load", "--reads", str(reads)]
         if self.level:
             self.command += ["-c", self.level]
 
