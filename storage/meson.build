@@ -24,7 +24,7 @@ storage_sources = files(
   'engine/store_log_scrub.c', 'engine/store_log_slice.c', 'engine/store_log_space.c',
   'engine/store_log_submit.c',
   'engine/store_log_table.c',
-  'lmdb/address_cache.c', 'lmdb/store_lmdb_chunks.c',
+  'lmdb/address_cache.c', 'lmdb/store_lmdb_chunks.c', 'lmdb/store_lmdb_freed_pages.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_punch_holes.c', 'lmdb/store_lmdb_page_layout.c',
   'lmdb/store_lmdb_local_index.c', 'lmdb/store_lmdb_external_readers.c',
   'lmdb/store_lmdb_comparator.c', 'lmdb/store_lmdb_purge.c', 'lmdb/store_lmdb_read.c',

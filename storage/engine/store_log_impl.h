@@ -33,6 +33,7 @@
 #include "storage/engine/reader_pool.h"
 #include "storage/engine/store_log.h"
 #include "storage/engine/store_log_local_index.h"
+#include "storage/key_filter.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/log.h"
 #include "storage/log/log_record.h"
@@ -91,6 +92,7 @@ struct table {
     /* One memtable per token range; NULL: freed. The apply thread reads a frozen table's ranges
      * too, but only from its position on. */
     struct memtable *ranges[TABLE_RANGES];
+    struct key_filter filter; /* of the keys of all ranges; allocated by the first table_reserve */
     /* The entries of indexes for each range's records; NULL: none. They are complete for the
      * definitions with a number below lacks_from, or if that is 0. */
     struct memtable *derived[TABLE_RANGES];
@@ -506,12 +508,12 @@ const struct memtable *table_derived(const struct table *t, struct slice store_k
 bool table_is_empty(const struct table *t);
 size_t table_count(const struct table *t);
 /* Memory to reserve with table_reserve (0 or -ERR_NO_MEMORY): n[i] puts with bytes[i] of keys and
- * values in range i. */
+ * values in range i. budget: the memory of the part's tables, which sizes the filter. */
 struct table_need {
     size_t n[TABLE_RANGES], bytes[TABLE_RANGES];
 };
 void table_need_add(struct table_need *need, uint64_t token, size_t bytes);
-int table_reserve(struct table *t, const struct table_need *need);
+int table_reserve(struct table *t, const struct table_need *need, uint64_t budget);
 /* Like memtable_put; the memory must have been reserved. */
 const struct memtable_entry *table_put(struct table *t, struct slice store_key,
                                        const struct state *state, uint64_t lsn, struct blob *owner);
@@ -540,8 +542,9 @@ static inline bool table_is_behind(const struct table *t, uint64_t token)
  * data file. */
 const struct table_wipe *table_wiped(const struct table *t, struct slice store_key);
 /* Looks up a key. 1: *ret is its entry. 0: not in this table, look further. 2: wiped, so older
- * tables and the data file do not count. */
-int table_find(const struct table *t, struct slice store_key, const struct memtable_entry **ret);
+ * tables and the data file do not count. hash: its store_key_hash. */
+int table_find(const struct table *t, struct slice store_key, uint64_t hash,
+               const struct memtable_entry **ret);
 /* The result of table_find for a key whose entry is known already: e, or NULL if it has none. */
 int table_judge(const struct table *t, struct slice store_key, const struct memtable_entry *e);
 /* Reserves memory, so that the next table_wipe of the range cannot fail. 0, -ERR_NO_MEMORY. */

@@ -59,14 +59,22 @@ void store_log_read_end(struct store *store, uint32_t queue)
     part_end(log_of(store), queue);
 }
 
-/* Active, then frozen: as table_find. */
-static int tables_find(const struct part *p, uint64_t token, struct slice store_key,
-                       const struct memtable_entry **ret)
+/* Active, then frozen: as table_find. Most keys are in neither, so the lookup in the data file
+ * begins to load its memory meanwhile. */
+static int tables_find(const struct store_log *s, uint32_t queue, uint64_t token,
+                       struct slice store_key, const struct memtable_entry **ret)
 {
-    int found = table_is_empty(p->active) ? 0 : table_find(p->active, store_key, ret);
+    const struct part *p = &s->parts[queue];
+    uint64_t hash;
+    int found;
 
+    if (!p->frozen && table_is_empty(p->active))
+        return 0;
+    hash = store_key_hash(store_key);
+    lmdb_env_prefetch(&s->env, queue, hash);
+    found = table_find(p->active, store_key, hash, ret);
     if (found == 0 && p->frozen && !table_is_behind(p->frozen, token))
-        found = table_find(p->frozen, store_key, ret);
+        found = table_find(p->frozen, store_key, hash, ret);
     return found;
 }
 
@@ -100,7 +108,7 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
     int found, r;
 
     part_begin(s, queue);
-    found = tables_find(p, token, store_key, &e);
+    found = tables_find(s, queue, token, store_key, &e);
     hidden_by = disk_hidden_by(p, token, store_key);
     *ret = found == 1 ? memtable_state(e) : (struct state){0};
     *ret_lsn = found == 1 ? e->lsn : hidden_by ? hidden_by->lsn : 0;
@@ -126,7 +134,7 @@ bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct
 
     if (disk_hidden_by(p, token, store_key))
         return false;
-    return tables_find(p, token, store_key, &e) != 1 || must_look_twice(p, e->lsn);
+    return tables_find(s, queue, token, store_key, &e) != 1 || must_look_twice(p, e->lsn);
 }
 
 int store_log_get(struct store *store, uint32_t queue, uint64_t token, const struct key *key,

@@ -57,11 +57,12 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
     if (pass_place_is_behind(&s->apply.pass.place, token, seq))
         return 0;
     note_record(s, zone_of(token), lsn);
-    if (p->active->n_wipes > 0 && table_find(p->active, store_key, &e) == 1 &&
+    if (p->active->n_wipes > 0 &&
+        table_find(p->active, store_key, store_key_hash(store_key), &e) == 1 &&
         version_compare(e->version, state.version) >= 0)
         return 0;
     table_need_add(&need, token, store_key.len + state.value.len);
-    r = table_reserve(p->active, &need);
+    r = table_reserve(p->active, &need, atomic_load(&s->part_bytes_max));
     if (r < 0)
         return r;
     if (p->active->n_wipes > 0)

@@ -225,7 +225,7 @@ static int admit(struct submit *m, const struct store_op *ops, size_t n)
     m->no_needed = m->no_space && !(needed && store_log_has_room(m->s, growing, true));
     if (queue_is_full(m->p, n, bytes) || (grows && !m->no_needed && !pace_allows(m->s, m->p)))
         return -ERR_FULL;
-    r = table_reserve(m->p->active, &need);
+    r = table_reserve(m->p->active, &need, atomic_load(&m->s->part_bytes_max));
     if (r < 0)
         return r;
     r = log_admit(m->s->log, m->list, bytes, !grows);

@@ -18,6 +18,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* A table's filter takes this part of the budget, in addition to it: 14 bits for each record of 100
+ * bytes in a full table. */
+#define FILTER_PART_OF_BUDGET 128u
+
 struct table *table_new(void)
 {
     struct table *t = calloc(1, sizeof(*t));
@@ -46,6 +50,7 @@ void table_free(struct table *t)
     }
     for (size_t i = 0; i < t->n_wipes; i++)
         free(t->wipes[i].bounds);
+    key_filter_deinit(&t->filter);
     free(t->spare_bounds);
     free(t->wipes);
     free(t);
@@ -86,13 +91,18 @@ void table_need_add(struct table_need *need, uint64_t token, size_t bytes)
     need->bytes[range_of(token)] += bytes;
 }
 
-int table_reserve(struct table *t, const struct table_need *need)
+int table_reserve(struct table *t, const struct table_need *need, uint64_t budget)
 {
     int r = 0;
 
-    for (uint32_t i = 0; r == 0 && i < TABLE_RANGES; i++)
-        if (need->n[i])
-            r = memtable_reserve(t->ranges[i], need->n[i], need->bytes[i]);
+    for (uint32_t i = 0; r == 0 && i < TABLE_RANGES; i++) {
+        if (!need->n[i])
+            continue;
+        if (!t->filter.words &&
+            !key_filter_init(&t->filter, (uint32_t)(budget / FILTER_PART_OF_BUDGET)))
+            return -ERR_NO_MEMORY;
+        r = memtable_reserve(t->ranges[i], need->n[i], need->bytes[i]);
+    }
     return r;
 }
 
@@ -115,6 +125,7 @@ const struct memtable_entry *table_put(struct table *t, struct slice store_key,
     struct memtable *m = t->ranges[range_of_key(store_key)];
     const struct memtable_entry *e;
 
+    key_filter_add(&t->filter, store_key_hash(store_key));
     t->n_bytes -= memtable_bytes(m);
     e = memtable_put(m, store_key, state, lsn, owner);
     t->n_bytes += memtable_bytes(m);
@@ -128,6 +139,7 @@ bool table_put_newer(struct table *t, struct slice store_key, const struct state
     struct memtable *m = t->ranges[range_of_key(store_key)];
     bool put;
 
+    key_filter_add(&t->filter, store_key_hash(store_key));
     t->n_bytes -= memtable_bytes(m);
     put = memtable_put_newer(m, store_key, state, lsn) != NULL;
     t->n_bytes += memtable_bytes(m);
@@ -317,9 +329,11 @@ int table_judge(const struct table *t, struct slice store_key, const struct memt
     return w && !w->done ? 2 : 0;
 }
 
-int table_find(const struct table *t, struct slice store_key, const struct memtable_entry **ret)
+int table_find(const struct table *t, struct slice store_key, uint64_t hash,
+               const struct memtable_entry **ret)
 {
-    const struct memtable_entry *e = table_get(t, store_key);
+    const struct memtable_entry *e =
+        key_filter_may_have(&t->filter, hash) ? table_get(t, store_key) : NULL;
     int found = table_judge(t, store_key, e);
 
     *ret = found == 1 ? e : NULL;

@@ -11,6 +11,7 @@
  *   store_lmdb_chunks.c  finds, writes and deletes chunks
  *   store_lmdb_local_index.c the entries and marks of indexes, with a header of its own
  *   store_lmdb_punch_holes.c  gives unused pages back to the file system: on the apply thread
+ *   store_lmdb_freed_pages.c  tells the address caches what a commit has freed
  *   store_lmdb_page_layout.c what gets, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
@@ -23,6 +24,7 @@
 
 #include "storage/chunk_summary.h"
 #include "storage/disk/fs_kind.h"
+#include "storage/lmdb/address_cache.h"
 #include "storage/lmdb/store_lmdb.h"
 #include "storage/purge_rule.h"
 #include "storage/record.h"
@@ -67,9 +69,11 @@ struct lmdb_env {
     /* As of the last commit: the file's bytes on disk, up to its last page; that commit's
      * number. */
     _Atomic uint64_t file_bytes, newest;
-    /* Number of the last commit that changes records, set before it; 0: none since open. */
-    _Atomic uint64_t edition;
-    uint32_t n_indexes;             /* the first queues, which have a address cache */
+    /* Number of a commit that changes records, from before it until its pages are in `freed`; 0:
+     * there is none. */
+    _Atomic uint64_t unnoted;
+    struct freed_pages freed;       /* set with n_indexes */
+    uint32_t n_indexes;             /* the first queues, which have an address cache */
     uint32_t page_bytes;            /* set with n_indexes */
     _Atomic uint64_t others_oldest; /* oldest commit that another process reads; 0: none */
     struct token_space space;       /* valid once knows_tokens is set; never changes after that */
@@ -122,6 +126,8 @@ void lmdb_file_stats(const struct lmdb_env *e, struct store_stats *ret);
 bool lmdb_snapshot_open(const struct lmdb_env *e, uint32_t queue);
 void lmdb_snapshots_end(struct lmdb_env *e, uint32_t queue);
 
+/* A hint that the record with this store_key_hash may be read next. It needs no snapshot. */
+void lmdb_env_prefetch(const struct lmdb_env *e, uint32_t queue, uint64_t hash);
 /* Reads one record. This and the following reads need an open snapshot. */
 int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret);
 /* 0, 1 when never set, -ERR_x. name as in the meta database. */

@@ -4,7 +4,6 @@
 
 #include <lmdb.h>
 
-#include "storage/lmdb/address_cache.h"
 #include "storage/lmdb/store_lmdb_env.h"
 
 /* Snapshots that one queue may hold between two read_end. */
@@ -19,7 +18,7 @@ struct reader {
     MDB_txn *txn[SNAPSHOTS_MAX];
     unsigned n_txn, n_open;  /* transactions made; those open, of which the last is current */
     bool broken;             /* the current one met a damaged page: LMDB refuses its further use */
-    bool uses_index;         /* the current one shows the edition of `index` */
+    bool uses_index;         /* the pages freed up to the current one are noted */
     _Atomic uint64_t oldest; /* any thread: commit number of its oldest snapshot; 0: none */
     struct address_cache index;
 } __attribute__((aligned(64)));
@@ -54,6 +53,9 @@ void lmdb_note_file(struct lmdb_env *e);
 int lmdb_readers_init(struct lmdb_env *e);
 void lmdb_readers_deinit(struct lmdb_env *e);
 
+/* Notes in e->freed the pages that a commit has freed. Call right after it. */
+void lmdb_note_freed_pages(struct lmdb_env *e, uint64_t commit);
+
 /* ---- store_lmdb_page_layout.c ---- */
 
 #define LMDB_PAGE_HEADER_BYTES 16u
@@ -64,6 +66,9 @@ bool lmdb_layout_is_known(void);
 /* For a value on pages of its own: true if their header fits it; then sets the number of the first
  * page. is_new: the present transaction has put the value. The layout must be known. */
 bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint64_t *ret_first);
+/* The address of page 0, from a key that LMDB has found in a snapshot. The layout must be known,
+ * and the pages no larger than the system's. */
+uintptr_t lmdb_map_of(const void *key, size_t page_bytes);
 /* For a value that LMDB has found under a key of key_len bytes: its entry in the leaf page, or NULL
  * if the value has pages of its own. The layout must be known. */
 const void *lmdb_entry_of(struct slice value, size_t key_len);

@@ -1,10 +1,10 @@
 /* store_lmdb_page_layout: what the store knows of LMDB's pages, which lmdb.h does not promise.
  *
  * Three things need it: punching holes (store_lmdb_punch_holes.c), removing a damaged entry
- * (store_lmdb_sift.c), and reading a record at a known address (store_lmdb_read.c). With a wrong
- * idea of the layout the first two would destroy intact records. So all are left undone unless the
- * library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a longer page header, and its previews
- * call themselves 0.9.90.
+ * (store_lmdb_sift.c), and the address cache (store_lmdb_read.c, store_lmdb_freed_pages.c). With a
+ * wrong idea of the layout the first two would destroy intact records. So all are left undone
+ * unless the library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a longer page header, and
+ * its previews call themselves 0.9.90.
  *
  * A small value lies in its entry of a leaf page, whose numbers are in the machine's byte order:
  *
@@ -13,8 +13,8 @@
  *
  * The leaf page begins with the offsets of its entries, 16 bits each:
  *
- *   0      12                   14   16
- *   | ...  | end of the offsets | .. | the offsets ... | free | the entries ... |
+ *   0             8     12                   14   16
+ *   | page number | ... | end of the offsets | .. | the offsets ... | free | the entries ... |
  *
  * A large value lies on pages of its own, behind one header in the machine's byte order:
  *
@@ -72,6 +72,15 @@ bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint
         return false;
     memcpy(ret_first, page, sizeof(*ret_first));
     return true;
+}
+
+uintptr_t lmdb_map_of(const void *key, size_t page_bytes)
+{
+    const uint8_t *page = (const uint8_t *)key - (uintptr_t)key % page_bytes;
+    uint64_t number;
+
+    memcpy(&number, page, sizeof(number));
+    return (uintptr_t)page - number * page_bytes;
 }
 
 /* A value on pages of its own begins right behind a page header, where no entry's value can. */

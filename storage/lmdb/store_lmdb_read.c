@@ -10,10 +10,11 @@
  * Sorting a wake-up's gets for one cursor is 4 to 13 % slower: keys are hashed, so two gets rarely
  * share a leaf.
  *
- * The index only replaces the search. All snapshots of one edition have the same pages of records,
- * so an address leads to the very bytes that a search would find, and the open snapshot keeps them
- * in place. A commit announces its edition before it can be seen. So a snapshot at or after the
- * last announced commit shows that edition; an older one does without the index.
+ * The cache only replaces the search: an address leads to the very bytes that a search would find
+ * (address_cache.h), and the open snapshot keeps them in place. That needs the pages that all
+ * commits up to the snapshot have freed, and they are noted just after each commit. So a commit
+ * announces itself before it can be seen, and a snapshot of it does without the cache if it is
+ * taken before the announcement is withdrawn.
  *
  * Lengths and checksums are verified before anything is returned. A page that LMDB
  * itself rejects is -ERR_CORRUPT and makes the snapshot unusable; a page that is missing from the
@@ -25,9 +26,9 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 #include "storage/disk/fault_guard.h"
+#include "storage/key_filter.h"
 
 /* Least record size for read-ahead. Below it the call costs as much as it saves. */
 #define AHEAD_FROM_BYTES (16u << 10)
@@ -93,6 +94,7 @@ void lmdb_readers_deinit(struct lmdb_env *e)
             mdb_txn_abort(e->readers[q].txn[i]);
         address_cache_deinit(&e->readers[q].index);
     }
+    freed_pages_deinit(&e->freed);
     free(e->readers);
     e->readers = NULL;
 }
@@ -104,18 +106,30 @@ void lmdb_index_reads(struct lmdb_env *e, uint32_t n, uint64_t bytes)
     assert(n <= e->n_queues);
     /* Pages of LMDB that are larger than the system's do not begin at multiples of their size. */
     if (!lmdb_layout_is_known() || mdb_env_stat(e->env, &st) != 0 ||
-        st.ms_psize > sysconf(_SC_PAGESIZE))
+        st.ms_psize > sysconf(_SC_PAGESIZE) || !freed_pages_init(&e->freed, (size_t)bytes))
         return;
     e->n_indexes = n;
     e->page_bytes = st.ms_psize;
     for (uint32_t q = 0; q < e->n_indexes; q++)
-        e->readers[q].index.bytes_max = (size_t)(bytes / n);
+        e->readers[q].index =
+            (struct address_cache){.bytes_max = (size_t)(bytes / n), .freed = &e->freed};
+}
+
+/* For a snapshot that was just taken: true if the pages freed up to it are noted. LMDB chooses the
+ * number first and then copies one of its two meta pages, so a snapshot that two commits have
+ * overtaken may show a later one than its number says. */
+static bool is_noted(struct lmdb_env *e, uint64_t commit)
+{
+    uint64_t unnoted = atomic_load(&e->unnoted);
+    MDB_envinfo info;
+
+    return (unnoted == 0 || unnoted > commit) && mdb_env_info(e->env, &info) == 0 &&
+           info.me_last_txnid <= commit + 1;
 }
 
 int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
 {
     struct reader *r = &e->readers[queue];
-    uint64_t edition;
     int rc;
 
     if (r->n_open == SNAPSHOTS_MAX)
@@ -128,11 +142,10 @@ int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
     }
     if (rc != 0)
         return lmdb_err(rc);
-    /* Both in full order, so that the edition is read after the snapshot was taken. */
+    /* Both in full order, so that `unnoted` is read after the snapshot was taken. */
     atomic_store(&r->oldest, mdb_txn_id(r->txn[0]));
-    edition = atomic_load(&e->edition);
-    r->uses_index = queue < e->n_indexes && edition <= mdb_txn_id(r->txn[r->n_open]);
-    address_cache_turn(&r->index, edition);
+    r->index.commit = mdb_txn_id(r->txn[r->n_open]);
+    r->uses_index = queue < e->n_indexes && is_noted(e, r->index.commit);
     r->n_open++;
     r->broken = false;
     return 0;
@@ -196,7 +209,7 @@ static void index_neighbours(struct lmdb_env *e, struct address_cache *index, co
     size_t n = lmdb_entries_beside(entry, e->page_bytes, NEIGHBOURS_MAX, entries, keys);
 
     for (size_t i = 0; i < n; i++)
-        hashes[i] = XXH3_64bits(keys[i].data, keys[i].len);
+        hashes[i] = store_key_hash(keys[i]);
     address_cache_add_neighbours(index, hashes, entries, n);
 }
 
@@ -205,7 +218,7 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
                         struct slice *ret)
 {
     struct address_cache *index = &e->readers[queue].index;
-    uint64_t hash = XXH3_64bits(store_key.data, store_key.len);
+    uint64_t hash = store_key_hash(store_key);
     const uint8_t *entry = address_cache_find(index, hash);
     uint64_t n_records;
     int rc;
@@ -219,10 +232,14 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
     if (!entry)
         return rc;
     n_records = atomic_load_explicit(&e->n_records, memory_order_relaxed) / e->n_indexes;
-    if (address_cache_wants_neighbours(index, n_records))
+    if (address_cache_add(index, hash, entry, n_records))
         index_neighbours(e, index, entry);
-    address_cache_add(index, hash, entry, n_records);
     return 0;
+}
+
+void lmdb_env_prefetch(const struct lmdb_env *e, uint32_t queue, uint64_t hash)
+{
+    address_cache_prefetch(&e->readers[queue].index, hash);
 }
 
 int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret)

@@ -108,6 +108,20 @@ static int commit(MDB_txn *txn)
     return rc == EIO && errno == 0 ? ENOSPC : rc; /* a short write, see above */
 }
 
+/* Commits a transaction that may have freed pages with cached addresses (store_lmdb_read.c). */
+static int commit_records(struct lmdb_env *e, MDB_txn *txn)
+{
+    uint64_t number = mdb_txn_id(txn);
+    int rc;
+
+    atomic_store(&e->unnoted, number);
+    rc = commit(txn);
+    if (rc == 0)
+        lmdb_note_freed_pages(e, number);
+    atomic_store(&e->unnoted, 0);
+    return rc;
+}
+
 int lmdb_txn_commit(struct lmdb_txn *t)
 {
     struct lmdb_env *e = t->e;
@@ -119,9 +133,7 @@ int lmdb_txn_commit(struct lmdb_txn *t)
         mdb_txn_abort(t->txn);
         return rc;
     }
-    if (t->touched) /* before the commit, so that no reader sees it and not its edition */
-        atomic_store(&e->edition, mdb_txn_id(t->txn));
-    rc = commit(t->txn);
+    rc = t->touched && e->n_indexes > 0 ? commit_records(e, t->txn) : commit(t->txn);
     if (rc != 0)
         return rc;
     atomic_store_explicit(&e->used_bytes, used, memory_order_relaxed);

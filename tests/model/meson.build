@@ -20,7 +20,8 @@ model_tests = {
   'store': store_rig_dep,
   'store_crash': store_rig_dep,
   'store_index': [store_rig_dep, declare_dependency(
-    link_args: ['-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=XXH3_64bits'])],
+    link_args: ['-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=XXH3_64bits',
+      '-Wl,--wrap=mdb_cursor_open'])],
   'store_memory': [store_rig_dep, wrap_malloc_dep,
     declare_dependency(link_args: '-Wl,--wrap=aligned_alloc')],
   'store_strong': [store_rig_dep, declare_dependency(link_args: '-Wl,--wrap=lmdb_env_get')],

@@ -2,7 +2,10 @@
  *
  * Each way in which records change has a case: a record is read until its address is known, changed
  * in the data file, and read again. The old page is intact then, so a stale address would show.
+ * Random transactions then split and merge pages, and each get must end where a search does.
  */
+#include <assert.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdalign.h>
 #include <stdio.h>
@@ -18,12 +21,15 @@
 
 static _Thread_local unsigned n_searches;
 static _Thread_local bool hashes_collide;
+static _Thread_local bool free_list_fails;
 static _Thread_local void (*around_commit)(bool is_done);
 
 int __real_mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value);
 int __wrap_mdb_get(MDB_txn *txn, MDB_dbi dbi, MDB_val *key, MDB_val *value);
 int __real_mdb_txn_commit(MDB_txn *txn);
 int __wrap_mdb_txn_commit(MDB_txn *txn);
+int __real_mdb_cursor_open(MDB_txn *txn, MDB_dbi dbi, MDB_cursor **ret);
+int __wrap_mdb_cursor_open(MDB_txn *txn, MDB_dbi dbi, MDB_cursor **ret);
 uint64_t __real_XXH3_64bits(const void *data, size_t len);
 uint64_t __wrap_XXH3_64bits(const void *data, size_t len);
 
@@ -45,6 +51,11 @@ int __wrap_mdb_txn_commit(MDB_txn *txn)
     return rc;
 }
 
+int __wrap_mdb_cursor_open(MDB_txn *txn, MDB_dbi dbi, MDB_cursor **ret)
+{
+    return free_list_fails && dbi == 0 ? ENOMEM : __real_mdb_cursor_open(txn, dbi, ret);
+}
+
 uint64_t __wrap_XXH3_64bits(const void *data, size_t len)
 {
     return hashes_collide ? 1 : __real_XXH3_64bits(data, len);
@@ -55,6 +66,16 @@ uint64_t __wrap_XXH3_64bits(const void *data, size_t len)
 static const void *address_of(uint64_t i)
 {
     return (const void *)(uintptr_t)(2 * i + 2);
+}
+
+/* No page has been freed, unless a test says so. */
+static _Atomic uint64_t commit_of[64];
+static struct freed_pages freed = {commit_of, ARRAY_LEN(commit_of)};
+
+static struct address_cache cache_of(size_t bytes_max)
+{
+    freed_pages_note_all(&freed, 0);
+    return (struct address_cache){.bytes_max = bytes_max, .freed = &freed};
 }
 
 static uint64_t hash_of(uint64_t i)
@@ -78,7 +99,7 @@ static uint64_t read_all(struct address_cache *x, uint64_t n)
 
 static void an_index_grows_to_what_the_records_need(void **state)
 {
-    struct address_cache x = {.bytes_max = SIZE_MAX};
+    struct address_cache x = cache_of(SIZE_MAX);
 
     read_all(&x, 100000);
     read_all(&x, 100000);
@@ -93,7 +114,7 @@ static void an_index_keeps_to_its_limit_and_knows_the_last_address(void **state)
     static const size_t limits[] = {0, 4095, 4096, 100000};
 
     for (size_t l = 0; l < ARRAY_LEN(limits); l++) {
-        struct address_cache x = {.bytes_max = limits[l]};
+        struct address_cache x = cache_of(limits[l]);
 
         for (uint64_t i = 0; i < 50000; i++) {
             address_cache_add(&x, hash_of(i), address_of(i), UINT64_MAX);
@@ -105,20 +126,49 @@ static void an_index_keeps_to_its_limit_and_knows_the_last_address(void **state)
     }
 }
 
-/* Also when other addresses are added to the same lines. Few reads of many records stay small. */
-static void a_new_edition_forgets_all_addresses(void **state)
+/* All lie in one line, each on a page of its own. One has the tag 0, so that its way looks
+ * free once its address is cleared. */
+static void an_address_is_forgotten_with_its_page_and_stays_so(void **state)
 {
-    struct address_cache x = {.bytes_max = SIZE_MAX};
+    const uint64_t n = 6;
 
-    for (uint64_t edition = 1; edition < 100; edition++) {
-        address_cache_turn(&x, edition);
-        for (uint64_t i = 0; i < 200; i++) {
-            assert_null(address_cache_find(&x, hash_of(i)));
-            address_cache_add(&x, hash_of(i), address_of(i), 1u << 20);
+    for (uint64_t gone = 0; gone < 1u << n; gone++) {
+        struct address_cache x = cache_of(SIZE_MAX);
+
+        address_cache_add(&x, n << 48, address_of(2048 * n), 1);
+        for (uint64_t i = 0; i < n; i++)
+            address_cache_add(&x, i << 48, address_of(2048 * i), 1);
+        for (uint64_t step = 0; step < n; step++) {
+            x.commit++;
+            if (gone >> step & 1)
+                freed_pages_note(&freed, 4096 * step, 4096, x.commit);
+            if (step % 2) /* the line moves on to this commit */
+                address_cache_add(&x, n << 48, address_of(2048 * n), 1);
+            for (uint64_t i = 0; i < n; i++)
+                assert_ptr_equal(address_cache_find(&x, i << 48),
+                                 i <= step && (gone >> i & 1) ? NULL : address_of(2048 * i));
         }
+        address_cache_deinit(&x);
     }
-    assert_int_equal(address_cache_bytes(&x), 16384);
+}
+
+static void keys_that_move_ask_for_neighbours_and_take_no_more_memory(void **state)
+{
+    struct address_cache x = cache_of(SIZE_MAX), crowded = cache_of(SIZE_MAX);
+
+    for (uint64_t commit = 1; commit < 100; commit++) {
+        x.commit = crowded.commit = commit;
+        freed_pages_note_all(&freed, commit);
+        for (uint64_t i = 0; i < 5; i++) {
+            assert_null(address_cache_find(&x, hash_of(i)));
+            assert_int_equal(address_cache_add(&x, hash_of(i), address_of(i), 200), commit > 1);
+        }
+        for (uint64_t i = 0; i < 200; i++) /* there is no room for the neighbours of these */
+            assert_false(address_cache_add(&crowded, hash_of(i), address_of(i), 1u << 20));
+    }
+    assert_int_equal(address_cache_bytes(&crowded), 16384);
     address_cache_deinit(&x);
+    address_cache_deinit(&crowded);
 }
 
 /* ---- in a store ---------------------------------------------------------------------------- */
@@ -352,6 +402,215 @@ static void neighbours_are_known_and_forgotten(void **state)
     rig_close(&rig);
 }
 
+/* ---- in a data file ------------------------------------------------------------------------ */
+
+#define N_KEYS 3000u
+#define N_ROUNDS 300u
+
+/* A data file without an engine. Its keys are tokens 0 .. N_KEYS - 1, with a value of zeroes. */
+struct file {
+    struct lmdb_env env;
+    char dir[64];
+    struct test_random random; /* of the writer */
+    uint64_t hlc;
+    atomic_bool is_written;
+};
+
+static struct slice key_at(uint64_t token, uint8_t bytes[STORE_KEY_BYTES_MAX])
+{
+    struct key key = rig_key(slice_str("k"));
+
+    return slice_of(bytes, store_key_encode(token, &key, bytes));
+}
+
+/* This and the next two use assert, because cmocka's checks belong to one thread. */
+static void put_at(struct file *f, struct lmdb_txn *t, uint64_t token, size_t value_bytes)
+{
+    static const uint8_t zeroes[5000];
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    struct slice key = key_at(token, bytes);
+    struct state old, new = k_op(++f->hlc).state;
+    int error, rc;
+
+    new.value = slice_of(zeroes, value_bytes);
+    rc = lmdb_txn_insert(t, key, &new, &old, &error);
+    if (rc == 0)
+        rc = lmdb_txn_replace(t, key, &new);
+    assert(rc == 0 || rc == LMDB_INSERTED);
+}
+
+static void delete_at(struct lmdb_txn *t, uint64_t token)
+{
+    struct lmdb_record rec;
+    int rc = lmdb_txn_seek(t, (struct store_range){token, token}, (struct slice){0}, &rec);
+
+    if (rc == 0 && rec.store_key.len)
+        rc = lmdb_txn_delete(t);
+    assert(rc == 0);
+}
+
+/* Puts or deletes a run of keys, so that pages split, merge, and give records to their siblings.
+ * Some transactions are aborted, and some are followed by a commit of facts or by holes. */
+static void change_some(struct file *f)
+{
+    uint64_t r = test_random_u64(&f->random), first = r % N_KEYS, n = 1u << (r >> 16) % 9;
+    size_t value_bytes = (r >> 24) % 8 ? (r >> 32) % 300 : (r >> 32) % 5000;
+    struct lmdb_txn t;
+    int rc = lmdb_txn_begin(&f->env, &t);
+
+    for (uint64_t i = first; rc == 0 && i < first + n && i < N_KEYS; i++) {
+        if ((r >> 48) % 2)
+            put_at(f, &t, i, value_bytes);
+        else
+            delete_at(&t, i);
+    }
+    if (rc == 0 && (r >> 50) % 16 == 0)
+        lmdb_txn_abort(&t);
+    else if (rc == 0)
+        rc = lmdb_txn_commit(&t);
+    if (rc == 0 && (r >> 54) % 8 == 0)
+        rc = lmdb_env_number_put(&f->env, "f:test", r);
+    if ((r >> 58) % 16 == 0)
+        lmdb_give_back(&f->env, UINT64_MAX);
+    assert(rc == 0);
+}
+
+static void put_run(struct file *f, uint64_t first, uint64_t n)
+{
+    struct lmdb_txn t;
+
+    assert_int_equal(lmdb_txn_begin(&f->env, &t), 0);
+    for (uint64_t i = first; i < first + n; i++)
+        put_at(f, &t, i, 100);
+    assert_int_equal(lmdb_txn_commit(&t), 0);
+}
+
+/* Reads every step-th key in the open snapshot. Returns how many of the records were searched
+ * for. */
+static unsigned compare_with_searches(struct file *f, uint64_t first, uint64_t step)
+{
+    unsigned n_missed = 0;
+
+    for (uint64_t i = first; i < N_KEYS; i += step) {
+        uint8_t bytes[STORE_KEY_BYTES_MAX];
+        struct slice key = key_at(i, bytes);
+        MDB_val k = lmdb_val(key), v;
+        bool is_there = mdb_get(lmdb_snapshot_txn(&f->env, 0), f->env.kv, &k, &v) == 0;
+        struct state got;
+
+        n_searches = 0;
+        assert_int_equal(lmdb_env_get(&f->env, 0, key, &got), 0);
+        assert_int_equal(got.kind != STATE_NONE, is_there);
+        if (is_there)
+            assert_ptr_equal(got.value.data, (const uint8_t *)v.mv_data + RECORD_HEADER_BYTES);
+        n_missed += is_there && n_searches > 0;
+    }
+    return n_missed;
+}
+
+static unsigned compare_in_new_snapshot(struct file *f, uint64_t first, uint64_t step)
+{
+    lmdb_snapshots_end(&f->env, 0);
+    assert_int_equal(lmdb_snapshot_next(&f->env, 0), 0);
+    return compare_with_searches(f, first, step);
+}
+
+/* All keys are stored, and their addresses known. */
+static void file_open(struct file *f, uint64_t cache_bytes, uint64_t seed)
+{
+    char why[STORE_WHY_BYTES];
+
+    *f = (struct file){.env = {.dir = f->dir, .n_queues = 1}, .random.s = seed};
+    rig_dir_make_in_memory(f->dir);
+    assert_int_equal(
+        lmdb_env_open(&f->env, &(struct store_lmdb_options){f->dir, RIG_MAP_BYTES}, why), 0);
+    lmdb_index_reads(&f->env, 1, cache_bytes);
+    put_run(f, 0, N_KEYS);
+    for (unsigned i = 0; i < 2; i++) /* the cache grows meanwhile */
+        compare_in_new_snapshot(f, 0, 1);
+}
+
+static void file_close(struct file *f)
+{
+    lmdb_snapshots_end(&f->env, 0);
+    lmdb_env_close(&f->env);
+    rig_dir_remove(f->dir);
+}
+
+/* A page holds some 30 of these records. The first search in a new page adds them all. */
+static void a_commit_forgets_only_the_addresses_in_its_pages(void **state)
+{
+    struct file f;
+    unsigned n_evicted;
+
+    file_open(&f, 1u << 20, 0);
+    n_evicted = compare_in_new_snapshot(&f, 0, 1);
+    assert_in_range(n_evicted, 0, N_KEYS / 30);
+    for (uint64_t i = 0; i < 20; i++) {
+        put_run(&f, i * 100, 1);
+        assert_in_range(compare_in_new_snapshot(&f, 0, 1), 1, n_evicted + 20);
+    }
+    file_close(&f);
+}
+
+static void a_commit_whose_freed_pages_are_unknown_forgets_all_addresses(void **state)
+{
+    struct file f;
+
+    file_open(&f, 1u << 20, 0);
+    free_list_fails = true;
+    put_run(&f, 0, N_KEYS);
+    free_list_fails = false;
+    compare_in_new_snapshot(&f, 0, 1);
+    file_close(&f);
+}
+
+/* Most rounds read few keys, so that addresses outlive many commits. Some read on in a snapshot
+ * from before the commit. In the small cache many pages share an entry of freed_pages. */
+static void gets_end_where_searches_do_while_pages_split_and_merge(void **state)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct file f;
+
+        print_message("# seed %llu\n", (unsigned long long)seed);
+        file_open(&f, seed % 2 ? 1u << 20 : 1u << 14, seed);
+        for (unsigned round = 0; round < N_ROUNDS; round++) {
+            uint64_t r = test_random_u64(&f.random), step = r % 16 ? 1 + (r >> 8) % 50 : 1;
+
+            change_some(&f);
+            if ((r >> 16) % 4)
+                compare_in_new_snapshot(&f, (r >> 24) % step, step);
+            else
+                compare_with_searches(&f, (r >> 24) % step, step);
+        }
+        file_close(&f);
+    }
+}
+
+static void *write_rounds(void *arg)
+{
+    struct file *f = arg;
+
+    for (unsigned round = 0; round < 3 * N_ROUNDS; round++)
+        change_some(f);
+    atomic_store(&f->is_written, true);
+    return NULL;
+}
+
+static void gets_beside_a_writing_thread_end_where_searches_do(void **state)
+{
+    static struct file f; /* the thread outlives a failed check */
+    pthread_t writer;
+
+    file_open(&f, 1u << 20, 5);
+    assert_int_equal(pthread_create(&writer, NULL, write_rounds, &f), 0);
+    for (uint64_t i = 0; !atomic_load(&f.is_written); i++)
+        compare_in_new_snapshot(&f, i % 61, 61);
+    pthread_join(writer, NULL);
+    compare_in_new_snapshot(&f, 0, 1);
+    file_close(&f);
+}
+
 static void the_neighbours_of_a_damaged_page_lie_within_it(void **state)
 {
     static alignas(4096) uint8_t page[4096];
@@ -379,7 +638,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_index_grows_to_what_the_records_need),
         cmocka_unit_test(an_index_keeps_to_its_limit_and_knows_the_last_address),
-        cmocka_unit_test(a_new_edition_forgets_all_addresses),
+        cmocka_unit_test(an_address_is_forgotten_with_its_page_and_stays_so),
+        cmocka_unit_test(keys_that_move_ask_for_neighbours_and_take_no_more_memory),
         cmocka_unit_test(a_put_is_seen_before_and_after_its_apply),
         cmocka_unit_test(a_wipe_is_seen_before_and_after_its_apply),
         cmocka_unit_test(a_purge_is_seen),
@@ -389,6 +649,10 @@ int main(void)
         cmocka_unit_test(damage_at_a_known_address_is_an_error),
         cmocka_unit_test(keys_with_one_hash_are_kept_apart),
         cmocka_unit_test(neighbours_are_known_and_forgotten),
+        cmocka_unit_test(a_commit_forgets_only_the_addresses_in_its_pages),
+        cmocka_unit_test(a_commit_whose_freed_pages_are_unknown_forgets_all_addresses),
+        cmocka_unit_test(gets_end_where_searches_do_while_pages_split_and_merge),
+        cmocka_unit_test(gets_beside_a_writing_thread_end_where_searches_do),
         cmocka_unit_test(the_neighbours_of_a_damaged_page_lie_within_it),
     };
 

@@ -75,6 +75,7 @@ unit_tests = {
     'cold': storage_pure_dep,
     'purge_rule': storage_pure_dep,
     'record_counts': storage_pure_dep,
+    'key_filter': storage_pure_dep,
     'pace': storage_pure_dep,
     'log_group': storage_pure_dep,
     'log_room': storage_pure_dep,
