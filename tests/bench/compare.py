@@ -156,10 +156,7 @@ def count_instructions(args):
     if args.nodes == 3 or not shutil.which("valgrind"):
         return {}
     import instructions  # it needs python3-protobuf, which the other cases do without
-    with tempfile.TemporaryDirectory() as scratch:
-        pb = instructions.client.load_schemas(instructions.HERE.parents[1] / "proto", scratch)
-    found, = instructions.measure(pathlib.Path(args.build), pb, 1,
-                                  ["get, 1 node, depth 16"]).values()
+    found = instructions.measure(pathlib.Path(args.build), 1, {"get": ("", "get", 16)})["get"]
     return {"quoit": {"label": "quoit", "instructions": found}}
 
 

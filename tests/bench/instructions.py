@@ -15,7 +15,10 @@ ping to the next. The count must not depend on the machine's speed:
 - Lateness can only add work to a round, such as a hedged read. So the cheapest round counts.
 - Puts wait for all replicas. A third replica that lags would do several puts in one wake-up.
 
-Then the same requests go to a range bucket, where they may take RANGE_FACTOR_MAX times as many.
+Then the same requests go to a range bucket, and to nodes with WORKERS workers. There the client is
+connected to the first worker. Its keys belong to all workers in turn (forwarded), or all to the
+first (routed). The forwarded cases are the worst that a node meets: no other client shares a
+wake-up, and of sixteen requests each worker gets two.
 
 --beside OTHER counts gets, puts and adds in a strong bucket instead, of this build and of another,
 and fails if this one takes over BESIDE_GROWTH_MAX more.
@@ -25,6 +28,7 @@ and fails if this one takes over BESIDE_GROWTH_MAX more.
 """
 import argparse
 import contextlib
+import itertools
 import json
 import pathlib
 import re
@@ -40,9 +44,13 @@ from harness import check, wait_until                # noqa: E402
 
 RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
-RANGE_FACTOR_MAX = 1.25  # puts take about 1.15, and may grow as far as other requests may
 RANGE = "range "  # what the name of a case in the range bucket begins with
 STRONG = "strong "  # likewise, in the strong bucket
+FORWARDED, ROUTED = "forwarded ", "routed "  # likewise, with WORKERS workers
+WORKERS = 8
+# Kinds that are not recorded, and their bounds against the plain case. Range puts take about 1.15,
+# and may grow as far as other requests may.
+FACTORS_MAX = {RANGE: 1.25, ROUTED: 1.2}
 BESIDE_GROWTH_MAX = 0.01
 RANGE_BOUNDS = [b"key-2", b"key-3", b"key-4"]
 VALUE = b"v" * 100
@@ -57,10 +65,10 @@ UNCOUNTED = ("main", "apply_main", "scrubber_main", "pair_next", "store_log_leav
 
 
 class Nodes(rig.Cluster):
-    def __init__(self, build, n, partitions):
+    def __init__(self, build, n, partitions, workers):
         build = build.resolve()
         super().__init__(n, programs=(build / "server/quoitd", build / "client/quoit"),
-                         partitions=partitions, workers=1, slow_request="1h")
+                         partitions=partitions, workers=workers, slow_request="1h")
         self.counts, self.wrap = rig.scratch(), []
 
     def program(self, i):
@@ -70,7 +78,7 @@ class Nodes(rig.Cluster):
         """A clean stop brings all records into the data file."""
         self.stop()
         self.wrap = ["valgrind", "--tool=callgrind", f"--callgrind-out-file={self.counts}/%p",
-                     f"--dump-before={PING_FUNCTION}", "--dump-line=no",
+                     f"--dump-before={PING_FUNCTION}", "--dump-line=no", "--fair-sched=yes",
                      *(f"--toggle-collect={name}" for name in UNCOUNTED), "--collect-atstart=yes"]
         self.start()
         self.wait_healthy()
@@ -101,8 +109,18 @@ def create_strong_bucket(c):
     return next(bucket.id for bucket in made.buckets if bucket.name == b"strong")
 
 
-def request(c, bucket, operation, number):
-    key = c.key(b"%s-%d" % (b"sum" if operation == "add" else b"key", number), bucket=bucket)
+def keys_of(c, kind):
+    names = (b"key-%d" % i for i in itertools.count())
+    if kind not in (FORWARDED, ROUTED):
+        return list(itertools.islice(names, REQUESTS))
+    ring = c.ring()
+    workers = [i % WORKERS if kind == FORWARDED else 0 for i in range(REQUESTS)]
+    return [next(key for key in names if client.worker_of(ring, key, WORKERS) == worker)
+            for worker in workers]
+
+
+def request(c, bucket, operation, name):
+    key = c.key(name.replace(b"key", b"sum") if operation == "add" else name, bucket=bucket)
     if operation == "add":
         made = c.request(update=c.pb.UpdateRequest(key=key, kind="UPDATE_ADD", amount=1))
     elif operation == "get":
@@ -113,11 +131,11 @@ def request(c, bucket, operation, number):
     return client.frame(made.SerializeToString())
 
 
-def load(c, bucket, operation, depth):
+def load(c, bucket, keys, operation, depth):
     """One request for each key, `depth` of them at a time. Returns how many were refused."""
     refused = 0
     for first in range(0, REQUESTS, depth):
-        c.send_bytes(b"".join(request(c, bucket, operation, first + i) for i in range(depth)))
+        c.send_bytes(b"".join(request(c, bucket, operation, key) for key in keys[first:][:depth]))
         answers = [c.receive() for _ in range(depth)]
         refused += sum(answer.HasField("error") for answer in answers)
     return refused
@@ -129,7 +147,7 @@ def per_request(nodes, clients, buckets, cases):
     nodes.counted(clients)
     for _ in range(ROUNDS):
         for case, (kind, operation, depth) in cases.items():
-            refused = load(clients[0], buckets[kind], operation, depth)
+            refused = load(clients[0], *buckets[kind], operation, depth)
             count = nodes.counted(clients)
             counts[case] += [] if refused else [count]  # a busy machine may refuse, which is cheap
     check(all(counts.values()), f"a case had refusals in each round: {counts}")
@@ -142,21 +160,23 @@ def cases_of(n, kinds=("", RANGE), operations=("get", "put")):
 
 
 def fill(c, kind):
-    """Returns the id of a bucket of that kind, which has all keys."""
-    bucket = {RANGE: create_range_bucket, STRONG: create_strong_bucket}[kind](c) if kind else 0
+    """Returns the id of a bucket of that kind, and the keys that it now has."""
+    create = {RANGE: create_range_bucket, STRONG: create_strong_bucket}.get(kind)
+    bucket, keys = create(c) if create else 0, keys_of(c, kind)
     for operation in ("put", "add") if kind == STRONG else ("put",):
-        wait_until("all keys are stored", lambda: load(c, bucket, operation, 16) == 0)
-    return bucket
+        wait_until("all keys are stored", lambda: load(c, bucket, keys, operation, 16) == 0)
+    return bucket, keys
 
 
-def measure(build, n, cases, partitions=None):
+def measure(build, n, cases, partitions=None, workers=1):
     """{case: instructions per request} of n nodes."""
-    with Nodes(build, n, partitions) as nodes, contextlib.ExitStack() as stack:
+    with Nodes(build, n, partitions, workers) as nodes, contextlib.ExitStack() as stack:
         nodes.wait_healthy()
         with nodes.client() as c:
             buckets = {kind: fill(c, kind) for kind in sorted({k for k, _, _ in cases.values()})}
         nodes.restart_under_callgrind()
         clients = [stack.enter_context(nodes.client(i)) for i in range(n)]
+        clients[0].hello(worker=1)
         found = {}
         for reads in True, False:  # gets first, while their records are in the data file
             found |= per_request(nodes, clients, buckets, {
@@ -169,15 +189,17 @@ def compare(found):
     recorded = json.loads(RECORDED.read_text(encoding="utf-8"))
     grown = []
     for case, n in found.items():
-        if case.startswith(RANGE):
-            hashed = case.removeprefix(RANGE)
-            factor = n / found[hashed]
-            print(f"{case:30} {n:>8,}   {factor:.3f} times as many")
-            grown += [hashed, case] if factor > RANGE_FACTOR_MAX else []
+        kind = next((k for k in (RANGE, FORWARDED, ROUTED) if case.startswith(k)), "")
+        plain = case.removeprefix(kind)
+        factor = n / found[plain]
+        line = f"{case:34} {n:>8,}" + (f"   {factor:.3f} times as many" if kind else "")
+        if kind in FACTORS_MAX:
+            print(line)
+            grown += [plain, case] if factor > FACTORS_MAX[kind] else []
             continue
         growth = n / recorded[case] - 1
         advice = "   fewer: keep that, with --record" if growth < -GROWTH_MAX else ""
-        print(f"{case:30} {n:>8,}   recorded {recorded[case]:>8,}   {growth:+.1%}{advice}")
+        print(f"{line}   recorded {recorded[case]:>8,}   {growth:+.1%}{advice}")
         if growth > GROWTH_MAX:
             grown.append(case)
     return grown
@@ -210,12 +232,14 @@ def main():
         return compare_builds(args.build, args.beside)
     # Three nodes get few partitions, since they compare all of them after a start.
     found = measure(args.build, 1, cases_of(1)) | measure(args.build, 3, cases_of(3), 64)
+    for n in 1, 3:
+        found |= measure(args.build, n, cases_of(n, (FORWARDED, ROUTED)), 64, WORKERS)
     if args.record:
-        kept = {case: n for case, n in found.items() if not case.startswith(RANGE)}
+        kept = {case: n for case, n in found.items() if not case.startswith(tuple(FACTORS_MAX))}
         RECORDED.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
     if grown := compare(found):
-        sys.exit(f"instructions: far above what is recorded, or in a range bucket above "
-                 f"{RANGE_FACTOR_MAX} times as many: {'; '.join(grown)}. If growth is worth that, "
+        sys.exit(f"instructions: far above what is recorded, or above the plain case: "
+                 f"{'; '.join(grown)}. If growth is worth that, "
                  "say why and run this with --record. Recorded is what `meson setup build` makes.")
 
 

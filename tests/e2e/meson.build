@@ -61,6 +61,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_twin': [4, [quoitd, quoit_exe]],
     'redis_kills': [3, [quoitd, quoit_exe]],
     'redis_full': [1, [quoitd, quoit_exe]],
+    'forwarding': [1, [quoitd, quoit_exe, proto_dir]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],
@@ -179,7 +180,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       endif
     endforeach
     command = ['-B', files(file), t[1]]
-    suites = name in ['chaos', 'jobs', 'daemon', 'client', 'leases', 'slow'] \
+    suites = name in ['chaos', 'jobs', 'daemon', 'client', 'leases', 'slow', 'forwarding'] \
       ? ['e2e', 'nodes'] : ['e2e']
     suites += t[0] > 1 ? name : []
     foreach part : range(1, t[0] + 1)

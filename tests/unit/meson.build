@@ -221,6 +221,7 @@ unit_tests = {
     'edge_control': edge_dep,
     'edge_counts': edge_dep,
     'edge_disk': edge_dep,
+    'edge_forward': edge_dep,
     'edge_front': edge_dep,
     'edge_listener': edge_dep,
     'edge_log': edge_dep,

@@ -369,6 +369,7 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
             conn_eof(c, nread);
         return;
     }
+    loop_note_awake(c->loop);
     uint64_t now_ns = loop_catch_up(c->loop);
     c->active_ms = loop_now_ms(c->loop);
     c->queued_ms = c->socket_ms = socket_ms(c);
@@ -432,6 +433,15 @@ void conn_sent(struct conn *c)
     conn_flush_soon(c);
     if (conn_unsent_too_much(c) && c->handler->pauses)
         conn_hold(c, HOLD_OUT);
+}
+
+void conn_uncork(struct conn *c)
+{
+    c->n_awaited = 0;
+    if (list_empty(&c->dirty))
+        return;
+    list_remove(&c->dirty);
+    conn_flush_soon(c);
 }
 
 int conn_respond(struct conn *c, const struct wire_response *res, size_t size)

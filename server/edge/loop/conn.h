@@ -179,6 +179,7 @@ struct conn {
     size_t unsent;      /* bytes of memory that it adds to loop.unsent_bytes */
     uint32_t n_answers; /* requests read and not yet answered */
     uint32_t n_idle;    /* those of them that wait for news: no bytes are estimated for them */
+    uint32_t n_awaited; /* those that other workers answer at once: `out` waits for them */
     size_t answer_size; /* size of recent replies: a decaying maximum */
 
     uint64_t turn_ms;     /* loop time of its last turn */
@@ -238,6 +239,8 @@ void conn_sent_gap(struct conn *c, struct wire_gap gap);
 /* Encodes a response to a client and appends it. size: as for conn_takes_answer. 0, -ERR_CLOSED,
  * -ERR_OVERLOADED, or the error of the encoder; nothing is appended then. */
 int conn_respond(struct conn *c, const struct wire_response *res, size_t size);
+/* Clears n_awaited, so that the next flush writes what has waited. */
+void conn_uncork(struct conn *c);
 /* Bytes not yet taken by the kernel. */
 size_t conn_unsent(const struct conn *c);
 

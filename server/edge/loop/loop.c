@@ -1,16 +1,18 @@
 /* loop: one thread's uv loop, its wake-up and its flush.
  *
- *      timers --> prepare: flush --> poll: sockets, wake-up --> check: flush --> closing --> timers
+ *      timers --> prepare: flush --> poll: sockets --> check: letters, flush --> closing --> timers
  *
  * Handlers in a wake-up (frames, the store's outcomes, letters, timers) only append: to
  * out-buffers, to the batch for the store, to the outboxes. The flush then does the work once:
  * resume held connections, on_flush (store, mailboxes), one write per dirty connection, on_flushed.
  * It runs in both libuv hooks, because timers fire before the poll and sockets during it. So sixty
  * requests that arrive together cost one submit and one write each way. Only a large value does not
- * wait for the flush (conn_zero_copy.c).
+ * wait for the flush (conn_zero_copy.c). A connection that awaits replies from other workers is
+ * corked: it is written when the last has come, or after LOOP_CORK_MS.
  *
  * Waking from other threads: an eventfd behind uv_poll, which is an order of magnitude cheaper than
- * uv_async when both threads share a core. Repeated wakes before the loop runs cost one write.
+ * uv_async when both threads share a core. It is written only for a loop that may be asleep, and
+ * only by the first of several wakes.
  *
  * A connection's id encodes loop, generation and slot, so a late reply to a closed connection finds
  * no connection instead of the slot's next user.
@@ -26,7 +28,6 @@
 #include <unistd.h>
 
 #define ID_SLOT_BITS 24
-#define ID_GENERATION_BITS 32
 #define NO_SLOT UINT32_MAX
 
 uint64_t loop_wall_ms(struct loop *l)
@@ -63,13 +64,18 @@ void loop_set_timer(uv_timer_t *timer, uv_timer_cb on_due, uint64_t due_ms)
         uv_timer_start(timer, on_due, due_ms > now_ms ? due_ms - now_ms : 0, 0);
 }
 
-void loop_wake(struct loop *l)
+static void wake(struct loop *l, unsigned why)
 {
     static const uint64_t one = 1;
-    if (!atomic_exchange(&l->wake_pending, true)) {
+    if (atomic_fetch_or(&l->wake_state, why) == 0) {
         ssize_t n = write(l->wake_fd, &one, sizeof(one));
         (void)n; /* the counter cannot be full: one write per read */
     }
+}
+
+void loop_wake(struct loop *l)
+{
+    wake(l, LOOP_WOKEN);
 }
 
 static void on_wake(uv_poll_t *handle, int status, int events)
@@ -78,10 +84,38 @@ static void on_wake(uv_poll_t *handle, int status, int events)
     uint64_t count;
     ssize_t n = read(l->wake_fd, &count, sizeof(count));
     (void)n;
-    atomic_store(&l->wake_pending, false); /* clear first, so that a later letter wakes again */
+}
+
+/* False: the loop has been closed. */
+static bool take_wake(struct loop *l)
+{
+    /* Cleared first, so that a later letter wakes again. */
+    unsigned why = atomic_exchange(&l->wake_state, LOOP_AWAKE) & ~LOOP_AWAKE;
+
+    l->is_awake = true;
+    if (!why)
+        return true;
+    l->is_only_posted = why == LOOP_POSTED;
+    uv_idle_stop(&l->no_sleep);
     if (l->handshake_thread.n_jobs > 0)
         conn_handshake_collect(l);
     l->hooks->on_woken(l);
+    return !uv_is_closing((const uv_handle_t *)&l->check);
+}
+
+static void on_uncork(uv_timer_t *timer)
+{
+    struct loop *l = timer->data;
+
+    while (!list_empty(&l->corked))
+        conn_uncork(list_entry(l->corked.next, struct conn, dirty));
+}
+
+static void cork(struct loop *l, struct conn *c)
+{
+    list_append(&l->corked, &c->dirty);
+    if (!uv_is_active((const uv_handle_t *)&l->uncork))
+        uv_timer_start(&l->uncork, on_uncork, LOOP_CORK_MS, 0);
 }
 
 static void loop_flush(struct loop *l)
@@ -101,26 +135,39 @@ static void loop_flush(struct loop *l)
     while (!list_empty(&l->dirty)) {
         struct conn *c = list_entry(l->dirty.next, struct conn, dirty);
         list_remove(&c->dirty);
-        conn_flush(c);
+        if (c->n_awaited > 0 && c->out.len < CONN_OUT_KEEP_BYTES)
+            cork(l, c);
+        else
+            conn_flush(c);
     }
     l->hooks->on_flushed(l);
     if (!list_empty(&l->resume)) /* released while flushing: do not sleep on it */
         loop_wake(l);
 }
 
+static void on_no_sleep(uv_idle_t *handle)
+{
+}
+
 static void on_prepare(uv_prepare_t *handle)
 {
     struct loop *l = handle->data;
+    unsigned unwoken = LOOP_AWAKE;
 
     l->polled = false;
     loop_flush(l);
     l->woke_ms = 0;
+    l->is_awake = !atomic_compare_exchange_strong(&l->wake_state, &unwoken, 0);
+    if (l->is_awake && !uv_is_closing((const uv_handle_t *)&l->no_sleep))
+        uv_idle_start(&l->no_sleep, on_no_sleep);
 }
 
 static void on_check(uv_check_t *handle)
 {
     struct loop *l = handle->data;
 
+    if (!take_wake(l))
+        return;
     l->polled = true;
     l->polled_before_ms = l->polled_ms;
     l->polled_ms = l->woke_ms ? l->woke_ms : loop_now_ms(l);
@@ -164,8 +211,11 @@ static void start_handles(struct loop *l)
 {
     uv_prepare_init(&l->uv, &l->prepare);
     uv_check_init(&l->uv, &l->check);
+    uv_idle_init(&l->uv, &l->no_sleep);
     uv_timer_init(&l->uv, &l->sweep);
     uv_timer_init(&l->uv, &l->turn);
+    uv_timer_init(&l->uv, &l->uncork);
+    l->uncork.data = l;
     l->turn.data = l->wake.data = l->prepare.data = l->check.data = l->sweep.data = l;
     uv_poll_start(&l->wake, UV_READABLE, on_wake);
     uv_prepare_start(&l->prepare, on_prepare);
@@ -212,12 +262,13 @@ int loop_init(struct loop *l, uint32_t index, const struct loop_hooks *hooks,
     l->free_slot = NO_SLOT;
     list_init(&l->conns);
     list_init(&l->dirty);
+    list_init(&l->corked);
     list_init(&l->resume);
     set_bounds(l);
     mailbox_init(&l->mailbox);
     handshake_thread_init(&l->handshake_thread, wake_for_handshake_thread, l);
     arena_init(&l->arena, 0);
-    atomic_init(&l->wake_pending, false);
+    atomic_init(&l->wake_state, LOOP_AWAKE);
     if (getrandom(&seed, sizeof(seed), 0) != sizeof(seed))
         return -ERR_IO;
     prng_init(&l->prng, seed);
@@ -273,7 +324,7 @@ void loop_deinit(struct loop *l)
 void loop_post(struct loop *to, struct list *batch)
 {
     if (mailbox_post(&to->mailbox, batch))
-        loop_wake(to);
+        wake(to, LOOP_POSTED);
 }
 
 void loop_post_one(struct loop *to, struct letter *letter)
@@ -316,8 +367,8 @@ int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id)
     l->free_slot = slot->next_free;
     slot->conn = c;
     slot->generation++;
-    *ret_id = (uint64_t)l->index << (ID_SLOT_BITS + ID_GENERATION_BITS) |
-              (uint64_t)slot->generation << ID_SLOT_BITS | i;
+    *ret_id =
+        (uint64_t)l->index << LOOP_CONN_ID_BITS | (uint64_t)slot->generation << ID_SLOT_BITS | i;
     list_append(&l->conns, &c->all);
     l->n_conns++;
     if (!uv_is_active((const uv_handle_t *)&l->sweep) &&

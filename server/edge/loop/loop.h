@@ -48,6 +48,17 @@ struct loop;
 #define LOOP_SWEEP_MIN_MS 20u
 #define LOOP_SWEEP_MAX_MS 1000u
 
+/* Bits of loop.wake_state. */
+#define LOOP_AWAKE 1u  /* the thread will look at the other bits before it sleeps */
+#define LOOP_WOKEN 2u  /* on_woken is due, for loop_wake */
+#define LOOP_POSTED 4u /* on_woken is due, for a letter */
+
+/* Longest time for which a connection's output waits for more replies (conn.n_awaited). */
+#define LOOP_CORK_MS 1u
+
+/* A connection's id has the index of its loop above these bits. */
+#define LOOP_CONN_ID_BITS 56
+
 struct loop_hooks {
     /* Woken by another thread: mailbox, store. */
     void (*on_woken)(struct loop *l);
@@ -91,13 +102,17 @@ struct loop {
 
     uv_poll_t wake;
     int wake_fd;
-    atomic_bool wake_pending;
+    atomic_uint wake_state; /* LOOP_AWAKE, LOOP_WOKEN and LOOP_POSTED */
+    bool is_awake;          /* this thread's copy of LOOP_AWAKE */
+    bool is_only_posted;    /* during on_woken: nobody has called loop_wake */
+    uv_idle_t no_sleep;     /* while it is active, the poll returns at once */
     uv_prepare_t prepare;
     uv_check_t check;
     bool polled;               /* this flush follows the poll, so the sockets were just read */
     uint64_t polled_ms;        /* time of the last poll */
     uint64_t polled_before_ms; /* and of the one before */
     uv_timer_t sweep;
+    uv_timer_t uncork;
 
     struct prng prng;
     uint64_t wall_ms, wall_at_ms; /* wall clock, read once per uv_now */
@@ -116,6 +131,7 @@ struct loop {
 
     struct list conns;  /* all */
     struct list dirty;  /* have bytes to write */
+    struct list corked; /* likewise, but wait for more replies; by their link `dirty` */
     struct list resume; /* released from a hold: read again at the next flush */
     uint32_t n_conns;
     struct loop_slot *slots;
@@ -133,6 +149,14 @@ void loop_close_all(struct loop *l);
 void loop_deinit(struct loop *l);
 
 void loop_wake(struct loop *l); /* any thread */
+
+/* Call when the poll has ended with work to do: it saves other threads a system call. */
+static inline void loop_note_awake(struct loop *l)
+{
+    if (!l->is_awake)
+        atomic_fetch_or(&l->wake_state, LOOP_AWAKE);
+    l->is_awake = true;
+}
 
 static inline uint64_t loop_now_ms(const struct loop *l)
 {
@@ -161,6 +185,10 @@ void loop_post_one(struct loop *to, struct letter *letter);
 int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id);
 void loop_remove_conn(struct loop *l, struct conn *c, uint64_t id);
 struct conn *loop_find_conn(const struct loop *l, uint64_t id);
+static inline uint32_t loop_of_conn(uint64_t id)
+{
+    return (uint32_t)(id >> LOOP_CONN_ID_BITS);
+}
 /* Connections in plain text that a node with TLS still tolerates. Walks all connections. */
 uint32_t loop_count_plain(const struct loop *l);
 

@@ -100,6 +100,8 @@ void letter_free(struct letter *l)
         return;
     if (l->type == LETTER_PEER) {
         blob_unref(l->u.peer.owner);
+    } else if (l->type == LETTER_FORWARD) {
+        blob_unref(l->u.forward.owner);
     } else if (l->type == LETTER_SOCKET) {
         if (l->u.socket.fd >= 0)
             close(l->u.socket.fd);

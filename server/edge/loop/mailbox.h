@@ -21,6 +21,7 @@ struct loop;
 
 enum letter_type {
     LETTER_PEER = 1, /* a peer message of a sibling worker */
+    LETTER_FORWARD,  /* requests and replies that a sibling forwards: worker/forward_batch.h */
     LETTER_SOCKET,   /* a connection moves to another loop */
     LETTER_RING,     /* control -> workers: a ring is published */
     LETTER_DIAL,     /* control -> workers: that node is up, dial it now */
@@ -72,6 +73,10 @@ struct letter {
             uint64_t sent_ms;     /* the sender's loop time; all loops share one clock */
             size_t payload;       /* as counted in node.letter_bytes */
         } peer;
+        struct {
+            struct blob *owner; /* a reference, or NULL */
+            size_t payload;     /* as counted in node.letter_bytes */
+        } forward;
         struct {
             enum socket_kind kind;
             int fd;               /* owned by the letter */

@@ -3,7 +3,7 @@
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
 
-/* Size of a job whose words are short, as those of a GET. A connection keeps one for the next. */
+/* Size of a job whose words are short, as those of a GET. The worker keeps these for reuse. */
 #define JOB_SMALL_BYTES (sizeof(struct redis_job) + 256)
 /* Size of a reply that is gathered from many requests: eight of the largest values. */
 #define JOB_REPLY_BYTES_MAX (8 * (size_t)LIMIT_VALUE_BYTES + (1u << 20))
@@ -13,15 +13,14 @@
 struct redis_job *job_new(struct redis_conn *rc, const struct redis_call *call)
 {
     size_t bytes = sizeof(struct redis_job) + call->n_args * sizeof(struct slice);
-    struct redis_job *job = rc->pipeline.spare;
+    struct redis_job *job;
     uint8_t *to;
 
     for (size_t i = 0; i < call->n_args; i++)
         bytes += call->args[i].len;
     bytes = max_u64(bytes, JOB_SMALL_BYTES);
-    if (job && bytes == JOB_SMALL_BYTES)
-        rc->pipeline.spare = NULL;
-    else if (!(job = malloc(bytes)))
+    job = bytes == JOB_SMALL_BYTES ? spares_take(&rc->client.wl->spare_jobs, bytes) : malloc(bytes);
+    if (!job)
         return NULL;
     *job = (struct redis_job){
         .rc = rc,
@@ -63,8 +62,7 @@ void job_count(struct redis_job *job)
 
 void job_free(struct redis_job *job)
 {
-    struct pipeline *pipeline = &job->rc->pipeline;
-    bool is_spare = !pipeline->spare && job->own_bytes == JOB_SMALL_BYTES;
+    bool is_spare = job->own_bytes == JOB_SMALL_BYTES;
 
     list_remove(&job->link);
     job_release(job);
@@ -74,7 +72,7 @@ void job_free(struct redis_job *job)
     job->own_bytes = job->reply.len = 0;
     job_count(job);
     if (is_spare)
-        pipeline->spare = job;
+        spares_give(&job->rc->client.wl->spare_jobs, job);
     else
         free(job);
 }

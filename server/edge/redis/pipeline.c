@@ -400,5 +400,4 @@ void pipeline_deinit(struct redis_conn *rc)
     while (!list_empty(&pipeline->jobs))
         job_free(job_at(pipeline->jobs.next));
     multi_end(rc);
-    free(pipeline->spare);
 }

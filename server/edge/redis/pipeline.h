@@ -12,7 +12,6 @@ struct redis_conn;
 /* The requests of a connection's jobs (retry.c). */
 struct pipeline_requests {
     struct list unsent, sent;
-    struct redis_request *spare; /* or NULL */
     uint64_t last_id;
     uint64_t served_ms; /* when one last succeeded */
     bool lacks_quorum;  /* since then, one has waited for a majority until its deadline */
@@ -36,11 +35,10 @@ struct pipeline_multi {
 struct pipeline {
     struct list jobs; /* in order of arrival, until their replies are appended */
     uint32_t n_jobs, n_waiting;
-    size_t bytes;            /* of words and replies that are held, those of MULTI included */
-    size_t owed_bytes;       /* expected replies of the running jobs */
-    size_t read_bytes;       /* size of recent replies to reads: a decaying maximum */
-    struct redis_job *spare; /* or NULL */
-    bool is_running;         /* inside run() of pipeline.c, which goes on while has_news */
+    size_t bytes;      /* of words and replies that are held, those of MULTI included */
+    size_t owed_bytes; /* expected replies of the running jobs */
+    size_t read_bytes; /* size of recent replies to reads: a decaying maximum */
+    bool is_running;   /* inside run() of pipeline.c, which goes on while has_news */
     bool has_news;
     const struct redis_call *fast_get; /* the read whose get is being sent without a job; or NULL */
     struct redis_bucket bucket;

@@ -53,20 +53,20 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
                    size_t tag)
 {
     struct pipeline_requests *all = &job->rc->pipeline.requests;
-    struct redis_request *r = all->spare ? all->spare : malloc(sizeof(*r));
+    struct redis_request *r = spares_take(&job->rc->client.wl->spare_requests, sizeof(*r));
     uint64_t now_ms = loop_now_ms(&job->rc->client.wl->loop);
 
     if (!r) {
         job_fail_with(job, ERR_NO_MEMORY);
         return;
     }
-    all->spare = NULL;
-    *r = (struct redis_request){.job = job,
-                                .then = then,
-                                .tag = tag,
-                                .begun_ms = now_ms,
-                                .deadline_ms = now_ms + RETRY_MS,
-                                .wire = *req};
+    memset(r, 0, offsetof(struct redis_request, wire)); /* an initializer would clear `wire` too */
+    r->job = job;
+    r->then = then;
+    r->tag = tag;
+    r->begun_ms = now_ms;
+    r->deadline_ms = now_ms + RETRY_MS;
+    r->wire = *req;
     list_append(&all->unsent, &r->link);
     job->n_requests++;
 }
@@ -77,14 +77,10 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
 static void finish(struct redis_request *r, const struct wire_response *res)
 {
     struct redis_job *job = r->job;
-    struct pipeline_requests *all = &job->rc->pipeline.requests;
     redis_then *then = r->then;
     size_t tag = r->tag;
 
-    if (all->spare)
-        free(r);
-    else
-        all->spare = r;
+    spares_give(&job->rc->client.wl->spare_requests, r);
     job->n_requests--;
     if (!job->has_failed)
         then(job, tag, res);
@@ -329,5 +325,4 @@ void retry_deinit(struct pipeline_requests *requests)
         next = at->next;
         free(request_at(at));
     }
-    free(requests->spare);
 }

@@ -144,7 +144,8 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
                                             .queued_ms = c->queued_ms,
                                             .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
 
-        worker_loop_feed(cl->wl, &event);
+        if (!cl->wl->forward.requests || !forward_request(cl, &event))
+            worker_loop_feed(cl->wl, &event);
     }
 }
 
@@ -249,6 +250,7 @@ static void client_free(struct client *cl, const struct client_protocol *protoco
         protocol->deinit(cl);
     list_remove(&cl->waking);
     auth_deinit(&cl->auth);
+    ring_unref(cl->route.ring);
     free(cl);
 }
 
@@ -337,6 +339,16 @@ static struct client *counted_client(struct list *at)
     return c->handler->on_closed == client_closed && ((struct client *)c)->counted
                ? (struct client *)c
                : NULL;
+}
+
+void client_keep_routes(struct worker_loop *wl)
+{
+    for (struct list *at = wl->loop.conns.next; at != &wl->loop.conns; at = at->next) {
+        struct client *cl = counted_client(at);
+
+        if (cl)
+            forward_keep_route(cl);
+    }
 }
 
 struct blob *client_list(struct worker_loop *wl)

@@ -31,6 +31,9 @@ struct client_entry {
 /* The entries of this worker's clients, one after the other. NULL: no memory. */
 struct blob *client_list(struct worker_loop *wl);
 
+/* Call before wl->ring is replaced. */
+void client_keep_routes(struct worker_loop *wl);
+
 /* A new connection that speaks protobuf. */
 void client_accept_frames(void *worker_loop, int fd);
 /* Takes a connection that another worker has handed over (already counted). */

@@ -27,6 +27,7 @@ struct client {
     struct tally_tab tab;
     struct worker_loop *wl;
     struct auth auth;
+    struct forward_route route;
     struct list waking; /* in a list of wl->wakes */
     uint64_t wake_ms;
     uint64_t begun_ms;

@@ -107,7 +107,7 @@ static void on_move(struct conn *c, struct slice unread)
     }
     letter->u.socket.kind = SOCKET_CLIENT;
     cl->counted = false; /* the count moves along */
-    list_append(&cl->wl->outboxes[cl->move_to], &letter->link);
+    worker_loop_send(cl->wl, cl->move_to, letter);
 }
 
 /* A Redis client begins with '*' and a digit, and can show only an error in its own protocol. */

@@ -49,6 +49,8 @@ typedef _Atomic uint64_t meter;
       "Client connections refused because of the connection limit.")                               \
     X(slow_requests, counter, "quoit_slow_requests_total",                                         \
       "Data requests that took longer than --slow-request.")                                       \
+    X(forwarded, counter, "quoit_forwarded_requests_total",                                        \
+      "Requests forwarded to the worker that owns their key.")                                     \
     X(conns, gauge, "quoit_connections",                                                           \
       "Open worker connections: from clients, and links to other nodes.")                          \
     X(unsent_bytes, gauge, "quoit_unsent_bytes",                                                   \

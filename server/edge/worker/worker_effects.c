@@ -112,7 +112,7 @@ static void count_reply(struct worker_loop *wl, struct conn *c, const struct eff
     }
 }
 
-static void run_reply(struct worker_loop *wl, const struct effect *e)
+void worker_effects_reply(struct worker_loop *wl, const struct effect *e)
 {
     struct conn *c = loop_find_conn(&wl->loop, e->u.reply.conn);
     const struct wire_response *res = &e->u.reply.response;
@@ -175,7 +175,7 @@ static void send_sibling(struct worker_loop *wl, const struct effect *e)
     assert(to < wl->node->n_workers && to != wl->index);
     if (letter) {
         letter->u.peer.sent_ms = loop_now_ms(&wl->loop);
-        list_append(&wl->outboxes[to], &letter->link);
+        worker_loop_send(wl, to, letter);
     } else if (peer_asks_slot(e->u.send.msg.type)) { /* as if its mailbox were full */
         dones_refuse(&wl->dones, &e->u.send.to, 0, &e->u.send.msg);
     } /* else like a lost message: its deadline ends it */
@@ -728,7 +728,10 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
     for (const struct effect *e = effects->list, *end = e + effects->n; e < end; e++) {
         switch (e->type) {
         case EFFECT_REPLY:
-            run_reply(wl, e);
+            if (loop_of_conn(e->u.reply.conn) == wl->index)
+                worker_effects_reply(wl, e);
+            else
+                forward_reply(wl, e);
             break;
         case EFFECT_SEND:
             run_send(wl, e);
@@ -771,7 +774,10 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             run_store(wl, e);
             break;
         case EFFECT_SLOW:
-            slow_report(wl, &e->u.slow);
+            if (loop_of_conn(e->u.slow.conn) == wl->index)
+                slow_report(wl, &e->u.slow);
+            else
+                forward_slow(wl, &e->u.slow);
             break;
         case EFFECT_TRACE:
             run_trace(wl, e);

@@ -72,7 +72,7 @@ static void step_long(struct worker_loop *wl, struct event *event)
 static void step_once(struct worker_loop *wl, struct event *event)
 {
     assert(!wl->stepping);
-    wl->stepping = true;
+    wl->stepping = wl->is_timer_stale = true;
     event->now_ms = loop_now_ms(&wl->loop);
     event->wall_ms = loop_wall_ms(&wl->loop);
     if (wl->stopping && !wl->finishing && event->type == EVENT_REQUEST)
@@ -152,6 +152,7 @@ static void arm_timer(struct worker_loop *wl)
 {
     uint64_t due_ms = worker_deadline_ms(wl->core);
 
+    wl->is_timer_stale = false;
     if (due_ms >= wl->armed_ms || wl->closing)
         return;
     wl->armed_ms = due_ms;
@@ -198,6 +199,7 @@ static void take_ring(struct worker_loop *wl, struct ring *ring)
     if (rc < 0) /* without them deleted values could come back */
         log_die("the purge watermarks in %s cannot be read: %s.", wl->node->disk.dir,
                 err_text(-rc));
+    client_keep_routes(wl);
     ring_unref(wl->ring);
     wl->ring = ring_ref(ring);
     doorway_follow(&wl->doorway);
@@ -337,6 +339,10 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
     case LETTER_PEER:
         take_peer(wl, letter);
         break;
+    case LETTER_FORWARD: /* kept, not freed */
+        forward_batch_arrived(wl, letter);
+        forward_receive(wl);
+        return;
     case LETTER_SOCKET:
         if (wl->closing || wl->finishing)
             break;
@@ -347,6 +353,7 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         break;
     case LETTER_RING:
         take_ring(wl, letter->u.ring.ring);
+        forward_receive(wl);
         break;
     case LETTER_DIAL:
         peers_nudge(&wl->peers, letter->u.dial.node);
@@ -405,13 +412,20 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
 static void on_woken(struct loop *l)
 {
     struct worker_loop *wl = (struct worker_loop *)l;
+    bool is_only_forwarded = l->is_only_posted;
     struct list letters;
 
     list_init(&letters);
     loop_take_letters(l, &letters);
     while (!list_empty(&letters)) {
-        take_letter(wl, letters_pop(&letters));
+        struct letter *letter = letters_pop(&letters);
+
+        is_only_forwarded &= letter->type == LETTER_FORWARD;
+        take_letter(wl, letter);
     }
+    if (is_only_forwarded) /* as for requests from a socket, the store has no news */
+        return;
+    wl->is_timer_stale = true;
     reap(wl);
 }
 
@@ -435,10 +449,12 @@ static bool post_outboxes(struct worker_loop *wl)
 {
     bool bounced = false;
 
-    for (uint32_t i = 0; i < wl->node->n_workers; i++) {
+    for (uint64_t left = wl->outbox_set; left; left &= left - 1) {
+        uint32_t i = (uint32_t)__builtin_ctzll(left);
         struct list refused;
-        if (list_empty(&wl->outboxes[i]))
-            continue;
+
+        wl->outbox_set &= ~(1ull << i);
+        forward_batch_close(wl, i);
         loop_post(&wl->node->workers[i]->loop, &wl->outboxes[i]);
         list_init(&refused);
         list_splice(&refused, &wl->outboxes[i]);
@@ -460,9 +476,11 @@ static void on_flush(struct loop *l)
             client_wakes_run(wl);
         if (wl->owes_step)
             worker_loop_feed(wl, &(struct event){.type = EVENT_MORE});
-        worker_effects_submit(wl);
+        if (wl->batch.n > 0)
+            worker_effects_submit(wl);
         again = wl->dones.n > 0;
-        feed_dones(wl);
+        if (again)
+            feed_dones(wl);
         again |= post_outboxes(wl) || wl->owes_step || !list_empty(&wl->wakes.now);
     }
     if (again)
@@ -487,7 +505,8 @@ static bool stop_step_done(struct worker_loop *wl)
         return wl->loop.n_conns == 0 || loop_now_ms(&wl->loop) - wl->quiet_ms >= CONN_LINGER_MS;
     return (polled_ms >= wl->quiet_ms + STOP_QUIET_MS ||
             polled_ms >= wl->stopping_ms + STOP_REFUSE_MS) &&
-           wl->loop.polled && worker_idle(wl->core) && wl->batch.n == 0 && all_written(&wl->loop);
+           wl->loop.polled && worker_idle(wl->core) && wl->forward.n_owed == 0 &&
+           wl->batch.n == 0 && all_written(&wl->loop);
 }
 
 static void tell_idle(struct worker_loop *wl)
@@ -508,7 +527,8 @@ static void on_flushed(struct loop *l)
     wl->read = false;
     if (l->polled)
         wl->slow.has_answered = wl->meters.n_pending > 0;
-    meter_flush(&wl->meters);
+    if (wl->meters.n_pending > 0 || wl->meters.began_us)
+        meter_flush(&wl->meters);
     end_times(wl);
     if (wl->closing)
         return;
@@ -516,7 +536,8 @@ static void on_flushed(struct loop *l)
         slow_report_wake_up(wl);
     if (wl->owes_step) /* a connection that was held has been read during the flush */
         loop_wake(l);
-    arm_timer(wl);
+    if (wl->is_timer_stale)
+        arm_timer(wl);
     if (wl->stopping && !wl->idle_told && stop_step_done(wl)) {
         wl->idle_told = true;
         tell_idle(wl);
@@ -580,7 +601,7 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
     int rc = loop_init(&wl->loop, index, &hooks, &limits, &node->log);
     if (rc < 0 || !wl->outboxes || worker_effects_init(wl) < 0 ||
         tally_init(&wl->tally, prng_next(&wl->loop.prng), loop_now_ms(&wl->loop)) < 0 ||
-        core_new(wl, clock_bound_ms) < 0) {
+        core_new(wl, clock_bound_ms) < 0 || forward_init(wl) < 0) {
         listener_close_fds(fds);
         return rc < 0 ? rc : -ERR_NO_MEMORY;
     }
@@ -622,6 +643,9 @@ void worker_loop_free(struct worker_loop *wl)
     peers_deinit(&wl->peers);
     worker_free(wl->core);
     worker_effects_deinit(wl);
+    forward_deinit(&wl->forward);
+    spares_deinit(&wl->spare_jobs);
+    spares_deinit(&wl->spare_requests);
     counts_deinit(&wl->counts);
     stock_deinit(&wl->stocktaker);
     census_taker_deinit(&wl->census);

@@ -3,6 +3,7 @@
 #ifndef QUOIT_EDGE_WORKER_LOOP_H
 #define QUOIT_EDGE_WORKER_LOOP_H
 
+#include "server/base/spares.h"
 #include "server/core/activity/recent_rates.h"
 #include "server/core/activity/request_sampler.h"
 #include "server/core/seam/worker.h"
@@ -12,6 +13,7 @@
 #include "server/edge/worker/census_taker.h"
 #include "server/edge/worker/counts.h"
 #include "server/edge/worker/dones.h"
+#include "server/edge/worker/forward.h"
 #include "server/edge/worker/meter.h"
 #include "server/edge/worker/parked.h"
 #include "server/edge/worker/peers.h"
@@ -85,10 +87,12 @@ struct worker_loop {
     uint64_t repairs_told, heals_told, repairs_told_ms;
     uint64_t damaged_tell_ms; /* no line about a damaged record before */
     struct list *outboxes;    /* [n_workers] letters of this wake-up */
+    uint64_t outbox_set;      /* a bit for each that has any */
     struct peers peers;
     struct listener listener;
     struct listener redis_listener; /* start.c starts it, or leaves it zero */
     size_t multi_bytes; /* of the commands that Redis clients have queued in open MULTIs */
+    struct spares spare_jobs, spare_requests; /* of Redis clients */
     struct wakes wakes;
     struct doorway doorway;
     uv_timer_t timer;     /* of the core */
@@ -114,10 +118,12 @@ struct worker_loop {
     struct recorder recorder;
     uint32_t n_idle_sheets; /* sent since the last one with requests */
     bool has_read_large;    /* during this frame of a client, which is then not a quick one */
-    bool owes_step; /* the core has had events of a batch, and not its last step (event.h) */
+    bool owes_step;      /* the core has had events of a batch, and not its last step (event.h) */
+    bool is_timer_stale; /* the core's deadline may have changed since arm_timer */
     bool stepping, read, stopping, finishing, idle_told, closing;
     uv_thread_t thread;
     struct slow_reports slow;
+    struct forward forward;
 };
 
 /* 0 or negative; call worker_loop_free after a failure too. Takes over fds, the worker's listening
@@ -141,6 +147,14 @@ static inline void worker_loop_time_read(struct worker_loop *wl)
         wl->reads_ns = uv_hrtime();
 }
 
+/* Posts a letter to another worker at the end of this wake-up. */
+static inline void worker_loop_send(struct worker_loop *wl, uint32_t to, struct letter *letter)
+{
+    _Static_assert(LIMIT_WORKERS_MAX <= 64, "outbox_set has a bit for each worker");
+    list_append(&wl->outboxes[to], &letter->link);
+    wl->outbox_set |= 1ull << to;
+}
+
 /* The sum of a meter over all workers, as in WORKERS_SUM(node, took[verb][0]). Any thread. */
 #define WORKERS_SUM(node, field) workers_sum(node, offsetof(struct meters, field))
 static inline uint64_t workers_sum(const struct node *node, size_t offset)
@@ -157,6 +171,8 @@ static inline uint64_t workers_sum(const struct node *node, size_t offset)
  * dones. Returns their number; after FETCHED_MAX, call again. */
 size_t worker_effects_fetched(struct worker_loop *wl);
 void worker_effects_run(struct worker_loop *wl, const struct effects *effects);
+/* Carries out an EFFECT_REPLY for a connection of this worker. */
+void worker_effects_reply(struct worker_loop *wl, const struct effect *e);
 /* Submits the batch to the store. Operations that fail at once go to the dones. */
 void worker_effects_submit(struct worker_loop *wl);
 int worker_effects_init(struct worker_loop *wl);

@@ -236,6 +236,11 @@ def partition_of(ring, partition_key, bucket=1):
     return token_of(ring, partition_key, bucket) >> (64 - (ring.n_partitions.bit_length() - 1))
 
 
+def worker_of(ring, partition_key, n_workers, bucket=1):
+    """The worker that serves the key on a node that holds it, from 0."""
+    return (token_of(ring, partition_key, bucket) >> 58) % n_workers
+
+
 def owners_of(ring, partition):
     """Members that hold the partition, the one to prefer first."""
     base = partition * ring.n_slots

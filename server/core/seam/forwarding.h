@@ -1,0 +1,37 @@
+/* forwarding: the core's rules for requests that one worker forwards to another of its node.
+ *
+ * Any worker can coordinate any request, so the choice of a worker affects only the cost. The edge
+ * moves the requests and replies (edge/worker/forward.c). */
+#ifndef QUOIT_CORE_FORWARDING_H
+#define QUOIT_CORE_FORWARDING_H
+
+#include "server/core/seam/worker.h"
+
+/* What workers tell each other of their clocks with each batch. */
+struct forwarding_clock {
+    uint64_t hlc;      /* so that a write gets a higher version than those acknowledged before */
+    uint64_t bound_ms; /* of the lease, so that one renewal serves all workers */
+};
+
+/* The worker that should coordinate a request for one key: the owner of the key's partition, if
+ * this node has a replica that the request needs. Otherwise w itself. For a given ring, all writes
+ * of a key get the same answer. */
+uint32_t forwarding_target(const struct worker *w, const struct ring *ring,
+                           const struct wire_request *req);
+
+/* True if the target usually answers the request from memory, without waiting for anything. */
+static inline bool forwarding_is_immediate(const struct ring *ring, const struct wire_request *req)
+{
+    return req->op == OP_GET && (req->level == LEVEL_ONE || ring_wire(ring)->n_slots == 1);
+}
+
+struct forwarding_clock forwarding_clock_of(const struct worker *w);
+/* Takes the clock of another worker of this node. Not inside a step. */
+void forwarding_clock_adopt(struct worker *w, struct forwarding_clock theirs, uint64_t now_ms,
+                            uint64_t wall_ms);
+
+/* Suspends or resumes the effect of EVENT_STOP on new requests. Those that another worker has
+ * accepted before its own EVENT_STOP are already in flight, and must not be refused. */
+void forwarding_set_stopping(struct worker *w, bool is_stopping);
+
+#endif

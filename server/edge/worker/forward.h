@@ -1,0 +1,52 @@
+/* forward: forwards a client's request to the worker that owns its key. See forward.c. */
+#ifndef QUOIT_EDGE_FORWARD_H
+#define QUOIT_EDGE_FORWARD_H
+
+#include "server/edge/worker/forward_batch.h"
+#include <uv.h>
+
+/* Requests that one worker may have forwarded at a time: as many as it could coordinate itself. */
+#define FORWARD_REQUESTS_MAX WORKER_OPS_MAX
+/* Time after a deadline in which the owner's own answer is waited for. That one is more exact: it
+ * may say that nothing was written. */
+#define FORWARD_GRACE_MS 100u
+/* Bytes of values in letters to one worker above which a read's large reply becomes OVERLOADED.
+ * From MAILBOX_PAYLOAD_MAX on no read starts, so this is for those that are under way. */
+#define FORWARD_PAYLOAD_MAX (2 * MAILBOX_PAYLOAD_MAX)
+
+/* A connection's share. Zero at first. */
+struct forward_route {
+    uint64_t awaited_tag; /* of the requests in conn.n_awaited, which came in one wake-up */
+    struct ring *ring; /* a reference to the ring that chooses the worker; NULL: the present one */
+    bool is_local;     /* nothing is forwarded */
+};
+
+struct forward {
+    struct forward_batches batches;
+    struct forwarded *requests;       /* [FORWARD_REQUESTS_MAX]; NULL on a node with one worker */
+    uint32_t n_used;                  /* requests beyond these have never been used */
+    uint32_t first_free;              /* of the used ones; n_used if none is free */
+    uint32_t n_owed;                  /* forwarded, and not answered yet */
+    struct forward_reply *last_reply; /* written as an owner; valid until the step ends */
+    uv_timer_t timer;
+    uint64_t due_ms; /* of the timer; UINT64_MAX: not set */
+};
+
+struct client;
+
+int forward_init(struct worker_loop *wl); /* 0 or -ERR_NO_MEMORY */
+void forward_deinit(struct forward *f);   /* accepts one that is all zero */
+
+/* Takes an admitted EVENT_REQUEST whose answer is counted as owed. False: the caller is to feed it
+ * to its own core. Only on a node with several workers. */
+bool forward_request(struct client *cl, const struct event *event);
+/* Handles the batches that have arrived. Call after each, and after a new ring. */
+void forward_receive(struct worker_loop *wl);
+/* Call for each client before wl->ring is replaced. */
+void forward_keep_route(struct client *cl);
+
+/* forward_owner.c: an EFFECT_REPLY and an EFFECT_SLOW whose connection is another worker's. */
+void forward_reply(struct worker_loop *wl, const struct effect *e);
+void forward_slow(struct worker_loop *wl, const struct slow *slow);
+
+#endif

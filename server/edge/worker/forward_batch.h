@@ -1,0 +1,54 @@
+/* forward_batch: carries forwarded requests and their replies between workers. See
+ * forward_batch.c. */
+#ifndef QUOIT_EDGE_FORWARD_BATCH_H
+#define QUOIT_EDGE_FORWARD_BATCH_H
+
+#include "server/core/seam/forwarding.h"
+#include "server/edge/loop/mailbox.h"
+
+/* Bytes of entries in an ordinary batch: some forty requests or replies. */
+#define FORWARD_BATCH_BYTES (16u << 10)
+/* Empty batches that a worker keeps for reuse: one for each worker that it may write to. */
+#define FORWARD_SPARE_MAX LIMIT_WORKERS_MAX
+/* A worker that leaves a batch unread for this long counts as stalled. Far longer than a busy
+ * wake-up, and far shorter than a deadline. */
+#define FORWARD_STALL_MS 100u
+
+struct worker_loop;
+
+/* The allocation of a LETTER_FORWARD. */
+struct forward_batch {
+    struct letter letter; /* first */
+    uint64_t ring_epoch;  /* the writer's, when it closed the batch */
+    struct forwarding_clock clock;
+    size_t len;
+    _Alignas(uint64_t) uint8_t entries[];
+};
+
+struct forward_batches {
+    struct forward_batch *open[LIMIT_WORKERS_MAX]; /* the last in each outbox, or NULL */
+    struct list spare;
+    uint32_t n_spare;
+    struct list arrived;        /* and not read yet, in order */
+    _Atomic uint64_t unread_ms; /* since when a batch waits for this worker; 0: none. Any thread */
+};
+
+void forward_batches_init(struct forward_batches *b);
+void forward_batches_deinit(struct forward_batches *b); /* accepts one that is all zero */
+
+/* Room for an entry of `bytes`, a multiple of 8, that worker `to` will read. NULL: no memory.
+ * payload: bytes of its value if they count for MAILBOX_PAYLOAD_MAX, else 0. owner: NULL, or with a
+ * payload a blob that the entry points into. */
+void *forward_batch_add(struct worker_loop *wl, uint32_t to, size_t bytes, size_t payload,
+                        struct blob *owner);
+/* Call before the outbox for that worker is posted. */
+void forward_batch_close(struct worker_loop *wl, uint32_t to);
+bool forward_batch_is_stalled(const struct worker_loop *wl, uint32_t to);
+
+/* Takes a LETTER_FORWARD. */
+void forward_batch_arrived(struct worker_loop *wl, struct letter *letter);
+/* The next batch to read, or NULL. Call again after a new ring. Not inside a step of the core. */
+struct forward_batch *forward_batch_next(struct worker_loop *wl);
+void forward_batch_release(struct worker_loop *wl, struct forward_batch *batch);
+
+#endif

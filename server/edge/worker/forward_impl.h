@@ -1,0 +1,98 @@
+/* forward_impl: the entries of a batch. Private to forward.c and forward_owner.c. */
+#ifndef QUOIT_EDGE_FORWARD_IMPL_H
+#define QUOIT_EDGE_FORWARD_IMPL_H
+
+#include "proto/base/err.h"
+#include "proto/base/number.h"
+#include "proto/wire/deep_copy.h"
+#include "server/edge/worker/client_base.h"
+
+enum forward_entry_type {
+    ENTRY_REQUEST = 1, /* to the owner, or returned by it */
+    ENTRY_WAITS,       /* an awaited request has to wait, as for the disk */
+    ENTRY_REPLY,
+    ENTRY_SLOW
+};
+
+/* Each entry of a batch begins with this, and ends with the bytes that it points to. */
+struct forward_entry {
+    enum forward_entry_type type;
+    uint32_t bytes;
+};
+
+struct forward_request {
+    struct forward_entry entry;
+    uint32_t index; /* of its struct forwarded */
+    bool is_awaited;
+    uint64_t conn;
+    uint64_t arrived_ms, queued_ms; /* when the event's waited_ms and queued_ms began */
+    struct wire_request request;    /* cut off behind u.update */
+};
+
+struct forward_waits {
+    struct forward_entry entry;
+    uint32_t index;
+};
+
+struct forward_reply {
+    struct forward_entry entry;
+    bool is_reported;     /* an ENTRY_SLOW follows */
+    struct effect effect; /* cut off behind the response's u.update */
+};
+
+struct forward_slow {
+    struct forward_entry entry;
+    struct slow slow;
+};
+
+#define REQUEST_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_update))
+#define REPLY_BYTES                                                                                \
+    (offsetof(struct effect, u.reply.response.u) + sizeof(struct wire_update_result))
+_Static_assert(sizeof(struct wire_get_result) <= sizeof(struct wire_update_result) &&
+                   sizeof(struct wire_write_result) <= sizeof(struct wire_update_result) &&
+                   sizeof(struct wire_life) <= sizeof(struct wire_update),
+               "an update is the largest request for one key, and has the largest result");
+_Static_assert(sizeof(struct forward_request) + LIMIT_KEY_BYTES + CONN_ANSWER_SMALL_BYTES <=
+                   FORWARD_BATCH_BYTES / 2,
+               "an entry without a large value fits an ordinary batch");
+
+static inline void *forward_entry_add(struct worker_loop *wl, uint32_t to,
+                                      enum forward_entry_type type, size_t bytes, size_t payload,
+                                      struct blob *owner)
+{
+    size_t whole = (bytes + sizeof(uint64_t) - 1) & ~(sizeof(uint64_t) - 1);
+    struct forward_entry *entry = forward_batch_add(wl, to, whole, payload, owner);
+
+    if (entry)
+        *entry = (struct forward_entry){.type = type, .bytes = (uint32_t)whole};
+    return entry;
+}
+
+/* Smaller values are bounded by the number of requests. */
+static inline size_t forward_payload_of(size_t value_bytes)
+{
+    return value_bytes > CONN_ANSWER_SMALL_BYTES ? value_bytes : 0;
+}
+
+static inline bool forward_is_crowded(const struct worker_loop *wl, uint32_t to, size_t bytes_max)
+{
+    return atomic_load_explicit(&wl->node->letter_bytes[to], memory_order_relaxed) > bytes_max;
+}
+
+static inline struct wire_error forward_error_of(int code)
+{
+    return (struct wire_error){
+        .code = code, .text = slice_str(err_text(code)), .retryable = err_retryable(code)};
+}
+
+/* Adds an entry, and fills in its `request`. frame: the large frame in which the request lies, or
+ * NULL. Returns NULL if there is no room. */
+struct forward_request *forward_add_request(struct worker_loop *wl, uint32_t to,
+                                            const struct wire_request *req, struct blob *frame);
+
+/* forward_owner.c */
+void forward_recv_request(struct worker_loop *wl, const struct forward_request *r);
+/* Gives the request to this worker's core. */
+void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag);
+
+#endif

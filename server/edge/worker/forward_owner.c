@@ -1,0 +1,123 @@
+/* forward_owner: the owner's side of forward.c. It gives forwarded requests to its core, and sends
+ * back the effects for their connections. It keeps no state for a request. */
+#include "server/edge/worker/forward_impl.h"
+
+void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag)
+{
+    uint64_t now_ms = loop_now_ms(&wl->loop);
+    struct event event;
+
+    event.type = EVENT_REQUEST;
+    event.is_in_batch = false;
+    event.u.request.conn = r->conn;
+    event.u.request.request = &r->request;
+    event.u.request.owner = NULL;
+    event.u.request.waited_ms = minus_u64(now_ms, r->arrived_ms);
+    event.u.request.queued_ms = minus_u64(now_ms, r->queued_ms);
+    event.u.request.tag = tag;
+    if (wl->stopping)
+        forwarding_set_stopping(wl->core, false);
+    worker_loop_feed(wl, &event);
+    if (wl->stopping)
+        forwarding_set_stopping(wl->core, true);
+}
+
+void forward_recv_request(struct worker_loop *wl, const struct forward_request *r)
+{
+    uint32_t from = loop_of_conn(r->conn);
+    struct forward_request *back = NULL;
+    struct forward_waits *waits;
+
+    if (r->request.op == OP_GET && forward_is_crowded(wl, from, MAILBOX_PAYLOAD_MAX))
+        back = forward_add_request(wl, from, &r->request, NULL);
+    if (back) {
+        back->index = r->index;
+        back->conn = r->conn;
+        back->arrived_ms = r->arrived_ms;
+        back->queued_ms = r->queued_ms;
+        return;
+    }
+    wl->forward.last_reply = NULL;
+    forward_feed(wl, r, r->index);
+    if (r->is_awaited && !wl->forward.last_reply &&
+        (waits = forward_entry_add(wl, from, ENTRY_WAITS, sizeof(*waits), 0, NULL)))
+        waits->index = r->index;
+}
+
+/* The one slice of a reply's response: an error's text, or a value. NULL: it has none. */
+static struct slice *bytes_of(struct wire_response *res)
+{
+    return res->error.code              ? &res->error.text
+           : res->type == RESULT_GET    ? &res->u.get.value
+           : res->type == RESULT_UPDATE ? &res->u.update.value
+                                        : NULL;
+}
+
+static struct forward_reply *add_reply(struct worker_loop *wl, uint32_t to, const struct effect *e)
+{
+    const struct wire_response *res = &e->u.reply.response;
+    const struct slice *bytes = bytes_of((struct wire_response *)(uintptr_t)res);
+    size_t head = offsetof(struct forward_reply, effect) + REPLY_BYTES,
+           len = bytes ? bytes->len : 0;
+    size_t key_len = e->u.reply.subject.bucket ? e->u.reply.subject.key.len : 0;
+    struct forward_reply *r;
+    struct deep_copy c = {0};
+
+    if (forward_payload_of(len) && !(res->type == RESULT_UPDATE && res->u.update.done) &&
+        forward_is_crowded(wl, to, FORWARD_PAYLOAD_MAX))
+        return NULL;
+    r = forward_entry_add(wl, to, ENTRY_REPLY, head + key_len + len, forward_payload_of(len), NULL);
+    if (!r)
+        return NULL;
+    r->is_reported = false;
+    memcpy(&r->effect, e, REPLY_BYTES);
+    c.at = (uint8_t *)r + head;
+    if (key_len)
+        deep_copy_slice(&c, &r->effect.u.reply.subject.key);
+    if (len)
+        deep_copy_slice(&c, bytes_of(&r->effect.u.reply.response));
+    return r;
+}
+
+/* Without memory even for a refusal, the request is answered at its deadline. */
+void forward_reply(struct worker_loop *wl, const struct effect *e)
+{
+    const struct wire_response *res = &e->u.reply.response;
+    uint32_t to = loop_of_conn(e->u.reply.conn);
+    struct effect refusal;
+
+    wl->forward.last_reply = add_reply(wl, to, e);
+    if (wl->forward.last_reply)
+        return;
+    refusal = *e;
+    if (!res->error.code && res->type == RESULT_UPDATE && res->u.update.done)
+        refusal.u.reply.response.error = forward_error_of(ERR_UNKNOWN_OUTCOME);
+    else if (!res->error.code && res->type != RESULT_WRITE)
+        refusal.u.reply.response.error = forward_error_of(ERR_OVERLOADED);
+    wl->forward.last_reply = add_reply(wl, to, &refusal);
+}
+
+static void copy_slow_bytes(struct deep_copy *c, struct slow *slow)
+{
+    deep_copy_slice(c, &slow->key.partition);
+    deep_copy_slice(c, &slow->key.sort);
+    deep_copy_slice(c, &slow->waited_for);
+}
+
+/* Only the connection's worker knows the user and the address. */
+void forward_slow(struct worker_loop *wl, const struct slow *slow)
+{
+    struct slow copy = *slow;
+    struct deep_copy c = {0};
+    struct forward_slow *s;
+
+    copy_slow_bytes(&c, &copy);
+    s = forward_entry_add(wl, loop_of_conn(slow->conn), ENTRY_SLOW, sizeof(*s) + c.len, 0, NULL);
+    if (!s)
+        return;
+    s->slow = copy;
+    c = (struct deep_copy){.at = (uint8_t *)(s + 1)};
+    copy_slow_bytes(&c, &s->slow);
+    if (wl->forward.last_reply) /* of the effect before this one */
+        wl->forward.last_reply->is_reported = true;
+}
