@@ -59,6 +59,7 @@ edge_lib = static_library('edge', [
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_report.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
   'worker/stock.c', 'worker/client_frames.c',
+  'worker/client_optional.c',
   'worker/census_taker.c', 'front/auth_quota.c',
   'monitor/metrics_limits.c',
   ],

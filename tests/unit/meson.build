@@ -263,6 +263,7 @@ unit_tests = {
     'client_status': [client_dep, rigs['wire_sample']],
     'client_stop': client_dep,
     'client_strong': client_dep,
+    'client_workers': client_dep,
     'client_del_range_rules': client_dep,
     'client_cutover': client_dep,
     'client_text': import_dep,

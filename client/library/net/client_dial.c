@@ -13,11 +13,15 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #define ADDRESS_MS 250u /* wait for the first byte from one of several addresses */
 #define IDLE_S 15       /* idle time before the first TCP keep-alive probe */
 #define IDLE_AGAIN_S 5
 #define IDLE_ASKED_MAX 3 /* unanswered probes before the connection is lost */
+/* Optional connections use only the lowest part in this many of the process's descriptors. */
+#define OPTIONAL_FDS_SHARE 4u
 
 static void connect_next(struct link *l);
 
@@ -231,6 +235,19 @@ static int links_grow(struct client_uv *e, uint32_t conn)
     return 0;
 }
 
+/* A new descriptor is the lowest one that is free. */
+static bool has_fd_to_spare(const struct client_uv *e)
+{
+    int fd = fcntl(uv_backend_fd(&e->loop), F_DUPFD_CLOEXEC, 0);
+    struct rlimit limit;
+
+    if (fd < 0)
+        return false;
+    close(fd);
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+           (rlim_t)fd < limit.rlim_cur / OPTIONAL_FDS_SHARE;
+}
+
 void client_dial(struct client_uv *e, uint32_t conn, const char *address)
 {
     struct link *l = links_grow(e, conn) < 0 ? NULL : calloc(1, sizeof(*l));
@@ -245,7 +262,8 @@ void client_dial(struct client_uv *e, uint32_t conn, const char *address)
     l->edge = e;
     l->conn = conn;
     e->links[conn] = l;
-    r = link_connect(l, address);
+    r = pool_is_optional(&e->session->pool, conn) && !has_fd_to_spare(e) ? UV_EMFILE
+                                                                         : link_connect(l, address);
     if (r < 0)
         client_link_break(l, uv_strerror(r));
 }

@@ -8,7 +8,8 @@
 
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed)
 {
-    *p = (struct pool){.lanes = lanes, .random = seed | 1};
+    *p = (struct pool){.is_auto = lanes == QUOIT_CONNECTIONS_AUTO, .random = seed | 1};
+    p->lanes = p->is_auto ? POOL_AUTO_LANES : lanes;
 }
 
 static void target_free(struct pool_target *t)
@@ -39,25 +40,35 @@ uint32_t pool_random(struct pool *p, uint32_t n)
     return (uint32_t)(((p->random * 2685821657736338717ull) >> 32) * n >> 32);
 }
 
+bool pool_add_lanes(struct pool_target *t, uint32_t n_conns)
+{
+    const struct pool_list empty = {.head = POOL_NONE, .tail = POOL_NONE};
+    struct pool_conn *grown;
+
+    if (n_conns <= t->n_conns)
+        return true;
+    grown = realloc(t->conns, n_conns * sizeof(*grown));
+    if (!grown)
+        return false;
+    t->conns = grown;
+    while (t->n_conns < n_conns)
+        grown[t->n_conns++] = (struct pool_conn){.queued = empty, .flight = empty};
+    return true;
+}
+
 static struct pool_target *target_new(struct slice address, uint32_t lanes)
 {
     struct pool_target *t = calloc(1, sizeof(*t));
-    uint32_t i;
 
     if (!t)
         return NULL;
     t->address = malloc(address.len + 1);
-    t->conns = calloc(lanes, sizeof(*t->conns));
-    if (!t->address || !t->conns) {
+    if (!t->address || !pool_add_lanes(t, lanes)) {
         target_free(t);
         return NULL;
     }
     memcpy(t->address, address.data, address.len);
     t->address[address.len] = '\0';
-    for (i = 0; i < lanes; i++) {
-        t->conns[i].queued = (struct pool_list){.head = POOL_NONE, .tail = POOL_NONE};
-        t->conns[i].flight = (struct pool_list){.head = POOL_NONE, .tail = POOL_NONE};
-    }
     return t;
 }
 
@@ -76,7 +87,7 @@ int pool_add(struct pool *p, struct slice address, bool configured)
     if (!grown)
         return -ERR_NO_MEMORY;
     p->targets = grown;
-    t = target_new(address, p->lanes);
+    t = target_new(address, p->is_auto ? 1 : p->lanes);
     if (!t)
         return -ERR_NO_MEMORY;
     t->configured = configured;
@@ -142,10 +153,12 @@ void pool_note_hello(struct pool *p, uint32_t conn, const struct wire_hello_resu
 {
     struct pool_target *t = pool_target_of(p, conn);
 
+    pool_conn(p, conn)->worker = hello->worker;
+    if (pool_is_optional(p, conn))
+        return;
     t->known = true;
     t->node_id = hello->node_id;
     t->n_workers = hello->n_workers;
-    pool_conn(p, conn)->worker = hello->worker;
 }
 
 void pool_up(struct pool *p, uint32_t conn, uint64_t now_ms)
@@ -193,6 +206,26 @@ void pool_unready(struct pool *p, uint32_t conn, uint64_t now_ms)
     pool_target_of(p, conn)->unready_ms = now_ms + POOL_UNREADY_MS;
 }
 
+void pool_suspect_node(struct pool *p, uint32_t conn, uint64_t since_ms, uint64_t until_ms)
+{
+    const struct pool_target *t = pool_target_of(p, conn);
+
+    for (struct pool_conn *c = t->conns; c < t->conns + t->n_conns; c++) {
+        if (c->state == POOL_UP && !c->suspect && c->rx_ms <= since_ms) {
+            c->suspect = true;
+            c->timeout_ms = until_ms;
+        }
+    }
+}
+
+void pool_trust_node(struct pool *p, uint32_t conn)
+{
+    const struct pool_target *t = pool_target_of(p, conn);
+
+    for (struct pool_conn *c = t->conns; c < t->conns + t->n_conns; c++)
+        c->suspect = c->suspect && c->flight.n > 0;
+}
+
 static void conn_end(struct pool *p, struct pool_conn *c, enum pool_state state)
 {
     if (c->state == POOL_CONNECTING)
@@ -208,6 +241,14 @@ void pool_refused(struct pool *p, uint32_t conn, struct pool_refusal refusal, co
     uint32_t delay = backoff_ms(POOL_BACKOFF_FIRST_MS, POOL_BACKOFF_MAX_MS, t->failures);
 
     conn_end(p, pool_conn(p, conn), POOL_BACKOFF);
+    if (pool_is_optional(p, conn)) {
+        delay = backoff_ms(POOL_OPTIONAL_FIRST_MS, POOL_OPTIONAL_MAX_MS, t->optional_failures);
+        if (now_ms >= t->optional_ms) { /* those that fail together are one failure */
+            t->optional_failures++;
+            t->optional_ms = now_ms + backoff_jitter(delay, pool_random(p, UINT32_MAX));
+        }
+        return;
+    }
     t->failed_ms = now_ms;
     /* Several lanes that fail together are one failure, of which a refusal tells most. */
     if (!pool_backing_off(p, conn, now_ms)) {

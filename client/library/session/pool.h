@@ -32,11 +32,15 @@
  *
  * A target keeps its last *refusal* of a handshake or login: see session_login.c.
  *
+ * In a pool with QUOIT_CONNECTIONS_AUTO a target has one connection, until session_workers.c adds
+ * lanes for *optional* ones. Their failures do not count against the target.
+ *
  * A connection's number is target * lanes + lane, so the edge can index an array with it.
  */
 #ifndef QUOIT_CLIENT_POOL_H
 #define QUOIT_CLIENT_POOL_H
 
+#include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
 #define POOL_NONE UINT32_MAX
@@ -50,6 +54,13 @@
 /* With TLS that time doubles with each failure in a row, up to this number of times: a node that
  * all its clients dial at once must not spend its time on handshakes that they have given up. */
 #define POOL_CONNECT_DOUBLINGS 2u
+/* Numbers for the connections of a target with QUOIT_CONNECTIONS_AUTO: one more than a node may
+ * have workers, rounded up so that dividing is quick. */
+#define POOL_AUTO_LANES (2 * LIMIT_WORKERS_MAX)
+/* Pause in opening optional connections to a target after one has failed; it doubles. The usual
+ * cause is a crowded node or a user's limit, and both last. */
+#define POOL_OPTIONAL_FIRST_MS 10000u
+#define POOL_OPTIONAL_MAX_MS 600000u
 #define POOL_REASON_BYTES 400u /* fits a sentence about a certificate */
 /* Limit on the bytes of requests in flight on one connection, so that a slow network is not given
  * more than it can carry before they time out. The limit starts at FIRST and doubles per round trip
@@ -114,6 +125,8 @@ struct pool_conn {
     uint64_t eased_ms;       /* when flight_bytes_max was last lowered; 0: never */
     uint64_t up_ms;          /* when it came up */
     uint64_t credentials;    /* the session's number of them when it was connected */
+    uint64_t wanted_ms;      /* optional: n_wanted requests have lacked it since this time */
+    uint32_t n_wanted;
     /* The user of the certificate that it has shown; empty without one. The edge sets it. */
     char certified[LIMIT_NAME_BYTES + 1];
 };
@@ -131,6 +144,12 @@ struct pool_target {
     uint64_t unready_ms;       /* UNREADY until this time */
     struct pool_reading clock; /* in its last reply on any connection */
     struct pool_conn *conns;
+    uint32_t n_conns;
+    bool takes_optional;
+    uint32_t optional_failures;
+    uint64_t optional_ms;        /* no optional connection is opened before this time */
+    uint32_t n_ahead;            /* requests that were queued for it since one was last sent */
+    uint64_t ahead_mean;         /* of n_ahead, as each request found it: see session_workers.c */
     bool has_accepted;           /* a socket, at any time in the life of the handle */
     struct pool_refusal refusal; /* of the last failure */
     uint32_t n_wrong;            /* logins in a row whose password it has refused */
@@ -143,9 +162,10 @@ struct pool {
     uint32_t n_targets, n_configured, lanes;
     uint32_t n_connecting;
     uint64_t random;
-    bool has_tls;
+    bool has_tls, is_auto;
 };
 
+/* lanes: as quoit_config.connections. */
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed);
 void pool_deinit(struct pool *p);
 
@@ -156,16 +176,23 @@ int pool_add(struct pool *p, struct slice address, bool configured);
  * member's address differs from that in the previous ring, so a target with the old address no
  * longer stands for the member. */
 int pool_add_member(struct pool *p, const struct wire_member *member, bool moved);
+/* Gives the target at least this many connections, which may move them. False: no memory. */
+bool pool_add_lanes(struct pool_target *t, uint32_t n_conns);
+
+static inline bool pool_is_optional(const struct pool *p, uint32_t conn)
+{
+    return p->is_auto && conn % POOL_AUTO_LANES != 0;
+}
 
 static inline struct pool_target *pool_target_of(const struct pool *p, uint32_t conn)
 {
-    return p->targets[conn / p->lanes];
+    return p->targets[p->is_auto ? conn / POOL_AUTO_LANES : conn / p->lanes];
 }
 
 static inline struct pool_conn *pool_conn(const struct pool *p, uint32_t conn)
 {
-    if (p->lanes == 1) /* the usual case, and a division is slow */
-        return p->targets[conn]->conns;
+    if (p->is_auto) /* the usual case, and dividing by a variable is slow */
+        return &p->targets[conn / POOL_AUTO_LANES]->conns[conn % POOL_AUTO_LANES];
     return &p->targets[conn / p->lanes]->conns[conn % p->lanes];
 }
 
@@ -188,6 +215,11 @@ void pool_unease(struct pool *p, uint32_t conn, size_t bytes);
 void pool_leaving(struct pool *p, uint32_t conn, uint64_t now_ms);
 /* The target refused a request because it has no ring. */
 void pool_unready(struct pool *p, uint32_t conn, uint64_t now_ms);
+/* Makes suspect each connection to this connection's target that has been silent since since_ms.
+ * From until_ms on they may be closed. */
+void pool_suspect_node(struct pool *p, uint32_t conn, uint64_t since_ms, uint64_t until_ms);
+/* The target has answered after all: its connections that wait for nothing are not suspect. */
+void pool_trust_node(struct pool *p, uint32_t conn);
 /* The connection failed or was lost; `reason` is copied. */
 void pool_down(struct pool *p, uint32_t conn, const char *reason, uint64_t now_ms);
 /* Like pool_down, for a connection that the node or its certificate has made unusable. */

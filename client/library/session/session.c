@@ -73,6 +73,8 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
         if (c->queued.n > 0 || c->state == POOL_DRAINING)
             session_mark(s, r->conn); /* there is room in flight again, or it can be closed */
     }
+    if (r->key_link && state != SLOT_QUEUED && state != SLOT_FLIGHT)
+        workers_forget(r);
     r->state = (uint8_t)state;
     if (conn != POOL_NONE)
         r->conn = conn;
@@ -117,6 +119,7 @@ void session_deinit(struct session *s)
         buf_deinit(&s->slots[i].bytes);
     buffer_pool_free_all(&s->buffer_pool);
     free(s->slots);
+    free(s->by_key);
     free(s->member_target);
     route_free(s->route);
     map_cache_deinit(&s->maps);
@@ -262,12 +265,16 @@ static void slot_expire(struct session *s, struct session_slot *r)
 static void slot_route(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     uint64_t wake = 0;
-    uint32_t conn = session_choose(s, r, now_ms, &wake);
+    uint32_t conn;
 
+    r->key_hash = s->by_key ? workers_hash_key(r) : 0;
+    conn = session_choose(s, r, now_ms, &wake);
     r->delayed = false;
     if (conn != POOL_NONE) {
         slot_move(s, r, SLOT_QUEUED, conn);
         session_mark(s, conn);
+        if (r->key_hash)
+            workers_note_queued(s, r, now_ms);
         r->attempt_ms = now_ms + slot_share_ms(r);
         slot_wake_at(s, r->attempt_ms);
         return;
@@ -628,8 +635,14 @@ static void leave_queue(struct session *s, uint64_t now_ms, struct session_slot 
         session_mark(s, to);
 }
 
-static void suspect(struct pool_conn *c, uint64_t now_ms)
+/* The request's connection has been silent. With a connection for each worker, the others would
+ * find that out one by one. */
+static void suspect(struct session *s, const struct session_slot *r, uint64_t now_ms)
 {
+    struct pool_conn *c = pool_conn(&s->pool, r->conn);
+
+    if (s->pool.is_auto)
+        pool_suspect_node(&s->pool, r->conn, r->sent_ms, now_ms + SESSION_SUSPECT_MS);
     if (c->suspect)
         return;
     c->suspect = true;
@@ -661,7 +674,7 @@ static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot 
     r->attempt_ms = r->deadline_ms;
     other = session_has_other(s, r, now_ms);
     if (silent)
-        suspect(c, now_ms);
+        suspect(s, r, now_ms);
     if (silent && other)
         session_route_queued(s, now_ms, c);
     if (slot_may_move(r) && other)
@@ -702,17 +715,17 @@ static void tick_slot(struct session *s, uint64_t now_ms, struct session_slot *r
 
 static void tick_connecting(struct session *s, uint64_t now_ms)
 {
-    uint32_t i, n = s->pool.n_targets * s->pool.lanes;
-    struct pool_conn *c;
+    for (uint32_t i = 0; i < s->pool.n_targets && s->pool.n_connecting > 0; i++) {
+        for (uint32_t lane = 0; lane < s->pool.targets[i]->n_conns; lane++) {
+            const struct pool_conn *c = &s->pool.targets[i]->conns[lane];
 
-    for (i = 0; i < n && s->pool.n_connecting > 0; i++) {
-        c = pool_conn(&s->pool, i);
-        if (c->state != POOL_CONNECTING)
-            continue;
-        if (now_ms >= c->timeout_ms)
-            session_drop(s, now_ms, i, "no answer to the connection");
-        else
-            slot_wake_at(s, c->timeout_ms);
+            if (c->state != POOL_CONNECTING)
+                continue;
+            if (now_ms >= c->timeout_ms)
+                session_drop(s, now_ms, i * s->pool.lanes + lane, "no answer to the connection");
+            else
+                slot_wake_at(s, c->timeout_ms);
+        }
     }
 }
 
@@ -753,7 +766,7 @@ void session_stop(struct session *s, uint64_t now_ms, quoit_callback callback, c
 
             abandon(r);
             if (c->rx_ms <= r->sent_ms && now_ms >= r->sent_ms + SESSION_STOPPED_SILENT_MS)
-                suspect(c, now_ms);
+                suspect(s, r, now_ms);
         }
         r->above = r->limit = r->actual = 0; /* `above` may lie in the future, unlike s->hlc */
         slot_fail(s, r, r->lost ? ERR_UNKNOWN_OUTCOME : ERR_CLOSED, SESSION_STOPPED);

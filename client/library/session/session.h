@@ -31,6 +31,8 @@
  *
  * After a bucket's switch, a request goes to the successor: session_cutover.c.
  *
+ * A connection for each worker of a node: session_workers.c.
+ *
  * Logins, and nodes that refuse a certificate or password: session_login.c.
  *
  * A request's id on the wire is generation << 32 | slot. Each attempt raises the generation, so a
@@ -103,6 +105,14 @@
 /* A request that is stopped after this time of silence makes its connection suspect. Otherwise a
  * program that stops each request before the end of its share would never leave a dead node. */
 #define SESSION_STOPPED_SILENT_MS 50u
+/* Requests go to their workers' connections if fewer than BATCH_SMALL leave for a node together, or
+ * at least BATCH_LARGE for each of its workers. tests/bench/workers.py measures where that pays. */
+#define SESSION_BATCH_SMALL 3u
+#define SESSION_BATCH_LARGE 16u
+/* A worker's connection is opened once this many requests have lacked it within WANTED_MS: their
+ * handoffs have then cost about as much as a TLS handshake. */
+#define SESSION_WANTED_REQUESTS 128u
+#define SESSION_WANTED_MS 10000u
 #define SESSION_CONN_FLIGHT_MAX 1024u /* requests in flight on one connection */
 #define SESSION_KEEP_BYTES 4096u      /* a larger buffer leaves its slot with the request */
 #define SESSION_ROUTE_AFTER 8u        /* requests before a handle finds the ring worth fetching */
@@ -231,7 +241,8 @@ struct session {
     uint32_t *member_target; /* of the route: member index -> target */
     struct map_cache maps;
     struct session_slot *slots;
-    uint32_t n_slots, n_used; /* slots from n_used on have never been taken */
+    uint32_t n_slots, n_used;     /* slots from n_used on have never been taken */
+    struct session_slot **by_key; /* n_slots chains, or NULL: see session_workers.c */
     struct pool_list free, wait, done;
     size_t bytes;                    /* held by requests */
     uint32_t n_pending, n_pages;     /* n_pages: those with SESSION_PAGE */

@@ -33,9 +33,13 @@ void session_reroute(struct session *s, uint64_t now_ms, uint32_t conn)
 
 void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason)
 {
-    if (!pool_is_open(pool_conn(&s->pool, conn)))
+    const struct pool_conn *c = pool_conn(&s->pool, conn);
+
+    if (!pool_is_open(c))
         return;
     pool_down(&s->pool, conn, reason, now_ms);
+    if (s->pool.is_auto && c->flight.n > 0) /* or each dead connection would lose a write */
+        pool_suspect_node(&s->pool, conn, UINT64_MAX, now_ms + SESSION_SUSPECT_MS);
     session_reroute(s, now_ms, conn);
 }
 
@@ -50,6 +54,8 @@ void session_received(struct session *s, uint64_t now_ms, uint32_t conn)
 {
     struct pool_conn *c = pool_conn(&s->pool, conn);
 
+    if (c->suspect && s->pool.is_auto)
+        pool_trust_node(&s->pool, conn);
     c->rx_ms = now_ms;
     c->suspect = c->is_probed = false;
 }
@@ -127,8 +133,13 @@ static int hello_answer(struct session *s, uint64_t now_ms, uint32_t conn,
         session_drop(s, now_ms, conn, "belongs to another cluster than the first node");
         return 0;
     }
+    if (!workers_hello_fits(s, conn, &res->u.hello)) {
+        session_drop(s, now_ms, conn, "leads to another node than the first connection");
+        return 0;
+    }
     bool other = t->known && !wire_id_equal(&t->node_id, &res->u.hello.node_id);
     pool_note_hello(&s->pool, conn, &res->u.hello);
+    workers_note_hello(s, conn, &res->u.hello);
     if (other && s->route) /* one name for several nodes: the previous node needs a new target */
         map_members(s, route_ring(s->route), s->member_target);
     entry_greeted(s, now_ms, conn);
@@ -522,7 +533,9 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     if (res->id == SESSION_HELLO_ID)
         return hello_answer(s, now_ms, conn, res);
     if (res->id == 0) {
-        if (res->error.code == ERR_SHUTTING_DOWN)
+        if (res->error.code == ERR_SHUTTING_DOWN && pool_is_optional(&s->pool, conn))
+            workers_goodbye(s, now_ms, conn);
+        else if (res->error.code == ERR_SHUTTING_DOWN)
             conn_goodbye(s, now_ms, conn, &res->error);
         else
             conn_refused(s, now_ms, conn, &res->error);

@@ -161,7 +161,7 @@ static void candidates_fill(struct session *s, uint32_t partition, struct candid
 
 /* Chooses among a target's connections: the request's lane if it names one; else the one served by
  * the worker of the key's token, which saves a hop inside the node; else the next that is up. */
-static uint32_t conn_for(struct session *s, const struct session_slot *r, uint32_t target)
+static uint32_t fixed_conn_for(struct session *s, const struct session_slot *r, uint32_t target)
 {
     uint32_t lanes = s->pool.lanes, first = target * lanes, i, at, any = POOL_NONE;
     uint32_t n_workers = s->pool.targets[target]->n_workers;
@@ -180,6 +180,11 @@ static uint32_t conn_for(struct session *s, const struct session_slot *r, uint32
         any = any == POOL_NONE ? at : any;
     }
     return any != POOL_NONE ? any : first + s->rotor % lanes;
+}
+
+static uint32_t conn_for(struct session *s, const struct session_slot *r, uint32_t target)
+{
+    return s->pool.is_auto ? workers_conn_for(s, r, target) : fixed_conn_for(s, r, target);
 }
 
 static bool leaving(const struct session *s, uint32_t target, uint64_t now_ms)
@@ -220,7 +225,7 @@ static void close_forgotten(struct session *s, uint32_t conn, uint64_t now_ms)
     session_mark(s, conn);
 }
 
-static void start(struct session *s, uint32_t conn, uint64_t now_ms)
+void session_start(struct session *s, uint32_t conn, uint64_t now_ms)
 {
     close_forgotten(s, conn, now_ms);
     if (!pool_start(&s->pool, conn, now_ms))
@@ -241,7 +246,7 @@ static uint32_t choose_good(struct session *s, const struct session_slot *r,
         if (!conn_good(s, r, conn, now_ms))
             continue;
         for (j = 0; j < i; j++)
-            start(s, conn_for(s, r, c->targets[j]), now_ms);
+            session_start(s, conn_for(s, r, c->targets[j]), now_ms);
         return conn;
     }
     return POOL_NONE;
@@ -377,7 +382,7 @@ static uint64_t start_some(struct session *s, const struct session_slot *r,
                 continue;
         }
         if (r->wide || !connecting)
-            start(s, conn, now_ms);
+            session_start(s, conn, now_ms);
         connecting |= is_coming(s, conn);
         if (t->failures > 0 && t->retry_at_ms < retry)
             retry = t->retry_at_ms;
@@ -413,7 +418,7 @@ static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, 
     conn = conn_for(s, r, target);
     if (conn_good(s, r, conn, now_ms))
         return conn;
-    start(s, conn, now_ms);
+    session_start(s, conn, now_ms);
     return POOL_NONE;
 }
 
@@ -468,7 +473,7 @@ static uint32_t choose_followed(struct session *s, const struct session_slot *r,
         conn = conn_for(s, r, s->member_target[i]);
         if (conn_good(s, r, conn, now_ms))
             return conn;
-        start(s, conn, now_ms);
+        session_start(s, conn, now_ms);
     }
     return POOL_NONE;
 }
@@ -522,13 +527,15 @@ bool session_has_other(struct session *s, const struct session_slot *r, uint64_t
 
 uint32_t session_choose_free(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
-    uint32_t i, conn, lanes = s->pool.lanes;
+    uint32_t i, conn, lanes = s->pool.lanes, n_lanes = s->pool.is_auto ? 1 : lanes;
     struct candidates c;
 
     candidates_fill(s, s->route && !s->config.direct ? partition_of(s, r) : UINT32_MAX, &c);
-    for (i = 0; i < c.n * lanes; i++) {
-        conn = c.targets[i / lanes] * lanes + i % lanes;
-        if (r->lane && conn % lanes != r->conn % lanes)
+    for (i = 0; i < c.n * n_lanes; i++) {
+        conn = c.targets[i / n_lanes] * lanes + i % n_lanes;
+        /* on its own node it would overtake its key's earlier requests */
+        if (s->pool.is_auto ? conn / lanes == r->conn / lanes
+                            : r->lane && conn % lanes != r->conn % lanes)
             continue;
         if (conn_good(s, r, conn, now_ms) && pool_conn(&s->pool, conn)->queued.n == 0 &&
             conn_has_room(pool_conn(&s->pool, conn)))
@@ -548,7 +555,7 @@ bool session_start_others(struct session *s, struct session_slot *r, uint64_t no
         if (c.targets[i] == own)
             continue;
         conn = conn_for(s, r, c.targets[i]);
-        start(s, conn, now_ms);
+        session_start(s, conn, now_ms);
         any |= pool_conn(&s->pool, conn)->state == POOL_CONNECTING;
     }
     return any;

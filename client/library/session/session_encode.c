@@ -13,8 +13,11 @@ int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf 
     pool_conn(&s->pool, conn)->credentials = s->credentials;
     req.u.hello.protocol = WIRE_PROTOCOL;
     req.u.hello.client = slice_str(s->config.client);
+    req.u.hello.is_optional = pool_is_optional(&s->pool, conn);
     /* each lane asks for its own worker; a number that the node lacks means any worker */
-    if (s->pool.lanes > 1)
+    if (s->pool.is_auto)
+        req.u.hello.worker = lane;
+    else if (s->pool.lanes > 1)
         req.u.hello.worker = 1 + (n_workers ? lane % n_workers : lane);
     return wire_request_pack(&req, out);
 }
@@ -95,6 +98,7 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
         slot_fail(s, r, -e, e == -ERR_TLS ? LOGIN_NOT_PRIVATE : "");
         return e;
     }
+    pool_target_of(&s->pool, r->conn)->n_ahead = 0;
     r->attempts++;
     r->sent_ms = now_ms;
     r->attempt_ms = now_ms + slot_share_ms(r);

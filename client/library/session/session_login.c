@@ -187,13 +187,13 @@ void entry_take_turns(struct session *s, uint64_t now_ms, uint32_t conn)
     struct pool_target *t = pool_target_of(&s->pool, conn);
     uint32_t first = conn - conn % s->pool.lanes, n_logins = 0, n_max = 1;
 
-    for (uint32_t lane = 0; lane < s->pool.lanes; lane++) {
+    for (uint32_t lane = 0; lane < t->n_conns; lane++) {
         n_logins +=
             t->conns[lane].state == POOL_CONNECTING && t->conns[lane].step == POOL_STEP_LOGIN;
         if (t->conns[lane].state == POOL_UP && !t->n_wrong)
             n_max = ENTRY_LOGINS_MAX;
     }
-    for (uint32_t lane = 0; lane < s->pool.lanes; lane++) {
+    for (uint32_t lane = 0; lane < t->n_conns; lane++) {
         struct pool_conn *c = &t->conns[lane];
 
         if (c->state != POOL_CONNECTING || c->step != POOL_STEP_TURN)
@@ -230,7 +230,7 @@ static void refuse_password(struct session *s, uint64_t now_ms, uint32_t conn, s
     struct pool_target *t = pool_target_of(&s->pool, conn);
     uint32_t first = conn - conn % s->pool.lanes;
 
-    for (uint32_t lane = 0; lane < s->pool.lanes; lane++) {
+    for (uint32_t lane = 0; lane < t->n_conns; lane++) {
         if (t->conns[lane].state == POOL_CONNECTING)
             refuse(s, now_ms, first + lane, refusal, text);
     }

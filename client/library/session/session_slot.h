@@ -35,6 +35,9 @@ struct session_slot {
     uint32_t conn;  /* QUEUED, FLIGHT: its connection; else its last one, or POOL_NONE */
     uint32_t avoid; /* target of the last failed attempt, or POOL_NONE */
     uint32_t timeout_ms;
+    uint32_t key_hash; /* 0: it has no key, or the session has no by_key */
+    /* Its place in a chain of by_key. key_link points to the pointer to it; NULL: it is in none. */
+    struct session_slot *key_next, **key_link;
     uint64_t token;
     uint64_t deadline_ms, sent_ms;
     uint64_t limited_ms; /* with n_limited: of the last such refusal */
@@ -176,8 +179,27 @@ bool session_has_other(struct session *s, const struct session_slot *r, uint64_t
 uint32_t session_choose_free(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* Starts connecting to the request's other candidate nodes. True if one of them is CONNECTING. */
 bool session_start_others(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* Starts connecting, unless the connection is open or its target is backing off. */
+void session_start(struct session *s, uint32_t conn, uint64_t now_ms);
 /* session.c: notes that connection `conn` has an action to hand out. */
 void session_mark(struct session *s, uint32_t conn);
+
+/* ---- session_workers.c: a connection for each worker ---- */
+
+/* False if an optional connection has not reached the worker that it was opened for. */
+bool workers_hello_fits(const struct session *s, uint32_t conn,
+                        const struct wire_hello_result *hello);
+/* After pool_note_hello. May move the target's connections. */
+void workers_note_hello(struct session *s, uint32_t conn, const struct wire_hello_result *hello);
+uint32_t workers_hash_key(const struct session_slot *r);
+/* Which of the target's connections the request takes: the main one, or one that is UP. */
+uint32_t workers_conn_for(const struct session *s, const struct session_slot *r, uint32_t target);
+/* A request with a key_hash has been QUEUED. Opens the connection that it lacks, if that pays. */
+void workers_note_queued(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* A request with a key_link is no longer QUEUED or in FLIGHT. */
+void workers_forget(struct session_slot *r);
+/* The node has ended an optional connection with a goodbye. Its requests move, in order. */
+void workers_goodbye(struct session *s, uint64_t now_ms, uint32_t conn);
 
 /* ---- session_copy.c ---- */
 

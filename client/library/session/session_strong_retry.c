@@ -64,22 +64,6 @@ static void probe(struct session *s, struct session_slot *r, uint64_t now_ms)
     session_mark(s, r->conn);
 }
 
-/* Keeps new requests from every connection to the node that has been silent since the probe. */
-static void suspect_node(struct session *s, const struct session_slot *r, uint64_t now_ms)
-{
-    const struct pool_target *t = pool_target_of(&s->pool, r->conn);
-    uint64_t probed_ms = pool_conn(&s->pool, r->conn)->probed_ms;
-
-    for (uint32_t lane = 0; lane < s->pool.lanes; lane++) {
-        struct pool_conn *c = &t->conns[lane];
-
-        if (c->state == POOL_UP && !c->suspect && c->rx_ms <= probed_ms) {
-            c->suspect = true;
-            c->timeout_ms = now_ms + SESSION_SUSPECT_MS;
-        }
-    }
-}
-
 void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     struct pool_conn *c = pool_conn(&s->pool, r->conn);
@@ -90,7 +74,7 @@ void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
     bool is_slow = is_free && r->wire.op != OP_CHANGES && now_ms >= r->sent_ms + slot_share_ms(r);
 
     if (is_silent)
-        suspect_node(s, r, now_ms);
+        pool_suspect_node(&s->pool, r->conn, c->probed_ms, now_ms + SESSION_SUSPECT_MS);
     else if (is_due)
         probe(s, r, now_ms);
     if ((is_silent || is_slow) && session_has_other(s, r, now_ms)) {

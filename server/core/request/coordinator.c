@@ -345,7 +345,8 @@ static void reply_hello(struct worker *w, uint64_t conn, const struct wire_reque
                                              .node_id = w->node_id,
                                              .software = blob_slice(w->software),
                                              .n_workers = w->n_workers,
-                                             .worker = w->index};
+                                             .worker = w->index,
+                                             .takes_optional = true};
     if (w->ring) {
         res.u.hello.cluster_id = ring_wire(w->ring)->cluster_id;
         res.u.hello.ring_seed = ring_wire(w->ring)->space.seed;

@@ -182,6 +182,8 @@ static void audit(const struct auth *d, struct audit_entry entry)
 
 int auth_audit_refusal(const struct auth *d, const struct need *need, int rc)
 {
+    if (d->is_optional && rc == -ERR_TOO_MANY_CONNECTIONS) /* its client loses nothing */
+        return rc;
     audit(d, (struct audit_entry){.kind = AUDIT_REFUSAL,
                                   .what = need->what,
                                   .key = need->key,
@@ -219,6 +221,13 @@ static uint32_t connections_max(const struct auth *d)
                                           : n->clients_max - n->clients_max / AUTH_KEPT_SHARE;
 }
 
+/* Such a limit was chosen for the user's programs, and optional connections would use it up. */
+static bool has_chosen_limit(const struct auth *d)
+{
+    return d->user->wire->connections ||
+           (d->way->node->config.user_connections_max && strcmp(d->name, ACCESS_ROOT) != 0);
+}
+
 static int take_seat(struct auth *d)
 {
     uint32_t limit = connections_max(d);
@@ -250,6 +259,10 @@ static void note_certificate(struct auth *d)
 
 int auth_enter(struct auth *d)
 {
+    if (d->is_optional && d->user && has_chosen_limit(d))
+        return auth_refuse(d, ERR_TOO_MANY_CONNECTIONS,
+                           "user %s has a limit of connections, and gets no optional ones",
+                           d->name);
     if (d->user)
         note_certificate(d);
     if (d->user)

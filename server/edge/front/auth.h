@@ -88,7 +88,8 @@ struct auth {
     struct auth_bill *bills;        /* of unanswered requests that are under a limit */
     size_t n_bills, bills_cap;
     uint64_t
-        refused_ms; /* rates have refused all its requests since then; 0: the last has passed */
+        refused_ms;   /* rates have refused all its requests since then; 0: the last has passed */
+    bool is_optional; /* its client can do without it: see ../worker/client_optional.c */
     char name[LIMIT_NAME_BYTES + 1];
     uint8_t hash[ACCESS_SECRET_BYTES]; /* CHECKING, PASSWORD: the user's, when the login began */
 };

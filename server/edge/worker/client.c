@@ -155,6 +155,8 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
     int rc = auth_admit(&cl->auth, req, wl->ring);
 
     if (rc < 0) {
+        if (client_optional_refused(cl, rc))
+            return false;
         meter_refused(&wl->meters, req->op,
                       wl->doorway.limit ? METER_LIMITED : meter_outcome_of(rc));
         client_refuse(&cl->conn, req->id, doorway_error(&wl->doorway, rc));
@@ -249,6 +251,7 @@ static void client_free(struct client *cl, const struct client_protocol *protoco
     if (protocol->deinit)
         protocol->deinit(cl);
     list_remove(&cl->waking);
+    list_remove(&cl->optional);
     auth_deinit(&cl->auth);
     ring_unref(cl->route.ring);
     free(cl);
@@ -280,6 +283,7 @@ static struct client *client_new(struct worker_loop *wl, const struct client_pro
     cl->counted = counted;
     cl->begun_ms = loop_now_ms(&wl->loop);
     list_init(&cl->waking);
+    list_init(&cl->optional);
     auth_init(&cl->auth, &wl->doorway, &cl->conn);
     if (protocol->init)
         protocol->init(cl);
@@ -447,6 +451,7 @@ static bool make_room(struct worker_loop *wl, int fd)
 
 void client_accept(struct worker_loop *wl, const struct client_protocol *protocol, int fd)
 {
+    client_optional_yield(wl);
     if (atomic_fetch_add(&wl->node->n_clients, 1) >= wl->node->clients_max) {
         /* undo the add, or count the evicted client out */
         atomic_fetch_sub(&wl->node->n_clients, 1);

@@ -28,7 +28,8 @@ struct client {
     struct worker_loop *wl;
     struct auth auth;
     struct forward_route route;
-    struct list waking; /* in a list of wl->wakes */
+    struct list waking;   /* in a list of wl->wakes */
+    struct list optional; /* in wl->optional */
     uint64_t wake_ms;
     uint64_t begun_ms;
     uint64_t n_requests;                            /* that have been admitted */
@@ -62,5 +63,16 @@ void client_send_refusal(struct conn *c, uint64_t id, int error, const char *tex
 /* Has on_wake called at due_ms, by loop_now_ms. 0: in this wake-up, before the store gets its
  * operations. Of several times the earliest holds, and the others are forgotten. */
 void client_wake(struct client *cl, uint64_t due_ms);
+
+/* ---- client_optional.c ---- */
+
+/* The hello calls the connection optional. False: it was refused for lack of room. */
+bool client_optional_admit(struct client *cl, uint64_t hello_id);
+/* A new connection has come. If the node is getting full, an optional one makes room. */
+void client_optional_yield(struct worker_loop *wl);
+/* True if the auth layer's refusal rc ends an optional connection. Its request gets no answer. */
+bool client_optional_refused(struct client *cl, int rc);
+/* The on_wake of a protocol with optional connections. */
+void client_optional_wake(struct client *cl);
 
 #endif

@@ -69,8 +69,12 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
         refuse(c, &req, rc);
         return CONN_NEXT;
     }
-    if (req.op == OP_HELLO && take_hello(cl, &req.u.hello))
-        return CONN_MOVE_WITH;
+    if (req.op == OP_HELLO) {
+        if (take_hello(cl, &req.u.hello))
+            return CONN_MOVE_WITH;
+        if (req.u.hello.is_optional && !client_optional_admit(cl, req.id))
+            return CONN_NEXT;
+    }
     cl->known = true;
     cl->wl->has_read_large = false;
     client_ask(cl, &req, body);
@@ -87,6 +91,8 @@ static bool on_large(struct conn *c, struct slice head)
 
     if (rc == 0)
         return true;
+    if (client_optional_refused(cl, rc))
+        return false;
     meter_refused(&cl->wl->meters, OP_PUT, meter_outcome_of(rc));
     bool has_id = wire_request_peek(head, &req);
     client_send_refusal(c, has_id ? req.id : 0, rc, cl->wl->doorway.why, 0, 0);
@@ -165,7 +171,8 @@ static const struct client_protocol frames = {.handler = {.on_frame = on_frame,
                                                           .encode_gap = wire_response_pack_gap,
                                                           .idle_closes = true,
                                                           .pauses = true},
-                                              .bytes = sizeof(struct client)};
+                                              .bytes = sizeof(struct client),
+                                              .on_wake = client_optional_wake};
 
 void client_accept_frames(void *worker_loop, int fd)
 {

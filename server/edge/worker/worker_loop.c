@@ -606,6 +606,7 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
         return rc < 0 ? rc : -ERR_NO_MEMORY;
     }
     peers_init(&wl->peers, wl);
+    list_init(&wl->optional);
     client_wakes_init(wl);
     counts_start(wl);
     stock_start(wl);

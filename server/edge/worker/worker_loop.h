@@ -106,6 +106,7 @@ struct worker_loop {
     uint64_t given;       /* LSN of the last operation that the store took */
     uint64_t moved_ms;    /* when `durable` last advanced, or fell behind `given` */
     struct ring *ring;    /* last told to the core, or NULL */
+    struct list optional; /* clients that yield to new ones, the oldest first */
     uint32_t n_refused;
     uint32_t n_questions; /* asked of control and not answered yet */
     struct own_question own;

@@ -329,7 +329,8 @@ static void field_numbers_never_change(void **state)
         {"pause_us", 10}, {"damaged", 11}, {"n_behind", 12}, {"disk_missing_bytes", 13},
         {"disk_left_ms", 14}, {"strong", 15}, {"certificate_left_s", 16}, {"plain_left_s", 17},
         {"n_plain", 18}, {"user_left_s", 19}, {"user", 20}, {"hot_partition", 21},
-        {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25});
+        {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25},
+        {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28});
     ASSERT_NUMBERS(quoit__status_request__descriptor, {"ring", 1});
     ASSERT_NUMBERS(quoit__status_result__descriptor, {"verdict", 1}, {"text", 2}, {"node_id", 3},
                    {"cluster_id", 4}, {"epoch", 5}, {"n_partitions", 6}, {"n_replicas", 7},

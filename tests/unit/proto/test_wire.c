@@ -271,6 +271,7 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
     if (a->op == OP_HELLO) {
         assert_int_equal(a->u.hello.protocol, b->u.hello.protocol);
         assert_slice(a->u.hello.client, b->u.hello.client);
+        assert_int_equal(a->u.hello.is_optional, b->u.hello.is_optional);
         assert_int_equal(a->u.hello.worker, b->u.hello.worker);
     }
     if (a->op == OP_PLAN) {
@@ -469,6 +470,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
         assert_id(&a->u.hello.cluster_id, &b->u.hello.cluster_id);
         assert_slice(a->u.hello.software, b->u.hello.software);
         assert_int_equal(a->u.hello.n_workers, b->u.hello.n_workers);
+        assert_int_equal(a->u.hello.takes_optional, b->u.hello.takes_optional);
         assert_int_equal(a->u.hello.worker, b->u.hello.worker);
         break;
     case RESULT_PING:

@@ -141,7 +141,7 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     for (size_t i = 0; i < SAMPLE_REQUESTS; i++)
         out[i] = base;
     out[0].op = OP_HELLO;
-    out[0].u.hello = (struct wire_hello_request){1, SLICE("python 3.11"), 3};
+    out[0].u.hello = (struct wire_hello_request){1, SLICE("python 3.11"), 3, true};
     out[1].op = OP_PING;
     out[2].op = OP_GET;
     out[2].level = LEVEL_ONE;
@@ -438,7 +438,8 @@ void sample_responses(struct wire_response out[SAMPLE_RESPONSES])
         (struct wire_error){ERR_KEY_TOO_LARGE, SLICE("the key is 401 bytes"), false, 400, 401};
     out[1].error = (struct wire_error){12345, SLICE("an error of the future"), true, 0, 0};
     out[2].type = RESULT_HELLO;
-    out[2].u.hello = (struct wire_hello_result){1, id_a, id_b, SLICE("quoitd 0.1.0"), 8, 7};
+    out[2].u.hello =
+        (struct wire_hello_result){1, id_a, id_b, SLICE("quoitd 0.1.0"), 8, 7, 0, true};
     out[3].type = RESULT_HELLO;
     out[3].u.hello = (struct wire_hello_result){1, id_a, {{0}}, SLICE("quoitd 0.1.0"), 1, 0};
     out[4].type = RESULT_PING;

@@ -1,0 +1,159 @@
+#!/usr/bin/python3
+"""A default handle connects to each worker of a real node, and never keeps other clients out. The
+handle's own rules are in tests/unit/client/test_client_workers.c.
+
+    test_worker_connections.py QUOITD QUOIT [CASE...]       prints TAP
+"""
+
+import contextlib
+import json
+import resource
+import signal
+import subprocess
+import sys
+
+import rig
+from client import QuoitError, frame
+from doors import code_of
+from harness import START_S, check, equal, main, wait_until
+from rig.folders import scratch
+
+WORKERS = 4
+CONNECTIONS_MAX = 16
+TOO_MANY_CONNECTIONS, SHUTTING_DOWN = 10, 20
+ENOUGH = 2000  # requests: several times what a handle needs to want all connections
+
+
+def node(**options):
+    config = scratch() / "few.yaml"
+    config.write_text(f"max-connections: {CONNECTIONS_MAX}\n")
+    return rig.cluster(1, workers=WORKERS, config=config, **options)
+
+
+class Load:
+    """One handle that puts and gets while its `with` lasts, and must see no error."""
+
+    def __init__(self, c, *options, connections="auto", user="root", **popen):
+        self.watcher = c.client()
+        self.watcher.hello()
+        tls = ["--tls", c.folder_of(user)] if c.authority else []
+        self.bench = subprocess.Popen(
+            [c.command, "-e", c.address(0), *tls, "bench", "--connections", connections,
+             "--clients", "1", "--keys", "500", "--no-load", "--warmup", "0s", "--duration", "10m",
+             "--rate", "4000", "-o", "json", *options],
+            stdout=subprocess.PIPE, env=rig.ENV, **popen)
+
+    def connections(self):
+        told = self.watcher.call(activity={"parts": self.watcher.pb.ACTIVITY_CLIENTS, "limit": 99})
+        return [x for x in told.clients if x.software.startswith(b"quoit ")]
+
+    def wait_requests(self):
+        def total():
+            return sum(x.n_requests for x in self.connections())
+        before = total()
+        wait_until("the load goes on", lambda: total() > before + ENOUGH)
+
+    def wait_spread(self):
+        wait_until("each worker gets requests",
+                   lambda: sum(x.n_requests > 50 for x in self.connections()) == WORKERS)
+        equal(sorted(x.worker for x in self.connections()), list(range(WORKERS)))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, *_):
+        self.watcher.close()
+        self.bench.send_signal(signal.SIGINT)
+        text, _ = self.bench.communicate(timeout=START_S)
+        if not kind:
+            equal(json.loads(text)["error_codes"], {})
+
+
+def optional(c, worker):
+    made = c.client()
+    try:
+        made.call(hello={"protocol": 1, "worker": 1 + worker, "is_optional": True})
+    except QuoitError:
+        made.close()
+        raise
+    return made
+
+
+def only_a_default_handle_with_descriptors_to_spare_connects_to_each_worker():
+    def few_descriptors():
+        resource.setrlimit(resource.RLIMIT_NOFILE, (32, 32))
+
+    with node() as c:
+        with Load(c) as load:
+            load.wait_spread()
+        for options in {"connections": "1"}, {"preexec_fn": few_descriptors}:
+            with Load(c, **options) as load:
+                wait_until("the last load is gone", lambda: len(load.connections()) == 1)
+                load.wait_requests()
+                equal(len(load.connections()), 1)
+
+
+def all_the_nodes_connections_go_to_other_clients_and_no_write_fails():
+    with node() as c, Load(c) as load, contextlib.ExitStack() as others:
+        def admit():
+            with contextlib.suppress(QuoitError, OSError), contextlib.ExitStack() as attempt:
+                attempt.enter_context(c.client()).hello()
+                others.push(attempt.pop_all())
+                return True
+
+        load.wait_spread()
+        for _ in range(CONNECTIONS_MAX - 2):  # the watcher and the main connection stay
+            wait_until("a client is admitted", admit)
+        load.wait_requests()
+        equal(len(load.connections()), 1)
+
+
+def half_are_admitted_and_a_dismissed_one_gets_its_answers_first():
+    with node() as c, contextlib.ExitStack() as stack:
+        wait_until("no client is left", lambda: len(c.told("admin clients")["clients"]) == 1)
+        first = [stack.enter_context(optional(c, i % WORKERS)) for i in range(CONNECTIONS_MAX // 2)]
+        equal(code_of(optional, c, 0), TOO_MANY_CONNECTIONS)
+        for made in first:
+            made.send_bytes(b"".join(frame(made.request(put={
+                "key": {"partition_key": b"%d-%d" % (id(made), made.next_id)}, "value": b"v"}
+            ).SerializeToString()) for _ in range(200)))
+        for _ in range(CONNECTIONS_MAX // 2 - 2):
+            stack.enter_context(c.client()).hello()
+        n_stored = n_dismissed = 0
+        for made in first:
+            made.send(made.request(ping={}))
+            for _ in range(201):
+                response = made.receive()
+                n_stored += response.HasField("write")
+                if response.id == 0:
+                    equal(response.error.code, SHUTTING_DOWN)
+                    n_dismissed += 1
+                    break
+        check(n_dismissed > 0, "none was dismissed")
+        equal(int(c.run("count")), n_stored)
+
+
+def users_get_them_with_tls_unless_they_have_a_limit():
+    with node(tls=True) as c:
+        c.add_user("ann", roles=["writer"], password="a long secret")
+        password = c.root / "password"
+        password.write_text("a long secret")
+        password.chmod(0o600)
+        by_password = "--user", "ann", "--password-file", password
+        with Load(c, *by_password, user=None) as load:
+            load.wait_spread()
+            c.run("admin user limit ann 2")
+            wait_until("they are closed", lambda: len(load.connections()) == 1)
+        for options, user in (by_password, None), ((), "ann"):
+            with Load(c, *options, user=user) as load:
+                load.wait_requests()
+                load.wait_requests()
+                equal(len(load.connections()), 1)
+                equal(c.quoit(0, "put", "k", "v", user="ann").returncode, 0)
+
+
+if __name__ == "__main__":
+    main([only_a_default_handle_with_descriptors_to_spare_connects_to_each_worker,
+          all_the_nodes_connections_go_to_other_clients_and_no_write_fails,
+          half_are_admitted_and_a_dismissed_one_gets_its_answers_first,
+          users_get_them_with_tls_unless_they_have_a_limit], sys.argv[3:])
