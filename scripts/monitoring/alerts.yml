@@ -99,8 +99,8 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: One key, partition or node of {{ $labels.job }} is a hot spot
-          description: "`quoit admin hot` identifies it and suggests a fix."
+          summary: One key, partition, worker or node of {{ $labels.job }} is a hot spot
+          description: "`quoit admin status` identifies it and suggests a fix."
       - alert: QuoitQuotaNearlyFull
         expr: >-
           max by (job, limit, bucket, first_part, user)

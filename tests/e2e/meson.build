@@ -50,6 +50,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'simulate': [1, [quoit_exe, meson.project_source_root()]],
     'forecast': [4, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],
+    'worker_skew': [1, [quoitd, quoit_exe]],
+    'worker_connections': [1, [quoitd, quoit_exe]],
     'quota': [2, [quoitd, quoit_exe, proto_dir]],
     'alerts': [1, []],
     'residency': [1, [quoitd, quoit_exe]],
@@ -161,12 +163,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum',
-    'properties', 'python_tenants', 'users', 'watch 2', 'watching']
+    'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
-    'rings', 'skew', 'sqlite', 'healing', 'volume']
+    'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}

@@ -118,7 +118,49 @@ static int find_hottest(const struct window *w, enum sheet_list list, uint64_t *
     return rc;
 }
 
-struct traffic_skew recent_skew(const struct recent *r, const struct ring *ring, uint64_t now_ms)
+/* The worker that owns a row's partition; n_workers for one of the shared ring. */
+static uint32_t owner_of(const struct window *w, const struct usage_row *row, uint32_t n_workers)
+{
+    if (row->id < wire_ring_n_shared(ring_wire(w->ring)))
+        return n_workers;
+    return ring_owner(w->ring, (uint32_t)row->id, n_workers);
+}
+
+static uint64_t requests_of(const struct usage_row *row)
+{
+    return usage_weight(&row->usage, RANK_REQUESTS);
+}
+
+static int find_busiest_worker(const struct window *w, uint32_t n_workers, struct traffic_skew *ret)
+{
+    uint64_t of_worker[LIMIT_WORKERS_MAX + 1] = {0}, of_bucket = 0;
+    uint64_t all = usage_weight(&w->total, RANK_REQUESTS);
+    const struct usage_row *top = NULL;
+    struct usage_table sums;
+    uint32_t worker = 0;
+    int rc = window_sum(w, SHEET_PARTITIONS, &sums);
+
+    for (uint32_t i = 0; i < sums.n; i++)
+        of_worker[owner_of(w, &sums.rows[i], n_workers)] += requests_of(&sums.rows[i]);
+    for (uint32_t i = 1; i < n_workers; i++)
+        worker = of_worker[i] > of_worker[worker] ? i : worker;
+    for (uint32_t i = 0; i < sums.n; i++)
+        if (owner_of(w, &sums.rows[i], n_workers) == worker &&
+            (!top || requests_of(&sums.rows[i]) > requests_of(top)))
+            top = &sums.rows[i];
+    for (uint32_t i = 0; top && i < sums.n; i++)
+        if (owner_of(w, &sums.rows[i], n_workers) == worker && sums.rows[i].bucket == top->bucket)
+            of_bucket += requests_of(&sums.rows[i]);
+    if (top && all > 0) {
+        ret->worker_partition = (uint32_t)top->id;
+        ret->worker_permille = (uint32_t)(min_u64(of_bucket, all) * 1000 / all);
+    }
+    usage_table_deinit(&sums);
+    return rc;
+}
+
+struct traffic_skew recent_skew(const struct recent *r, const struct ring *ring, uint32_t n_workers,
+                                uint64_t now_ms)
 {
     struct traffic_skew skew = {0};
     uint64_t token, partition = 0;
@@ -126,7 +168,8 @@ struct traffic_skew recent_skew(const struct recent *r, const struct ring *ring,
 
     window_init(&w, r, ring, now_ms);
     if (find_hottest(&w, SHEET_KEYS, &token, &skew.key_permille) < 0 ||
-        find_hottest(&w, SHEET_PARTITIONS, &partition, &skew.partition_permille) < 0)
+        find_hottest(&w, SHEET_PARTITIONS, &partition, &skew.partition_permille) < 0 ||
+        (n_workers > 1 && find_busiest_worker(&w, n_workers, &skew) < 0))
         return (struct traffic_skew){0};
     skew.requests = usage_weight(&w.total, RANK_REQUESTS);
     skew.partition = (uint32_t)partition;

@@ -30,6 +30,9 @@ struct traffic_skew {
     uint32_t key_permille;       /* the share of the hottest key */
     uint32_t partition_permille; /* and that of the hottest partition */
     uint32_t partition;          /* its number */
+    /* Of the worker that owns most requests for buckets with their own partitions: the busiest such
+     * partition, and the share of the requests that are for its bucket and that worker. */
+    uint32_t worker_partition, worker_permille;
 };
 
 void recent_deinit(struct recent *r);
@@ -41,7 +44,8 @@ int recent_look(const struct recent *r, const struct ring *ring, uint64_t now_ms
                 const struct wire_activity_request *req, struct arena *arena,
                 struct wire_activity_result *ret);
 /* All 0 if memory is short. */
-struct traffic_skew recent_skew(const struct recent *r, const struct ring *ring, uint64_t now_ms);
+struct traffic_skew recent_skew(const struct recent *r, const struct ring *ring, uint32_t n_workers,
+                                uint64_t now_ms);
 
 /* False if a row of a sheet is of a bucket that the ring has dropped, or of a partition that it has
  * freed or given to another bucket. */

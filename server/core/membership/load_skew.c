@@ -13,6 +13,9 @@
 #define LOOK_MS_MAX 2000u
 
 #define ADVICE "quoit admin hot says why, and whether quoit admin balance --by load helps"
+/* The name that is proposed for a bucket's copy. */
+#define COPY_SUFFIX "-new"
+#define COPY_STEM_BYTES (LIMIT_NAME_BYTES - strlen(COPY_SUFFIX))
 
 struct scene {
     const struct ring *ring;
@@ -111,13 +114,94 @@ static bool tell_hot(const struct scene *s, struct skew *ret)
              " %% of all, %" PRIu64 " a second",
              is_key ? "one key in " : "", h.partition, bucket.len ? " of " : "",
              key_bounds_show(bucket).s, rate * 100 / max_u64(s->total, 1), rate);
-    ret->advice = ADVICE;
-    if (is_key)
-        ret->advice =
-            can_spread(s->ring, h.partition)
-                ? "quoit admin hot names the key, and suggests a fix: for writes, --spread"
-                : "quoit admin hot names the key, and suggests a fix";
+    snprintf(ret->advice, sizeof(ret->advice), "%s%s",
+             is_key ? "quoit admin hot names the key, and suggests a fix" : ADVICE,
+             is_key && can_spread(s->ring, h.partition) ? ": for writes, --spread" : "");
     return true;
+}
+
+/* ---- a worker ------------------------------------------------------------------------------ */
+
+/* The partitions that were split from the same one as this, itself included. */
+static uint32_t count_area(const struct ring *ring, uint32_t partition)
+{
+    const struct wire_ring *wire = ring_wire(ring);
+    const struct wire_row *own = ring_row(ring, partition);
+    uint32_t n = 1;
+
+    for (const struct wire_row *row = wire->rows; row < wire->rows + wire->n_rows; row++)
+        n += row != own && row->area == own->area;
+    return n;
+}
+
+/* A record's worker is part of its key in the store, so only a copy can change it. A copy separates
+ * partitions at the operator's bounds, but not at the steward's. With --kind it creates the new
+ * bucket. */
+static void advise_spreading(const struct ring *ring, const struct skew_member *m,
+                             const struct bucket *bucket, struct skew *ret)
+{
+    const struct wire_ring *wire = ring_wire(ring);
+    const char *name = (const char *)bucket->name.data;
+    int len = (int)bucket->name.len, copy_len = (int)min_u64(bucket->name.len, COPY_STEM_BYTES);
+    uint32_t n_replicas = wire_ring_replicas(wire, m->worker_partition);
+    uint32_t n_sets = ((uint32_t)wire->n_members + n_replicas - 1) / n_replicas;
+    /* enough for each worker of each member */
+    uint32_t wanted = min_u32(min_u32(m->n_workers, ORDER_BANDS) * n_sets, ORDER_BANDS);
+    uint32_t n = count_area(ring, m->worker_partition);
+    char which[sizeof(" --partition 4294967295")] = "";
+
+    if (policy_of(bucket)->every) {
+        snprintf(ret->advice, sizeof(ret->advice),
+                 "quoit admin bucket set %.*s --parts %u, which spreads the periods that are not "
+                 "open yet",
+                 len, name, (uint32_t)max_u64(wanted, policy_of(bucket)->parts));
+        return;
+    }
+    if (n == 1)
+        snprintf(which, sizeof(which), " --partition %u", m->worker_partition);
+    snprintf(ret->advice, sizeof(ret->advice),
+             "quoit admin partitions split %.*s%s --parts %u; then quoit admin bucket copy %.*s "
+             "%.*s" COPY_SUFFIX " --kind %s --switch, which spreads the parts over the workers",
+             len, name, which, min_u32((wanted + n - 2) / n + 1, LIMIT_SPLIT_PARTS_MAX), len, name,
+             copy_len, name, bucket->kind == BUCKET_STRONG ? "strong" : "lww");
+}
+
+/* False also where spreading would not help: for a hot key, or an unsplittable partition. */
+static bool is_worker_hot(const struct scene *s, const struct skew_member *m, struct bucket *ret)
+{
+    const struct wire_ring *wire = ring_wire(s->ring);
+    const struct wire_bound *bound = NULL;
+
+    if (m->worker_partition >= wire_ring_n_shared(wire) && m->worker_partition < wire->n_partitions)
+        bound = ring_bound(s->ring, m->worker_partition);
+    if (!bound || m->n_workers < 2 || ring_hides(s->ring, bound->bucket) ||
+        ring_row(s->ring, m->worker_partition)->obstacle != OBSTACLE_NONE ||
+        m->hot_key_permille >= m->worker_permille / 2)
+        return false;
+    *ret = wire_ring_bucket(wire, (size_t)buckets_find(wire, bound->bucket));
+    return reaches(s, m->worker_permille,
+                   min_u32(SKEW_FACTOR * 1000 / m->n_workers, SKEW_WORKER_PERMILLE)) &&
+           reaches(s, rate_of(m, m->worker_permille),
+                   (uint64_t)SKEW_FACTOR * policy_split_rate(policy_of(ret)));
+}
+
+static bool tell_worker(const struct scene *s, struct skew *ret)
+{
+    for (const struct skew_member *m = s->members; m < s->end; m++) {
+        struct bucket bucket;
+
+        if (!is_worker_hot(s, m, &bucket))
+            continue;
+        snprintf(ret->text, sizeof(ret->text),
+                 "%.64s is limited by one worker: 1 of the %u on %.64s serves %" PRIu64
+                 " requests a second for it, %u %% of all there. Splits do not change the worker",
+                 key_bounds_show(bucket.name).s, m->n_workers,
+                 key_bounds_show(ring_wire(s->ring)->members[m - s->members].name).s,
+                 rate_of(m, m->worker_permille), min_u32(m->worker_permille, 1000) / 10);
+        advise_spreading(s->ring, m, &bucket, ret);
+        return true;
+    }
+    return false;
 }
 
 /* ---- a member ------------------------------------------------------------------------------ */
@@ -151,7 +235,7 @@ static bool tell_member(const struct scene *s, struct skew *ret)
                  "requests have been uneven for over a minute: clients send %" PRIu64
                  " %% of all to %s, %" PRIu64 " a second",
                  rate * 100 / max_u64(s->total, 1), key_bounds_show(wire->members[i].name).s, rate);
-        ret->advice = ADVICE;
+        snprintf(ret->advice, sizeof(ret->advice), ADVICE);
         return true;
     }
     return false;
@@ -169,7 +253,7 @@ void skew_look(struct skew *s, const struct ring *ring, const struct skew_member
     for (const struct skew_member *m = members; m < scene.end; m++)
         scene.total += rate_of(m, 1000);
     s->looked_ms = now_ms;
-    if (tell_hot(&scene, s) || tell_member(&scene, s))
+    if (tell_worker(&scene, s) || tell_hot(&scene, s) || tell_member(&scene, s))
         s->sum_ms = min_u64(s->sum_ms + passed_ms, SKEW_LASTING_MS);
     else
         s->sum_ms = minus_u64(s->sum_ms, SKEW_FADE * passed_ms);

@@ -1,5 +1,5 @@
-/* load_skew: detects that one key, partition or member has had far more than its share of the
- * requests for a minute. The status then shows a warning. Pure.
+/* load_skew: detects that one key, partition, worker or member has had far more than its share of
+ * the requests for a minute. The status then shows a warning. Pure.
  *
  * Skew is evaluated over the whole cluster, from the loads that members gossip. Clients send a
  * key's requests to its replicas, so the shares at a single node say little. Seconds with skew add
@@ -23,6 +23,10 @@
 /* A partition must also have this many times the mean of its bucket's partitions, and a member this
  * many times the mean of the others, by weight. */
 #define SKEW_FACTOR 4u
+/* A worker limits a bucket if its requests for that bucket are SKEW_FACTOR times the worker's fair
+ * share of its node's, or this share; and SKEW_FACTOR times the bucket's split rate. By default
+ * that is 20,000 a second, about half of a core, which leaves room for the copy that fixes it. */
+#define SKEW_WORKER_PERMILLE 750u
 /* A load leaves out a partition with a smaller share: it adds little to SKEW_PERMILLE. */
 #define SKEW_TOLD_PERMILLE 50u
 
@@ -31,6 +35,7 @@ struct skew_member {
     bool is_up;
     uint64_t ops_per_s;
     uint32_t hot_partition, hot_permille, hot_key_permille;
+    uint32_t worker_partition, worker_permille, n_workers;
 };
 
 /* Begins zeroed. */
@@ -38,7 +43,7 @@ struct skew {
     uint64_t looked_ms, sum_ms;
     bool is_noted;
     char text[TROUBLE_TEXT_BYTES]; /* of the last skew that was seen */
-    const char *advice;
+    char advice[TROUBLE_TEXT_BYTES];
 };
 
 /* Call about once a second. members: one for each of the ring's. */

@@ -165,6 +165,59 @@ static void a_time_bucket_may_be_written_in_its_present_period(void **state)
     assert_never_noted();
 }
 
+/* Member 1 has eight workers. */
+static void load_worker(uint64_t ops_per_s, uint32_t partition, uint32_t permille)
+{
+    for (uint32_t i = 0; i < N_MEMBERS; i++)
+        members[i] = (struct skew_member){true, ops_per_s};
+    members[1].worker_partition = partition;
+    members[1].worker_permille = permille;
+    members[1].n_workers = 8;
+}
+
+static void assert_advised(const char *commands)
+{
+    assert_true(pass(LASTING_S));
+    assert_non_null(strstr(skew.text, "is limited by one worker: 1 of the 8 on n1 serves 27000"));
+    assert_non_null(strstr(skew.advice, commands));
+}
+
+static void a_bucket_on_one_worker_is_noted_with_enough_parts_for_all(void **state)
+{
+    uint32_t bucket = own_ring_create(&ring, (struct own_bucket){.name = "orders"});
+
+    load_worker(30000, N_SHARED, 900);
+    assert_advised("split orders --partition 64 --parts 16; then quoit admin bucket copy orders "
+                   "orders-new --kind lww --switch");
+    own_ring_split(&ring, bucket, "g");
+    own_ring_split(&ring, bucket, "n");
+    assert_advised("split orders --parts 6; then");
+}
+
+static void a_time_bucket_is_advised_to_have_more_parts(void **state)
+{
+    static const struct wire_policy daily = {.every = PERIOD_DAY};
+
+    own_ring_create(&ring,
+                    (struct own_bucket){.name = "events", .scheme = SCHEME_LIST, .policy = &daily});
+    load_worker(30000, N_SHARED, 900);
+    assert_advised("quoit admin bucket set events --parts 16,");
+}
+
+static void a_worker_with_time_to_spare_or_a_fair_share_or_one_key_is_not(void **state)
+{
+    own_ring_create(&ring, (struct own_bucket){.name = "orders"});
+    load_worker(19000, N_SHARED, 1000);
+    assert_never_noted();
+    load_worker(900000, N_SHARED, 400);
+    assert_never_noted();
+    load_worker(30000, N_SHARED, 900);
+    members[1].hot_key_permille = 500;
+    assert_never_noted();
+    load_worker(30000, N_SHARED + 1, 900); /* which the ring lacks */
+    assert_never_noted();
+}
+
 static void a_heavy_member_may_get_more(void **state)
 {
     form(5);
@@ -232,6 +285,9 @@ int main(void)
         CASE(the_only_bucket_in_use_may_have_few_partitions),
         CASE(one_key_is_noted_in_such_a_bucket_too),
         CASE(a_time_bucket_may_be_written_in_its_present_period),
+        CASE(a_bucket_on_one_worker_is_noted_with_enough_parts_for_all),
+        CASE(a_time_bucket_is_advised_to_have_more_parts),
+        CASE(a_worker_with_time_to_spare_or_a_fair_share_or_one_key_is_not),
         CASE(a_heavy_member_may_get_more),
         CASE(the_last_load_of_a_member_that_is_down_does_not_count),
         CASE(a_partition_that_the_ring_lacks_and_absurd_figures_do_no_harm),

@@ -204,7 +204,7 @@ static void a_uniform_stream_has_no_hot_key(void **state)
         for (uint32_t i = 0; i < per_second; i++)
             count_cold(100);
         finish();
-        assert_true(recent_skew(&recent, c->ring, now_ms).key_permille < 5);
+        assert_true(recent_skew(&recent, c->ring, 1, now_ms).key_permille < 5);
     }
     assert_int_equal(r.n_keys, 0);
 }
@@ -321,11 +321,25 @@ static void partitions_buckets_and_users_are_counted_exactly(void **state)
     assert_int_equal(bob->traffic.reads + bob->traffic.writes, 150);
     assert_int_equal(r.total.reads, 300);
 
-    struct traffic_skew skew = recent_skew(&recent, c->ring, now_ms);
+    struct traffic_skew skew = recent_skew(&recent, c->ring, 1, now_ms);
     assert_int_equal(skew.requests, 450);
     assert_int_equal(skew.key_permille, 466);
     assert_int_equal(skew.partition_permille, 800);
     assert_int_equal(skew.partition, Q + 1);
+}
+
+static void the_parts_of_a_split_count_for_one_worker(void **state)
+{
+    uint32_t right = own_ring_split(&c->ring, orders, "j");
+
+    COUNT(4, "a", .bucket = orders);
+    COUNT(2, "h", .bucket = orders);
+    COUNT(3, "k", .bucket = orders);
+    COUNT(11, "h", .user = "ann");
+    finish();
+    assert_int_equal(recent_skew(&recent, c->ring, 64, now_ms).worker_partition, right);
+    assert_int_equal(recent_skew(&recent, c->ring, 64, now_ms).worker_permille, 250);
+    assert_int_equal(recent_skew(&recent, c->ring, 1, now_ms).worker_permille, 0);
 }
 
 static void one_connection_counts_for_each_bucket_that_it_uses(void **state)
@@ -469,6 +483,7 @@ int main(void)
         TEST(keys_that_share_a_cell_do_not_hide_each_other),
         TEST(a_sketch_that_is_full_has_room_in_the_next_second),
         TEST(partitions_buckets_and_users_are_counted_exactly),
+        TEST(the_parts_of_a_split_count_for_one_worker),
         TEST(one_connection_counts_for_each_bucket_that_it_uses),
         TEST(a_transaction_counts_once_for_its_user_and_for_each_thing_that_it_names),
         TEST(the_latency_of_a_sample_is_not_that_of_the_first_requests),

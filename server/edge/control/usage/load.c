@@ -174,7 +174,11 @@ static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
 static void look_at_shares(struct load *l)
 {
     struct traffic_skew hot = traffic_skew(l->usage);
+    bool is_told = hot.worker_permille >= SKEW_TOLD_PERMILLE;
 
+    l->now.worker_partition = is_told ? hot.worker_partition : 0;
+    l->now.worker_permille = is_told ? hot.worker_permille : 0;
+    l->now.n_workers = is_told ? l->usage->node->n_workers : 0;
     if (hot.partition_permille < SKEW_TOLD_PERMILLE)
         hot = (struct traffic_skew){0};
     l->now.hot_partition = hot.partition;
@@ -193,9 +197,10 @@ static void look_at_skew(struct load *l, const struct usage_tracker *u)
         if (!membership_driver_view(&u->cluster->membership, ring_member_node(u->cluster->ring, i),
                                     &view))
             view = (struct membership_view){0};
-        members[i] = (struct skew_member){verdict_is_up(view.state), view.load.ops_per_s,
-                                          view.load.hot_partition, view.load.hot_permille,
-                                          view.load.hot_key_permille};
+        members[i] = (struct skew_member){verdict_is_up(view.state),  view.load.ops_per_s,
+                                          view.load.hot_partition,    view.load.hot_permille,
+                                          view.load.hot_key_permille, view.load.worker_partition,
+                                          view.load.worker_permille,  view.load.n_workers};
     }
     skew_look(&l->skew, u->cluster->ring, members, loop_now_ms(u->loop));
 }

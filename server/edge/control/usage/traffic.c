@@ -135,5 +135,6 @@ int traffic_look(struct usage_tracker *u, const struct wire_activity_request *re
 
 struct traffic_skew traffic_skew(const struct usage_tracker *u)
 {
-    return recent_skew(&u->traffic.recent, u->cluster->ring, loop_now_ms(u->loop));
+    return recent_skew(&u->traffic.recent, u->cluster->ring, u->node->n_workers,
+                       loop_now_ms(u->loop));
 }
