@@ -46,17 +46,21 @@ TXN_LOADS = {
     "ten hot accounts": ("strong", "--reads 0 --write transfer"),
 }
 ALL_LOADS = LOADS | TXN_LOADS
-# Name -> what etcd_bench does, and the bytes of a value. A balance has four digits.
-ETCD_LOADS = {"etcd put": ("put", servers.VALUE), "etcd get": ("get", servers.VALUE)}
-ETCD_TXN_LOADS = {"etcd, two written keys": ("put2", 4), "etcd, two read keys": ("get2", 4),
-                  "etcd, ten hot accounts": ("put2", 4)}
-FEW_KEYS = {"strong add, one key": 1, "ten hot accounts": 10, "etcd, ten hot accounts": 10}
+# Name -> what etcd_bench does, the bytes of a value, and the longest pause before a retry, in ms.
+# A balance has four digits.
+ETCD_LOADS = {"etcd put": ("put", servers.VALUE, 0), "etcd get": ("get", servers.VALUE, 0)}
+ETCD_HOT_LOADS = {"etcd, ten hot accounts": ("transfer", 4, 0),
+                  "etcd, ten hot accounts, backoff": ("transfer", 4, 128)}
+ETCD_TXN_LOADS = {"etcd, two written keys": ("put2", 4, 0),
+                  "etcd, two read keys": ("get2", 4, 0)} | ETCD_HOT_LOADS
+FEW_KEYS = {"strong add, one key": 1, "ten hot accounts": 10} | dict.fromkeys(ETCD_HOT_LOADS, 10)
 GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
          ("strong add", "lww put", 0.85), ("strong get", "lww get", 0.9),
          ("strong add, one key", "strong add", 1.0),
          ("strong put", "etcd put", 3.0), ("strong get", "etcd get", 4.0),
          ("two written keys", "etcd, two written keys", 1.5),
-         ("two read keys", "etcd, two read keys", 3.0)]
+         ("two read keys", "etcd, two read keys", 3.0),
+         *(("ten hot accounts", name, 2.0) for name in ETCD_HOT_LOADS)]
 HELD_GOAL_S = 2
 HELD_ACCOUNTS = 1000, 10  # most transfers hold their keys; most wait for them
 PAUSE_GOAL_S = 1.5
@@ -127,21 +131,23 @@ class Nodes:
         return total
 
 
-def etcd_loads(options: argparse.Namespace, directory: str,
-               wanted: dict[str, tuple[str, int]]) -> dict[str, Callable[[], float]]:
+def etcd_loads(options: argparse.Namespace, nodes: Nodes,
+               wanted: dict[str, tuple[str, int, int]]) -> dict[str, Callable[[], float]]:
     if not servers.find_etcd(options.build):
         print("without etcd: run scripts/setup bench, and build anew")
         return {}
-    _, ports = servers.start_etcd(directory, options.build)
+    _, ports = servers.start_etcd(nodes.server.directory, options.build)
 
     def command(what: str, value_bytes: int, n_keys: int) -> list[str]:
         return list(map(str, [options.build / "tests/bench/etcd_bench", ports, what,
                               options.clients, options.seconds, n_keys, value_bytes]))
 
     def rate(name: str) -> float:
-        argv = command(*wanted[name], FEW_KEYS.get(name, options.keys))
-        return float(json.loads(servers.run(argv))["ops_per_s"])
-    load = partial(command, "load", max(value_bytes for _, value_bytes in wanted.values()))
+        what, value_bytes, pause_ms = wanted[name]
+        argv = [*command(what, value_bytes, FEW_KEYS.get(name, options.keys)), str(pause_ms)]
+        nodes.results.setdefault(name, []).append(json.loads(servers.run(argv)))
+        return float(nodes.results[name][-1]["ops_per_s"])
+    load = partial(command, "load", max(value_bytes for _, value_bytes, _ in wanted.values()))
     servers.wait_until("etcd", lambda: subprocess.run(load(options.clients),
                                                       capture_output=True).returncode == 0)
     servers.run(load(options.keys))
@@ -149,9 +155,9 @@ def etcd_loads(options: argparse.Namespace, directory: str,
 
 
 def run_rates(options: argparse.Namespace, nodes: Nodes, ours: Iterable[str] = LOADS,
-              theirs: dict[str, tuple[str, int]] = ETCD_LOADS) -> None:
+              theirs: dict[str, tuple[str, int, int]] = ETCD_LOADS) -> None:
     loads: dict[str, Callable[[], float]] = {name: partial(nodes.rate, name) for name in ours}
-    loads |= etcd_loads(options, nodes.server.directory, theirs)
+    loads |= etcd_loads(options, nodes, theirs)
     for name in ours:
         nodes.fill(name)
     time.sleep(servers.SETTLE_S)
@@ -167,15 +173,22 @@ def run_rates(options: argparse.Namespace, nodes: Nodes, ours: Iterable[str] = L
                   f"{max(ratios):.2f}), goal {goal:g}: {'met' if ratio >= goal else 'NOT met'}")
 
 
+def least_even(results: list[Any]) -> str:
+    worst = min(results, key=lambda r: r["client_ops_min"] / r["client_ops_max"])
+    return (f"in the least even round each client finished {worst['client_ops_min']:,} to "
+            f"{worst['client_ops_max']:,}")
+
+
 def run_txn(options: argparse.Namespace, nodes: Nodes) -> None:
     """A round with an error, or in which the sum has changed, ends the run."""
     run_rates(options, nodes, TXN_LOADS, ETCD_TXN_LOADS)
     for name in TXN_LOADS:
         results = nodes.results[name]
-        worst = min(results, key=lambda r: r["client_ops_min"] / r["client_ops_max"])
         print(f"{name:24} longest wait {max(r['wait_max_us'] for r in results) / 1e3:,.0f} ms, "
-              f"{sum(r['refused'] for r in results):,} refused; in the least even round each "
-              f"client finished {worst['client_ops_min']:,} to {worst['client_ops_max']:,}")
+              f"{sum(r['refused'] for r in results):,} refused; {least_even(results)}")
+    for name in ETCD_HOT_LOADS:
+        if name in nodes.results:
+            print(f"{name}: {least_even(nodes.results[name])}")
 
 
 def run_syncs(options: argparse.Namespace, nodes: Nodes) -> None:
