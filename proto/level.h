@@ -43,6 +43,8 @@
 #define LEVEL_DROP_FENCE LEVEL_HEALING
 /* And timelines: feeds and indexes advance with a majority of the replicas. */
 #define LEVEL_TIMELINES LEVEL_HEALING
+/* And reservations of keys for optimistic transactions. */
+#define LEVEL_RESERVATIONS LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

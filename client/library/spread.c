@@ -46,6 +46,7 @@ static int submit_shares(struct quoit *q, const struct wire_request *asked, uint
                          const struct quoit_options *o, quoit_callback callback, void *ctx)
 {
     struct wire_txn_item items[SPREAD_KEYS_MAX];
+    struct wire_txn_request txn = {.items = items, .n_items = n};
     size_t len = asked->key.partition.len + spread_key_suffix_bytes(n);
     uint8_t *keys;
     int r;
@@ -66,7 +67,7 @@ static int submit_shares(struct quoit *q, const struct wire_request *asked, uint
             .key = {.bucket = o->bucket,
                     .partition = spread_key_derive(asked->key.partition, i, n, keys + i * len)},
             .update.kind = asked->op == OP_GET ? UPDATE_GET : UPDATE_DELETE};
-    r = txn_submit(q, items, n, (void *)q->sum, o, callback, ctx);
+    r = txn_submit(q, txn, (void *)q->sum, o, callback, ctx);
     free(keys);
     return r;
 }

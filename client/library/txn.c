@@ -142,22 +142,24 @@ static int submit(struct quoit *q, struct session_request *req, const struct quo
     return r < 0 ? refuse(q, r, err_text(r)) : 0;
 }
 
-int txn_submit(struct quoit *q, const struct wire_txn_item *items, size_t n_items,
-               struct quoit_txn *told, const struct quoit_options *options, quoit_callback callback,
-               void *ctx)
+int txn_submit(struct quoit *q, struct wire_txn_request txn, struct quoit_txn *told,
+               const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
-    struct session_request req = {.wire.u.txn = {.items = items, .n_items = n_items}, .told = told};
+    struct session_request req = {.wire.u.txn = txn, .told = told};
     size_t bytes = wire_txn_bytes(&req.wire.u.txn);
 
     return bytes > LIMIT_TXN_BYTES ? refuse_bytes(q, bytes)
                                    : submit(q, &req, options, callback, ctx);
 }
 
-int quoit_txn_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
-                    struct quoit_txn *told, const struct quoit_options *options,
-                    quoit_callback callback, void *ctx)
+int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
+                             uint64_t reservation, uint32_t lease_ms, struct quoit_txn *told,
+                             const struct quoit_options *options, quoit_callback callback,
+                             void *ctx)
 {
     struct wire_txn_item ours[LIMIT_TXN_ITEMS];
+    struct wire_txn_request txn = {
+        .items = ours, .n_items = n_items, .reservation = reservation, .reserve_ms = lease_ms};
     struct quoit_txn refused = {.item = QUOIT_NO_ITEM, .text = q->refusal.text};
     int r = txn_begin(q, told, options);
 
@@ -171,10 +173,17 @@ int quoit_txn_async(struct quoit *q, const struct quoit_item *items, size_t n_it
         }
     }
     if (r == 0)
-        r = txn_submit(q, ours, n_items, told, options, callback, ctx);
+        r = txn_submit(q, txn, told, options, callback, ctx);
     if (r < 0 && told && sized_valid(told))
         sized_write(told, &refused, sizeof(refused));
     return r;
+}
+
+int quoit_txn_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
+                    struct quoit_txn *told, const struct quoit_options *options,
+                    quoit_callback callback, void *ctx)
+{
+    return quoit_txn_reserved_async(q, items, n_items, 0, 0, told, options, callback, ctx);
 }
 
 int quoit_txn_outcome_async(struct quoit *q, const char *ticket,
@@ -213,6 +222,16 @@ int quoit_txn(struct quoit *q, const struct quoit_item *items, size_t n_items,
 {
     return txn_wait(q, quoit_txn_async(q, items, n_items, told, options, handle_on_waited, NULL),
                     ret);
+}
+
+int quoit_txn_reserved(struct quoit *q, const struct quoit_item *items, size_t n_items,
+                       uint64_t reservation, uint32_t lease_ms, struct quoit_txn *told,
+                       const struct quoit_options *options, struct quoit_result *ret)
+{
+    int queued = quoit_txn_reserved_async(q, items, n_items, reservation, lease_ms, told, options,
+                                          handle_on_waited, NULL);
+
+    return txn_wait(q, queued, ret);
 }
 
 int quoit_txn_outcome(struct quoit *q, const char *ticket, const struct quoit_options *options,
@@ -258,6 +277,8 @@ static int tell_answer(struct quoit *q, const struct session_done *done, struct 
     const struct wire_txn_result *answer = &done->response->u.txn;
     bool is_refused = answer->outcome == TXN_REFUSED;
 
+    if (wire_txn_reserves(&done->asked->u.txn)) /* an older node has taken it for a read */
+        return answer->outcome == TXN_RESERVED ? 0 : -ERR_UNSUPPORTED;
     if (answer->outcome == TXN_NOT_DONE)
         return QUOIT_NOT_DONE;
     if (answer->outcome == TXN_DONE_BEFORE)

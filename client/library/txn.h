@@ -15,10 +15,9 @@ int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucke
                   struct wire_txn_item *ret);
 /* Refuses a transaction with n items, if that is none or too many. Else 0. */
 int txn_check_count(struct quoit *q, size_t n);
-/* Queues converted items. 0 or a refusal. */
-int txn_submit(struct quoit *q, const struct wire_txn_item *items, size_t n_items,
-               struct quoit_txn *told, const struct quoit_options *options, quoit_callback callback,
-               void *ctx);
+/* Queues converted items. It draws the id. 0 or a refusal. */
+int txn_submit(struct quoit *q, struct wire_txn_request txn, struct quoit_txn *told,
+               const struct quoit_options *options, quoit_callback callback, void *ctx);
 /* The end of a blocking call. `queued`: what the call with handle_on_waited has returned. */
 int txn_wait(struct quoit *q, int queued, struct quoit_result *ret);
 

@@ -9,6 +9,8 @@
  * passed: an abort, a failed call in the body, or a refused update. For a refused update it is not
  * enough that the checks came first, since a node examines all keys at once and may report any one
  * that fails.
+ *
+ * After FREE_RUNS void runs, each run reserves the keys of the one before it. The checks stay.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +26,12 @@
 /* The pause after a void run is random, up to a bound that doubles from the first to the last. */
 #define PAUSE_FIRST_MS 4u
 #define PAUSE_MAX_MS 128u
+/* Runs without a reservation. One conflict is no sign of starvation, and a reservation makes other
+ * writers wait for this program. */
+#define FREE_RUNS 2u
+/* The lease is what a program that dies costs the others. It doubles until the body fits. */
+#define LEASE_FIRST_MS 50u
+#define LEASE_MAX_MS 1000u
 /* A commit gets at least this time, or the whole timeout if that is less: one that is sent just
  * before the timeout would end with an unknown outcome. */
 #define COMMIT_MIN_MS 1000u
@@ -48,12 +56,22 @@ struct commit {
     size_t first, n;
 };
 
+struct reservation {
+    uint64_t id; /* 0: the present run has none */
+    uint32_t lease_ms;
+    struct arena arena; /* holds the keys */
+    struct wire_txn_item keys[LIMIT_TXN_ITEMS];
+    size_t n_keys;
+};
+
 struct quoit_tx {
     struct quoit *q;
     struct quoit_options options; /* timeout_ms is set */
     uint64_t deadline_ms;
     uint64_t ask_ms; /* when a pause asks next whether to stop */
+    bool is_refused; /* a reservation has failed, so no more are asked for */
     /* Of the present run: */
+    struct reservation reservation;
     struct arena arena;
     struct wire_txn_item items[2 * LIMIT_TXN_ITEMS]; /* n_reads checks, then n_updates updates */
     struct read reads[LIMIT_TXN_ITEMS];
@@ -105,10 +123,10 @@ static uint32_t left_ms(const struct quoit_tx *tx)
 
 /* ---- the calls of a body ------------------------------------------------------------------- */
 
-static bool keep(struct quoit_tx *tx, struct slice *bytes)
+static bool keep(struct arena *arena, struct slice *bytes)
 {
     if (bytes->len > 0)
-        bytes->data = (const uint8_t *)chars_keep(&tx->arena, *bytes);
+        bytes->data = (const uint8_t *)chars_keep(arena, *bytes);
     return bytes->len == 0 || bytes->data;
 }
 
@@ -143,8 +161,8 @@ static int admit(struct quoit_tx *tx, size_t n_before, struct wire_txn_item *ite
 
     if (r < 0)
         return end_refused(tx, r);
-    if (!keep(tx, &item->key.partition) || !keep(tx, &item->key.sort) || !keep(tx, &item->value) ||
-        !keep(tx, &item->update.if_value))
+    if (!keep(&tx->arena, &item->key.partition) || !keep(&tx->arena, &item->key.sort) ||
+        !keep(&tx->arena, &item->value) || !keep(&tx->arena, &item->update.if_value))
         return end_with_code(tx, -ERR_NO_MEMORY, NULL);
     return 0;
 }
@@ -185,7 +203,7 @@ static int fetch(struct quoit_tx *tx, struct key key)
     if (quoit_get(tx->q, check.key.partition.data, key.partition.len, &o, &got) < 0)
         return end_with(tx, &got);
     read = (struct read){.value = slice_of(got.value, got.value_len), .expiry = tx->q->kept_expiry};
-    if (!keep(tx, &read.value))
+    if (!keep(&tx->arena, &read.value))
         return end_with_code(tx, -ERR_NO_MEMORY, NULL);
     check.update.condition = got.code == 0 ? IF_VERSION : IF_ABSENT;
     if (got.code == 0)
@@ -310,11 +328,13 @@ static void plan_commit(struct quoit_tx *tx)
 static void send_items(struct quoit_tx *tx, const struct wire_txn_item *items, size_t n,
                        struct quoit_txn *ret_told, struct quoit_result *ret)
 {
+    struct wire_txn_request txn = {.items = items, .n_items = n};
     struct quoit_options o = tx->options;
 
+    txn.reservation = wire_txn_writes(&txn) ? tx->reservation.id : 0;
     o.timeout_ms = (uint32_t)max_u64(left_ms(tx), min_u32(o.timeout_ms, COMMIT_MIN_MS));
     *ret_told = (struct quoit_txn){.size = sizeof(*ret_told), .item = QUOIT_NO_ITEM};
-    txn_wait(tx->q, txn_submit(tx->q, items, n, ret_told, &o, handle_on_waited, NULL), ret);
+    txn_wait(tx->q, txn_submit(tx->q, txn, ret_told, &o, handle_on_waited, NULL), ret);
 }
 
 /* ret_told->item is an index of tx->items: the read's, if the check that an update carries
@@ -393,6 +413,67 @@ static bool run_once(struct quoit_tx *tx, quoit_tx_body body, void *ctx)
     return tx->end.told.item == QUOIT_NO_ITEM || tx->n_reads == 0 || reads_hold(tx);
 }
 
+/* ---- between runs -------------------------------------------------------------------------- */
+
+/* lease_ms 0 releases the keys. */
+static bool send_reservation(struct quoit_tx *tx, uint32_t lease_ms, uint32_t timeout_ms)
+{
+    const struct reservation *r = &tx->reservation;
+    struct wire_txn_request txn = {
+        .items = r->keys, .n_items = r->n_keys, .reservation = r->id, .reserve_ms = lease_ms};
+    struct quoit_options o = tx->options;
+
+    o.timeout_ms = timeout_ms;
+    return txn_wait(tx->q, txn_submit(tx->q, txn, NULL, &o, handle_on_waited, NULL), NULL) == 0;
+}
+
+/* Lists each key of the last run once. False: no memory. */
+static bool list_keys(struct quoit_tx *tx)
+{
+    struct reservation *r = &tx->reservation;
+
+    arena_reset(&r->arena, SIZE_MAX);
+    r->n_keys = 0;
+    for (size_t i = 0; i < tx->n_reads + tx->n_updates && r->n_keys < LIMIT_TXN_ITEMS; i++) {
+        struct key key = tx->items[i].key;
+        size_t at = 0;
+
+        while (at < r->n_keys && !is_same_key(&r->keys[at].key, &key))
+            at++;
+        if (at < r->n_keys)
+            continue;
+        if (!keep(&r->arena, &key.partition) || !keep(&r->arena, &key.sort))
+            return false;
+        r->keys[r->n_keys++] = (struct wire_txn_item){
+            .key = key, .update = {.kind = UPDATE_CHECK, .condition = IF_ABSENT}};
+    }
+    return true;
+}
+
+/* Waits for the keys of the last run. n: of the reservations before this one. */
+static bool reserve(struct quoit_tx *tx, uint32_t n)
+{
+    struct reservation *r = &tx->reservation;
+    uint32_t timeout_ms = left_ms(tx);
+
+    if (tx->is_refused || timeout_ms == 0 || !list_keys(tx))
+        return false;
+    r->id = session_next_id(&tx->q->session);
+    r->lease_ms = (uint32_t)backoff_ms(LEASE_FIRST_MS, LEASE_MAX_MS, n);
+    tx->is_refused = !send_reservation(tx, r->lease_ms, timeout_ms);
+    if (tx->is_refused)
+        r->id = 0;
+    return !tx->is_refused;
+}
+
+/* A commit has released only the keys that it wrote. After a failure, the lease does the rest. */
+static void release(struct quoit_tx *tx)
+{
+    if (tx->reservation.id && !tx->q->stop.has_said)
+        (void)send_reservation(tx, 0, tx->reservation.lease_ms);
+    tx->reservation.id = 0;
+}
+
 /* Serves the handle's other requests meanwhile. False: the program has stopped the call. */
 static bool pause_for(struct quoit_tx *tx, uint32_t ms)
 {
@@ -412,6 +493,9 @@ static void run(struct quoit_tx *tx, quoit_tx_body body, void *ctx)
         uint32_t pause_ms =
             pool_random(&tx->q->session.pool, backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, n));
 
+        release(tx);
+        if (n + 1 >= FREE_RUNS && !tx->q->stop.has_said && reserve(tx, n + 1 - FREE_RUNS))
+            pause_ms = 0;
         if (!pause_for(tx, min_u32(pause_ms, left_ms(tx)))) {
             end_with_code(tx, -ERR_CLOSED, SESSION_STOPPED);
             return;
@@ -446,6 +530,7 @@ int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, struct quoit_
     handle_begin_wait(q);
     tx->ask_ms = q->stop.ask_ms;
     run(tx, body, ctx);
+    release(tx);
     handle_forget(q);
     result = tx->end.result;
     result.text = chars_copy(q->kept_text, sizeof(q->kept_text), slice_str(result.text));
@@ -455,6 +540,7 @@ int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, struct quoit_
     if (ret)
         *ret = result;
     arena_deinit(&tx->arena);
+    arena_deinit(&tx->reservation.arena);
     free(tx);
     return result.code;
 }

@@ -63,6 +63,12 @@ static inline bool wire_txn_writes(const struct wire_txn_request *txn)
     return false;
 }
 
+/* True for a request that only reserves its keys, or releases them. */
+static inline bool wire_txn_reserves(const struct wire_txn_request *txn)
+{
+    return txn->reservation && txn->n_items > 0 && !wire_txn_writes(txn);
+}
+
 /* Cuts a long name, and replaces what is not printable ASCII by '?'. */
 void wire_load_set_user(struct wire_load *load, struct slice name);
 

@@ -67,7 +67,7 @@ core_lib = static_library('core', [
   'strong/leader_election.c', 'strong/evaluate.c', 'strong/lock_wait.c', 'strong/txn_steps.c',
   'request/epoch_read.c', 'request/txn_quorum_read.c', 'record/txn_items.c',
   'txn/admit.c', 'txn/read_modify_write.c', 'txn/coordinator.c', 'txn/reply.c',
-  'txn/intent_resolver.c',
+  'txn/intent_resolver.c', 'txn/reservation.c',
   'txn/step.c', 'txn/sweeper.c',
   'upkeep/antientropy.c', 'upkeep/antientropy_missed.c', 'upkeep/antientropy_pairs.c',
   'upkeep/antientropy_range.c', 'upkeep/fill_forward.c', 'upkeep/range_digest.c',

@@ -1,4 +1,4 @@
-/* txn: transactions are strictly serializable, and outlive their coordinators (rules X1 to X9 of
+/* txn: transactions are strictly serializable, and outlive their coordinators (rules X1 to X11 of
  * server/core/txn/README.md).
  *
  * Two or three keys and their decisions. Each is a register: strong.pml shows that for one key.
@@ -35,9 +35,11 @@
  *   QUICK  there is no careful pass
  *   AMEND  a TAKE only holds its key, and the second round amends the written ones. An AMEND may
  *          lose its answer and be sent again, or come late
+ *   STALE  a quick pass may meet a conflict at any key: a reservation, or an intent that is gone
  *   LIVE   nobody crashes and there is no resolver: all transactions must be done
  *
  * Not modelled: terms and slots, moments of values, dropped buckets, the order of waiters, sizes.
+ * A reservation's waiters, and a TAKE in one write with an APPLY, are just some of the schedules.
  *
  * Mistakes:
  *   X1  BUG_NO_CHECK_WRITTEN   the second round leaves out written keys
@@ -407,6 +409,9 @@ first_round:
     :: atomic { PICK(HAS_TURN); to_do = to_do & ~BIT(k);
         if
         :: IS_HELD(k) -> trouble = MAX(trouble, CONFLICT)
+#ifdef STALE
+        :: !is_careful -> trouble = MAX(trouble, CONFLICT)
+#endif
         :: !IS_HELD(k) && IS_REFUSED(c, k) -> trouble = CONDITION
         :: else ->
             got[AT(c, k)] = value[k];

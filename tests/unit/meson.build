@@ -138,6 +138,7 @@ unit_tests = {
     'txn_commands': rigs['txn'],
     'value_types': rigs['txn'],
     'txn_conflicts': rigs['txn'],
+    'txn_contention': rigs['txn'],
     'txn_outcomes': rigs['txn'],
     'txn_faults': rigs['txn'],
     'intent_readers': [rigs['strong'], rigs['fill']],

@@ -328,6 +328,8 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
 int session_probe(struct buf *out);
 /* Appends the frame of a LOGIN, which the caller wipes after use. 0 or -ERR_NO_MEMORY. */
 int session_login(const struct session *s, struct buf *out);
+/* A random number, never 0. */
+uint64_t session_next_id(struct session *s);
 /* True if a connection may have an action pending. */
 bool session_has_to_send(const struct session *s);
 /* Time in ms at which session_tick is due, or SESSION_WAIT_FOREVER. */

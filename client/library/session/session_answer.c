@@ -187,6 +187,8 @@ static bool txn_answer_fits(const struct session_slot *r, const struct wire_txn_
         return n_items > 0 && answer->n_results == n_items;
     case TXN_REFUSED:
         return answer->refused < n_items && answer->n_results == 1;
+    case TXN_RESERVED:
+        return wire_txn_reserves(&r->wire.u.txn);
     case TXN_DONE_BEFORE:
         return n_items == 0 || slot_is_write(r);
     default:

@@ -94,7 +94,7 @@ void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
 /* ---- attempts ------------------------------------------------------------------------------ */
 
 /* splitmix64: no id comes twice from one handle, and handles begin at random places. */
-static uint64_t next_id(struct session *s)
+uint64_t session_next_id(struct session *s)
 {
     uint64_t id;
 
@@ -106,7 +106,7 @@ static uint64_t next_id(struct session *s)
 
 static struct wire_id next_txn_id(struct session *s)
 {
-    uint64_t half = next_id(s);
+    uint64_t half = session_next_id(s);
     struct wire_id id = {0};
 
     bytes_put_le(id.b, half, 8);
@@ -144,7 +144,7 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
         return;
     }
     if (!r->wire.attempt.id)
-        r->wire.attempt.id = next_id(s);
+        r->wire.attempt.id = session_next_id(s);
     if (r->wire.op == OP_TXN && attempt_needs_txn_id(&r->wire.attempt, r->named.hlc))
         r->wire.u.txn.id = next_txn_id(s);
     mark = r->named.hlc ? hlc_estimate_retry_mark(&s->hlc_estimate, &s->pool, target_of(s, r),

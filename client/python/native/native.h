@@ -50,6 +50,8 @@ struct native_txn {
     struct quoit_item *items;
     struct native_update *updates; /* one for each item */
     size_t n_items;
+    unsigned long long reservation;
+    unsigned int lease_ms;
     PyObject *answers; /* a list, to which a blocking call appends its answer */
 };
 

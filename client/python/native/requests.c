@@ -256,7 +256,8 @@ static int queue(struct native_handle *h, const struct request *r, void *ctx)
     case NATIVE_UPDATE:
         return quoit_update_async(h->q, r->key, r->key_len, &r->write.update, o, on_answer, ctx);
     case NATIVE_TXN:
-        return quoit_txn_async(h->q, r->txn.items, r->txn.n_items, &h->txn, o, on_txn_answer, ctx);
+        return quoit_txn_reserved_async(h->q, r->txn.items, r->txn.n_items, r->txn.reservation,
+                                        r->txn.lease_ms, &h->txn, o, on_txn_answer, ctx);
     case NATIVE_OUTCOME:
         return quoit_txn_outcome_async(h->q, r->ticket, o, on_answer, ctx);
     case NATIVE_STATUS:

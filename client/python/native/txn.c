@@ -21,7 +21,8 @@ bool native_read_txn(PyObject *tuple, struct native_txn *txn)
 {
     PyObject *items;
 
-    if (!PyArg_ParseTuple(tuple, "O!O!", &PyList_Type, &items, &PyList_Type, &txn->answers))
+    if (!PyArg_ParseTuple(tuple, "O!O!|KI", &PyList_Type, &items, &PyList_Type, &txn->answers,
+                          &txn->reservation, &txn->lease_ms))
         return false;
     txn->n_items = (size_t)PyList_Size(items);
     txn->items = PyMem_Calloc(txn->n_items, sizeof(*txn->items));
@@ -69,7 +70,8 @@ PyObject *native_txn_call(struct native_handle *h, const struct native_txn *txn,
 
     if (!native_enter(h))
         return NULL;
-    quoit_txn(h->q, txn->items, txn->n_items, &told, options, &result);
+    quoit_txn_reserved(h->q, txn->items, txn->n_items, txn->reservation, txn->lease_ms, &told,
+                       options, &result);
     (void)native_leave(h);
     PyErr_Fetch(&kind, &value, &traceback); /* what has stopped the call, if anything has */
     answer = native_txn_answer(h, &result, &told);

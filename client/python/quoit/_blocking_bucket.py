@@ -12,6 +12,7 @@ from ._arguments import (UNSET, Consistency, Data, IfVersion, Place, Seconds, Tt
                          query)
 from ._base import BaseBucket, In, Out
 from ._blocking_iterators import Scan, Watch
+from ._errors import Error
 from ._lease import BaseLease
 from ._results import Explanation, Record
 from ._types import Hash, Set
@@ -378,13 +379,14 @@ class Bucket(BaseBucket[Out, In]):
     def transaction(self) -> Transaction[Out, In]:
         """Begins a list of reads, writes and conditions on keys of strong buckets, which its
         `commit` sends as one request. Use it where the writes do not depend on values that are
-        read: it is faster than `transact`, and waits for its turn at a busy key."""
+        read: it is faster than `transact`, above all at a busy key."""
         return Transaction(self, _txn.Plan())
 
     def transact(self, body: "Body[Out, In, V]", *, timeout: Seconds | None = None) -> V:
         """Calls body(tx), and commits its writes at one instant, if no key that it has read has
         changed. Otherwise it calls the body again, which should therefore have no other effects.
-        Returns what the body has returned. In asyncio the body is an async function.
+        Returns what the body has returned. In asyncio the body is an async function. From the third
+        run on, other writers of its keys wait for it, for a second at most.
 
         The reads of a run may not fit together; such a run is void, however it ends. So an
         exception of the body is raised only after the reads were checked. It writes nothing.
@@ -397,6 +399,8 @@ class Bucket(BaseBucket[Out, In]):
         OutcomeUnknown with a ticket if nobody can tell yet."""
         runs = _txn.Runs(options("quorum", timeout), self._pool.config.timeout_ms)
         while True:
+            for request in runs.reservations():
+                self._commit(request)
             run = runs.next()
             time.sleep(run.pause_s)
             with run.in_body():
@@ -404,6 +408,9 @@ class Bucket(BaseBucket[Out, In]):
             with run:
                 for request in run.requests():
                     self._commit(request)
+                with suppress(Error):
+                    for request in run.releases():
+                        self._commit(request)
                 if run.is_done():
                     return result
 

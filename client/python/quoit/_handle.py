@@ -109,8 +109,8 @@ def buckets_of(request: "_native.Request") -> set[str]:
 
 
 def with_ids(request: "_native.Request", ids: dict[str, int]) -> "_native.Request":
-    items, answers = request[4]
-    return (*request[:4], ([(ids[item[0]], *item[1:]) for item in items], answers))
+    items, *rest = request[4]
+    return (*request[:4], ([(ids[item[0]], *item[1:]) for item in items], *rest))
 
 
 def checked(answer: "_native.Answer") -> "_native.Answer":

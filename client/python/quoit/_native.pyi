@@ -15,7 +15,7 @@ Update: TypeAlias = tuple[int, Condition, bytes, int, Life, bool, bool]
 #   PUT      value, life
 #   UPDATE   the items of an Update
 #   TXN      a list of (bucket, key, sort key, Update); a list to which `call` appends its Answer,
-#            also when it raises
+#            also when it raises; a reservation and its lease_ms, or 0 and 0
 #   OUTCOME  ticket
 #   BUCKETS  BUCKET_x, name, kind, ttl_ms, layout or None, (fields to set, policy) or None
 #   FEED     name, feed_ms

@@ -3,7 +3,8 @@ answers mean. The clients only wait.
 
 quoit_transact blocks, and calls its body from C, so it cannot await one. Its method is therefore
 here too: a run's reads become checks, which go before its writes into one transaction. Where it
-can, a key's first write carries the check as its condition, so that the key is one item.
+can, a key's first write carries the check as its condition, so that the key is one item. After
+FREE_RUNS void runs, each run reserves the keys of the one before it.
 """
 
 import functools
@@ -24,9 +25,13 @@ from ._results import Item, Record
 
 # The longest pause between two runs. It begins at a round trip, and doubles after each conflict.
 PAUSE_FIRST_S, PAUSE_MAX_S = 0.001, 0.1
+FREE_RUNS = 2  # these three as in the library's txn_optimistic.c
+LEASE_FIRST_MS, LEASE_MAX_MS = 50, 1000
 
 _KINDS = {"get": _native.UPDATE_GET, "check": _native.UPDATE_CHECK, "put": _native.UPDATE_PUT,
           "delete": _native.UPDATE_DEL, "add": _native.UPDATE_ADD, "expire": _native.UPDATE_EXPIRE}
+_ABSENT: "_native.Condition" = _native.IF_ABSENT, 0, 0, b"", 0
+_ITEMS_MAX = 100
 
 # An item, its update, and what makes its result of its answer.
 Entry: TypeAlias = "tuple[Item, _native.Update, Callable[[_native.Answer], Any]]"
@@ -74,14 +79,14 @@ class Plan:
                                  f"{cause}")
             self.error.__cause__ = cause
 
-    def request(self, how: "_native.Options",
-                entries: list[Entry] | None = None) -> "_native.Request":
+    def request(self, how: "_native.Options", entries: list[Entry] | None = None,
+                reservation: int = 0, lease_ms: int = 0) -> "_native.Request":
         """Its items still have the names of their buckets."""
         self.is_open = False
         if entries is None and self.error is not None:
             raise self.error
         items = [(*item[1:], update) for item, update, _ in entries or self.entries]
-        return _native.TXN, how, b"", b"", (items, self._answers)
+        return _native.TXN, how, b"", b"", (items, self._answers, reservation, lease_ms)
 
     def results(self) -> list[Any]:
         if error := self._failure(self.entries):
@@ -121,13 +126,29 @@ def _conflict(entry: Entry, answer: "_native.Answer") -> Conflict:
     return error
 
 
+class Reservation(Plan):
+    """Makes the other writers of some keys wait for one run."""
+
+    def __init__(self, places: list[Place], lease_ms: int) -> None:
+        super().__init__()
+        self.entries = [_entry(Item("check", *place), _ABSENT) for place in places]
+        self.id, self.lease_ms = random.SystemRandom().randrange(1, 1 << 64), lease_ms
+
+    def ask(self, how: "_native.Options", timeout_ms: int, lease_ms: int) -> "_native.Request":
+        return self.request((how[0], timeout_ms, how[2], how[3]), None, self.id, lease_ms)
+
+    def is_granted(self) -> bool:
+        return bool(self._answers) and self._answers[-1][0] == 0
+
+
 class Run(Plan):
     """One run of a body. Its entries are the body's own. Its error is raised only if its reads
     fit together."""
 
-    def __init__(self, how: "_native.Options", pause_s: float) -> None:
+    def __init__(self, how: "_native.Options", pause_s: float,
+                 reservation: Reservation | None) -> None:
         super().__init__()
-        self.how, self.pause_s = how, pause_s
+        self.how, self.pause_s, self._reservation = how, pause_s, reservation
         self.reads: dict[Place, _native.Answer] = {}
         self._is_void = False  # a key that it has read has changed
 
@@ -146,7 +167,8 @@ class Run(Plan):
                   for place, answer in self.reads.items()]
         if self.entries and self.error is None:
             alone, own, carriers = self._merge(checks)
-            yield self.request(self.how, alone + own)
+            yield self.request(self.how, alone + own,
+                               self._reservation.id if self._reservation else 0)
             self.error = self._judge(alone, own, carriers)
             # Of several items that fail, the node names any. So the body's own may hide a check.
             if not isinstance(self.error, (Conflict, Invalid)) or self.error.index is None:
@@ -155,6 +177,15 @@ class Run(Plan):
             yield self.request(self.how, checks)
             if error := self._judge(checks, [], set()):
                 error.__context__, self.error = self.error, error
+
+    def releases(self) -> "Iterator[_native.Request]":
+        """What is to be sent after the requests. If it fails, the lease does its work."""
+        if self._reservation:
+            yield self._reservation.ask(self.how, self._reservation.lease_ms, 0)
+
+    def places(self) -> list[Place]:
+        written = (entry[0][1:] for entry in self.entries)
+        return list(dict.fromkeys([*self.reads, *written]))[:_ITEMS_MAX]
 
     def _merge(self, checks: list[Entry]) -> tuple[list[Entry], list[Entry], set[int]]:
         """Returns the checks that stay items, the body's entries, and the indexes of those that
@@ -188,7 +219,7 @@ class Run(Plan):
 
 def _unchanged(answer: "_native.Answer") -> "_native.Condition":
     if answer[0] == _native.NOT_FOUND:
-        return _native.IF_ABSENT, 0, 0, b"", 0
+        return _ABSENT
     return _native.IF_VERSION, answer[2], answer[3], b"", 0
 
 
@@ -198,6 +229,18 @@ class Runs:
     def __init__(self, how: "_native.Options", default_timeout_ms: int) -> None:
         self._how, self._n_runs, self._pause_max_s = how, 0, 0.0
         self._end_s = time.monotonic() + (how[1] or default_timeout_ms) / 1000
+        self._last: Run | None = None
+        self._reservation: Reservation | None = None
+
+    def reservations(self) -> "Iterator[_native.Request]":
+        """What is to be sent before the next run. After a refusal it asks no more."""
+        left_ms = int((self._end_s - time.monotonic()) * 1000) + 1
+        last = self._reservation
+        if self._last and self._n_runs >= FREE_RUNS and (last is None or last.is_granted()):
+            lease_ms = min(2 * last.lease_ms, LEASE_MAX_MS) if last else LEASE_FIRST_MS
+            self._reservation = Reservation(self._last.places(), lease_ms)
+            if left_ms > 1:
+                yield self._reservation.ask(self._how, left_ms, lease_ms)
 
     def next(self) -> Run:
         if self._n_runs and time.monotonic() >= self._end_s:
@@ -207,7 +250,10 @@ class Runs:
         pause_s = random.SystemRandom().uniform(0, self._pause_max_s) if self._n_runs else 0
         self._n_runs += 1
         self._pause_max_s = min(max(2 * self._pause_max_s, PAUSE_FIRST_S), PAUSE_MAX_S)
-        return Run(self._how, pause_s)
+        asked = self._reservation
+        granted = asked if asked and asked.is_granted() else None
+        self._last = Run(self._how, 0 if granted else pause_s, granted)
+        return self._last
 
 
 def refuse_unstarted(result: object) -> None:

@@ -19,6 +19,7 @@ shares with python3-quoit: create the loop before the client, or the process can
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
@@ -29,6 +30,7 @@ from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, 
                          Unset, bucket_order, layout, options, query)
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
+from ._errors import Error
 from ._indexes import IndexInfo, IndexKind
 from ._lease import BaseLease
 from ._limits import Limit
@@ -396,6 +398,8 @@ class Bucket(BaseBucket[Out, In]):
     async def transact(self, body: "Body[Out, In, V]", *, timeout: Seconds | None = None) -> V:
         runs = _txn.Runs(options("quorum", timeout), self._pool.config.timeout_ms)
         while True:
+            for request in runs.reservations():
+                await self._commit(request)
             run = runs.next()
             await asyncio.sleep(run.pause_s)
             with run.in_body():
@@ -403,6 +407,9 @@ class Bucket(BaseBucket[Out, In]):
             with run:
                 for request in run.requests():
                     await self._commit(request)
+                with suppress(Error):
+                    for request in run.releases():
+                        await self._commit(request)
                 if run.is_done():
                     return result
 

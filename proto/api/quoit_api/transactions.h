@@ -101,6 +101,25 @@ QUOIT_API int quoit_txn_outcome(struct quoit *q, const char *ticket,
 
 /* ---- read, decide, write ------------------------------------------------------------------- */
 
+/* The part of quoit_transact that keeps it from starving, for programs and bindings that have a
+ * retry loop of their own. Since 0.4.0. `reservation` is a new random number for each run; with 0
+ * this is quoit_txn.
+ *
+ * Items that only read: waits its turn at their keys, and reserves them for lease_ms, at most for a
+ * second. Other writers wait meanwhile; readers do not. With lease_ms 0 it releases them. Nothing
+ * is read, so there are no results, and keys that the user may not write are left out.
+ * -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: the cluster is below level 6, or no key was left.
+ *
+ * Items that write: as quoit_txn, but it passes the reservation, which ends at the written keys.
+ * A reservation may be lost at any time, so the items still need their conditions. */
+QUOIT_API int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items,
+                                       size_t n_items, uint64_t reservation, uint32_t lease_ms,
+                                       struct quoit_txn *told, const struct quoit_options *options,
+                                       quoit_callback callback, void *ctx);
+QUOIT_API int quoit_txn_reserved(struct quoit *q, const struct quoit_item *items, size_t n_items,
+                                 uint64_t reservation, uint32_t lease_ms, struct quoit_txn *told,
+                                 const struct quoit_options *options, struct quoit_result *ret);
+
 /* One run of a body. Valid until the body returns. */
 struct quoit_tx;
 
@@ -123,9 +142,10 @@ typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
  * -QUOIT_ERR_DEADLINE: others kept changing the keys. Nothing was written.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: with the ticket of the last run. Other failures as of quoit_txn.
  *
- * The body locks no key. The pause between runs is random, with a bound that doubles from 4 to
- * 128 ms. Bodies that contend for a key invalidate each other's runs in no fair order, whereas
- * calls of quoit_txn take turns. A single read needs no check. */
+ * The first two runs lock no key. Each later one reserves the keys of the run before it, so
+ * contending bodies and plain writes take turns. Its lease doubles from 50 ms to a second, and a
+ * longer body can starve. Where reservations are refused, the pause between runs is random, with a
+ * bound that doubles from 4 to 128 ms. A single read needs no check. */
 QUOIT_API int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, struct quoit_txn *told,
                              const struct quoit_options *options, struct quoit_result *ret);
 

@@ -30,6 +30,11 @@ static struct txn_items_head read_head(struct slice items)
     return head;
 }
 
+uint32_t txn_items_place(struct slice items)
+{
+    return items.len < TXN_ITEMS_HEAD_BYTES ? 0 : read_head(items).place;
+}
+
 size_t txn_items_bytes(const struct wire_txn_item *item)
 {
     return ITEM_BYTES + item->update.if_value.len + item->value.len;

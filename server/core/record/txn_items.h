@@ -27,6 +27,9 @@ uint8_t *txn_items_write_head(const struct txn_items_head *head, uint8_t *to);
 size_t txn_items_bytes(const struct wire_txn_item *item);
 uint8_t *txn_items_write(const struct wire_txn_item *item, uint32_t index, uint8_t *to);
 
+/* The place in the head; 0 if there is no whole head. */
+uint32_t txn_items_place(struct slice items);
+
 /* What the items need in order to be judged. */
 struct txn_items_needs {
     bool value; /* the key's value, and not only its presence, version and moment */

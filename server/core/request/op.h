@@ -176,6 +176,7 @@ struct op_strong {
     struct wire_replica replica;  /* PEER: as it was addressed */
     uint8_t passed;               /* a bit for each slot whose node cannot lead */
     uint8_t n_waits, waited_ms;   /* for the node that is asked to lead now */
+    uint8_t n_overtaken;          /* by steps that hold other keys, while it waits for this one */
     bool lacks_clock;             /* the last node that would not lead distrusts its clock */
     bool restamps;                /* ACCEPT: the record is not the client's write */
     bool is_spared;               /* full disks take its write, from their reserve */

@@ -92,6 +92,8 @@
       "Read-only transactions answered by this node.")                                             \
     X(n_txn_refused, counter, "quoit_txn_refused_total",                                           \
       "Transactions refused by one of their items, such as a failed condition.")                   \
+    X(n_txn_reservations, counter, "quoit_txn_reservations_total",                                 \
+      "Requests of transact to reserve its keys after repeated conflicts.")                        \
     X(n_txn_careful, counter, "quoit_txn_careful_passes_total",                                    \
       "Transactions that hit contention and fell back to acquiring their keys in order.")          \
     X(n_txn_conflicts, counter, "quoit_txn_conflicts_total",                                       \

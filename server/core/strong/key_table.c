@@ -128,7 +128,13 @@ static struct blob *drop(struct key_table *keys, struct strong_key *k)
 
 void key_table_rest(struct worker *w, struct key_table *keys, struct strong_key *key)
 {
-    if (!key->stays || !key->known || key->known->len > KEY_TABLE_VALUE_BYTES_MAX) {
+    if (key->known && key->known->len > KEY_TABLE_VALUE_BYTES_MAX) {
+        bool is_locked = copy_state(key->known)->intent;
+
+        key_table_know(w, key, key->term, NULL);
+        key->hides_intent = is_locked;
+    }
+    if (!(key->stays && key->known) && !key->hides_intent && w->now_ms >= key->reserved_ms) {
         worker_bury(w, drop(keys, key));
         return;
     }
@@ -147,6 +153,7 @@ void key_table_know(struct worker *w, struct strong_key *key, uint64_t term, str
 {
     worker_bury(w, key->known);
     key->known = copy;
+    key->hides_intent = false;
     key->term = term;
 }
 

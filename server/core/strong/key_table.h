@@ -23,9 +23,12 @@ struct strong_key {
     /* Requests whose op_strong.arrival is at most this may be answered from `known`: a round that
      * began after they came has shown that we still lead. */
     uint64_t confirmed;
-    uint64_t held;       /* the stamp of the intent for which resolve_ms was set */
-    uint64_t resolve_ms; /* a request that still waits then has its transaction barred */
-    bool stays;          /* a write has looked at the key, so the entry outlives its queue */
+    uint64_t held;        /* the stamp of the intent for which resolve_ms was set */
+    uint64_t resolve_ms;  /* a request that still waits then has its transaction barred */
+    uint64_t reservation; /* 0: none. Until reserved_ms, only its transaction may write */
+    uint64_t reserved_ms;
+    bool stays;        /* a write has looked at the key, so the entry outlives its queue */
+    bool hides_intent; /* the key is locked, but the intent was too large to keep in `known` */
     uint32_t n_queued;
     uint32_t bucket;
     uint16_t partition_len, sort_len;

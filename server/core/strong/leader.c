@@ -4,7 +4,7 @@
  *
  *   a term               leader_election.c. A retry needs one above its attempts' marks
  *   the chosen record    quorum_read.c, unless it is known in this term or the write is blind
- *   an unlocked key      lock_wait.c, while that record is an intent
+ *   an unlocked key      lock_wait.c, while that record is an intent or the key is reserved
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" until that is chosen
  *   its write            one round, shared with later requests (group_commit.h); or, without one,
@@ -59,6 +59,8 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
         term_prepare(w, op->partition) ? key_table_open(&all->keys, op->token, &op->key) : NULL;
 
     if (key && strong_is_step(op) && lock_wait_takes_sign(w, key, op)) {
+        if (list_empty(&key->queue))
+            key_table_rest(w, &all->keys, key);
         answer_result(w, op, &(struct wire_update_result){0}, out);
         return;
     }
@@ -459,10 +461,11 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     if (!term || (!strong_is_carried(op) && !strong_is_step(op) && !fits_mark(w, op, term, out)))
         return;
     known = s->key->term == term ? s->key->known : NULL;
-    if (!known && (is_doubted || update_rule_looks(&s->update)))
+    if (!known && (is_doubted || update_rule_looks(&s->update) || s->key->hides_intent))
         quorum_read_start(w, op, term, false, out);
-    else if (known && copy_state(known)->intent && lock_wait_stops(op, copy_state(known)))
-        lock_wait_wait(w, op, out);
+    else if ((s->key->reservation || (known && copy_state(known)->intent)) &&
+             lock_wait_stops(w, op, known))
+        lock_wait_wait(w, op, known, out);
     else if (known && strong_is_step(op))
         txn_steps_carry_out(w, op, term, known, out);
     else if (known && s->update.kind == UPDATE_SETTLE)

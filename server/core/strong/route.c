@@ -60,12 +60,10 @@ static int choose_slot(const struct worker *w, const struct op *op)
     return unwell;
 }
 
-/* A second copy of a TAKE that waits would take the key again when its transaction is over. */
+/* A second copy of a step that waits its turn would take the key again when the first is over. */
 static bool is_resent(const struct op *op)
 {
-    const struct wire_update *update = &op->strong.update;
-
-    return !strong_writes(op) && !(update->kind == UPDATE_TAKE && update->waits);
+    return !strong_writes(op) && !strong_waits_turn(op);
 }
 
 static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
@@ -333,6 +331,8 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
                                                  .gives_old = req.u.update.gives_old,
                                                  .waits = req.u.update.waits,
                                                  .is_vouched = req.u.update.is_vouched,
+                                                 .amount = req.u.update.amount,
+                                                 .life = req.u.update.life,
                                                  .if_version = req.u.update.if_version};
         op->strong.attempt = (struct wire_attempt){.id = req.attempt.id, .mark = req.attempt.mark};
     }

@@ -49,6 +49,19 @@ static inline bool strong_frees(const struct wire_update *update)
     return update->kind >= UPDATE_APPLY;
 }
 
+/* The reservation that a TAKE passes, or that a LOOK makes or renews; else 0. */
+static inline uint64_t strong_reservation(const struct op *op)
+{
+    return strong_is_step(op) ? (uint64_t)op->strong.update.amount : 0;
+}
+
+/* True for a step that waits until it can lock or reserve the key. */
+static inline bool strong_waits_turn(const struct op *op)
+{
+    return op->strong.update.waits &&
+           (op->strong.update.kind == UPDATE_TAKE || strong_reservation(op));
+}
+
 /* False for a step: it may be sent again and judged anew, like a read. */
 static inline bool strong_writes(const struct op *op)
 {
@@ -184,14 +197,19 @@ void quorum_read_review(struct worker *w, struct op *op, struct effects *out);
 
 /* True if the record is an intent of the step's own pass. */
 bool lock_wait_is_own(const struct op *op, const struct state *record);
-/* True if the request has to wait until this intent is finished. */
-bool lock_wait_stops(const struct op *op, const struct state *record);
-/* Lets the first request of a queue wait at the key's known intent. */
-void lock_wait_wait(struct worker *w, struct op *op, struct effects *out);
+/* True if the key is reserved for a transaction other than the request's. */
+bool lock_wait_is_reserved(const struct worker *w, const struct op *op);
+/* True if the request has to wait for the end of an intent or a reservation. known: a copy of the
+ * key's record, or NULL. */
+bool lock_wait_stops(const struct worker *w, const struct op *op, const struct blob *known);
+/* Lets the first request of a queue wait for that. */
+void lock_wait_wait(struct worker *w, struct op *op, struct blob *known, struct effects *out);
+/* Gives the key to the reservation of this LOOK. */
+void lock_wait_reserve(const struct op *look);
 /* True if the request is a coordinator's sign of life, and has been noted without a place in the
  * queue. Its answer is not read. */
-bool lock_wait_takes_sign(const struct worker *w, struct strong_key *key, const struct op *sign);
-/* For a request that was queued behind others: lets it pass them, if only they have to wait. */
+bool lock_wait_takes_sign(struct worker *w, struct strong_key *key, const struct op *sign);
+/* For a request that was queued behind others: lets it pass those that it may. */
 void lock_wait_enqueued(struct worker *w, struct op *op);
 /* True if the coordinator of the TAKE is silent: its intent would be barred at once. */
 bool lock_wait_is_forsaken(const struct worker *w, const struct op *take);
@@ -204,6 +222,9 @@ void lock_wait_renew(const struct worker *w, struct strong_key *key);
 
 void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                          struct effects *out);
+/* For a waiting TAKE that has the APPLY of the known intent behind it: does both in one write.
+ * False: the TAKE would write nothing, and has not begun. */
+bool txn_steps_take_over(struct worker *w, struct op *op, struct blob *known, struct effects *out);
 
 /* ---- leader.c ---- */
 

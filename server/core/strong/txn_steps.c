@@ -134,6 +134,10 @@ static int judge_key(struct worker *w, struct op *op, const struct state *record
         judge_held(w, op, record);
         return 0;
     }
+    if (takes && lock_wait_is_reserved(w, op)) { /* to the coordinator, the key is locked */
+        op->strong.result.intent.hlc = op->strong.key->reservation;
+        return 0;
+    }
     if (takes && !txn_items_survey(op->strong.value, &needs))
         return ERR_BAD_REQUEST;
     op->strong.is_spared = !needs.space;
@@ -193,6 +197,7 @@ static int judge_decision(const struct worker *w, struct op *op, const struct st
     uint8_t bytes[DECISION_HEAD_BYTES];
 
     s->result.value = value;
+    s->key->stays |= d.kind == DECISION_NONE && s->update.kind == UPDATE_BAR; /* for its COMMIT */
     if (s->update.kind == UPDATE_CLOSE) {
         if (d.kind != DECISION_COMMITTED)
             return 0;
@@ -238,6 +243,35 @@ static bool is_too_far_ahead(const struct worker *w, const struct op *op)
            op->strong.attempt.mark > max_u64(term_latest(w), max_u64(t->number, t->stamp));
 }
 
+static void clear_answer(struct worker *w, struct op_strong *s, struct blob *known)
+{
+    worker_bury(w, s->shown);
+    s->shown = blob_ref(known);
+    s->result = (struct wire_update_result){0};
+    s->error = 0;
+    s->is_spared = true;
+}
+
+/* The APPLY stays in the queue, and finds its intent gone once this write is chosen. */
+bool txn_steps_take_over(struct worker *w, struct op *op, struct blob *known, struct effects *out)
+{
+    struct state applied = intent_outcome(copy_state(known), true);
+    struct step_verdict verdict = {0};
+
+    clear_answer(w, &op->strong, known);
+    if (is_too_far_ahead(w, op) || judge_key(w, op, &applied, &verdict) || !verdict.holder)
+        return false;
+    write_step(w, op, &verdict, known, out);
+    return true;
+}
+
+/* True for a TAKE that has found the key locked. That answer only ends a pass, which is always
+ * safe, so it needs no confirmation of the term (X11). */
+static bool is_conflict(const struct op_strong *s)
+{
+    return s->update.kind == UPDATE_TAKE && !s->result.done && !version_is_none(s->result.intent);
+}
+
 void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                          struct effects *out)
 {
@@ -248,11 +282,12 @@ void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct 
         answer_error(w, op, ERR_CLOCK, out);
         return;
     }
-    worker_bury(w, s->shown);
-    s->shown = blob_ref(known);
-    s->result = (struct wire_update_result){0};
-    s->error = 0;
-    s->is_spared = true;
+    if (s->update.kind == UPDATE_LOOK && strong_reservation(op)) {
+        lock_wait_reserve(op);
+        answer_result(w, op, &(struct wire_update_result){0}, out);
+        return;
+    }
+    clear_answer(w, s, known);
     if (s->update.kind >= UPDATE_COMMIT)
         s->error = judge_decision(w, op, copy_state(known), &verdict);
     else if (s->update.kind >= UPDATE_APPLY)
@@ -269,7 +304,7 @@ void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct 
         write_step(w, op, &verdict, known, out);
     else if (verdict.has_expired)
         leader_restamp(w, op, term, known, true, out);
-    else if (s->arrival > s->key->confirmed)
+    else if (s->arrival > s->key->confirmed && !is_conflict(s))
         quorum_read_start(w, op, term, true, out);
     else
         evaluate_answer(w, op, out);

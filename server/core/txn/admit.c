@@ -1,12 +1,14 @@
 /* admit: validates a transaction before anything starts, and sets up its state. */
 #include "server/core/txn/txn_impl.h"
 
+#include "proto/level.h"
 #include "proto/order_key.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/cutover_pause.h"
 
 #define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
 #define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"
+#define TEXT_NO_RESERVATIONS "reservations need cluster level 6: run `quoit admin upgrade 6`"
 #define TEXT_TOO_LARGE                                                                             \
     "the values of a transaction have more than 4 MiB together: store large ones under keys of "   \
     "their own first, and let the transaction write their names"
@@ -57,6 +59,11 @@ static bool reaches_decision(const struct worker *w, const struct key *key)
     return worker_reaches_majority(w, ring_locate(w->ring, key).partition);
 }
 
+static bool has_reservations(const struct worker *w)
+{
+    return ring_wire(w->ring)->level >= LEVEL_RESERVATIONS;
+}
+
 static struct wire_error check(const struct worker *w, const struct wire_request *req,
                                const struct key *decision)
 {
@@ -67,6 +74,8 @@ static struct wire_error check(const struct worker *w, const struct wire_request
         return error_of(ERR_BAD_REQUEST, TEXT_NO_ATTEMPT);
     if (asked->n_items == 0 && !req->attempt.doubt_last)
         return error_of(ERR_BAD_REQUEST, TEXT_NO_ITEMS);
+    if (wire_txn_reserves(asked) && !has_reservations(w))
+        return error_of(ERR_LEVEL_LOW, TEXT_NO_RESERVATIONS);
     if (wire_txn_bytes(asked) > LIMIT_TXN_BYTES) {
         error = error_of(ERR_VALUE_TOO_LARGE, TEXT_TOO_LARGE);
         error.limit = LIMIT_TXN_BYTES;
@@ -205,6 +214,8 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     *txn = (struct txn){.op = op,
                         .attempt = req->attempt,
                         .deadline_ms = op->deadline_ms,
+                        .reservation = has_reservations(w) ? asked->reservation : 0,
+                        .reserve_ms = asked->reserve_ms,
                         .writes = wire_txn_writes(asked),
                         .n_items = (uint32_t)asked->n_items};
     txn->decision_key = decision_key(&asked->id, txn->decision_key_bytes);
@@ -244,6 +255,8 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
     err = make_txn(w, op, req);
     if (err)
         op_reply_error(w, op, err, out);
+    else if (wire_txn_reserves(&req->u.txn))
+        reservation_start(w, txn_of(op->strong.internal), out);
     else
         txn_start(w, txn_of(op->strong.internal), out);
 }

@@ -21,8 +21,6 @@
 /* Each of those may wait in the queues of its keys, and the careful one does so again. So they
  * begin only within this part of the time-out: the first eighth. */
 #define TXN_READ_PARTS 8u
-/* Time between two signs of life to the leaders of the keys that are held. One may be lost. */
-#define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
 
 /* Keys whose values, of any size, a worker can hold at once (WORKER_INFLIGHT_BYTES). With more, an
  * overload may be the pass's own doing, and a careful pass gets through. */
@@ -78,6 +76,7 @@ static void take_next(struct worker *w, struct txn *txn)
     if (key->sight.was_taken) {
         step.update.kind = UPDATE_TAKE;
         step.update.is_vouched = txn->is_ahead;
+        step.update.amount = (int64_t)txn->reservation;
         step.value = key->items;
         step.attempt = (struct wire_attempt){.id = txn->pass_id, .mark = txn->attempt.mark};
     }
@@ -90,6 +89,13 @@ static bool needs_care(const struct worker *w, const struct txn *txn)
 
     return txn->writes || txn->n_passes == TXN_READ_PASSES ||
            (w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;
+}
+
+/* Lets the decision's leader read it now. COMMIT would have to while all keys are locked. */
+static void prefetch_decision(struct worker *w, const struct txn *txn)
+{
+    if (txn->is_careful && txn->writes)
+        tell(w, txn, &txn->decision_key, UPDATE_BAR);
 }
 
 static void begin_pass(struct worker *w, struct txn *txn)
@@ -105,6 +111,7 @@ static void begin_pass(struct worker *w, struct txn *txn)
     do
         take_next(w, txn);
     while (!txn->is_careful && txn->n_begun < txn->n_keys);
+    prefetch_decision(w, txn);
 }
 
 static void begin_check(struct worker *w, struct txn *txn)
@@ -427,7 +434,10 @@ void txn_timer(struct worker *w, struct op *op, struct effects *out)
     struct txn *txn = txn_of(op->strong.internal);
 
     if (w->now_ms < op->deadline_ms) {
-        tell_taken(w, txn, UPDATE_LOOK);
+        if (txn->stage == TXN_STAGE_RESERVE)
+            reservation_renew(w, txn, TXN_PATIENCE_MS);
+        else
+            tell_taken(w, txn, UPDATE_LOOK);
         op_arm(w, op, w->now_ms + TXN_RENEW_MS);
     } else if (txn->stage >= TXN_STAGE_COMMIT) {
         reply_unknown(w, txn, true, out);

@@ -7,8 +7,10 @@
  *           that pass, for which others then wait longer
  *           -> the key's state; or only `intent`, if the key is locked
  *   TAKE    locks. value: the items (../record/txn_items.h). gives_old, waits. attempt: the pass's
- *           id and the mark
+ *           id and the mark. amount: the reservation that it passes, or 0
  *           -> done, `intent` and the previous state. Else as LOOK: locked, or an item is refused
+ *   LOOK with a reservation in amount and attempt.id reads nothing. With waits it reserves the key;
+ *           value: as of a TAKE. Without, it sets the rest of the lease to life.ttl_ms
  *   AMEND   if_version: the intent's origin. attempt.id: of its pass. value: an intent, of which
  *           only the new state is used
  *           -> done, and `intent`: its replacement. Else the intent is gone
@@ -17,7 +19,7 @@
  *           -> that intent is gone. done: it was still there
  *   COMMIT  value: the decision. attempt.mark
  *           -> done: that is the record. Else the record's value
- *   BAR     aborts. attempt.mark; with 0 it only reads
+ *   BAR     aborts. attempt.mark; with 0 it only reads, and the leader caches the result
  *           -> the record's value; none only after a read
  *   CLOSE   -> the record is no longer COMMITTED
  *

@@ -11,12 +11,16 @@
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
 
+/* Time between two signs of life to the leaders of the keys that are held. One may be lost. */
+#define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
+
 /*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY or UNDO --> OVER
  *              ^---------'   after a conflict            any stage may lead here */
 enum txn_stage {
-    TXN_STAGE_BAR,   /* rules out the earlier attempts */
-    TXN_STAGE_TAKE,  /* round 1 */
-    TXN_STAGE_CHECK, /* round 2 */
+    TXN_STAGE_BAR,     /* rules out the earlier attempts */
+    TXN_STAGE_RESERVE, /* the only stage of a request that reserves keys */
+    TXN_STAGE_TAKE,    /* round 1 */
+    TXN_STAGE_CHECK,   /* round 2 */
     TXN_STAGE_COMMIT,
     TXN_STAGE_APPLY,
     TXN_STAGE_UNDO, /* barred, but an earlier copy of the commit may have been forgotten */
@@ -60,6 +64,8 @@ struct txn {
     struct op *op; /* the client's; NULL once that is answered */
     struct wire_attempt attempt;
     uint64_t deadline_ms;
+    uint64_t reservation; /* these two as in the request */
+    uint32_t reserve_ms;
     enum txn_stage stage;
     bool writes;
     bool is_ahead;    /* the mark lies far ahead, and counts only if the decision's bar names it */
@@ -94,6 +100,12 @@ static inline struct txn *txn_of(struct op_internal *asker)
 /* ---- coordinator.c ---- */
 
 void txn_start(struct worker *w, struct txn *txn, struct effects *out);
+
+/* ---- reservation.c ---- */
+
+void reservation_start(struct worker *w, struct txn *txn, struct effects *out);
+/* Lets the reservation end after this time, at each key that has been asked for. */
+void reservation_renew(struct worker *w, const struct txn *txn, uint32_t lease_ms);
 
 /* ---- read_modify_write.c ---- */
 

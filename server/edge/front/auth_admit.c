@@ -164,12 +164,31 @@ static int make_id_own(struct auth *d, struct wire_id *id)
     return 0;
 }
 
+/* A reservation makes writers wait, so it leaves out the keys that the user may not write. If
+ * that is all of them, the request is an ordinary read. */
+static bool keep_writable(const struct auth *d, struct wire_txn_request *txn)
+{
+    struct wire_txn_item *items = (struct wire_txn_item *)(uintptr_t)txn->items;
+    size_t n = 0;
+
+    for (size_t i = 0; i < txn->n_items; i++)
+        if (access_has(d->user, RIGHT_WRITE, items[i].key.bucket, items[i].key.partition))
+            items[n++] = items[i];
+    if (n > 0)
+        txn->n_items = n;
+    else
+        txn->reservation = 0;
+    return n > 0;
+}
+
 /* If an item is refused, *need becomes that item's. */
 static int check_txn(struct auth *d, struct wire_txn_request *txn, struct need *need,
                      const struct ring *ring)
 {
     int passes = 0, rc;
 
+    if (wire_txn_reserves(txn) && keep_writable(d, txn))
+        return make_id_own(d, &txn->id);
     for (uint32_t i = 0; i < txn->n_items; i++) {
         struct need of_item = permissions_of_item(&txn->items[i]);
         uint32_t lacking = permissions_lacking(d->user, &of_item);

@@ -167,10 +167,12 @@ class Client:
         """For an attempt: not below the time, and above all that the nodes have told."""
         return max(time.time_ns() // 1_000_000 << 16, self.hlc + 1)
 
-    def txn(self, *items, txn_id=None, doubts=(0, 0), **options):
+    def txn(self, *items, txn_id=None, doubts=(0, 0), reservation=0, **options):
         """items: dictionaries of a TxnItem. doubts: the marks of the first and the last attempt
         whose outcome is not known. Leaves the mark of its own last attempt in last_mark."""
         txn = {"id": txn_id or secrets.token_bytes(16), "items": items}
+        if reservation:
+            txn.update(reservation=reservation, reserve_ms=1)
         self.last_mark = self.mark()
         while True:
             try:

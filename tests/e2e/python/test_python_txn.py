@@ -279,6 +279,20 @@ def a_key_that_is_read_and_written_counts_once(db, bank, other):
 
 
 @in_both_clients
+def a_body_that_always_meets_a_plain_write_gets_its_turn(db, bank, other):
+    async def body(tx):
+        tx.put("n", str(int(await tx.get("n") or 0) + 100))
+        writers.append(threading.Thread(target=other.add, args=["n"]))
+        writers[-1].start()
+        writers[-1].join(0.1 if len(writers) > 2 else None)  # from then on the writer has to wait
+    writers = []
+    transact(bank, body)
+    for writer in writers:
+        writer.join()
+    equal(other.get("n"), str(100 + len(writers)))
+
+
+@in_both_clients
 def runs_end_at_the_timeout(db, bank, other):
     async def body(tx):
         await tx.get("n")
@@ -466,7 +480,7 @@ TESTS = [each_item_has_its_result, a_refusal_names_its_item_and_writes_nothing,
          lost_results_are_no_failure_of_a_body, a_body_does_not_run_again_after_an_unknown_outcome,
          an_item_whose_failure_is_caught_spoils_the_rest, a_generator_is_no_body,
          a_key_that_is_read_and_written_counts_once, a_timeout_gives_a_ticket,
-         ctrl_c_keeps_the_ticket]
+         ctrl_c_keeps_the_ticket, a_body_that_always_meets_a_plain_write_gets_its_turn]
 
 if __name__ == "__main__":
     with Cluster(3) as shared:

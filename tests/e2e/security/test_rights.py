@@ -238,6 +238,13 @@ def check_ids_are_of_their_user(root, ann):
           PB.TXN_DONE, "root's transaction with her id")
 
 
+def check_only_writable_keys_are_reserved(bob):
+    """He may read all keys, and write those INSIDE. Reserving an lww key would be an error."""
+    lww = {"key": {"partition_key": b"k"}, "kind": "UPDATE_GET"}
+    equal(bob.txn(item(b"k", "GET"), reservation=7).outcome, PB.TXN_DONE, "an ordinary read")
+    equal(bob.txn(lww, item(INSIDE + b"k", "GET"), reservation=7).outcome, PB.TXN_RESERVED)
+
+
 def a_transaction_tells_a_user_no_more_than_its_items_would():
     audit = Path(SCRATCH.name) / "audit-of-transactions"
     with cluster(1, "--audit-log", str(audit)) as c:
@@ -247,6 +254,9 @@ def a_transaction_tells_a_user_no_more_than_its_items_would():
             check_results_are_screened(root, ann)
             check_refusal_names_its_item(audit, root, ann)
             check_ids_are_of_their_user(root, ann)
+        c.add_user("bob", grant(READ), grant(WRITE, STRONG, INSIDE))
+        with c.client(0, "bob") as bob:
+            check_only_writable_keys_are_reserved(bob)
 
 
 def relay_until(listener, node_address, n_bytes):

@@ -35,6 +35,8 @@ struct step {
 static struct {
     struct step steps[STEPS_MAX];
     unsigned n_txns, n_done;
+    bool reserves;        /* false: it takes a reservation for a read, as older nodes do */
+    uint64_t reservation; /* the last that was asked for */
     char asked[2048];
     struct txn_id last; /* id and mark of the last transaction; of a question: its doubts */
 } * shared;
@@ -92,6 +94,10 @@ static void note_txn(const struct wire_request *req)
             chars_append(shared->asked, sizeof(shared->asked), " if %s", check);
     }
     chars_append(shared->asked, sizeof(shared->asked), "] ");
+    if (req->u.txn.reserve_ms)
+        shared->reservation = req->u.txn.reservation;
+    if (req->u.txn.reservation && req->u.txn.reservation == shared->reservation)
+        chars_append(shared->asked, sizeof(shared->asked), "lease %u ", req->u.txn.reserve_ms);
     shared->last = (struct txn_id){req->u.txn.id, req->attempt.mark, req->attempt.mark};
     if (req->u.txn.n_items == 0)
         shared->last =
@@ -109,6 +115,11 @@ static bool answer_txn(const struct wire_request *req, struct wire_response *res
         at--;
     step = shared->steps[at];
     note_txn(req);
+    if (wire_txn_reserves(&req->u.txn)) {
+        res->u.txn = shared->reserves ? (struct wire_txn_result){.outcome = TXN_RESERVED}
+                                      : (struct wire_txn_result){TXN_REFUSED, results, 1};
+        return true;
+    }
     shared->n_txns++;
     shared->n_done += step.outcome == TXN_DONE;
     for (size_t i = 0; i < req->u.txn.n_items; i++)
@@ -316,6 +327,25 @@ static void a_failed_check_runs_the_body_again(void **state)
     assert_int_equal(n_runs, 3);
 }
 
+#define RUN "get a [add b, add a if version] "
+#define KEYS "[absent a, absent b] "
+
+static void from_the_third_run_on_the_keys_are_reserved(void **state)
+{
+    SCRIPT(REFUSED(1), REFUSED(1), REFUSED(1), DONE);
+    shared->reserves = true;
+    transact("+b?a+a", 0, NULL);
+    reconnect(*state); /* a release is not waited for beyond its lease */
+    assert_string_equal(shared->asked, RUN RUN KEYS "lease 50 " RUN "lease 0 " KEYS "lease 0 " KEYS
+                                                    "lease 100 " RUN "lease 0 " KEYS "lease 0 ");
+}
+
+static void an_older_node_is_asked_for_a_reservation_once(void **state)
+{
+    SCRIPT(REFUSED(1), REFUSED(1), REFUSED(1), DONE);
+    transact("+b?a+a", 0, RUN RUN KEYS "lease 50 " RUN RUN);
+}
+
 static void a_body_that_only_reads_is_checked_unless_it_reads_one_key(void **state)
 {
     SCRIPT(REFUSED(1), DONE);
@@ -472,6 +502,8 @@ int main(void)
         cmocka_unit_test(without_a_struct_for_it_the_ticket_ends_the_text),
         cmocka_unit_test(a_key_is_read_once_and_checked_before_the_updates),
         cmocka_unit_test(a_failed_check_runs_the_body_again),
+        cmocka_unit_test(from_the_third_run_on_the_keys_are_reserved),
+        cmocka_unit_test(an_older_node_is_asked_for_a_reservation_once),
         cmocka_unit_test(a_body_that_only_reads_is_checked_unless_it_reads_one_key),
         cmocka_unit_test(an_abort_counts_only_after_its_reads_were_checked),
         cmocka_unit_test(a_refused_update_counts_only_after_the_reads_were_checked),

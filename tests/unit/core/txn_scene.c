@@ -149,7 +149,8 @@ static struct slice write_commands(const struct txn_scene *s, char *text, uint8_
 
 static void keep_result(struct txn_client *t, const struct wire_txn_result *r)
 {
-    static const char *const words[] = {"none", "done", "refused", "done before", "not done"};
+    static const char *const words[] = {"none",        "done",     "refused",
+                                        "done before", "not done", "reserved"};
 
     test_note(t->text, sizeof t->text, "%s", words[r->outcome]);
     if (r->outcome == TXN_REFUSED)
@@ -220,6 +221,8 @@ void txn_send(struct txn_scene *s, uint32_t client, uint32_t node, const char *i
 
     assert_non_null(list);
     assert_non_null(words);
+    r.u.txn.reservation = s->reservation;
+    r.u.txn.reserve_ms = s->reserve_ms;
     bar = strchr(words, '|');
     if (bar) {
         *bar = 0;

@@ -76,6 +76,8 @@ struct txn_scene {
     bool is_silent;         /* see txn_silence */
     bool is_by_hand;        /* txn_send delivers no message */
     struct version version; /* for the option `@` */
+    uint64_t reservation;   /* these two of new requests */
+    uint32_t reserve_ms;
     struct txn_client clients[CLUSTER_BESIDE_MAX];
     struct txn_fault faults[TXN_FAULTS_MAX];
     struct txn_step steps[TXN_STEPS_MAX];

@@ -494,7 +494,8 @@ static void field_numbers_of_transactions_never_change(void **state)
                    {"amount", 5}, {"condition", 6}, {"if_version", 7}, {"if_value", 8},
                    {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11}, {"forever", 12},
                    {"keeps_life", 13}, {"at_least", 14}, {"any_type", 15}, {"type", 16});
-    ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2});
+    ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2}, {"reservation", 3},
+                   {"reserve_ms", 4});
     ASSERT_NUMBERS(quoit__txn_result__descriptor, {"outcome", 1}, {"results", 2}, {"refused", 3});
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_GET, 4);
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_CHECK, 6);
@@ -503,6 +504,7 @@ static void field_numbers_of_transactions_never_change(void **state)
     assert_int_equal(QUOIT__TXN_OUTCOME__TXN_REFUSED, 2);
     assert_int_equal(QUOIT__TXN_OUTCOME__TXN_DONE_BEFORE, 3);
     assert_int_equal(QUOIT__TXN_OUTCOME__TXN_NOT_DONE, 4);
+    assert_int_equal(QUOIT__TXN_OUTCOME__TXN_RESERVED, 5);
     assert_int_equal(QUOIT__STRONG_WAIT__WAIT_TRANSACTION, 5);
 }
 

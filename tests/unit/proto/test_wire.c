@@ -78,6 +78,7 @@ static void assert_update_result(const struct wire_update_result *a,
 static void assert_txn_request(const struct wire_txn_request *a, const struct wire_txn_request *b)
 {
     assert_memory_equal(&a->id, &b->id, sizeof(a->id));
+    assert_true(a->reservation == b->reservation && a->reserve_ms == b->reserve_ms);
     assert_int_equal(a->n_items, b->n_items);
     for (size_t i = 0; i < a->n_items; i++) {
         assert_key(&a->items[i].key, &b->items[i].key);

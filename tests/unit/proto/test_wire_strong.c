@@ -324,7 +324,7 @@ static void the_result_of_a_transaction_has_a_known_outcome_and_bounds(void **st
 {
     static const struct wire_update_result results[LIMIT_TXN_ITEMS + 1];
     static const struct wire_txn_result wrong[] = {{TXN_NONE},
-                                                   {(enum wire_txn_outcome)(TXN_NOT_DONE + 1)},
+                                                   {(enum wire_txn_outcome)(TXN_RESERVED + 1)},
                                                    {TXN_DONE, results, LIMIT_TXN_ITEMS + 1},
                                                    {TXN_REFUSED, results, 1, LIMIT_TXN_ITEMS}};
 

@@ -31,7 +31,7 @@ static void sample_txn_requests(struct wire_request *out)
         .kind = UPDATE_CHECK, .condition = IF_VERSION, .if_version = {UINT64_MAX, 5}};
     out[0].op = out[1].op = OP_TXN;
     out[0].key = out[1].key = (struct key){0};
-    out[0].u.txn = (struct wire_txn_request){{{1, [15] = 2}}, items, N_ITEMS};
+    out[0].u.txn = (struct wire_txn_request){{{1, [15] = 2}}, items, N_ITEMS, UINT64_MAX, 50};
     out[1].u.txn = (struct wire_txn_request){.id = {{3}}};
     out[2].u.update = (struct wire_update){.condition = IF_AT_LEAST, .at_least = INT64_MIN};
 }
