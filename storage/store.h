@@ -26,8 +26,8 @@
  * SPACE: puts are refused when more than STORE_SPACE_PERCENT of the map is used, or less than
  * min(15 %, 4 GiB) of the file system is free. Deletes, hollow records and facts may use the
  * rest. Puts marked `needed` may use half of the rest, though an engine may refuse them too.
- * store_log's data file does not shrink, so its free pages count as free space. A put that stores
- * nothing (DUPLICATE, SUPERSEDED) takes no space and is answered as usual.
+ * Free pages of store_log's data file count as free space. A put that stores nothing (DUPLICATE,
+ * SUPERSEDED) takes no space and is answered as usual.
  *
  * Engines: store_log (a node's), store_mem (the simulator's disk and the tests' oracle). In
  * store_log only the queue that owns a token may touch that token's records.
@@ -75,11 +75,25 @@ uint64_t store_cursor_token(struct slice cursor);
  * disk time. They are served in order, and further reads are refused. A longer backlog would only
  * be read for clients that have retried meanwhile. */
 #define STORE_FETCH_MAX 1024u
+/* The same, with the reads that tries have deferred. Further tries wait for the disk. */
+#define STORE_BACKLOG_MAX (2 * STORE_FETCH_MAX)
 
 enum store_fetch {
     STORE_FETCH_NOW,   /* read now; the read may still wait for the disk */
     STORE_FETCH_LATER, /* the read would wait: `fetched` reports when it will not */
     STORE_FETCH_FULL   /* the read would wait and the backlog is full: refuse as overloaded */
+};
+
+/* Tries after which reads wait for the disk: memory may be too short to keep their pages. Each
+ * level of the data file's trees can take a try, and so can some thousand scattered records. */
+#define STORE_TRIES_MAX 32u
+/* The cookie of a caller that tries again by its own timer. A queue defers one such try at a time. */
+#define STORE_COOKIE_NONE UINT64_MAX
+
+/* The tries of some reads: see try_begin. */
+struct store_try {
+    uint64_t cookie;   /* the caller's; comes back from `fetched` */
+    uint32_t n_failed; /* 0 at first; the store counts */
 };
 
 /* Formats of a store's directory. The released version, which knew no cluster levels, wrote format
@@ -521,10 +535,19 @@ struct store_ops {
 
     /* Asks whether a get of the key, or a merge of version *put (if not NULL), would wait for the
      * disk. On STORE_FETCH_LATER another thread does the waiting, and `fetched` returns the cookie
-     * after a notify; then do the get or merge without asking again. fetch, fetched and is_cold
-     * are NULL in an engine that never defers reads. */
+     * after a notify; then do the get or merge without asking again. This and the next four
+     * functions are NULL in an engine that never defers reads. */
     enum store_fetch (*fetch)(struct store *s, uint32_t queue, uint64_t cookie, uint64_t token,
                               const struct key *key, const struct version *put);
+    /* The same for all other reads of records, counts and digests. Between try_begin and try_end,
+     * reads do not wait for the disk; call nothing else there. try_end judges them:
+     *
+     *   STORE_FETCH_NOW    their results are valid
+     *   STORE_FETCH_LATER  they have left data out: discard all their results, errors and outputs.
+     *                      Another thread reads that data; try again when `fetched` has the cookie
+     *   STORE_FETCH_FULL   discard them too, but no cookie comes. The next try waits for the disk */
+    void (*try_begin)(struct store *s, uint32_t queue, const struct store_try *t);
+    enum store_fetch (*try_end)(struct store *s, uint32_t queue, struct store_try *t);
     /* Takes up to max cookies of finished fetches, in any order, and returns their number. */
     size_t (*fetched)(struct store *s, uint32_t queue, uint64_t *cookies, size_t max);
     /* False: fetch would answer STORE_FETCH_NOW for every key, and need not be asked. */
@@ -574,8 +597,8 @@ struct store_ops {
 
     /* The counts of one zone (STORE_ZONES), in total and by bucket, for a caller that asks often.
      * They are exact unless the zone has more than STORE_ESTIMATE_LOOKUPS records that are not in
-     * the data file yet, of which the first thousands are then estimated; or reads are cold, and
-     * those records are left out; or a wipe is under way. NULL in the model. */
+     * the data file yet, of which the first thousands are then estimated; or a wipe is under way.
+     * NULL in the model. */
     int (*estimate)(struct store *s, uint32_t queue, uint32_t zone, struct store_info *ret,
                     struct store_buckets *ret_buckets);
 
@@ -641,6 +664,18 @@ struct store_ops {
 struct store {
     const struct store_ops *ops;
 };
+
+/* try_begin and try_end, for any engine. */
+static inline void store_try_begin(struct store *s, uint32_t queue, const struct store_try *t)
+{
+    if (s->ops->try_begin)
+        s->ops->try_begin(s, queue, t);
+}
+
+static inline enum store_fetch store_try_end(struct store *s, uint32_t queue, struct store_try *t)
+{
+    return s->ops->try_end ? s->ops->try_end(s, queue, t) : STORE_FETCH_NOW;
+}
 
 /* meta_get for a caller that reads nothing else. It ends the read, which would pin a snapshot. */
 static inline int store_read_fact(struct store *s, uint32_t queue, const char *name,

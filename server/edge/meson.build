@@ -58,6 +58,7 @@ edge_lib = static_library('edge', [
   'worker/forward_owner.c',
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_report.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
+  'worker/worker_range_reads.c',
   'worker/stock.c', 'worker/client_frames.c',
   'worker/client_optional.c',
   'worker/census_taker.c', 'front/auth_quota.c',

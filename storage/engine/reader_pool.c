@@ -1,5 +1,5 @@
 /* reader_pool: see the picture in reader_pool.h. The pool has no limit of its own: each queue
- * limits its outstanding reads (STORE_FETCH_MAX). */
+ * limits its outstanding reads (STORE_BACKLOG_MAX). */
 #include "storage/engine/reader_pool.h"
 
 #include <stdatomic.h>
@@ -12,8 +12,9 @@ struct reader_request {
     struct reader_request *next;
     uint64_t cookie;
     uint32_t queue;
+    reader_fn *read;
     size_t len;
-    uint8_t key[];
+    uint8_t what[];
 };
 
 struct reader_thread {
@@ -71,7 +72,7 @@ static void *thread_main(void *arg)
 
     free(arg);
     while ((r = take(t.pool)) != NULL) {
-        t.pool->read(t.pool->ctx, t.number, slice_of(r->key, r->len));
+        r->read(t.pool->ctx, t.number, slice_of(r->what, r->len));
         finish(t.pool, r);
     }
     return NULL;
@@ -98,15 +99,16 @@ static bool start_threads(struct reader_pool *p)
 
 /* ---- callers ------------------------------------------------------------------------------- */
 
-bool reader_pool_ask(struct reader_pool *p, uint32_t queue, uint64_t cookie, struct slice key)
+bool reader_pool_ask(struct reader_pool *p, uint32_t queue, uint64_t cookie, reader_fn *read,
+                     struct slice what)
 {
-    struct reader_request *r = malloc(sizeof(*r) + key.len);
+    struct reader_request *r = malloc(sizeof(*r) + what.len);
     bool taken;
 
     if (!r)
         return false;
-    *r = (struct reader_request){.cookie = cookie, .queue = queue, .len = key.len};
-    memcpy(r->key, key.data, key.len);
+    *r = (struct reader_request){.cookie = cookie, .queue = queue, .read = read, .len = what.len};
+    memcpy(r->what, what.data, what.len);
     pthread_mutex_lock(&p->lock);
     taken = start_threads(p);
     if (taken) {

@@ -1,6 +1,6 @@
 /* reader_pool: threads that wait for the disk so that others need not.
  *
- *   owner of a queue --ask(key)--> asked --> a thread: read(key), thrown away --> done --> notify
+ *   owner of a queue --ask(what)-> asked --> a thread: read(what), discarded ---> done --> notify
  *         ^                                                                        |
  *         +----------------------------- reap(cookies) <--------------------------+
  *
@@ -22,14 +22,15 @@
 
 struct reader_request;
 
+/* Runs on a thread of the pool; `reader` < READER_POOL_THREADS is its number. */
+typedef void reader_fn(void *ctx, uint32_t reader, struct slice what);
+
 struct reader_done {
     struct reader_request *first, **tail;
     _Atomic uint32_t n;
 };
 
 struct reader_pool {
-    /* From a thread of the pool, `reader` < READER_POOL_THREADS is its number. */
-    void (*read)(void *ctx, uint32_t reader, struct slice key);
     /* From a thread of the pool: the queue has something to reap. Must only wake it up. */
     void (*notify)(void *ctx, uint32_t queue);
     void *ctx;
@@ -44,12 +45,13 @@ struct reader_pool {
     bool started, stopping;
 };
 
-/* The caller has filled read, notify, ctx, n_queues. 0 or -ERR_NO_MEMORY. */
+/* The caller has filled notify, ctx, n_queues. 0 or -ERR_NO_MEMORY. */
 int reader_pool_init(struct reader_pool *p);
 /* Ends the threads; what was not reaped is forgotten. */
 void reader_pool_deinit(struct reader_pool *p);
-/* Queues a read of the key, which is copied. Any thread. False: no memory or no threads. */
-bool reader_pool_ask(struct reader_pool *p, uint32_t queue, uint64_t cookie, struct slice key);
+/* Queues a read of `what`, which is copied. Any thread. False: no memory or no threads. */
+bool reader_pool_ask(struct reader_pool *p, uint32_t queue, uint64_t cookie, reader_fn *read,
+                     struct slice what);
 /* Takes up to max cookies of finished reads, in any order. The queue's thread only. */
 size_t reader_pool_reap(struct reader_pool *p, uint32_t queue, uint64_t *cookies, size_t max);
 

@@ -208,6 +208,8 @@ static const struct store_ops log_ops = {
     .scan = store_log_scan,
     .read_end = store_log_read_end,
     .fetch = store_log_fetch,
+    .try_begin = store_log_try_begin,
+    .try_end = store_log_try_end,
     .fetched = store_log_fetched,
     .is_cold = store_log_is_cold,
     .meta_get = store_log_meta_get,
@@ -249,7 +251,6 @@ static int explain(char *why, int error, const char *dir, const char *what)
 static int part_init(struct part *p)
 {
     memset(p, 0, sizeof(*p));
-    p->n_faults = FAULTS_UNKNOWN;
     atomic_store(&p->active_first, LSN_NONE);
     atomic_store(&p->frozen_first, LSN_NONE);
     pthread_mutex_init(&p->lock, NULL);
@@ -438,9 +439,8 @@ int store_log_open(const struct store_config *config, const struct store_log_opt
     s->n_parts = config->n_workers + 1;
     s->n_owners = config->n_owners ? config->n_owners : s->n_parts > 1 ? s->n_parts - 1 : 1;
     s->dir = strdup(options->lmdb.dir);
-    s->env = (struct lmdb_env){.n_queues = s->n_parts + READER_POOL_THREADS + 1, /* and scrub */
-                               .damaged = on_damaged,
-                               .ctx = s};
+    s->env = (struct lmdb_env){
+        .n_queues = s->n_parts + READERS_BESIDE_PARTS, .damaged = on_damaged, .ctx = s};
     pthread_mutex_init(&s->mark_lock, NULL);
     scrubber_init(s);
     indexes_init(&s->indexes);

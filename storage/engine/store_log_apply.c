@@ -290,6 +290,8 @@ static int work_between(struct store_log *s)
     stopping = s->apply.stopping;
     pthread_mutex_unlock(&s->apply.lock);
     r = s->apply.loading ? run_loads(s) : 0;
+    if (r == 0 && !stopping)
+        holes_run(s);
     return r == 0 && !stopping ? build_run(s) : r;
 }
 
@@ -719,6 +721,8 @@ static int work(struct store_log *s, bool tick, bool purge)
         r = remake_stray(s);
     if (r == 0)
         r = build_run(s);
+    if (r == 0)
+        holes_run(s);
     pthread_mutex_lock(&a->lock);
     return r;
 }
@@ -738,7 +742,7 @@ static void *apply_main(void *arg)
         uint64_t ms = APPLY_TICK_MS;
         bool purge = !a->stopping && purge_is_due(s, &ms);
         bool busy = has_tables(s) || has_load(s) || has_remake(a) || purge ||
-                    (!a->stopping && build_is_due(s, &ms));
+                    (!a->stopping && (build_is_due(s, &ms) || holes_are_due(s, &ms)));
 
         if (!busy && a->stopping)
             break;

@@ -1,25 +1,14 @@
 /* store_log_cold: defers reads that would wait for the disk until their pages are in memory.
  *
- * An owner calls fetch before it reads. If its reads are cold (cold.h) and its tables do not have
- * the key, a pool thread reads the record first. The owner then reads and decides as usual, so cold
+ * The data file tells which reads those are (store_lmdb_cold.c). A pool thread then reads the key
+ * of a get, or the missing pages of a try. The owner reads and decides afterwards as usual, so cold
  * and warm reads differ only in timing.
- *
- * Range reads are not deferred: they proceed in key order, a page at a time, and their faults are
- * not counted.
- *
- * Reading the fault counter is a system call, so normally it is read only at the end of a wake-up,
- * once COLD_UNWATCHED_READS reads have gathered. A fault seen that way may have any cause. So after
- * one, the counter is read before the first read and at the end of each of the next wake-ups, and
- * only those exact counts are used.
  */
-#include <sys/resource.h>
-
 #include "storage/engine/store_log_impl.h"
 
-/* Wake-ups with reads that are counted exactly after one with a fault. */
-#define WATCHED_WAKE_UPS 64u
+/* ---- on the pool's threads ----------------------------------------------------------------- */
 
-static void read_ahead(void *ctx, uint32_t reader, struct slice store_key)
+static void read_key(void *ctx, uint32_t reader, struct slice store_key)
 {
     struct store_log *s = ctx;
     uint32_t queue = s->n_parts + reader;
@@ -31,97 +20,94 @@ static void read_ahead(void *ctx, uint32_t reader, struct slice store_key)
     lmdb_snapshots_end(&s->env, queue);
 }
 
+static void read_pages(void *ctx, uint32_t reader, struct slice missing)
+{
+    lmdb_fetch(&((struct store_log *)ctx)->env, missing);
+}
+
 static void on_read(void *ctx, uint32_t queue)
 {
     struct store_log *s = ctx;
     s->config.notify(s->config.ctx, queue);
 }
 
+/* ---- on the owner's thread ----------------------------------------------------------------- */
+
 int store_log_cold_init(struct store_log *s)
 {
-    s->pool = (struct reader_pool){
-        .read = read_ahead, .notify = on_read, .ctx = s, .n_queues = s->n_parts};
+    s->pool = (struct reader_pool){.notify = on_read, .ctx = s, .n_queues = s->n_parts};
     return reader_pool_init(&s->pool);
 }
 
-static uint64_t thread_faults(void)
+static bool defer(struct store_log *s, uint32_t queue, uint64_t cookie, reader_fn *read,
+                  struct slice what)
 {
-    struct rusage usage;
-    return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_majflt : 0;
+    if (!reader_pool_ask(&s->pool, queue, cookie, read, what))
+        return false;
+    s->parts[queue].n_fetching++;
+    s->parts[queue].is_polled |= cookie == STORE_COOKIE_NONE;
+    atomic_fetch_add_explicit(&s->counts.n_fetched, 1, memory_order_relaxed);
+    return true;
 }
 
-static bool counts_from_the_first(const struct part *p)
+bool part_would_wait(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key)
 {
-    return p->watched > 0 || p->cold.on;
-}
-
-void part_count_read(struct part *p)
-{
-    if (p->n_disk_reads++ == 0 && counts_from_the_first(p))
-        p->n_faults = thread_faults();
-}
-
-void part_note_reads(struct part *p)
-{
-    uint32_t n_reads = p->cold.on ? p->n_tried : p->n_disk_reads;
-    bool exact = counts_from_the_first(p);
-    uint64_t faults, more;
-
-    if (p->n_disk_reads < (exact || p->n_faults == FAULTS_UNKNOWN ? 1 : COLD_UNWATCHED_READS))
-        return;
-    faults = thread_faults();
-    more = p->n_faults == FAULTS_UNKNOWN ? 0 : faults - p->n_faults;
-    if (exact || more == 0)
-        cold_note(&p->cold, n_reads, more);
-    if (more)
-        p->watched = WATCHED_WAKE_UPS;
-    else if (p->watched)
-        p->watched--;
-    p->n_faults = faults;
-    p->n_disk_reads = p->n_tried = 0;
-}
-
-uint64_t part_faults_begin(void)
-{
-    return thread_faults();
-}
-
-void part_faults_end(struct part *p, uint64_t begin)
-{
-    if (p->n_faults != FAULTS_UNKNOWN)
-        p->n_faults += thread_faults() - begin;
+    if (!lmdb_gets_are_probed(&s->env, queue) || !part_needs_disk(s, queue, token, store_key))
+        return false;
+    return part_look(s, queue) == 0 && lmdb_get_would_wait(&s->env, queue, store_key);
 }
 
 bool store_log_is_cold(struct store *store, uint32_t queue)
 {
-    return log_of(store)->parts[queue].cold.on;
+    return lmdb_gets_are_probed(&log_of(store)->env, queue);
 }
 
 enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t cookie,
                                  uint64_t token, const struct key *key, const struct version *put)
 {
     struct store_log *s = log_of(store);
-    struct part *p = &s->parts[queue];
     uint8_t bytes[STORE_KEY_BYTES_MAX];
     struct slice store_key;
+    bool was_reading, waits;
 
-    if (!p->cold.on)
-        return STORE_FETCH_NOW;
-    if (put && put_is_blind(s, token, key, *put))
+    if (!lmdb_gets_are_probed(&s->env, queue) || (put && put_is_blind(s, token, key, *put)))
         return STORE_FETCH_NOW;
     store_key = slice_of(bytes, store_key_encode(token, key, bytes));
-    if (!part_needs_disk(s, queue, token, store_key))
+    was_reading = s->parts[queue].read;
+    waits = part_would_wait(s, queue, token, store_key);
+    if (!was_reading) /* the caller owes no read_end */
+        part_end(s, queue);
+    if (!waits)
         return STORE_FETCH_NOW;
-    if (!cold_defers(&p->cold)) {
-        p->n_tried++;
+    if (s->parts[queue].n_fetching >= STORE_FETCH_MAX)
+        return STORE_FETCH_FULL;
+    return defer(s, queue, cookie, read_key, store_key) ? STORE_FETCH_LATER : STORE_FETCH_NOW;
+}
+
+void store_log_try_begin(struct store *store, uint32_t queue, const struct store_try *t)
+{
+    struct store_log *s = log_of(store);
+
+    if (t->n_failed < STORE_TRIES_MAX && s->parts[queue].n_fetching < STORE_BACKLOG_MAX)
+        lmdb_try_begin(&s->env, queue);
+}
+
+enum store_fetch store_log_try_end(struct store *store, uint32_t queue, struct store_try *t)
+{
+    struct store_log *s = log_of(store);
+    struct slice missing = lmdb_try_end(&s->env, queue);
+
+    if (missing.len == 0) {
+        t->n_failed = 0;
         return STORE_FETCH_NOW;
     }
-    if (p->n_fetching >= STORE_FETCH_MAX)
+    if (t->cookie == STORE_COOKIE_NONE && s->parts[queue].is_polled)
+        return STORE_FETCH_LATER;
+    if (!defer(s, queue, t->cookie, read_pages, missing)) {
+        t->n_failed = STORE_TRIES_MAX;
         return STORE_FETCH_FULL;
-    if (!reader_pool_ask(&s->pool, queue, cookie, store_key))
-        return STORE_FETCH_NOW;
-    p->n_fetching++;
-    atomic_fetch_add_explicit(&s->counts.n_fetched, 1, memory_order_relaxed);
+    }
+    t->n_failed++;
     return STORE_FETCH_LATER;
 }
 
@@ -131,5 +117,7 @@ size_t store_log_fetched(struct store *store, uint32_t queue, uint64_t *cookies,
     size_t n = reader_pool_reap(&s->pool, queue, cookies, max);
 
     s->parts[queue].n_fetching -= (uint32_t)n;
+    for (size_t i = 0; i < n; i++)
+        s->parts[queue].is_polled &= cookies[i] != STORE_COOKIE_NONE;
     return n;
 }

@@ -81,7 +81,7 @@ static int look(struct estimate *g)
         r = lmdb_env_zone(&g->s->env, g->queue, g->number, &bytes);
     if (r == 0)
         r = zone_decode(bytes, g->number, &g->zone);
-    if (r < 0 || g->s->parts[g->queue].cold.on)
+    if (r < 0)
         return r;
     g->n_entries = g->stride = 0;
     pass_entries(g);

@@ -6,6 +6,7 @@
  *   store_log_read.c     get, scan, sums (owner's thread)
  *   store_log_range_stats.c counts, sums and cuts of intervals of own records (owner's thread)
  *   store_log_cold.c     reads that would wait for the disk
+ *   store_log_read_ahead.c  reads pages ahead of the apply thread
  *   store_log_facts.c    small facts and the clock bound (any thread)
  *   store_log_apply.c    the apply thread: tables and loads into LMDB
  *   store_log_slice.c    one transaction of the apply thread
@@ -25,7 +26,6 @@
 #include <pthread.h>
 
 #include "storage/disk/space.h"
-#include "storage/engine/cold.h"
 #include "storage/engine/digest_cache.h"
 #include "storage/engine/memtable.h"
 #include "storage/engine/pace.h"
@@ -49,8 +49,16 @@
 /* "No record": above every LSN. */
 #define LSN_NONE UINT64_MAX
 
-/* In part.n_faults: the thread's page faults have not been counted yet. */
-#define FAULTS_UNKNOWN UINT64_MAX
+/* The data file's readers that follow those of the parts; the pool's threads come first. */
+enum {
+    READER_SCRUB = READER_POOL_THREADS,
+    READER_APPLY,
+    READERS_BESIDE_PARTS
+};
+
+/* Gets from the data file that share one look at the thread's page faults, which is a system call.
+ * Each may wait unnoticed. */
+#define GETS_PER_LOOK 16u
 
 /* Most wipes in one table; further wipes wait until the table is frozen. */
 #define TABLE_WIPES_MAX 4096u
@@ -187,13 +195,10 @@ struct part {
     uint64_t n_cells_remade;   /* the store's count that `known` has followed */
     /* The number of dropped buckets that purges have named, and the last LSN before it rose. */
     uint64_t n_dropped, dropped_lsn;
-    bool read; /* a read is open: slices may be lent out */
-    /* In this wake-up: reads of the data file, and how many of them were trial reads while cold. */
-    uint32_t n_disk_reads, n_tried;
-    uint64_t n_faults; /* the thread's major page faults at the last count */
-    uint32_t watched;  /* coming wake-ups whose faults are counted from their first read on */
-    struct cold cold;
+    bool read;             /* a read is open: slices may be lent out */
+    uint32_t n_disk_reads; /* gets from the data file since lmdb_note_gets */
     uint32_t n_fetching;
+    bool is_polled; /* one of those has STORE_COOKIE_NONE */
     /* Ring buffer of outcomes in LSN order, and the bytes that each counts in bytes_out. */
     struct store_done *dones;
     size_t *done_bytes;
@@ -275,6 +280,14 @@ struct remake {
     int error; /* out: as of slice_remake */
 };
 
+/* The sweeps that return unused pages to a file system that is not full. */
+struct holes {
+    uint64_t at;         /* as for lmdb_give_back */
+    uint64_t given;      /* bytes, in this sweep */
+    uint64_t used_bytes; /* of the data file, at the last look */
+    uint64_t look_ms;    /* earliest time of the next look */
+};
+
 struct apply {
     pthread_t thread;
     bool started;
@@ -288,7 +301,7 @@ struct apply {
     bool purged_last;     /* the last work was a slice of a purge */
     uint32_t purge_queue; /* whose purge comes next */
     uint64_t others_ms;   /* earliest time of the next lmdb_look_at_others */
-    uint64_t give_ms;     /* earliest time of the next lmdb_give_back */
+    uint64_t give_ms;     /* earliest time at which a full disk gets pages back again */
     bool stopping, kicked;
     struct remake remake;      /* what a scrub has asked for */
     struct remake stray;       /* where a read has met a stray */
@@ -304,6 +317,7 @@ struct apply {
     uint64_t rest_seen;        /* sum of all parts' active_last when a pass last paused */
     uint64_t seq_applied;      /* the last pass's `seq`, as on disk */
     struct zone *zone;         /* scratch */
+    struct holes holes;
     /* store_log_schedule.c */
     struct scheduler scheduler;
     uint64_t sampled_ms, n_sampled;         /* the last sample of the owners' activity */
@@ -492,6 +506,10 @@ uint64_t store_log_missing(const struct store_log *s, size_t bytes);
 void store_log_space_stats(const struct store_log *s, struct store_stats *ret);
 /* Apply thread: measures map and file system, and tells the log its share of the disk. */
 void apply_look_at_space(struct store_log *s);
+/* Apply thread: as purge_is_due, for a sweep that is under way. */
+bool holes_are_due(struct store_log *s, uint64_t *ret_wait_ms);
+/* Apply thread: begins a sweep or takes its next step, if that is due. */
+void holes_run(struct store_log *s);
 
 /* ---- tables: store_log_table.c */
 struct table *table_new(void); /* or NULL */
@@ -643,18 +661,22 @@ int interval_digest(struct store *store, uint32_t queue, struct store_range rang
 
 /* ---- store_log_cold.c */
 int store_log_cold_init(struct store_log *s); /* undone by reader_pool_deinit */
-/* Call before a get, or a merge's lookup, reads the data file. */
-void part_count_read(struct part *p);
-/* Call at the end of a wake-up, or of a submit outside of one: notes whether its reads waited for
- * the disk. */
-void part_note_reads(struct part *p);
-/* Around reads whose faults are not to be counted. */
-uint64_t part_faults_begin(void);
-void part_faults_end(struct part *p, uint64_t begin);
+/* True if gets are probed, and part_find would wait for the disk. May open a read. */
+bool part_would_wait(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key);
+void store_log_try_begin(struct store *store, uint32_t queue, const struct store_try *t);
+enum store_fetch store_log_try_end(struct store *store, uint32_t queue, struct store_try *t);
 enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t cookie,
                                  uint64_t token, const struct key *key, const struct version *put);
 bool store_log_is_cold(struct store *store, uint32_t queue);
 size_t store_log_fetched(struct store *store, uint32_t queue, uint64_t *cookies, size_t max);
+
+/* ---- store_log_read_ahead.c: apply thread, inside a transaction */
+/* Records that are read ahead at a time: a disk's queue holds no more requests. */
+#define APPLY_AHEAD_RECORDS 256u
+void read_ahead_of_pass(struct store_log *s, const struct pass *pass);
+void read_ahead_of_load(struct store_log *s, const struct load *load);
+/* from: a key of the range, or empty. */
+void read_ahead_of_walk(struct store_log *s, struct store_range range, struct slice from);
 
 /* ---- store_log_facts.c */
 int facts_init(struct facts *f);

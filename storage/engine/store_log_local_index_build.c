@@ -221,10 +221,13 @@ static int walk(struct build *b, const struct local_index_mark *lead, struct sto
 {
     struct lmdb_record rec;
     struct lmdb_sift sift;
+    size_t n = 0;
     int rc;
 
     lmdb_txn_sift_after(&b->txn, range, store_bound_slice(&lead->built), &sift);
     while ((rc = lmdb_sift_next(&sift, &rec)) == 0) {
+        if (n++ % APPLY_AHEAD_RECORDS == 0)
+            read_ahead_of_walk(b->s, range, rec.store_key);
         add_entries(b, &rec);
         if (rec.error < 0 || rec.order != LMDB_IN_ORDER)
             continue; /* no search would find this place again */

@@ -282,7 +282,8 @@ static int sum_stretch(struct summing *m, struct slice end, size_t work_max, boo
     sum.digest ^= m->total.digest;
     sum.n_records = m->total.info.n_records - sum.n_records;
     sum.work = m->work - begin;
-    if (r == 0 && keeps && sum.work >= m->s->chunk_records / 8)
+    if (r == 0 && keeps && sum.work >= m->s->chunk_records / 8 &&
+        !lmdb_try_has_missed(&m->s->env, m->queue))
         digest_cache_add(&m->s->parts[m->queue].known, &sum);
     return r;
 }
@@ -328,7 +329,6 @@ static bool is_quiet(struct store_log *s, uint32_t queue, struct store_range ran
 int store_log_sum(struct store *store, uint32_t queue, struct store_range range,
                   const struct store_filter *filter, size_t *budget, struct store_sum *ret)
 {
-    uint64_t faults = part_faults_begin();
     struct summing m;
     int r = summing_begin(&m, store, queue, range);
     bool uses_known, goes_on;
@@ -340,7 +340,6 @@ int store_log_sum(struct store *store, uint32_t queue, struct store_range range,
     for (goes_on = is_before(&m, range.high); goes_on && r == 0 && (!m.work || m.work < *budget);
          goes_on = is_before(&m, range.high))
         r = sum_on(&m, range.high, *budget, uses_known);
-    part_faults_end(&m.s->parts[queue], faults);
     *budget = (size_t)minus_u64(*budget, m.work);
     ret->digest = m.total.digest;
     ret->n_records = m.total.info.n_records;
@@ -400,7 +399,6 @@ static int estimate(struct summing *m, struct slice end)
 int interval_info(struct store *store, uint32_t queue, struct store_range range,
                   struct store_info *ret, struct store_buckets *buckets)
 {
-    uint64_t faults = part_faults_begin();
     struct summing m;
     struct version highest;
     int r = summing_begin(&m, store, queue, range);
@@ -413,7 +411,6 @@ int interval_info(struct store *store, uint32_t queue, struct store_range range,
         r = step(&m, range.high);
     if (r == 0 && is_before(&m, range.high))
         r = estimate(&m, range.high);
-    part_faults_end(&m.s->parts[queue], faults);
     if (r < 0)
         return r;
     *ret = m.total.info;
@@ -556,7 +553,6 @@ static int weigh_exactly(struct summing *m, struct slice end, struct store_weigh
 int store_log_weigh(struct store *store, uint32_t queue, struct store_range range, size_t *budget,
                     struct store_weight *weight)
 {
-    uint64_t faults = part_faults_begin();
     struct summing m;
     int r = summing_begin(&m, store, queue, range);
 
@@ -567,7 +563,6 @@ int store_log_weigh(struct store *store, uint32_t queue, struct store_range rang
         r = weigh_roughly(&m, range.high, weight);
     else
         r = weigh_exactly(&m, range.high, weight);
-    part_faults_end(&m.s->parts[queue], faults);
     *budget = (size_t)minus_u64(*budget, m.work);
     weight->is_full = m.is_full;
     store_bound_set(&weight->rest,

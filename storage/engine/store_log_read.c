@@ -40,7 +40,10 @@ int part_look(struct store_log *s, uint32_t queue)
 
 void part_end(struct store_log *s, uint32_t queue)
 {
-    part_note_reads(&s->parts[queue]);
+    if (s->parts[queue].n_disk_reads >= GETS_PER_LOOK) {
+        s->parts[queue].n_disk_reads = 0;
+        lmdb_note_gets(&s->env, queue);
+    }
     lmdb_snapshots_end(&s->env, queue);
     s->parts[queue].read = false;
     part_free_retired(&s->parts[queue]);
@@ -114,7 +117,7 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
     *ret_lsn = found == 1 ? e->lsn : hidden_by ? hidden_by->lsn : 0;
     if (hidden_by || (found == 1 && !must_look_twice(p, e->lsn)))
         return 0;
-    part_count_read(p);
+    p->n_disk_reads++;
     r = part_look(s, queue);
     if (r == 0)
         r = lmdb_env_get(&s->env, queue, store_key, &disk);
@@ -406,7 +409,6 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
                    struct store_page *page)
 {
     struct store_log *s = log_of(store);
-    uint64_t faults = part_faults_begin();
     struct scan_span_bytes bytes;
     struct scan_span span;
     struct scan_page fill;
@@ -420,14 +422,14 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
     if (r < 0)
         return r;
     page->lsn = part_wipe_to_wait_for(s, &s->parts[queue], what->range);
+    lmdb_try_expect(&s->env, queue, page->cap + 1, what->bytes_max);
     is_filled = what->via && index_scan_fill(s, queue, what, &span, &bytes.tokens, &fill);
-    if (what->via)
-        atomic_fetch_add_explicit(is_filled ? &s->counts.n_sifted : &s->counts.n_unsifted, 1,
-                                  memory_order_relaxed);
     r = is_filled ? scan_page_end(&fill, 0, (struct slice){0})
                   : scan_all(s, queue, &what->range, &span, &fill);
+    if (what->via && !lmdb_try_has_missed(&s->env, queue))
+        atomic_fetch_add_explicit(is_filled ? &s->counts.n_sifted : &s->counts.n_unsifted, 1,
+                                  memory_order_relaxed);
     page->lsn = store_log_lsn_to_wait_for(s, page->lsn);
-    part_faults_end(&s->parts[queue], faults);
     return r;
 }
 
@@ -542,7 +544,7 @@ static int sum_range(struct store_log *s, uint32_t queue, struct store_range ran
     struct part *p = &s->parts[queue];
     struct zone *z = malloc(sizeof(*z));
     int r = z ? 0 : -ERR_NO_MEMORY;
-    uint64_t lsn, faults = part_faults_begin();
+    uint64_t lsn;
 
     range_fold_reveal(f, part_wipe_to_wait_for(s, p, range));
     for (uint32_t n = zone_of(range.first); r == 0 && n <= zone_of(range.last); n++) {
@@ -561,7 +563,6 @@ static int sum_range(struct store_log *s, uint32_t queue, struct store_range ran
             r = part_walk(s, queue, zone, fold_record, f);
     }
     free(z);
-    part_faults_end(p, faults);
     f->info.lsn = store_log_lsn_to_wait_for(s, f->info.lsn);
     return r;
 }

@@ -1,6 +1,7 @@
-/* store_log_schedule: when the apply thread may run a slice of a purge or of an index build, and
- * how large it is. This adapts proto/base/scheduler.h to a thread that sees no requests. Passes are
- * not scheduled: they must keep up with the puts (pace.h). Apply thread only. */
+/* store_log_schedule: when the apply thread may run a slice of a purge or of an index build, or
+ * punch holes, and how large a slice is. This adapts proto/base/scheduler.h to a thread that sees
+ * no requests. Passes are not scheduled: they must keep up with the puts (pace.h). Apply thread
+ * only. */
 #ifndef QUOIT_STORAGE_STORE_LOG_SCHEDULE_H
 #define QUOIT_STORAGE_STORE_LOG_SCHEDULE_H
 

@@ -131,7 +131,7 @@ static int have_remade(struct store_log *s, const struct remake *what)
 
 static uint32_t reader_of(const struct store_log *s)
 {
-    return s->n_parts + READER_POOL_THREADS;
+    return s->n_parts + READER_SCRUB;
 }
 
 /* The zone's summary in the snapshot: 0; 1: it is damaged; negative. */

@@ -54,6 +54,7 @@ struct slice_run {
     bool met_damage;
     bool unsure; /* the zone has records out of order, and the faulty ones are unknown */
     size_t n, n_max, pages_max;
+    size_t n_ahead;        /* the value of n up to which pages are read ahead */
     size_t n_purged;       /* records removed */
     size_t n_changes;      /* of a purge: records removed or hollowed, and summaries renewed */
     uint64_t n_expiring;   /* expiring records written to the zone */
@@ -64,6 +65,15 @@ struct slice_run {
 static bool run_is_full(const struct slice_run *run)
 {
     return run->n >= run->n_max || run->txn.n_pages >= run->pages_max;
+}
+
+/* True if the caller is to read ahead now. */
+static bool run_reads_ahead(struct slice_run *run)
+{
+    if (run->n < run->n_ahead)
+        return false;
+    run->n_ahead = run->n + APPLY_AHEAD_RECORDS;
+    return true;
 }
 
 /* ---- zones (all return LMDB codes) --------------------------------------------------------- */
@@ -271,8 +281,11 @@ static int wipe_records(struct slice_run *run, struct store_range range, bool *r
     struct lmdb_record rec;
     int rc;
 
+    run->n_ahead = 0;
     for (*ret_more = true; *ret_more && !run_is_full(run); run->n += *ret_more) {
         rc = lmdb_txn_seek(&run->txn, range, (struct slice){0}, &rec);
+        if (rc == 0 && rec.store_key.len && run_reads_ahead(run))
+            read_ahead_of_walk(run->s, range, rec.store_key);
         if (rc == 0 && rec.store_key.len && rec.error == 0)
             rc = wipe_whole(run, &rec);
         else if (rc == 0)
@@ -326,6 +339,8 @@ static int apply_entries(struct slice_run *run, const struct table *t, struct pa
             break;
         if (run_is_full(run))
             return 0;
+        if (run_reads_ahead(run))
+            read_ahead_of_pass(run->s, pass);
         pass->n_applied++;
         pass->written += table_disk_bytes(store_key.len, &state);
         if (t->n_wipes == 0 || table_judge(t, store_key, it.entry) == 1) {
@@ -490,10 +505,14 @@ static int purge_records(struct slice_run *run, struct purge_place *at)
     struct lmdb_record rec;
 
     walk->seeks = true;
+    run->n_ahead = 0;
     while (!walk->ended && !purge_is_full(run)) {
-        int rc = lmdb_txn_purge_next(&run->txn, walk, &run->n, run->n_max, &rec);
         bool removes;
+        int rc;
 
+        if (run_reads_ahead(run))
+            read_ahead_of_walk(run->s, walk->range, slice_of(walk->after, walk->after_len));
+        rc = lmdb_txn_purge_next(&run->txn, walk, &run->n, min_u64(run->n_max, run->n_ahead), &rec);
         if (rc != 0)
             return rc;
         if (!rec.store_key.len)
@@ -721,6 +740,7 @@ static int load_items(struct slice_run *run, struct load *load)
     int rc = 0;
 
     run->met_damage = false;
+    run->n_ahead = 0;
     for (; rc == 0 && load->tried_item < load->n && !run_is_full(run); load->tried_item++) {
         const struct load_item *item = &load->items[load->tried_item];
         uint64_t token;
@@ -728,6 +748,8 @@ static int load_items(struct slice_run *run, struct load *load)
 
         if (store_key_decode(item->key, &token, &key) < 0)
             continue; /* cannot happen: load_new encoded the key */
+        if (run_reads_ahead(run))
+            read_ahead_of_load(run->s, load);
         if (open && zone_of(token) != run->number) {
             rc = load_zone_end(run, &fence);
             open = false;

@@ -8,10 +8,14 @@
  *
  * The estimate assumes that each memtable record takes new space, although some replace records and
  * many share a page. The true size is known only in the data file.
+ *
+ * Unused pages of the data file return to the file system as holes: at once if that is full, and
+ * else in the background when there are many, as after a drop or a move.
  */
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
+#include "storage/engine/store_log_schedule.h"
 
 /* Least size of a put that must itself fit into the room left. A smaller put only needs some room:
  * the margin kept for deletes absorbs the last one. */
@@ -23,6 +27,12 @@
 #define OTHERS_MS 1000u
 /* Pause before the data file is asked again, after it gave back fewer pages than wanted. */
 #define GIVE_AGAIN_MS 30000u
+/* A sweep begins when this part of the data file is unused, and at least this many bytes. Passes
+ * keep up to 16 MiB unused, and a page is cheaper to overwrite than a hole. */
+#define HOLES_PART 16u
+#define HOLES_BYTES_MIN (32u << 20)
+/* Least interval between two looks at that. */
+#define HOLES_LOOK_MS 500u
 /* A build of an index leaves puts this part of the used space as room, at most this many bytes. */
 #define BUILD_LEAVES_PART 16u
 #define BUILD_LEAVES_BYTES_MAX (1u << 30)
@@ -146,11 +156,13 @@ static struct room refresh(struct store_log *s)
  * because scattered free pages are all searched for little gain. */
 static bool give_back(struct store_log *s, uint64_t bytes)
 {
-    uint64_t now_ms = clock_ms(), given;
+    uint64_t now_ms = clock_ms(), given = 0, at = 0;
 
     if (bytes == 0 || now_ms < s->apply.give_ms)
         return false;
-    given = lmdb_give_back(&s->env, bytes);
+    do
+        given += lmdb_give_back(&s->env, &at);
+    while (given < bytes && at != 0);
     if (given < bytes)
         s->apply.give_ms = now_ms + GIVE_AGAIN_MS;
     return given > 0;
@@ -166,4 +178,47 @@ void apply_look_at_space(struct store_log *s)
         room = refresh(s);
     if (s->log_shares_disk)
         log_share(s->log, room.log_spare);
+}
+
+/* While the data still shrinks, its unused pages lie scattered. Later fewer holes free them. */
+static bool is_worth_a_sweep(struct store_log *s)
+{
+    struct store_stats file = {.used_bytes = atomic_load(&s->env.used_bytes)};
+    uint64_t before = s->apply.holes.used_bytes;
+
+    lmdb_file_stats(&s->env, &file);
+    s->apply.holes.used_bytes = file.used_bytes;
+    return file.used_bytes >= before && file.free_bytes >= HOLES_BYTES_MIN &&
+           file.free_bytes >= (file.used_bytes + file.free_bytes) / HOLES_PART;
+}
+
+bool holes_are_due(struct store_log *s, uint64_t *ret_wait_ms)
+{
+    return s->apply.holes.at != 0 && schedule_allows(s, WORK_CLEANUP, ret_wait_ms);
+}
+
+static bool begins_sweep(struct store_log *s)
+{
+    struct holes *h = &s->apply.holes;
+    uint64_t now_ms = clock_ms();
+
+    if (h->at != 0 || now_ms < h->look_ms)
+        return false;
+    h->look_ms = now_ms + HOLES_LOOK_MS;
+    h->given = 0;
+    return is_worth_a_sweep(s);
+}
+
+void holes_run(struct store_log *s)
+{
+    struct holes *h = &s->apply.holes;
+    uint64_t begin_ns = clock_ns(), wait_ms = 0;
+
+    if (!begins_sweep(s) && !holes_are_due(s, &wait_ms))
+        return;
+    h->given += lmdb_give_back(&s->env, &h->at);
+    schedule_charge(s, WORK_CLEANUP, begin_ns);
+    /* A snapshot holds the pages, or the file system has no holes. */
+    if (h->at == 0 && h->given < HOLES_BYTES_MIN / 2)
+        h->look_ms = clock_ms() + GIVE_AGAIN_MS;
 }

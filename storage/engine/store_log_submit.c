@@ -272,7 +272,7 @@ static void note_known(struct submit *m, struct slice store_key, const struct st
 
     if (!sum)
         return;
-    if (m->p->cold.on || op->heal ||
+    if (op->heal || part_would_wait(m->s, m->queue, op->token, store_key) ||
         part_find(m->s, m->queue, op->token, store_key, &old, &lsn) != 0) {
         digest_cache_forget(&m->p->known, store_key, store_key);
         return;

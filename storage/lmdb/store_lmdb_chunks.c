@@ -123,6 +123,8 @@ int lmdb_env_piece(struct lmdb_env *e, uint32_t queue, struct slice key, struct 
 {
     int rc;
 
+    if (lmdb_is_trying(e, queue) && !lmdb_try_piece(e, queue, key))
+        return -ERR_NOT_YET; /* a gap would have the caller walk the records */
     fault_guard_enter();
     rc = find(e, lmdb_snapshot_txn(e, queue), key, false, ret);
     fault_guard_leave();

@@ -92,7 +92,12 @@ bool lmdb_env_warning(struct lmdb_env *e, char why[FS_KIND_WHY_BYTES])
 {
     mdb_filehandle_t fd;
 
-    return mdb_env_get_fd(e->env, &fd) == 0 && fs_kind_warning(fd, e->dir, why);
+    if (mdb_env_get_fd(e->env, &fd) == 0 && fs_kind_warning(fd, e->dir, why))
+        return true;
+    snprintf(why, FS_KIND_WHY_BYTES,
+             "the system call mincore is not allowed, so reads of uncached data delay all others: "
+             "add it to the service's SystemCallFilter");
+    return e->map && lmdb_is_in_memory(slice_of(e->map, 1)) < 0;
 }
 
 /* ---- tokens -------------------------------------------------------------------------------- */
@@ -261,14 +266,14 @@ static int check_format(struct lmdb_env *e, struct lmdb_txn *t, char *why)
 static int databases_make(struct lmdb_env *e, MDB_txn *txn)
 {
     MDB_dbi derived = 0;
-    int rc = mdb_dbi_open(txn, "kv", MDB_CREATE, &e->kv);
+    int rc = mdb_dbi_open(txn, LMDB_KV_NAME, MDB_CREATE, &e->kv);
 
     if (rc == 0)
         rc = mdb_set_compare(txn, e->kv, lmdb_key_order);
     if (rc == 0)
         rc = mdb_dbi_open(txn, "meta", MDB_CREATE, &e->meta);
     if (rc == 0)
-        rc = mdb_dbi_open(txn, "zones", MDB_CREATE, &e->zones);
+        rc = mdb_dbi_open(txn, LMDB_ZONES_NAME, MDB_CREATE, &e->zones);
     if (rc == 0)
         rc = mdb_dbi_open(txn, LMDB_DERIVED_NAME, 0, &derived);
     atomic_store(&e->derived, derived);
@@ -312,6 +317,7 @@ static int data_open(struct lmdb_env *e, const struct store_lmdb_options *o, cha
 {
     char what[STORE_DIR_WHY_BYTES];
     int is_new = store_dir_begin(o->dir, &e->dir_format, what), r;
+    MDB_stat st;
 
     if (is_new < 0)
         return explain(why, is_new, o->dir, what);
@@ -319,6 +325,10 @@ static int data_open(struct lmdb_env *e, const struct store_lmdb_options *o, cha
     r = environment_open(e, o, why);
     if (r == 0)
         r = databases_open(e, why);
+    if (r == 0 && mdb_env_stat(e->env, &st) == 0) {
+        e->page_bytes = st.ms_psize;
+        e->map = lmdb_find_map(e->env);
+    }
     fault_guard_leave();
     fault_guard_remove();
     if (r < 0 || !is_new)

@@ -5,6 +5,8 @@
  *   store_lmdb_comparator.c  compares keys
  *   store_lmdb_read.c   snapshots, get, facts: on the callers' threads
  *   store_lmdb_walk.c   walks in key order or its reverse: on the callers' threads
+ *   store_lmdb_cold.c   tries: reads that do not wait for the disk
+ *   store_lmdb_probe.c  finds the pages of a read that are not in memory
  *   store_lmdb_external_readers.c snapshots of other processes: on the apply thread
  *   store_lmdb_sift.c   walks that trust nothing but checksums
  *   store_lmdb_purge.c  a walk that looks for records to purge
@@ -12,7 +14,7 @@
  *   store_lmdb_local_index.c the entries and marks of indexes, with a header of its own
  *   store_lmdb_punch_holes.c  gives unused pages back to the file system: on the apply thread
  *   store_lmdb_freed_pages.c  tells the address caches what a commit has freed
- *   store_lmdb_page_layout.c what gets, sifts and holes know of LMDB's pages
+ *   store_lmdb_page_layout.c what gets, probes, sifts and holes know of LMDB's pages
  *   store_lmdb_txn.c    one write transaction: on the apply thread
  *
  * Databases: "kv" (store key -> record), "meta" (name -> fact), "zones" (number -> summary,
@@ -74,7 +76,8 @@ struct lmdb_env {
     _Atomic uint64_t unnoted;
     struct freed_pages freed;       /* set with n_indexes */
     uint32_t n_indexes;             /* the first queues, which have an address cache */
-    uint32_t page_bytes;            /* set with n_indexes */
+    uint32_t page_bytes;            /* of LMDB's pages */
+    const uint8_t *map;             /* the first of them; NULL: their layout is not known */
     _Atomic uint64_t others_oldest; /* oldest commit that another process reads; 0: none */
     struct token_space space;       /* valid once knows_tokens is set; never changes after that */
     atomic_bool knows_tokens;
@@ -92,7 +95,7 @@ void lmdb_env_close(struct lmdb_env *e); /* also after a failed open */
  * default action. Process-wide, once, after open, which guards itself while it lasts. */
 void lmdb_env_guard_faults(struct lmdb_env *e);
 
-/* As fs_kind_warning. */
+/* As fs_kind_warning; also if the kernel does not tell which pages are in memory. */
 bool lmdb_env_warning(struct lmdb_env *e, char why[FS_KIND_WHY_BYTES]);
 /* True, with a sentence, if the store does without something because of the version of LMDB. */
 bool lmdb_layout_warning(char why[FS_KIND_WHY_BYTES]);
@@ -151,7 +154,9 @@ int lmdb_env_piece(struct lmdb_env *e, uint32_t queue, struct slice key, struct 
 
 /* A walk over a span of keys. */
 struct lmdb_walk {
-    const struct lmdb_env *env;
+    struct lmdb_env *env;
+    uint32_t queue;
+    size_t n_cached; /* steps that it may take before it asks lmdb_try_walk */
     struct MDB_cursor *cursor;
     struct scan_span span;
     struct slice previous;  /* the last key that was in order */
@@ -225,6 +230,41 @@ void lmdb_sift_end(struct lmdb_sift *w);
  * or the zone's hashed or own records end (1). Negative: pages are unreadable, or a record has a
  * newer format. */
 int lmdb_scrub_zone(struct lmdb_env *e, uint32_t queue, struct scrub_fold *f);
+
+/* ---- reading without waiting for the disk: store_lmdb_cold.c; on the queue's thread ---- */
+
+/* Gets in a row that find their pages in memory, after which gets are no longer probed: those
+ * probes have cost about as much as some waits. The same for tries, which wait for longer. */
+#define LMDB_COLD_GETS 256u
+#define LMDB_COLD_TRIES 64u
+
+/* Call after some gets: if the thread has waited for the disk, gets are probed from now on. */
+void lmdb_note_gets(struct lmdb_env *e, uint32_t queue);
+bool lmdb_gets_are_probed(const struct lmdb_env *e, uint32_t queue);
+/* Probes a get, outside a try. Needs an open snapshot. */
+bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_key);
+
+/* Until lmdb_try_end, the queue's reads of records, summaries, chunks and index entries find
+ * nothing where they would wait for the disk. Facts and sifts still wait. */
+void lmdb_try_begin(struct lmdb_env *e, uint32_t queue);
+/* Tells how much the try will read at most, and so how far to read ahead. */
+void lmdb_try_expect(struct lmdb_env *e, uint32_t queue, size_t n_records, size_t n_bytes);
+/* True if a read of this try has left something out, so that no result may be kept. */
+bool lmdb_try_has_missed(const struct lmdb_env *e, uint32_t queue);
+/* Returns the list of missing pages, which lasts until the queue's next probe. Empty: the results
+ * are valid. */
+struct slice lmdb_try_end(struct lmdb_env *e, uint32_t queue);
+/* Reads the pages of such a list, or of a copy, side by side, and waits for them. Any thread. */
+void lmdb_fetch(const struct lmdb_env *e, struct slice missing);
+/* False if the thread has not waited for the disk lately, so that a try would not probe. */
+bool lmdb_tries_are_probed(struct lmdb_env *e, uint32_t queue);
+
+/* What reads call in a try, with an open snapshot. False: pages are missing, and noted. */
+bool lmdb_try_record(struct lmdb_env *e, uint32_t queue, struct slice store_key);
+bool lmdb_try_zone(struct lmdb_env *e, uint32_t queue, uint32_t number);
+/* The same for a walk after this key, or from its start: how many records it may read, or 0. */
+size_t lmdb_try_walk(struct lmdb_env *e, uint32_t queue, const struct scan_span *span,
+                     struct slice after);
 
 /* ---- writing: store_lmdb_txn.c; one thread. All return an LMDB code ---- */
 
@@ -310,10 +350,11 @@ int lmdb_txn_chunk_put(struct lmdb_txn *t, struct slice low, const struct chunk_
 /* Deletes the chunks of some pieces in a row, and tells how many tombstones they counted. */
 int lmdb_txn_chunks_delete(struct lmdb_txn *t, struct store_range range,
                            uint64_t *ret_n_tombstones);
-/* Punches holes for about `bytes` of unused pages, which frees them on the file system. Call
- * between transactions. Returns the bytes freed; 0 also if the file system has no holes, or the
- * layout of LMDB's pages is not known. */
-uint64_t lmdb_give_back(struct lmdb_env *e, uint64_t bytes);
+/* One step of a sweep that punches holes for unused pages, which frees them on the file system.
+ * Call between transactions. *at is the sweep's position: 0 at its beginning, and again at its end.
+ * Returns the bytes freed. A sweep ends at once if the file system has no holes, or the layout of
+ * LMDB's pages is not known. */
+uint64_t lmdb_give_back(struct lmdb_env *e, uint64_t *at);
 
 /* Maps an LMDB code to the transaction's result: an enum commit_result, or a negative error with a
  * message in why if the store cannot continue. */

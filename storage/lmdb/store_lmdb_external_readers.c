@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 struct others {
-    int pid;         /* our own */
+    int pid;         /* whose snapshots are left out */
     uint64_t oldest; /* 0: there are none */
 };
 
@@ -28,19 +28,24 @@ static int note_reader(const char *line, void *ctx)
     return 0;
 }
 
-static uint64_t oldest_of_others(struct lmdb_env *e)
+static uint64_t oldest_without(struct lmdb_env *e, int pid)
 {
-    struct others o = {.pid = getpid()};
+    struct others o = {.pid = pid};
 
     return mdb_reader_list(e->env, note_reader, &o) < 0 ? 0 : o.oldest;
 }
 
+uint64_t lmdb_oldest_snapshot(struct lmdb_env *e)
+{
+    return oldest_without(e, 0);
+}
+
 void lmdb_look_at_others(struct lmdb_env *e)
 {
-    uint64_t oldest = oldest_of_others(e);
+    uint64_t oldest = oldest_without(e, getpid());
     int n_dead = 0;
 
     if (oldest != 0 && mdb_reader_check(e->env, &n_dead) == 0 && n_dead > 0)
-        oldest = oldest_of_others(e);
+        oldest = oldest_without(e, getpid());
     atomic_store_explicit(&e->others_oldest, oldest, memory_order_relaxed);
 }

@@ -96,9 +96,20 @@ int lmdb_txn_mark_delete(struct lmdb_txn *t, const struct local_index_mark *mark
 
 /* ---- reading entries ----------------------------------------------------------------------- */
 
+/* Moves to the first entry, or on from the n-th. MDB_NOTFOUND also if a try misses its page. */
+static int move(struct lmdb_env *e, uint32_t queue, MDB_cursor *cursor, size_t n, size_t *n_cached,
+                MDB_val *k)
+{
+    if (*n_cached == 0 && (*n_cached = lmdb_try_entries(e, queue, lmdb_slice(*k), n)) == 0)
+        return MDB_NOTFOUND;
+    --*n_cached;
+    return mdb_cursor_get(cursor, k, NULL, n == 0 ? MDB_SET_RANGE : MDB_NEXT);
+}
+
 int lmdb_env_entries(struct lmdb_env *e, uint32_t queue, struct slice from,
                      bool (*visit)(void *ctx, struct slice entry), void *ctx)
 {
+    size_t n = 0, n_cached = lmdb_is_trying(e, queue) ? 0 : SIZE_MAX;
     MDB_val k = lmdb_val(from);
     MDB_cursor *cursor;
     int rc;
@@ -106,9 +117,9 @@ int lmdb_env_entries(struct lmdb_env *e, uint32_t queue, struct slice from,
     fault_guard_enter();
     rc = mdb_cursor_open(lmdb_snapshot_txn(e, queue), atomic_load(&e->derived), &cursor);
     if (rc == 0) {
-        rc = mdb_cursor_get(cursor, &k, NULL, MDB_SET_RANGE);
-        while (rc == 0 && visit(ctx, lmdb_slice(k)))
-            rc = mdb_cursor_get(cursor, &k, NULL, MDB_NEXT);
+        do
+            rc = move(e, queue, cursor, n++, &n_cached, &k);
+        while (rc == 0 && visit(ctx, lmdb_slice(k)));
         mdb_cursor_close(cursor);
     }
     fault_guard_leave();

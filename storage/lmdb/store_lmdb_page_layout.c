@@ -1,10 +1,10 @@
 /* store_lmdb_page_layout: what the store knows of LMDB's pages, which lmdb.h does not promise.
  *
- * Three things need it: punching holes (store_lmdb_punch_holes.c), removing a damaged entry
- * (store_lmdb_sift.c), and the address cache (store_lmdb_read.c, store_lmdb_freed_pages.c). With a
- * wrong idea of the layout the first two would destroy intact records. So all are left undone
- * unless the library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a longer page header, and
- * its previews call themselves 0.9.90.
+ * Four things need it: punching holes (store_lmdb_punch_holes.c), removing a damaged entry
+ * (store_lmdb_sift.c), the address cache (store_lmdb_read.c, store_lmdb_freed_pages.c), and probes
+ * (store_lmdb_probe.c). With a wrong idea of the layout the first two would destroy intact records.
+ * So all are left undone unless the library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a
+ * longer page header, and its previews call themselves 0.9.90.
  *
  * A small value lies in its entry of a leaf page, whose numbers are in the machine's byte order:
  *
@@ -20,17 +20,26 @@
  *
  *   0            8         10       12               16
  *   | page number | unused  | flags  | number of pages | the value ...
+ *
+ * Its entry then has the flag 1, and that page number in place of the value. A branch page is like
+ * a leaf, but the first six bytes of an entry are the number of a child page. The unnamed database
+ * has a `struct tree_record` for each named one.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #define PREVIEW_PATCH 90
 #define PAGE_FLAGS_AT 10u
 #define PAGE_COUNT_AT 12u
 #define PAGE_OFFSETS_END_AT 12u
+#define PAGE_FLAG_BRANCH 0x01u
+#define PAGE_FLAG_LEAF 0x02u
 #define PAGE_FLAG_OVERFLOW 0x04u
-#define PAGE_FLAG_DIRTY 0x10u
+#define ENTRY_FLAG_LARGE 0x01u
+#define META_MAGIC 0xbeefc0deu /* follows the header of the first page */
+#define MAIN_DBI 1u
 #define PAGE_BYTES_MIN 4096u
 
 struct entry_header {
@@ -39,6 +48,12 @@ struct entry_header {
 };
 
 _Static_assert(sizeof(struct entry_header) == LMDB_ENTRY_HEADER_BYTES, "it has no padding");
+
+struct tree_record {
+    uint32_t unused;
+    uint16_t flags, depth;
+    uint64_t n_branches, n_leaves, n_value_pages, n_entries, root;
+};
 
 bool lmdb_layout_is_known(void)
 {
@@ -54,12 +69,12 @@ bool lmdb_layout_warning(char why[FS_KIND_WHY_BYTES])
         return false;
     snprintf(why, FS_KIND_WHY_BYTES,
              "quoit is made for LMDB 0.9 on 64 bits, and runs with %.60s: the data file gives no "
-             "space back to a full disk, and records with a damaged key are not removed",
+             "space back, uncached reads delay all others, and records with a damaged key stay",
              mdb_version(NULL, NULL, NULL));
     return true;
 }
 
-bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint64_t *ret_first)
+bool lmdb_value_has_pages(const MDB_val *value, size_t page_bytes)
 {
     const uint8_t *page = (const uint8_t *)value->mv_data - LMDB_PAGE_HEADER_BYTES;
     uint16_t flags;
@@ -67,20 +82,8 @@ bool lmdb_value_pages(const MDB_val *value, size_t page_bytes, bool is_new, uint
 
     memcpy(&flags, page + PAGE_FLAGS_AT, sizeof(flags));
     memcpy(&n, page + PAGE_COUNT_AT, sizeof(n));
-    if (flags != (PAGE_FLAG_OVERFLOW | (is_new ? PAGE_FLAG_DIRTY : 0)) ||
-        n != (LMDB_PAGE_HEADER_BYTES + value->mv_size + page_bytes - 1) / page_bytes)
-        return false;
-    memcpy(ret_first, page, sizeof(*ret_first));
-    return true;
-}
-
-uintptr_t lmdb_map_of(const void *key, size_t page_bytes)
-{
-    const uint8_t *page = (const uint8_t *)key - (uintptr_t)key % page_bytes;
-    uint64_t number;
-
-    memcpy(&number, page, sizeof(number));
-    return (uintptr_t)page - number * page_bytes;
+    return flags == PAGE_FLAG_OVERFLOW &&
+           n == (LMDB_PAGE_HEADER_BYTES + value->mv_size + page_bytes - 1) / page_bytes;
 }
 
 /* A value on pages of its own begins right behind a page header, where no entry's value can. */
@@ -124,5 +127,100 @@ bool lmdb_entry_value(const void *entry, struct slice key, struct slice *ret)
     if (h.flags != 0 || !slice_equal(slice_of(its_key, h.key_len), key))
         return false;
     *ret = slice_of(its_key + h.key_len, h.value_len);
+    return true;
+}
+
+/* ---- trees --------------------------------------------------------------------------------- */
+
+/* The bytes of a database's record, or NULL. */
+static const uint8_t *find_tree(MDB_txn *txn, const char *database)
+{
+    MDB_val k = lmdb_val(slice_str(database)), v;
+
+    return mdb_get(txn, MAIN_DBI, &k, &v) == 0 && v.mv_size == sizeof(struct tree_record)
+               ? v.mv_data
+               : NULL;
+}
+
+/* Any page of the map tells its own number. Pages that are larger than the system's do not begin at
+ * multiples of their size. */
+static const uint8_t *map_of(const uint8_t *inside, size_t page_bytes, uint64_t last_page)
+{
+    const uint8_t *page = inside - (uintptr_t)inside % page_bytes;
+    uint64_t number;
+    uint32_t magic;
+
+    if (page_bytes > (size_t)sysconf(_SC_PAGESIZE))
+        return NULL;
+    memcpy(&number, page, sizeof(number));
+    if (number > last_page)
+        return NULL;
+    page -= number * page_bytes;
+    memcpy(&magic, page + LMDB_PAGE_HEADER_BYTES, sizeof(magic));
+    return magic == META_MAGIC ? page : NULL;
+}
+
+const uint8_t *lmdb_find_map(MDB_env *env)
+{
+    const uint8_t *at;
+    MDB_envinfo info;
+    MDB_txn *txn;
+    MDB_stat st;
+
+    if (!lmdb_layout_is_known() || mdb_env_stat(env, &st) != 0 || mdb_env_info(env, &info) != 0 ||
+        mdb_txn_begin(env, NULL, MDB_RDONLY, &txn) != 0)
+        return NULL;
+    at = find_tree(txn, LMDB_KV_NAME);
+    at = at ? map_of(at, st.ms_psize, info.me_last_pgno) : NULL;
+    mdb_txn_abort(txn);
+    return at;
+}
+
+bool lmdb_tree_of(MDB_txn *txn, const char *database, struct lmdb_tree *ret)
+{
+    const uint8_t *bytes = find_tree(txn, database);
+    struct tree_record r;
+
+    if (!bytes)
+        return false;
+    memcpy(&r, bytes, sizeof(r));
+    *ret = (struct lmdb_tree){r.depth, r.root, r.n_leaves, r.n_value_pages, r.n_entries};
+    return r.depth <= LMDB_DEPTH_MAX && r.n_leaves > 0 && r.n_entries > 0;
+}
+
+bool lmdb_page_open(const uint8_t *bytes, size_t page_bytes, struct lmdb_page *ret)
+{
+    uint16_t flags, end;
+
+    memcpy(&flags, bytes + PAGE_FLAGS_AT, sizeof(flags));
+    memcpy(&end, bytes + PAGE_OFFSETS_END_AT, sizeof(end));
+    if ((flags != PAGE_FLAG_BRANCH && flags != PAGE_FLAG_LEAF) || end > page_bytes ||
+        end < LMDB_PAGE_HEADER_BYTES + sizeof(end))
+        return false;
+    *ret =
+        (struct lmdb_page){slice_of(bytes, page_bytes),
+                           (end - LMDB_PAGE_HEADER_BYTES) / sizeof(end), flags == PAGE_FLAG_LEAF};
+    return true;
+}
+
+bool lmdb_page_entry(const struct lmdb_page *page, size_t i, struct lmdb_entry *ret)
+{
+    const uint8_t *bytes = page->bytes.data;
+    struct entry_header h;
+    bool is_large;
+    uint16_t at;
+
+    memcpy(&at, bytes + LMDB_PAGE_HEADER_BYTES + i * sizeof(at), sizeof(at));
+    if (at + sizeof(h) > page->bytes.len)
+        return false;
+    memcpy(&h, bytes + at, sizeof(h));
+    is_large = page->is_leaf && (h.flags & ENTRY_FLAG_LARGE);
+    if (at + sizeof(h) + h.key_len + (is_large ? sizeof(ret->page) : 0) > page->bytes.len)
+        return false;
+    *ret = (struct lmdb_entry){slice_of(bytes + at + sizeof(h), h.key_len), 0, h.value_len};
+    if (is_large)
+        memcpy(&ret->page, ret->key.data + h.key_len, sizeof(ret->page));
+    else if (!page->is_leaf)
+        ret->page = (uint64_t)h.flags << 32 | h.value_len;
     return true;
 }

@@ -24,7 +24,6 @@
 
 #include <assert.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "storage/disk/fault_guard.h"
@@ -32,43 +31,25 @@
 
 /* Least record size for read-ahead. Below it the call costs as much as it saves. */
 #define AHEAD_FROM_BYTES (16u << 10)
-/* Bytes per madvise call: the kernel's default read-ahead, and its limit for one call. */
-#define AHEAD_STEP_BYTES (128u << 10)
-/* Most pages of a record, on a system with the smallest pages. */
-#define RECORD_PAGES_MAX ((RECORD_HEADER_BYTES_MAX + LIMIT_VALUE_BYTES) / 4096u + 1)
 #define CACHE_LINE_BYTES 64u
 /* Bytes of an entry that are asked for at once: its key and a small value. */
 #define ENTRY_PREFETCH_BYTES (4 * CACHE_LINE_BYTES)
 /* Most neighbours that one search adds to the index: a page of 4 KiB has no more records. */
 #define NEIGHBOURS_MAX 96u
 
-/* True if the pages from `at` to `end` are in memory. Asking costs a tenth of a needless advice. */
-static bool is_in_memory(uintptr_t at, uintptr_t end, uintptr_t page)
-{
-    unsigned char present[RECORD_PAGES_MAX];
-    size_t n = (end - at + page - 1) / page, i = 0;
-
-    if (n > sizeof(present) || mincore((void *)at, end - at, present) != 0)
-        return false;
-    while (i < n && (present[i] & 1))
-        i++;
-    return i == n;
-}
-
 /* The map has no read-ahead, because most records are small and scattered; a large record would
  * wait for each page in turn. The first page is left out on purpose: waiting for a page that is
- * being read already is no major fault, and major faults are how cold data is detected (cold.h). */
+ * being read already is no major fault, and major faults are how cold data is detected. Asking
+ * whether the pages are in memory costs a tenth of a needless advice. */
 static void read_ahead(struct slice bytes)
 {
-    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), at = (uintptr_t)bytes.data;
-    uintptr_t end = at + bytes.len;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), first = page - (uintptr_t)bytes.data % page;
 
-    at += page - at % page;
-    if (at >= end || is_in_memory(at, end, page))
+    if (first >= bytes.len)
         return;
-    for (; at < end; at += AHEAD_STEP_BYTES)
-        (void)madvise((void *)at, end - at < AHEAD_STEP_BYTES ? end - at : AHEAD_STEP_BYTES,
-                      MADV_WILLNEED);
+    bytes = slice_of(bytes.data + first, bytes.len - first);
+    if (lmdb_is_in_memory(bytes) != 1)
+        lmdb_advise(bytes);
 }
 
 int lmdb_record_decode(struct slice store_key, struct slice record, struct state *ret)
@@ -93,6 +74,7 @@ void lmdb_readers_deinit(struct lmdb_env *e)
         for (unsigned i = 0; i < e->readers[q].n_txn; i++)
             mdb_txn_abort(e->readers[q].txn[i]);
         address_cache_deinit(&e->readers[q].index);
+        free(e->readers[q].cold.missing.list);
     }
     freed_pages_deinit(&e->freed);
     free(e->readers);
@@ -101,15 +83,10 @@ void lmdb_readers_deinit(struct lmdb_env *e)
 
 void lmdb_index_reads(struct lmdb_env *e, uint32_t n, uint64_t bytes)
 {
-    MDB_stat st;
-
     assert(n <= e->n_queues);
-    /* Pages of LMDB that are larger than the system's do not begin at multiples of their size. */
-    if (!lmdb_layout_is_known() || mdb_env_stat(e->env, &st) != 0 ||
-        st.ms_psize > sysconf(_SC_PAGESIZE) || !freed_pages_init(&e->freed, (size_t)bytes))
+    if (!e->map || !freed_pages_init(&e->freed, (size_t)bytes))
         return;
     e->n_indexes = n;
-    e->page_bytes = st.ms_psize;
     for (uint32_t q = 0; q < e->n_indexes; q++)
         e->readers[q].index =
             (struct address_cache){.bytes_max = (size_t)(bytes / n), .freed = &e->freed};
@@ -250,6 +227,8 @@ int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, str
 
     assert(reader->n_open > 0);
     *ret = (struct state){0};
+    if (reader->cold.is_trying && !lmdb_try_record(e, queue, store_key))
+        return 0;
     fault_guard_enter();
     rc = reader->uses_index ? find_indexed(e, queue, store_key, &record)
                             : search(e, queue, store_key, &record);
@@ -286,6 +265,8 @@ int lmdb_env_zone(struct lmdb_env *e, uint32_t queue, uint32_t number, struct sl
 {
     int r;
 
+    if (lmdb_is_trying(e, queue) && !lmdb_try_zone(e, queue, number))
+        return 1;
     fault_guard_enter();
     r = lmdb_zone_get(e, lmdb_snapshot_txn(e, queue), number, ret);
     fault_guard_leave();

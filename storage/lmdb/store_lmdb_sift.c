@@ -325,7 +325,6 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
     struct spot s = {.clear = true};
     MDB_val k, v;
     MDB_stat st;
-    uint64_t page;
     int rc = mdb_stat(t->txn, t->e->kv, &st);
 
     if (rc == 0)
@@ -335,7 +334,7 @@ static int is_sound(struct lmdb_txn *t, bool *ret)
     s.page_bytes = (ptrdiff_t)st.ms_psize;
     s.start = (const uint8_t *)k.mv_data - LMDB_ENTRY_HEADER_BYTES;
     s.end = (const uint8_t *)k.mv_data + k.mv_size;
-    *ret = v.mv_data == s.end || lmdb_value_pages(&v, st.ms_psize, false, &page);
+    *ret = v.mv_data == s.end || lmdb_value_has_pages(&v, st.ms_psize);
     s.end += v.mv_data == s.end ? v.mv_size : PAGE_NUMBER_BYTES;
     rc = look_aside(t->kv, MDB_NEXT, MDB_PREV, &s);
     if (rc == 0)

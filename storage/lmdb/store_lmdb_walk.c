@@ -240,6 +240,18 @@ static int back_up(struct lmdb_walk *w, struct slice *key)
     return rc == MDB_NOTFOUND ? move(w, w->span.reverse ? MDB_LAST : MDB_FIRST, key) : rc;
 }
 
+/* Counts a step after w->previous, or the first one. False: a try misses its pages. */
+static inline bool may_step(struct lmdb_walk *w)
+{
+    if (w->n_cached == 0)
+        w->n_cached =
+            lmdb_try_walk(w->env, w->queue, &w->span, w->begun ? w->previous : (struct slice){0});
+    if (w->n_cached == 0)
+        return false;
+    w->n_cached--;
+    return true;
+}
+
 static int walk_start(struct lmdb_walk *w)
 {
     struct slice key;
@@ -247,6 +259,9 @@ static int walk_start(struct lmdb_walk *w)
 
     w->begun = false;
     w->previous = (struct slice){0};
+    w->n_cached = lmdb_is_trying(w->env, w->queue) ? 0 : SIZE_MAX;
+    if (!may_step(w))
+        return WALK_END;
     fault_guard_enter();
     rc = back_up(w, &key);
     r = settle(w, rc, key);
@@ -259,7 +274,7 @@ int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, const struct scan_span *
 {
     int rc;
 
-    *w = (struct lmdb_walk){.env = e, .span = *span};
+    *w = (struct lmdb_walk){.env = e, .queue = queue, .span = *span};
     if (scan_span_is_empty(span))
         return WALK_END;
     rc = mdb_cursor_open(lmdb_snapshot_txn(e, queue), e->kv, &w->cursor);
@@ -271,6 +286,8 @@ int lmdb_walk_next(struct lmdb_walk *w)
     struct slice key = {0};
     int rc, r;
 
+    if (!may_step(w))
+        return WALK_END;
     fault_guard_enter();
     rc = move_on(w, &key);
     r = settle(w, rc, key);

@@ -32,6 +32,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],
     'bucket_switch': [1, [quoitd, quoit_exe, proto_dir, programs['library_switch']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
+    'cold': [2, [quoitd, quoit_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
     'copies': [2, [quoitd, quoit_exe, proto_dir]],
@@ -158,13 +159,14 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # the long ones only in the whole gate.
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
-    'feed_outage',
+    'cold 1', 'feed_outage',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
+    'cold 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',

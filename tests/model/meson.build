@@ -18,6 +18,7 @@ model_tests = {
   'log': log_rig_dep,
   'log_damage': log_rig_dep,
   'store': store_rig_dep,
+  'store_cold': store_rig_dep,
   'store_crash': store_rig_dep,
   'store_index': [store_rig_dep, declare_dependency(
     link_args: ['-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=XXH3_64bits',
@@ -64,6 +65,7 @@ fault_tests = {
   'store_log_damage': ['test_store_log_damage.c', fault_dep],
   'store_log_full': ['test_store_log_full.c', fault_dep],
   'store_log_io': ['test_store_log_io.c', fault_dep],
+  'store_holes': ['test_store_holes.c', fault_dep],
   'store_heal': ['test_store_heal.c', tamper_dep],
   'store_purge': ['test_store_purge.c', [tamper_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_purge_next')]],

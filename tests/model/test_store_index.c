@@ -471,7 +471,7 @@ static void change_some(struct file *f)
     if (rc == 0 && (r >> 54) % 8 == 0)
         rc = lmdb_env_number_put(&f->env, "f:test", r);
     if ((r >> 58) % 16 == 0)
-        lmdb_give_back(&f->env, UINT64_MAX);
+        lmdb_give_back(&f->env, &(uint64_t){0});
     assert(rc == 0);
 }
 

@@ -433,26 +433,12 @@ static void pages_are_punched_and_read_only_under_a_version_that_is_known(void *
         commit_value(&e, "first", 1);
     for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
         memcpy(version, versions[i], sizeof(version));
-        assert_int_equal(lmdb_give_back(&e, 1) > 0, versions[i][3]);
+        assert_int_equal(lmdb_give_back(&e, &(uint64_t){0}) > 0, versions[i][3]);
         assert_int_equal(removes_first(&e), versions[i][3]);
         assert_int_equal(lmdb_layout_warning(why), !versions[i][3]);
     }
     lmdb_env_close(&e);
     rig_dir_remove(dir);
-}
-
-/* LMDB 1.0 has the number of a transaction where 0.9 has the number of the page. */
-static void a_page_header_of_another_layout_is_not_believed(void **state)
-{
-    struct {
-        uint64_t page, txn;
-        uint16_t unused, flags;
-        uint32_t n_pages;
-    } header = {.page = 700, .txn = 5, .flags = 0x04, .n_pages = 16};
-    MDB_val value = {.mv_size = 16 * 4096 - LMDB_PAGE_HEADER_BYTES, .mv_data = &header + 1};
-    uint64_t page;
-
-    assert_false(lmdb_value_pages(&value, 4096, true, &page));
 }
 
 int main(void)
@@ -470,7 +456,6 @@ int main(void)
         cmocka_unit_test(a_directory_that_is_not_there_is_a_sentence),
         cmocka_unit_test(a_fault_of_the_program_itself_still_kills_it),
         cmocka_unit_test(pages_are_punched_and_read_only_under_a_version_that_is_known),
-        cmocka_unit_test(a_page_header_of_another_layout_is_not_believed),
     };
 
     /* Syncs fail here because we say so. */

@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
-#include "storage/engine/cold.h"
 #include "storage/engine/store_log_impl.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/clean_mark.h"
@@ -687,13 +686,15 @@ int __real_mincore(void *at, size_t len, unsigned char *present);
 int __wrap_mincore(void *at, size_t len, unsigned char *present);
 
 /* Of the pages asked about, the last one seems not to be in memory, and no other. */
-static bool last_page_is_cold;
+static atomic_bool last_page_is_cold;
+static _Thread_local unsigned n_pages_asked_for;
 
 int __wrap_mincore(void *at, size_t len, unsigned char *present)
 {
     size_t last = (len - 1) / (size_t)sysconf(_SC_PAGESIZE);
     int r = __real_mincore(at, len, present);
 
+    n_pages_asked_for++;
     memset(present, 1, last);
     present[last] = !last_page_is_cold;
     return r;
@@ -1621,14 +1622,19 @@ static void the_entry_of_the_log_is_synced(void **state)
 int __real_getrusage(int who, struct rusage *ret);
 int __wrap_getrusage(int who, struct rusage *ret);
 
+/* Of the owner's thread; others have none. */
+static long n_faults;
+
 int __wrap_getrusage(int who, struct rusage *ret)
 {
-    static long faults;
     int r = __real_getrusage(who, ret);
 
-    faults += more_faults;
+    ret->ru_majflt = 0;
+    if (gettid() != getpid())
+        return r;
+    n_faults += more_faults;
     more_faults = 0;
-    ret->ru_majflt = faults;
+    ret->ru_majflt = n_faults;
     return r;
 }
 
@@ -1662,15 +1668,21 @@ static uint64_t fetched(struct rig *rig)
     return cookies[0];
 }
 
-/* A fault may have been made by anything before; the second time it was a read. */
-static void make_cold(struct rig *rig)
+static void set_up_warm(struct rig *rig)
 {
+    n_faults = more_faults = 0;
+    set_up(rig);
     rig_put(rig, "disk", 1, "v");
     freeze_all(rig, "disk", 1);
-    wake_up(rig, 1, 0);
-    wake_up(rig, COLD_UNWATCHED_READS, 50);
+}
+
+/* Until last_page_is_cold is reset, no page seems to be in memory. */
+static void set_up_cold(struct rig *rig)
+{
+    set_up_warm(rig);
+    last_page_is_cold = true;
     assert_int_equal(fetch(rig, 0, "disk", 0), STORE_FETCH_NOW);
-    wake_up(rig, 10, 5);
+    wake_up(rig, GETS_PER_LOOK, 1);
 }
 
 static void cold_reads_are_announced(void **state)
@@ -1678,8 +1690,7 @@ static void cold_reads_are_announced(void **state)
     struct store_stats stats;
     struct rig rig;
 
-    set_up(&rig);
-    make_cold(&rig);
+    set_up_cold(&rig);
     rig_put(&rig, "table", 5, "v");
     assert_int_equal(fetch(&rig, 2, "disk", 0), STORE_FETCH_LATER);
     assert_int_equal(fetched(&rig), 2);
@@ -1692,6 +1703,7 @@ static void cold_reads_are_announced(void **state)
     assert_int_equal(rig.s->ops->stats(rig.s, 0, &stats), 0);
     assert_int_equal(stats.n_fetched, 3);
     assert_int_equal(fetch(&rig, 7, "disk", 0), STORE_FETCH_LATER); /* the store is closed */
+    last_page_is_cold = false;
     rig_close(&rig);
 }
 
@@ -1720,26 +1732,46 @@ static void tombstones_are_counted(void **state)
     rig_close(&rig);
 }
 
-static void faults_of_scans_make_nothing_cold(void **state)
+/* True if it has been probed. */
+static bool try_scan(struct rig *rig)
 {
+    unsigned n_before = n_pages_asked_for;
     struct wire_record items[4];
+    struct store_try t = {0};
+
+    store_try_begin(rig->s, 0, &t);
+    assert_int_equal(scan_all(rig, items, 4).n, 1);
+    assert_int_equal(store_try_end(rig->s, 0, &t), STORE_FETCH_NOW);
+    rig->s->ops->read_end(rig->s, 0);
+    return n_pages_asked_for > n_before;
+}
+
+static void faults_of_a_scan_have_only_scans_probed_and_only_for_a_while(void **state)
+{
     struct rig rig;
 
-    set_up(&rig);
-    rig_put(&rig, "disk", 1, "v");
-    freeze_all(&rig, "disk", 1);
-    wake_up(&rig, 1, 0);
-    wake_up(&rig, COLD_UNWATCHED_READS, 1); /* from now on each is counted exactly */
-    assert_int_equal(get(&rig, "disk", NULL), 1);
+    set_up_warm(&rig);
+    assert_false(try_scan(&rig));
     faults_of_a_step = 100;
-    assert_int_equal(scan_all(&rig, items, 4).n, 1);
+    try_scan(&rig);
     faults_of_a_step = 0;
-    assert_int_equal(more_faults, 0); /* they were looked at */
-    rig.s->ops->read_end(rig.s, 0);
-    assert_int_equal(fetch(&rig, 1, "disk", 0), STORE_FETCH_NOW);
-    wake_up(&rig, 5, 5); /* while those of gets are */
-    assert_int_equal(fetch(&rig, 1, "disk", 0), STORE_FETCH_LATER);
-    assert_int_equal(fetched(&rig), 1);
+    wake_up(&rig, GETS_PER_LOOK, 0);
+    assert_false(store_log_is_cold(rig.s, 0));
+    for (unsigned i = 0; i <= LMDB_COLD_TRIES; i++)
+        assert_int_equal(try_scan(&rig), i < LMDB_COLD_TRIES);
+    rig_close(&rig);
+}
+
+static void scans_do_not_hide_the_faults_of_gets(void **state)
+{
+    struct rig rig;
+
+    set_up_warm(&rig);
+    for (unsigned i = 0; i < 2; i++) {
+        wake_up(&rig, 1, 1);
+        try_scan(&rig);
+    }
+    assert_true(store_log_is_cold(rig.s, 0));
     rig_close(&rig);
 }
 
@@ -1747,60 +1779,54 @@ static void lone_reads_share_a_look_at_the_faults(void **state)
 {
     struct rig rig;
 
-    set_up(&rig);
-    rig_put(&rig, "disk", 1, "v");
-    freeze_all(&rig, "disk", 1);
-    wake_up(&rig, 1, 0);
-    for (unsigned i = 0; i < COLD_UNWATCHED_READS; i++) {
+    set_up_cold(&rig);
+    last_page_is_cold = false;
+    for (unsigned i = 0; i < GETS_PER_LOOK; i++) {
         wake_up(&rig, 1, 1);
-        assert_int_equal(more_faults == 0, i + 1 == COLD_UNWATCHED_READS);
+        assert_int_equal(more_faults == 0, i + 1 == GETS_PER_LOOK);
     }
-    wake_up(&rig, 1, COLD_FAULTS_AT_ONCE); /* from then on each read is watched */
-    assert_true(store_log_is_cold(rig.s, 0));
     rig_close(&rig);
 }
 
 static void announced_reads_are_bounded(void **state)
 {
     uint64_t cookies[STORE_FETCH_MAX];
-    unsigned n_out = 0, n_back = 0;
-    enum store_fetch r;
+    unsigned n_back = 0;
     struct rig rig;
 
-    set_up(&rig);
-    make_cold(&rig);
-    assert_true(store_log_is_cold(rig.s, 0)); /* else the loop has no end */
-    for (unsigned i = 0; (r = fetch(&rig, i, "disk", 0)) != STORE_FETCH_FULL; i++)
-        n_out += r == STORE_FETCH_LATER; /* the others are tries */
-    assert_int_equal(n_out, STORE_FETCH_MAX);
-    while (n_back < n_out) {
+    set_up_cold(&rig);
+    for (unsigned i = 0; i < STORE_FETCH_MAX; i++)
+        assert_int_equal(fetch(&rig, i, "disk", 0), STORE_FETCH_LATER);
+    assert_int_equal(fetch(&rig, 1, "disk", 0), STORE_FETCH_FULL);
+    last_page_is_cold = false;
+    assert_int_equal(fetch(&rig, 1, "disk", 0), STORE_FETCH_NOW); /* a cached one does not queue */
+    while (n_back < STORE_FETCH_MAX) {
         size_t n = rig.s->ops->fetched(rig.s, 0, cookies, STORE_FETCH_MAX);
 
         n_back += (unsigned)n;
         if (n == 0)
             wait_for_outcome(&rig);
     }
-    assert_true(fetch(&rig, 1, "disk", 0) != STORE_FETCH_FULL);
+    last_page_is_cold = true;
+    assert_int_equal(fetch(&rig, 1, "disk", 0), STORE_FETCH_LATER);
+    last_page_is_cold = false;
     rig_close(&rig);
 }
 
 static void reads_are_warm_again_when_nothing_waits(void **state)
 {
     struct rig rig;
-    unsigned n = 0;
 
-    set_up(&rig);
-    make_cold(&rig);
-    for (unsigned in_a_row = 0; in_a_row < 2; n++) { /* a try is alone */
-        bool now = fetch(&rig, 1, "disk", 0) == STORE_FETCH_NOW;
+    set_up_cold(&rig);
+    last_page_is_cold = false;
+    for (unsigned i = 0; i <= LMDB_COLD_GETS; i++) {
+        unsigned n_before = n_pages_asked_for;
 
-        assert_true(n <= COLD_TRIES * COLD_TRY_ONE_IN + 2);
-        in_a_row = now ? in_a_row + 1 : 0;
-        if (!now)
-            assert_int_equal(fetched(&rig), 1);
+        assert_int_equal(store_log_is_cold(rig.s, 0), i < LMDB_COLD_GETS);
+        assert_int_equal(fetch(&rig, 1, "disk", 0), STORE_FETCH_NOW);
+        assert_int_equal(n_pages_asked_for > n_before, i < LMDB_COLD_GETS);
         wake_up(&rig, 1, 0);
     }
-    assert_true(n > COLD_TRIES);
     rig_close(&rig);
 }
 
@@ -1847,7 +1873,8 @@ int main(void)
         cmocka_unit_test(tombstones_are_counted),
         cmocka_unit_test(cold_reads_are_announced),
         cmocka_unit_test(announced_reads_are_bounded),
-        cmocka_unit_test(faults_of_scans_make_nothing_cold),
+        cmocka_unit_test(faults_of_a_scan_have_only_scans_probed_and_only_for_a_while),
+        cmocka_unit_test(scans_do_not_hide_the_faults_of_gets),
         cmocka_unit_test(lone_reads_share_a_look_at_the_faults),
         cmocka_unit_test(reads_are_warm_again_when_nothing_waits),
     };

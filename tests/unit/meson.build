@@ -72,7 +72,6 @@ unit_tests = {
     'proc_maps': storage_pure_dep,
     'merge': storage_pure_dep,
     'chunk_summary': storage_pure_dep,
-    'cold': storage_pure_dep,
     'purge_rule': storage_pure_dep,
     'record_counts': storage_pure_dep,
     'key_filter': storage_pure_dep,

@@ -26,7 +26,7 @@
  * until_ms need not be carried out: its done event then says -ERR_DEADLINE.
  *
  * Reads are effects with done events too. The edge carries a read out inline, queues the done
- * event, and steps the worker with it after the effect list. The done event of a get that has to
+ * event, and steps the worker with it after the effect list. The done event of a read that has to
  * wait for the disk comes later, in any order. The simulator delays and reorders all done events.
  */
 #ifndef QUOIT_CORE_EVENT_H

@@ -6,7 +6,7 @@
 void parked_deinit(struct parked *p)
 {
     for (uint32_t i = 0; i < p->n_used; i++)
-        if (p->items[i].kind == PARKED_GET || p->items[i].kind == PARKED_MERGE)
+        if (p->items[i].kind != PARKED_FREE && p->items[i].kind != PARKED_GONE)
             blob_unref(p->items[i].op.owner);
 }
 
@@ -19,7 +19,7 @@ void parked_put(struct parked *p, enum parked_kind kind, const struct store_op *
 {
     struct parked_item *item = &p->items[parked_next(p)];
 
-    assert(parked_next(p) < STORE_FETCH_MAX && kind != PARKED_FREE);
+    assert(parked_next(p) < STORE_BACKLOG_MAX && kind != PARKED_FREE);
     if (p->free)
         p->free = item->next_free;
     else

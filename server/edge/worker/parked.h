@@ -1,4 +1,4 @@
-/* parked: gets and merges that wait until their data is in memory. See fetch in store.h.
+/* parked: reads and merges that wait until their data is in memory. See fetch in store.h.
  *
  *   effect --fetch says: later--> parked[cookie] --fetched tells the cookie--> taken, carried out
  *
@@ -14,24 +14,25 @@ enum parked_kind {
     PARKED_FREE,
     PARKED_GET,
     PARKED_MERGE,
+    PARKED_RANGE,
     PARKED_GONE
 };
 
 struct parked_item {
     enum parked_kind kind;
     uint32_t next_free; /* as parked.free */
-    struct store_op op; /* GET: cookie, token, key, owner */
+    struct store_op op; /* GET: cookie, token, key, owner. RANGE: owner */
 };
 
 /* Zeroed means empty. The memory of entries that were never used is never touched. */
 struct parked {
     uint32_t n_used, n_merges;
-    uint32_t free;                             /* head of the free list, as index + 1; 0: empty */
-    struct parked_item items[STORE_FETCH_MAX]; /* [n_used] */
+    uint32_t free;                               /* head of the free list, as index + 1; 0: empty */
+    struct parked_item items[STORE_BACKLOG_MAX]; /* [n_used] */
 };
 
 void parked_deinit(struct parked *p); /* drops the references of waiting operations */
-/* The index that parked_put will fill; STORE_FETCH_MAX if all are taken. */
+/* The index that parked_put will fill; STORE_BACKLOG_MAX if all are taken. */
 uint64_t parked_next(const struct parked *p);
 /* Fills that entry. The operation's bytes lie in op->owner, whose reference is taken over.
  * PARKED_GONE: no operation waits, but the cookie will still come back. */

@@ -17,7 +17,6 @@
  * gone is dropped: the core learns of that by itself.
  */
 #include "proto/base/err.h"
-#include "server/core/seam/range_count.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
@@ -374,90 +373,6 @@ static void run_get(struct worker_loop *wl, const struct effect *e)
     }
 }
 
-/* Logs a damaged record, at most once per DAMAGED_TELL_MS: scans meet it until it is healed. */
-static void tell_damaged(struct worker_loop *wl, const struct store_page *page)
-{
-    uint64_t now_ms = loop_now_ms(&wl->loop), token;
-    struct key key;
-
-    if (now_ms < wl->damaged_tell_ms || page->cursor_len == 0 ||
-        store_cursor_decode(slice_of(page->cursor, page->cursor_len), &token, &key) < 0)
-        return;
-    log_error(&wl->node->log, "a stored record fails its checksum", "key=%s token=%016" PRIx64,
-              LOG_SLICE(key.partition), token);
-    wl->damaged_tell_ms = now_ms + DAMAGED_TELL_MS;
-}
-
-static void run_scan(struct worker_loop *wl, const struct effect *e)
-{
-    struct store *s = wl->node->store;
-    struct scan_page *page = dones_page(&wl->dones);
-    int error = -ERR_NO_MEMORY;
-
-    if (page) {
-        page->page.cap = e->u.scan.n_max;
-        error = s->ops->scan(s, wl->index, &e->u.scan.what, &page->page);
-        wl->read = true;
-        loop_catch_up(&wl->loop); /* it may have waited for the disk */
-        if (error == -ERR_CORRUPT)
-            tell_damaged(wl, &page->page);
-    }
-    struct done *done = dones_add(&wl->dones, EVENT_SCANNED);
-    done->page = page;
-    done->event.u.scanned.cookie = e->u.scan.cookie;
-    done->event.u.scanned.error = error;
-    done->event.u.scanned.page = page ? &page->page : NULL;
-}
-
-static void run_leaves(struct worker_loop *wl, const struct effect *e)
-{
-    struct store *s = wl->node->store;
-    struct store_range range = e->u.leaves.range;
-    uint32_t n = (uint32_t)((range.last >> (64 - STORE_LEAF_BITS)) -
-                            (range.first >> (64 - STORE_LEAF_BITS)) + 1);
-    uint64_t *leaves = malloc(n * sizeof(*leaves)), lsn = 0;
-    int error = -ERR_NO_MEMORY;
-
-    if (leaves) {
-        error = s->ops->leaves(s, wl->index, range, leaves, &lsn);
-        wl->read = true;
-    }
-    struct done *done = dones_add(&wl->dones, EVENT_LEAVES);
-    done->digests = leaves;
-    done->event.u.leaves.cookie = e->u.leaves.cookie;
-    done->event.u.leaves.error = error;
-    done->event.u.leaves.leaves = leaves;
-    done->event.u.leaves.n = n;
-    done->event.u.leaves.lsn = lsn;
-}
-
-static void run_sum(struct worker_loop *wl, const struct effect *e)
-{
-    struct digest_result *result = malloc(sizeof *result);
-    int error =
-        result ? digest_read(wl->node->store, wl->index, &e->u.sum, result) : -ERR_NO_MEMORY;
-    struct done *done = dones_add(&wl->dones, EVENT_SUMMED);
-
-    wl->read = true;
-    done->digests = result;
-    done->event.u.summed.cookie = e->u.sum.cookie;
-    done->event.u.summed.error = error;
-    done->event.u.summed.result = result;
-}
-
-static void run_info(struct worker_loop *wl, const struct effect *e)
-{
-    struct store *s = wl->node->store;
-    struct store_info info = {0};
-    int error = range_count_read(s, wl->index, e->u.info.range, e->u.info.feeds, &info);
-    struct done *done = dones_add(&wl->dones, EVENT_INFO);
-
-    wl->read = true;
-    done->event.u.info.cookie = e->u.info.cookie;
-    done->event.u.info.error = error;
-    done->event.u.info.info = info;
-}
-
 static void run_load(struct worker_loop *wl, const struct effect *e)
 {
     struct store *s = wl->node->store;
@@ -603,8 +518,12 @@ size_t worker_effects_fetched(struct worker_loop *wl)
         return 0;
     size_t n = s->ops->fetched(s, wl->index, cookies, FETCHED_MAX);
     for (size_t i = 0; i < n; i++) {
+        if (cookies[i] == STORE_COOKIE_NONE)
+            continue;
         enum parked_kind kind = parked_take(&wl->parked, cookies[i], &op);
-        if (kind == PARKED_GET)
+        if (kind == PARKED_RANGE)
+            worker_range_read_again(wl, op.owner);
+        else if (kind == PARKED_GET)
             fetched_get(wl, &op);
         else if (kind == PARKED_MERGE)
             fetched_merge(wl, &op);
@@ -740,20 +659,10 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             run_get(wl, e);
             break;
         case EFFECT_SCAN:
-            worker_loop_time_read(wl);
-            run_scan(wl, e);
-            break;
         case EFFECT_LEAVES:
-            worker_loop_time_read(wl);
-            run_leaves(wl, e);
-            break;
         case EFFECT_SUM:
-            worker_loop_time_read(wl);
-            run_sum(wl, e);
-            break;
         case EFFECT_INFO:
-            worker_loop_time_read(wl);
-            run_info(wl, e);
+            worker_range_read(wl, e);
             break;
         case EFFECT_PURGE:
             run_purge(wl, e);

@@ -168,7 +168,7 @@ static inline uint64_t workers_sum(const struct node *node, size_t offset)
 }
 
 /* worker_effects.c */
-/* Carries out up to FETCHED_MAX operations whose data has come from disk; results of gets go to the
+/* Carries out up to FETCHED_MAX operations whose data has come from disk; results of reads go to the
  * dones. Returns their number; after FETCHED_MAX, call again. */
 size_t worker_effects_fetched(struct worker_loop *wl);
 void worker_effects_run(struct worker_loop *wl, const struct effects *effects);
@@ -178,5 +178,11 @@ void worker_effects_reply(struct worker_loop *wl, const struct effect *e);
 void worker_effects_submit(struct worker_loop *wl);
 int worker_effects_init(struct worker_loop *wl);
 void worker_effects_deinit(struct worker_loop *wl);
+
+/* worker_range_reads.c */
+/* Carries out an EFFECT_SCAN, EFFECT_LEAVES, EFFECT_SUM or EFFECT_INFO, or parks it. */
+void worker_range_read(struct worker_loop *wl, const struct effect *e);
+/* The same for the `owner` of a PARKED_RANGE, whose reference it takes over. */
+void worker_range_read_again(struct worker_loop *wl, struct blob *kept);
 
 #endif

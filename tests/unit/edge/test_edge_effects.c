@@ -80,7 +80,7 @@ static int bounded_submit(struct store *s, uint32_t queue, const struct store_op
 static struct {
     enum store_fetch says;
     uint64_t asked[8], done[8]; /* cookies */
-    unsigned n_asked, n_done;
+    unsigned n_asked, n_done, n_scans;
     const struct version *put; /* of the last one */
 } fetching;
 
@@ -112,9 +112,38 @@ static int bounded_get(struct store *s, uint32_t queue, uint64_t token, const st
     return 0;
 }
 
+/* It answers as `fetch` does. */
+static enum store_fetch bounded_try_end(struct store *s, uint32_t queue, struct store_try *t)
+{
+    if (t->n_failed++ >= STORE_TRIES_MAX)
+        return STORE_FETCH_NOW;
+    return bounded_fetch(s, queue, t->cookie, 0, NULL, NULL);
+}
+
+static int bounded_scan(struct store *s, uint32_t queue, const struct store_scan *what,
+                        struct store_page *page)
+{
+    const struct slice parts[] = {what->range.low,
+                                  what->range.high,
+                                  what->cursor,
+                                  what->low,
+                                  what->high,
+                                  what->via->ranges[0].low,
+                                  what->via->ranges[0].high,
+                                  what->via->ranges[1].low,
+                                  what->via->ranges[1].high};
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+        assert_true(slice_equal(parts[i], slice_of(&"123456789"[i], 1)));
+    page->n = ++fetching.n_scans;
+    return 0;
+}
+
 static const struct store_ops bounded_ops = {.submit = bounded_submit,
                                              .get = bounded_get,
+                                             .scan = bounded_scan,
                                              .fetch = bounded_fetch,
+                                             .try_end = bounded_try_end,
                                              .fetched = bounded_fetched};
 
 /* ---- the rig --------------------------------------------------------------------------------- */
@@ -202,6 +231,41 @@ static void get(struct rig *r, uint64_t cookie)
     memset(name, 0, sizeof(name));
 }
 
+static void scan(struct rig *r, uint64_t cookie)
+{
+    static struct store_index_scan via; /* all is gone when it is read again */
+    static char d[10];
+
+    strcpy(d, "123456789");
+    via = (struct store_index_scan){.n = 2,
+                                    .ranges = {{0, slice_of(d + 5, 1), slice_of(d + 6, 1)},
+                                               {0, slice_of(d + 7, 1), slice_of(d + 8, 1)}}};
+    r->effects.n = 1;
+    r->effects.list[0] = (struct effect){.type = EFFECT_SCAN, .u.scan.cookie = cookie};
+    r->effects.list[0].u.scan.what =
+        (struct store_scan){.range = {0, 0, slice_of(d, 1), slice_of(d + 1, 1)},
+                            .cursor = slice_of(d + 2, 1),
+                            .low = slice_of(d + 3, 1),
+                            .high = slice_of(d + 4, 1),
+                            .via = &via};
+    worker_effects_run(&r->wl, &r->effects);
+    memset(d, 0, sizeof(d));
+    memset(&via, 0, sizeof(via));
+}
+
+/* The only done event has the page of the last scan. */
+static void assert_scanned(struct rig *r, uint64_t cookie)
+{
+    struct done done;
+
+    assert_int_equal(r->wl.dones.n, 1);
+    assert_true(dones_take(&r->wl.dones, &done));
+    assert_int_equal(done.event.type, EVENT_SCANNED);
+    assert_int_equal(done.event.u.scanned.cookie, cookie);
+    assert_int_equal(done.event.u.scanned.page->n, fetching.n_scans);
+    dones_release(&r->wl.dones, &done);
+}
+
 static void put_fact(struct rig *r, uint64_t cookie, bool overtakes)
 {
     r->effects.n = 1;
@@ -262,6 +326,43 @@ static void what_would_wait_for_the_disk_is_parked(void **state)
     assert_got(r, 91);
     assert_int_equal(r->wl.batch.bytes, 0);
     get(r, 93); /* still waits when the worker ends */
+    rig_free(r);
+}
+
+static void a_scan_that_would_wait_is_parked_and_tried_again(void **state)
+{
+    struct rig *r = rig_new();
+
+    fetching.says = STORE_FETCH_LATER;
+    scan(r, 90);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(r->wl.dones.n, 0);
+        fetching.says = i < 2 ? STORE_FETCH_LATER : STORE_FETCH_NOW;
+        fetch_is_done(i);
+        fetching.done[fetching.n_done++] = STORE_COOKIE_NONE;
+        assert_int_equal(worker_effects_fetched(&r->wl), 2);
+    }
+    assert_scanned(r, 90);
+    fetching.says = STORE_FETCH_LATER;
+    scan(r, 91); /* still waits when the worker ends */
+    rig_free(r);
+}
+
+static void a_scan_that_cannot_be_parked_waits_for_the_disk(void **state)
+{
+    struct rig *r = rig_new();
+
+    fetching.says = STORE_FETCH_FULL;
+    scan(r, 90);
+    assert_scanned(r, 90);
+    fetching.says = STORE_FETCH_LATER;
+    fail_allocations = 1; /* the copy of the effect */
+    scan(r, 91);
+    assert_scanned(r, 91);
+    assert_int_equal(fetching.n_scans, 4);
+    fetch_is_done(0);
+    assert_int_equal(worker_effects_fetched(&r->wl), 1);
+    assert_int_equal(r->wl.dones.n, 0);
     rig_free(r);
 }
 
@@ -1030,6 +1131,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_would_wait_for_the_disk_is_parked),
+        cmocka_unit_test(a_scan_that_would_wait_is_parked_and_tried_again),
+        cmocka_unit_test(a_scan_that_cannot_be_parked_waits_for_the_disk),
         cmocka_unit_test(a_fact_overtakes_no_merge),
         cmocka_unit_test(a_fact_that_says_so_leaves_merges_parked),
         cmocka_unit_test(without_memory_to_park_it_is_read_at_once),

@@ -1,0 +1,225 @@
+/* worker_range_reads: carries out the effects that read a range: scans, leaves, sums and counts.
+ *
+ * Each runs inside a try (store.h). If it would have waited for the disk, its result is discarded,
+ * and a copy of the effect is parked until the store has read the missing pages. Then it runs again
+ * from the start, so it sees the store as it is when its done event is queued.
+ */
+#include "server/core/seam/range_count.h"
+#include "server/edge/worker/worker_loop.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* ---- the reads ----------------------------------------------------------------------------- */
+
+static void read_scan(struct worker_loop *wl, const struct effect *e, struct done *done)
+{
+    struct store *s = wl->node->store;
+    struct scan_page *page = dones_page(&wl->dones);
+
+    if (page)
+        page->page.cap = e->u.scan.n_max;
+    done->page = page;
+    done->event.type = EVENT_SCANNED;
+    done->event.u.scanned.cookie = e->u.scan.cookie;
+    done->event.u.scanned.page = page ? &page->page : NULL;
+    done->event.u.scanned.error =
+        page ? s->ops->scan(s, wl->index, &e->u.scan.what, &page->page) : -ERR_NO_MEMORY;
+    loop_catch_up(&wl->loop); /* it may have taken long */
+}
+
+static void read_leaves(struct worker_loop *wl, const struct effect *e, struct done *done)
+{
+    struct store *s = wl->node->store;
+    struct store_range range = e->u.leaves.range;
+    uint32_t n = (uint32_t)((range.last >> (64 - STORE_LEAF_BITS)) -
+                            (range.first >> (64 - STORE_LEAF_BITS)) + 1);
+    uint64_t *leaves = malloc(n * sizeof(*leaves)), lsn = 0;
+
+    done->digests = leaves;
+    done->event.type = EVENT_LEAVES;
+    done->event.u.leaves.cookie = e->u.leaves.cookie;
+    done->event.u.leaves.error =
+        leaves ? s->ops->leaves(s, wl->index, range, leaves, &lsn) : -ERR_NO_MEMORY;
+    done->event.u.leaves.leaves = leaves;
+    done->event.u.leaves.n = n;
+    done->event.u.leaves.lsn = lsn;
+}
+
+static void read_sum(struct worker_loop *wl, const struct effect *e, struct done *done)
+{
+    struct digest_result *result = malloc(sizeof *result);
+
+    done->digests = result;
+    done->event.type = EVENT_SUMMED;
+    done->event.u.summed.cookie = e->u.sum.cookie;
+    done->event.u.summed.result = result;
+    done->event.u.summed.error =
+        result ? digest_read(wl->node->store, wl->index, &e->u.sum, result) : -ERR_NO_MEMORY;
+}
+
+static void read_info(struct worker_loop *wl, const struct effect *e, struct done *done)
+{
+    done->event.type = EVENT_INFO;
+    done->event.u.info.cookie = e->u.info.cookie;
+    done->event.u.info.error = range_count_read(wl->node->store, wl->index, e->u.info.range,
+                                                e->u.info.feeds, &done->event.u.info.info);
+}
+
+/* Logs a damaged record, at most once per DAMAGED_TELL_MS: scans meet it until it is healed. */
+static void tell_damaged(struct worker_loop *wl, const struct store_page *page)
+{
+    uint64_t now_ms = loop_now_ms(&wl->loop), token;
+    struct key key;
+
+    if (now_ms < wl->damaged_tell_ms || page->cursor_len == 0 ||
+        store_cursor_decode(slice_of(page->cursor, page->cursor_len), &token, &key) < 0)
+        return;
+    log_error(&wl->node->log, "a stored record fails its checksum", "key=%s token=%016" PRIx64,
+              LOG_SLICE(key.partition), token);
+    wl->damaged_tell_ms = now_ms + DAMAGED_TELL_MS;
+}
+
+/* STORE_FETCH_NOW: the done event is queued. */
+static enum store_fetch try_once(struct worker_loop *wl, const struct effect *e,
+                                 struct store_try *t)
+{
+    uint64_t reads_ns = wl->reads_ns;
+    struct done done = {0};
+    enum store_fetch when;
+
+    t->cookie = parked_next(&wl->parked);
+    wl->read = true;
+    worker_loop_time_read(wl);
+    store_try_begin(wl->node->store, wl->index, t);
+    if (e->type == EFFECT_SCAN)
+        read_scan(wl, e, &done);
+    else if (e->type == EFFECT_LEAVES)
+        read_leaves(wl, e, &done);
+    else if (e->type == EFFECT_SUM)
+        read_sum(wl, e, &done);
+    else
+        read_info(wl, e, &done);
+    when = store_try_end(wl->node->store, wl->index, t);
+    if (when != STORE_FETCH_NOW) {
+        dones_release(&wl->dones, &done);
+        wl->reads_ns = reads_ns; /* no done event would stop the clock */
+        return when;
+    }
+    if (done.page && done.event.u.scanned.error == -ERR_CORRUPT)
+        tell_damaged(wl, &done.page->page);
+    *dones_add(&wl->dones, done.event.type) = done;
+    return when;
+}
+
+/* ---- a copy of the effect ------------------------------------------------------------------ */
+
+/* The bounds of a scan's range, its cursor and its own bounds, and those of two index ranges. */
+#define SLICES_MAX 9u
+
+struct kept_read {
+    struct effect effect;
+    struct store_try try;
+    struct store_index_scan via;
+    uint32_t bytes[]; /* the ids of a count's feeds, then the slices */
+};
+
+_Static_assert(offsetof(struct blob, data) % _Alignof(struct kept_read) == 0,
+               "the bytes of a blob are aligned for a read");
+
+static struct kept_read *kept_in(struct blob *b)
+{
+    return (struct kept_read *)(void *)b->data;
+}
+
+/* Points ret at the slices of the read; returns their number. */
+static size_t slices_of(struct kept_read *k, struct slice *ret[SLICES_MAX])
+{
+    struct effect *e = &k->effect;
+    struct store_range *range = e->type == EFFECT_SCAN     ? &e->u.scan.what.range
+                                : e->type == EFFECT_LEAVES ? &e->u.leaves.range
+                                : e->type == EFFECT_SUM    ? &e->u.sum.range
+                                                           : &e->u.info.range;
+    size_t n = 0;
+
+    ret[n++] = &range->low;
+    ret[n++] = &range->high;
+    if (e->type != EFFECT_SCAN)
+        return n;
+    ret[n++] = &e->u.scan.what.cursor;
+    ret[n++] = &e->u.scan.what.low;
+    ret[n++] = &e->u.scan.what.high;
+    for (size_t i = 0; i < k->via.n; i++) {
+        ret[n++] = &k->via.ranges[i].low;
+        ret[n++] = &k->via.ranges[i].high;
+    }
+    return n;
+}
+
+/* A blob with the effect and all that it points to; NULL: no memory. */
+static struct blob *keep(const struct effect *e)
+{
+    bool has_via = e->type == EFFECT_SCAN && e->u.scan.what.via;
+    size_t n_ids = e->type == EFFECT_INFO ? 2 * e->u.info.feeds.n : 0, len = 0, n;
+    struct kept_read *k, head = {.effect = *e};
+    struct slice *slices[SLICES_MAX];
+    struct blob *b;
+    uint8_t *at;
+
+    if (has_via)
+        head.via = *e->u.scan.what.via;
+    n = slices_of(&head, slices);
+    for (size_t i = 0; i < n; i++)
+        len += slices[i]->len;
+    b = blob_new(sizeof(head) + n_ids * sizeof(uint32_t) + len);
+    if (!b)
+        return NULL;
+    k = kept_in(b);
+    *k = head;
+    if (has_via)
+        k->effect.u.scan.what.via = &k->via;
+    if (n_ids > 0)
+        k->effect.u.info.feeds.ranges =
+            memcpy(k->bytes, e->u.info.feeds.ranges, n_ids * sizeof(uint32_t));
+    at = (uint8_t *)(k->bytes + n_ids);
+    for (size_t i = slices_of(k, slices); i-- > 0; at += slices[i]->len) {
+        slice_put(at, *slices[i]);
+        slices[i]->data = at;
+    }
+    return b;
+}
+
+/* ---- trying, and trying again -------------------------------------------------------------- */
+
+/* kept: the blob that holds the effect, or NULL before the first try. */
+static void run(struct worker_loop *wl, const struct effect *e, struct blob *kept)
+{
+    struct store_try t = kept ? kept_in(kept)->
+    try:
+        (struct store_try){0};
+    enum store_fetch when = try_once(wl, e, &t);
+
+    if (when == STORE_FETCH_LATER) {
+        kept = kept ? kept : keep(e);
+        parked_put(&wl->parked, kept ? PARKED_RANGE : PARKED_GONE,
+                   &(struct store_op){.owner = kept});
+        if (kept) {
+            kept_in(kept)->try = t;
+            return;
+        }
+    }
+    if (when != STORE_FETCH_NOW) {
+        t.n_failed = STORE_TRIES_MAX; /* so it waits for the disk */
+        (void)try_once(wl, e, &t);
+    }
+    blob_unref(kept);
+}
+
+void worker_range_read(struct worker_loop *wl, const struct effect *e)
+{
+    run(wl, e, NULL);
+}
+
+void worker_range_read_again(struct worker_loop *wl, struct blob *kept)
+{
+    run(wl, &kept_in(kept)->effect, kept);
+}
