@@ -69,7 +69,10 @@ void op_move(struct op *op, enum op_stage to)
 /* Slots that op_prefetch covers: the default number of replicas. */
 #define PREFETCH_SLOTS 3u
 
-static inline void prefetch_bytes(const void *op, size_t from, size_t to)
+/* gcc drops the call of a function that only prefetches, unless it has inlined that first. */
+#define PREFETCH_INLINE static inline __attribute__((always_inline))
+
+PREFETCH_INLINE void prefetch_bytes(const void *op, size_t from, size_t to)
 {
 #pragma GCC unroll 8
     for (size_t at = from; at < to + CACHE_LINE_BYTES - 1; at += CACHE_LINE_BYTES)
@@ -78,7 +81,7 @@ static inline void prefetch_bytes(const void *op, size_t from, size_t to)
 
 /* Loads the parts of an operation that a get or put uses. Hundreds of operations are in flight, and
  * do not stay in the CPU's cache during a round trip. `op` need not point to one. */
-static inline void op_prefetch(const void *op)
+PREFETCH_INLINE void op_prefetch(const void *op)
 {
     prefetch_bytes(op, 0, offsetof(struct op, entry.slots[PREFETCH_SLOTS]));
     prefetch_bytes(op, offsetof(struct op, slots), offsetof(struct op, slots[PREFETCH_SLOTS]));
