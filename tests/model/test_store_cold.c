@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "storage/engine/store_log_impl.h"
 #include "storage/lmdb/store_lmdb_impl.h"
@@ -115,6 +116,7 @@ static void evict(void)
     assert_int_equal(fstat(fd, &file), 0);
     assert_int_equal(madvise((void *)(uintptr_t)s->env.map, (size_t)file.st_size, MADV_DONTNEED),
                      0);
+    assert_int_equal(fdatasync(fd), 0);
     assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
     if (lmdb_is_in_memory(slice_of(s->env.map + file.st_size / 2, 1)) != 0)
         test_skip("files stay in memory on this file system");
@@ -352,6 +354,56 @@ static void tries_by_a_timer_are_deferred_one_at_a_time(void **state)
     wait_for_cookie(STORE_COOKIE_NONE);
 }
 
+/* Flips a bit in about every fourth page of entries; the same seed flips them back. */
+static void flip_pages(uint64_t seed, const bool *has_entries, size_t n_pages)
+{
+    const struct lmdb_env *e = &log_of(rig.s)->env;
+    struct test_random r = {seed};
+    int fd;
+
+    assert_int_equal(mdb_env_get_fd(e->env, &fd), 0);
+    for (size_t page = 0; page < n_pages; page += 1 + test_random_below(&r, 8)) {
+        size_t within = test_random_below(&r, seed % 2 ? 32 : e->page_bytes);
+        size_t at = page * e->page_bytes + within;
+        uint8_t byte = e->map[at] ^ (uint8_t)(1u << test_random_below(&r, 8));
+
+        if (has_entries[page])
+            assert_int_equal(pwrite(fd, &byte, 1, (off_t)at), 1);
+    }
+}
+
+/* It neither crashes nor loops, and never ends a walk without noting a page. */
+static void a_probe_passes_over_damage(void **state)
+{
+    struct lmdb_env *e = &log_of(rig.s)->env;
+    size_t n_pages = atomic_load(&e->file_bytes) / e->page_bytes;
+    bool *has_entries = calloc(n_pages, sizeof(*has_entries));
+    struct scan_span_tokens bytes;
+    struct lmdb_page page;
+
+    assert_non_null(has_entries);
+    assert_int_equal(lmdb_snapshot_next(e, 0), 0);
+    for (size_t i = 0; i < n_pages; i++) /* LMDB itself reads the few entries that name the trees */
+        has_entries[i] =
+            lmdb_page_open(e->map + i * e->page_bytes, e->page_bytes, &page) && page.n_entries > 4;
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        flip_pages(seed, has_entries, n_pages);
+        for (uint32_t zone = 0; zone < 2 * N_ZONES; zone++) {
+            struct store_range range = zone_range(zone / 2);
+            struct scan_span span = scan_span_of(&range, &bytes);
+            struct lmdb_probe p = {LMDB_KV_NAME, zone % 2 ? span.high : span.low,
+                                   .reverse = zone % 2, .left = {1000, UINT64_MAX}};
+
+            lmdb_probe(e, 0, &p);
+            assert_true(p.has_missed || p.n_cached > 0);
+        }
+        flip_pages(seed, has_entries, n_pages);
+    }
+    (void)lmdb_try_end(e, 0);
+    lmdb_snapshots_end(e, 0);
+    free(has_entries);
+}
+
 /* ---- gets ---------------------------------------------------------------------------------- */
 
 static enum store_fetch get(unsigned i)
@@ -456,6 +508,7 @@ int main(void)
         cmocka_unit_test(digests_and_counts_do_not_wait_for_what_the_tables_replace),
         cmocka_unit_test(a_try_waits_in_the_end_if_its_pages_never_stay),
         cmocka_unit_test(tries_by_a_timer_are_deferred_one_at_a_time),
+        cmocka_unit_test(a_probe_passes_over_damage),
         cmocka_unit_test(only_the_cold_ones_of_mixed_gets_are_deferred),
         cmocka_unit_test(passes_and_loads_read_ahead),
         cmocka_unit_test(an_index_is_built_and_scanned_without_waiting),
