@@ -123,12 +123,14 @@ const struct memtable_entry *table_put(struct table *t, struct slice store_key,
                                        const struct state *state, uint64_t lsn, struct blob *owner)
 {
     struct memtable *m = t->ranges[range_of_key(store_key)];
+    uint64_t hash = store_key_hash(store_key);
     const struct memtable_entry *e;
 
-    key_filter_add(&t->filter, store_key_hash(store_key));
+    __builtin_prefetch(key_filter_word(&t->filter, hash), 1);
     t->n_bytes -= memtable_bytes(m);
     e = memtable_put(m, store_key, state, lsn, owner);
     t->n_bytes += memtable_bytes(m);
+    key_filter_add(&t->filter, hash);
     note_purgeable(t, state);
     return e;
 }

@@ -27,6 +27,10 @@
 /* Neighbours are added once searches have found this part of all records. Those searches took
  * about as long as it takes to add all the rest. */
 #define NEIGHBOURS_FROM_PART 32u
+/* Huge pages make a lookup a tenth faster. They are asked for once there is a key for this part of
+ * the lines: nearly all pages are in use then, and the kernel joins them in the background. Earlier,
+ * the thread would stand still while they are found and cleared. */
+#define HUGE_PAGES_FROM_PART 16u
 /* The smallest page of any system. A larger one is noted as several. */
 #define PAGE_BYTES 4096u
 /* Bytes of the caches for each entry of freed_pages: the addresses of a page of 16 records. */
@@ -205,7 +209,8 @@ bool address_cache_add(struct address_cache *x, uint64_t hash, const void *at, u
     if (x->n_lines == 0)
         return false;
     old = put(x, hash, at);
-    x->n_added += !old;
+    if (!old && ++x->n_added == x->n_lines / HUGE_PAGES_FROM_PART)
+        (void)madvise(x->lines, address_cache_bytes(x), MADV_HUGEPAGE);
     if (x->n_lines * LINE_LOAD < n_records)
         return false;
     if (old)
@@ -218,6 +223,8 @@ void address_cache_add_neighbours(struct address_cache *x, const uint64_t *hashe
 {
     for (size_t i = 0; i < n; i++)
         __builtin_prefetch(&x->lines[hashes[i] & (x->n_lines - 1)], 1);
+    for (size_t i = 0; i < n; i++)
+        advance(x, &x->lines[hashes[i] & (x->n_lines - 1)]);
     for (size_t i = 0; i < n; i++)
         x->n_neighbours += !put(x, hashes[i], at[i]);
 }
