@@ -259,9 +259,10 @@ struct store_weight {
      * writes replace. A count may then fall, and `rest` may be the key of a record that is gone. */
     bool estimates;
     int64_t n_records, n_bytes; /* as in store_info, but n_records is without tombstones */
-    uint64_t first_end_ms;      /* as in store_info; 0: no record expires */
-    bool is_full;               /* out: it has stopped for bytes_max */
-    struct store_bound rest;    /* out: as in store_sum, but it may be range.low if is_full */
+    int64_t n_tombstones;
+    uint64_t first_end_ms;   /* as in store_info; 0: no record expires */
+    bool is_full;            /* out: it has stopped for bytes_max */
+    struct store_bound rest; /* out: as in store_sum, but it may be range.low if is_full */
 };
 
 /* The earlier of two moments; 0 is never. */
@@ -597,8 +598,8 @@ struct store_ops {
 
     /* The counts of one zone (STORE_ZONES), in total and by bucket, for a caller that asks often.
      * They are exact unless the zone has more than STORE_ESTIMATE_LOOKUPS records that are not in
-     * the data file yet, of which the first thousands are then estimated; or a wipe is under way.
-     * NULL in the model. */
+     * the data file yet, of which the first thousands are then estimated, and it returns 1; or
+     * a wipe is under way. NULL in the model. */
     int (*estimate)(struct store *s, uint32_t queue, uint32_t zone, struct store_info *ret,
                     struct store_buckets *ret_buckets);
 

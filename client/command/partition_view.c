@@ -106,6 +106,15 @@ void partition_view_print(const struct quoit_interval *const *list, size_t n, co
     print_notes(list, n);
 }
 
+void partition_view_note_dead(const struct bucket_view *v)
+{
+    if (v->has_live_bytes && v->live_bytes < v->n_bytes && fflush(stdout) == 0)
+        fprintf(stderr,
+                "SIZE includes %s of tombstones and expired records, until they are purged.\n"
+                "Quotas count only the other %s.\n",
+                text_bytes(v->n_bytes - v->live_bytes).s, text_bytes(v->live_bytes).s);
+}
+
 /* Only the bounds of a range bucket are keys. */
 static struct field field_bound(const char *name, const struct quoit_interval *v,
                                 struct quoit_bytes bound)
@@ -129,6 +138,7 @@ static json_t *interval_json(const struct quoit_interval *v)
         field_int("replicas", v->n_replicas),
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),
+        field_known("live_bytes", v->has_live_bytes, v->live_bytes),
         field_bool("at_most", v->is_part),
         field_known("requests_per_s", v->is_counted && v->nodes.n > 0, v->requests_per_s),
         field_text("bound_by", v->low.len == 0 ? NULL

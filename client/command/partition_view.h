@@ -10,6 +10,9 @@ struct text interval_cells(const struct quoit_interval *v);
 /* A row for each: its number, those cells, its requests and its nodes. Notes stand below. The
  * closed keys of a time bucket get none, since some lie between any two periods. */
 void partition_view_print(const struct quoit_interval *const *list, size_t n, const char *scheme);
+struct bucket_view;
+/* Says on stderr how much of the size is tombstones and expired records, if any is. */
+void partition_view_note_dead(const struct bucket_view *v);
 json_t *partition_view_json(const struct quoit_interval *const *list, size_t n); /* an array */
 
 /* The scheme of a bucket as --by has it, or "shared". May ask a node for the buckets. */

@@ -131,6 +131,7 @@ struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals
                                    uint32_t bucket)
 {
     struct bucket_view v = {0};
+    bool lacks_live_bytes = false;
 
     for (size_t i = 0; i < n; i++) {
         if (bucket && intervals[i]->bucket != bucket)
@@ -141,7 +142,10 @@ struct bucket_view bucket_view_sum(const struct quoit_interval *const *intervals
         v.is_estimate |= intervals[i]->is_part;
         v.n_records += intervals[i]->n_records;
         v.n_bytes += intervals[i]->n_bytes;
+        v.live_bytes += intervals[i]->live_bytes;
+        lacks_live_bytes |= !intervals[i]->is_closed && !intervals[i]->has_live_bytes;
     }
+    v.has_live_bytes = v.is_counted && !lacks_live_bytes;
     return v;
 }
 
@@ -165,6 +169,8 @@ struct bucket_view bucket_view(const struct quoit_bucket *bucket, const struct q
         v.is_estimate = status->n_counted != status->n_partitions;
         v.n_records = scaled(status->buckets[i].n_records, status);
         v.n_bytes = scaled(status->buckets[i].n_bytes, status);
+        v.has_live_bytes = status->live_bytes != NULL;
+        v.live_bytes = status->live_bytes ? scaled(status->live_bytes[i], status) : 0;
     }
     return v;
 }
@@ -210,6 +216,7 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_known("ttl_ms", v->bucket.ttl_ms > 0, v->bucket.ttl_ms),
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),
+        field_known("live_bytes", v->has_live_bytes, v->live_bytes),
         field_bool("estimated", v->is_estimate),
         field_json("policy", v->policy ? bucket_policy_json(v->policy) : json_null()),
         field_known("feed_ms", v->state->feed_ms > 0, v->state->feed_ms),

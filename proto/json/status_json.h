@@ -57,8 +57,8 @@ struct bucket_view {
     struct quoit_bucket bucket;
     const struct quoit_policy *policy; /* NULL: it lies on the shared ring */
     const struct quoit_bucket_state *state;
-    bool is_counted, is_estimate;
-    uint64_t n_records, n_bytes; /* in the whole cluster, each record once */
+    bool is_counted, is_estimate, has_live_bytes;
+    uint64_t n_records, n_bytes, live_bytes; /* in the whole cluster, each record once */
 };
 
 /* The bucket with its counts from `status`, or from `map` if it has partitions of its own. Both

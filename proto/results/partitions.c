@@ -231,7 +231,10 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
                                   .is_auto = from->is_auto,
                                   .obstacle = (enum quoit_obstacle)from->obstacle,
                                   .has_own_replicas = from->has_own_replicas,
-                                  .has_shared_replicas = from->has_shared_replicas};
+                                  .has_shared_replicas = from->has_shared_replicas,
+                                  .has_live_bytes =
+                                      from->has_live_bytes || (from->counted && !from->n_bytes),
+                                  .live_bytes = from->live_bytes};
     return to;
 }
 

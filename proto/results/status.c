@@ -207,7 +207,8 @@ static int fill_buckets(const struct wire_status_result *from, struct arena *are
         arena_alloc(arena, (from->n_buckets + 1) * sizeof(*policies));
     const struct quoit_bucket_state **states =
         arena_alloc(arena, (from->n_buckets + 1) * sizeof(*states));
-    bool ok = list && policies && states;
+    uint64_t *live_bytes = arena_alloc(arena, (from->n_buckets + 1) * sizeof(*live_bytes));
+    bool ok = list && policies && states && live_bytes;
 
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
         states[i] = status_state(arena, &from->buckets[i].bucket,
@@ -217,10 +218,12 @@ static int fill_buckets(const struct wire_status_result *from, struct arena *are
             .bucket = status_bucket(arena, &from->buckets[i].bucket, &ok),
             .n_records = from->buckets[i].n_records,
             .n_bytes = from->buckets[i].n_bytes};
+        live_bytes[i] = from->buckets[i].live_bytes;
     }
     to->buckets = list;
     to->policies = policies;
     to->states = states;
+    to->live_bytes = from->has_live_bytes ? live_bytes : NULL;
     to->n_buckets = from->n_buckets;
     to->n_counted = from->n_counted;
     return ok ? 0 : -ERR_NO_MEMORY;

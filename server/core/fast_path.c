@@ -207,7 +207,7 @@ static inline void note_read(struct worker *w, const struct fast_read *g)
     replica_note_shown(w, &g->replica, g->token, &g->state, w->now_ms + g->left_ms);
     w->n_served[g->replica.partition]++;
     if (bucket_is_own(g->key->bucket))
-        gauge_note(w, g->replica.partition, g->token, g->key, NULL);
+        gauge_note(w, g->replica.partition, g->token, g->key);
 }
 
 /* Begins the get's operation, with the record as the reply of its own slot. */
@@ -300,6 +300,7 @@ bool fast_path_stored(struct worker *w, const struct store_done *done, struct ef
         op->entry.slots[slot].incarnation != p->replica.incarnation ||
         replica_check(w, &p->replica, USE_READ))
         return false;
+    usage_cache_note(w->usage, p->replica.partition, p->header.value.len);
     if (w->has_feed)
         pending_note_stored(w, p);
     recent_writes_note(w, &p->replica, p->token, p->header.version);

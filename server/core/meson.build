@@ -53,7 +53,7 @@ core_lib = static_library('core', [
   'request/slow_trace.c', 'request/partition_state.c', 'request/background_read_repair.c',
   'request/scan_route.c', 'request/scan_reread_keys.c', 'replica/replica_promise.c',
   'report/gauge.c', 'report/report.c', 'report/key_sample.c', 'report/slot_load.c',
-  'report/weighing.c',
+  'report/weighing.c', 'report/data_usage.c', 'report/usage_count.c', 'report/usage_cache.c',
   'request/period_demand.c', 'rebalancer/rebalancer_demand.c',
   'steward/steward.c', 'steward/steward_balance.c',
   'steward/steward_split_merge.c', 'steward/steward_moves.c',

@@ -92,7 +92,8 @@ struct worker *worker_new(const struct worker_config *config)
     list_init(&w->runnable);
     w->name = blob_copy(config->name);
     w->software = blob_copy(config->software);
-    if (!w->name || !w->software || init_tables(w) < 0 ||
+    w->usage = usage_cache_new(w->index, w->n_workers);
+    if (!w->name || !w->software || !w->usage || init_tables(w) < 0 ||
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
         recent_writes_init(w) < 0 || gauges_init(w, config->round_ms) < 0 || settles_init(w) < 0 ||
@@ -101,6 +102,11 @@ struct worker *worker_new(const struct worker_config *config)
         return NULL;
     }
     return w;
+}
+
+struct usage_cache *worker_usage(struct worker *w)
+{
+    return w->usage;
 }
 
 void worker_free(struct worker *w)
@@ -120,6 +126,7 @@ void worker_free(struct worker *w)
     tidy_deinit(w);
     recent_writes_deinit(w);
     gauges_deinit(w);
+    usage_cache_free(w->usage);
     settles_deinit(w);
     strong_deinit(w);
     sweeper_deinit(w);

@@ -71,6 +71,7 @@ static void pass_entries(struct estimate *g)
     }
 }
 
+/* 1: the counts are estimates. */
 static int look(struct estimate *g)
 {
     struct slice bytes;
@@ -90,7 +91,7 @@ static int look(struct estimate *g)
     g->n_entries = g->number;
     if (g->stride)
         pass_entries(g);
-    return 0;
+    return g->stride > 1;
 }
 
 int store_log_estimate(struct store *store, uint32_t queue, uint32_t zone, struct store_info *ret,
@@ -112,5 +113,5 @@ int store_log_estimate(struct store *store, uint32_t queue, uint32_t zone, struc
         record_counts_join_buckets(ret_buckets, &g->zone.buckets);
     }
     free(g);
-    return r < 0 ? r : 0;
+    return r;
 }

@@ -427,6 +427,7 @@ int interval_info(struct store *store, uint32_t queue, struct store_range range,
 struct load_at {
     int64_t n_records, n_bytes;
     uint64_t first_end_ms;
+    int64_t n_tombstones;
 };
 
 static void add_state(struct load_at *l, const struct key *key, const struct state *state,
@@ -437,6 +438,7 @@ static void add_state(struct load_at *l, const struct key *key, const struct sta
     if (state->kind != STATE_NONE)
         record_counts_add(&info, NULL, key, state);
     l->n_records += times * (int64_t)(info.n_records - info.n_tombstones);
+    l->n_tombstones += times * (int64_t)info.n_tombstones;
     l->n_bytes += times * (int64_t)info.n_bytes;
 }
 
@@ -516,13 +518,15 @@ static int weigh_roughly(struct summing *m, struct slice end, struct store_weigh
         has_chunk = slice_equal(at, store_bound_slice(&piece.low));
         if (has_chunk)
             l = (struct load_at){(int64_t)(chunk->n_records - chunk->n_tombstones),
-                                 (int64_t)chunk->n_bytes, store_first_end_ms(chunk)};
+                                 (int64_t)chunk->n_bytes, store_first_end_ms(chunk),
+                                 (int64_t)chunk->n_tombstones};
         if (newest)
             add_entry(m, newest, weight->n_records, &l);
         m->is_full = weight->n_bytes + l.n_bytes > weight->bytes_max;
         if (m->is_full)
             break;
         weight->n_records += l.n_records;
+        weight->n_tombstones += l.n_tombstones;
         weight->n_bytes += l.n_bytes;
         weight->first_end_ms = store_earlier_end(weight->first_end_ms, l.first_end_ms);
         for (int i = 0; i < 2; i++)
@@ -544,6 +548,7 @@ static int weigh_exactly(struct summing *m, struct slice end, struct store_weigh
     while (r == 0 && is_before(m, end) && !m->is_full && (!m->work || m->work < m->work_max))
         r = step(m, end);
     weight->n_records += (int64_t)(m->total.info.n_records - m->total.info.n_tombstones);
+    weight->n_tombstones += (int64_t)m->total.info.n_tombstones;
     weight->n_bytes += (int64_t)m->total.info.n_bytes;
     weight->first_end_ms =
         store_earlier_end(weight->first_end_ms, store_first_end_ms(&m->total.info));

@@ -684,6 +684,7 @@ static int mem_weigh(struct store *s, uint32_t queue, struct store_range range, 
         }
         *budget -= *budget > 0;
         weight->n_records += (int64_t)(info.n_records - info.n_tombstones);
+        weight->n_tombstones += (int64_t)info.n_tombstones;
         weight->n_bytes += (int64_t)info.n_bytes;
         weight->first_end_ms = store_earlier_end(weight->first_end_ms, store_first_end_ms(&info));
     }

@@ -50,6 +50,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'feed_outage': [1, [quoitd, quoit_exe]],
     'simulate': [1, [quoit_exe, meson.project_source_root()]],
     'forecast': [4, [quoitd, quoit_exe]],
+    'sizes': [1, [quoitd, quoit_exe]],
     'skew': [1, [quoitd, quoit_exe]],
     'worker_skew': [1, [quoitd, quoit_exe]],
     'worker_connections': [1, [quoitd, quoit_exe]],

@@ -32,10 +32,15 @@ static void write_keys(uint32_t zone, unsigned first, unsigned n, uint64_t hlc, 
     rig_reap(&rig, 0, dones, n);
 }
 
+static bool is_estimate;
+
 /* Returns the records that are not deleted. */
 static uint64_t estimate(void)
 {
-    assert_int_equal(rig.s->ops->estimate(rig.s, 0, ZONE, &info, &buckets), 0);
+    int rc = rig.s->ops->estimate(rig.s, 0, ZONE, &info, &buckets);
+
+    assert_in_range(rc, 0, 1);
+    is_estimate = rc;
     rig.s->ops->read_end(rig.s, 0);
     assert_true(info.n_tombstones <= info.n_records);
     return info.n_records - info.n_tombstones;
@@ -63,6 +68,7 @@ static void few_changes_over_the_data_file_are_counted_exactly(void **state)
     write_keys(ZONE, 9, 9, 20, 14);
     write_keys(ZONE, 300, 12, 20, 4);
     assert_int_equal(estimate(), 303);
+    assert_false(is_estimate);
     assert_int_equal(info.n_tombstones, 9);
     assert_int_equal(info.n_bytes, 9 * 6 + 9 * 20 + 294 * 10);
     assert_int_equal(buckets.n, 1);
@@ -88,6 +94,7 @@ static void many_new_records_are_estimated(void **state)
 {
     write_keys(ZONE, 0, BATCH_MAX, 10, 4);
     assert_in_range(estimate(), BATCH_MAX - 100, BATCH_MAX + 100);
+    assert_true(is_estimate);
     assert_in_range(buckets.list[0].n_records, BATCH_MAX / 9, BATCH_MAX * 2 / 3); /* of 32 */
 }
 

@@ -599,6 +599,7 @@ static void compare_weight(struct twins *t, struct store_range range)
                         b = weight_of(t->disk.s, range, bytes_max, below(t, 40));
 
     assert_int_equal(a.n_records, b.n_records);
+    assert_int_equal(a.n_tombstones, b.n_tombstones);
     assert_int_equal(a.n_bytes, b.n_bytes);
     assert_true(slice_equal(store_bound_slice(&a.rest), store_bound_slice(&b.rest)));
 }

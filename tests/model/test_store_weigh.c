@@ -68,6 +68,14 @@ static int teardown(void **state)
     return 0;
 }
 
+/* It waits for the disk, so that the number of turns does not depend on the page cache. */
+static int take_turn(void)
+{
+    struct polled_read read = {.tries.n_failed = STORE_TRIES_MAX};
+
+    return weighing_go_on(&weighing, rig.s, 0, &read);
+}
+
 /* Returns the number of turns. */
 static unsigned weigh(uint64_t mark_above)
 {
@@ -77,7 +85,7 @@ static unsigned weigh(uint64_t mark_above)
 
     weighing_begin(&weighing, interval(N_BESIDE, N_BESIDE + N_KEYS, &bytes), WEIGHING_ROUGH_WORK,
                    mark_above);
-    for (; (rc = weighing_go_on(&weighing, rig.s, 0)) > 0; n_turns++)
+    for (; (rc = take_turn()) > 0; n_turns++)
         rig.s->ops->read_end(rig.s, 0);
     rig.s->ops->read_end(rig.s, 0);
     assert_int_equal(rc, 0);

@@ -159,6 +159,7 @@ unit_tests = {
     'split_requests': rigs['cluster'],
     'own_rings': rigs['cluster'],
     'report': rigs['cluster'],
+    'usage_cache': rigs['cluster'],
     'slot_load': rigs['cluster'],
     'key_sample': core_dep,
     'subject': rigs['cluster'],

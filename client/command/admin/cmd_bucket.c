@@ -9,6 +9,7 @@
 #include "client/command/index/view.h"
 #include "client/command/limit/view.h"
 #include "client/command/login.h"
+#include "client/command/partition_view.h"
 #include "client/command/text/ttl.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
@@ -291,6 +292,7 @@ static int show(struct task *t)
     if (cli_is_json(t->cli))
         return cli_json_print(t->cli, listed_json(t, &v));
     print_buckets(t, &bucket, &t->policy, &t->state, 1);
+    partition_view_note_dead(&v);
     if (t->policy) {
         putchar('\n');
         bucket_policy_print(t->policy);

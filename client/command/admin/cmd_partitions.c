@@ -69,6 +69,7 @@ static void print_bucket(struct quoit *q, const struct quoit_interval *const *li
         printf(", %s, %s", text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
     printf("\n\n");
     partition_view_print(list, n, scheme);
+    partition_view_note_dead(&sum);
     putchar('\n');
 }
 

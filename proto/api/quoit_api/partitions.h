@@ -160,6 +160,10 @@ struct quoit_interval {
     /* Since 0.4.0: n_replicas was given for this partition, or is that of the shared ring. An older
      * node sets neither. */
     bool has_own_replicas, has_shared_replicas;
+    /* Since 0.4.0: n_bytes without the tombstones and expired records that were found, as a quota
+     * counts them. An older node does not report it. */
+    bool has_live_bytes;
+    uint64_t live_bytes;
 };
 
 /* Its lists are valid until the next quoit_map. */

@@ -71,7 +71,7 @@ struct quoit_partition {
 struct quoit_bucket_status {
     struct quoit_bucket bucket;
     uint64_t n_records; /* without deleted ones; expired ones count until they are purged */
-    uint64_t n_bytes;   /* of their keys and values */
+    uint64_t n_bytes;   /* of their keys and values, and the keys of tombstones */
 };
 
 /* What a request to a strong bucket waits for. */
@@ -199,6 +199,9 @@ struct quoit_status {
     size_t n_pending;
     uint64_t heal_after_ms;                     /* the delay of self-healing; 0: it is off */
     const struct quoit_healing *const *healing; /* [n_members] */
+    /* [n_buckets]: n_bytes without the tombstones and expired records that were found, as a quota
+     * counts them. NULL without counts, or from a node before 0.4.0. */
+    const uint64_t *live_bytes;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

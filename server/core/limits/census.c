@@ -1,208 +1,114 @@
 /* census: see census.h. */
 #include "server/core/limits/census.h"
 
-#include "proto/base/number.h"
+#include <stdlib.h>
 
-static bool holds(const struct census *c, uint32_t partition)
+void census_deinit(struct census *c)
 {
-    return ring_owner(c->map->ring, partition, c->n_workers) == c->worker &&
-           ring_home(c->map->ring, partition, 0).stay == STAY_READY;
+    free(c->count);
 }
 
-static bool is_shared(const struct census *c)
+static bool is_outdated(const struct census *c, const struct quota_map *map,
+                        const struct usage_cache *t)
 {
-    return c->map->pieces[c->piece].region < c->map->n_shared_regions;
+    return c->epoch != ring_epoch(map->ring) || (c->next_end_ms && c->next_end_ms <= t->wall_ms);
 }
 
-/* The pieces of the first shared region stand for those of the others. */
-static uint32_t piece_after(const struct quota_map *m, uint32_t piece)
+bool census_is_due(const struct census *c, const struct quota_map *map, const struct usage_cache *t)
 {
-    bool ends_shared = m->n_shared_regions > 0 && piece + 1 == m->regions[0].n;
-
-    return ends_shared ? m->n_shared_regions * m->regions[0].n : piece + 1;
+    return is_outdated(c, map, t) || t->version != c->partitions.since;
 }
 
-/* NULL: no quota covers that bucket of the place. */
-static struct census_sum *sum_of(struct census *c, uint32_t bucket)
+void census_begin(struct census *c, const struct quota_map *map, const struct usage_cache *t,
+                  struct wire_figure *figures)
 {
-    if (!is_shared(c))
-        return c->sums;
-    for (uint32_t r = 0; r < c->map->n_shared_regions; r++)
-        if (c->map->regions[r].cut.bucket == bucket)
-            return &c->sums[r];
-    return NULL;
+    uint32_t n_ranges = 0;
+
+    for (const struct quota_piece *p = map->pieces; p < map->pieces + map->n_pieces; p++)
+        n_ranges += (p->region == 0 || p->region >= map->n_shared_regions) &&
+                    usage_cache_holds(t, p->partition);
+    c->reported = c->partitions.since;
+    if (is_outdated(c, map, t))
+        c->reported = c->next_end_ms = 0;
+    c->epoch = ring_epoch(map->ring);
+    c->map = map;
+    c->figures = figures;
+    c->n_figures = c->piece = 0;
+    c->partitions = c->parts = usage_cache_begin(t, n_ranges, false);
 }
 
-static uint32_t n_sums(const struct census *c)
-{
-    return is_shared(c) ? c->map->n_shared_regions : 1;
-}
-
-static uint32_t zone_at(uint64_t token)
-{
-    return token_partition(token, STORE_ZONES);
-}
-
-/* ---- a place ------------------------------------------------------------------------------- */
-
-static void next_place(struct census *c)
-{
-    c->piece = piece_after(c->map, c->piece);
-    c->stage = CENSUS_NEXT;
-}
-
-/* was_read: to its end. */
-static void end_place(struct census *c, bool was_read)
-{
-    for (uint32_t i = 0; i < n_sums(c); i++) {
-        const struct census_sum *s = &c->sums[i];
-        uint64_t rest = was_read ? 0 : minus_u64(s->all_bytes, s->live_bytes + s->dead_bytes);
-
-        c->figures[c->n_figures++] = (struct wire_figure){
-            c->map->pieces[c->piece + i * c->map->regions[0].n].id, s->live_bytes + rest};
-    }
-    next_place(c);
-}
-
-static void begin_sums(struct census *c)
-{
-    c->stage = CENSUS_SUMS;
-    c->zone = zone_at(c->range.first);
-    if (!is_shared(c))
-        weighing_begin(&c->weighing, c->range, c->allowance ? WEIGHING_ROUGH_WORK : 0, UINT64_MAX);
-}
-
-/* A store whose reads wait for the disk is asked for summaries alone. */
-static void begin_place(struct census *c, struct store *s)
+static void add_figure(struct census *c, const struct data_usage *rows, uint32_t n)
 {
     const struct quota_piece *piece = &c->map->pieces[c->piece];
+    struct data_usage found = usage_find(rows, n, c->map->regions[piece->region].cut.bucket);
 
-    c->range = is_shared(c) ? ring_range(c->map->ring, piece->partition)
-                            : quota_map_range(c->map, piece, &c->low, &c->high);
-    memset(c->sums, 0, n_sums(c) * sizeof(*c->sums));
-    c->cursor.len = 0;
-    c->n_read = 0;
-    c->stage = CENSUS_READS;
-    c->allowance = CENSUS_RECORDS / c->n_places + c->n_spare / 4;
-    if (s->ops->is_cold && s->ops->is_cold(s, c->worker))
-        c->allowance = 0;
-    if (c->allowance == 0)
-        begin_sums(c);
+    c->figures[c->n_figures++] = (struct wire_figure){piece->id, usage_live_bytes(found)};
 }
 
-/* ---- records ------------------------------------------------------------------------------- */
-
-static void add_record(struct census *c, const struct wire_record *r)
+/* Begins to count a piece apart, unless it is all of its partition. The map may be of another ring
+ * than the cache. */
+static bool begin_part(struct census *c, const struct usage_cache *t)
 {
-    uint64_t n_bytes = r->key.partition.len + r->key.sort.len + r->state.value.len;
-    uint64_t end_ms = r->state.expires_ms;
-    struct census_sum *sum = sum_of(c, r->key.bucket);
+    const struct quota_piece *piece = &c->map->pieces[c->piece];
+    struct store_range whole = ring_range(t->ring, piece->partition), range;
+    struct store_bound low, high;
 
-    c->n_read += 1 + n_bytes / CENSUS_RECORD_BYTES;
-    if (sum && (state_is_gone(&r->state) || (end_ms && end_ms <= c->wall_ms))) {
-        sum->dead_bytes += n_bytes;
-    } else if (sum) {
-        sum->live_bytes += n_bytes;
-        c->next_end_ms = store_earlier_end(c->next_end_ms, end_ms);
+    if (piece->region < c->map->n_shared_regions)
+        return false;
+    range = quota_map_range(c->map, piece, &low, &high);
+    if (slice_equal(range.low, whole.low) && slice_equal(range.high, whole.high))
+        return false;
+    if (!c->count)
+        c->count = malloc(sizeof(*c->count));
+    c->is_counting =
+        c->count && ring_owner(c->map->ring, piece->partition, t->n_workers) == t->worker;
+    if (c->is_counting) {
+        usage_count_begin(c->count, c->parts, range);
+    } else {
+        c->epoch = 0;
+        c->piece++;
     }
+    return true;
 }
 
-/* The summaries stand in for what lies behind a damaged record, too. */
-static void read_page(struct census *c, struct store *s)
+static void count_part(struct census *c, struct usage_cache *t, struct store *store)
 {
-    size_t n = (size_t)min_u64(c->allowance - c->n_read, CENSUS_PAGE_RECORDS);
-    struct store_scan scan = {.range = c->range,
-                              .cursor = store_bound_slice(&c->cursor),
-                              .bytes_max = n * CENSUS_RECORD_BYTES};
-    struct store_page page = {.items = c->records, .cap = n};
-    int rc = s->ops->scan(s, c->worker, &scan, &page);
+    int rc = usage_count_go_on(c->count, c->map->ring, store, &t->read);
 
-    for (size_t i = 0; rc == 0 && i < page.n; i++)
-        add_record(c, &page.items[i]);
-    store_bound_set(&c->cursor, slice_of(page.cursor, page.cursor_len));
-    if (rc == 0 && page.more && c->n_read < c->allowance)
+    if (rc > 0)
         return;
-    c->n_spare = minus_u64(c->n_spare, minus_u64(c->n_read, CENSUS_RECORDS / c->n_places));
-    if (rc == 0 && !page.more)
-        end_place(c, true);
-    else
-        begin_sums(c);
-}
-
-/* ---- summaries ----------------------------------------------------------------------------- */
-
-/* Partitions that are smaller than a zone get equal parts of it. */
-static uint32_t n_held_of_zone(const struct census *c)
-{
-    uint32_t n_shared = c->map->regions[0].n, per_zone = n_shared / STORE_ZONES, n = 0;
-
-    for (uint32_t p = c->zone * per_zone; p < (c->zone + 1) * per_zone; p++)
-        n += holds(c, p);
-    return n ? n : 1;
-}
-
-/* As weighing_go_on. */
-static int sum_zone(struct census *c, struct store *s)
-{
-    struct store_info info;
-    struct census_sum *sum;
-    uint32_t n_parts = n_held_of_zone(c);
-    int rc = s->ops->estimate(s, c->worker, c->zone, &info, &c->buckets);
-
-    if (rc < 0)
-        return rc;
-    for (const struct store_bucket *b = c->buckets.list; b < c->buckets.list + c->buckets.n; b++) {
-        sum = sum_of(c, b->id);
-        if (sum)
-            sum->all_bytes += b->n_bytes / n_parts;
-        info.n_bytes = minus_u64(info.n_bytes, b->n_bytes);
-    }
-    sum = sum_of(c, BUCKET_DEFAULT);
-    if (sum)
-        sum->all_bytes += info.n_bytes / n_parts;
-    return c->zone++ < zone_at(c->range.last);
-}
-
-static void sum_some(struct census *c, struct store *s)
-{
-    int rc = is_shared(c) ? sum_zone(c, s) : weighing_go_on(&c->weighing, s, c->worker);
-
-    if (rc == 0 && !is_shared(c))
-        c->sums->all_bytes = c->weighing.n_bytes;
-    c->has_failed |= rc < 0;
     if (rc == 0)
-        end_place(c, false);
-    else if (rc < 0)
-        next_place(c);
+        add_figure(c, c->count->list.rows, c->count->list.n);
+    else
+        c->epoch = 0;
+    usage_pass_charge(&c->parts, c->count->n_read);
+    c->next_end_ms = store_earlier_end(c->next_end_ms, c->count->next_end_ms);
+    c->is_counting = false;
+    c->piece++;
 }
 
-/* ---- a census ------------------------------------------------------------------------------ */
-
-void census_begin(struct census *c, const struct quota_map *map, uint32_t worker,
-                  uint32_t n_workers, uint64_t wall_ms, struct wire_figure *figures)
+bool census_go_on(struct census *c, struct usage_cache *t, struct store *store)
 {
-    memset(c, 0, sizeof(*c));
-    c->figures = figures;
-    c->map = map;
-    c->worker = worker;
-    c->n_workers = n_workers;
-    c->wall_ms = wall_ms;
-    c->n_spare = CENSUS_RECORDS;
-    for (uint32_t i = 0; i < map->n_pieces; i = piece_after(map, i))
-        c->n_places += holds(c, map->pieces[i].partition);
-}
+    const struct usage_entry *e;
+    uint32_t partition;
+    bool holds;
 
-bool census_go_on(struct census *c, struct store *store)
-{
     if (c->piece == c->map->n_pieces)
         return false;
-    if (c->stage == CENSUS_READS)
-        read_page(c, store);
-    else if (c->stage == CENSUS_SUMS)
-        sum_some(c, store);
-    else if (holds(c, c->map->pieces[c->piece].partition))
-        begin_place(c, store);
-    else
-        next_place(c);
+    if (c->is_counting) {
+        count_part(c, t, store);
+        return true;
+    }
+    partition = c->map->pieces[c->piece].partition;
+    holds = usage_cache_holds(t, partition);
+    if (holds && usage_cache_update(t, &c->partitions, partition, store))
+        return true;
+    e = holds ? usage_cache_entry(t, partition) : NULL;
+    if (e && e->ended > c->reported) {
+        if (begin_part(c, t))
+            return true;
+        add_figure(c, e->rows, e->n_rows);
+    }
+    c->piece++;
     return true;
 }

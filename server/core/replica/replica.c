@@ -373,7 +373,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
     }
     w->n_served[msg->replica.partition]++;
     if (bucket_is_own(key->bucket))
-        gauge_note(w, msg->replica.partition, token, key, NULL);
+        gauge_note(w, msg->replica.partition, token, key);
     p->token = token;
     p->bucket = key->bucket;
     p->promise.term = msg->term;
@@ -416,7 +416,7 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
     antientropy_note_put(w, msg->replica.partition);
     w->n_served[msg->replica.partition]++;
     if (bucket_is_own(msg->u.put.key.bucket))
-        gauge_note(w, msg->replica.partition, token, &msg->u.put.key, state);
+        gauge_note(w, msg->replica.partition, token, &msg->u.put.key);
     p->token = token;
     p->until_ms = until_ms;
     p->source = msg->u.put.source;
@@ -776,6 +776,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         pending_refuse(w, p, -done->error, out);
         return;
     }
+    usage_cache_note(w->usage, p->replica.partition, p->header.value.len);
     if (w->has_feed && done->outcome == OUTCOME_STORED)
         pending_note_stored(w, p);
     if (p->to_pass && done->outcome == OUTCOME_STORED && !replica_check(w, &p->replica, USE_FILL))

@@ -142,7 +142,7 @@ static void count_request(struct worker *w, const struct wire_peer *msg, uint64_
     struct slice end = scan->range.reverse ? scan->high : scan->low;
 
     if (key->partition.len > 0)
-        gauge_note(w, msg->replica.partition, token, key, NULL);
+        gauge_note(w, msg->replica.partition, token, key);
     else
         gauge_note_scan(w, msg->replica.partition, scan->cursor.len > 0 ? scan->cursor : end);
 }

@@ -153,19 +153,12 @@ static bool count(struct worker *w, uint32_t partition, struct gauge *g)
     return true;
 }
 
-void gauge_note(struct worker *w, uint32_t partition, uint64_t token, const struct key *key,
-                const struct state *put)
+void gauge_note(struct worker *w, uint32_t partition, uint64_t token, const struct key *key)
 {
     struct gauge *g = gauge_of(w, partition, w->now_ms);
     uint8_t bytes[ORDER_KEY_BYTES];
 
-    if (!g)
-        return;
-    if (put) {
-        g->n_puts++;
-        g->put_bytes += key->partition.len + key->sort.len + put->value.len;
-    }
-    if (count(w, partition, g))
+    if (g && count(w, partition, g))
         key_sample_add(g->sample, order_key(key->bucket, key->partition, token, bytes));
 }
 

@@ -1,4 +1,4 @@
-/* gauge: a worker's request rate and last known size for each of its rows (buckets' own
+/* gauge: a worker's request rate and last known middle for each of its rows (buckets' own
  * partitions). Private to server/core.
  *
  * A request is a get, put or scan that reaches the slot, from any coordinator or leader. The rate
@@ -12,7 +12,7 @@
 #define QUOIT_CORE_GAUGE_H
 
 #include "server/core/report/slot_load.h"
-#include "server/core/report/weighing.h"
+#include "server/core/report/usage_cache.h"
 #include "server/core/seam/core.h"
 
 /* A window is half a round of the steward, within these limits: enough requests for a rate, and
@@ -31,12 +31,11 @@ struct gauge {
     struct key_sample *sample;    /* NULL: the row is not busy */
     uint64_t stride, n_to_skip;   /* requests between two that are kept: the mean; now */
 
-    /* The last weighing (report.c). */
-    bool is_weighed, is_marked;
-    uint64_t n_records, n_bytes;
-    struct blob *middle;        /* NULL: there is none */
-    uint32_t n_rounds;          /* since it ended */
-    uint64_t n_puts, put_bytes; /* since it began */
+    /* The last search for its middle (report.c). */
+    bool is_marked;
+    uint64_t n_records, n_bytes; /* at that time */
+    struct blob *middle;         /* NULL: there is none */
+    uint32_t n_rounds;           /* since it ended */
 };
 
 struct gauges {
@@ -45,7 +44,8 @@ struct gauges {
     uint32_t window_ms;
     uint32_t next;             /* the row that is weighed next, so that each gets its turn */
     uint32_t n_left;           /* rows that the last report has yet to look at */
-    struct gauge *weighed;     /* its weighing is under way; NULL: none is */
+    struct usage_pass pass;    /* of that report */
+    struct gauge *weighed;     /* the search for its middle is under way; NULL: none is */
     struct weighing *weighing; /* NULL: none has been needed yet */
     struct slot_load served;
 };
@@ -62,9 +62,8 @@ const struct wire_policy *gauge_policy(const struct worker *w, uint32_t partitio
 /* Requests per second. */
 uint32_t gauge_rate(struct worker *w, uint32_t partition, struct gauge *g, uint64_t now_ms);
 
-/* Count one request to a row. put: NULL for a read. */
-void gauge_note(struct worker *w, uint32_t partition, uint64_t token, const struct key *key,
-                const struct state *put);
+/* Count one request to a row. */
+void gauge_note(struct worker *w, uint32_t partition, uint64_t token, const struct key *key);
 void gauge_note_scan(struct worker *w, uint32_t partition, struct slice first_store_key);
 
 #endif

@@ -1,7 +1,7 @@
 /* report: see report.h.
  *
- * The ring may change between two turns. The measurement of a whole row is discarded with the row's
- * gauge. That of named keys is valid only under the fence version with which it started.
+ * The ring may change between two turns. The search for a row's middle is discarded with the row's
+ * gauge. The count of named keys is valid only under the fence version with which it started.
  */
 #include "server/core/report/report.h"
 
@@ -23,13 +23,6 @@ void report_init(struct report *r, uint32_t n_rows, const struct wire_sizes *que
     memset(r->sizes, 0, n_rows * sizeof(r->sizes[0]));
 }
 
-void report_begin(struct report *r, struct worker *w)
-{
-    r->named_row = r->question.named_bucket ? 0 : r->n_rows;
-    r->weighs_named = false;
-    w->gauges->n_left = w->gauges->n_rows;
-}
-
 static uint32_t partition_of(const struct worker *w, uint32_t row)
 {
     return wire_ring_n_shared(ring_wire(w->ring)) + row;
@@ -47,6 +40,18 @@ static uint32_t bucket_asked(const struct wire_sizes *q, const struct worker *w,
                    ring_home(w->ring, bound->partition, w->node).stay == STAY_READY
                ? bound->bucket
                : 0;
+}
+
+void report_begin(struct report *r, struct worker *w)
+{
+    uint32_t n_asked = 0;
+
+    for (uint32_t row = 0; row < r->n_rows; row++)
+        n_asked += bucket_asked(&r->question, w, row) != 0;
+    r->named_row = r->question.named_bucket ? 0 : r->n_rows;
+    r->weighs_named = false;
+    w->gauges->n_left = w->gauges->n_rows;
+    w->gauges->pass = usage_cache_begin(w->usage, n_asked, !r->question.is_round);
 }
 
 /* Copies bounds into the report. NULL: it has no room for them. */
@@ -130,7 +135,7 @@ static void weigh_named(struct report *r, const struct worker *w, struct store *
 {
     struct wire_size *size = &r->sizes[r->named_row];
     struct slice bounds[LIMIT_SPLIT_PARTS_MAX];
-    int rc = weighing_go_on(&r->named, store, w->index);
+    int rc = weighing_go_on(&r->named, store, w->index, &w->usage->read);
 
     r->weighs_named = rc > 0;
     r->named_row += rc <= 0;
@@ -154,60 +159,51 @@ static uint64_t limit_of(const struct wire_sizes *q, const struct worker *w, uin
     return q->is_round && !policy->is_manual ? policy_split_bytes(policy) : UINT64_MAX;
 }
 
+static bool is_much(uint64_t change, uint64_t size)
+{
+    return change * REPORT_CHANGE_PARTS > size;
+}
+
+static bool differ_much(uint64_t a, uint64_t b)
+{
+    return is_much(max_u64(a, b) - min_u64(a, b), b);
+}
+
 /* A question for bounds has little time left for other rows, and less use for them. */
-static bool is_due(const struct wire_sizes *q, const struct gauge *g, uint64_t limit)
+static bool wants_count(const struct wire_sizes *q, const struct usage_entry *e, uint64_t limit)
 {
-    return (!q->is_round && !q->parts) || !g->is_weighed || g->n_rounds >= REPORT_FRESH_ROUNDS ||
-           g->n_puts * REPORT_CHANGE_PARTS > g->n_records ||
-           g->put_bytes * REPORT_CHANGE_PARTS > g->n_bytes ||
-           (!g->is_marked && g->n_bytes + g->put_bytes > limit);
-}
+    struct data_usage u;
 
-static bool begin_row(const struct wire_sizes *q, struct worker *w, uint64_t now_ms)
-{
-    struct gauges *all = w->gauges;
-
-    while (all->n_left > 0) {
-        uint32_t row = all->next, partition = partition_of(w, row);
-        struct gauge *g = bucket_asked(q, w, row) ? gauge_of(w, partition, now_ms) : NULL;
-
-        all->n_left--;
-        all->next = (row + 1) % all->n_rows;
-        if (!g || !is_due(q, g, limit_of(q, w, partition)))
-            continue;
-        if (!all->weighing && !(all->weighing = malloc(sizeof(*all->weighing))))
-            return false;
-        weighing_begin(all->weighing, ring_range(w->ring, partition),
-                       q->is_round ? WEIGHING_ROUGH_WORK : WEIGHING_EXACT_WORK,
-                       limit_of(q, w, partition));
-        g->n_puts = g->put_bytes = 0;
-        all->weighed = g;
+    if (!e || (!q->is_round && !q->parts))
         return true;
-    }
-    return false;
+    u = usage_total(e->rows, e->n_rows);
+    return is_much(e->n_changes, u.n_records) || is_much(e->written_bytes, u.n_bytes) ||
+           (u.n_bytes <= limit && u.n_bytes + e->written_bytes > limit);
 }
 
-static void weigh_row(struct worker *w, struct store *store)
+static bool wants_middle(const struct gauge *g, struct data_usage u, uint64_t limit)
+{
+    return u.n_bytes > limit &&
+           (!g->is_marked || g->n_rounds >= REPORT_FRESH_ROUNDS ||
+            differ_much(u.n_records, g->n_records) || differ_much(u.n_bytes, g->n_bytes));
+}
+
+static void seek_middle(struct worker *w, struct store *store)
 {
     const struct weighing *result = w->gauges->weighing;
     struct gauge *g = w->gauges->weighed;
-    int rc = weighing_go_on(w->gauges->weighing, store, w->index);
+    int rc = weighing_go_on(w->gauges->weighing, store, w->index, &w->usage->read);
     struct slice middle;
 
     if (rc > 0)
         return;
     w->gauges->weighed = NULL;
-    g->is_weighed = rc == 0;
-    if (rc < 0)
-        return;
-    g->n_records = result->n_records;
-    g->n_bytes = result->n_bytes;
+    g->is_marked = rc == 0 && result->is_marked;
     g->n_rounds = 0;
-    g->is_marked = result->is_marked;
     blob_unref(g->middle);
     g->middle = NULL;
-    if (key_sample_cut(&result->marks, bucket_scheme(result->bucket), 2, KEY_SAMPLE_KEYS_OF_HALF,
-                       &middle) > 0) {
+    if (g->is_marked && key_sample_cut(&result->marks, bucket_scheme(result->bucket), 2,
+                                       KEY_SAMPLE_KEYS_OF_HALF, &middle) > 0) {
         g->middle = blob_copy(middle);
         g->is_marked = g->middle != NULL;
     }
@@ -216,9 +212,33 @@ static void weigh_row(struct worker *w, struct store *store)
 static bool weigh_rows(const struct wire_sizes *q, struct worker *w, struct store *store,
                        uint64_t now_ms)
 {
-    if (!w->gauges->weighed && !begin_row(q, w, now_ms))
+    struct gauges *all = w->gauges;
+
+    for (; !all->weighed && all->n_left > 0;
+         all->n_left--, all->next = (all->next + 1) % all->n_rows) {
+        uint32_t partition = partition_of(w, all->next);
+        struct gauge *g = bucket_asked(q, w, all->next) ? gauge_of(w, partition, now_ms) : NULL;
+        struct data_usage u;
+        uint64_t limit;
+
+        if (!g)
+            continue;
+        limit = limit_of(q, w, partition);
+        if (wants_count(q, usage_cache_entry(w->usage, partition), limit) &&
+            usage_cache_update(w->usage, &all->pass, partition, store))
+            return true;
+        u = usage_cache_total(w->usage, partition);
+        if (!wants_middle(g, u, limit) ||
+            (!all->weighing && !(all->weighing = malloc(sizeof(*all->weighing)))))
+            continue;
+        weighing_begin(all->weighing, ring_range(w->ring, partition), WEIGHING_ROUGH_WORK, 0);
+        g->n_records = u.n_records;
+        g->n_bytes = u.n_bytes;
+        all->weighed = g;
+    }
+    if (!all->weighed)
         return false;
-    weigh_row(w, store);
+    seek_middle(w, store);
     return true;
 }
 
@@ -249,7 +269,7 @@ static void propose(struct report *r, const struct gauge *g, uint32_t bucket,
         kept = keep_bounds(r, &bound, bound.len > 0);
         size->hot_bound = kept ? *kept : (struct slice){0};
     }
-    if (!g->is_marked || g->n_bytes <= policy_split_bytes(policy))
+    if (!g->is_marked || size->n_bytes <= policy_split_bytes(policy))
         return;
     bound = blob_slice(g->middle);
     tell_bounds(r, size, &bound, g->middle != NULL);
@@ -263,20 +283,23 @@ static void tell_row(struct report *r, struct worker *w, uint32_t row, uint32_t 
     uint32_t partition = partition_of(w, row), fence = ring_wire(w->ring)->fence[partition];
     struct gauge *g = gauge_of(w, partition, now_ms);
     struct wire_size *size = &r->sizes[row];
+    struct data_usage u = usage_cache_total(w->usage, partition);
     struct named named;
 
-    if (!g || !g->is_weighed)
+    if (!g || !usage_cache_entry(w->usage, partition))
         return;
     if (size->fence != fence)
         *size = (struct wire_size){.fence = fence};
     size->partition = partition;
-    size->n_records = g->n_records;
-    size->n_bytes = g->n_bytes;
+    size->n_records = u.n_records;
+    size->n_bytes = u.n_bytes;
+    size->has_live_bytes = true;
+    size->live_bytes = usage_live_bytes(u);
     size->requests = gauge_rate(w, partition, g, now_ms);
     if (!size->has_named && find_named(r, w, row, &named) && named.is_whole) {
         size->has_named = true;
-        size->n_named_records = g->n_records;
-        size->n_named_bytes = g->n_bytes;
+        size->n_named_records = u.n_records;
+        size->n_named_bytes = u.n_bytes;
     }
     if (r->question.is_round) {
         g->n_rounds++;
@@ -348,6 +371,8 @@ void report_merge(struct wire_size *kept, const struct wire_size *told, struct a
         kept->obstacle = OBSTACLE_NONE;
     kept->n_records = max_u64(kept->n_records, told->n_records);
     kept->n_bytes = max_u64(kept->n_bytes, told->n_bytes);
+    kept->has_live_bytes |= told->has_live_bytes;
+    kept->live_bytes = max_u64(kept->live_bytes, told->live_bytes);
     kept->requests = (uint32_t)max_u64(kept->requests, told->requests);
     kept->has_named |= told->has_named;
     kept->n_named_records = max_u64(kept->n_named_records, told->n_named_records);

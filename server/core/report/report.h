@@ -9,8 +9,9 @@
  * the last known size, and continues with them later. So every row is measured eventually, however
  * many there are and however large.
  *
- * A steward round measures a row only if its size may have changed significantly. Other requests
- * measure everything that they ask about, starting with each row's part of the keys that they name.
+ * Sizes come from the usage cache. A steward round waits for a new count only if a row's size may
+ * have changed significantly. Other requests want current counts of everything that they ask about,
+ * starting with each row's part of the keys that they name.
  */
 #ifndef QUOIT_CORE_REPORT_H
 #define QUOIT_CORE_REPORT_H
@@ -18,9 +19,10 @@
 #include "server/core/report/weighing.h"
 #include "server/core/seam/worker.h"
 
-/* A round weighs a row when its records or bytes may have changed by one part in this many. */
+/* A round counts a row, and looks for its middle again, when its records or bytes may have changed
+ * by one part in this many. */
 #define REPORT_CHANGE_PARTS 16u
-/* And after this many rounds in any case, since repair, expiry and purges are no requests. */
+/* It looks for the middle after this many rounds in any case: keys may shift at the same size. */
 #define REPORT_FRESH_ROUNDS 60u
 /* Room for the bounds of one report: far more than one ring takes. Further ones are left out. */
 #define REPORT_BOUNDS_BYTES (512u << 10)
@@ -48,6 +50,7 @@ static inline size_t report_bytes(uint32_t n_rows)
 
 /* Copies the question. The report must not move afterwards; it owns no other memory. */
 void report_init(struct report *r, uint32_t n_rows, const struct wire_sizes *question);
+/* Call usage_cache_look first. */
 void report_begin(struct report *r, struct worker *w);
 /* Reads the store for some hundred microseconds, on the worker's thread and queue. The caller calls
  * read_end later. False: nothing is left to weigh. now_ms: as in the worker's events. */

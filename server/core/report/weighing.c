@@ -35,17 +35,23 @@ static void mark(struct weighing *g)
                    key_sample_order_key(g->bucket, store_bound_slice(&g->weight.rest), bytes));
 }
 
-int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue)
+int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue,
+                   struct polled_read *read)
 {
     struct slice low = store_bound_slice(&g->weight.rest);
     uint64_t token = store_cursor_token(low);
     struct store_range range = {token, token, low, store_bound_slice(&g->high)};
+    struct store_weight weight = g->weight;
     size_t budget = WEIGHING_TURN_WORK;
     int rc;
 
-    g->weight.estimates = g->exact_work == 0;
-    g->weight.bytes_max = g->is_marked ? next_mark_bytes(g) : INT64_MAX;
-    rc = store->ops->weigh(store, queue, range, &budget, &g->weight);
+    weight.estimates = g->exact_work == 0;
+    weight.bytes_max = g->is_marked ? next_mark_bytes(g) : INT64_MAX;
+    polled_read_begin(read, store, queue);
+    rc = store->ops->weigh(store, queue, range, &budget, &weight);
+    if (!polled_read_end(read, store, queue))
+        return 1;
+    g->weight = weight;
     if (rc < 0)
         return rc;
     g->exact_work = (size_t)minus_u64(g->exact_work, WEIGHING_TURN_WORK - budget);
@@ -57,6 +63,8 @@ int weighing_go_on(struct weighing *g, struct store *store, uint32_t queue)
         return 0;
     g->n_records = g->weight.n_records > 0 ? (uint64_t)g->weight.n_records : 0;
     g->n_bytes = g->weight.n_bytes > 0 ? (uint64_t)g->weight.n_bytes : 0;
+    g->n_tombstones = g->weight.n_tombstones > 0 ? (uint64_t)g->weight.n_tombstones : 0;
+    g->is_estimate = g->weight.estimates;
     g->first_end_ms = g->weight.first_end_ms;
     g->is_marked = g->n_bytes > g->mark_above;
     begin_pass(g, WEIGHING_EXACT_WORK);

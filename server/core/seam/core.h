@@ -207,6 +207,7 @@ struct worker {
     struct fills *fills;
     struct tidy *tidy;
     struct gauges *gauges;
+    struct usage_cache *usage;
     struct recent_writes *recent_writes;
     struct settles *settles;
     struct strong *strong;

@@ -24,6 +24,7 @@
  * fetched from a sealed source go through the log, which is quicker for them.
  */
 #include "server/core/record/records.h"
+#include "server/core/report/usage_cache.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
@@ -644,6 +645,7 @@ static struct comparison *merge_ended(struct worker *w, uint64_t cookie, uint32_
         return NULL;
     assert(s->pull.n_merging > 0);
     s->pull.n_merging--;
+    usage_cache_note(w->usage, s->partition, 0);
     if (s->stage == COMPARISON_MERGE)
         return s;
     if (s->pull.n_merging == 0)

@@ -14,6 +14,7 @@
  * code that splits partitions must write the facts of the new partitions first.
  */
 #include "server/core/upkeep/floor.h"
+#include "server/core/report/usage_cache.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/heal.h"
@@ -530,6 +531,8 @@ void floors_recv_stored(struct worker *w, const struct event *in)
 
     if (f && cookie != floor_cookie(work, partition, f->incarnation))
         f = NULL; /* of an incarnation that is gone */
+    if (work == WORK_PURGE)
+        usage_cache_note(w->usage, partition, 0);
     if (work == WORK_PURGE)
         recv_purged(w, f, in->u.stored.error);
     else if (f && work == WORK_SPLIT_HANDOFF)

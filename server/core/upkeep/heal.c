@@ -29,6 +29,7 @@
  */
 #include "server/core/upkeep/heal.h"
 #include "proto/base/number.h"
+#include "server/core/report/usage_cache.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
@@ -574,6 +575,7 @@ void heal_recv_stored(struct worker *w, const struct event *in)
     if (in->u.stored.outcome == OUTCOME_STORED &&
         store_cursor_decode(heal_key_slice(h), &token, &key) == 0)
         journal_note(w, h->partition, token, &key, &h->state);
+    usage_cache_note(w->usage, h->partition, 0);
     /* The scrub reports a record again while its healed copy is only in memory. */
     w->stats.n_healed += !h->source && in->u.stored.outcome == OUTCOME_STORED;
     heal_end(w, h);

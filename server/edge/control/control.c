@@ -313,7 +313,7 @@ static void on_woken(struct loop *l)
             activity_recv_clients(&c->admin, letter);
         if (letter->type == LETTER_SAMPLE)
             activity_recv_sample(&c->admin, letter);
-        if (letter->type == LETTER_STOCK)
+        if (letter->type == LETTER_USAGE)
             holdings_take(&c->usage.holdings, letter);
         if (letter->type == LETTER_CENSUS)
             quotas_counted(&c->usage, letter);

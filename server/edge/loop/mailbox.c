@@ -113,8 +113,8 @@ void letter_free(struct letter *l)
         blob_unref(l->u.clients.list);
     } else if (l->type == LETTER_SAMPLE) {
         blob_unref(l->u.sample.taken);
-    } else if (l->type == LETTER_STOCK) {
-        blob_unref(l->u.stock);
+    } else if (l->type == LETTER_USAGE) {
+        blob_unref(l->u.usage);
     } else if (l->type == LETTER_CENSUS) {
         blob_unref(l->u.census.figures);
     } else if (l->type == LETTER_SHEET) {

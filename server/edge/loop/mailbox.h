@@ -35,7 +35,7 @@ enum letter_type {
     LETTER_LOOK,     /* control -> workers: bring your meters up to date */
     LETTER_CLIENTS,  /* control -> worker -> control: list your connections */
     LETTER_SAMPLE,   /* control -> worker -> control: take the sample of a recording */
-    LETTER_STOCK,    /* worker -> control: what it holds */
+    LETTER_USAGE,    /* worker -> control: what it holds */
     LETTER_CENSUS,   /* control -> worker -> control: count what quotas cover */
     LETTER_SHEET,    /* worker -> control: the requests of its last second */
     LETTER_LOGIN,    /* the passwords' thread -> worker: a password was checked */
@@ -98,7 +98,7 @@ struct letter {
             uint64_t work_ns;
         } census;
         uint64_t demand;    /* on_demand_key */
-        struct blob *stock; /* a reference: worker/stock.h */
+        struct blob *usage; /* a reference: a usage_snapshot */
         struct {
             bool ends_second; /* the worker is to send its sheet */
         } look;

@@ -35,13 +35,24 @@ static void write_traffic(struct prometheus *p, const struct control *c,
 }
 
 /* Until they are counted there is no series, rather than a 0 that looks like a loss. */
-static void write_sizes(struct prometheus *p, const struct wire_hot_bucket *buckets, size_t n)
+static void write_sizes(struct prometheus *p, const struct control *c,
+                        const struct wire_hot_bucket *buckets, size_t n)
 {
     prom_head(p, METRIC_GAUGE, "quoit_bucket_records",
               "Records in this node's replicas, including expired ones until they are purged.");
     for (size_t i = 0; i < n && buckets[i].counted; i++)
         prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s,
                     buckets[i].n_records);
+    prom_head(p, METRIC_GAUGE, "quoit_bucket_live_bytes",
+              "Bytes of live keys and values in this node's replicas.");
+    for (size_t i = 0; i < n && buckets[i].counted; i++)
+        prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s,
+                    usage_live_bytes(holdings_of(&c->usage, buckets[i].bucket)));
+    prom_head(p, METRIC_GAUGE, "quoit_bucket_dead_bytes",
+              "Bytes of unpurged tombstones and expired records on this node.");
+    for (size_t i = 0; i < n && buckets[i].counted; i++)
+        prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s,
+                    holdings_of(&c->usage, buckets[i].bucket).dead_bytes);
     prom_head(p, METRIC_GAUGE, "quoit_bucket_disk_bytes",
               "Estimated disk usage of the bucket on this node.");
     for (size_t i = 0; i < n && buckets[i].counted; i++)
@@ -58,7 +69,7 @@ void metrics_write_buckets(struct prometheus *p, struct control *c, struct arena
                       &held))
         p->rc = -ERR_NO_MEMORY;
     write_traffic(p, c, held.buckets, held.n_buckets);
-    write_sizes(p, held.buckets, held.n_buckets);
+    write_sizes(p, c, held.buckets, held.n_buckets);
     prom_real(p, METRIC_GAUGE, "quoit_hottest_key_ratio",
               "Fraction of this node's recent requests that went to its hottest key.",
               hot.key_permille / 1e3);

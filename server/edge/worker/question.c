@@ -15,6 +15,7 @@
 #include "proto/base/err.h"
 #include "proto/base/limits.h"
 #include "server/edge/worker/client.h"
+#include "server/edge/worker/counts.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdio.h>
 

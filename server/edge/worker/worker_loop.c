@@ -26,6 +26,7 @@
 #include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/question.h"
+#include "server/edge/worker/usage_walk.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -208,7 +209,7 @@ static void take_ring(struct worker_loop *wl, struct ring *ring)
     worker_loop_feed(wl, &event);
     floor_facts_free(&facts);
     peers_set_ring(&wl->peers, ring);
-    stock_look(wl);
+    usage_walk_look(wl);
 }
 
 static void take_peer(struct worker_loop *wl, const struct letter *letter)
@@ -332,7 +333,7 @@ static void end_second(struct worker_loop *wl)
 static void take_letter(struct worker_loop *wl, struct letter *letter)
 {
     if (letter->type == LETTER_QUESTION) { /* passed on, not freed */
-        counts_take(wl, letter);
+        usage_walk_take(wl, letter);
         return;
     }
     switch (letter->type) {
@@ -372,14 +373,14 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         break;
     case LETTER_LOOK:
         take_look(wl);
-        stock_look(wl);
+        usage_walk_look(wl);
         if (letter->u.look.ends_second) {
             end_second(wl);
             slot_load_turn(wl->core, loop_now_ms(&wl->loop));
         }
         break;
     case LETTER_CENSUS: /* sent back, not freed */
-        census_taker_begin(wl, letter);
+        usage_walk_take(wl, letter);
         return;
     case LETTER_CLIENTS: /* sent back, not freed */
         letter->u.clients.list = client_list(wl);
@@ -402,7 +403,7 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
     case LETTER_IDLE:
     case LETTER_FILLING:
     case LETTER_DEMAND:
-    case LETTER_STOCK:
+    case LETTER_USAGE:
     case LETTER_SHEET:
         break; /* control's */
     }
@@ -593,7 +594,6 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
     wl->node = node;
     wl->index = index;
     wl->armed_ms = NEVER_MS;
-    counts_init(&wl->counts);
     doorway_init(&wl->doorway, node);
     wl->outboxes = calloc(node->n_workers, sizeof(*wl->outboxes));
     for (uint32_t i = 0; wl->outboxes && i < node->n_workers; i++)
@@ -601,16 +601,13 @@ int worker_loop_new(struct node *node, uint32_t index, struct listener_fds *fds,
     int rc = loop_init(&wl->loop, index, &hooks, &limits, &node->log);
     if (rc < 0 || !wl->outboxes || worker_effects_init(wl) < 0 ||
         tally_init(&wl->tally, prng_next(&wl->loop.prng), loop_now_ms(&wl->loop)) < 0 ||
-        core_new(wl, clock_bound_ms) < 0 || forward_init(wl) < 0) {
+        core_new(wl, clock_bound_ms) < 0 || forward_init(wl) < 0 || usage_walk_new(wl) < 0) {
         listener_close_fds(fds);
         return rc < 0 ? rc : -ERR_NO_MEMORY;
     }
     peers_init(&wl->peers, wl);
     list_init(&wl->optional);
     client_wakes_init(wl);
-    counts_start(wl);
-    stock_start(wl);
-    census_taker_start(wl);
     uv_timer_init(&wl->loop.uv, &wl->timer);
     uv_timer_init(&wl->loop.uv, &wl->tick);
     wl->timer.data = wl->tick.data = wl;
@@ -647,9 +644,6 @@ void worker_loop_free(struct worker_loop *wl)
     forward_deinit(&wl->forward);
     spares_deinit(&wl->spare_jobs);
     spares_deinit(&wl->spare_requests);
-    counts_deinit(&wl->counts);
-    stock_deinit(&wl->stocktaker);
-    census_taker_deinit(&wl->census);
     tally_deinit(&wl->tally);
     recorder_sweep(&wl->recorder, UINT64_MAX);
     doorway_deinit(&wl->doorway);
@@ -657,6 +651,7 @@ void worker_loop_free(struct worker_loop *wl)
     for (uint32_t i = 0; wl->outboxes && i < wl->node->n_workers; i++)
         letters_free(&wl->outboxes[i]);
     free(wl->outboxes);
+    usage_walk_free(wl);
     loop_deinit(&wl->loop);
     free(wl);
 }

@@ -10,8 +10,6 @@
 #include "server/edge/front/auth.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
-#include "server/edge/worker/census_taker.h"
-#include "server/edge/worker/counts.h"
 #include "server/edge/worker/dones.h"
 #include "server/edge/worker/forward.h"
 #include "server/edge/worker/meter.h"
@@ -19,7 +17,6 @@
 #include "server/edge/worker/peers.h"
 #include "server/edge/worker/question.h"
 #include "server/edge/worker/slow_report.h"
-#include "server/edge/worker/stock.h"
 
 /* Rounds of one flush. Submitting and posting can fail and feed new events, hence several. */
 #define FLUSH_ROUNDS_MAX 4u
@@ -110,9 +107,7 @@ struct worker_loop {
     uint32_t n_refused;
     uint32_t n_questions; /* asked of control and not answered yet */
     struct own_question own;
-    struct counts counts;
-    struct stocktaker stocktaker;
-    struct census_taker census;
+    struct usage_walk *usage;
     struct meters meters;
     struct tally tally;
     struct tally_tab gone_tab; /* of requests whose client has not waited for the answer */

@@ -18,11 +18,11 @@ static struct store *store;
 static struct store_ops store_ops;
 static struct access *users;
 static struct ledger ledger, other;
-static struct census census;
+static struct usage_cache *caches[2];
 static struct wire_figure figures[FIGURES_MAX];
-static uint64_t now_ms, last_hlc;
+static uint64_t now_ms, wall_ms, last_hlc;
 static uint32_t lists, ranges;
-static bool is_cold;
+static bool is_cold, is_void;
 
 /* ---- the store ----------------------------------------------------------------------------- */
 
@@ -32,13 +32,21 @@ static int estimate(struct store *s, uint32_t queue, uint32_t zone, struct store
     uint64_t first = token_partition_first(zone, STORE_ZONES);
     struct store_range range = {.first = first, .last = first + UINT64_MAX / STORE_ZONES};
 
+    if (is_void)
+        return -ERR_IO;
     ret_buckets->n = 0;
     return s->ops->bucket_info(s, queue, range, ret, ret_buckets);
 }
 
-static bool reads_wait(struct store *s, uint32_t queue)
+/* A cold store leaves data out of every other read. */
+static void try_begin(struct store *s, uint32_t queue, const struct store_try *t)
 {
-    return is_cold;
+    is_void = is_cold && !is_void;
+}
+
+static enum store_fetch try_end(struct store *s, uint32_t queue, struct store_try *t)
+{
+    return is_void ? STORE_FETCH_LATER : STORE_FETCH_NOW;
 }
 
 static void notify(void *ctx, uint32_t queue)
@@ -56,6 +64,8 @@ static void write_state(struct key key, struct state state)
     op.state.version = (struct version){++last_hlc, 1};
     assert_int_equal(store->ops->submit(store, 0, &op, 1, &lsn), 0);
     assert_int_equal(store->ops->reap(store, 0, &done, 1), 1);
+    for (uint32_t worker = 0; worker < 2; worker++)
+        usage_cache_note(caches[worker], ring_locate(ring, &key).partition, state.value.len);
 }
 
 /* A record whose key and value have n_bytes together. */
@@ -160,18 +170,38 @@ static void follow(struct ledger *l)
     quota_map_unref(map);
 }
 
+/* Returns the number of figures. */
+static size_t take_census(struct census *census, uint32_t worker)
+{
+    usage_cache_look(caches[worker], ring, wall_ms, 0);
+    if (!census_is_due(census, ledger.map, caches[worker]))
+        return 0;
+    census_begin(census, ledger.map, caches[worker], figures);
+    while (census_go_on(census, caches[worker], store))
+        store->ops->read_end(store, worker);
+    return census->n_figures;
+}
+
 /* A node with two workers counts the store, and tells the ledger. */
 static void count_as(uint32_t node)
 {
     follow(&ledger);
     for (uint32_t worker = 0; worker < 2; worker++) {
-        census_begin(&census, ledger.map, worker, 2, WALL_MS, figures);
-        while (census_go_on(&census, store))
-            store->ops->read_end(store, worker);
-        assert_false(census.has_failed);
-        ledger_take(&ledger, node,
-                    &(struct wire_census){.figures = figures, .n_figures = census.n_figures},
+        struct census census = {0};
+        size_t n = take_census(&census, worker);
+
+        ledger_take(&ledger, node, &(struct wire_census){.figures = figures, .n_figures = n},
                     now_ms);
+        census_deinit(&census);
+    }
+}
+
+static void renew_caches(void)
+{
+    for (uint32_t worker = 0; worker < 2; worker++) {
+        usage_cache_free(caches[worker]);
+        caches[worker] = usage_cache_new(worker, 2);
+        assert_non_null(caches[worker]);
     }
 }
 
@@ -210,10 +240,13 @@ static int setup(void **state)
     store_mem_auto_sync(store, true);
     store_ops = *store->ops;
     store_ops.estimate = estimate;
-    store_ops.is_cold = reads_wait;
+    store_ops.try_begin = try_begin;
+    store_ops.try_end = try_end;
     store->ops = &store_ops;
     is_cold = false;
     now_ms = 1000;
+    wall_ms = WALL_MS;
+    renew_caches();
     memset(&ledger, 0, sizeof(ledger));
     for (uint32_t node = 0; node < N_MEMBERS; node++)
         ledger.is_up[node] = true;
@@ -226,6 +259,10 @@ static int teardown(void **state)
 {
     ledger_deinit(&ledger);
     ledger_deinit(&other);
+    for (uint32_t worker = 0; worker < 2; worker++) {
+        usage_cache_free(caches[worker]);
+        caches[worker] = NULL;
+    }
     access_unref(users);
     ring_unref(ring);
     users = NULL;
@@ -254,10 +291,12 @@ static void records_and_summaries_give_each_bucket_its_bytes(void **state)
         set_quota(buckets[b], "");
         put(buckets[b], "a", 100 << b);
         put(buckets[b], "z", 20 << b);
+        del(buckets[b], "deleted");
     }
     put(lists, "eu:a", 5000);
     for (int cold = 0; cold < 2; cold++) {
         is_cold = cold;
+        renew_caches();
         count();
         assert_int_equal(use_of(BUCKET_DEFAULT, ""), 120);
         assert_int_equal(use_of(ranges, ""), 240);
@@ -312,6 +351,34 @@ static void a_first_part_has_its_own_keys_however_it_is_cut(void **state)
     count();
     assert_int_equal(use_of(lists, "eu"), 5000);
     assert_int_equal(use_of(lists, ""), 5014);
+}
+
+static void a_census_has_only_the_pieces_of_partitions_that_changed(void **state)
+{
+    struct census census = {0};
+    uint32_t worker;
+
+    set_quota(lists, "eu");
+    set_quota(ranges, "");
+    set_quota(BUCKET_DEFAULT, "");
+    follow(&ledger);
+    worker = ring_owner(
+        ring,
+        ring_locate(ring, &(struct key){.bucket = lists, .partition = slice_str("eu:1")}).partition,
+        2);
+    assert_true(take_census(&census, worker) > 32);
+    take_census(&census, worker); /* what the first has counted */
+    assert_false(census_is_due(&census, ledger.map, caches[worker]));
+    put_until(lists, "eu:1", 100, WALL_MS + 1);
+    put(lists, "eu:2", 20);
+    assert_int_equal(take_census(&census, worker), 1);
+    assert_int_equal(figures[0].n_bytes, 120);
+    take_census(&census, worker);
+    wall_ms++;
+    assert_true(take_census(&census, worker) > 0);
+    for (size_t i = 0; i < census.n_figures; i++)
+        assert_in_range(figures[i].n_bytes, 0, 20);
+    census_deinit(&census);
 }
 
 static void a_user_has_what_it_may_write_and_each_key_once(void **state)
@@ -481,6 +548,7 @@ int main(void)
         CASE(deleted_and_expired_records_count_no_more),
         CASE(what_lies_beyond_the_allowance_counts_as_alive),
         CASE(a_first_part_has_its_own_keys_however_it_is_cut),
+        CASE(a_census_has_only_the_pieces_of_partitions_that_changed),
         CASE(a_user_has_what_it_may_write_and_each_key_once),
         CASE(prefixes_of_scattered_keys_are_left_out_with_a_sentence),
         CASE(one_replica_that_differs_is_outvoted),

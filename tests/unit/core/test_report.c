@@ -54,8 +54,12 @@ static void write_keys(struct scene *s, uint32_t bucket, unsigned first, unsigne
 {
     char text[16];
 
-    for (unsigned i = first; i < end_; i++)
-        cluster_write_record(s->c, 0, numbered(bucket, i, text), 0, a_value(), false);
+    for (unsigned i = first; i < end_; i++) {
+        struct key key = numbered(bucket, i, text);
+
+        cluster_write_record(s->c, 0, key, 0, a_value(), false);
+        usage_cache_note(s->c->workers[0]->usage, ring_locate(s->c->ring, &key).partition, 0);
+    }
 }
 
 static void request(struct scene *s, enum wire_op op, uint32_t bucket, unsigned number)
@@ -78,6 +82,7 @@ static void look_for(struct scene *s, struct wire_sizes question, unsigned n_tur
     report = malloc(report_bytes(N_ROWS_MAX));
     assert_non_null(report);
     report_init(report, N_ROWS_MAX, &question);
+    usage_cache_look(c->workers[0]->usage, c->ring, 0, 0);
     report_begin(report, c->workers[0]);
     for (n_turns = 0;
          n_turns < n_turns_max && report_weigh(report, c->workers[0], c->stores[0], c->now_ms);)
@@ -206,21 +211,24 @@ static void named_keys_are_counted_and_cut_within_their_partitions(void **state)
 
 /* ---- what a round costs -------------------------------------------------------------------- */
 
-static void an_idle_row_is_weighed_seldom(void **state)
+static void a_round_does_not_count_a_row_that_has_hardly_changed(void **state)
 {
     struct scene *s = *state;
     uint32_t bucket = create(s, (struct own_bucket){0});
 
     write_keys(s, bucket, 0, 100);
     look(s, a_round, bucket);
-    write_keys(s, bucket, 100, 200);
-    for (unsigned i = 1; i < REPORT_FRESH_ROUNDS; i++) {
+    write_keys(s, bucket, 100, 105);
+    for (unsigned i = 0; i <= REPORT_FRESH_ROUNDS; i++) {
         assert_int_equal(look(s, a_round, bucket)->n_records, 100);
         assert_int_equal(n_turns, 0);
     }
+    write_keys(s, bucket, 105, 200);
     assert_int_equal(look(s, a_round, bucket)->n_records, 200);
     write_keys(s, bucket, 200, 201);
     assert_int_equal(look(s, a_map, bucket)->n_records, 201);
+    look(s, a_map, bucket);
+    assert_int_equal(n_turns, 0);
 }
 
 static void a_row_is_weighed_again_after_many_deletes(void **state)
@@ -236,6 +244,8 @@ static void a_row_is_weighed_again_after_many_deletes(void **state)
     assert_int_equal(look(s, a_round, bucket)->n_records, 10 * REPORT_CHANGE_PARTS);
     request(s, OP_DELETE, bucket, 10);
     assert_int_equal(look(s, a_round, bucket)->n_records, 10 * REPORT_CHANGE_PARTS - 11);
+    assert_int_equal(size_at(s, bucket, "k")->n_bytes - size_at(s, bucket, "k")->live_bytes,
+                     11 * KEY_BYTES);
 }
 
 static void with_little_time_each_row_gets_its_turn(void **state)
@@ -428,7 +438,7 @@ int main(void)
         CASE(a_bucket_without_steward_has_no_middle),
         CASE(one_large_key_is_an_obstacle),
         CASE(named_keys_are_counted_and_cut_within_their_partitions),
-        CASE(an_idle_row_is_weighed_seldom),
+        CASE(a_round_does_not_count_a_row_that_has_hardly_changed),
         CASE(a_row_is_weighed_again_after_many_deletes),
         CASE(with_little_time_each_row_gets_its_turn),
         CASE(rows_that_a_round_has_not_reached_are_ready_for_the_next),

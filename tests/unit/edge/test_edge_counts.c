@@ -5,6 +5,8 @@
 #include "proto/level.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/control/control.h"
+#include "server/edge/worker/counts.h"
+#include "server/edge/worker/usage_walk.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdlib.h>
 
@@ -17,7 +19,7 @@ static struct {
     uint32_t queue[N_PARTITIONS]; /* 1 + who asked, by partition */
     unsigned slow_ms;             /* for each partition */
     int error;
-    struct store_buckets buckets; /* of all partitions together */
+    struct store_buckets buckets; /* of the last partition */
 } store_says;
 
 static int told_info(struct store *s, uint32_t queue, struct store_range range,
@@ -33,7 +35,7 @@ static int told_info(struct store *s, uint32_t queue, struct store_range range,
     uv_sleep(store_says.slow_ms);
     *ret = (struct store_info){
         .n_records = 100 + partition, .n_tombstones = partition, .n_bytes = 1000};
-    if (buckets)
+    if (partition == N_PARTITIONS - 1)
         *buckets = store_says.buckets;
     return store_says.error;
 }
@@ -49,7 +51,20 @@ static int told_leaves(struct store *s, uint32_t queue, struct store_range range
     return 0;
 }
 
-static const struct store_ops told_ops = {.bucket_info = told_info, .leaves = told_leaves};
+static int told_stats(struct store *s, uint32_t queue, struct store_stats *ret)
+{
+    return 0;
+}
+
+/* So the summaries stand. */
+static int told_scan(struct store *s, uint32_t queue, const struct store_scan *what,
+                     struct store_page *page)
+{
+    return -ERR_CORRUPT;
+}
+
+static const struct store_ops told_ops = {
+    .bucket_info = told_info, .leaves = told_leaves, .stats = told_stats, .scan = told_scan};
 
 struct rig {
     struct worker_loop workers[2];
@@ -73,7 +88,7 @@ static void take_all(struct loop *l)
     list_init(&letters);
     loop_take_letters(l, &letters);
     while (!list_empty(&letters))
-        counts_take(wl, letters_pop(&letters));
+        usage_walk_take(wl, letters_pop(&letters));
 }
 
 static void nothing(struct loop *l)
@@ -138,9 +153,10 @@ static struct rig *rig_new(void)
         wl->node = &r->node;
         wl->index = i;
         wl->ring = r->ring;
-        counts_init(&wl->counts);
+        wl->core = worker_new(&(struct worker_config){.worker = i, .n_workers = 2});
+        assert_non_null(wl->core);
         assert_int_equal(loop_init(&wl->loop, i, &worker_hooks, &limits, &r->node.log), 0);
-        counts_start(wl);
+        assert_int_equal(usage_walk_new(wl), 0);
     }
     return r;
 }
@@ -148,9 +164,10 @@ static struct rig *rig_new(void)
 static void rig_free(struct rig *r)
 {
     for (uint32_t i = 0; i < 2; i++) {
-        counts_deinit(&r->workers[i].counts);
         loop_close_all(&r->workers[i].loop);
         loop_run(&r->workers[i].loop);
+        usage_walk_free(&r->workers[i]);
+        worker_free(r->workers[i].core);
         loop_deinit(&r->workers[i].loop);
     }
     loop_close_all(&r->control.loop);
@@ -298,7 +315,7 @@ static void a_slow_store_is_not_waited_for(void **state)
     ask(r, 5);
     letter = next_at_control(r);
     assert_in_range(n_counted(r, letter), 1, N_PARTITIONS - 1);
-    assert_true(uv_hrtime() - begin_ns >= COUNTS_MS_MAX / 2 * 1000000ull);
+    assert_true(uv_hrtime() - begin_ns >= USAGE_QUESTION_MS / 2 * 1000000ull);
     letter_free(letter);
     rig_free(r);
 }
@@ -308,13 +325,13 @@ static void more_questions_than_wait_go_on_without(void **state)
     struct rig *r = rig_new();
     struct letter *letter;
 
-    for (uint64_t id = 1; id <= COUNTS_WAITING_MAX + 1; id++)
+    for (uint64_t id = 1; id <= USAGE_QUESTIONS_MAX + 1; id++)
         ask(r, id);
     letter = next_at_control(r); /* it overtakes at the first worker */
-    assert_int_equal(letter->u.question.id, COUNTS_WAITING_MAX + 1);
+    assert_int_equal(letter->u.question.id, USAGE_QUESTIONS_MAX + 1);
     assert_in_range(n_counted(r, letter), 1, N_PARTITIONS - 1);
     letter_free(letter);
-    for (uint64_t id = 1; id <= COUNTS_WAITING_MAX; id++) {
+    for (uint64_t id = 1; id <= USAGE_QUESTIONS_MAX; id++) {
         letter = next_at_control(r);
         assert_int_equal(letter->u.question.id, id);
         assert_int_equal(n_counted(r, letter), N_PARTITIONS);

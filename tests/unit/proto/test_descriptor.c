@@ -339,7 +339,7 @@ static void field_numbers_never_change(void **state)
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
-                   {"pending", 25});
+                   {"pending", 25}, {"has_live_bytes", 27});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
                    {"software", 9}, {"load", 10}, {"healing", 11});
@@ -370,7 +370,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3},
                    {"redis_bucket", 4});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
-                   {"n_bytes", 3});
+                   {"n_bytes", 3}, {"live_bytes", 4});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
                    {"actor", 4}, {"value", 5}, {"expires_ms", 6}, {"hollow", 7}, {"origin_hlc", 8},
                    {"origin_actor", 9}, {"request_id", 10}, {"intent", 11}, {"type", 12});
@@ -423,7 +423,7 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
                    {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
                    {"obstacle", 18}, {"is_part", 19}, {"has_own_replicas", 20},
-                   {"has_shared_replicas", 21});
+                   {"has_shared_replicas", 21}, {"has_live_bytes", 22}, {"live_bytes", 23});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},
@@ -449,7 +449,7 @@ static void field_numbers_of_partitions_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__size__descriptor, {"partition", 1}, {"fence", 2}, {"n_records", 3},
                    {"n_bytes", 4}, {"requests", 5}, {"bounds", 6}, {"hot_bound", 7},
                    {"obstacle", 8}, {"has_named", 9}, {"n_named_records", 10},
-                   {"n_named_bytes", 11});
+                   {"n_named_bytes", 11}, {"has_live_bytes", 12}, {"live_bytes", 13});
     ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2},
                    {"indexes", 3}, {"served", 4}, {"window_ms", 5});
 }

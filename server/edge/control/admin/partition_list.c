@@ -115,6 +115,8 @@ struct wire_interval partition_list_interval(const struct wire_ring *ring, size_
         v.counted = true;
         v.n_records = size->n_records;
         v.n_bytes = size->n_bytes;
+        v.has_live_bytes = size->has_live_bytes;
+        v.live_bytes = size->live_bytes;
         v.requests = size->requests;
     }
     return v;

@@ -14,6 +14,7 @@
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/levels_survey.h"
 #include "server/edge/control/cluster/levels.h"
+#include "server/edge/worker/counts.h"
 #include "server/edge/worker/worker_loop.h"
 
 /* ---- the picture --------------------------------------------------------------------------- */
@@ -238,7 +239,7 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
         return n;
     ret->n_problems += (size_t)n;
     ret->verdict = verdict_beside(ret->verdict, trouble_count_faults(problems, ret->n_problems));
-    n_tombstones = holdings_count_tombstones(admin->usage);
+    n_tombstones = holdings_of(admin->usage, 0).n_tombstones;
     return pending_work_list(
         wire, (struct pending_tombstones){n_tombstones, n_tombstones * HOLDINGS_RECORD_BYTES},
         arena, ret);

@@ -1,10 +1,10 @@
 /* holdings: the number of records and bytes that this node stores for each partition and each
- * bucket, from each worker's latest count (worker/stock.h). Nothing here blocks or reads the store.
- * Control thread. */
+ * bucket, from each worker's latest count (worker/usage_walk.h). Nothing here blocks or reads the
+ * store. Control thread. */
 #ifndef QUOIT_EDGE_HOLDINGS_H
 #define QUOIT_EDGE_HOLDINGS_H
 
-#include "proto/wire/wire.h"
+#include "server/core/report/data_usage.h"
 
 struct letter;
 struct usage_tracker;
@@ -13,14 +13,14 @@ struct usage_tracker;
 #define HOLDINGS_RECORD_BYTES 48u
 
 struct holdings {
-    struct blob *stocks[LIMIT_WORKERS_MAX]; /* NULL: that worker has not counted yet */
+    struct blob *snapshots[LIMIT_WORKERS_MAX]; /* NULL: that worker has not counted yet */
 };
 
-/* Keeps the count of a LETTER_STOCK. */
+/* Keeps the count of a LETTER_USAGE. */
 void holdings_take(struct holdings *h, const struct letter *letter);
 void holdings_deinit(struct holdings *h);
-/* Of all buckets. It includes the headers of expired records. */
-uint64_t holdings_count_tombstones(const struct usage_tracker *u);
+/* Of one bucket, or with 0 of all, dropped ones too. */
+struct data_usage holdings_of(const struct usage_tracker *u, uint32_t bucket);
 
 /* Sets, as far as req->parts asks for them:
  *

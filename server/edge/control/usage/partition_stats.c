@@ -43,7 +43,7 @@ static bool count(struct usage_tracker *u, uint32_t node, const struct wire_peer
         return false;
     letter->u.question.id = msg->id;
     tour_of(letter)->node = node;
-    tour_of(letter)->until_ms = loop_now_ms(u->loop) + COUNTS_MS_MAX;
+    tour_of(letter)->until_ms = loop_now_ms(u->loop) + USAGE_QUESTION_MS;
     u->sizes.n_tours++;
     send_round(u->cluster, letter);
     return true;

@@ -9,13 +9,14 @@
 #include "server/core/ring/ring.h"
 #include "server/core/seam/index_progress.h"
 #include "server/core/value/cluster_load.h"
-#include "server/edge/worker/counts.h"
+#include "server/edge/worker/usage_walk.h"
+#include <uv.h>
 
 struct letter;
 struct usage_tracker;
 
 /* Longest wait for the members' answers: the time that counting may take, and some for the way. */
-#define SIZES_WAIT_MS (COUNTS_MS_MAX + 500u)
+#define SIZES_WAIT_MS (USAGE_QUESTION_MS + 500u)
 /* Tours that count at one time; further requests get no answer. */
 #define SIZES_TOURS_MAX 16u
 /* Room for the bounds in all answers to one question: those of three holders, of the fullest

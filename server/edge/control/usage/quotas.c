@@ -171,7 +171,7 @@ void quotas_counted(struct usage_tracker *u, const struct letter *letter)
 
 static bool has_rested(const struct quotas *q, uint64_t now_ms)
 {
-    uint64_t rest_ms = q->work_ms * (q->is_hurried ? QUOTAS_HURRY_FACTOR : QUOTAS_REST_FACTOR);
+    uint64_t rest_ms = q->is_hurried ? 0 : q->work_ms * USAGE_AGE_FACTOR;
 
     return q->n_awaited == 0 &&
            now_ms - q->ended_ms >=

@@ -19,11 +19,8 @@ struct usage_tracker;
 #define QUOTAS_TICK_MS 100u
 /* Least time between two censuses, and between two messages that are sent without one. */
 #define QUOTAS_REST_MIN_MS 500u
+/* The longest, which holds only while no write has to wait for a count (USAGE_AGE_FACTOR). */
 #define QUOTAS_REST_MAX_MS 20000u
-/* The workers rest this many times as long as the busiest has worked: half a percent of its time,
- * and five while writes may have to wait. */
-#define QUOTAS_REST_FACTOR 200u
-#define QUOTAS_HURRY_FACTOR 20u
 /* All figures are sent this often, because a message may be lost or come before its ring. */
 #define QUOTAS_TELL_ALL_MS 10000u
 
