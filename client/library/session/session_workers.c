@@ -1,8 +1,8 @@
 /* session_workers: gives a default handle a connection to each worker of a node, where that pays.
  *
  * A request that arrives at the wrong worker is handed to another thread and back. A connection to
- * the key's worker saves that, but it splits a batch of requests into several writes, and system
- * calls cost more than the handoff. So the handle tracks how many requests leave for a node
+ * the key's worker saves that, but it splits a batch of requests into several writes, whose
+ * system calls cost about as much. So the handle tracks how many requests leave for a node
  * together, and routes them by worker only if they leave alone or in large batches.
  *
  * Lane 0 is a node's *main* connection, which takes any request. Lane 1 + w is an *optional*

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 import rig
-from client import QuoitError, frame
+from client import QuoitError
 from doors import code_of
 from harness import START_S, check, equal, main, wait_until
 from rig.folders import scratch
@@ -24,10 +24,10 @@ TOO_MANY_CONNECTIONS, SHUTTING_DOWN = 10, 20
 ENOUGH = 2000  # requests: several times what a handle needs to want all connections
 
 
-def node(**options):
+def node(n=1, **options):
     config = scratch() / "few.yaml"
     config.write_text(f"max-connections: {CONNECTIONS_MAX}\n")
-    return rig.cluster(1, workers=WORKERS, config=config, **options)
+    return rig.cluster(n, workers=WORKERS, config=config, **options)
 
 
 class Load:
@@ -109,28 +109,22 @@ def all_the_nodes_connections_go_to_other_clients_and_no_write_fails():
 
 
 def half_are_admitted_and_a_dismissed_one_gets_its_answers_first():
-    with node() as c, contextlib.ExitStack() as stack:
-        wait_until("no client is left", lambda: len(c.told("admin clients")["clients"]) == 1)
+    with node(2, monitors=True) as c, contextlib.ExitStack() as stack:
+        c.wait_healthy()
+        wait_until("no client is left", lambda: c.total("quoit_client_connections", [0]) == 0)
         first = [stack.enter_context(optional(c, i % WORKERS)) for i in range(CONNECTIONS_MAX // 2)]
         equal(code_of(optional, c, 0), TOO_MANY_CONNECTIONS)
+        c.processes[1].send_signal(signal.SIGSTOP)  # so that the puts wait
         for made in first:
-            made.send_bytes(b"".join(frame(made.request(put={
-                "key": {"partition_key": b"%d-%d" % (id(made), made.next_id)}, "value": b"v"}
-            ).SerializeToString()) for _ in range(200)))
+            made.send(made.request(put={"key": made.key(b"k"), "level": c.pb.LEVEL_ALL}))
+            made.send(made.request(ping={}))
+            made.receive()  # of the two answers; so the put has been read
         for _ in range(CONNECTIONS_MAX // 2 - 2):
             stack.enter_context(c.client()).hello()
-        n_stored = n_dismissed = 0
+        c.processes[1].send_signal(signal.SIGCONT)
         for made in first:
-            made.send(made.request(ping={}))
-            for _ in range(201):
-                response = made.receive()
-                n_stored += response.HasField("write")
-                if response.id == 0:
-                    equal(response.error.code, SHUTTING_DOWN)
-                    n_dismissed += 1
-                    break
-        check(n_dismissed > 0, "none was dismissed")
-        equal(int(c.run("count")), n_stored)
+            check(made.receive().id, "an answer is missing")
+        equal({code_of(made.ping) for made in first}, {0, SHUTTING_DOWN})
 
 
 def users_get_them_with_tls_unless_they_have_a_limit():
