@@ -143,8 +143,8 @@ static void advise_spreading(const struct ring *ring, const struct skew_member *
     const struct wire_ring *wire = ring_wire(ring);
     const char *name = (const char *)bucket->name.data;
     int len = (int)bucket->name.len, copy_len = (int)min_u64(bucket->name.len, COPY_STEM_BYTES);
-    uint32_t n_replicas = wire_ring_replicas(wire, m->worker_partition);
-    uint32_t n_sets = ((uint32_t)wire->n_members + n_replicas - 1) / n_replicas;
+    uint64_t n_replicas = max_u64(wire_ring_replicas(wire, m->worker_partition), 1);
+    uint32_t n_sets = (uint32_t)((wire->n_members + n_replicas - 1) / n_replicas);
     /* enough for each worker of each member */
     uint32_t wanted = min_u32(min_u32(m->n_workers, ORDER_BANDS) * n_sets, ORDER_BANDS);
     uint32_t n = count_area(ring, m->worker_partition);
