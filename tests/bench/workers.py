@@ -28,7 +28,8 @@ import servers
 from stores import PREFIX, Resp
 
 HANDLES = 10
-WARMUP_S = 0.4  # a default handle opens its connections meanwhile
+WARMUP_S = 0.2
+OPENING_S = 0.15  # more for each worker, while default handles open their connections
 GOAL_WORKERS = 2
 # By protocol and depth.
 GOALS = {("quoit", 1): 1.2, ("quoit", 16): 1.5, ("redis", 16): 1.8}
@@ -53,6 +54,7 @@ class Node:
 
     def aim(self, op, depth, clients):
         self.command = None
+        self.warmup_s = WARMUP_S + (OPENING_S * self.workers if clients == "default" else 0)
         if clients == "redis":
             self.redis.aim({"op": {"get": "get", "put": "set"}[op], "clients": servers.CLIENTS,
                             "depth": depth})
@@ -69,10 +71,10 @@ class Node:
         if not self.command:
             done = self.redis.measure(seconds)
             return done["cpu_s"], done["ops"]
-        with subprocess.Popen([*self.command, "--warmup", f"{round(WARMUP_S * 1000)}ms",
+        with subprocess.Popen([*self.command, "--warmup", f"{round(self.warmup_s * 1000)}ms",
                                "--duration", f"{round(seconds * 1000)}ms"],
                               stdout=subprocess.PIPE, text=True) as bench:
-            time.sleep(WARMUP_S)
+            time.sleep(self.warmup_s)
             before = servers.cpu_seconds(self.server.pids())
             text = bench.stdout.read()
             cpu_s = servers.cpu_seconds(self.server.pids()) - before
