@@ -13,8 +13,8 @@
  * order as long as they take one route. A route therefore changes only while the connection is owed
  * no answer. A stale one costs time, but is correct: any worker can coordinate any request.
  *
- * Writes to the socket: gets that owners answer at once are *awaited*. The connection is corked until
- * their replies are back, so a pipeline costs one write however many workers serve it.
+ * Gets that owners answer at once are *awaited*: the connection is corked until their replies are
+ * back. So a pipeline costs one write to the socket, however many workers serve it.
  *
  * An owner may stall, as on a page fault. Its requests are then answered here at their deadline,
  * and new ones are coordinated here, so that the other replicas can make a quorum.
