@@ -88,10 +88,25 @@ void usage_cache_look(struct usage_cache *t, struct ring *ring, uint64_t wall_ms
 
 void usage_cache_note_digest(struct usage_cache *t, uint32_t partition, uint64_t digest)
 {
-    if (partition >= t->n || t->entries[partition].digest == digest)
+    struct usage_entry *e = partition < t->n ? &t->entries[partition] : NULL;
+
+    if (!e)
         return;
-    t->entries[partition].digest = digest;
-    usage_cache_note(t, partition, 0);
+    if (e->digest != digest)
+        usage_cache_note(t, partition, 0);
+    e->digest = digest;
+    e->digest_changes = e->n_changes;
+    e->has_digest = true;
+}
+
+bool usage_cache_digest(const struct usage_cache *t, uint32_t partition, uint64_t *ret)
+{
+    const struct usage_entry *e = partition < t->n ? &t->entries[partition] : NULL;
+
+    if (!e || !e->has_digest || e->digest_changes != e->n_changes)
+        return false;
+    *ret = e->digest;
+    return true;
 }
 
 /* ---- counts -------------------------------------------------------------------------------- */
@@ -116,7 +131,7 @@ static bool is_good_enough(const struct usage_entry *e, const struct usage_pass 
             !(e->n_needed && usage_allowance(pass) >= e->n_needed));
 }
 
-/* An interval that has come to rest is counted exactly: unlike a zone, that can be done in turns. */
+/* An interval that has come to rest is counted exactly. Unlike a zone's, its count takes turns. */
 static void begin_count(struct usage_cache *t, struct usage_pass pass, uint32_t partition)
 {
     t->is_counting = true;
@@ -139,6 +154,8 @@ static void end_count(struct usage_cache *t, bool has_failed)
                               .written_bytes = e->written_bytes - t->before.written_bytes,
                               .identity = e->identity,
                               .digest = e->digest,
+                              .digest_changes = e->digest_changes - t->before.n_changes,
+                              .has_digest = e->has_digest,
                               .begun = t->before.begun,
                               .ended = ++t->version,
                               .allowance = c->is_cut_short ? usage_allowance(&c->pass) : UINT64_MAX,

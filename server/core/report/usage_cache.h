@@ -1,5 +1,5 @@
-/* usage_cache: the usage (data_usage.h) of each partition and bucket of one worker. Status, partition
- * maps, metrics, quotas and the steward all read it, so they agree.
+/* usage_cache: the usage (data_usage.h) of each partition and bucket of one worker. Status,
+ * partition maps, metrics, quotas and the steward all read it, so they agree.
  *
  *     a write, a repair, a purge --usage_cache_note--> the partition has changed
  *     a reader: usage_cache_begin, then usage_cache_update for each partition that it wants
@@ -17,14 +17,14 @@
 struct usage_entry {
     uint64_t n_changes, written_bytes; /* since its last count began */
     uint64_t identity;                 /* of the slot and its key range */
-    uint64_t digest;                   /* the last that was noted */
+    uint64_t digest, digest_changes;   /* the last that was noted; it holds at this n_changes */
     uint64_t begun, ended;             /* the cache's versions at that count; 0: there was none */
     uint64_t allowance;                /* of that count, if it was cut short; else UINT64_MAX */
     uint64_t n_needed, next_end_ms;    /* as in usage_count */
     struct data_usage *rows;           /* ascending */
     uint32_t n_rows;
     bool is_counted; /* false also if the count has failed */
-    bool is_partial, is_estimate;
+    bool is_partial, is_estimate, has_digest;
 };
 
 struct usage_cache {
@@ -62,6 +62,8 @@ static inline void usage_cache_note(struct usage_cache *t, uint32_t partition, u
 /* Notes a change if the root of the partition's hash tree is new. So the counts of a status match
  * its digests, also after the store has removed a damaged record. */
 void usage_cache_note_digest(struct usage_cache *t, uint32_t partition, uint64_t digest);
+/* False: the partition has changed since its digest was noted. */
+bool usage_cache_digest(const struct usage_cache *t, uint32_t partition, uint64_t *ret);
 /* Notes what changes without a write: the ring, expiry, and estimates whose records have reached
  * the data file. Call it with each ring, and before a reader begins. n_in_memory: as in
  * store_stats. A reader has nothing to do while t->version is the `since` of its last pass. */

@@ -10,6 +10,9 @@
  * counted. A status counts the shared ring; the partitions of buckets are counted by a tour
  * (tour.h), which takes the same way.
  *
+ * After a question has run out of time, the next one reuses the digests of unchanged partitions, so
+ * that it gets further.
+ *
  * Counts may include writes that are not durable yet, so they do not tell what survives a crash.
  */
 #include "server/edge/worker/counts.h"
@@ -128,7 +131,9 @@ void counts_begin(struct counts *c, const struct usage_cache *usage)
 
     for (uint32_t p = 0; p < wire_ring_n_shared(ring_wire(usage->ring)); p++)
         n += has_slot(usage, p);
-    *c = (struct counts){.pass = usage_cache_begin(usage, n, true)};
+    *c = (struct counts){.pass = usage_cache_begin(usage, n, true),
+                         .is_unfinished = true,
+                         .follows_unfinished = c->is_unfinished};
 }
 
 bool counts_go_on(struct counts *c, const struct letter *letter, struct usage_cache *usage,
@@ -141,8 +146,11 @@ bool counts_go_on(struct counts *c, const struct letter *letter, struct usage_ca
         return false;
     while (c->at < n && !has_slot(usage, c->at))
         c->at++;
+    c->is_unfinished = c->at < n;
     if (c->at == n)
         return false;
+    if (!c->has_digest && c->follows_unfinished)
+        c->has_digest = usage_cache_digest(usage, c->at, &c->digest);
     if (!c->has_digest) {
         read_digest(c, t, usage, store);
     } else if (!usage_cache_update(usage, &c->pass, c->at, store)) {

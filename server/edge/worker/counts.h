@@ -8,12 +8,13 @@
 
 struct worker_loop;
 
-/* One worker's progress with a question. */
+/* One worker's progress with a question. All zero before the first. */
 struct counts {
     struct usage_pass pass;
     uint32_t at;     /* next partition to count */
     uint64_t digest; /* of that partition */
     bool has_digest;
+    bool is_unfinished, follows_unfinished; /* this question; the one before ran out of time */
 };
 
 /* Asking worker: sends the question round the workers, and then to control. Takes the letter. */

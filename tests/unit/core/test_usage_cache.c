@@ -204,6 +204,22 @@ static void a_new_digest_is_a_change(void **state)
     assert_int_equal(count(s), 0);
 }
 
+static void a_digest_holds_until_a_write(void **state)
+{
+    struct scene *s = *state;
+    uint32_t bucket = create(s, NULL), partition = partition_of(s, bucket, 0);
+    uint64_t digest = 0;
+
+    count(s);
+    assert_false(usage_cache_digest(cache_of(s), partition, &digest));
+    usage_cache_note_digest(cache_of(s), partition, 7);
+    count(s);
+    assert_true(usage_cache_digest(cache_of(s), partition, &digest) && digest == 7);
+    request(s, OP_PUT, bucket, 0);
+    count(s);
+    assert_false(usage_cache_digest(cache_of(s), partition, &digest));
+}
+
 static void a_repair_is_a_change(void **state)
 {
     struct scene *s = *state;
@@ -227,6 +243,7 @@ int main(void)
         TEST(a_reader_with_a_larger_share_finds_more_tombstones),
         TEST(an_estimate_is_counted_again_after_a_flush),
         TEST(a_new_digest_is_a_change),
+        TEST(a_digest_holds_until_a_write),
         TEST(a_repair_is_a_change),
     };
 

@@ -32,7 +32,6 @@ static int told_info(struct store *s, uint32_t queue, struct store_range range,
                 partition + 1 == N_PARTITIONS);
     store_says.n_asked++;
     store_says.queue[partition] = 1 + queue;
-    uv_sleep(store_says.slow_ms);
     *ret = (struct store_info){
         .n_records = 100 + partition, .n_tombstones = partition, .n_bytes = 1000};
     if (partition == N_PARTITIONS - 1)
@@ -45,6 +44,7 @@ static int told_leaves(struct store *s, uint32_t queue, struct store_range range
 {
     uint32_t n = (1u << STORE_LEAF_BITS) / N_PARTITIONS;
 
+    uv_sleep(store_says.slow_ms);
     memset(ret, 0, n * sizeof(*ret));
     ret[0] = 1;
     ret[n - 1] = (uint64_t)token_partition(range.first, N_PARTITIONS) << 1;
@@ -320,6 +320,25 @@ static void a_slow_store_is_not_waited_for(void **state)
     rig_free(r);
 }
 
+static void questions_to_a_slow_store_get_further_each_time(void **state)
+{
+    struct rig *r = rig_new();
+    uint32_t n = 0;
+
+    store_says.slow_ms = 20; /* 64 of them: 1.3 s */
+    for (uint64_t id = 1; n < N_PARTITIONS; id++) {
+        uint32_t before = n;
+        struct letter *letter;
+
+        ask(r, id);
+        letter = next_at_control(r);
+        n = n_counted(r, letter);
+        assert_true(n > before);
+        letter_free(letter);
+    }
+    rig_free(r);
+}
+
 static void more_questions_than_wait_go_on_without(void **state)
 {
     struct rig *r = rig_new();
@@ -384,6 +403,7 @@ int main(void)
         cmocka_unit_test(a_partial_list_of_buckets_is_not_told),
         cmocka_unit_test(what_cannot_be_counted_is_not_told),
         cmocka_unit_test(a_slow_store_is_not_waited_for),
+        cmocka_unit_test(questions_to_a_slow_store_get_further_each_time),
         cmocka_unit_test(more_questions_than_wait_go_on_without),
         cmocka_unit_test(counts_of_another_ring_are_not_taken),
         cmocka_unit_test(without_a_ring_there_is_nothing_to_count),
