@@ -25,10 +25,11 @@ void quoit_config_init(struct quoit_config *config)
         .endpoints = CLIENT_ENDPOINTS_DEFAULT,
         .timeout_ms = LIMIT_DEADLINE_DEFAULT_MS,
         .level = QUOIT_QUORUM,
-        .connections = QUOIT_CONNECTIONS_AUTO,
+        .connections = 1,
         .max_requests = CLIENT_REQUESTS_DEFAULT,
         .max_bytes = CLIENT_BYTES_DEFAULT,
         .client = "libquoit " QUOIT_VERSION,
+        .per_worker = true,
     };
 }
 
@@ -44,8 +45,8 @@ static bool config_valid(const struct quoit_config *c)
 {
     return c->endpoints && c->timeout_ms >= 1 && c->timeout_ms <= LIMIT_DEADLINE_MAX_MS &&
            (int)c->level >= 0 && c->level <= QUOIT_ALL && c->connections >= 1 &&
-           (c->connections <= QUOIT_CONNECTIONS_MAX || c->connections == QUOIT_CONNECTIONS_AUTO) &&
-           c->max_requests >= 1 && c->max_requests <= QUOIT_REQUESTS_MAX && c->client &&
+           c->connections <= QUOIT_CONNECTIONS_MAX && c->max_requests >= 1 &&
+           c->max_requests <= QUOIT_REQUESTS_MAX && c->client &&
            strlen(c->client) <= LIMIT_NAME_BYTES && is_printable(c->client);
 }
 
@@ -73,7 +74,7 @@ static int handle_open(struct quoit *q, const struct quoit_config *config)
 {
     struct session_config sc = {
         .requests_max = config->max_requests,
-        .lanes = config->connections,
+        .lanes = config->per_worker && config->connections == 1 ? POOL_AUTO : config->connections,
         .bytes_max = config->max_bytes,
         .direct = config->direct,
         .seed = client_uv_seed(),

@@ -82,7 +82,6 @@ extern "C" {
 #define QUOIT_TIMEOUT_MS_MAX 60000u      /* longest timeout of one call */
 #define QUOIT_ENDPOINTS_MAX 64u
 #define QUOIT_CONNECTIONS_MAX 4096u
-#define QUOIT_CONNECTIONS_AUTO 65535u /* one to each node, and one per worker where that pays */
 #define QUOIT_REQUESTS_MAX (1u << 20)
 #define QUOIT_MANY_MAX 65536u /* records in one call; their results take 12 MiB */
 #define QUOIT_DEFAULT_PORT 7400

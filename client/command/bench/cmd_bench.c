@@ -97,7 +97,8 @@ static int parse_connections(const struct cli *cli, struct bench_config *c)
 
     if (!text || strcmp(text, "auto") != 0)
         return cli_number(cli, OPT_CONNECTIONS, 1, QUOIT_CONNECTIONS_MAX, &c->connections);
-    c->connections = cli->config.connections;
+    c->connections = 1;
+    c->per_worker = true;
     return CLI_OK;
 }
 

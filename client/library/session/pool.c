@@ -8,7 +8,7 @@
 
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed)
 {
-    *p = (struct pool){.is_auto = lanes == QUOIT_CONNECTIONS_AUTO, .random = seed | 1};
+    *p = (struct pool){.is_auto = lanes == POOL_AUTO, .random = seed | 1};
     p->lanes = p->is_auto ? POOL_AUTO_LANES : lanes;
 }
 

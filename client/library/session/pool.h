@@ -32,7 +32,7 @@
  *
  * A target keeps its last *refusal* of a handshake or login: see session_login.c.
  *
- * In a pool with QUOIT_CONNECTIONS_AUTO a target has one connection, until session_workers.c adds
+ * In a pool with POOL_AUTO a target has one connection, until session_workers.c adds
  * lanes for *optional* ones. Their failures do not count against the target.
  *
  * A connection's number is target * lanes + lane, so the edge can index an array with it.
@@ -54,7 +54,8 @@
 /* With TLS that time doubles with each failure in a row, up to this number of times: a node that
  * all its clients dial at once must not spend its time on handshakes that they have given up. */
 #define POOL_CONNECT_DOUBLINGS 2u
-/* Numbers for the connections of a target with QUOIT_CONNECTIONS_AUTO: one more than a node may
+#define POOL_AUTO UINT32_MAX /* in place of a number of lanes */
+/* Numbers for the connections of a target with POOL_AUTO: one more than a node may
  * have workers, rounded up so that dividing is quick. */
 #define POOL_AUTO_LANES (2 * LIMIT_WORKERS_MAX)
 /* Pause in opening optional connections to a target after one has failed; it doubles. The usual
@@ -165,7 +166,7 @@ struct pool {
     bool has_tls, is_auto;
 };
 
-/* lanes: as quoit_config.connections. */
+/* lanes: connections to each target, or POOL_AUTO. */
 void pool_init(struct pool *p, uint32_t lanes, uint64_t seed);
 void pool_deinit(struct pool *p);
 

@@ -24,12 +24,14 @@ struct quoit_config {
     uint32_t timeout_ms;    /* timeout of a call whose options set none; default 5000 */
     enum quoit_level level; /* consistency of a call whose options set none; default quorum */
     bool direct;            /* use exactly the endpoints given: no ring, no routing */
-    uint32_t connections;   /* connections to each node; default QUOIT_CONNECTIONS_AUTO */
+    uint32_t connections;   /* connections to each node; default 1 */
     uint32_t max_requests;  /* requests in flight; default 4096; beyond: -QUOIT_ERR_FULL */
     size_t max_bytes;       /* bytes of keys and values in flight; default 32 MiB */
     const char *client;     /* name for the nodes' logs, at most 64 characters of printable ASCII;
                                default "libquoit <version>" */
-    void *reserved[4];
+    bool per_worker;        /* if connections is 1: add one for each of a node's workers where that
+                               pays; default true */
+    void *reserved[3];
 };
 
 QUOIT_API void quoit_config_init(struct quoit_config *config);

@@ -45,7 +45,7 @@ static void start(uint32_t lanes, bool takes_optional)
 
 static int setup(void **state)
 {
-    start(QUOIT_CONNECTIONS_AUTO, true);
+    start(POOL_AUTO, true);
     return 0;
 }
 
@@ -132,7 +132,7 @@ static void an_explicit_setting_and_an_older_node_get_none(void **state)
 {
     for (int i = 0; i < 2; i++) {
         end(t);
-        start(i ? 1 : QUOIT_CONNECTIONS_AUTO, i);
+        start(i ? 1 : POOL_AUTO, i);
         one_by_one(keys[1], 2 * SESSION_WANTED_REQUESTS);
         assert_int_equal(t->s.pool.n_connecting, 0);
     }
