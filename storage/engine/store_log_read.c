@@ -465,7 +465,19 @@ static bool fold_record(void *ctx, const struct part_visit *v)
     return true;
 }
 
-/* Updates *z, a zone's summary from disk, with the entries of the tables. */
+/* A bit for each bucket, by its id modulo 64, of which the summary may count a record. */
+static uint64_t buckets_of(const struct zone *z)
+{
+    uint64_t bits = z->buckets.is_partial ? UINT64_MAX : (uint64_t)1 << BUCKET_DEFAULT % 64;
+
+    for (uint32_t i = 0; i < z->buckets.n; i++)
+        bits |= (uint64_t)1 << z->buckets.list[i].id % 64;
+    return bits;
+}
+
+/* Updates *z, a zone's summary from disk, with the entries of the tables. No wipe is under way in
+ * the zone. Clients wait meanwhile, so it avoids the lookups whose result is known: a new bucket or
+ * index may have thousands of entries here. */
 static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, struct zone *z,
                         uint64_t *ret_lsn)
 {
@@ -475,7 +487,7 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
     struct table_iter it;
     struct state old, now;
     struct key key;
-    uint64_t token, lsn = 0;
+    uint64_t token, lsn, on_disk = buckets_of(z);
     uint8_t first[8];
 
     bytes_put_token(first, range.first);
@@ -491,8 +503,12 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
                 break;
             if (i == 1 && table_get(p->active, store_key))
                 continue; /* counted with the active table */
-            r = lmdb_env_get(&s->env, queue, store_key, &old);
-            if (r == 0)
+            old = (struct state){0};
+            now = memtable_state(it.entry);
+            lsn = it.entry->lsn;
+            if (on_disk >> key.bucket % 64 & 1)
+                r = lmdb_env_get(&s->env, queue, store_key, &old);
+            if (r == 0 && (i == 1 || must_look_twice(p, lsn)))
                 r = part_find(s, queue, token, store_key, &now, &lsn);
             if (r < 0)
                 return r;
