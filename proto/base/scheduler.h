@@ -9,10 +9,11 @@
  *         scheduler_charge(s, WORK_REPAIR, now_ms, took_us);
  *     }
  *
- * The *load* is the share of recent milliseconds in which a client was served. Without load, turns
- * are long and nothing waits. As it rises, turns get shorter and the *spare* time, which all
- * classes share, shrinks to nothing. Each class also has a minimum share that no load and no other
- * class can take away. So together they use at most the spare time plus their minimum shares.
+ * Each request reserves a millisecond, and the *load* is the share of recent milliseconds that are
+ * reserved. Without load, turns are long and nothing waits. As it rises, turns get shorter and the
+ * *spare* time, which all classes share, shrinks to nothing. Each class also has a minimum share
+ * that no load and no other class can take away. So together they use at most the spare time plus
+ * their minimum shares.
  *
  * Urgent work does not ask, but is charged all the same.
  */
@@ -38,6 +39,8 @@ enum work_class {
 
 /* Milliseconds over which the load is measured: one bit each. */
 #define SCHEDULER_WINDOW_MS 64u
+/* Milliseconds that a write reserves: it lasts longer than a read, and needs the disk. */
+#define SCHEDULER_WRITE_MS 4u
 /* A turn under load is about as long as a get's round trip, so it at most doubles its latency. */
 #define SCHEDULER_TURN_MIN_US 128u
 /* A turn without load. The first client that comes may have to wait for it. */
@@ -57,24 +60,26 @@ struct scheduler_policy {
 struct scheduler {
     const struct scheduler_policy *policy;
     uint64_t client_ms;             /* when a client was last served */
-    uint64_t client_bits;           /* bit i: one was served at client_ms - i */
+    uint64_t client_bits;           /* bit i: client_ms - i is reserved */
     uint64_t spare_us;              /* the spare time is used up until this time */
     uint64_t own_us[WORK_CLASSES];  /* likewise each minimum share */
     uint64_t used_us[WORK_CLASSES]; /* all that was charged */
 };
 
-/* Notes that clients were served in n_ms of the milliseconds since client_ms, up to now_ms. For a
- * thread that only samples their activity. */
+/* Reserves the last n_ms milliseconds. For a thread that only samples its clients' activity. */
 void scheduler_note_clients(struct scheduler *s, uint64_t now_ms, uint64_t n_ms);
 
-/* Notes that a client is being served. Cheap enough for every request. */
-static inline void scheduler_note_client(struct scheduler *s, uint64_t now_ms)
+/* Reserves the n_ms latest milliseconds that are free. So requests count in full even if they come
+ * in batches, as they do on a thread that is behind. Cheap enough for every request. */
+static inline void scheduler_note_request(struct scheduler *s, uint64_t now_ms, uint32_t n_ms)
 {
     if (s->client_ms != now_ms)
-        scheduler_note_clients(s, now_ms, 1);
+        scheduler_note_clients(s, now_ms, 0);
+    for (uint32_t i = 0; i < n_ms; i++)
+        s->client_bits |= s->client_bits + 1;
 }
 
-/* Of the last SCHEDULER_WINDOW_MS milliseconds, those in which a client was served. */
+/* Of the last SCHEDULER_WINDOW_MS milliseconds, those that are reserved. */
 uint32_t scheduler_load(const struct scheduler *s, uint64_t now_ms);
 /* How long a turn that begins now should take. */
 uint32_t scheduler_turn_us(const struct scheduler *s, uint64_t now_ms);

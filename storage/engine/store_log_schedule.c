@@ -12,11 +12,11 @@
 const struct scheduler_policy schedule_policy = {
     .min_percent = {[WORK_INDEX] = 12, [WORK_CLEANUP] = 25}, .pause_max_ms = 1000};
 
-/* Counts each write and each wake-up with reads since the last sample as a millisecond of load. */
+/* Reserves time for each write, and for each wake-up with reads, since the last sample. */
 static void sample_clients(struct store_log *s, uint64_t now_ms)
 {
     struct apply *a = &s->apply;
-    uint64_t n = atomic_load_explicit(&s->counts.n_ops, memory_order_relaxed);
+    uint64_t n = SCHEDULER_WRITE_MS * atomic_load_explicit(&s->counts.n_ops, memory_order_relaxed);
     uint64_t gap_ms = now_ms - a->sampled_ms, n_ms;
 
     if (gap_ms == 0)

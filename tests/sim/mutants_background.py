@@ -6,7 +6,7 @@ BACKGROUND_MUTANTS = {
         ("a class of background work has no minimum share", "proto/base",
          "next_us = min_u64(next_us, s->own_us[work]);", ";", 2),
         ("no timer is set for a queued read", "server/core",
-         "TAKE_DEADLINE(read_queue)", ";", 2),
+         "TAKE_DEADLINE(read_queue)", ";", 6),
         ("an index is built only while there are no clients", "server/core",
          "build_ms = scheduler_next_ms(&w->scheduler, WORK_INDEX, w->now_ms);",
          "build_ms = scheduler_load(&w->scheduler, w->now_ms) ? UINT64_MAX : 0;", 2),

@@ -412,7 +412,7 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
         return;
     }
     if (!w->has_feed || !ring_hides(w->ring, msg->u.put.key.bucket)) /* not an index entry */
-        scheduler_note_client(&w->scheduler, w->now_ms);
+        scheduler_note_request(&w->scheduler, w->now_ms, SCHEDULER_WRITE_MS);
     antientropy_note_put(w, msg->replica.partition);
     w->n_served[msg->replica.partition]++;
     if (bucket_is_own(msg->u.put.key.bucket))
@@ -643,7 +643,7 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms)
 {
-    scheduler_note_client(&w->scheduler, w->now_ms);
+    scheduler_note_request(&w->scheduler, w->now_ms, 1);
     heal_note_reply(w, token, until_ms);
     if (state->kind != STATE_STRONG &&
         version_wall_ms(state->version.hlc) + RECENT_WRITES_MS > w->wall_ms)

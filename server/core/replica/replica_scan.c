@@ -177,7 +177,7 @@ static void read_page(struct worker *w, struct pending *p, const struct wire_sca
     narrow(p, scan, &what);
     p->work = p->sieve ? WORK_QUERY : scan->feed == FEED_OF_WORKER ? WORK_INDEX : WORK_CLASSES;
     if (p->work == WORK_CLASSES && !ring_hides(w->ring, p->bucket))
-        scheduler_note_client(&w->scheduler, w->now_ms);
+        scheduler_note_request(&w->scheduler, w->now_ms, 1);
     if (p->sieve) {
         query_filter_narrow(query_filter_of(p), &what);
         read_queue_page(w, p, out);

@@ -89,7 +89,7 @@ static void a_move_ends_although_no_write_is_passed_on(void **state)
     row_begin_step(&s, STEP_MOVE, FROM, TO);
     for (uint32_t i = 0; i < 1000 && s.c->filling[TO].phase != FILL_CAUGHT_UP; i++) {
         row_put_some(&s, 20, N);
-        cluster_pass(s.c, CLUSTER_TICK_MS);
+        row_pass(&s, CLUSTER_TICK_MS);
     }
     assert_int_equal(s.c->filling[TO].phase, FILL_CAUGHT_UP);
     finish_move(&s);

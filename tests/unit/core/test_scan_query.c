@@ -332,6 +332,9 @@ static void pages_are_small_and_wait_only_under_load(void **state)
         snprintf(name, sizeof name, "%03d", i);
         put(s, name, value);
     }
+    assert_string_equal(match(s), "...");
+    cluster_pass(s->c, SCHEDULER_WINDOW_MS);
+    cluster_request(s->c, 0, &get);
     assert_int_equal(scheduler_load(scheduler, s->c->now_ms), 1);
     assert_string_equal(match(s), "");
     worker_charge_reads(s->c->workers[0], 0);

@@ -22,7 +22,7 @@ static struct scheduler run(uint32_t classes, uint64_t every_ms)
         enum work_class work = 0;
 
         for (; every_ms && client_ms <= now_ms; client_ms += every_ms)
-            scheduler_note_client(&s, client_ms);
+            scheduler_note_request(&s, client_ms, 1);
         turn_us = scheduler_turn_us(&s, now_ms);
         while (work < WORK_CLASSES &&
                !(classes & CLASS(work) && scheduler_next_ms(&s, work, now_ms) <= now_ms))
@@ -86,6 +86,18 @@ static void turns_are_short_under_load_and_grow_when_it_ends(void **state)
     assert_int_equal(scheduler_turn_us(&s, START_MS + SCHEDULER_WINDOW_MS), SCHEDULER_TURN_MAX_US);
 }
 
+static void requests_that_come_in_batches_count_in_full(void **state)
+{
+    struct scheduler s = {.policy = &policy};
+
+    for (uint32_t i = 0; i < 40; i++)
+        scheduler_note_request(&s, START_MS + i / 10 * 10, 1);
+    assert_int_equal(scheduler_load(&s, START_MS + 30), 40);
+    for (uint32_t i = 0; i < 40; i++)
+        scheduler_note_request(&s, START_MS + 30, SCHEDULER_WRITE_MS);
+    assert_int_equal(scheduler_load(&s, START_MS + 30), SCHEDULER_WINDOW_MS);
+}
+
 static void no_pause_outlasts_the_limit_or_the_load(void **state)
 {
     struct scheduler s = busy();
@@ -114,6 +126,7 @@ int main(void)
         cmocka_unit_test(under_full_load_each_class_gets_its_minimum_and_little_more),
         cmocka_unit_test(a_class_that_takes_all_spare_time_leaves_the_others_their_minimum),
         cmocka_unit_test(turns_are_short_under_load_and_grow_when_it_ends),
+        cmocka_unit_test(requests_that_come_in_batches_count_in_full),
         cmocka_unit_test(no_pause_outlasts_the_limit_or_the_load),
         cmocka_unit_test(a_turn_as_short_as_a_request_is_counted_but_causes_no_pause),
     };
