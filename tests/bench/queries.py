@@ -5,7 +5,6 @@ What is compared takes turns in random order. A ratio is the median of the round
 
     sqlite    a filtered count on one node, beside SQLite with json_extract
     count     a filtered count on three nodes, beside `quoit count`: time, and bytes between nodes
-    gets      the p99 of gets while a query runs and while indexes are built, beside that without
     local     ten rows by a local index, beside a count of an empty cluster
     global    one row by a global index, beside a get
     puts      an import with one local and with one global index, beside one without
@@ -18,21 +17,17 @@ import os
 import random
 import re
 import sqlite3
-import statistics
 import sys
 import tempfile
-import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import servers
-from feed import BUCKET, Arms, Turns, compare, in_turns
+from feed import BUCKET, Turns, compare, in_turns
 
 FILTERED = f"SELECT count(*) FROM {BUCKET} WHERE age > 30 AND city = 'c7'"
 ROWS_PER_TEAM = 10
-GETS_PER_S = 2000
-GET_KEYS = 10_000
 PUTTING_RECORDS = 200_000
 
 
@@ -48,10 +43,11 @@ def documents(n: int, salt: int = 0) -> Iterator[tuple[str, str]]:
 class Nodes:
     """A cluster with the bucket BUCKET."""
 
-    def __init__(self, args: argparse.Namespace, directory: Path, n_nodes: int = 3) -> None:
+    def __init__(self, args: argparse.Namespace, directory: Path, n_nodes: int = 3,
+                 options: Sequence[str] = ()) -> None:
         self.args, self.directory = args, Path(tempfile.mkdtemp(dir=directory))
         self.server, self.endpoints = servers.start_quoit(str(self.directory), str(args.build),
-                                                          n_nodes)
+                                                          n_nodes, True, options)
         self.quoit = [str(args.build / "client/quoit"), "-e", self.endpoints, "-t", "60s", "-q"]
         self.ms("admin", "bucket", "create", BUCKET)
 
@@ -86,13 +82,6 @@ class Nodes:
                  for p in self.server.processes]
         sockets = servers.run(["ss", "-tinH", " or ".join(f"sport = :{port}" for port in ports)])
         return sum(map(int, re.findall(r"bytes_(?:sent|received):(\d+)", sockets)))
-
-    def p99_us(self) -> float:
-        told = json.loads(servers.run([
-            *self.quoit, "bench", "-o", "json", "--no-load", "--reads", "100",
-            "--keys", str(GET_KEYS), "--rate", str(GETS_PER_S), "--warmup", "100ms",
-            "--duration", "1s"]))
-        return float(told["p99_us"])
 
 
 def sqlite(args: argparse.Namespace, directory: Path) -> None:
@@ -132,37 +121,6 @@ def count(args: argparse.Namespace, directory: Path) -> None:
                       "quoit count": arm("quoit count", "count", "-b", BUCKET)}, args.rounds)
     compare(turns, "filtered count", "quoit count", "ms", most=1.5)
     compare(kilobytes, "filtered count", "quoit count", "kB between nodes", most=0.05)
-
-
-def gets(args: argparse.Namespace, directory: Path) -> None:
-    nodes = Nodes(args, directory)
-    nodes.ms("bench", "--keys", str(GET_KEYS), "--warmup", "1ms", "--duration", "1ms")
-    nodes.load()
-    took_ms: list[float] = []
-
-    def while_running(work: Callable[[], float]) -> float:
-        """The median of the p99s of single seconds."""
-        thread = threading.Thread(target=lambda: took_ms.append(work()))
-        thread.start()
-        slices = [nodes.p99_us()]
-        while thread.is_alive():
-            slices.append(nodes.p99_us())
-        print(f"  {took_ms[-1] / 1000:.1f} s; the worst second had {max(slices):,.0f} us")
-        return statistics.median(slices)
-
-    arms: Arms = {"a query": lambda: nodes.ms("query", FILTERED),
-                  "a local build": lambda: nodes.index("id"),
-                  "a global build": lambda: nodes.index("id", "--global")}
-    for name, work in arms.items():
-        ours = f"p99 of gets with {name}"
-        turns: Turns = {ours: [], "without": []}
-        for _ in range(1 if "global" in name else args.rounds):
-            turns["without"].append(statistics.median(nodes.p99_us() for _ in range(3)))
-            turns[ours].append(while_running(work))
-            if "build" in name:
-                nodes.ms("admin", "index", "drop", "by_id", "-b", BUCKET, "--yes")
-                time.sleep(servers.SETTLE_S)
-        compare(turns, ours, "without", "us", most=2)
 
 
 def local(args: argparse.Namespace, directory: Path) -> None:
@@ -215,8 +173,7 @@ def puts(args: argparse.Namespace, directory: Path) -> None:
     compare(turns, "puts with a global index", "without", "/s", least=0.35)
 
 
-CASES = {"sqlite": sqlite, "count": count, "gets": gets, "local": local, "global": by_global,
-         "puts": puts}
+CASES = {"sqlite": sqlite, "count": count, "local": local, "global": by_global, "puts": puts}
 
 
 def main() -> None:

@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+"""background: what background work costs clients, and what a few clients cost a query.
+
+Three nodes hold documents of 200 bytes. Clients send gets, and then puts, on a fixed schedule.
+Their p99 beside each kind of work is compared with that of the idle cluster in the same round.
+
+    query     a filtered count, again and again
+    local     a local index is built and dropped, again and again
+    global    a global index is built
+    purge     as many records as there are documents have expired, and are purged
+    all       query, global and purge at once
+    trickle   the time of the query beside 20 gets a second, against its time alone
+
+Each measurement also prints the share of a thread that each class of work had on a node, and how
+fast records were purged and indexed: a low p99 is easy if the work stands still.
+
+    tests/bench/background.py [--build build] [--only global] [--records 300000] [--rounds 1]
+"""
+import argparse
+import contextlib
+import itertools
+import json
+import random
+import re
+import statistics
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+
+import servers
+from feed import BUCKET, Turns, beside, compare, in_turns
+from queries import FILTERED, Nodes
+
+RATES = {"gets": 2000, "puts": 500}
+KEYS = 2000
+WARMUP_S = 0.6
+HEAD_START = 0.3  # of a global build, which costs more once the memtables are full of entries
+PURGE_AGE_S = 12  # the partitions' purge rounds are spread over this time
+PURGED = "quoit_store_purged_total"
+INDEXED = "quoit_index_entries_stored_total"
+ARMS = {"query": {"query"}, "local": {"local"}, "global": {"global"}, "purge": {"purge"},
+        "all": {"query", "global", "purge"}}
+
+
+class Cluster(Nodes):
+    def __init__(self, args: argparse.Namespace, directory: Path) -> None:
+        super().__init__(args, directory, args.nodes,
+                         ["--purge-age", f"{PURGE_AGE_S}s", "--clock-trust", "1s"])
+        self.numbers = itertools.count()
+        self.write_keys("--keys", str(KEYS))
+        self.load()
+
+    def write_keys(self, *options: str) -> None:
+        self.ms("bench", "--reads", "100", "--clients", "16", "--depth", "16", "--warmup", "0s",
+                "--duration", "200ms", *options)
+
+    def metrics(self) -> Counter[str]:
+        """The mean over the nodes, in millionths."""
+        sums: Counter[str] = Counter()
+        for port in self.server.http_ports:
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=30) as page:
+                for name, value in re.findall(r"^(quoit_\S+_total\S*) (\S+)$",
+                                              page.read().decode(), re.M):
+                    sums[name] += round(float(value) * 1e6 / self.args.nodes)
+        return sums
+
+    def clients(self, kind: str, rate: int, seconds: float) -> list[str]:
+        return [*self.quoit, "bench", "-o", "json", "--no-load", "--keys", str(KEYS),
+                "--reads", "100" if kind == "gets" else "0", "--rate", str(rate),
+                "--warmup", f"{WARMUP_S}s", "--duration", f"{seconds}s"]
+
+    def await_records(self, metric: str, before: Counter[str], share: float) -> None:
+        """Waits until a metric has risen by this share of the number of documents."""
+        until = time.monotonic() + 20 * PURGE_AGE_S
+        while self.metrics()[metric] - before[metric] < share * self.args.records * 1e6:
+            if time.monotonic() > until:
+                sys.exit(f"background: {metric} does not rise")
+            time.sleep(0.2)
+
+    @contextlib.contextmanager
+    def purging(self) -> Iterator[None]:
+        ripe = time.monotonic() + PURGE_AGE_S
+        self.write_keys("--keys", str(self.args.records), "--ttl", "1s",
+                        "--prefix", f"x{next(self.numbers)}:")
+        time.sleep(max(0, ripe - time.monotonic()))  # until then only dropped indexes are purged
+        before = self.metrics()
+        self.await_records(PURGED, before, 0.02)
+        yield
+        while (n := self.metrics()[PURGED]) != before[PURGED]:  # until it has ended
+            before[PURGED] = n
+            time.sleep(2)
+
+    @contextlib.contextmanager
+    def repeating(self, *commands: list[str]) -> Iterator[None]:
+        """Runs the commands in a circle. The last one that was begun is killed."""
+        stop, failed = threading.Event(), []
+
+        def repeat() -> None:
+            for words in itertools.takewhile(lambda _: not stop.is_set(),
+                                             itertools.cycle(commands)):
+                with beside([*self.quoit, *words], subprocess.DEVNULL) as process:
+                    while process.poll() is None and not stop.wait(0.05):
+                        pass
+                    if process.poll():
+                        failed.append(words)
+                        return
+
+        thread = threading.Thread(target=repeat)
+        thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            thread.join()
+        if failed:
+            sys.exit(f"background: `{' '.join(failed[0])}` has failed")
+
+    @contextlib.contextmanager
+    def building(self, *flags: str) -> Iterator[None]:
+        name = f"index{next(self.numbers)}"
+        drop = ["admin", "index", "drop", name, "-b", BUCKET, "--yes"]
+        with self.repeating(["admin", "index", "create", name, "-b", BUCKET, "id", *flags], drop):
+            yield
+        subprocess.run([*self.quoit, *drop], capture_output=True)  # it may be gone already
+
+    def p99_us(self, kind: str, arm: str) -> float:
+        """Short work begins after the clients, for it would run at full speed without them."""
+        work = ARMS.get(arm, set())
+        with contextlib.ExitStack() as stack:
+            clients = stack.enter_context(beside(
+                self.clients(kind, RATES[kind], self.args.seconds), subprocess.PIPE))
+            time.sleep(WARMUP_S / 3)
+            before, began = self.metrics(), time.monotonic()
+            if "query" in work:
+                stack.enter_context(self.repeating(["query", FILTERED]))
+            if "local" in work:
+                stack.enter_context(self.building())
+            told = json.loads(clients.communicate()[0])
+            done, us = self.metrics() - before, (time.monotonic() - began) * 1e6
+        shares = [f"{name.split(chr(34))[1]} {n / us:.1%}" for name, n in done.items()
+                  if name.startswith("quoit_background_") and n / us >= 0.0005]
+        rates = [f"{done[name] / us:,.0f} {verb}/s"
+                 for name, verb in ((PURGED, "purged"), (INDEXED, "indexed")) if done[name]]
+        print(f"  {kind}, {arm}: p50 {told['p50_us']:,.0f} us, p99 {told['p99_us']:,.0f} us; "
+              f"{', '.join(shares + rates)}", flush=True)
+        if told["errors"]:
+            sys.exit(f"background: {told['errors']} {kind} have failed")
+        return float(told["p99_us"])
+
+
+def trickle(cluster: Cluster) -> None:
+    def with_gets() -> float:
+        with beside(cluster.clients("gets", 20, 600), subprocess.DEVNULL):
+            time.sleep(WARMUP_S)
+            return cluster.ms("query", FILTERED)
+
+    name = "a query beside 20 gets a second"
+    turns = in_turns({name: with_gets, "alone": lambda: cluster.ms("query", FILTERED)},
+                     5 * cluster.args.rounds)
+    compare(turns, name, "alone", "ms", most=1.5)
+
+
+def latencies(cluster: Cluster, arms: list[str]) -> None:
+    turns: dict[str, Turns] = {kind: {} for kind in RATES}
+    for i in range(cluster.args.rounds):
+        time.sleep(PURGE_AGE_S + servers.SETTLE_S if i else 0)  # a dropped index is purged
+        for kind in RATES:
+            turns[kind].setdefault("idle", []).append(
+                statistics.median(cluster.p99_us(kind, "idle") for _ in range(3)))
+        for arm in arms:
+            with contextlib.ExitStack() as stack:
+                if "purge" in ARMS[arm]:
+                    stack.enter_context(cluster.purging())
+                if "global" in ARMS[arm]:
+                    before = cluster.metrics()
+                    stack.enter_context(cluster.building("--global"))
+                    cluster.await_records(INDEXED, before, HEAD_START)
+                for kind in random.sample(list(RATES), len(RATES)):
+                    turns[kind].setdefault(arm, []).append(cluster.p99_us(kind, arm))
+    for kind, arm in itertools.product(RATES, arms):
+        name = f"p99 of {kind}, {arm}"
+        compare({**turns[kind], name: turns[kind][arm]}, name, "idle", "us", most=2)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
+    parser.add_argument("--only", choices=[*ARMS, "trickle"], action="append", help="repeatable")
+    parser.add_argument("--records", type=int, default=300_000, help="[300000]")
+    parser.add_argument("--nodes", type=int, choices=[1, 3], default=3, help="[3]")
+    parser.add_argument("--rounds", type=int, default=1, help="[1]")
+    parser.add_argument("--seconds", type=float, default=3, help="of one measurement [3]")
+    parser.add_argument("--directory", help="where data lives [the build directory]")
+    args = parser.parse_args()
+    if args.records < 10 * KEYS or args.rounds < 1 or args.seconds <= 0:
+        parser.error(f"--records is at least {10 * KEYS}; --rounds and --seconds are above 0")
+    chosen = args.only or [*ARMS, "trickle"]
+    with tempfile.TemporaryDirectory(prefix="quoit-background-",
+                                     dir=args.directory or args.build) as directory:
+        try:
+            cluster = Cluster(args, Path(directory).resolve())
+            if "trickle" in chosen:
+                trickle(cluster)
+            if arms := [arm for arm in ARMS if arm in chosen]:
+                latencies(cluster, arms)
+        finally:
+            servers.stop_all()
+
+
+if __name__ == "__main__":
+    main()
