@@ -35,7 +35,7 @@ class ColdNode(Nodes):
     def load(self, n_records: int) -> None:
         self.n_records = n_records
         self.quoit("admin", "bucket", "create", "cached", nodes=[0])
-        once = ("--warmup", "0s", "--duration", "1ms", "--depth", 16)
+        once = ("--warmup", "0s", "--duration", "200ms", "--depth", 16)
         self.quoit("bench", *CACHED, *once, nodes=[0])
         self.quoit("bench", "--keys", n_records, "--value-size", VALUE_BYTES, *once, nodes=[0])
 
@@ -55,7 +55,7 @@ class ColdNode(Nodes):
 
     def begin_cached_gets(self, seconds: int) -> "subprocess.Popen[str]":
         return self.begin("bench", *CACHED, "--no-load", "--rate", GETS_PER_S, "--warmup", "100ms",
-                          "--duration", f"{seconds}s")
+                          "--depth", 16, "--duration", f"{seconds}s")
 
     def counts(self) -> tuple[int, int]:
         pid = self.processes[0].pid
