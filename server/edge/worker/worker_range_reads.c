@@ -190,36 +190,41 @@ static struct blob *keep(const struct effect *e)
 
 /* ---- trying, and trying again -------------------------------------------------------------- */
 
-/* kept: the blob that holds the effect, or NULL before the first try. */
-static void run(struct worker_loop *wl, const struct effect *e, struct blob *kept)
+/* For a read that cannot be parked. */
+static void read_waiting(struct worker_loop *wl, const struct effect *e)
 {
-    struct store_try t = kept ? kept_in(kept)->
-    try:
-        (struct store_try){0};
-    enum store_fetch when = try_once(wl, e, &t);
+    (void)try_once(wl, e, &(struct store_try){.n_failed = STORE_TRIES_MAX});
+}
 
-    if (when == STORE_FETCH_LATER) {
-        kept = kept ? kept : keep(e);
-        parked_put(&wl->parked, kept ? PARKED_RANGE : PARKED_GONE,
-                   &(struct store_op){.owner = kept});
-        if (kept) {
-            kept_in(kept)->try = t;
-            return;
-        }
-    }
-    if (when != STORE_FETCH_NOW) {
-        t.n_failed = STORE_TRIES_MAX; /* so it waits for the disk */
-        (void)try_once(wl, e, &t);
-    }
-    blob_unref(kept);
+static void park(struct worker_loop *wl, struct blob *kept)
+{
+    parked_put(&wl->parked, kept ? PARKED_RANGE : PARKED_GONE, &(struct store_op){.owner = kept});
 }
 
 void worker_range_read(struct worker_loop *wl, const struct effect *e)
 {
-    run(wl, e, NULL);
+    struct store_try t = {0};
+    enum store_fetch when = try_once(wl, e, &t);
+    struct blob *kept = when == STORE_FETCH_LATER ? keep(e) : NULL;
+
+    if (when == STORE_FETCH_LATER)
+        park(wl, kept);
+    if (kept)
+        kept_in(kept)->try = t;
+    else if (when != STORE_FETCH_NOW)
+        read_waiting(wl, e);
 }
 
 void worker_range_read_again(struct worker_loop *wl, struct blob *kept)
 {
-    run(wl, &kept_in(kept)->effect, kept);
+    struct kept_read *k = kept_in(kept);
+    enum store_fetch when = try_once(wl, &k->effect, &k->try);
+
+    if (when == STORE_FETCH_LATER) {
+        park(wl, kept);
+        return;
+    }
+    if (when == STORE_FETCH_FULL)
+        read_waiting(wl, &k->effect);
+    blob_unref(kept);
 }
