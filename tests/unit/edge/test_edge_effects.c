@@ -184,6 +184,7 @@ static struct rig *rig_new(void)
     r->wl.outboxes = calloc(2, sizeof(*r->wl.outboxes));
     list_init(&r->wl.outboxes[0]);
     list_init(&r->wl.outboxes[1]);
+    list_init(&r->wl.optional);
     return r;
 }
 
