@@ -14,7 +14,7 @@ its disk; ratios are what to quote. The table of goals comes last, as Markdown.
 
     tests/bench/compare.py                      every case: 13 minutes; with --rounds 4, 7 minutes
     tests/bench/compare.py get-deep set-64      these cases
-    tests/bench/compare.py --only mix           gets beside puts: 2 minutes
+    tests/bench/compare.py --only mix           gets beside puts: under 3 minutes
     tests/bench/compare.py -o json >run.json
     tests/bench/compare.py --from run.json --svg speed.svg
 """
@@ -38,7 +38,6 @@ from stores import Etcd, Quoit, Resp, lone_bench, resp_bench
 
 MANY_KEYS = 30 * servers.KEYS
 MIXED_KEYS = 20 * servers.KEYS
-MIXED_ROUNDS = 3  # times those of other cases: at 5 % puts a memtable takes that long to fill
 QUIET_SHARE = 0.1  # of a core: servers that use less have put away what was loaded
 QUIET_S = 60  # the longest wait for that
 
@@ -62,8 +61,9 @@ CASES = [
     make_case("set-16", "set", 16),
     make_case("set", "set", CLIENTS),
     make_case("set-64", "set", 64),
-    make_case("mix-95", "mix", CLIENTS, 16, keys=MIXED_KEYS, reads=95, warm_s=3),
-    make_case("mix-50", "mix", CLIENTS, 16, keys=MIXED_KEYS, reads=50, warm_s=3),
+    # These have so many times the rounds, so that memtables fill and are flushed.
+    make_case("mix-95", "mix", CLIENTS, 16, keys=MIXED_KEYS, reads=95, warm_s=3, times=5),
+    make_case("mix-50", "mix", CLIENTS, 16, keys=MIXED_KEYS, reads=50, warm_s=3, times=2),
     make_case("add-hot", "add", 64, keys=10_000),
 ]
 # What tells an arm from another of the same store.
@@ -132,11 +132,13 @@ def take_turns(args, case, arms):
     minute each gets its share. Those that wait use next to nothing."""
     for arm in arms.values():
         arm.server.read_files()
+        if case["op"] == "mix":  # it needs a real disk, so --read-directory cannot help
+            arm.server.lock_data_files()
         arm.aim(case)
         arm.generate(case.get("warm_s", args.seconds / 2))  # to warm up
     turns = {name: [] for name in arms}
     since = {name: arm.cpu_of_each() for name, arm in arms.items()}
-    for _ in range(args.rounds * (MIXED_ROUNDS if case["op"] == "mix" else 1)):
+    for _ in range(args.rounds * case.get("times", 1)):
         for name, arm in random.sample(list(arms.items()), len(arms)):
             turns[name].append(arm.measure(args.seconds, since[name] if case["durable"] else None))
             since[name] = arm.cpu_of_each()

@@ -1,6 +1,8 @@
 """servers: starts and stops what the benchmarks measure, on loopback, and reads its CPU time."""
 import contextlib
+import mmap
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -9,6 +11,7 @@ import sys
 import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
+MAP_LOCKED = 0x2000  # of mmap(2) on x86 and Arm; Python has no name for it
 KEYS = 100_000
 VALUE = 100
 CLIENTS = 50
@@ -56,6 +59,7 @@ class Server:
         Server.running.append(self)
         self.directory = directory
         self.processes = []
+        self.locked = []
 
     def start(self, argv, executable=None):
         log = open(os.path.join(self.directory, f"log{len(self.processes)}"), "w")
@@ -73,7 +77,15 @@ class Server:
                     while f.read(1 << 20):
                         pass
 
+    def lock_data_files(self):
+        """Keeps them in the page cache, if this process may lock that much memory."""
+        for path in pathlib.Path(self.directory).rglob("data.mdb"):
+            with contextlib.suppress(OSError), open(path, "rb") as f:
+                self.locked.append(mmap.mmap(f.fileno(), 0, mmap.MAP_SHARED | MAP_LOCKED,
+                                             mmap.PROT_READ))
+
     def stop(self):
+        self.locked.clear()
         for p in self.processes:
             p.send_signal(signal.SIGTERM)
         for p in self.processes:

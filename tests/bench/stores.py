@@ -18,6 +18,7 @@ from servers import CLIENTS, KEYS, VALUE, run
 
 PREFIX = "key:"  # redis-benchmark knows no other
 PROBE_S = 0.1  # a run of redis-benchmark that takes this long tells its rate
+REWRITE_S = 120  # the longest wait for a rewrite of the AOF
 LOADING_BYTES = 8 << 20  # of values in flight at most while keys are stored: no node refuses that
 
 
@@ -85,6 +86,17 @@ class Resp(Arm):
         version = re.search(r"\d+\.\d+", self.info(f"{self.store}_version"))[0]
         self.label = f"{self.store.capitalize()} {version}"
         self.store_keys(*self.data(case))
+        if case.get("op") == "mix":
+            self.rewrite_log()
+
+    def rewrite_log(self):
+        """Otherwise the first turns might pay for a rewrite that loading has made due."""
+        def has_ended():
+            return self.info("aof_rewrite_in_progress") == "0"
+
+        servers.wait_until("Redis's rewritten AOF", has_ended, REWRITE_S)
+        run(["redis-cli", "-p", self.port, "bgrewriteaof"])
+        servers.wait_until("Redis's rewritten AOF", has_ended, REWRITE_S)
 
     def info(self, name):
         return re.search(rf"^{name}:(\S+)", run(["redis-cli", "-p", self.port, "info"]), re.M)[1]
