@@ -30,7 +30,9 @@
 #include "storage/log/clean_mark.h"
 
 #define LOG_DIR_NAME "log"
-#define TABLES_PART_OF_FILE 4u
+/* A pass of random keys rewrites nearly every page of the data file, however many records it has.
+ * With a quarter instead of a half, a put writes 1,100 bytes instead of 700. */
+#define TABLES_PART_OF_FILE 2u
 #define TABLES_PART_OF_MEMORY 16u
 /* The address caches of all owners take at most this part of the node's memory, and at most this
  * many bytes: enough for 16 million records. */

@@ -4,9 +4,8 @@
 
 #include "storage/lmdb/store_lmdb.h"
 
-/* Bounds of the memory for all memtables of a node, active and frozen. The budget is a quarter of
- * the data file, at most a sixteenth of the memory that the node may use, and within these
- * bounds. */
+/* Bounds of the memory for all memtables of a node, active and frozen. The budget is half of the
+ * data file, at most a sixteenth of the memory that the node may use, and within these bounds. */
 #define STORE_LOG_TABLES_BYTES_MIN (32ull << 20)
 #define STORE_LOG_TABLES_BYTES_MAX (512ull << 20)
 /* Most entries of the memtables that an estimate counts: more than a zone's share of the
