@@ -27,11 +27,12 @@ from moves import Nodes  # noqa: E402
 VALUE_BYTES = 1000
 CACHED = ("-b", "cached", "--keys", "1000", "--reads", "100")
 GETS_PER_S = 1000
-COLD_GETS_PER_S = 10_000
 SECONDS = 2
 
 
 class ColdNode(Nodes):
+    cold_gets_per_s = 0
+
     def load(self, n_records: int) -> None:
         self.n_records = n_records
         self.quoit("admin", "bucket", "create", "cached", nodes=[0])
@@ -93,8 +94,8 @@ def query(node: ColdNode) -> None:
 def gets(node: ColdNode) -> None:
     alone, before = result(node.begin_cached_gets(SECONDS)), node.counts()
     cold = node.begin("bench", "--no-load", "--keys", node.n_records, "--value-size", VALUE_BYTES,
-                      "--reads", 100, "--rate", COLD_GETS_PER_S, "--depth", 16, "--warmup", "100ms",
-                      "--duration", f"{SECONDS}s")
+                      "--reads", 100, "--rate", node.cold_gets_per_s, "--depth", 16,
+                      "--warmup", "100ms", "--duration", f"{SECONDS}s")
     tell_gets("beside cold gets", result(node.begin_cached_gets(SECONDS)), alone)
     told = result(cold)
     print(f"  {told['ops_per_s']:,.0f} cold gets/s, with a median of {told['p50_us']:,.0f} us")
@@ -123,10 +124,12 @@ def main() -> None:
     parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
     parser.add_argument("--only", choices=list(CASES))
     parser.add_argument("--records", type=int, default=400_000, help="[400000]")
+    parser.add_argument("--rate", type=int, default=10_000, help="cold gets per second [10000]")
     parser.add_argument("--directory", help="where data lives, on a disk [the build directory]")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="quoit-cold-", dir=args.directory or args.build) as d, \
             ColdNode(args.build, d, replicas=1, n=1) as node:
+        node.cold_gets_per_s = args.rate
         node.load(args.records)
         for name in [args.only] if args.only else CASES:
             node.restart_cold()
