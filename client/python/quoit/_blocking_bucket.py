@@ -386,7 +386,7 @@ class Bucket(BaseBucket[Out, In]):
         """Calls body(tx), and commits its writes at one instant, if no key that it has read has
         changed. Otherwise it calls the body again, which should therefore have no other effects.
         Returns what the body has returned. In asyncio the body is an async function. From the third
-        run on, other writers of its keys wait for it, for a second at most.
+        run on, other writers of its keys wait for it, for two seconds at most.
 
         The reads of a run may not fit together; such a run is void, however it ends. So an
         exception of the body is raised only after the reads were checked. It writes nothing.

@@ -8,6 +8,9 @@
  * A step whose transaction holds other keys already overtakes the steps that hold none, since its
  * wait blocks those keys too. No step is overtaken more than LOCK_WAIT_OVERTAKES times.
  *
+ * Clients decide how many reservations there are, and may renew them. So a write that has waited
+ * for a whole lease goes before the next reservation, and after two it ignores the present one.
+ *
  * If the intent stays, the first request has its transaction aborted (*barred*). The clock only
  * decides when: one second after the coordinator's last sign of life. The same deadline applies to
  * that transaction's TAKEs that are still queued. Otherwise each TAKE of a dead coordinator would
@@ -30,11 +33,18 @@ bool lock_wait_is_own(const struct op *op, const struct state *record)
     return strong_is_step(op) && record->intent && record->request_id == op->strong.attempt.id;
 }
 
+static bool is_overdue_write(const struct worker *w, const struct op *op, uint64_t n_leases)
+{
+    return (strong_writes(op) || op->strong.update.kind == UPDATE_TAKE) &&
+           w->now_ms - op->begun_ms >= n_leases * TXN_PATIENCE_MS;
+}
+
 bool lock_wait_is_reserved(const struct worker *w, const struct op *op)
 {
     const struct strong_key *key = op->strong.key;
 
-    return w->now_ms < key->reserved_ms && key->reservation != strong_reservation(op);
+    return w->now_ms < key->reserved_ms && key->reservation != strong_reservation(op) &&
+           !is_overdue_write(w, op, 2);
 }
 
 static const struct state *intent_of(const struct blob *known)
@@ -136,8 +146,10 @@ void lock_wait_enqueued(struct worker *w, struct op *op)
     const struct strong_key *key = op->strong.key;
     bool is_held = first_of(key)->stage == STAGE_HELD;
 
-    if (is_held && op->strong.update.kind == UPDATE_APPLY)
-        strong_wake(w, first_of(key)); /* which may take the key over */
+    /* The first may take the key over, or the lease has ended and its timer is yet to fire. */
+    if (is_held &&
+        (op->strong.update.kind == UPDATE_APPLY || !lock_wait_stops(w, first_of(key), key->known)))
+        strong_wake(w, first_of(key));
     else if (is_held && !lock_wait_stops(w, op, key->known))
         overtake(w, op);
     else if (holds_keys(op))
@@ -161,11 +173,23 @@ void lock_wait_begin(const struct op *take)
     take->strong.key->reservation = take->strong.key->reserved_ms = 0;
 }
 
-void lock_wait_reserve(const struct op *look)
+bool lock_wait_reserve(struct worker *w, const struct op *look)
 {
-    look->strong.key->reservation = strong_reservation(look);
-    look->strong.key->reserved_ms = patience_end_ms(look);
-    look->strong.key->stays = true;
+    struct strong_key *key = look->strong.key;
+
+    key->reservation = key->reserved_ms = 0;
+    for (struct list *at = look->strong.in_key.next; at != &key->queue; at = at->next) {
+        struct op *behind = list_entry(at, struct op, strong.in_key);
+
+        if (is_overdue_write(w, behind, 1)) {
+            overtake(w, behind);
+            return false;
+        }
+    }
+    key->reservation = strong_reservation(look);
+    key->reserved_ms = patience_end_ms(look);
+    key->stays = true;
+    return true;
 }
 
 void lock_wait_renew(const struct worker *w, struct strong_key *key)

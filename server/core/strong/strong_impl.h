@@ -197,15 +197,15 @@ void quorum_read_review(struct worker *w, struct op *op, struct effects *out);
 
 /* True if the record is an intent of the step's own pass. */
 bool lock_wait_is_own(const struct op *op, const struct state *record);
-/* True if the key is reserved for a transaction other than the request's. */
+/* True if another transaction's reservation of the key still applies to the request. */
 bool lock_wait_is_reserved(const struct worker *w, const struct op *op);
 /* True if the request has to wait for the end of an intent or a reservation. known: a copy of the
  * key's record, or NULL. */
 bool lock_wait_stops(const struct worker *w, const struct op *op, const struct blob *known);
 /* Lets the first request of a queue wait for that. */
 void lock_wait_wait(struct worker *w, struct op *op, struct blob *known, struct effects *out);
-/* Gives the key to the reservation of this LOOK. */
-void lock_wait_reserve(const struct op *look);
+/* Gives the key to the reservation of this LOOK. False: a write goes first, and the LOOK waits. */
+bool lock_wait_reserve(struct worker *w, const struct op *look);
 /* True if the request is a coordinator's sign of life, and has been noted without a place in the
  * queue. Its answer is not read. */
 bool lock_wait_takes_sign(struct worker *w, struct strong_key *key, const struct op *sign);

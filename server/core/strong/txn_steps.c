@@ -283,8 +283,8 @@ void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct 
         return;
     }
     if (s->update.kind == UPDATE_LOOK && strong_reservation(op)) {
-        lock_wait_reserve(op);
-        answer_result(w, op, &(struct wire_update_result){0}, out);
+        if (lock_wait_reserve(w, op))
+            answer_result(w, op, &(struct wire_update_result){0}, out);
         return;
     }
     clear_answer(w, s, known);

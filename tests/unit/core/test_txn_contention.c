@@ -233,14 +233,69 @@ static void a_reservation_ends_with_its_lease(void **state)
     assert_lease_lasts(*state, UINT32_MAX, TXN_PATIENCE_MS);
 }
 
+static void a_write_does_not_overtake_another_at_the_end_of_a_lease(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "get a", LEASE_MS);
+    send_plain(s, 1, "put a 1");
+    s->c->now_ms += LEASE_MS; /* no timer fires */
+    send_plain(s, 2, "put a 2");
+    assert_held(s, "a", "2");
+}
+
+static void a_write_waits_for_a_queue_of_reservations_no_longer_than_for_one(void **state)
+{
+    struct txn_scene *s = *state;
+
+    for (uint32_t i = 0; i < 5; i++)
+        send_reserved(s, i, "get a", TXN_PATIENCE_MS * 3 / 5);
+    send_plain(s, 5, "put a 1");
+    txn_begin(s, 6, B, "add a 1");
+    cluster_pass(s->c, TXN_PATIENCE_MS + 2 * CLUSTER_TICK_MS);
+    assert_false(s->c->beside[5].done); /* the second lease is not cut short */
+    cluster_pass(s->c, TXN_PATIENCE_MS / 5 + 2 * CLUSTER_TICK_MS);
+    assert_string_equal(s->clients[6].text, "done 2");
+    assert_string_equal(s->clients[2].text, "reserved");
+    assert_string_equal(s->clients[3].text, "");
+}
+
+static void a_client_cannot_keep_a_key_by_repeating_its_reservation(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "get a", TXN_PATIENCE_MS);
+    send_plain(s, 1, "put a 1");
+    for (uint32_t i = 0; i < 2; i++) {
+        cluster_pass(s->c, TXN_PATIENCE_MS * 3 / 5);
+        send_reserved(s, 0, "get a", TXN_PATIENCE_MS);
+        assert_string_equal(s->clients[0].text, "reserved");
+    }
+    assert_held(s, "a", "1");
+}
+
+static void a_write_passes_a_reservation_that_waits_too_long_for_another_key(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_stop_at(s, UPDATE_COMMIT, NULL, "put b 1");
+    send_reserved(s, 1, "get a; get b", LEASE_MS);
+    send_plain(s, 2, "put a 1");
+    txn_begin(s, 3, B, "add a 1");
+    cluster_pass(s->c, 2 * TXN_PATIENCE_MS + LEASE_MS);
+    assert_string_equal(s->clients[1].text, "");
+    assert_string_equal(s->clients[3].text, "done 2");
+}
+
 static void the_first_key_stays_reserved_during_the_wait_for_the_second(void **state)
 {
     struct txn_scene *s = *state;
 
     txn_stop_at(s, UPDATE_COMMIT, NULL, "put b 1");
     send_reserved(s, 1, "get b; get a", LEASE_MS);
+    cluster_pass(s->c, TXN_FREE_MS);
     send_plain(s, 2, "put a 1");
-    cluster_pass(s->c, 2 * TXN_FREE_MS);
+    cluster_pass(s->c, TXN_FREE_MS);
     txn_go_on(s);
     assert_string_equal(s->clients[1].text, "reserved");
     assert_false(s->c->beside[2].done);
@@ -297,6 +352,10 @@ int main(void)
         TEST(a_run_that_starves_in_a_crowd_commits_with_a_reservation),
         TEST(writers_wait_in_their_order_and_readers_do_not),
         TEST(a_reservation_ends_with_its_lease),
+        TEST(a_write_does_not_overtake_another_at_the_end_of_a_lease),
+        TEST(a_write_waits_for_a_queue_of_reservations_no_longer_than_for_one),
+        TEST(a_client_cannot_keep_a_key_by_repeating_its_reservation),
+        TEST(a_write_passes_a_reservation_that_waits_too_long_for_another_key),
         TEST(the_first_key_stays_reserved_during_the_wait_for_the_second),
         TEST(a_reservation_that_fails_releases_its_keys),
         TEST(the_reservations_of_a_dead_coordinator_share_one_second),
