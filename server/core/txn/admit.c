@@ -143,11 +143,13 @@ static uint8_t *add_key(const struct worker *w, struct txn *txn,
                         const struct wire_txn_request *asked, uint32_t item, uint8_t *to)
 {
     const struct key *from = &asked->items[item].key;
+    const struct wire_update *update = &asked->items[item].update;
     struct txn_items_head head = {asked->id, ring_bucket_ttl_ms(w->ring, from->bucket),
                                   txn->n_keys};
     struct txn_key *key = &txn->keys[txn->n_keys++];
 
     *key = (struct txn_key){.key.bucket = from->bucket, .first_item = item};
+    key->is_left_out = update->kind == UPDATE_CHECK && update->condition == IF_ANY;
     key->key.partition = slice_keep(&to, from->partition);
     key->key.sort = slice_keep(&to, from->sort);
     key->items = slice_of(to, TXN_ITEMS_HEAD_BYTES);

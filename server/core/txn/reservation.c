@@ -21,7 +21,8 @@ void reservation_renew(struct worker *w, const struct txn *txn, uint32_t lease_m
         struct wire_lead step = look_of(txn, &txn->keys[i]);
 
         step.update.life.ttl_ms = lease_ms;
-        (void)step_begin(w, &step, txn->asker.home, w->now_ms + STEP_MS, NULL, 0);
+        if (!txn->keys[i].is_left_out)
+            (void)step_begin(w, &step, txn->asker.home, w->now_ms + STEP_MS, NULL, 0);
     }
 }
 
@@ -29,6 +30,8 @@ static void reserve_next(struct worker *w, struct txn *txn, struct effects *out)
 {
     bool has_failed = txn->trouble || !txn->op;
 
+    while (txn->n_begun < txn->n_keys && txn->keys[txn->n_begun].is_left_out)
+        txn->n_begun++;
     if (!has_failed && txn->n_begun < txn->n_keys) {
         struct wire_lead step = look_of(txn, &txn->keys[txn->n_begun]);
 

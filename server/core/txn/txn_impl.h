@@ -56,6 +56,7 @@ struct txn_key {
     struct slice items;
     struct txn_items_needs needs;
     uint32_t first_item;
+    bool is_left_out; /* of a reservation: the edge has made its item a check without a condition */
     struct txn_sight sight;
 };
 

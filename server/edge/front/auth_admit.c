@@ -164,36 +164,42 @@ static int make_id_own(struct auth *d, struct wire_id *id)
     return 0;
 }
 
-/* A reservation makes writers wait, so it leaves out the keys that the user may not write. If
- * that is all of them, the request is an ordinary read. */
-static bool keep_writable(const struct auth *d, struct wire_txn_request *txn)
+static bool may_write(const struct auth *d, const struct key *key)
+{
+    return access_has(d->user, RIGHT_WRITE, key->bucket, key->partition);
+}
+
+/* A reservation makes writers wait, so a key that the user may not write is left out: its item
+ * becomes a check without a condition. It keeps its place, because an error names an item by its
+ * number. If no key is left, the request is an ordinary read. */
+static void leave_out_unwritable(const struct auth *d, struct wire_txn_request *txn)
 {
     struct wire_txn_item *items = (struct wire_txn_item *)(uintptr_t)txn->items;
-    size_t n = 0;
+    bool has_writable = false;
 
     for (size_t i = 0; i < txn->n_items; i++)
-        if (access_has(d->user, RIGHT_WRITE, items[i].key.bucket, items[i].key.partition))
-            items[n++] = items[i];
-    if (n > 0)
-        txn->n_items = n;
-    else
+        has_writable |= may_write(d, &items[i].key);
+    if (!has_writable)
         txn->reservation = 0;
-    return n > 0;
+    for (size_t i = 0; has_writable && i < txn->n_items; i++)
+        if (!may_write(d, &items[i].key))
+            items[i].update = (struct wire_update){.kind = UPDATE_CHECK};
 }
 
 /* If an item is refused, *need becomes that item's. */
 static int check_txn(struct auth *d, struct wire_txn_request *txn, struct need *need,
                      const struct ring *ring)
 {
+    bool reserves = wire_txn_reserves(txn);
     int passes = 0, rc;
 
-    if (wire_txn_reserves(txn) && keep_writable(d, txn))
-        return make_id_own(d, &txn->id);
+    if (reserves)
+        leave_out_unwritable(d, txn);
     for (uint32_t i = 0; i < txn->n_items; i++) {
         struct need of_item = permissions_of_item(&txn->items[i]);
         uint32_t lacking = permissions_lacking(d->user, &of_item);
 
-        if (lacking) {
+        if (lacking && !(reserves && may_write(d, &txn->items[i].key))) {
             *need = of_item;
             d->way->item = i + 1;
             return refuse_right(d, need, lacking, ring);

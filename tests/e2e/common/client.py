@@ -172,7 +172,7 @@ class Client:
         whose outcome is not known. Leaves the mark of its own last attempt in last_mark."""
         txn = {"id": txn_id or secrets.token_bytes(16), "items": items}
         if reservation:
-            txn.update(reservation=reservation, reserve_ms=1)
+            txn.update(reservation=reservation, reserve_ms=1000)
         self.last_mark = self.mark()
         while True:
             try:

@@ -28,7 +28,7 @@ from rights_table import DEFAULT, INSIDE, OTHER, PARTITIONS, STRONG, now_hlc
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-rights-")
 PB = load_schemas(sys.argv[3], SCRATCH.name)
-BAD_REQUEST, TERM = 2, 41
+BAD_REQUEST, NOT_STRONG, TERM = 2, 38, 41
 UNKNOWN = 6  # exit code
 # The time within which a change of rights holds. Sanitizers make everything ten times slower.
 HOLDS_S = 10  # for a busy machine; the time that it took is printed
@@ -37,8 +37,8 @@ PAGE_BYTES = 256 << 10
 SCANNED = range(4)  # the partitions in which the keys of scans lie, side by side
 
 
-def cluster(n, *more):
-    return rig.cluster(n, tls=True, more=more)
+def cluster(n, *more, **options):
+    return rig.cluster(n, tls=True, more=more, **options)
 
 
 def make_buckets(c):
@@ -238,25 +238,39 @@ def check_ids_are_of_their_user(root, ann):
           PB.TXN_DONE, "root's transaction with her id")
 
 
-def check_only_writable_keys_are_reserved(bob):
-    """He may read all keys, and write those INSIDE. Reserving an lww key would be an error."""
-    lww = {"key": {"partition_key": b"k"}, "kind": "UPDATE_GET"}
-    equal(bob.txn(item(b"k", "GET"), reservation=7).outcome, PB.TXN_DONE, "an ordinary read")
-    equal(bob.txn(lww, item(INSIDE + b"k", "GET"), reservation=7).outcome, PB.TXN_RESERVED)
+def check_only_writable_keys_are_reserved(c, root, bob):
+    """He may read all keys, and write those INSIDE."""
+    other, waits = item(b"other", "GET"), "quoit_txn_careful_passes_total"
+    equal(bob.txn(other, reservation=7).outcome, PB.TXN_DONE, "an ordinary read")
+    n_waits = c.total(waits)
+    equal(bob.txn(other, item(INSIDE + b"k", "GET"), reservation=7).outcome, PB.TXN_RESERVED)
+    root.txn(item(b"other", value=b"x"))
+    equal(c.total(waits), n_waits, "transactions that have waited for a key")
+
+
+def check_items_of_a_reservation_keep_their_numbers(bob):
+    """After a cutover, a client redirects the bucket of the item that the error names."""
+    lww = {"key": {"bucket": OTHER, "partition_key": b"k"}, "kind": "UPDATE_GET"}
+    try:
+        bob.txn(item(b"other", "GET"), lww, reservation=8)
+        check(False, "it was not refused")
+    except QuoitError as error:
+        equal((error.code, error.item), (NOT_STRONG, 2), "code and item")
 
 
 def a_transaction_tells_a_user_no_more_than_its_items_would():
     audit = Path(SCRATCH.name) / "audit-of-transactions"
-    with cluster(1, "--audit-log", str(audit)) as c:
+    with cluster(1, "--audit-log", str(audit), monitors=True) as c:
         make_buckets(c)
         c.add_user("ann", grant(WRITE), grant(READ, STRONG, INSIDE))
         with c.client(0) as root, c.client(0, "ann") as ann:
             check_results_are_screened(root, ann)
             check_refusal_names_its_item(audit, root, ann)
             check_ids_are_of_their_user(root, ann)
-        c.add_user("bob", grant(READ), grant(WRITE, STRONG, INSIDE))
-        with c.client(0, "bob") as bob:
-            check_only_writable_keys_are_reserved(bob)
+        c.add_user("bob", grant(READ), grant(WRITE, STRONG, INSIDE), grant(WRITE, OTHER))
+        with c.client(0) as root, c.client(0, "bob") as bob:
+            check_only_writable_keys_are_reserved(c, root, bob)
+            check_items_of_a_reservation_keep_their_numbers(bob)
 
 
 def relay_until(listener, node_address, n_bytes):

@@ -329,6 +329,18 @@ static void the_reservations_of_a_dead_coordinator_share_one_second(void **state
     assert_true(s->c->beside[6].done && !s->c->beside[6].error);
 }
 
+static void a_check_without_a_condition_is_left_out_of_a_reservation(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "check a; get b; check c", LEASE_MS);
+    assert_string_equal(s->clients[0].text, "reserved");
+    send_plain(s, 1, "put a 1");
+    send_plain(s, 2, "put b 1");
+    send_plain(s, 3, "put c 1");
+    assert_string_equal(txn_read(s, B, "a b c"), "1 - 1");
+}
+
 static void level_5_refuses_a_reservation(void **state)
 {
     struct txn_scene *s = *state;
@@ -359,6 +371,7 @@ int main(void)
         TEST(the_first_key_stays_reserved_during_the_wait_for_the_second),
         TEST(a_reservation_that_fails_releases_its_keys),
         TEST(the_reservations_of_a_dead_coordinator_share_one_second),
+        TEST(a_check_without_a_condition_is_left_out_of_a_reservation),
         TXN_TEST(level_5_refuses_a_reservation),
     };
 
