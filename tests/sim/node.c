@@ -53,10 +53,13 @@ int node_read_fact(const struct world *w, const struct node *n, struct floor_fac
 
 static void reply(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
 {
+    const struct wire_response *res = &e->u.reply.response;
     struct item item = {.type = ITEM_ANSWER, .a = e->u.reply.conn};
 
-    feed_pause_check_reply(w, n, item.a, &e->u.reply.response);
-    cutover_check_reply(w, n, item.a, &e->u.reply.response);
+    if (res->type != RESULT_TXN || res->u.txn.outcome != TXN_RESERVED) { /* it touches no record */
+        feed_pause_check_reply(w, n, item.a, res);
+        cutover_check_reply(w, n, item.a, res);
+    }
     majority_check_reply(w, n, worker, item.a, &e->u.reply.response);
     if (w->history.calls[item.a].reader)
         feed_check_reply(w, n, worker, item.a, &e->u.reply.response);

@@ -402,6 +402,10 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
     enum attempt_verdict verdict = ATTEMPT_IN_DOUBT;
     bool is_result;
 
+    if (t->txn && t->txn->reserves) {
+        txn_answer_reservation(w, t, res);
+        return;
+    }
     if (t->loses_answer) {
         doubt(t);
         w->strong->n_open--;

@@ -22,6 +22,9 @@ struct txn {
     uint32_t n_items;
     struct wire_id id;     /* of the latest attempt */
     bool asks;             /* its attempts have no items: they ask for the outcome */
+    uint64_t reservation;  /* 0: none */
+    uint32_t lease_ms;     /* asked for by its next attempt */
+    bool reserves;         /* its attempts only reserve its keys, or release them */
     bool was_done;         /* an answer has said so, which the client has not heard */
     bool was_barred;       /* some disk was asked to keep BARRED under `id` */
     struct version commit; /* of the newest COMMITTED that a disk was asked to keep */
@@ -68,6 +71,8 @@ void txn_draw(struct world *w, struct task *t);
 /* An attempt is about to be sent. */
 void txn_prepare(struct world *w, struct task *t);
 void txn_fill_request(const struct world *w, const struct task *t, struct wire_request *req);
+/* The answer to an attempt that reserves or releases. NULL: it is lost. */
+void txn_answer_reservation(struct world *w, struct task *t, const struct wire_response *res);
 /* The task whose transaction has this id, or NULL. */
 struct task *txn_task_of(const struct world *w, const struct wire_id *id);
 

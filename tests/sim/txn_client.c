@@ -6,12 +6,17 @@
  *   SWAP       gets some keys, and puts or deletes others without a condition
  *   ANYTHING   any items, often several on one key
  *
+ * At level 6 some reserve their keys first, as transact does. They commit within the lease or after
+ * it, or release the keys before that. Nothing else changes for them, since a reservation may be
+ * lost.
+ *
  * An id ends with the name of its task. It is drawn until its decision lies beside one of the keys,
  * where slots are moved, and are replaced before a disk is lost.
  */
 #include "tests/sim/txn.h"
 
 #include "proto/base/bytes.h"
+#include "proto/level.h"
 #include "proto/wire/write_retry_rule.h"
 #include "server/core/record/txn_decision.h"
 
@@ -21,6 +26,9 @@
 #define NAME_BYTES 4u
 /* Items have names above those of all tasks, and so have values of their own. */
 #define FIRST_ITEM_NAME 1000000u
+/* A queue of such leases ends well within a time-out. A few others are longer than is granted. */
+#define LEASE_SHORT_MS 30u
+#define LEASE_LONG_MS 1500u
 
 enum shape {
     SHAPE_TRANSFER,
@@ -123,6 +131,18 @@ static void add_items(struct world *w, struct task *t, enum shape shape)
         add_anything(w, t);
 }
 
+static void draw_reservation(struct world *w, struct txn *x)
+{
+    bool is_long;
+
+    if (ring_wire(rings_newest(w))->level < LEVEL_RESERVATIONS || !sim_chance(w, 400))
+        return;
+    is_long = !w->is_calm && !w->healed && sim_chance(w, 100);
+    x->reserves = true;
+    x->reservation = prng_next(&w->prng) | 1;
+    x->lease_ms = 1 + (uint32_t)sim_below(w, is_long ? LEASE_LONG_MS : LEASE_SHORT_MS);
+}
+
 void txn_draw(struct world *w, struct task *t)
 {
     struct txn *x = t->txn = calloc(1, sizeof(*x));
@@ -147,6 +167,8 @@ void txn_draw(struct world *w, struct task *t)
                   op->if_version.hlc, op->if_value.number, op->life.ttl_ms, op->life.expires_ms,
                   op->keeps_life);
     }
+    if (t->what.kind == UPDATE_PUT)
+        draw_reservation(w, x);
 }
 
 /* ---- attempts ---------------------------------------------------------------------------- */
@@ -196,5 +218,27 @@ void txn_fill_request(const struct world *w, const struct task *t, struct wire_r
         items[i].key = strong_key(w, x->items[i].key);
         items[i].value = strong_fill_update(&x->items[i], &texts[i], &items[i].update);
     }
-    req->u.txn = (struct wire_txn_request){x->id, items, x->asks ? 0 : x->n_items};
+    req->u.txn = (struct wire_txn_request){.id = x->id,
+                                           .items = items,
+                                           .n_items = x->asks ? 0 : x->n_items,
+                                           .reservation = x->reservation,
+                                           .reserve_ms = x->lease_ms};
+    for (uint32_t i = 0; x->reserves && i < x->n_items; i++)
+        items[i] = (struct wire_txn_item){.key = items[i].key, .update.kind = UPDATE_GET};
+}
+
+void txn_answer_reservation(struct world *w, struct task *t, const struct wire_response *res)
+{
+    struct txn *x = t->txn;
+    uint64_t body_us = sim_below(w, (x->lease_ms + 1) * MS * 3 / 2);
+    bool is_granted = res && !res->error.code;
+
+    if (is_granted ? res->u.txn.outcome != TXN_RESERVED : t->must_succeed)
+        sim_fail(w, "task %" PRIu64 " gets no reservation", t->what.name);
+    sim_trace(w, "task %" PRIu64 ": lease of %u ms, granted %d", t->what.name, x->lease_ms,
+              is_granted);
+    x->reserves = x->lease_ms > 0 && sim_chance(w, 200);
+    x->lease_ms = 0;
+    t->n_attempts--;
+    sim_push(w, w->now_us + body_us, (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
 }
