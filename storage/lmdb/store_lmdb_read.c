@@ -177,7 +177,8 @@ static int search(struct lmdb_env *e, uint32_t queue, struct slice store_key, st
     return rc;
 }
 
-/* The page is in memory, so a record of it is added in a small part of the time of a search. */
+/* The page is in memory, so a record of it is added in a small part of the time of a search. If
+ * its keys are out of order, it may hold two versions of a record, and only a search may choose. */
 static void index_neighbours(struct lmdb_env *e, struct address_cache *index, const void *entry)
 {
     const void *entries[NEIGHBOURS_MAX];
@@ -185,8 +186,11 @@ static void index_neighbours(struct lmdb_env *e, struct address_cache *index, co
     uint64_t hashes[NEIGHBOURS_MAX];
     size_t n = lmdb_entries_beside(entry, e->page_bytes, NEIGHBOURS_MAX, entries, keys);
 
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
+        if (i > 0 && scan_key_compare(keys[i - 1], keys[i]) >= 0)
+            return;
         hashes[i] = store_key_hash(keys[i]);
+    }
     address_cache_add_neighbours(index, hashes, entries, n);
 }
 
@@ -234,6 +238,10 @@ int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, str
                             : search(e, queue, store_key, &record);
     if (rc == 0)
         r = lmdb_record_decode(store_key, record, ret);
+    if (r == -ERR_CORRUPT && reader->uses_index) { /* perhaps a neighbour with a damaged key */
+        rc = search(e, queue, store_key, &record);
+        r = rc == 0 ? lmdb_record_decode(store_key, record, ret) : 0;
+    }
     fault_guard_leave();
     if (rc == 0 || rc == MDB_NOTFOUND)
         return r;

@@ -611,6 +611,91 @@ static void gets_beside_a_writing_thread_end_where_searches_do(void **state)
     file_close(&f);
 }
 
+/* The bytes of a stored key in the map. */
+static const uint8_t *find_key(struct file *f, uint64_t token)
+{
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    struct slice key = key_at(token, bytes);
+    MDB_val k = lmdb_val(key), v;
+
+    assert_int_equal(mdb_get(lmdb_snapshot_txn(&f->env, 0), f->env.kv, &k, &v), 0);
+    return (const uint8_t *)v.mv_data - key.len;
+}
+
+static bool share_a_page(struct file *f, uint64_t a, uint64_t b)
+{
+    return (uintptr_t)find_key(f, a) / f->env.page_bytes ==
+           (uintptr_t)find_key(f, b) / f->env.page_bytes;
+}
+
+/* The first key from `token` on that is the last of its page. */
+static uint64_t last_of_page(struct file *f, uint64_t token)
+{
+    while (share_a_page(f, token, token + 1))
+        token++;
+    return token;
+}
+
+/* Overwrites a stored key with another, as flipped bits may do to a sort key. */
+static void damage_key(struct file *f, uint64_t token, uint64_t becomes)
+{
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    struct slice key = key_at(becomes, bytes);
+    int fd;
+
+    assert_int_equal(mdb_env_get_fd(f->env.env, &fd), 0);
+    assert_int_equal(pwrite(fd, key.data, key.len, find_key(f, token) - f->env.map), key.len);
+}
+
+static uint64_t version_at(struct file *f, uint64_t token)
+{
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    struct state got;
+
+    assert_int_equal(lmdb_env_get(&f->env, 0, key_at(token, bytes), &got), 0);
+    return got.version.hlc;
+}
+
+/* A get of a key whose page has moved adds its neighbours. */
+static void move_page_and_read(struct file *f, uint64_t token)
+{
+    put_run(f, token, 1);
+    lmdb_snapshots_end(&f->env, 0);
+    assert_int_equal(lmdb_snapshot_next(&f->env, 0), 0);
+    version_at(f, token);
+}
+
+static void a_damaged_neighbour_does_not_hide_the_record_whose_key_it_has(void **state)
+{
+    const uint64_t intact = N_KEYS - 1;
+    struct file f;
+    uint64_t last;
+
+    file_open(&f, 1u << 20, 0);
+    last = last_of_page(&f, last_of_page(&f, 0) + 1);
+    damage_key(&f, last, intact);
+    move_page_and_read(&f, last - 10);
+    assert_int_equal(version_at(&f, intact), intact + 1);
+    file_close(&f);
+}
+
+/* A damaged key that misleads a put leaves two intact versions of a record in one page. */
+static void a_page_out_of_order_gives_no_older_version_than_a_search(void **state)
+{
+    for (uint64_t back = 2; back < 12; back++) {
+        struct file f;
+        uint64_t last;
+
+        file_open(&f, 1u << 20, 0);
+        last = last_of_page(&f, last_of_page(&f, 0) + 1);
+        damage_key(&f, last - back, N_KEYS);
+        put_run(&f, last - back + 1, 1);
+        move_page_and_read(&f, last - 13);
+        compare_with_searches(&f, last - back + 1, N_KEYS);
+        file_close(&f);
+    }
+}
+
 static void the_neighbours_of_a_damaged_page_lie_within_it(void **state)
 {
     static alignas(4096) uint8_t page[4096];
@@ -653,6 +738,8 @@ int main(void)
         cmocka_unit_test(a_commit_whose_freed_pages_are_unknown_forgets_all_addresses),
         cmocka_unit_test(gets_end_where_searches_do_while_pages_split_and_merge),
         cmocka_unit_test(gets_beside_a_writing_thread_end_where_searches_do),
+        cmocka_unit_test(a_damaged_neighbour_does_not_hide_the_record_whose_key_it_has),
+        cmocka_unit_test(a_page_out_of_order_gives_no_older_version_than_a_search),
         cmocka_unit_test(the_neighbours_of_a_damaged_page_lie_within_it),
     };
 
