@@ -187,6 +187,8 @@ int apply_try_slice(struct store_log *s, slice_fn *slice, void *what, size_t rec
     char why[COMMIT_WHY_BYTES] = "";
     int r = slice(s, what, records_max, why);
 
+    if (r == COMMIT_FULL && holes_make_room(s))
+        r = slice(s, what, records_max, why);
     if (r == -ERR_CORRUPT && build_give_up(s, "a transaction has met a damaged page"))
         r = slice(s, what, records_max, why);
     if (r < 0)

@@ -510,6 +510,8 @@ void apply_look_at_space(struct store_log *s);
 bool holes_are_due(struct store_log *s, uint64_t *ret_wait_ms);
 /* Apply thread: begins a sweep or takes its next step, if that is due. */
 void holes_run(struct store_log *s);
+/* Apply thread, after a transaction found no room: true if it is worth another try at once. */
+bool holes_make_room(struct store_log *s);
 
 /* ---- tables: store_log_table.c */
 struct table *table_new(void); /* or NULL */

@@ -31,7 +31,9 @@
  * keep up to 16 MiB unused, and a page is cheaper to overwrite than a hole. */
 #define HOLES_PART 16u
 #define HOLES_BYTES_MIN (32u << 20)
-/* Least interval between two looks at that. */
+/* Fewer bytes of holes than this are pages that LMDB has skipped, and the reserve can fill them. */
+#define HOLES_FEW_BYTES (1u << 20)
+/* Least interval between two looks at whether a sweep is worth it. */
 #define HOLES_LOOK_MS 500u
 /* A build of an index leaves puts this part of the used space as room, at most this many bytes. */
 #define BUILD_LEAVES_PART 16u
@@ -166,6 +168,16 @@ static bool give_back(struct store_log *s, uint64_t bytes)
     if (given < bytes)
         s->apply.give_ms = now_ms + GIVE_AGAIN_MS;
     return given > 0;
+}
+
+/* LMDB reuses its oldest unused pages first, and those are the holes. So its commits need new
+ * blocks, however many of its unused pages still have theirs. */
+bool holes_make_room(struct store_log *s)
+{
+    if (atomic_load(&s->env.hole_bytes) < HOLES_FEW_BYTES)
+        return false;
+    s->apply.give_ms = 0;
+    return give_back(s, UINT64_MAX);
 }
 
 void apply_look_at_space(struct store_log *s)

@@ -71,6 +71,7 @@ struct lmdb_env {
     /* As of the last commit: the file's bytes on disk, up to its last page; that commit's
      * number. */
     _Atomic uint64_t file_bytes, newest;
+    _Atomic uint64_t hole_bytes; /* bytes of its pages that have no blocks on disk */
     /* Number of a commit that changes records, from before it until its pages are in `freed`; 0:
      * there is none. */
     _Atomic uint64_t unnoted;

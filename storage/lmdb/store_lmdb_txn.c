@@ -87,6 +87,8 @@ void lmdb_note_file(struct lmdb_env *e)
     bytes = (info.me_last_pgno + 1) * st.ms_psize;
     on_disk = (uint64_t)file.st_blocks * BLOCK_BYTES; /* less where there are holes */
     atomic_store_explicit(&e->file_bytes, bytes < on_disk ? bytes : on_disk, memory_order_relaxed);
+    atomic_store_explicit(&e->hole_bytes, bytes > on_disk ? bytes - on_disk : 0,
+                          memory_order_relaxed);
     atomic_store_explicit(&e->newest, info.me_last_txnid, memory_order_relaxed);
 }
 

@@ -20,6 +20,7 @@
 
 #include "storage/disk/headroom.h"
 #include "storage/disk/suspect.h"
+#include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/clean_mark.h"
 #include "storage/log/log.h"
 #include "tests/model/fault_store.h"
@@ -374,6 +375,51 @@ static void a_store_that_is_emptied_on_a_disk_that_others_fill_takes_puts(void *
         put_with_patience(&w);
     assert_all_there(&w);
     restart(&w);
+    assert_all_there(&w);
+    tear_down(&w);
+}
+
+/* Does to a closed store what its apply thread does in the background. */
+static void punch_holes(const struct world *w)
+{
+    struct lmdb_env env = {.dir = w->dir, .n_queues = 1};
+    uint64_t at = 0;
+    char why[STORE_WHY_BYTES];
+
+    assert_int_equal(lmdb_env_open(&env, &(struct store_lmdb_options){w->dir, w->map_bytes}, why),
+                     0);
+    do
+        lmdb_give_back(&env, &at);
+    while (at != 0);
+    lmdb_env_close(&env);
+}
+
+/* Each round writes into holes, and all of them together write more than the reserve. */
+static void deletes_reach_a_data_file_with_holes_on_a_disk_that_others_fill(void **state)
+{
+    struct store_stats stats;
+    struct world w;
+    char name[24];
+
+    set_up(&w, 1ull << 30, VALUE_BYTES);
+    put_until_refused(&w);
+    while (w.n_deleted < w.n_stored)
+        delete_one(&w);
+    fault_store_close(&w.f);
+    punch_holes(&w);
+    add_ballast(&w, UINT64_MAX);
+    start(&w);
+    for (uint64_t round = 1; round <= 4; round++) {
+        for (uint64_t i = 0; i < w.n_stored; i++) {
+            struct store_op op = numbered(i, name, DELETED_HLC + round, (struct slice){0});
+
+            op.state.deleted = true;
+            assert_int_equal(fault_store_do(&w.f, &op), 0);
+        }
+        restart(&w);
+        assert_int_equal(w.f.s->ops->stats(w.f.s, 0, &stats), 0);
+        assert_int_equal(stats.n_in_memory, 0); /* nothing was left to replay */
+    }
     assert_all_there(&w);
     tear_down(&w);
 }
@@ -758,6 +804,7 @@ int main(void)
         cmocka_unit_test(the_reserve_is_given_up_for_facts_and_comes_back),
         cmocka_unit_test(a_disk_that_was_full_takes_puts_when_all_is_deleted),
         cmocka_unit_test(a_store_that_is_emptied_on_a_disk_that_others_fill_takes_puts),
+        cmocka_unit_test(deletes_reach_a_data_file_with_holes_on_a_disk_that_others_fill),
         cmocka_unit_test(a_log_that_has_grown_gives_its_room_to_puts),
         cmocka_unit_test(deletes_go_on_for_more_than_a_log_if_the_disk_was_full_early),
         cmocka_unit_test(a_full_map_refuses_puts_and_a_wipe_makes_room),
