@@ -26,7 +26,7 @@ struct forward_batch {
 };
 
 struct forward_batches {
-    struct forward_batch *open[LIMIT_WORKERS_MAX]; /* the last in each outbox, or NULL */
+    struct forward_batch *open[LIMIT_WORKERS_MAX]; /* of each outbox; takes entries. Or NULL */
     struct list spare;
     uint32_t n_spare;
     struct list arrived;        /* and not read yet, in order */
@@ -41,7 +41,7 @@ void forward_batches_deinit(struct forward_batches *b); /* accepts one that is a
  * payload a blob that the entry points into. */
 void *forward_batch_add(struct worker_loop *wl, uint32_t to, size_t bytes, size_t payload,
                         struct blob *owner);
-/* Call before the outbox for that worker is posted. */
+/* Later entries start a new batch. Call before the outbox for that worker is posted. */
 void forward_batch_close(struct worker_loop *wl, uint32_t to);
 bool forward_batch_is_stalled(const struct worker_loop *wl, uint32_t to);
 

@@ -174,6 +174,8 @@ static void send_sibling(struct worker_loop *wl, const struct effect *e)
     assert(to < wl->node->n_workers && to != wl->index);
     if (letter) {
         letter->u.peer.sent_ms = loop_now_ms(&wl->loop);
+        if (e->u.send.msg.type == PEER_LEAD) /* or a later write of its key could overtake it */
+            forward_batch_close(wl, to);
         worker_loop_send(wl, to, letter);
     } else if (peer_asks_slot(e->u.send.msg.type)) { /* as if its mailbox were full */
         dones_refuse(&wl->dones, &e->u.send.to, 0, &e->u.send.msg);

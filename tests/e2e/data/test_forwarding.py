@@ -48,6 +48,25 @@ def the_last_pipelined_put_wins_on_three_nodes():
         check(c.total(FORWARDED, [0]) - before >= len(KEYS), "nothing was forwarded")
 
 
+def a_put_does_not_overtake_a_transaction_on_its_key():
+    """The get opens a batch for the owner before the transaction's message is sent."""
+    with cluster(1) as c, c.client() as k:
+        c.wait_healthy()
+        bank = k.bucket("CREATE", b"bank", kind="BUCKET_KIND_STRONG")[b"bank"]
+        keys = [k.key(key, bucket=bank) for key in KEYS]
+        answers(k, [{"put": {"key": key}} for key in keys])
+        for key in keys:
+            item = {"key": key, "kind": "UPDATE_PUT", "value": b"first"}
+            requests = [k.request(get={"key": key}),
+                        k.request(txn={"id": secrets.token_bytes(16), "items": [item]},
+                                  attempt={"id": 1, "mark": k.mark()}),
+                        k.request(put={"key": key, "value": b"second"})]
+            k.send_bytes(b"".join(frame(request.SerializeToString()) for request in requests))
+            equal([k.receive().error.text for _ in requests], [b""] * len(requests), "errors")
+        got = answers(k, [{"get": {"key": key}} for key in keys])
+        equal({result.value for result in got}, {b"second"}, "values")
+
+
 def redis_replies_keep_their_order():
     with cluster(1, redis=True) as c:
         c.wait_bucket()
@@ -79,5 +98,6 @@ def permissions_apply_and_a_slow_request_is_reported_once_with_its_user():
 
 
 if __name__ == "__main__":
-    main([the_last_pipelined_put_wins_on_three_nodes, redis_replies_keep_their_order,
+    main([the_last_pipelined_put_wins_on_three_nodes,
+          a_put_does_not_overtake_a_transaction_on_its_key, redis_replies_keep_their_order,
           permissions_apply_and_a_slow_request_is_reported_once_with_its_user], sys.argv[4:])
