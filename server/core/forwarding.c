@@ -1,7 +1,7 @@
 /* forwarding: see seam/forwarding.h. */
 #include "server/core/seam/forwarding.h"
 #include "proto/base/number.h"
-#include "server/core/seam/core.h"
+#include "server/core/request/coordinator.h"
 
 static bool is_here(const struct worker *w, const struct ring_slot *slot)
 {
@@ -17,11 +17,13 @@ static bool has_replica(const struct worker *w, const struct ring_entry *entry)
 }
 
 uint32_t forwarding_target(const struct worker *w, const struct ring *ring,
-                           const struct wire_request *req)
+                           const struct wire_request *req, uint64_t *ret_token)
 {
-    uint32_t partition = ring_locate(ring, &req->key).partition, owner;
+    struct ring_place place = ring_locate(ring, &req->key);
+    uint32_t partition = place.partition, owner;
     struct ring_entry entry;
 
+    *ret_token = place.token;
     if (partition == RING_CLOSED)
         return w->index;
     owner = ring_owner(ring, partition, w->n_workers);
@@ -35,13 +37,21 @@ uint32_t forwarding_target(const struct worker *w, const struct ring *ring,
     return has_replica(w, &entry) ? owner : w->index;
 }
 
+bool forwarding_is_overloaded(struct worker *w, const struct wire_request *req)
+{
+    return coordinator_is_overloaded(w, req);
+}
+
+bool forwarding_has_unstamped(const struct worker *w)
+{
+    return !list_empty(&w->stamping);
+}
+
 struct forwarding_clock forwarding_clock_of(const struct worker *w)
 {
     return (struct forwarding_clock){.hlc = w->clock.last, .bound_ms = w->clock.bound_ms};
 }
 
-/* The store keeps one bound for the node, the highest that any worker has written, and all workers
- * start from it. So a bound that is on disk for one worker is on disk for all. */
 void forwarding_clock_adopt(struct worker *w, struct forwarding_clock theirs, uint64_t now_ms,
                             uint64_t wall_ms)
 {

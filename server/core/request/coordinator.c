@@ -114,7 +114,7 @@ int coordinator_refusal(const struct worker *w, const struct wire_request *req)
     return request_refusal(w, req);
 }
 
-static bool overloaded(struct worker *w, const struct wire_request *req)
+static inline bool overloaded(struct worker *w, const struct wire_request *req)
 {
     size_t bytes = req->value.len, bytes_max = w->inflight_bytes_max;
 
@@ -126,6 +126,11 @@ static bool overloaded(struct worker *w, const struct wire_request *req)
         return true;
     }
     return op_only_reserve_is_left(w) || (w->inflight_bytes + bytes > bytes_max && w->ops_used > 0);
+}
+
+bool coordinator_is_overloaded(struct worker *w, const struct wire_request *req)
+{
+    return overloaded(w, req);
 }
 
 /* Traces refusals at most once per COORDINATOR_TELL_MS: a log line for each would cost more than

@@ -9,6 +9,8 @@ void coordinator_recv_request(struct worker *w, uint64_t conn, const struct wire
                               uint64_t waited_ms, struct effects *out);
 /* 0, or why this worker or its ring does not allow the request. */
 int coordinator_refusal(const struct worker *w, const struct wire_request *req);
+/* True if the request would be refused with OVERLOADED. */
+bool coordinator_is_overloaded(struct worker *w, const struct wire_request *req);
 /* Makes an operation for a request, and does not begin it. 0, or the error to refuse it with. */
 int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
                       struct op **ret, struct effects *out);

@@ -1,7 +1,14 @@
 /* forwarding: the core's rules for requests that one worker forwards to another of its node.
  *
  * Any worker can coordinate any request, so the choice of a worker affects only the cost. The edge
- * moves the requests and replies (edge/worker/forward.c). */
+ * moves the requests and replies (edge/worker/forward.c).
+ *
+ * Workers share the clock's lease. That keeps the rule "no stamp exceeds a bound that is on disk"
+ * (value/clock.h), by induction over the changes of any worker's bound_ms. Let D be the node's
+ * durable bound. The store keeps one, as the maximum of all that were written, so D never falls.
+ * bound_ms is D at a start; or a bound that this worker has written, once it is durable; or an
+ * earlier bound_ms of another worker in this process. Each is at most D. After a restart every
+ * worker waits for D, whoever wrote it. The time in a batch passes the guard, like a peer's. */
 #ifndef QUOIT_CORE_FORWARDING_H
 #define QUOIT_CORE_FORWARDING_H
 
@@ -15,9 +22,13 @@ struct forwarding_clock {
 
 /* The worker that should coordinate a request for one key: the owner of the key's partition, if
  * this node has a replica that the request needs. Otherwise w itself. For a given ring, all writes
- * of a key get the same answer. */
+ * of a key get the same answer. *ret_token: the key's. */
 uint32_t forwarding_target(const struct worker *w, const struct ring *ring,
-                           const struct wire_request *req);
+                           const struct wire_request *req, uint64_t *ret_token);
+/* True if the worker would refuse the request with OVERLOADED. That lets its limit grow. */
+bool forwarding_is_overloaded(struct worker *w, const struct wire_request *req);
+/* True if writes wait for their versions. Another worker could give a later write a lower one. */
+bool forwarding_has_unstamped(const struct worker *w);
 
 /* True if the target usually answers the request from memory, without waiting for anything. */
 static inline bool forwarding_is_immediate(const struct ring *ring, const struct wire_request *req)

@@ -83,6 +83,23 @@ void mailbox_take(struct mailbox *m, struct list *out)
     pthread_mutex_unlock(&m->lock);
 }
 
+void mailbox_recall(struct mailbox *m, uint32_t from, uint64_t latest_ms, struct list *out)
+{
+    pthread_mutex_lock(&m->lock);
+    for (struct list *at = m->letters.next, *next; at != &m->letters; at = next) {
+        const struct letter *l = list_entry(at, struct letter, link);
+
+        next = at->next;
+        if (l->type != LETTER_FORWARD || l->from != from)
+            continue;
+        if (list_empty(out) && l->u.forward.sent_ms > latest_ms)
+            break;
+        list_remove(at);
+        list_append(out, at);
+    }
+    pthread_mutex_unlock(&m->lock);
+}
+
 struct letter *letter_new(enum letter_type type, uint32_t from)
 {
     struct letter *l = calloc(1, sizeof(*l));

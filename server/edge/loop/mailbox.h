@@ -75,6 +75,7 @@ struct letter {
         } peer;
         struct {
             struct blob *owner; /* a reference, or NULL */
+            uint64_t sent_ms;   /* as for a peer message */
             size_t payload;     /* as counted in node.letter_bytes */
         } forward;
         struct {
@@ -159,6 +160,9 @@ struct letter *letters_pop(struct list *letters);
 void letters_free(struct list *letters);
 /* Moves all letters to `out` (an initialised list). */
 void mailbox_take(struct mailbox *m, struct list *out);
+/* For a writer: moves all its LETTER_FORWARDs to `out` (an empty list), unless the first was sent
+ * after latest_ms. */
+void mailbox_recall(struct mailbox *m, uint32_t from, uint64_t latest_ms, struct list *out);
 
 struct letter *letter_new(enum letter_type type, uint32_t from); /* NULL: out of memory */
 /* A letter with a deep copy of a peer message. Bytes that lie in owner are shared by reference.

@@ -253,7 +253,7 @@ static void client_free(struct client *cl, const struct client_protocol *protoco
     list_remove(&cl->waking);
     list_remove(&cl->optional);
     auth_deinit(&cl->auth);
-    ring_unref(cl->route.ring);
+    forward_route_deinit(&cl->route);
     free(cl);
 }
 
@@ -284,6 +284,7 @@ static struct client *client_new(struct worker_loop *wl, const struct client_pro
     cl->begun_ms = loop_now_ms(&wl->loop);
     list_init(&cl->waking);
     list_init(&cl->optional);
+    forward_route_init(&cl->route);
     auth_init(&cl->auth, &wl->doorway, &cl->conn);
     if (protocol->init)
         protocol->init(cl);

@@ -10,33 +10,23 @@
  * that worker, and in place of a tag the index of a struct forwarded there.
  *
  * Order: batches between two workers stay in order, so a connection's writes of one key start in
- * order as long as they take one route. A route therefore changes only while the connection is owed
- * no answer. A stale one costs time, but is correct: any worker can coordinate any request.
+ * order as long as they take one route. A connection therefore keeps its ring while it is owed an
+ * answer. A stale one costs time, but is correct: any worker can coordinate any request.
  *
  * Gets that owners answer at once are *awaited*: the connection is corked until their replies are
  * back. So a pipeline costs one write to the socket, however many workers serve it.
  *
- * An owner may stall, as on a page fault. Its requests are then answered here at their deadline,
- * and new ones are coordinated here, so that the other replicas can make a quorum.
- *
- * Large values count for MAILBOX_PAYLOAD_MAX. Above it, a large write is refused, and the owner
- * returns gets unread. The connection's worker then coordinates them, and retries until there is
- * room. It does so from the start for a connection whose recent replies were large.
+ * The connection's worker coordinates a request itself if:
+ *   - the owner has stalled, as on a page fault, so that the other replicas can make a quorum. It
+ *     also recalls the requests in that owner's mailbox, and answers the rest at their deadline;
+ *   - the owner returns it, because it is overloaded or there is no room for a large reply;
+ *   - there is no room for it (MAILBOX_PAYLOAD_MAX, FORWARD_REQUESTS_MAX);
+ *   - it is a get, and the connection's recent replies were large.
+ * The exception is a write while the owner has another of the same connection and key. To stay in
+ * order, it waits for the owner or is refused with OVERLOADED.
  */
 #include "server/edge/worker/forward_impl.h"
 #include <stdlib.h>
-
-#define NEVER_MS UINT64_MAX
-
-/* A request, as its connection's worker remembers it until the owner has replied. */
-struct forwarded {
-    uint64_t conn, id, tag;
-    uint64_t due_ms;    /* when it is answered here; NEVER_MS: it is free, or has been answered */
-    uint64_t queued_ms; /* since when it is on this node */
-    struct wire_id trace_id;
-    uint32_t next_free;
-    bool is_awaited; /* it was counted in conn.n_awaited */
-};
 
 /* Answers a request in place of a core. */
 static void refuse(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t tag, int code)
@@ -52,13 +42,21 @@ static void refuse(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t 
     worker_effects_reply(wl, &e);
 }
 
+void forward_refuse_write(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t tag)
+{
+    log_warn(&wl->node->log, "refusing writes: too many for one key wait for another worker",
+             "worker=%u", wl->index);
+    refuse(wl, conn, id, tag, ERR_OVERLOADED);
+}
+
 /* ---- deadlines ----------------------------------------------------------------------------- */
 
 static void on_timer(uv_timer_t *timer);
 
-/* The timer is never put off, so it fires about once per deadline, not per request. */
+/* The timer is never put off, so it fires about once per FORWARD_RECALL_MS, not per request. */
 static void arm(struct worker_loop *wl, uint64_t due_ms)
 {
+    due_ms = min_u64(due_ms, loop_now_ms(&wl->loop) + FORWARD_RECALL_MS);
     if (due_ms >= wl->forward.due_ms || wl->closing)
         return;
     wl->forward.due_ms = due_ms;
@@ -78,12 +76,16 @@ static void on_timer(uv_timer_t *timer)
             continue;
         }
         r->due_ms = NEVER_MS;
+        list_remove(&r->link);
         f->n_owed--;
         refuse(wl, r->conn, r->id, r->tag,
                op_writes(meter_tag_op(r->tag)) ? ERR_UNKNOWN_OUTCOME : ERR_DEADLINE);
     }
+    for (uint32_t owner = 0; owner < wl->node->n_workers && f->n_owed > 0; owner++)
+        forward_recall(wl, owner);
     f->due_ms = NEVER_MS;
-    arm(wl, next_ms);
+    if (f->n_owed > 0)
+        arm(wl, next_ms);
 }
 
 /* ---- sending a request --------------------------------------------------------------------- */
@@ -135,7 +137,7 @@ static bool await(struct client *cl, const struct event *event)
 }
 
 /* False: there is no room for it. */
-static bool send_request(struct client *cl, uint32_t to, const struct event *event)
+static bool send_request(struct client *cl, uint32_t to, uint64_t token, const struct event *event)
 {
     const struct wire_request *req = event->u.request.request;
     struct worker_loop *wl = cl->wl;
@@ -157,10 +159,14 @@ static bool send_request(struct client *cl, uint32_t to, const struct event *eve
     *kept = (struct forwarded){.conn = r->conn,
                                .id = req->id,
                                .tag = event->u.request.tag,
+                               .token = token,
                                .due_ms = r->arrived_ms + worker_patience_ms(req) + FORWARD_GRACE_MS,
                                .queued_ms = r->queued_ms,
                                .trace_id = req->trace_id,
                                .is_awaited = r->is_awaited};
+    list_init(&kept->link);
+    if (req->op != OP_GET)
+        list_append(&cl->route.writes, &kept->link);
     f->n_owed++;
     arm(wl, kept->due_ms);
     meter_add(&wl->meters.forwarded, 1);
@@ -178,7 +184,6 @@ static void reset_route(struct client *cl)
     if (cl->route.ring)
         ring_unref(cl->route.ring);
     cl->route.ring = NULL;
-    cl->route.is_local = false;
 }
 
 void forward_keep_route(struct client *cl)
@@ -193,135 +198,34 @@ bool forward_request(struct client *cl, const struct event *event)
 {
     const struct wire_request *req = event->u.request.request;
     struct worker_loop *wl = cl->wl;
-    bool is_get = req->op == OP_GET, is_alone = n_owed(cl) == 1;
+    struct forward *f = &wl->forward;
+    bool is_get = req->op == OP_GET, is_kept;
+    uint64_t token;
     uint32_t to;
 
     if (!(is_get || req->op == OP_PUT || req->op == OP_DELETE || req->op == OP_UPDATE) ||
         !wl->ring || wl->stopping)
         return false;
-    if (is_alone)
+    if (n_owed(cl) == 1)
         reset_route(cl);
-    if (cl->route.is_local || (is_get && cl->conn.answer_size >= CONN_ZERO_COPY_BYTES))
+    if (is_get && cl->conn.answer_size >= CONN_ZERO_COPY_BYTES)
         return false;
-    to = forwarding_target(wl->core, cl->route.ring ? cl->route.ring : wl->ring, req);
+    to = forwarding_target(wl->core, cl->route.ring ? cl->route.ring : wl->ring, req, &token);
     if (to == wl->index)
         return false;
-    if ((is_get || is_alone) && !wl->forward.batches.open[to] && forward_batch_is_stalled(wl, to)) {
-        cl->route.is_local = is_alone;
-        return false;
-    }
-    if (send_request(cl, to, event))
+    f->has_kept_writes = f->has_kept_writes && forwarding_has_unstamped(wl->core);
+    is_kept = forward_batch_is_stalled(wl, to) || (!is_get && f->has_kept_writes);
+    if (!is_kept && send_request(cl, to, token, event))
         return true;
     if (is_get)
         return false;
-    log_warn(&wl->node->log, "refusing writes: too many wait for another worker", "worker=%u", to);
-    refuse(wl, cl->conn.id, req->id, event->u.request.tag, ERR_OVERLOADED);
+    if (!forward_is_key_away(cl, token, &cl->route.writes)) {
+        f->has_kept_writes = true;
+        return false;
+    }
+    if (!is_kept || !send_request(cl, to, token, event))
+        forward_refuse_write(wl, cl->conn.id, req->id, event->u.request.tag);
     return true;
-}
-
-/* ---- taking a reply ------------------------------------------------------------------------ */
-
-static void await_no_more(struct worker_loop *wl, struct forwarded *r)
-{
-    struct client *cl = r->is_awaited ? (struct client *)loop_find_conn(&wl->loop, r->conn) : NULL;
-
-    r->is_awaited = false;
-    if (cl && cl->conn.n_awaited > 0 && cl->route.awaited_tag == r->tag &&
-        --cl->conn.n_awaited == 0)
-        conn_uncork(&cl->conn);
-}
-
-/* Frees the place of a request, which is valid until the next is sent. NULL: it was overdue. */
-static const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t index)
-{
-    struct forward *f = &wl->forward;
-    struct forwarded *r = &f->requests[index];
-    bool is_owed = r->due_ms != NEVER_MS;
-
-    await_no_more(wl, r);
-    r->due_ms = NEVER_MS;
-    r->next_free = f->first_free;
-    f->first_free = (uint32_t)index;
-    f->n_owed -= is_owed;
-    return is_owed ? r : NULL;
-}
-
-/* Reports a request that became slow only while its reply waited for this worker. */
-static void report_slow(struct worker_loop *wl, const struct forwarded *r, const struct effect *e)
-{
-    const struct subject *s = &e->u.reply.subject;
-    struct slow slow = {.conn = r->conn,
-                        .op = meter_tag_op(r->tag),
-                        .partition = RING_CLOSED,
-                        .error = e->u.reply.response.error.code,
-                        .trace_id = r->trace_id,
-                        .ms[SLOW_QUEUE] = loop_now_ms(&wl->loop) - r->queued_ms};
-
-    if (s->bucket) {
-        slow.key = (struct key){.bucket = s->bucket, .partition = s->key};
-        slow.partition = s->partition;
-        slow.n_bytes = s->n_written;
-    }
-    if (!slow.error && slow.op == OP_GET)
-        slow.n_bytes = e->u.reply.response.u.get.value.len;
-    slow_report(wl, &slow);
-}
-
-static void recv_reply(struct worker_loop *wl, struct forward_reply *reply)
-{
-    const struct forwarded *r = take_forwarded(wl, reply->effect.u.reply.tag);
-    uint32_t slow_ms = wl->node->config.slow_ms;
-
-    if (!r)
-        return;
-    if (slow_ms && loop_now_ms(&wl->loop) - r->queued_ms >= slow_ms && !reply->is_reported)
-        report_slow(wl, r, &reply->effect);
-    reply->effect.u.reply.tag = r->tag;
-    worker_effects_reply(wl, &reply->effect);
-}
-
-static void recv_returned(struct worker_loop *wl, const struct forward_request *request)
-{
-    const struct forwarded *r = take_forwarded(wl, request->index);
-
-    if (r)
-        forward_feed(wl, request, r->tag);
-}
-
-static void recv_entry(struct worker_loop *wl, void *entry)
-{
-    switch (((const struct forward_entry *)entry)->type) {
-    case ENTRY_REQUEST:
-        if (loop_of_conn(((const struct forward_request *)entry)->conn) == wl->index)
-            recv_returned(wl, entry);
-        else
-            forward_recv_request(wl, entry);
-        break;
-    case ENTRY_WAITS:
-        await_no_more(wl, &wl->forward.requests[((const struct forward_waits *)entry)->index]);
-        break;
-    case ENTRY_REPLY:
-        recv_reply(wl, entry);
-        break;
-    case ENTRY_SLOW:
-        slow_report(wl, &((const struct forward_slow *)entry)->slow);
-        break;
-    }
-}
-
-void forward_receive(struct worker_loop *wl)
-{
-    struct forward_batch *batch;
-
-    while ((batch = forward_batch_next(wl))) {
-        for (size_t at = 0; at < batch->len;) {
-            struct forward_entry *entry = (void *)(batch->entries + at);
-
-            at += entry->bytes;
-            recv_entry(wl, entry);
-        }
-        forward_batch_release(wl, batch);
-    }
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */
@@ -340,6 +244,19 @@ int forward_init(struct worker_loop *wl)
     uv_timer_init(&wl->loop.uv, &f->timer);
     f->timer.data = wl;
     return 0;
+}
+
+void forward_route_init(struct forward_route *route)
+{
+    *route = (struct forward_route){0};
+    list_init(&route->writes);
+}
+
+/* Its unanswered writes stay linked to each other. */
+void forward_route_deinit(struct forward_route *route)
+{
+    list_remove(&route->writes);
+    ring_unref(route->ring);
 }
 
 void forward_deinit(struct forward *f)

@@ -10,15 +10,18 @@
 /* Time after a deadline in which the owner's own answer is waited for. That one is more exact: it
  * may say that nothing was written. */
 #define FORWARD_GRACE_MS 100u
+/* Requests that an owner leaves in its mailbox for this long are taken back. Longer than a thread
+ * waits for a busy CPU, and a twentieth of the default deadline. */
+#define FORWARD_RECALL_MS 250u
 /* Bytes of values in letters to one worker above which a read's large reply becomes OVERLOADED.
  * From MAILBOX_PAYLOAD_MAX on no read starts, so this is for those that are under way. */
 #define FORWARD_PAYLOAD_MAX (2 * MAILBOX_PAYLOAD_MAX)
 
-/* A connection's share. Zero at first. */
+/* A connection's share. */
 struct forward_route {
     uint64_t awaited_tag; /* of the requests in conn.n_awaited, which came in one wake-up */
-    struct ring *ring; /* a reference to the ring that chooses the worker; NULL: the present one */
-    bool is_local;     /* nothing is forwarded */
+    struct ring *ring;  /* a reference to the ring that chooses the worker; NULL: the present one */
+    struct list writes; /* that are forwarded and not answered yet, the oldest first */
 };
 
 struct forward {
@@ -27,6 +30,7 @@ struct forward {
     uint32_t n_used;                  /* requests beyond these have never been used */
     uint32_t first_free;              /* of the used ones; n_used if none is free */
     uint32_t n_owed;                  /* forwarded, and not answered yet */
+    bool has_kept_writes;             /* for other owners; they may wait for the clock */
     struct forward_reply *last_reply; /* written as an owner; valid until the step ends */
     uv_timer_t timer;
     uint64_t due_ms; /* of the timer; UINT64_MAX: not set */
@@ -36,6 +40,8 @@ struct client;
 
 int forward_init(struct worker_loop *wl); /* 0 or -ERR_NO_MEMORY */
 void forward_deinit(struct forward *f);   /* accepts one that is all zero */
+void forward_route_init(struct forward_route *route);
+void forward_route_deinit(struct forward_route *route);
 
 /* Takes an admitted EVENT_REQUEST whose answer is counted as owed. False: the caller is to feed it
  * to its own core. Only on a node with several workers. */

@@ -67,6 +67,7 @@ static struct forward_batch *open_batch(struct worker_loop *wl, uint32_t to, siz
     batch->letter.type = LETTER_FORWARD;
     batch->letter.from = wl->index;
     batch->letter.u.forward.owner = owner ? blob_ref(owner) : NULL;
+    batch->letter.u.forward.sent_ms = loop_now_ms(&wl->loop);
     batch->letter.u.forward.payload = payload;
     batch->len = 0;
     if (payload)

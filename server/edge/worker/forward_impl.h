@@ -1,4 +1,4 @@
-/* forward_impl: the entries of a batch. Private to forward.c and forward_owner.c. */
+/* forward_impl: the entries of a batch. Private to the files of forward.h. */
 #ifndef QUOIT_EDGE_FORWARD_IMPL_H
 #define QUOIT_EDGE_FORWARD_IMPL_H
 
@@ -7,8 +7,22 @@
 #include "proto/wire/deep_copy.h"
 #include "server/edge/worker/client_base.h"
 
+#define NEVER_MS UINT64_MAX
+
+/* A request, as its connection's worker remembers it until the owner has replied. */
+struct forwarded {
+    struct list link; /* in its connection's route.writes, or in no list */
+    uint64_t conn, id, tag, token;
+    uint64_t due_ms;    /* when it is answered here; NEVER_MS: it is free, or has been answered */
+    uint64_t queued_ms; /* since when it is on this node */
+    struct wire_id trace_id;
+    uint32_t next_free;
+    bool is_awaited; /* it was counted in conn.n_awaited */
+};
+
 enum forward_entry_type {
     ENTRY_REQUEST = 1, /* to the owner, or returned by it */
+    ENTRY_RECALLED,    /* a request that its sender has taken back */
     ENTRY_WAITS,       /* an awaited request has to wait, as for the disk */
     ENTRY_REPLY,
     ENTRY_SLOW
@@ -85,10 +99,26 @@ static inline struct wire_error forward_error_of(int code)
         .code = code, .text = slice_str(err_text(code)), .retryable = err_retryable(code)};
 }
 
+/* True if an owner has a write of this connection and key. end: route.writes, or a link in it
+ * before which the search stops. */
+static inline bool forward_is_key_away(const struct client *cl, uint64_t token,
+                                       const struct list *end)
+{
+    for (const struct list *at = cl->route.writes.next; at != end; at = at->next)
+        if (list_entry(at, struct forwarded, link)->token == token)
+            return true;
+    return false;
+}
+
+/* Answers OVERLOADED to a write that only the owner could keep in order. */
+void forward_refuse_write(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t tag);
 /* Adds an entry, and fills in its `request`. frame: the large frame in which the request lies, or
  * NULL. Returns NULL if there is no room. */
 struct forward_request *forward_add_request(struct worker_loop *wl, uint32_t to,
                                             const struct wire_request *req, struct blob *frame);
+
+/* forward_receive.c: takes back the requests that the owner has not read in FORWARD_RECALL_MS. */
+void forward_recall(struct worker_loop *wl, uint32_t owner);
 
 /* forward_owner.c */
 void forward_recv_request(struct worker_loop *wl, const struct forward_request *r);

@@ -28,7 +28,8 @@ void forward_recv_request(struct worker_loop *wl, const struct forward_request *
     struct forward_request *back = NULL;
     struct forward_waits *waits;
 
-    if (r->request.op == OP_GET && forward_is_crowded(wl, from, MAILBOX_PAYLOAD_MAX))
+    if ((r->request.op == OP_GET && forward_is_crowded(wl, from, MAILBOX_PAYLOAD_MAX)) ||
+        forwarding_is_overloaded(wl->core, &r->request))
         back = forward_add_request(wl, from, &r->request, NULL);
     if (back) {
         back->index = r->index;

@@ -15,6 +15,7 @@
 
 #define HOME 0u
 #define OWNER 1u
+#define OTHER 2u /* in place of a worker: a second key of the owner */
 #define WAIT_MS 30000u
 
 struct rig {
@@ -29,7 +30,7 @@ struct rig {
     int fd;
     bool is_disk_stalled;
     uint64_t last_id;
-    char names[2][16]; /* a key of each worker */
+    char names[3][16]; /* a key of each worker, and OTHER */
 };
 
 static struct ring *ring_of(uint32_t n_nodes, uint32_t replicas)
@@ -131,12 +132,14 @@ static int setup(void **state)
     r->ring = ring_of(1, 1);
     for (uint32_t i = 0; i < 2; i++)
         assert_int_equal(worker_loop_new(n, i, &(struct listener_fds){0}, 0, &n->workers[i]), 0);
-    for (uint32_t i = 0, k = 0; i < 2; i++) {
+    for (uint32_t i = 0; i < 2; i++) {
         post(r, i, LETTER_RING);
         post(r, i, LETTER_EVENT);
+    }
+    for (uint32_t i = 0, k = 0; i <= OTHER; i++) {
         do
             snprintf(r->names[i], sizeof(r->names[i]), "key-%u", k++);
-        while (owner_of(r->ring, r->names[i]) != i);
+        while (owner_of(r->ring, r->names[i]) != (i == HOME ? HOME : OWNER));
     }
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
     client_accept_frames(n->workers[HOME], fds[1]);
@@ -268,6 +271,30 @@ static void run_for(struct rig *r, uint32_t worker, uint64_t ms)
         run(r, worker);
 }
 
+/* Forwards the last request, and lets the owner read it. A write is not answered yet. */
+static void hand_over(struct rig *r)
+{
+    for (uint64_t n = n_forwarded(r), until_ms = clock_ms() + WAIT_MS; n_forwarded(r) == n;) {
+        assert_true(clock_ms() < until_ms);
+        run(r, HOME);
+    }
+    run(r, OWNER);
+}
+
+/* Makes the owner count as stalled. One get is then to be answered. */
+static void stall_owner(struct rig *r)
+{
+    get(r, OWNER);
+    run(r, HOME);
+    run_for(r, HOME, FORWARD_STALL_MS);
+}
+
+static void all_succeed(struct rig *r, uint32_t n)
+{
+    while (n-- > 0)
+        assert_int_equal(receive(r, 2).error.code, 0);
+}
+
 /* Makes the next ring, in which worker 0 owns the key that worker 1 has owned. */
 static void move_key_home(struct rig *r)
 {
@@ -307,6 +334,7 @@ static void only_a_request_that_needs_this_nodes_replica_is_forwarded(void **sta
     struct rig *r = *state;
     struct ring *ring = ring_of(4, 3);
     uint32_t n_kept = 0, n_sent = 0;
+    uint64_t token;
     char name[16];
 
     for (uint32_t i = 0; i < 100; i++) {
@@ -319,12 +347,12 @@ static void only_a_request_that_needs_this_nodes_replica_is_forwarded(void **sta
         ring_lookup(ring, ring_locate(ring, &req.key).partition, &entry);
         for (uint32_t s = 0; s < entry.n_slots; s++)
             is_held |= entry.slots[s].node == 0;
-        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req),
+        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req, &token),
                          is_held ? owner_of(ring, name) : HOME);
         n_kept += !is_held && owner_of(ring, name) == OWNER;
         n_sent += is_held && owner_of(ring, name) == OWNER;
         req.key.bucket = 9; /* the owner's ring may have it, as a hidden one */
-        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req), HOME);
+        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req, &token), HOME);
     }
     assert_true(n_kept > 0 && n_sent > 0);
     ring_unref(ring);
@@ -394,7 +422,7 @@ static void a_route_outlasts_a_ring_while_answers_are_owed(void **state)
 
     move_key_home(r);
     post(r, OWNER, LETTER_RING);
-    run(r, HOME);
+    hand_over(r);
     post(r, HOME, LETTER_RING);
     put(r, OWNER, slice_str("second"));
     run(r, HOME);
@@ -449,18 +477,85 @@ static void a_stalled_owner_gets_only_writes_that_must_stay_in_order(void **stat
     struct rig *r = *state;
 
     put(r, OWNER, slice_str("first"));
-    run(r, HOME);
-    run_for(r, HOME, FORWARD_STALL_MS);
-    get(r, OWNER);
-    run(r, HOME);
-    assert_int_equal(n_forwarded(r), 1);
+    hand_over(r);
+    stall_owner(r);
     put(r, OWNER, slice_str("second"));
     run(r, HOME);
-    assert_int_equal(n_forwarded(r), 2);
-    for (uint32_t i = 0; i < 3; i++)
-        assert_int_equal(receive(r, 2).error.code, 0);
-    assert_holds(r, OWNER, slice_str("second"));
     assert_int_equal(n_forwarded(r), 3);
+    put(r, OWNER, slice_str("third"));
+    put(r, OTHER, slice_str("other"));
+    get(r, OWNER);
+    run(r, HOME);
+    assert_int_equal(n_forwarded(r), 4);
+    all_succeed(r, 6);
+    assert_holds(r, OWNER, slice_str("third"));
+    assert_holds(r, OTHER, slice_str("other"));
+    assert_int_equal(n_forwarded(r), 6);
+}
+
+static void no_write_overtakes_one_that_waits_for_the_senders_clock(void **state)
+{
+    struct rig *r = *state;
+
+    stall_owner(r);
+    r->is_disk_stalled = true;
+    put(r, OWNER, slice_str("first"));
+    run(r, HOME);
+    run(r, OWNER);
+    put(r, OWNER, slice_str("second"));
+    run(r, HOME);
+    assert_int_equal(n_forwarded(r), 1);
+    r->is_disk_stalled = false;
+    all_succeed(r, 3);
+    assert_holds(r, OWNER, slice_str("second"));
+    succeeds(r, put(r, OWNER, slice_str("third")));
+    assert_int_equal(n_forwarded(r), 3);
+}
+
+static void unread_requests_are_recalled_unless_they_must_stay_in_order(void **state)
+{
+    struct rig *r = *state;
+    const struct forward *f = &r->node.workers[HOME]->forward;
+
+    put(r, OWNER, slice_str("read"));
+    hand_over(r);
+    put(r, OWNER, slice_str("unread"));
+    put(r, OTHER, slice_str("first"));
+    put(r, OTHER, slice_str("second"));
+    get(r, OWNER);
+    run(r, HOME);
+    assert_int_equal(n_forwarded(r), 5);
+    for (uint64_t until_ms = clock_ms() + WAIT_MS / 2; f->n_owed > 2; run_for(r, HOME, 0))
+        assert_true(clock_ms() < until_ms);
+    assert_int_equal(f->n_owed, 2);
+    all_succeed(r, 5);
+    assert_holds(r, OWNER, slice_str("unread"));
+    assert_holds(r, OTHER, slice_str("second"));
+    assert_int_equal(WORKERS_SUM(&r->node, answers[OP_PUT][METER_OK]), 4);
+    assert_int_equal(f->n_owed, 0);
+}
+
+/* Two of the largest values fill a worker's share for writes. */
+static void an_overloaded_owner_returns_writes_that_need_not_stay_in_order(void **state)
+{
+    static uint8_t bytes[LIMIT_VALUE_BYTES];
+    struct slice value = slice_of(bytes, sizeof(bytes));
+    struct rig *r = *state;
+    struct wire_response res;
+
+    r->is_disk_stalled = true;
+    for (uint32_t i = 0; i < 3; i++) {
+        put(r, OWNER, value);
+        hand_over(r);
+    }
+    res = receive(r, 2);
+    assert_int_equal(res.id, r->last_id);
+    assert_int_equal(res.error.code, ERR_OVERLOADED);
+    put(r, OTHER, value);
+    hand_over(r);
+    r->is_disk_stalled = false;
+    all_succeed(r, 3);
+    assert_true(worker_counters(r->node.workers[OWNER]->core)->n_peer_in > 0);
 }
 
 static void replies_wait_for_each_other_but_not_for_a_stalled_owner(void **state)
@@ -496,20 +591,26 @@ static void replies_do_not_wait_for_a_get_that_waits_for_the_disk(void **state)
     assert_int_equal(conn_of(r)->n_answers, 2);
 }
 
-static void without_room_for_values_gets_return_and_large_writes_are_refused(void **state)
+static void without_room_for_values_gets_return_and_large_writes_wait(void **state)
 {
     static const uint8_t large[CONN_ANSWER_SMALL_BYTES + 1];
     struct rig *r = *state;
+    uint64_t id;
 
     for (uint32_t i = 0; i < 2; i++)
         atomic_store(&r->node.letter_bytes[i], MAILBOX_PAYLOAD_MAX + 1);
-    put(r, OWNER, slice_of(large, sizeof(large)));
-    assert_int_equal(receive(r, 2).error.code, ERR_OVERLOADED);
-    succeeds(r, put(r, OWNER, slice_str("small")));
+    id = put(r, OWNER, slice_str("small"));
+    hand_over(r);
+    put(r, OWNER, slice_of(large, sizeof(large))); /* it could overtake the other */
+    assert_int_equal(receive(r, 1).error.code, ERR_OVERLOADED);
+    succeeds(r, id);
+    id = put(r, OTHER, slice_of(large, sizeof(large)));
     assert_holds(r, OWNER, slice_str("small"));
     assert_int_equal(n_forwarded(r), 2);
     assert_int_equal(worker_counters(r->node.workers[OWNER]->core)->n_peer_in, 1);
     assert_int_equal(r->node.workers[HOME]->forward.n_owed, 0);
+    atomic_store(&r->node.letter_bytes[OWNER], 0);
+    succeeds(r, id);
 }
 
 static void a_request_accepted_before_a_stop_is_served(void **state)
@@ -568,9 +669,12 @@ int main(void)
         CASE(the_owner_waits_for_the_senders_ring),
         CASE(a_stalled_owners_requests_end_at_their_deadline),
         CASE(a_stalled_owner_gets_only_writes_that_must_stay_in_order),
+        CASE(no_write_overtakes_one_that_waits_for_the_senders_clock),
+        CASE(unread_requests_are_recalled_unless_they_must_stay_in_order),
+        CASE(an_overloaded_owner_returns_writes_that_need_not_stay_in_order),
         CASE(replies_wait_for_each_other_but_not_for_a_stalled_owner),
         CASE(replies_do_not_wait_for_a_get_that_waits_for_the_disk),
-        CASE(without_room_for_values_gets_return_and_large_writes_are_refused),
+        CASE(without_room_for_values_gets_return_and_large_writes_wait),
         CASE(a_request_accepted_before_a_stop_is_served),
         CASE(a_reply_for_a_closed_connection_is_dropped),
         CASE(a_reply_that_waits_for_its_worker_is_reported_as_slow),

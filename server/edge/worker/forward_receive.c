@@ -1,0 +1,165 @@
+/* forward_receive: reads the batches of other workers, and takes back the requests that an owner
+ * returns or leaves unread. See forward.c. */
+#include "server/edge/worker/forward_impl.h"
+
+static void await_no_more(struct worker_loop *wl, struct forwarded *r)
+{
+    struct client *cl = r->is_awaited ? (struct client *)loop_find_conn(&wl->loop, r->conn) : NULL;
+
+    r->is_awaited = false;
+    if (cl && cl->conn.n_awaited > 0 && cl->route.awaited_tag == r->tag &&
+        --cl->conn.n_awaited == 0)
+        conn_uncork(&cl->conn);
+}
+
+/* Frees the place of a request, which is valid until the next is sent. NULL: it was overdue. */
+static const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t index)
+{
+    struct forward *f = &wl->forward;
+    struct forwarded *r = &f->requests[index];
+    bool is_owed = r->due_ms != NEVER_MS;
+
+    await_no_more(wl, r);
+    list_remove(&r->link);
+    r->due_ms = NEVER_MS;
+    r->next_free = f->first_free;
+    f->first_free = (uint32_t)index;
+    f->n_owed -= is_owed;
+    return is_owed ? r : NULL;
+}
+
+/* Reports a request that became slow only while its reply waited for this worker. */
+static void report_slow(struct worker_loop *wl, const struct forwarded *r, const struct effect *e)
+{
+    const struct subject *s = &e->u.reply.subject;
+    struct slow slow = {.conn = r->conn,
+                        .op = meter_tag_op(r->tag),
+                        .partition = RING_CLOSED,
+                        .error = e->u.reply.response.error.code,
+                        .trace_id = r->trace_id,
+                        .ms[SLOW_QUEUE] = loop_now_ms(&wl->loop) - r->queued_ms};
+
+    if (s->bucket) {
+        slow.key = (struct key){.bucket = s->bucket, .partition = s->key};
+        slow.partition = s->partition;
+        slow.n_bytes = s->n_written;
+    }
+    if (!slow.error && slow.op == OP_GET)
+        slow.n_bytes = e->u.reply.response.u.get.value.len;
+    slow_report(wl, &slow);
+}
+
+static void recv_reply(struct worker_loop *wl, struct forward_reply *reply)
+{
+    const struct forwarded *r = take_forwarded(wl, reply->effect.u.reply.tag);
+    uint32_t slow_ms = wl->node->config.slow_ms;
+
+    if (!r)
+        return;
+    if (slow_ms && loop_now_ms(&wl->loop) - r->queued_ms >= slow_ms && !reply->is_reported)
+        report_slow(wl, r, &reply->effect);
+    reply->effect.u.reply.tag = r->tag;
+    worker_effects_reply(wl, &reply->effect);
+}
+
+static bool is_own_request(const struct worker_loop *wl, const void *entry)
+{
+    return loop_of_conn(((const struct forward_request *)entry)->conn) == wl->index;
+}
+
+/* Coordinates a request that its owner has returned, or has not read. */
+static void take_back(struct worker_loop *wl, const struct forward_request *request,
+                      const struct forwarded *r)
+{
+    wl->forward.has_kept_writes |= request->request.op != OP_GET;
+    forward_feed(wl, request, r->tag);
+}
+
+/* The owner may have accepted a later write of the key. Its reply cannot have come yet. */
+static void recv_returned(struct worker_loop *wl, const struct forward_request *request)
+{
+    const struct client *cl = (struct client *)loop_find_conn(&wl->loop, request->conn);
+    const struct forwarded *r = take_forwarded(wl, request->index);
+
+    if (!r)
+        return;
+    if (cl && request->request.op != OP_GET && forward_is_key_away(cl, r->token, &cl->route.writes))
+        forward_refuse_write(wl, r->conn, r->id, r->tag);
+    else
+        take_back(wl, request, r);
+}
+
+/* Later writes of the key are in the mailbox too, and are recalled after this one. */
+static void recall_request(struct worker_loop *wl, struct forward_request *request)
+{
+    const struct client *cl = (struct client *)loop_find_conn(&wl->loop, request->conn);
+    const struct forwarded *r = &wl->forward.requests[request->index];
+
+    if (!cl || (!list_empty(&r->link) && forward_is_key_away(cl, r->token, &r->link)))
+        return;
+    request->entry.type = ENTRY_RECALLED;
+    if (take_forwarded(wl, request->index))
+        take_back(wl, request, r);
+}
+
+/* The batches are posted again, for their other entries. */
+void forward_recall(struct worker_loop *wl, uint32_t owner)
+{
+    struct loop *theirs = &wl->node->workers[owner]->loop;
+    struct list batches;
+
+    list_init(&batches);
+    mailbox_recall(&theirs->mailbox, wl->index,
+                   minus_u64(loop_now_ms(&wl->loop), FORWARD_RECALL_MS), &batches);
+    for (struct list *link = batches.next; link != &batches; link = link->next) {
+        struct forward_batch *batch = list_entry(link, struct forward_batch, letter.link);
+
+        for (size_t at = 0; at < batch->len;) {
+            struct forward_entry *entry = (void *)(batch->entries + at);
+
+            at += entry->bytes;
+            if (entry->type == ENTRY_REQUEST && is_own_request(wl, entry))
+                recall_request(wl, (struct forward_request *)entry);
+        }
+    }
+    if (!list_empty(&batches))
+        loop_post(theirs, &batches);
+}
+
+static void recv_entry(struct worker_loop *wl, void *entry)
+{
+    switch (((const struct forward_entry *)entry)->type) {
+    case ENTRY_REQUEST:
+        if (is_own_request(wl, entry))
+            recv_returned(wl, entry);
+        else
+            forward_recv_request(wl, entry);
+        break;
+    case ENTRY_RECALLED:
+        break;
+    case ENTRY_WAITS:
+        await_no_more(wl, &wl->forward.requests[((const struct forward_waits *)entry)->index]);
+        break;
+    case ENTRY_REPLY:
+        recv_reply(wl, entry);
+        break;
+    case ENTRY_SLOW:
+        slow_report(wl, &((const struct forward_slow *)entry)->slow);
+        break;
+    }
+}
+
+void forward_receive(struct worker_loop *wl)
+{
+    struct forward_batch *batch;
+
+    while ((batch = forward_batch_next(wl))) {
+        for (size_t at = 0; at < batch->len;) {
+            struct forward_entry *entry = (void *)(batch->entries + at);
+
+            at += entry->bytes;
+            recv_entry(wl, entry);
+        }
+        forward_batch_release(wl, batch);
+    }
+}
