@@ -29,9 +29,11 @@ struct quoit_config {
     size_t max_bytes;       /* bytes of keys and values in flight; default 32 MiB */
     const char *client;     /* name for the nodes' logs, at most 64 characters of printable ASCII;
                                default "libquoit <version>" */
-    bool per_worker;        /* if connections is 1: add one for each of a node's workers where that
-                               pays; default true */
-    void *reserved[3];
+    __extension__ union {
+        void *reserved[4];
+        bool per_worker; /* if connections is 1: add one for each of a node's workers where that
+                            pays; default true */
+    };
 };
 
 QUOIT_API void quoit_config_init(struct quoit_config *config);
