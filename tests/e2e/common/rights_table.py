@@ -183,9 +183,9 @@ RECORDS = [
 ]
 
 
-def txn(*items):
+def txn(*items, **fields):
     def make(root):
-        request = {"txn": {"id": b"%016d" % next(NUMBERS),
+        request = {"txn": {"id": b"%016d" % next(NUMBERS), **fields,
                            "items": [{"key": KEY, **item} for item in items]}}
         return {**of_a_number(**request)(root), "attempt": {"id": 1, "mark": root.mark()}}
     return make
@@ -221,6 +221,9 @@ TRANSACTIONS = [
     Row("txn, put, and get elsewhere", EVERYWHERE | {"in_two_grants", "reads_elsewhere"},
         txn(PUT, {**GET, "key": KEY_ELSEWHERE})),
     Row("txn, put, and put elsewhere", EVERYWHERE, txn(PUT, {**PUT, "key": KEY_ELSEWHERE})),
+    Row("txn, put with a reservation", WRITERS, txn(PUT, reservation=7)),
+    # For those who may only read, it is an ordinary read.
+    Row("txn, reserve", READERS | WRITERS, txn(GET, reservation=7, reserve_ms=1)),
     Row("txn, its outcome", LOGGED_IN, outcome),
 ]
 
@@ -327,6 +330,7 @@ def wait_switched(root):
 
 CLUSTER = [
     Row("hello", ANYBODY, {"hello": {"protocol": 1, "client": b"table", "worker": 1}}),
+    Row("hello, optional", ANYBODY, {"hello": {"protocol": 1, "is_optional": True}}),
     Row("ping", ANYBODY, {"ping": {}}),
     Row("ping, with a trace id", ANYBODY, {"ping": {}, "trace_id": b"t" * 16}),
     Row("ring", LOGGED_IN, {"ring": {}}),
