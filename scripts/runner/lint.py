@@ -87,9 +87,11 @@ def changed_since_release() -> list[Path]:
 
 
 def tidy(source: Path) -> Task:
-    """One file per process: in clang 14 the check of va_lists remembers the file before."""
+    """One file per process: in clang 14 the check of va_lists remembers the file before.
+    The analyzer mostly searches large hash tables, which huge pages make a tenth faster."""
     name = str(source.relative_to(ROOT))
     return Task(f"clang-tidy {name}", ["clang-tidy", "-p", "build", "--quiet", name],
+                env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"},
                 inputs=lambda: [*with_headers([source]), *files(suffixes=(".clang-tidy",))],
                 definition=in_build()[source], needs=[PLAIN.name], targets=["all", "tests"])
 
