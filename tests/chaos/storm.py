@@ -31,7 +31,6 @@ from trial import HEALED_S, Skip, Violated
 
 BUCKET_STRONG, CHANGE_REPLACE = 1, 5
 JUMPS_S = (0.4, -0.4, 5, -5, clocks.JUMP, -clocks.JUMP)
-WORKERS = (2, 1, 3)  # of the nodes in turn, so that requests also pass between workers
 WRITES_MIN = 20  # of each workload in a stage
 TIMEOUT_MS = 2500  # of a call; some faults last longer
 
@@ -40,6 +39,7 @@ class Storm(Moving):
     """n counts a spare node too. `lacks` says which faults cannot be made here, and why."""
 
     OFF_LOOPBACK = ("--insecure",)  # options that let a node listen there
+    WORKERS = (2, 1, 3)  # so that requests also pass between workers
 
     def __init__(self, tools, directory, n, seed, strong_rate, no_network=None, no_clocks=None,
                  options=(), timeouts_ms=(TIMEOUT_MS,), **more):
@@ -52,7 +52,6 @@ class Storm(Moving):
         self.libquoit = self.strong = None
         self.faults = FAULTS
         for node in self.nodes:
-            node.options = ["--workers", str(WORKERS[node.index % len(WORKERS)])]
             node.wrap = self.network.inside(node.index) if self.network else []
         try:
             if not no_clocks:

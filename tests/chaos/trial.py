@@ -11,6 +11,7 @@ Checks rest the load, and raise Violated, with the keys in it, as soon as anythi
 """
 
 import dataclasses
+import itertools
 import time
 
 from cluster import Cluster, wait_until
@@ -36,6 +37,7 @@ class Tools:
     converge: bool = False
     strong_client: object = None  # the program of strong_client.c
     n_partitions: object = None  # None: the default of quoitd
+    n_workers: object = None  # of every node; None: the trial's WORKERS
 
 
 @dataclasses.dataclass
@@ -61,11 +63,16 @@ def sum_codes(counts):
 
 
 class Trial:
+    WORKERS = ()  # of the nodes in turn; empty: the default of quoitd
+
     def __init__(self, tools, directory, n, seed, hosts=None, options=(), rate=3000, keys=2000,
                  clients=96, deadline_ms=2000, tell=lambda text: None):
         self.tools, self.seed, self.tell = tools, seed, tell
         self.cluster = Cluster(tools.quoitd, tools.pb, directory, n, hosts, options,
                                tools.n_partitions)
+        workers = [tools.n_workers] if tools.n_workers else self.WORKERS
+        for node, n_workers in zip(self.nodes, itertools.cycle(workers)):
+            node.options = ["--workers", str(n_workers)]
         self.history = History()
         self.load = None
         self.longest_lag_s = 0.0  # for which the checker stood still

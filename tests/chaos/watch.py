@@ -116,12 +116,12 @@ class Watcher:
 
 
 class Watched(Moving):
+    WORKERS = storm.Storm.WORKERS
+
     def __init__(self, *arguments, **options):
         super().__init__(*arguments, **options)
         self.watchers, self.ids = {}, {}  # by the first byte of their keys
         self.kills_watchers = True
-        for node in self.nodes:
-            node.options = ["--workers", str(storm.WORKERS[node.index % len(storm.WORKERS)])]
 
     def __exit__(self, *_):
         for watcher in self.watchers.values():

@@ -36,12 +36,12 @@ from trial import Skip, Tools, Trial, Violated  # noqa: E402
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
 SCRATCH = rig.scratch()
-TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
-              n_partitions=64)
-LONG_JOBS = dataclasses.replace(TOOLS, n_partitions=None)  # for faults in the middle of a job
 # TSan does not see what libfaketime does in between to waits for a condition, and takes the next
 # lock for a double one. No thread more or less runs with a wrong clock than with a right one.
-TSAN = b"__tsan_init" in TOOLS.quoitd.read_bytes()
+TSAN = b"__tsan_init" in Path(sys.argv[1]).read_bytes()
+TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
+              n_partitions=64, n_workers=4 if TSAN else None)
+LONG_JOBS = dataclasses.replace(TOOLS, n_partitions=None)  # for faults in the middle of a job
 SEED = 1
 # Operations per second while slots move. Under a sanitizer 600 take all processors, and then nodes
 # do fail requests, as they should, though the test has broken nothing.
