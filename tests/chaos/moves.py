@@ -103,10 +103,12 @@ class Moving(Trial):
                     self.committed_by = self.answered_by
                     return done
                 except QuoitError as error:
+                    if error.code == REFUSED and " is down" in str(error):  # since the plan
+                        plan.refusals.append(str(error).encode())
                     # Committed by the node that was asked first, which could not say so in time; or
                     # made by another than committed the last job, which may not know of it yet.
-                    if error.code != STALE_PLAN or (error.__cause__ is None and
-                                                    planned_by is self.committed_by):
+                    elif error.code != STALE_PLAN or (error.__cause__ is None and
+                                                      planned_by is self.committed_by):
                         raise
             if time.monotonic() > until:
                 raise Violated(f"{changes} is refused: {[r.decode() for r in plan.refusals]}")
