@@ -274,6 +274,9 @@ static inline uint64_t store_earlier_end(uint64_t a_ms, uint64_t b_ms)
 /* Most records that an `estimate` looks up on disk: some tens of microseconds. */
 #define STORE_ESTIMATE_LOOKUPS 32u
 
+/* Keys of one prefetch: about as many loads from memory as a core can have under way. */
+#define STORE_PREFETCH_MAX 16u
+
 struct store_item {
     uint64_t token;
     struct key key;
@@ -519,6 +522,10 @@ struct store_ops {
      * *ret_lsn must be durable before the result is passed on; 0: the result is durable. */
     int (*get)(struct store *s, uint32_t queue, uint64_t token, const struct key *key,
                struct state *ret, uint64_t *ret_lsn);
+    /* A hint that these keys, at most STORE_PREFETCH_MAX, are read next. Their CPU cache misses
+     * then overlap. It changes nothing, and never waits for the disk. May be NULL. */
+    void (*prefetch)(struct store *s, uint32_t queue, const uint64_t *tokens,
+                     const struct key *keys, size_t n);
     /* The records that `what` admits, tombstones included, in key order or its reverse, until
      * page->cap records or bytes_max bytes (at least one record). If it admits none, the page is
      * empty and has no `more`. The slices of `what` may point to page->cursor; one that is longer

@@ -98,6 +98,9 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out);
 /* 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY, or -ERR_LEVEL: a ring in it is invalid for this version and
  * has a higher level than ours. A message of a later version yields PEER_NONE: ignore it. */
 int wire_peer_unpack(struct slice body, struct arena *arena, struct wire_peer *ret);
+/* The key of a PEER_GET that has no term, without decoding the rest. It borrows from the body.
+ * False: this is another message, or its key is malformed. */
+bool wire_peer_peek_get(struct slice body, struct key *ret);
 
 /* The ring alone, for the disk. Pack appends the bare message (no frame header). */
 int wire_ring_pack(const struct wire_ring *ring, struct buf *out);

@@ -318,6 +318,16 @@ static int take_prefix(const uint8_t **from, const uint8_t *end, unsigned form,
     }
 }
 
+bool wire_peer_peek_get(struct slice body, struct key *ret)
+{
+    const uint8_t *from;
+
+    if (body.len < HEAD_BYTES || body.data[0] != 0 || body.data[1] != FORM_GET)
+        return false;
+    from = body.data + HEAD_BYTES;
+    return take_key(&from, body.data + body.len, ret) == 0;
+}
+
 int wire_data_unpack(struct slice body, struct wire_peer *ret)
 {
     const uint8_t *from, *end;

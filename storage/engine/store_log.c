@@ -207,6 +207,7 @@ static const struct store_ops log_ops = {
     .reap = store_log_reap,
     .durable = log_store_durable,
     .get = store_log_get,
+    .prefetch = store_log_prefetch,
     .scan = store_log_scan,
     .read_end = store_log_read_end,
     .fetch = store_log_fetch,

@@ -633,6 +633,8 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
 bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key);
 int store_log_get(struct store *store, uint32_t queue, uint64_t token, const struct key *key,
                   struct state *ret, uint64_t *ret_lsn);
+void store_log_prefetch(struct store *store, uint32_t queue, const uint64_t *tokens,
+                        const struct key *keys, size_t n);
 int store_log_scan(struct store *store, uint32_t queue, const struct store_scan *what,
                    struct store_page *page);
 void store_log_read_end(struct store *store, uint32_t queue);

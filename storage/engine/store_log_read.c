@@ -14,6 +14,7 @@
 #include "proto/base/bytes.h"
 #include "storage/engine/store_log_impl.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "storage/merge.h"
@@ -151,6 +152,19 @@ int store_log_get(struct store *store, uint32_t queue, uint64_t token, const str
 
     *ret_lsn = store_log_lsn_to_wait_for(s, *ret_lsn);
     return r;
+}
+
+void store_log_prefetch(struct store *store, uint32_t queue, const uint64_t *tokens,
+                        const struct key *keys, size_t n)
+{
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+    uint64_t hashes[STORE_PREFETCH_MAX];
+
+    assert(n <= STORE_PREFETCH_MAX);
+    for (size_t i = 0; i < n; i++)
+        hashes[i] = store_key_hash(slice_of(bytes, store_key_encode(tokens[i], &keys[i], bytes)));
+    if (n > 0)
+        lmdb_env_prefetch_records(&log_of(store)->env, queue, hashes, n);
 }
 
 /* ---- the merged walk ----------------------------------------------------------------------- */

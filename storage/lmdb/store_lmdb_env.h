@@ -132,6 +132,9 @@ void lmdb_snapshots_end(struct lmdb_env *e, uint32_t queue);
 
 /* A hint that the record with this store_key_hash may be read next. It needs no snapshot. */
 void lmdb_env_prefetch(const struct lmdb_env *e, uint32_t queue, uint64_t hash);
+/* The same for several. It also starts to load the records whose addresses are cached. */
+void lmdb_env_prefetch_records(const struct lmdb_env *e, uint32_t queue, const uint64_t *hashes,
+                               size_t n);
 /* Reads one record. This and the following reads need an open snapshot. */
 int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret);
 /* 0, 1 when never set, -ERR_x. name as in the meta database. */

@@ -194,18 +194,28 @@ static void index_neighbours(struct lmdb_env *e, struct address_cache *index, co
     address_cache_add_neighbours(index, hashes, entries, n);
 }
 
+/* Like address_cache_find, and starts to load the entry. That cannot fault, and so needs no
+ * snapshot. Inlined, or gcc might drop a call whose result is not used. */
+static inline __attribute__((always_inline)) const uint8_t *
+find_cached(const struct address_cache *index, uint64_t hash)
+{
+    const uint8_t *entry = address_cache_find(index, hash);
+
+    for (size_t at = CACHE_LINE_BYTES; entry && at < ENTRY_PREFETCH_BYTES; at += CACHE_LINE_BYTES)
+        __builtin_prefetch(entry + at);
+    return entry;
+}
+
 /* Like search, but asks the queue's index first, and adds what it had to search for. */
 static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_key,
                         struct slice *ret)
 {
     struct address_cache *index = &e->readers[queue].index;
     uint64_t hash = store_key_hash(store_key);
-    const uint8_t *entry = address_cache_find(index, hash);
+    const uint8_t *entry = find_cached(index, hash);
     uint64_t n_records;
     int rc;
 
-    for (size_t at = CACHE_LINE_BYTES; entry && at < ENTRY_PREFETCH_BYTES; at += CACHE_LINE_BYTES)
-        __builtin_prefetch(entry + at);
     if (entry && lmdb_entry_value(entry, store_key, ret))
         return 0;
     rc = search(e, queue, store_key, ret);
@@ -221,6 +231,15 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
 void lmdb_env_prefetch(const struct lmdb_env *e, uint32_t queue, uint64_t hash)
 {
     address_cache_prefetch(&e->readers[queue].index, hash);
+}
+
+void lmdb_env_prefetch_records(const struct lmdb_env *e, uint32_t queue, const uint64_t *hashes,
+                               size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        lmdb_env_prefetch(e, queue, hashes[i]);
+    for (size_t i = 0; i < n; i++)
+        (void)find_cached(&e->readers[queue].index, hashes[i]);
 }
 
 int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret)

@@ -236,6 +236,26 @@ static void a_put_is_seen_before_and_after_its_apply(void **state)
     rig_close(&rig);
 }
 
+/* Before there is a cache, and while it has a stale address. */
+static void a_prefetch_neither_searches_nor_changes_an_answer(void **state)
+{
+    const struct store_op op = k_op(1);
+    struct rig rig;
+
+    rig_open_with(&rig, RIG_LOG, RIG_MAP_BYTES, TABLES_BYTES);
+    for (uint64_t hlc = 1; hlc <= 2; hlc++) {
+        rig_put(&rig, "k", hlc, "value");
+        apply(&rig);
+        n_searches = 0;
+        rig.s->ops->prefetch(rig.s, 0, &op.token, &op.key, 1);
+        assert_int_equal(n_searches, 0);
+        assert_false(lmdb_snapshot_open(&log_of(rig.s)->env, 0));
+        assert_int_equal(read_k(&rig), hlc);
+        assert_known(&rig, hlc);
+    }
+    rig_close(&rig);
+}
+
 static void a_wipe_is_seen_before_and_after_its_apply(void **state)
 {
     struct rig rig;
@@ -726,6 +746,7 @@ int main(void)
         cmocka_unit_test(an_address_is_forgotten_with_its_page_and_stays_so),
         cmocka_unit_test(keys_that_move_ask_for_neighbours_and_take_no_more_memory),
         cmocka_unit_test(a_put_is_seen_before_and_after_its_apply),
+        cmocka_unit_test(a_prefetch_neither_searches_nor_changes_an_answer),
         cmocka_unit_test(a_wipe_is_seen_before_and_after_its_apply),
         cmocka_unit_test(a_purge_is_seen),
         cmocka_unit_test(a_load_is_seen_within_a_wake_up),

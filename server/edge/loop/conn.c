@@ -204,7 +204,7 @@ static int conn_next(struct conn *c, struct slice in, struct slice *ret_body, si
  * the incomplete frame that follows, 0 if unknown. */
 static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
 {
-    size_t at = 0;
+    size_t at = 0, ahead = c->handler->look_ahead ? 0 : SIZE_MAX;
 
     *ret_want = 0;
     while (c->state == CONN_OPEN && c->holds == 0 && at < in.len) {
@@ -219,6 +219,8 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
             *ret_want = want;
             break;
         }
+        if (at >= ahead && used < rest.len)
+            ahead = at + c->handler->look_ahead(c, rest);
         enum conn_verdict verdict = c->handler->on_frame(c, body);
         at += used;
         if (verdict >= CONN_MOVE) {

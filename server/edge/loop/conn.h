@@ -110,6 +110,9 @@ struct conn_handler {
      * If on_large or on_crowded refuse it, these bytes (c->want) are discarded. on_large is asked
      * whenever the frame needs more memory, and must refuse at LIMIT_FRAME_BYTES. */
     bool (*find_end)(struct conn *c, struct slice in, size_t *ret_len);
+    /* Optional: a preview of the frames at the front of `in`, before on_frame gets them. It must
+     * change nothing. Returns the bytes that it need not see again. */
+    size_t (*look_ahead)(struct conn *c, struct slice in);
     /* One frame; body is borrowed for the call. */
     enum conn_verdict (*on_frame)(struct conn *c, struct slice body);
     void (*on_move)(struct conn *c, struct slice unread);

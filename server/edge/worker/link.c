@@ -9,6 +9,7 @@
  */
 #include "server/edge/worker/link.h"
 #include "proto/base/err.h"
+#include "proto/wire/frame.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdlib.h>
@@ -131,6 +132,33 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     return is_about_one_record(msg.type) ? CONN_QUICK : CONN_NEXT;
 }
 
+/* Announces the gets among the next frames to the store. One by one, they would spend a third of
+ * their time on cache misses. */
+static size_t look_ahead(struct conn *c, struct slice in)
+{
+    const struct worker_loop *wl = ((struct link *)c)->wl;
+    struct store *s = wl->node->store;
+    struct key keys[STORE_PREFETCH_MAX];
+    uint64_t tokens[STORE_PREFETCH_MAX];
+    size_t n = 0, at = 0, used, want;
+    struct slice body;
+
+    if (!wl->ring || !s->ops->prefetch)
+        return in.len;
+    for (uint32_t i = 0; i < STORE_PREFETCH_MAX; i++, at += used) {
+        if (frame_next(slice_from(in, at), &body, &used, &want) != 1)
+            break;
+        if (!wire_peer_peek_get(body, &keys[n]))
+            continue;
+        struct ring_place place = ring_locate(wl->ring, &keys[n]);
+        if (place.partition != RING_CLOSED) /* else it may have no store key */
+            tokens[n++] = place.token;
+    }
+    if (n > 1)
+        s->ops->prefetch(s, wl->index, tokens, keys, n);
+    return at;
+}
+
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
 {
     if (error != ERR_TLS && error != -ERR_TLS) /* control logs those, with their sentence */
@@ -152,7 +180,8 @@ static const struct conn_handler dialled = {.on_open = on_open,
                                             .on_closed = on_closed,
                                             .peer = true,
                                             .trusted = true};
-static const struct conn_handler handed_over = {.on_frame = on_frame,
+static const struct conn_handler handed_over = {.look_ahead = look_ahead,
+                                                .on_frame = on_frame,
                                                 .on_broken = on_broken,
                                                 .on_closed = on_closed,
                                                 .pauses = true,

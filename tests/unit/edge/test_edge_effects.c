@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/wire/frame.h"
+#include "server/core/ring/ring.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/link.h"
@@ -139,8 +140,19 @@ static int bounded_scan(struct store *s, uint32_t queue, const struct store_scan
     return 0;
 }
 
+static size_t n_prefetched;
+
+static void bounded_prefetch(struct store *s, uint32_t queue, const uint64_t *tokens,
+                             const struct key *keys, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        assert_true(keys[i].bucket == 1 && slice_equal(keys[i].partition, slice_str("key")));
+    n_prefetched += n;
+}
+
 static const struct store_ops bounded_ops = {.submit = bounded_submit,
                                              .get = bounded_get,
+                                             .prefetch = bounded_prefetch,
                                              .scan = bounded_scan,
                                              .fetch = bounded_fetch,
                                              .try_end = bounded_try_end,
@@ -1070,6 +1082,80 @@ static void large_values_go_out_without_a_copy(void **state)
     rig_free(r);
 }
 
+static struct ring *ring_of_one_node(void)
+{
+    static uint32_t zero[64], one[64];
+    static uint64_t incarnation[64];
+    static struct wire_member member;
+    struct wire_ring wire = {.epoch = 1,
+                             .cluster_id = {{2}},
+                             .n_partitions = 64,
+                             .n_replicas = 1,
+                             .n_slots = 1,
+                             .next_incarnation = 65,
+                             .members = &member,
+                             .n_members = 1,
+                             .voters = zero,
+                             .n_voters = 1,
+                             .buckets = one,
+                             .n_buckets = 1,
+                             .fence = one,
+                             .primary = zero,
+                             .slot_member = zero,
+                             .slot_incarnation = incarnation,
+                             .slot_state = one};
+    struct ring *ring;
+
+    for (uint32_t p = 0; p < 64; p++) {
+        one[p] = 1;
+        incarnation[p] = 1 + p;
+    }
+    member = (struct wire_member){.id = {{1}},
+                                  .name = slice_str("n1"),
+                                  .client_address = slice_str("127.0.0.1:7400"),
+                                  .peer_address = slice_str("127.0.0.1:7401"),
+                                  .weight = 1};
+    assert_int_equal(ring_new(&wire, NULL, NULL, &ring), 0);
+    return ring;
+}
+
+static void a_link_announces_the_gets_that_the_store_can_have(void **state)
+{
+    const struct wire_peer get = {.type = PEER_GET, .u.get.key = {1, slice_str("key"), {0}}};
+    struct wire_peer put = put_request(5), unknown = get;
+    struct letter *letter = letter_new(LETTER_SOCKET, 0);
+    struct rig *r = rig_new();
+    struct buf in = {0};
+    struct conn *c;
+    size_t at;
+    int fds[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+    letter->u.socket.fd = fds[1];
+    link_accept(&r->wl, letter);
+    letter_free(letter);
+    c = last_conn(r);
+    unknown.u.get.key.bucket = BUCKET_OWN | 2;
+    assert_int_equal(wire_peer_pack(&put, &in), 0);
+    assert_int_equal(wire_peer_pack(&unknown, &in), 0);
+    for (uint32_t i = 0; i < STORE_PREFETCH_MAX + 2; i++)
+        assert_int_equal(wire_peer_pack(&get, &in), 0);
+    in.len--; /* the last frame is incomplete */
+
+    assert_int_equal(c->handler->look_ahead(c, buf_slice(&in)), in.len); /* no ring yet */
+    assert_int_equal(n_prefetched, 0);
+    r->wl.ring = ring_of_one_node();
+    at = c->handler->look_ahead(c, buf_slice(&in));
+    assert_int_equal(n_prefetched, STORE_PREFETCH_MAX - 2);
+    at += c->handler->look_ahead(c, slice_from(buf_slice(&in), at));
+    assert_int_equal(n_prefetched, STORE_PREFETCH_MAX + 1);
+    assert_int_equal(c->handler->look_ahead(c, slice_from(buf_slice(&in), at)), 0);
+    ring_unref(r->wl.ring);
+    buf_deinit(&in);
+    close(fds[0]);
+    rig_free(r);
+}
+
 static void a_full_link_refuses_instead_of_losing(void **state)
 {
     struct rig *r = rig_new();
@@ -1154,6 +1240,7 @@ int main(void)
         cmocka_unit_test(refusals_are_bounded),
         cmocka_unit_test(what_a_leader_says_of_a_write_is_never_refused),
         cmocka_unit_test(large_values_go_out_without_a_copy),
+        cmocka_unit_test(a_link_announces_the_gets_that_the_store_can_have),
         cmocka_unit_test(a_full_link_refuses_instead_of_losing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

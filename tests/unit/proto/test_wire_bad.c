@@ -619,6 +619,28 @@ static void a_get_of_the_future_is_none(void **state)
     assert_int_equal(msg.id, 7);
 }
 
+static void a_peek_finds_the_key_of_a_whole_get_only(void **state)
+{
+    const struct key asked = {1, slice_str("key"), slice_str("sort")};
+    struct wire_peer msg = {.type = PEER_GET, .u.get.key = asked};
+    struct buf b = {0};
+    struct key key;
+
+    assert_int_equal(wire_peer_pack(&msg, &b), 0);
+    buf_consume(&b, LIMIT_FRAME_HEADER_BYTES);
+    assert_true(wire_peer_peek_get(buf_slice(&b), &key));
+    assert_int_equal(key.bucket, asked.bucket);
+    assert_true(slice_equal(key.partition, asked.partition) && slice_equal(key.sort, asked.sort));
+    for (size_t len = 0; len < b.len; len++)
+        assert_false(wire_peer_peek_get(slice_of(b.data, len), &key));
+    for (size_t i = 0; i < 2; i++) { /* the two bytes that tell the form */
+        b.data[i]++;
+        assert_false(wire_peer_peek_get(buf_slice(&b), &key));
+        b.data[i]--;
+    }
+    buf_deinit(&b);
+}
+
 static void peer_states_and_keys_are_checked(void **state)
 {
     struct wire_peer put = {.type = PEER_PUT}, bad;
@@ -1094,6 +1116,7 @@ int main(void)
         cmocka_unit_test(a_peer_message_of_the_future_is_none),
         cmocka_unit_test(a_get_of_the_future_is_none),
         cmocka_unit_test(what_was_not_said_is_not_stored),
+        cmocka_unit_test(a_peek_finds_the_key_of_a_whole_get_only),
         cmocka_unit_test(peer_states_and_keys_are_checked),
         cmocka_unit_test(forms_are_checked),
         cmocka_unit_test(rings_told_are_checked),
