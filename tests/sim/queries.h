@@ -201,7 +201,9 @@ void queries_order_index(struct world *w);
 const char *queries_index_name(bool is_global, enum field_name field);
 /* True if the newest ring has the index. */
 bool queries_has_index(const struct world *w, const struct hidden *index);
-/* The live entries of the index that name the key. */
-uint32_t queries_count_entries(const struct world *w, const struct hidden *index, uint32_t key);
+/* The live entries of the index that name the key. Sets *differs, unless that is NULL, if some slot
+ * lacks one of them. */
+uint32_t queries_count_entries(const struct world *w, const struct hidden *index, uint32_t key,
+                               bool *differs);
 
 #endif

@@ -96,9 +96,22 @@ static bool is_complete(struct world *w, const struct hidden *index)
 static int find_stale(struct world *w, const struct hidden *index, uint64_t may_have)
 {
     for (uint32_t key = 0; key < w->n_keys; key++)
-        if (queries_count_entries(w, index, key) > (may_have >> key & 1))
+        if (queries_count_entries(w, index, key, NULL) > (may_have >> key & 1))
             return (int)key;
     return -1;
+}
+
+/* A lookup deletes an entry only if all slots that it asks hold it. One that has refused the entry
+ * gets it by repair, which leaves young records alone for some seconds. */
+static bool waits_for_repair(struct world *w, const struct hidden *index, uint64_t may_have)
+{
+    for (uint32_t key = 0; key < w->n_keys; key++) {
+        bool differs = false;
+
+        if (queries_count_entries(w, index, key, &differs) > (may_have >> key & 1) && !differs)
+            return false;
+    }
+    return true;
 }
 
 static void settle_index(struct world *w, const struct hidden *index)
@@ -121,6 +134,8 @@ static void settle_index(struct world *w, const struct hidden *index)
             sim_run_for(w, CALL_US);
         if (find_stale(w, index, may_have) < 0)
             break;
+        if (w->now_us <= limit_us && waits_for_repair(w, index, may_have))
+            continue;
         if (++n_dirty > DIRTY_ROUNDS)
             sim_fail(w, "lookups leave a stale entry of key %d in bucket %x",
                      find_stale(w, index, may_have), index->bucket);

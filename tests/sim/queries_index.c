@@ -192,11 +192,13 @@ uint32_t queries_some_partition(struct world *w)
 }
 
 /* By the newest record on any slot. */
-static bool is_live(const struct world *w, const struct index_entry *e)
+static bool is_live(const struct world *w, const struct index_entry *e, bool *differs)
 {
     struct key key = key_of(e);
     struct ring_place place = ring_locate(rings_newest(w), &key);
     struct state newest = {0};
+    uint32_t n_slots = 0;
+    bool is_same = true;
 
     for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
         struct store *s = n->disk.store;
@@ -205,22 +207,29 @@ static bool is_live(const struct world *w, const struct index_entry *e)
 
         if (ring_home(rings_newest(w), place.partition, n->index).stay != STAY_READY)
             continue;
-        if (s->ops->get(s, 0, place.token, &key, &state, &lsn) == 0 &&
-            version_compare(state.version, newest.version) > 0)
+        if (s->ops->get(s, 0, place.token, &key, &state, &lsn) != 0)
+            state = (struct state){0};
+        is_same &= n_slots++ == 0 || version_compare(state.version, newest.version) == 0;
+        if (version_compare(state.version, newest.version) > 0)
             newest = state;
         s->ops->read_end(s, 0);
     }
-    return newest.kind != STATE_NONE && !newest.deleted;
+    if (newest.kind == STATE_NONE || newest.deleted)
+        return false;
+    if (differs && !is_same)
+        *differs = true;
+    return true;
 }
 
-uint32_t queries_count_entries(const struct world *w, const struct hidden *index, uint32_t key)
+uint32_t queries_count_entries(const struct world *w, const struct hidden *index, uint32_t key,
+                               bool *differs)
 {
     uint32_t n = 0;
 
     for (size_t i = 0; i < w->queries->n_entries; i++) {
         const struct index_entry *e = &w->queries->entries[i];
 
-        n += e->bucket == index->bucket && e->record == (int)key && is_live(w, e);
+        n += e->bucket == index->bucket && e->record == (int)key && is_live(w, e, differs);
     }
     return n;
 }
@@ -325,7 +334,7 @@ static void check_fed(struct world *w, const struct hidden *index, const struct 
             check_partition(w, key) == t->extent.partition &&
             values_field(kind_up_to(w, key, reach_of(w, t, key)), index->field).type !=
                 FIELD_NULL &&
-            queries_count_entries(w, index, key) == 0)
+            queries_count_entries(w, index, key, NULL) == 0)
             sim_fail(w, "a token of bucket %x has passed key %u, which has no entry", index->bucket,
                      key);
     checkpoint_free_all(t);
