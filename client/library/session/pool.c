@@ -242,6 +242,8 @@ void pool_refused(struct pool *p, uint32_t conn, struct pool_refusal refusal, co
 
     conn_end(p, pool_conn(p, conn), POOL_BACKOFF);
     if (pool_is_optional(p, conn)) {
+        if (now_ms >= t->optional_ms + POOL_OPTIONAL_MAX_MS) /* the earlier ones are long ago */
+            t->optional_failures = 0;
         delay = backoff_ms(POOL_OPTIONAL_FIRST_MS, POOL_OPTIONAL_MAX_MS, t->optional_failures);
         if (now_ms >= t->optional_ms) { /* those that fail together are one failure */
             t->optional_failures++;

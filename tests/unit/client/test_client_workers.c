@@ -206,6 +206,17 @@ static void a_refusal_only_pauses_the_opening(void **state)
     assert_paused();
 }
 
+static void the_pause_is_short_again_long_after_the_last_refusal(void **state)
+{
+    for (int i = 0; i < 5; i++) {
+        at(t, t->now + 2 * POOL_OPTIONAL_MAX_MS);
+        one_by_one(keys[1], SESSION_WANTED_REQUESTS);
+        tell_conn(conn_to(1), SESSION_HELLO_ID, ERR_TOO_MANY_CONNECTIONS);
+        EXPECT(t, "close a");
+        assert_in_range(t->s.pool.targets[0]->optional_ms - t->now, 1, POOL_OPTIONAL_FIRST_MS);
+    }
+}
+
 static void so_does_another_node_at_the_same_address(void **state)
 {
     one_by_one(keys[1], SESSION_WANTED_REQUESTS);
@@ -291,6 +302,7 @@ int main(void)
         CASE(a_key_changes_over_when_its_requests_have_ended),
         CASE(and_so_it_changes_back),
         CASE(a_refusal_only_pauses_the_opening),
+        CASE(the_pause_is_short_again_long_after_the_last_refusal),
         CASE(so_does_another_node_at_the_same_address),
         CASE(after_a_goodbye_the_writes_take_the_main_connection_in_order),
         CASE(silence_on_one_connection_keeps_requests_from_all),
