@@ -82,6 +82,8 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
     w->stats.n_repeats +=
         op->strong.key && op->strong.attempt.doubt_last && reply->error.code != ERR_TERM;
     strong_leave_key(w, op);
+    if (op->stage == STAGE_HANDED)
+        lock_wait_uncount_reservation(w, op);
     if (op->strong.asker == ASKER_CLIENT) {
         tell_client(w, op, reply, out);
         return;

@@ -52,13 +52,31 @@ static bool is_second_copy(const struct worker *w, const struct strong_key *key,
     return false;
 }
 
+/* One key gets half of the worker's admission at most: its queue must not shut others out. The
+ * steps for which that queue waits are exempt. */
+static bool is_queue_full(const struct worker *w, const struct strong_key *key, const struct op *op)
+{
+    if (key->n_queued < (w->writes.limit + 1) / 2 || strong_frees(&op->strong.update))
+        return false;
+    return op->strong.update.kind != UPDATE_TAKE || w->now_ms >= key->reserved_ms ||
+           key->reservation != strong_reservation(op);
+}
+
+/* True if the step is answered at once: a heartbeat, or a reservation for which there is no room. */
+static bool skips_queue(struct worker *w, struct strong_key *key, const struct op *step)
+{
+    if (!strong_reserves(step))
+        return lock_wait_takes_sign(w, key, step);
+    return is_queue_full(w, key, step) || !lock_wait_count_reservation(w);
+}
+
 void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
 {
     struct strong *all = w->strong;
     struct strong_key *key =
         term_prepare(w, op->partition) ? key_table_open(&all->keys, op->token, &op->key) : NULL;
 
-    if (key && strong_is_step(op) && lock_wait_takes_sign(w, key, op)) {
+    if (key && strong_is_step(op) && skips_queue(w, key, op)) {
         if (list_empty(&key->queue))
             key_table_rest(w, &all->keys, key);
         answer_result(w, op, &(struct wire_update_result){0}, out);
@@ -68,8 +86,7 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
         op_free(w, op);
         return;
     }
-    /* One key gets half of the worker's admission at most: its queue must not shut others out. */
-    if (!key || (key->n_queued >= (w->writes.limit + 1) / 2 && !strong_frees(&op->strong.update))) {
+    if (!key || is_queue_full(w, key, op)) {
         answer_error(w, op, key ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
         return;
     }

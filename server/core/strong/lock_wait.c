@@ -22,11 +22,32 @@
 #include "server/core/record/txn_items.h"
 #include "server/core/txn/txn.h"
 
+#include <assert.h>
+
 /* A request that waits looks this often whether we still lead: the intent may have been finished
  * through another leader. */
 #define LOCK_WAIT_LOOK_MS 100u
 /* With 64 clients on ten keys, a higher bound gains about 1 % of throughput. */
 #define LOCK_WAIT_OVERTAKES 8u
+/* Waiting reservations get this part of a worker's lowest admission limit. The present limit would
+ * not do, since long waits lower it. */
+#define RESERVATION_PARTS 4u
+
+bool lock_wait_count_reservation(struct worker *w)
+{
+    if (w->strong->n_reservations >= min_u32(w->writes.limit, ADMISSION_MIN) / RESERVATION_PARTS)
+        return false;
+    w->strong->n_reservations++;
+    return true;
+}
+
+void lock_wait_uncount_reservation(struct worker *w, const struct op *op)
+{
+    if (!strong_reserves(op))
+        return;
+    assert(w->strong->n_reservations > 0);
+    w->strong->n_reservations--;
+}
 
 bool lock_wait_is_own(const struct op *op, const struct state *record)
 {

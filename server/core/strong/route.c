@@ -161,6 +161,10 @@ void route_choose(struct worker *w, struct op *op, struct effects *out)
         leader_enqueue(w, op, out);
         return;
     }
+    if (strong_reserves(op) && !lock_wait_count_reservation(w)) {
+        answer_result(w, op, &(struct wire_update_result){0}, out); /* and reserves nothing */
+        return;
+    }
     w->stats.n_handed += op->entry.slots[slot].node != w->node;
     op_move(op, STAGE_HANDED);
     op->round++;
@@ -173,6 +177,8 @@ static void choose_again(struct worker *w, struct op *op, int err, struct effect
     struct op_strong *s = &op->strong;
     bool passes = op_refusal_passes(err) || err == ERR_CLOCK;
 
+    if (op->stage == STAGE_HANDED)
+        lock_wait_uncount_reservation(w, op);
     op_move(op, STAGE_ROUTE);
     op->round++;
     s->lacks_clock = err == ERR_CLOCK;

@@ -30,6 +30,7 @@ void strong_leave_key(struct worker *w, struct op *op)
         return;
     list_remove(&op->strong.in_key);
     key->n_queued--;
+    lock_wait_uncount_reservation(w, op);
     op->strong.key = NULL;
     op->strong.open = (struct version){0};
     if (list_empty(&key->queue))

@@ -29,7 +29,8 @@ struct term {
 struct strong {
     struct term *terms; /* [LIMIT_PARTITIONS_MAX], made at the first use */
     struct key_table keys;
-    uint64_t n_arrived; /* requests that were queued here */
+    uint64_t n_arrived;      /* requests that were queued here */
+    uint32_t n_reservations; /* in a key's queue here, or handed to another leader */
 };
 
 static inline uint32_t strong_majority(const struct op *op)
@@ -60,6 +61,12 @@ static inline bool strong_waits_turn(const struct op *op)
 {
     return op->strong.update.waits &&
            (op->strong.update.kind == UPDATE_TAKE || strong_reservation(op));
+}
+
+/* True for a LOOK that waits to reserve the key. */
+static inline bool strong_reserves(const struct op *op)
+{
+    return op->strong.update.kind == UPDATE_LOOK && strong_waits_turn(op);
 }
 
 /* False for a step: it may be sent again and judged anew, like a read. */
@@ -195,6 +202,10 @@ void quorum_read_review(struct worker *w, struct op *op, struct effects *out);
 
 /* ---- lock_wait.c ---- */
 
+/* Counts a reservation that is about to be queued or handed on. False: too many wait already. */
+bool lock_wait_count_reservation(struct worker *w);
+/* For any operation that leaves a key's queue, or the stage HANDED. */
+void lock_wait_uncount_reservation(struct worker *w, const struct op *op);
 /* True if the record is an intent of the step's own pass. */
 bool lock_wait_is_own(const struct op *op, const struct state *record);
 /* True if another transaction's reservation of the key still applies to the request. */

@@ -3,6 +3,7 @@
 
 #include "proto/level.h"
 #include "server/core/txn/txn.h"
+#include "server/core/value/admission.h"
 
 #define LEASE_MS 200u
 #define OVERTAKES 8u /* as in lock_wait.c */
@@ -341,6 +342,110 @@ static void a_check_without_a_condition_is_left_out_of_a_reservation(void **stat
     assert_string_equal(txn_read(s, B, "a b c"), "1 - 1");
 }
 
+/* ---- a worker with few operations ---------------------------------------------------------- */
+
+#define OPS_MAX 32u
+#define WAITING_MAX (admission_share(OPS_MAX) / 4)
+#define CROWD 7u /* the client number that many requests share */
+
+static void (*scene_on_reply)(struct cluster *c, const struct wire_response *res);
+
+static void allow_more_answers(struct cluster *c, const struct wire_response *res)
+{
+    c->beside[CROWD].done = false;
+    scene_on_reply(c, res);
+}
+
+static int setup_small(void **state)
+{
+    struct txn_scene *s = *state = txn_scene_new(&(struct cluster_options){.ops_max = OPS_MAX});
+
+    scene_on_reply = s->c->on_reply;
+    s->c->on_reply = allow_more_answers;
+    cluster_set_level(s->c, LEVEL_RESERVATIONS);
+    txn_publish(s);
+    return 0;
+}
+
+#define SMALL_TEST(f) cmocka_unit_test_setup_teardown(f, setup_small, txn_scene_teardown)
+
+/* Sends n reservations. Returns how many were not answered at once. */
+static uint32_t count_waiting(struct txn_scene *s, uint32_t node, const char *items, uint32_t n)
+{
+    uint32_t n_waiting = 0;
+
+    for (uint32_t i = 0; i < n; i++) {
+        s->reservation = 1000 * (node + 1) + i;
+        s->reserve_ms = 1;
+        txn_begin(s, CROWD, node, items);
+        n_waiting += !s->c->beside[CROWD].done;
+        if (s->c->beside[CROWD].done)
+            assert_string_equal(s->clients[CROWD].text, "reserved");
+    }
+    s->reservation = s->reserve_ms = 0;
+    return n_waiting;
+}
+
+static void waiting_reservations_leave_room_at_their_coordinator(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "get a", LEASE_MS);
+    send_reserved(s, 1, "get b", LEASE_MS);
+    assert_int_equal(count_waiting(s, C, "get a", OPS_MAX), WAITING_MAX);
+    assert_int_equal(count_waiting(s, C, "get b", OPS_MAX), 0);
+    txn_begin(s, 2, C, "add c 1");
+    assert_string_equal(txn_await(s, 2), "done 1");
+}
+
+static void waiting_reservations_leave_room_at_their_leader(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "get a1", LEASE_MS);
+    send_reserved(s, 1, "get a2", LEASE_MS);
+    assert_int_equal(count_waiting(s, C, "get a1", OPS_MAX), WAITING_MAX);
+    assert_int_equal(count_waiting(s, B, "get a2", OPS_MAX), 0);
+    assert_int_equal(count_waiting(s, A, "get a2", OPS_MAX), 0);
+    send_plain(s, 2, "put a3 1");
+    assert_held(s, "a3", "1");
+}
+
+static void reservations_give_their_room_back_however_they_end(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "get a", TXN_PATIENCE_MS);
+    s->deadline_ms = LEASE_MS;
+    assert_int_equal(count_waiting(s, A, "get a", OPS_MAX), WAITING_MAX);
+    cluster_pass(s->c, 2 * LEASE_MS); /* they time out */
+    s->deadline_ms = 0;
+    assert_int_equal(count_waiting(s, C, "get a", OPS_MAX), WAITING_MAX);
+    cluster_pass(s->c, TXN_FREE_MS); /* they get their turns */
+    send_reserved(s, 0, "get a", TXN_PATIENCE_MS);
+    assert_int_equal(count_waiting(s, C, "get a", OPS_MAX), WAITING_MAX);
+    txn_restart(s, A); /* they go to another leader */
+    cluster_pass(s->c, TXN_FREE_MS);
+    send_reserved(s, 0, "get b", TXN_PATIENCE_MS);
+    assert_int_equal(count_waiting(s, C, "get b", OPS_MAX), WAITING_MAX);
+}
+
+static void a_full_queue_takes_the_commit_that_it_waits_for(void **state)
+{
+    struct txn_scene *s = *state;
+
+    send_reserved(s, 0, "get a", LEASE_MS);
+    for (uint32_t i = 0; i < OPS_MAX; i++)
+        send_plain(s, CROWD, "add a 10");
+    assert_int_equal(s->c->beside[CROWD].error, ERR_OVERLOADED);
+    send_reserved(s, 2, "add a 1", 0);
+    assert_memory_equal(s->clients[2].text, "OVERLOADED", 10);
+    send_reserved(s, 3, "get a", LEASE_MS);
+    assert_string_equal(s->clients[3].text, "reserved");
+    send_reserved(s, 0, "add a 1", 0);
+    assert_string_equal(s->clients[0].text, "done 1");
+}
+
 static void level_5_refuses_a_reservation(void **state)
 {
     struct txn_scene *s = *state;
@@ -372,6 +477,10 @@ int main(void)
         TEST(a_reservation_that_fails_releases_its_keys),
         TEST(the_reservations_of_a_dead_coordinator_share_one_second),
         TEST(a_check_without_a_condition_is_left_out_of_a_reservation),
+        SMALL_TEST(waiting_reservations_leave_room_at_their_coordinator),
+        SMALL_TEST(waiting_reservations_leave_room_at_their_leader),
+        SMALL_TEST(reservations_give_their_room_back_however_they_end),
+        SMALL_TEST(a_full_queue_takes_the_commit_that_it_waits_for),
         TXN_TEST(level_5_refuses_a_reservation),
     };
 
