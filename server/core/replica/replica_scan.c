@@ -16,6 +16,7 @@
 #include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
+#include "server/core/seam/scan_deadline.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
@@ -225,6 +226,13 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     p->bucket = msg->u.scan.bucket;
     p->until_ms = until_ms;
     read_page(w, p, &msg->u.scan, out);
+}
+
+uint64_t worker_scan_deadline_ms(struct worker *w, uint64_t cookie)
+{
+    const struct pending *p = pending_of(w, cookie);
+
+    return p && p->kind == PENDING_SCAN && p->until_ms ? p->until_ms : UINT64_MAX;
 }
 
 /* Moves the wanted records to the front, and returns their number. */

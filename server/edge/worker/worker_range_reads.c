@@ -2,9 +2,11 @@
  *
  * Each runs inside a try (store.h). If it would have waited for the disk, its result is discarded,
  * and a copy of the effect is parked until the store has read the missing pages. Then it runs again
- * from the start, so it sees the store as it is when its done event is queued.
+ * from the start, so it sees the store as it is when its done event is queued. A scan whose
+ * request has timed out meanwhile is not run again: its done event says DEADLINE.
  */
 #include "server/core/seam/range_count.h"
+#include "server/core/seam/scan_deadline.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -215,10 +217,26 @@ void worker_range_read(struct worker_loop *wl, const struct effect *e)
         read_waiting(wl, e);
 }
 
+/* True if the read is a scan that nobody waits for. Its done event is queued then. */
+static bool gives_up(struct worker_loop *wl, const struct effect *e)
+{
+    struct event *ev;
+
+    if (e->type != EFFECT_SCAN ||
+        loop_now_ms(&wl->loop) < worker_scan_deadline_ms(wl->core, e->u.scan.cookie))
+        return false;
+    ev = &dones_add(&wl->dones, EVENT_SCANNED)->event;
+    ev->u.scanned.cookie = e->u.scan.cookie;
+    ev->u.scanned.page = NULL;
+    ev->u.scanned.error = -ERR_DEADLINE;
+    return true;
+}
+
 void worker_range_read_again(struct worker_loop *wl, struct blob *kept)
 {
     struct kept_read *k = kept_in(kept);
-    enum store_fetch when = try_once(wl, &k->effect, &k->try);
+    enum store_fetch when =
+        gives_up(wl, &k->effect) ? STORE_FETCH_NOW : try_once(wl, &k->effect, &k->try);
 
     if (when == STORE_FETCH_LATER) {
         park(wl, kept);

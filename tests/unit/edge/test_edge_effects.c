@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/wire/frame.h"
+#include "server/core/replica/replica.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/process/directory.h"
 #include "server/edge/worker/client.h"
@@ -342,10 +343,39 @@ static void what_would_wait_for_the_disk_is_parked(void **state)
     rig_free(r);
 }
 
+/* As much of a core as knows the deadlines of scans. */
+static struct pending pendings[100];
+static struct worker core = {.pendings = pendings};
+
+static void a_scan_that_was_parked_too_long_is_not_tried_again(void **state)
+{
+    struct rig *r = rig_new();
+    struct done done;
+
+    r->wl.core = &core;
+    fetching.says = STORE_FETCH_LATER;
+    for (unsigned i = 0; i < 2; i++) {
+        pendings[i].kind = PENDING_SCAN;
+        pendings[i].until_ms = loop_now_ms(&r->wl.loop) + i * 60000u;
+        scan(r, pending_cookie(&core, &pendings[i]));
+        fetch_is_done(i);
+    }
+    fetching.says = STORE_FETCH_NOW;
+    assert_int_equal(worker_effects_fetched(&r->wl), 2);
+    assert_int_equal(fetching.n_scans, 3);
+    assert_true(dones_take(&r->wl.dones, &done));
+    assert_int_equal(done.event.type, EVENT_SCANNED);
+    assert_int_equal(done.event.u.scanned.cookie, pending_cookie(&core, &pendings[0]));
+    assert_int_equal(done.event.u.scanned.error, -ERR_DEADLINE);
+    assert_scanned(r, pending_cookie(&core, &pendings[1]));
+    rig_free(r);
+}
+
 static void a_scan_that_would_wait_is_parked_and_tried_again(void **state)
 {
     struct rig *r = rig_new();
 
+    r->wl.core = &core;
     fetching.says = STORE_FETCH_LATER;
     scan(r, 90);
     for (unsigned i = 0; i < 3; i++) {
@@ -1219,6 +1249,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_would_wait_for_the_disk_is_parked),
         cmocka_unit_test(a_scan_that_would_wait_is_parked_and_tried_again),
+        cmocka_unit_test(a_scan_that_was_parked_too_long_is_not_tried_again),
         cmocka_unit_test(a_scan_that_cannot_be_parked_waits_for_the_disk),
         cmocka_unit_test(a_fact_overtakes_no_merge),
         cmocka_unit_test(a_fact_that_says_so_leaves_merges_parked),
