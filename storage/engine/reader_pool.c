@@ -38,9 +38,9 @@ static struct reader_request *take(struct reader_pool *p)
 {
     struct reader_request *r;
 
+    while (sem_wait(&p->more) != 0)
+        continue;
     pthread_mutex_lock(&p->lock);
-    while (!p->asked && !p->stopping)
-        pthread_cond_wait(&p->more, &p->lock);
     r = p->stopping ? NULL : p->asked;
     if (r) {
         p->asked = r->next;
@@ -117,7 +117,7 @@ bool reader_pool_ask(struct reader_pool *p, uint32_t queue, uint64_t cookie, rea
     }
     pthread_mutex_unlock(&p->lock);
     if (taken)
-        pthread_cond_signal(&p->more);
+        sem_post(&p->more);
     else
         free(r);
     return taken;
@@ -156,7 +156,7 @@ int reader_pool_init(struct reader_pool *p)
         p->done[q].tail = &p->done[q].first;
     p->asked_tail = &p->asked;
     pthread_mutex_init(&p->lock, NULL);
-    pthread_cond_init(&p->more, NULL);
+    sem_init(&p->more, 0, 0);
     return 0;
 }
 
@@ -166,8 +166,9 @@ void reader_pool_deinit(struct reader_pool *p)
         return;
     pthread_mutex_lock(&p->lock);
     p->stopping = true;
-    pthread_cond_broadcast(&p->more);
     pthread_mutex_unlock(&p->lock);
+    for (uint32_t i = 0; i < p->n_threads; i++)
+        sem_post(&p->more);
     for (uint32_t i = 0; i < p->n_threads; i++)
         pthread_join(p->threads[i], NULL);
     list_free(p->asked);
@@ -175,6 +176,6 @@ void reader_pool_deinit(struct reader_pool *p)
         list_free(p->done[q].first);
     free(p->done);
     p->done = NULL;
-    pthread_cond_destroy(&p->more);
+    sem_destroy(&p->more);
     pthread_mutex_destroy(&p->lock);
 }

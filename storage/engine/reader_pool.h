@@ -14,6 +14,7 @@
 #define QUOIT_STORAGE_READER_POOL_H
 
 #include <pthread.h>
+#include <semaphore.h>
 
 #include "proto/base/slice.h"
 
@@ -37,7 +38,9 @@ struct reader_pool {
     uint32_t n_queues;
     pthread_t threads[READER_POOL_THREADS];
     pthread_mutex_t lock;
-    pthread_cond_t more;
+    /* Counts `asked`. With a condition variable an owner could block: glibc's signal waits until
+     * the threads that it woke earlier have been scheduled. */
+    sem_t more;
     /* under lock */
     uint32_t n_threads;
     struct reader_request *asked, **asked_tail;
