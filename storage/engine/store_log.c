@@ -152,7 +152,8 @@ static void part_deinit(struct part *p)
 /* The threads have ended, or never began. */
 static void store_free(struct store_log *s)
 {
-    reader_pool_deinit(&s->pool);
+    reader_pool_deinit(&s->get_pool);
+    reader_pool_deinit(&s->try_pool);
     log_free(s->log);
     lmdb_env_close(&s->env);
     for (uint32_t q = 0; s->parts && q < s->n_parts; q++)
@@ -188,7 +189,8 @@ static void log_store_close(struct store *store)
 {
     struct store_log *s = log_of(store);
 
-    reader_pool_deinit(&s->pool);
+    reader_pool_deinit(&s->get_pool);
+    reader_pool_deinit(&s->try_pool);
     scrubber_stop(s);
     apply_stop(s);
     log_stop(s->log);

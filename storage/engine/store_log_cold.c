@@ -3,10 +3,12 @@
  * The data file tells which reads those are (store_lmdb_cold.c). A pool thread then reads the key
  * of a get, or the missing pages of a try. The owner reads and decides afterwards as usual, so cold
  * and warm reads differ only in timing.
+ *
+ * A try may keep its thread for megabytes. So gets and tries each have a pool and a limit.
  */
 #include "storage/engine/store_log_impl.h"
 
-/* ---- on the pool's threads ----------------------------------------------------------------- */
+/* ---- on the pools' threads ----------------------------------------------------------------- */
 
 static void read_key(void *ctx, uint32_t reader, struct slice store_key)
 {
@@ -22,7 +24,7 @@ static void read_key(void *ctx, uint32_t reader, struct slice store_key)
 
 static void read_pages(void *ctx, uint32_t reader, struct slice missing)
 {
-    lmdb_fetch(&((struct store_log *)ctx)->env, missing);
+    lmdb_fetch(&((struct store_log *)ctx)->env, missing, false);
 }
 
 static void on_read(void *ctx, uint32_t queue)
@@ -35,19 +37,12 @@ static void on_read(void *ctx, uint32_t queue)
 
 int store_log_cold_init(struct store_log *s)
 {
-    s->pool = (struct reader_pool){.notify = on_read, .ctx = s, .n_queues = s->n_parts};
-    return reader_pool_init(&s->pool);
-}
+    int r;
 
-static bool defer(struct store_log *s, uint32_t queue, uint64_t cookie, reader_fn *read,
-                  struct slice what)
-{
-    if (!reader_pool_ask(&s->pool, queue, cookie, read, what))
-        return false;
-    s->parts[queue].n_fetching++;
-    s->parts[queue].is_polled |= cookie == STORE_COOKIE_NONE;
-    atomic_fetch_add_explicit(&s->counts.n_fetched, 1, memory_order_relaxed);
-    return true;
+    s->get_pool = (struct reader_pool){.notify = on_read, .ctx = s, .n_queues = s->n_parts};
+    s->try_pool = s->get_pool;
+    r = reader_pool_init(&s->get_pool);
+    return r < 0 ? r : reader_pool_init(&s->try_pool);
 }
 
 bool part_would_wait(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key)
@@ -79,16 +74,21 @@ enum store_fetch store_log_fetch(struct store *store, uint32_t queue, uint64_t c
         part_end(s, queue);
     if (!waits)
         return STORE_FETCH_NOW;
-    if (s->parts[queue].n_fetching >= STORE_FETCH_MAX)
+    if (s->parts[queue].n_deferred_gets >= STORE_FETCH_MAX)
         return STORE_FETCH_FULL;
-    return defer(s, queue, cookie, read_key, store_key) ? STORE_FETCH_LATER : STORE_FETCH_NOW;
+    if (!reader_pool_ask(&s->get_pool, queue, cookie, read_key, store_key))
+        return STORE_FETCH_NOW;
+    s->parts[queue].n_deferred_gets++;
+    atomic_fetch_add_explicit(&s->counts.n_fetched, 1, memory_order_relaxed);
+    return STORE_FETCH_LATER;
 }
 
 void store_log_try_begin(struct store *store, uint32_t queue, const struct store_try *t)
 {
     struct store_log *s = log_of(store);
 
-    if (t->n_failed < STORE_TRIES_MAX && s->parts[queue].n_fetching < STORE_BACKLOG_MAX)
+    if (t->n_failed < STORE_TRIES_MAX &&
+        s->parts[queue].n_deferred_tries < STORE_BACKLOG_MAX - STORE_FETCH_MAX)
         lmdb_try_begin(&s->env, queue);
 }
 
@@ -103,10 +103,13 @@ enum store_fetch store_log_try_end(struct store *store, uint32_t queue, struct s
     }
     if (t->cookie == STORE_COOKIE_NONE && s->parts[queue].is_polled)
         return STORE_FETCH_LATER;
-    if (!defer(s, queue, t->cookie, read_pages, missing)) {
+    if (!reader_pool_ask(&s->try_pool, queue, t->cookie, read_pages, missing)) {
         t->n_failed = STORE_TRIES_MAX;
         return STORE_FETCH_FULL;
     }
+    s->parts[queue].n_deferred_tries++;
+    s->parts[queue].is_polled |= t->cookie == STORE_COOKIE_NONE;
+    atomic_fetch_add_explicit(&s->counts.n_fetched, 1, memory_order_relaxed);
     t->n_failed++;
     return STORE_FETCH_LATER;
 }
@@ -114,10 +117,12 @@ enum store_fetch store_log_try_end(struct store *store, uint32_t queue, struct s
 size_t store_log_fetched(struct store *store, uint32_t queue, uint64_t *cookies, size_t max)
 {
     struct store_log *s = log_of(store);
-    size_t n = reader_pool_reap(&s->pool, queue, cookies, max);
+    size_t n_gets = reader_pool_reap(&s->get_pool, queue, cookies, max);
+    size_t n = n_gets + reader_pool_reap(&s->try_pool, queue, cookies + n_gets, max - n_gets);
 
-    s->parts[queue].n_fetching -= (uint32_t)n;
-    for (size_t i = 0; i < n; i++)
+    s->parts[queue].n_deferred_gets -= (uint32_t)n_gets;
+    s->parts[queue].n_deferred_tries -= (uint32_t)(n - n_gets);
+    for (size_t i = n_gets; i < n; i++)
         s->parts[queue].is_polled &= cookies[i] != STORE_COOKIE_NONE;
     return n;
 }

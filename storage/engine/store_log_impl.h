@@ -49,7 +49,7 @@
 /* "No record": above every LSN. */
 #define LSN_NONE UINT64_MAX
 
-/* The data file's readers that follow those of the parts; the pool's threads come first. */
+/* The data file's readers that follow those of the parts; get_pool's threads come first. */
 enum {
     READER_SCRUB = READER_POOL_THREADS,
     READER_APPLY,
@@ -197,8 +197,8 @@ struct part {
     uint64_t n_dropped, dropped_lsn;
     bool read;             /* a read is open: slices may be lent out */
     uint32_t n_disk_reads; /* gets from the data file since lmdb_note_gets */
-    uint32_t n_fetching;
-    bool is_polled; /* one of those has STORE_COOKIE_NONE */
+    uint32_t n_deferred_gets, n_deferred_tries;
+    bool is_polled; /* one of those tries has STORE_COOKIE_NONE */
     /* Ring buffer of outcomes in LSN order, and the bytes that each counts in bytes_out. */
     struct store_done *dones;
     size_t *done_bytes;
@@ -368,7 +368,7 @@ struct store_log {
     struct apply apply;
     struct scrubber scrubber;
     struct indexes indexes;
-    struct reader_pool pool;
+    struct reader_pool get_pool, try_pool;
     struct part *parts; /* [n_parts], one per queue */
     uint32_t n_parts, n_owners;
     /* [BUCKET_GROUPS][ZONES], owner only: highest version seen (zone_saw); never falls. */

@@ -28,7 +28,7 @@ static void read_ahead(struct store_log *s, probe_fn *probe, const void *what)
         lmdb_try_begin(&s->env, queue);
         probe(s, queue, what);
         missing = lmdb_try_end(&s->env, queue);
-        lmdb_fetch(&s->env, missing);
+        lmdb_fetch(&s->env, missing, true);
     } while (missing.len > 0 && ++n < ROUNDS_MAX);
     lmdb_snapshots_end(&s->env, queue);
 }

@@ -15,6 +15,9 @@
  *
  * Gets have a count of their own. So the cached gets beside a cold scan are not probed, and however
  * many of them there are, the scan stays probed.
+ *
+ * Where probing is impossible, all gets count as cold after several faults, except a few samples
+ * whose faults keep it so. Tries then wait for the disk.
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
@@ -35,6 +38,11 @@
 #define NEIGHBOURS 2u
 /* A walk over index entries does not know its end, and probes this multiple of what it has read. */
 #define ENTRIES_GROWTH 4u
+/* Without probes: the faults between two looks that make gets cold, and for how many gets. One in
+ * SAMPLE_ONE_IN of those is not deferred, and may wait. */
+#define UNPROBED_FAULTS 2
+#define UNPROBED_GETS 1024u
+#define SAMPLE_ONE_IN 128u
 
 static struct lmdb_cold *cold_of(const struct lmdb_env *e, uint32_t queue)
 {
@@ -48,16 +56,23 @@ static struct lmdb_amount records(uint64_t n)
 
 /* ---- when reads are probed ----------------------------------------------------------------- */
 
-/* True if the thread has had a major fault since the last call. Tries are then probed. */
+/* True if the thread has had a major fault since the last call, and can probe. Tries are then
+ * probed. */
 static bool look_at_faults(struct lmdb_cold *c)
 {
     struct rusage usage;
+    long n_new;
 
     if (getrusage(RUSAGE_THREAD, &usage) != 0 || usage.ru_majflt == c->n_faults)
         return false;
+    n_new = usage.ru_majflt - c->n_faults;
     c->n_faults = usage.ru_majflt;
-    c->n_tries = LMDB_COLD_TRIES;
-    return true;
+    c->cannot_probe = lmdb_is_in_memory(slice_of(c, 1)) < 0;
+    if (!c->cannot_probe)
+        c->n_tries = LMDB_COLD_TRIES;
+    else if (c->n_gets > 0 || n_new >= UNPROBED_FAULTS)
+        c->n_gets = UNPROBED_GETS;
+    return !c->cannot_probe;
 }
 
 void lmdb_note_gets(struct lmdb_env *e, uint32_t queue)
@@ -98,6 +113,10 @@ bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_
     struct lmdb_probe p = {LMDB_KV_NAME, store_key, .is_point = true, .left = records(1)};
     struct lmdb_cold *c = cold_of(e, queue);
 
+    if (c->cannot_probe || !e->map) {
+        c->n_gets = (uint32_t)minus_u64(c->n_gets, 1);
+        return c->n_gets % SAMPLE_ONE_IN != 0;
+    }
     forget_pages(&c->missing);
     lmdb_probe(e, queue, &p);
     c->missing.n = 0;
@@ -172,7 +191,7 @@ struct slice lmdb_try_end(struct lmdb_env *e, uint32_t queue)
     return slice_of(c->missing.list, n * sizeof(*c->missing.list));
 }
 
-void lmdb_fetch(const struct lmdb_env *e, struct slice missing)
+void lmdb_fetch(const struct lmdb_env *e, struct slice missing, bool has_snapshot)
 {
     struct slice bytes;
 
@@ -182,6 +201,8 @@ void lmdb_fetch(const struct lmdb_env *e, struct slice missing)
     }
     for (size_t at = 0; at < missing.len; at += sizeof(bytes)) {
         memcpy(&bytes, missing.data + at, sizeof(bytes));
+        if (!has_snapshot && lmdb_populate(bytes)) /* touching a hole of a full tmpfs is SIGBUS */
+            continue;
         for (size_t i = 0; i < bytes.len; i += e->page_bytes)
             (void)((const volatile uint8_t *)bytes.data)[i];
     }

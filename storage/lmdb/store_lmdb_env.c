@@ -95,7 +95,7 @@ bool lmdb_env_warning(struct lmdb_env *e, char why[FS_KIND_WHY_BYTES])
     if (mdb_env_get_fd(e->env, &fd) == 0 && fs_kind_warning(fd, e->dir, why))
         return true;
     snprintf(why, FS_KIND_WHY_BYTES,
-             "the system call mincore is not allowed, so reads of uncached data delay all others: "
+             "the system call mincore is not allowed, so scans of uncached data delay all reads: "
              "add it to the service's SystemCallFilter");
     return e->map && lmdb_is_in_memory(slice_of(e->map, 1)) < 0;
 }

@@ -258,8 +258,9 @@ bool lmdb_try_has_missed(const struct lmdb_env *e, uint32_t queue);
 /* Returns the list of missing pages, which lasts until the queue's next probe. Empty: the results
  * are valid. */
 struct slice lmdb_try_end(struct lmdb_env *e, uint32_t queue);
-/* Reads the pages of such a list, or of a copy, side by side, and waits for them. Any thread. */
-void lmdb_fetch(const struct lmdb_env *e, struct slice missing);
+/* Reads the pages of such a list, or of a copy, side by side, and waits for them. Any thread.
+ * has_snapshot: the snapshot of the try is still open, so no page has become a hole. */
+void lmdb_fetch(const struct lmdb_env *e, struct slice missing, bool has_snapshot);
 /* False if the thread has not waited for the disk lately, so that a try would not probe. */
 bool lmdb_tries_are_probed(struct lmdb_env *e, uint32_t queue);
 

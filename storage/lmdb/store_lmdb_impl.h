@@ -38,6 +38,7 @@ struct lmdb_missing {
 
 struct lmdb_cold {
     bool is_trying;
+    bool cannot_probe;        /* mincore failed when the last fault was noticed */
     uint32_t n_gets, n_tries; /* how many more are probed */
     long n_faults;            /* the thread's major page faults at the last look */
     /* of the try */
@@ -125,6 +126,9 @@ void lmdb_probe(struct lmdb_env *e, uint32_t queue, struct lmdb_probe *p);
 int lmdb_is_in_memory(struct slice bytes);
 /* Has the kernel begin to read bytes of the map. */
 void lmdb_advise(struct slice bytes);
+/* Waits until bytes of the map are in memory or prove unreadable, without touching them. False:
+ * the kernel cannot do that, as before Linux 5.14. */
+bool lmdb_populate(struct slice bytes);
 
 /* ---- store_lmdb_page_layout.c ---- */
 
@@ -150,6 +154,8 @@ bool lmdb_value_has_pages(const MDB_val *value, size_t page_bytes);
 /* For a value that LMDB has found under a key of key_len bytes: its entry in the leaf page, or NULL
  * if the value has pages of its own. The layout must be known. */
 const void *lmdb_entry_of(struct slice value, size_t key_len);
+/* False if the page of that entry has a wrong number in its header. */
+bool lmdb_page_number_is_right(const struct lmdb_env *e, const void *entry);
 /* Up to `max` entries of the leaf page that holds `entry`, with their keys; returns their number.
  * Those whose values have pages of their own are left out, and those that leave a damaged page. */
 size_t lmdb_entries_beside(const void *entry, size_t page_bytes, size_t max, const void **ret,

@@ -94,6 +94,14 @@ const void *lmdb_entry_of(struct slice value, size_t key_len)
     return value.data - key_len - LMDB_ENTRY_HEADER_BYTES;
 }
 
+bool lmdb_page_number_is_right(const struct lmdb_env *e, const void *entry)
+{
+    uint64_t place = (uint64_t)((const uint8_t *)entry - e->map) / e->page_bytes, number;
+
+    memcpy(&number, e->map + place * e->page_bytes, sizeof(number));
+    return number == place;
+}
+
 size_t lmdb_entries_beside(const void *entry, size_t page_bytes, size_t max, const void **ret,
                            struct slice *ret_keys)
 {

@@ -10,12 +10,17 @@
  */
 #include "storage/lmdb/store_lmdb_impl.h"
 
+#include <errno.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "storage/disk/fault_guard.h"
+
+#ifndef MADV_POPULATE_READ
+#define MADV_POPULATE_READ 22
+#endif
 
 /* Bytes per madvise call: the kernel's default read-ahead, and its limit for one call. */
 #define ADVICE_BYTES_MAX (128u << 10)
@@ -54,6 +59,13 @@ void lmdb_advise(struct slice bytes)
 
     for (uintptr_t at = page_of(bytes.data); at < end; at += ADVICE_BYTES_MAX)
         (void)madvise((void *)at, min_u64(end - at, ADVICE_BYTES_MAX), MADV_WILLNEED);
+}
+
+bool lmdb_populate(struct slice bytes)
+{
+    uintptr_t at = page_of(bytes.data), end = (uintptr_t)bytes.data + bytes.len;
+
+    return madvise((void *)at, end - at, MADV_POPULATE_READ) == 0 || errno == EFAULT;
 }
 
 /* ---- a probe ------------------------------------------------------------------------------- */

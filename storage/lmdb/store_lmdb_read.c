@@ -220,7 +220,7 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
         return 0;
     rc = search(e, queue, store_key, ret);
     entry = rc == 0 ? lmdb_entry_of(*ret, store_key.len) : NULL;
-    if (!entry)
+    if (!entry || !lmdb_page_number_is_right(e, entry)) /* or LMDB would free another page */
         return rc;
     n_records = atomic_load_explicit(&e->n_records, memory_order_relaxed) / e->n_indexes;
     if (address_cache_add(index, hash, entry, n_records))

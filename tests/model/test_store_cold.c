@@ -500,6 +500,25 @@ static void wipes_and_purges_read_ahead(void **state)
     assert_reads_ahead(wipe);
 }
 
+/* Touching a page past the end of a file is SIGBUS, like touching a hole of a full tmpfs. */
+static void a_fetch_survives_a_page_that_is_gone(void **state)
+{
+    size_t len = (size_t)sysconf(_SC_PAGESIZE);
+    int fd = memfd_create("gone", MFD_CLOEXEC);
+    void *map = mmap(NULL, len, PROT_READ, MAP_SHARED, fd, 0);
+    struct slice page = slice_of(map, len);
+    bool is_known; /* the advice that makes it possible */
+
+    assert_ptr_not_equal(map, MAP_FAILED);
+    is_known = madvise(map, 0, MADV_POPULATE_READ) == 0;
+    if (is_known)
+        lmdb_fetch(&log_of(rig.s)->env, slice_of(&page, sizeof(page)), false);
+    munmap(map, len);
+    close(fd);
+    if (!is_known)
+        skip();
+}
+
 int main(void)
 {
     /* They share one store, which the last one empties. */
@@ -509,6 +528,7 @@ int main(void)
         cmocka_unit_test(a_try_waits_in_the_end_if_its_pages_never_stay),
         cmocka_unit_test(tries_by_a_timer_are_deferred_one_at_a_time),
         cmocka_unit_test(a_probe_passes_over_damage),
+        cmocka_unit_test(a_fetch_survives_a_page_that_is_gone),
         cmocka_unit_test(only_the_cold_ones_of_mixed_gets_are_deferred),
         cmocka_unit_test(passes_and_loads_read_ahead),
         cmocka_unit_test(an_index_is_built_and_scanned_without_waiting),

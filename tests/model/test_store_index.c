@@ -716,6 +716,29 @@ static void a_page_out_of_order_gives_no_older_version_than_a_search(void **stat
     }
 }
 
+/* When LMDB replaces a page, it frees the one that the header names. */
+static void a_page_with_a_wrong_number_gives_no_older_version_than_a_search(void **state)
+{
+    uint64_t page, wrong, token;
+    struct file f;
+    int fd;
+
+    file_open(&f, 1u << 20, 0);
+    token = last_of_page(&f, 0) + 5;
+    put_run(&f, token, 1); /* into a page that the cache does not know */
+    lmdb_snapshots_end(&f.env, 0);
+    assert_int_equal(lmdb_snapshot_next(&f.env, 0), 0);
+    page = (uint64_t)(find_key(&f, token) - f.env.map) / f.env.page_bytes;
+    wrong = (uint64_t)(find_key(&f, N_KEYS / 2) - f.env.map) / f.env.page_bytes;
+    assert_int_equal(mdb_env_get_fd(f.env.env, &fd), 0);
+    assert_int_equal(pwrite(fd, &wrong, sizeof(wrong), (off_t)(page * f.env.page_bytes)),
+                     sizeof(wrong));
+    version_at(&f, token);
+    move_page_and_read(&f, token);
+    compare_with_searches(&f, token, N_KEYS);
+    file_close(&f);
+}
+
 static void the_neighbours_of_a_damaged_page_lie_within_it(void **state)
 {
     static alignas(4096) uint8_t page[4096];
@@ -761,6 +784,7 @@ int main(void)
         cmocka_unit_test(gets_beside_a_writing_thread_end_where_searches_do),
         cmocka_unit_test(a_damaged_neighbour_does_not_hide_the_record_whose_key_it_has),
         cmocka_unit_test(a_page_out_of_order_gives_no_older_version_than_a_search),
+        cmocka_unit_test(a_page_with_a_wrong_number_gives_no_older_version_than_a_search),
         cmocka_unit_test(the_neighbours_of_a_damaged_page_lie_within_it),
     };
 

@@ -674,10 +674,16 @@ static void a_load_beside_a_pass_without_room_ends(void **state)
 int __real_madvise(void *at, size_t len, int advice);
 int __wrap_madvise(void *at, size_t len, int advice);
 
-static size_t bytes_ahead;
+static _Atomic size_t bytes_ahead;
+/* While a test holds it, the pages of tries do not arrive. */
+static pthread_mutex_t slow_disk = PTHREAD_MUTEX_INITIALIZER;
 
 int __wrap_madvise(void *at, size_t len, int advice)
 {
+    if (advice == MADV_WILLNEED) {
+        pthread_mutex_lock(&slow_disk);
+        pthread_mutex_unlock(&slow_disk);
+    }
     bytes_ahead += advice == MADV_WILLNEED ? len : 0;
     return __real_madvise(at, len, advice);
 }
@@ -686,7 +692,7 @@ int __real_mincore(void *at, size_t len, unsigned char *present);
 int __wrap_mincore(void *at, size_t len, unsigned char *present);
 
 /* Of the pages asked about, the last one seems not to be in memory, and no other. */
-static atomic_bool last_page_is_cold;
+static atomic_bool last_page_is_cold, mincore_is_forbidden;
 static _Thread_local unsigned n_pages_asked_for;
 
 int __wrap_mincore(void *at, size_t len, unsigned char *present)
@@ -697,7 +703,7 @@ int __wrap_mincore(void *at, size_t len, unsigned char *present)
     n_pages_asked_for++;
     memset(present, 1, last);
     present[last] = !last_page_is_cold;
-    return r;
+    return mincore_is_forbidden ? -1 : r;
 }
 
 static void load_large(struct rig *rig, unsigned n)
@@ -1813,6 +1819,60 @@ static void announced_reads_are_bounded(void **state)
     rig_close(&rig);
 }
 
+static void gets_do_not_queue_behind_tries(void **state)
+{
+    struct rig rig;
+
+    set_up_cold(&rig);
+    pthread_mutex_lock(&slow_disk);
+    for (unsigned i = 0; i <= STORE_FETCH_MAX; i++) {
+        struct store_try t = {.cookie = i};
+
+        store_try_begin(rig.s, 0, &t);
+        get(&rig, "disk", NULL);
+        assert_int_equal(store_try_end(rig.s, 0, &t),
+                         i < STORE_FETCH_MAX ? STORE_FETCH_LATER : STORE_FETCH_NOW);
+    }
+    assert_int_equal(fetch(&rig, STORE_FETCH_MAX, "disk", 0), STORE_FETCH_LATER);
+    assert_int_equal(fetched(&rig), STORE_FETCH_MAX);
+    pthread_mutex_unlock(&slow_disk);
+    last_page_is_cold = false;
+    rig_close(&rig);
+}
+
+/* Of n gets, those that were not deferred. Each of them has this many faults. */
+static unsigned count_undeferred(struct rig *rig, unsigned n, long faults)
+{
+    unsigned n_undeferred = 0;
+
+    for (unsigned i = 0; i < n; i++) {
+        bool is_deferred = fetch(rig, i, "disk", 0) == STORE_FETCH_LATER;
+
+        if (is_deferred)
+            assert_int_equal(fetched(rig), i);
+        wake_up(rig, 1, is_deferred ? 0 : faults);
+        n_undeferred += !is_deferred;
+    }
+    return n_undeferred;
+}
+
+static void without_mincore_gets_are_deferred_while_samples_wait(void **state)
+{
+    const unsigned n = 1500; /* more than are deferred after the last fault */
+    struct rig rig;
+
+    mincore_is_forbidden = true;
+    set_up_cold(&rig);
+    assert_false(store_log_is_cold(rig.s, 0)); /* one fault is not enough */
+    wake_up(&rig, GETS_PER_LOOK, 2);
+    assert_in_range(count_undeferred(&rig, n, 1), 1, n / 100);
+    assert_false(try_scan(&rig));
+    count_undeferred(&rig, n, 0);
+    assert_int_equal(count_undeferred(&rig, n, 0), n);
+    mincore_is_forbidden = last_page_is_cold = false;
+    rig_close(&rig);
+}
+
 static void reads_are_warm_again_when_nothing_waits(void **state)
 {
     struct rig rig;
@@ -1876,6 +1936,8 @@ int main(void)
         cmocka_unit_test(faults_of_a_scan_have_only_scans_probed_and_only_for_a_while),
         cmocka_unit_test(scans_do_not_hide_the_faults_of_gets),
         cmocka_unit_test(lone_reads_share_a_look_at_the_faults),
+        cmocka_unit_test(gets_do_not_queue_behind_tries),
+        cmocka_unit_test(without_mincore_gets_are_deferred_while_samples_wait),
         cmocka_unit_test(reads_are_warm_again_when_nothing_waits),
     };
 
