@@ -7,7 +7,9 @@
  *   forward    within one watch, the events of a key never go back
  *   ready      at READY, and at the end of `once`, the copy has all that was at a quorum when the
  *              watch began
- *   covered    a key's last record is on all slots and in the copy, once the token has passed it
+ *   covered    a key's last record is on all slots and in the copy, once the token has passed it.
+ *              The copy also has any acknowledged write up to the token, unless a slot has missed
+ *              it and the others have overwritten it above the token
  *   followed   what the followed slot has synced is in the copy, once the position has passed that
  *   kept       no page with deletions is given for a time above which a deletion has left the disks
  *   too old    TOO_OLD is for another feed, or for a time that lies a keep time back
@@ -459,6 +461,27 @@ static bool is_everywhere(const struct world *w, uint32_t key, const struct stat
     return true;
 }
 
+/* True if a slot never had the write, and all that had it hold a record above `time` instead. A
+ * round lists nothing above its floor, so the slots agree although one has no record of the key.
+ * The reader gets the newer record later: no token passes that one while a slot lacks it. */
+static bool is_skipped(const struct world *w, uint32_t key, struct version v, uint64_t time)
+{
+    const struct written *x = check_written(w, v, key);
+    bool is_missed = false, is_overwritten = false;
+
+    for (const struct node *n = w->nodes; x && n < w->nodes + w->n_nodes; n++) {
+        struct version held = n->disk.shadow.durable[key];
+
+        if (ring_home(rings_newest(w), check_partition(w, key), n->index).stay != STAY_READY)
+            continue;
+        if (!older(held, v) && held.hlc <= time)
+            return false;
+        is_missed |= !(x->nodes >> n->index & 1);
+        is_overwritten |= held.hlc > time;
+    }
+    return is_missed && is_overwritten;
+}
+
 /* A delete with a stamp is also acknowledged, below any floor, where a newer write lies. */
 static void check_time(struct world *w, const struct reader *r, uint32_t key, uint64_t time)
 {
@@ -466,7 +489,7 @@ static void check_time(struct world *w, const struct reader *r, uint32_t key, ui
     struct state s = w->rotten[key] ? (struct state){0} : newest_stored(w, key);
 
     if (!strong_has(w, key) && v.hlc <= time && v.actor != VERSION_ACTOR_STAMPED &&
-        !has_at_least(w, r, key, v))
+        !has_at_least(w, r, key, v) && !is_skipped(w, key, v, time))
         sim_fail(w, "the token of reader %u has passed %" PRIx64 ".%" PRIx64 " of key %u", r->index,
                  VERSION(v), key);
     if (s.kind == STATE_NONE || state_stamp(&s) > time)
@@ -517,9 +540,14 @@ void feed_note_synced(struct world *w, const struct node *n)
 {
     for (uint32_t key = 0; w->feed && key < w->n_keys; key++) {
         struct synced *last = &w->feed->synced[n->index][key];
+        const struct written *x;
 
-        if (version_compare(last->version, n->disk.shadow.durable[key]) != 0)
-            *last = (struct synced){n->disk.shadow.durable[key], node_mono_ms(w, n)};
+        if (version_compare(last->version, n->disk.shadow.durable[key]) == 0)
+            continue;
+        *last = (struct synced){n->disk.shadow.durable[key], node_mono_ms(w, n)};
+        x = check_written(w, last->version, key);
+        if (x)
+            w->history.written[x - w->history.written].nodes |= 1u << n->index;
     }
 }
 

@@ -463,7 +463,7 @@ struct written {
     uint64_t expires_ms;
     uint64_t since_us;     /* when the first store was asked */
     uint64_t stamp;        /* state_stamp */
-    uint32_t nodes;        /* a bit for each whose store was asked */
+    uint32_t nodes;        /* a bit for each that was asked (strong) or has synced it (feeds) */
     struct version intent; /* its origin, if it is one */
 };
 
