@@ -35,6 +35,7 @@
 #include "server/core/request/cutover_pause.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/slow_trace.h"
+#include "server/core/seam/forwarding.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 
@@ -60,13 +61,21 @@ static int own_slot(const struct worker *w, uint32_t partition, const struct rin
     return own;
 }
 
+/* The place of a request's key, if the event has it for this ring; else NULL. */
+static const struct ring_place *known_place(const struct worker *w, const struct event *in)
+{
+    const struct forwarding_place *place = in->u.request.place;
+
+    return place && place->ring_epoch == ring_epoch(w->ring) ? &place->in_ring : NULL;
+}
+
 /* ---- a read, before the store is asked ----------------------------------------------------- */
 
 /* Finds this worker's slot of the key. False: there is none that may answer on the fast path. */
-static bool find_slot(const struct worker *w, const struct key *key, enum wire_level level,
-                      struct fast_read *ret)
+static bool find_slot(const struct worker *w, const struct key *key, const struct ring_place *known,
+                      enum wire_level level, struct fast_read *ret)
 {
-    struct ring_place place = ring_locate(w->ring, key);
+    struct ring_place place = known ? *known : ring_locate(w->ring, key);
     struct ring_entry entry;
     int own;
 
@@ -98,7 +107,7 @@ static bool serves_client(const struct worker *w, const struct event *in, struct
     if (w->has_switch && pause_error(w, req).code)
         return false;
     ret->left_ms = worker_patience_ms(req) - waited_ms;
-    if (!find_slot(w, &req->key, req->level, ret))
+    if (!find_slot(w, &req->key, known_place(w, in), req->level, ret))
         return false;
     if (ret->asks_others)
         return !coalesce_may_gather(w, ret->token) &&
@@ -117,9 +126,9 @@ static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uin
     if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))
         return false;
     ret->left_ms = msg->deadline_ms - waited_ms;
-    return find_slot(w, &msg->u.get.key, LEVEL_ONE, ret) && asked->partition == own->partition &&
-           asked->slot == own->slot && asked->incarnation == own->incarnation &&
-           asked->fence == own->fence;
+    return find_slot(w, &msg->u.get.key, NULL, LEVEL_ONE, ret) &&
+           asked->partition == own->partition && asked->slot == own->slot &&
+           asked->incarnation == own->incarnation && asked->fence == own->fence;
 }
 
 /* Not inlined, so that other events do not pay for its stack frame. */
@@ -222,6 +231,7 @@ static void ask_others(struct worker *w, const struct event *in, const struct fa
     worker_adopt_time(w, req->hlc, out);
     w->tag = in->u.request.tag;
     w->queued_ms = in->u.request.queued_ms;
+    w->is_forwarded = in->u.request.is_forwarded;
     op = coordinator_take_at(w, in->u.request.conn, req, in->u.request.waited_ms, &place, out);
     if (!op || coalesce_gathers(w, op) || !coordinator_prepare(w, op, out))
         return;
@@ -266,7 +276,8 @@ bool fast_path_write(struct worker *w, const struct event *in, struct effects *o
     if ((req->op != OP_PUT && req->op != OP_DELETE) || !is_open(w) || w->uprooted ||
         !list_empty(&w->stamping))
         return false;
-    op = coordinator_take(w, in->u.request.conn, req, in->u.request.waited_ms, out);
+    op = coordinator_take_at(w, in->u.request.conn, req, in->u.request.waited_ms,
+                             known_place(w, in), out);
     if (!op)
         return true;
     if (op->is_strong || op->stamp) {

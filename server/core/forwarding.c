@@ -2,6 +2,7 @@
 #include "server/core/seam/forwarding.h"
 #include "proto/base/number.h"
 #include "server/core/request/coordinator.h"
+#include "server/core/request/op.h"
 
 static bool is_here(const struct worker *w, const struct ring_slot *slot)
 {
@@ -16,30 +17,55 @@ static bool has_replica(const struct worker *w, const struct ring_entry *entry)
     return false;
 }
 
-uint32_t forwarding_target(const struct worker *w, const struct ring *ring,
-                           const struct wire_request *req, uint64_t *ret_token)
+uint32_t forwarding_target(struct worker *w, const struct ring *ring,
+                           const struct wire_request *req, struct forwarding_place *ret_place)
 {
     struct ring_place place = ring_locate(ring, &req->key);
-    uint32_t partition = place.partition, owner;
     struct ring_entry entry;
+    uint32_t owner;
+    bool is_useful;
 
-    *ret_token = place.token;
-    if (partition == RING_CLOSED)
+    *ret_place = (struct forwarding_place){.in_ring = place, .ring_epoch = ring_epoch(ring)};
+    if (place.partition == RING_CLOSED)
         return w->index;
-    owner = ring_owner(ring, partition, w->n_workers);
+    owner = ring_owner(ring, place.partition, w->n_workers);
     /* Admission has judged the bucket by this ring. In the owner's it may be a hidden one. */
     if (owner == w->index || !ring_has_bucket(ring, req->key.bucket))
         return w->index;
-    ring_lookup(ring, partition, &entry);
+    ring_lookup(ring, place.partition, &entry);
     /* A strong write needs only its leader, which is the primary unless that is down. */
     if (op_writes(req->op) && ring_bucket_is_strong(ring, req->key.bucket))
-        return is_here(w, &entry.slots[entry.primary]) ? owner : w->index;
-    return has_replica(w, &entry) ? owner : w->index;
+        is_useful = is_here(w, &entry.slots[entry.primary]);
+    else
+        is_useful = has_replica(w, &entry);
+    return is_useful && !coordinator_is_overloaded(w, req) ? owner : w->index;
 }
 
-bool forwarding_is_overloaded(struct worker *w, const struct wire_request *req)
+void forwarding_charge(struct worker *w, const struct wire_request *req, uint64_t now_ms,
+                       uint64_t patience_ms, struct forwarding_charge *ret)
 {
-    return coordinator_is_overloaded(w, req);
+    *ret = (struct forwarding_charge){.begun_ms = now_ms,
+                                      .patience_ms = (uint32_t)patience_ms,
+                                      .bytes = (uint32_t)op_cost_bytes(req),
+                                      .is_write = op_writes(req->op)};
+    w->ops_used++;
+    w->inflight_bytes += ret->bytes;
+    if (ret->is_write) {
+        w->n_writes++;
+        w->write_bytes += ret->bytes;
+    }
+}
+
+void forwarding_release(struct worker *w, const struct forwarding_charge *charge, uint64_t now_ms)
+{
+    w->ops_used--;
+    w->inflight_bytes -= charge->bytes;
+    if (charge->is_write) {
+        w->n_writes--;
+        w->write_bytes -= charge->bytes;
+    }
+    admission_ended(charge->is_write ? &w->writes : &w->reads, now_ms, charge->begun_ms,
+                    charge->patience_ms);
 }
 
 bool forwarding_has_unstamped(const struct worker *w)

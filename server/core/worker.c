@@ -574,6 +574,7 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         worker_adopt_time(w, in->u.request.request->hlc, out);
         w->tag = in->u.request.tag;
         w->queued_ms = in->u.request.queued_ms;
+        w->is_forwarded = in->u.request.is_forwarded;
         if (in->u.request.request->op == OP_TXN)
             txn_recv_request(w, in->u.request.conn, in->u.request.request, in->u.request.waited_ms,
                              out);

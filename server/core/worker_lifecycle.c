@@ -42,7 +42,7 @@ static uint64_t actor_of(const struct worker_config *config, bool forced)
 
 static int init_tables(struct worker *w)
 {
-    w->ops = calloc(w->ops_max, sizeof *w->ops);
+    w->ops = malloc((w->ops_max + w->forwarded_max) * sizeof *w->ops);
     w->pendings = calloc(WORKER_PENDING_MAX, sizeof *w->pendings);
     if (!w->ops || !w->pendings)
         return -ERR_NO_MEMORY;
@@ -65,6 +65,9 @@ struct worker *worker_new(const struct worker_config *config)
     w->n_workers = config->n_workers;
     w->slow_path_only = config->slow_path_only;
     w->ops_max = config->ops_max ? config->ops_max : WORKER_OPS_MAX;
+    w->forwarded_max = w->ops_max * w->n_workers < WORKER_OPS_TABLE_MAX
+                           ? w->ops_max * (w->n_workers - 1)
+                           : WORKER_OPS_TABLE_MAX - w->ops_max;
     w->inflight_bytes_max = config->inflight_bytes_max ? config->inflight_bytes_max
                                                        : WORKER_INFLIGHT_BYTES(config->n_workers);
     w->outcome_ms = config->outcome_ms ? config->outcome_ms : LIMIT_TXN_OUTCOME_MS;
@@ -219,5 +222,5 @@ uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_
 
 bool worker_idle(const struct worker *w)
 {
-    return w->ops_used == 0 && w->pendings_used == 0 && feed_n_waiting(w) == 0;
+    return w->ops_used + w->n_forwarded == 0 && w->pendings_used == 0 && feed_n_waiting(w) == 0;
 }

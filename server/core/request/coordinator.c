@@ -35,8 +35,7 @@
 static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_request *req)
 {
     size_t n_parts = req->op == OP_UPDATE ? 4 : 3;
-    size_t n = req->key.partition.len + req->key.sort.len + req->value.len +
-               (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
+    size_t n = op_request_bytes(req), cost = op_cost_bytes(req);
     uint8_t *to = op->small;
     struct slice *parts[] = {&op->key.partition, &op->key.sort,
                              op->is_strong ? &op->strong.value : &op->state.value,
@@ -56,7 +55,9 @@ static int op_keep_bytes(struct worker *w, struct op *op, const struct wire_requ
         *parts[i] = slice_of(to, from[i]->len);
         to += from[i]->len;
     }
-    op->charged = n + sizeof *op / 4;
+    if (op->is_forwarded)
+        return 0;
+    op->charged = cost;
     w->inflight_bytes += op->charged;
     if (op_writes((enum wire_op)op->kind))
         w->write_bytes += op->charged;
@@ -247,12 +248,25 @@ static int take_own(const struct worker *w, struct op *op, const struct wire_req
     return req->ring_epoch > op->placed_epoch ? ERR_NOT_YET : 0;
 }
 
+/* NULL: the worker is overloaded. */
+static inline struct op *new_op(struct worker *w, const struct wire_request *req, bool is_forwarded)
+{
+    struct op *op;
+
+    if (is_forwarded)
+        return op_new_forwarded(w);
+    op = overloaded(w, req) && !req->is_needed ? NULL : op_new(w);
+    w->n_writes += op && op_writes(req->op);
+    return op;
+}
+
 static int admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
-                 const struct ring_place *known, struct op **ret, struct effects *out)
+                 const struct ring_place *known, bool is_forwarded, struct op **ret,
+                 struct effects *out)
 {
     uint64_t ms = worker_patience_ms(req);
     int err = waited_ms >= ms ? ERR_DEADLINE : request_refusal(w, req);
-    struct op *op = err || (overloaded(w, req) && !req->is_needed) ? NULL : op_new(w);
+    struct op *op = err ? NULL : new_op(w, req, is_forwarded);
 
     if (!op) {
         if (!err && !req->is_inside)
@@ -260,7 +274,6 @@ static int admit(struct worker *w, const struct wire_request *req, uint64_t wait
         return err ? err : ERR_OVERLOADED;
     }
     op->kind = (uint8_t)req->op;
-    w->n_writes += op_writes(req->op);
     op->level = (uint8_t)req->level;
     op->any_type = req->any_type || req->is_watch;
     op->id = req->id;
@@ -297,7 +310,7 @@ static int admit(struct worker *w, const struct wire_request *req, uint64_t wait
 int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
                       struct op **ret, struct effects *out)
 {
-    return admit(w, req, waited_ms, NULL, ret, out);
+    return admit(w, req, waited_ms, NULL, false, ret, out);
 }
 
 static const char *refusal_text(const struct worker *w, const struct wire_request *req, int err)
@@ -318,7 +331,7 @@ struct op *coordinator_take_at(struct worker *w, uint64_t conn, const struct wir
 
     if (w->has_switch && pause_refuses(w, conn, req, out))
         return NULL;
-    err = admit(w, req, waited_ms, place, &op, out);
+    err = admit(w, req, waited_ms, place, w->is_forwarded, &op, out);
     if (!op) {
         worker_reply_refusal(w, conn, req->id, err, refusal_text(w, req, err), out);
         if (w->queued_ms >= w->slow_ms)

@@ -90,7 +90,7 @@ PREFETCH_INLINE void op_prefetch(const void *op)
                    offsetof(struct op, small[OP_INLINE_BYTES / 2]));
 }
 
-struct op *op_new(struct worker *w)
+static struct op *take_entry(struct worker *w, bool is_forwarded)
 {
     struct op *op;
 
@@ -99,10 +99,8 @@ struct op *op_new(struct worker *w)
         w->ops_free = op->next_free;
         if (w->ops_free != OP_NONE_INDEX)
             op_prefetch(&w->ops[w->ops_free]);
-    } else if (w->ops_high < w->ops_max) {
-        op = &w->ops[w->ops_high++];
     } else {
-        return NULL;
+        op = memset(&w->ops[w->ops_high++], 0, sizeof *op);
     }
     /* `small` and the slots are written before they are read; the rest starts clean. */
     wheel_timer_init(&op->timer);
@@ -113,6 +111,7 @@ struct op *op_new(struct worker *w)
     op->spreads = false;
     op->is_strong = false;
     op->is_inside = false;
+    op->is_forwarded = is_forwarded;
     op->is_entry = false;
     op->is_stale = false;
     op->stage = STAGE_NEW;
@@ -128,8 +127,23 @@ struct op *op_new(struct worker *w)
     op->bytes = NULL;
     op->value = NULL;
     op->state = (struct state){0};
-    w->ops_used++;
     return op;
+}
+
+struct op *op_new(struct worker *w)
+{
+    if (w->ops_used >= w->ops_max)
+        return NULL;
+    w->ops_used++;
+    return take_entry(w, false);
+}
+
+struct op *op_new_forwarded(struct worker *w)
+{
+    if (w->n_forwarded >= w->forwarded_max)
+        return NULL;
+    w->n_forwarded++;
+    return take_entry(w, true);
 }
 
 void op_make_strong(struct op *op)
@@ -238,9 +252,12 @@ void op_free(struct worker *w, struct op *op)
             worker_bury(w, op->scans[s].blob);
     }
     w->inflight_bytes -= op->charged;
-    w->ops_used--;
+    if (op->is_forwarded)
+        w->n_forwarded--;
+    else
+        w->ops_used--;
     if (op_writes((enum wire_op)op->kind)) {
-        w->n_writes--;
+        w->n_writes -= !op->is_forwarded;
         w->write_bytes -= op->charged;
     }
     op->used = false;
@@ -253,10 +270,11 @@ bool op_charge(struct worker *w, struct op *op, size_t bytes)
 {
     size_t read_bytes = w->inflight_bytes - w->write_bytes, bytes_max = w->inflight_bytes_max;
     bool writes = op_writes((enum wire_op)op->kind);
+    uint32_t n_ops = w->ops_used + w->n_forwarded;
 
-    if (w->inflight_bytes + bytes > bytes_max && w->ops_used > 1)
+    if (w->inflight_bytes + bytes > bytes_max && n_ops > 1)
         return false;
-    if (!writes && read_bytes + bytes > admission_share(bytes_max) && w->ops_used - w->n_writes > 1)
+    if (!writes && read_bytes + bytes > admission_share(bytes_max) && n_ops - w->n_writes > 1)
         return false;
     op->charged += bytes;
     w->inflight_bytes += bytes;
@@ -281,7 +299,7 @@ void op_enter(struct worker *w, struct op *op)
 }
 
 _Static_assert(offsetof(struct op, timer.link) == 0, "a timer's link points to its operation");
-_Static_assert(WORKER_OPS_MAX <= 0x10000, "an index fits its bits of a message id");
+_Static_assert(WORKER_OPS_TABLE_MAX <= 0x10000, "an index fits its bits of a message id");
 
 /* Generation (28 bits), round (8), slot (8), index (16). */
 uint64_t op_message_id(const struct worker *w, const struct op *op, uint32_t slot)

@@ -223,13 +223,14 @@ struct op {
     uint32_t generation;
     uint32_t next_free;
     bool used;
-    bool spreads;   /* get: it prefers no primary (hedge.c) */
-    bool is_strong; /* of a strong bucket: `strong` is set */
-    bool is_inside; /* the worker has asked for itself: `tell` gets the reply */
-    bool is_entry;  /* a write of an entry of a global index (global_index_entry.h) */
-    bool any_type;  /* get: its client takes a hash or set too */
-    bool is_stale;  /* a read whose bucket was retired since it began: pause_recv_ring */
-    uint8_t kind;   /* enum wire_op */
+    bool spreads;      /* get: it prefers no primary (hedge.c) */
+    bool is_strong;    /* of a strong bucket: `strong` is set */
+    bool is_inside;    /* the worker has asked for itself: `tell` gets the reply */
+    bool is_forwarded; /* it counts in worker.n_forwarded, not in ops_used */
+    bool is_entry;     /* a write of an entry of a global index (global_index_entry.h) */
+    bool any_type;     /* get: its client takes a hash or set too */
+    bool is_stale;     /* a read whose bucket was retired since it began: pause_recv_ring */
+    uint8_t kind;      /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */
     uint8_t round; /* of stamps (put), of write-backs (get) */
@@ -293,7 +294,22 @@ static inline bool op_only_reserve_is_left(const struct worker *w)
     return w->ops_used >= w->ops_max - w->ops_max / OP_RESERVE_PARTS;
 }
 
+/* Bytes of a request for one key: its key, its value, and the value of its condition. */
+static inline size_t op_request_bytes(const struct wire_request *req)
+{
+    return req->key.partition.len + req->key.sort.len + req->value.len +
+           (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
+}
+
+/* What it takes of worker.inflight_bytes. */
+static inline size_t op_cost_bytes(const struct wire_request *req)
+{
+    return op_request_bytes(req) + sizeof(struct op) / 4;
+}
+
 struct op *op_new(struct worker *w);
+/* For a request that another worker has admitted. */
+struct op *op_new_forwarded(struct worker *w);
 void op_free(struct worker *w, struct op *op);
 /* Changes the stage. Asserts that the table in op.c allows the move. */
 void op_move(struct op *op, enum op_stage to);

@@ -147,6 +147,7 @@ struct worker {
     uint64_t now_ms, wall_ms; /* of the step under way */
     uint64_t tag;             /* the edge's tag of the request being taken or answered */
     uint64_t queued_ms;       /* of the request being taken */
+    bool is_forwarded;        /* likewise */
     uint64_t durable_lsn;
     uint64_t meet_until_ms; /* until then requests wait for first links: COORDINATOR_MEET_MS */
 
@@ -155,7 +156,9 @@ struct worker {
     uint32_t unit_effects;                  /* WORKER_UNIT_EFFECTS, and room for EFFECT_SLOW */
 
     struct op *ops;
-    uint32_t ops_max, ops_free, ops_used, ops_high;
+    uint32_t ops_free, ops_high;
+    uint32_t ops_used, ops_max; /* admitted here, even if another worker coordinates them */
+    uint32_t n_forwarded, forwarded_max; /* operations that other workers have admitted */
     size_t inflight_bytes, inflight_bytes_max;
     struct wheel wheel;
     struct list expired;

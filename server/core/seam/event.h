@@ -40,6 +40,7 @@
 
 struct ring;
 struct floor_fact;
+struct forwarding_place;
 
 /* What control allows the filling of slots (fill.h). */
 struct fill_permit {
@@ -102,6 +103,8 @@ struct event {
             uint64_t waited_ms; /* on this node */
             uint64_t queued_ms; /* the same with its time in the socket; counts for no deadline */
             uint64_t tag;       /* chosen by the edge; comes back with the reply */
+            const struct forwarding_place *place; /* of its key; NULL: not looked up yet */
+            bool is_forwarded;                    /* another worker has admitted it */
         } request;
         struct {
             struct addr from; /* ADDR_LINK or ADDR_WORKER; replies go there */

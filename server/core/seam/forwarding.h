@@ -3,6 +3,10 @@
  * Any worker can coordinate any request, so the choice of a worker affects only the cost. The edge
  * moves the requests and replies (edge/worker/forward.c).
  *
+ * A request counts against the admission limits of the worker that read it, wherever it is
+ * coordinated. So a hot key can use the limits of all workers, and its owner's own clients keep
+ * theirs. The owner refuses a forwarded request only if its table is full (WORKER_OPS_TABLE_MAX).
+ *
  * Workers share the clock's lease. That keeps the rule "no stamp exceeds a bound that is on disk"
  * (value/clock.h), by induction over the changes of any worker's bound_ms. Let D be the node's
  * durable bound. The store keeps one, as the maximum of all that were written, so D never falls.
@@ -12,6 +16,7 @@
 #ifndef QUOIT_CORE_FORWARDING_H
 #define QUOIT_CORE_FORWARDING_H
 
+#include "server/core/ring/ring.h"
 #include "server/core/seam/worker.h"
 
 /* What workers tell each other of their clocks with each batch. */
@@ -20,13 +25,29 @@ struct forwarding_clock {
     uint64_t bound_ms; /* of the lease, so that one renewal serves all workers */
 };
 
+/* Where a key lies. It goes along with the request, so that the key is hashed once. */
+struct forwarding_place {
+    struct ring_place in_ring;
+    uint64_t ring_epoch;
+};
+
+/* What a request that another worker coordinates takes of its sender's limits. */
+struct forwarding_charge {
+    uint64_t begun_ms;
+    uint32_t patience_ms, bytes;
+    bool is_write;
+};
+
 /* The worker that should coordinate a request for one key: the owner of the key's partition, if
- * this node has a replica that the request needs. Otherwise w itself. For a given ring, all writes
- * of a key get the same answer. *ret_token: the key's. */
-uint32_t forwarding_target(const struct worker *w, const struct ring *ring,
-                           const struct wire_request *req, uint64_t *ret_token);
-/* True if the worker would refuse the request with OVERLOADED. That lets its limit grow. */
-bool forwarding_is_overloaded(struct worker *w, const struct wire_request *req);
+ * this node has a replica that the request needs. Otherwise w itself, and also if w is overloaded
+ * and is to refuse it. For a given ring, all other writes of a key get the same answer. */
+uint32_t forwarding_target(struct worker *w, const struct ring *ring,
+                           const struct wire_request *req, struct forwarding_place *ret_place);
+/* Counts a request that goes to its target as in flight, until forwarding_release. patience_ms:
+ * what is left of its time-out. */
+void forwarding_charge(struct worker *w, const struct wire_request *req, uint64_t now_ms,
+                       uint64_t patience_ms, struct forwarding_charge *ret);
+void forwarding_release(struct worker *w, const struct forwarding_charge *charge, uint64_t now_ms);
 /* True if writes wait for their versions. Another worker could give a later write a lower one. */
 bool forwarding_has_unstamped(const struct worker *w);
 

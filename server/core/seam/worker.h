@@ -14,6 +14,9 @@ struct worker;
 /* Client requests in flight per worker; more are refused with OVERLOADED. Each costs about 1
  * KiB. */
 #define WORKER_OPS_MAX 8192u
+/* Operations of a worker, with those that others have admitted and forwarded to it (forwarding.h):
+ * all that eight workers may admit. Memory is touched only as far as it is used. */
+#define WORKER_OPS_TABLE_MAX (8 * WORKER_OPS_MAX)
 /* Peers' requests that a worker has taken and not answered. Sized for what all peers together may
  * have in flight. */
 #define WORKER_PENDING_MAX 65536u

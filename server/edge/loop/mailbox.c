@@ -52,13 +52,12 @@ static bool letter_is_request(const struct letter *l)
     return l->type == LETTER_PEER && peer_asks_slot(l->u.peer.msg.type);
 }
 
-bool mailbox_post(struct mailbox *m, struct list *batch)
+/* Leaves the requests that do not fit in the batch. */
+static __attribute__((noinline)) void post_some(struct mailbox *m, struct list *batch)
 {
     struct list refused;
-    list_init(&refused);
 
-    pthread_mutex_lock(&m->lock);
-    bool was_empty = list_empty(&m->letters);
+    list_init(&refused);
     while (!list_empty(batch)) {
         struct letter *l = letters_pop(batch);
         bool request = letter_is_request(l);
@@ -69,10 +68,27 @@ bool mailbox_post(struct mailbox *m, struct list *batch)
         m->n_requests += request;
         list_append(&m->letters, &l->link);
     }
-    bool wake = was_empty && !list_empty(&m->letters);
-    pthread_mutex_unlock(&m->lock);
     list_splice(batch, &refused);
-    return wake;
+}
+
+bool mailbox_post(struct mailbox *m, struct list *batch)
+{
+    uint32_t n_requests = 0;
+
+    if (list_empty(batch))
+        return false;
+    for (const struct list *at = batch->next; at != batch; at = at->next)
+        n_requests += letter_is_request(list_entry(at, struct letter, link));
+    pthread_mutex_lock(&m->lock);
+    bool was_empty = list_empty(&m->letters);
+    if (m->n_requests + n_requests <= MAILBOX_REQUESTS_MAX) {
+        m->n_requests += n_requests;
+        list_splice(&m->letters, batch);
+    } else {
+        post_some(m, batch);
+    }
+    pthread_mutex_unlock(&m->lock);
+    return was_empty;
 }
 
 void mailbox_take(struct mailbox *m, struct list *out)

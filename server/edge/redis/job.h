@@ -43,7 +43,7 @@ struct redis_job {
     bool quits;      /* its reply is the last */
     enum redis_job_stage stage;
     uint32_t n_requests;
-    uint64_t key_hash;          /* of its one key; 0: not needed yet */
+    uint64_t key_hash;          /* of its one key; set once the queue has two jobs */
     struct redis_job *follower; /* the next command on that key, or NULL */
     struct buf reply;           /* out.buf, unless that is the connection's */
     size_t begin;               /* of the reply in out.buf */

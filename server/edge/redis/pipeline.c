@@ -24,6 +24,8 @@
 
 /* Interval of the looks whether a client has read enough for the next large reply. */
 #define PIPELINE_LOOK_MS 5u
+/* 2^64 over the golden ratio: the top bits of a product with it depend on all bits. */
+#define HASH_FACTOR 0x9e3779b97f4a7c15u
 
 static struct redis_job *job_at(struct list *link)
 {
@@ -199,8 +201,8 @@ static bool begin(struct redis_job *job)
     return true;
 }
 
-/* Begins the jobs whose turn it is. No barrier stands before `at`, and if a read waits, `at` is the
- * first job. */
+/* Begins the jobs whose turn it is. No barrier stands before `at`, and if a read waits, no write
+ * does. */
 static void begin_from(struct redis_conn *rc, struct list *at)
 {
     bool is_behind_write = false;
@@ -235,13 +237,37 @@ static void run(struct redis_conn *rc, struct list *from)
 
 /* ---- arrivals ------------------------------------------------------------------------------ */
 
-static uint64_t key_hash(struct redis_job *job)
+/* Never stored, so it can be far cheaper than a token. */
+static uint64_t hash_of(struct slice key)
 {
-    static const struct token_space space;
+    uint64_t hash = key.len, word;
+    size_t at = 0;
 
-    if (!job->key_hash)
-        job->key_hash = token_of(&space, 0, job->call.args[1]);
-    return job->key_hash;
+    for (; at + sizeof(word) <= key.len; at += sizeof(word)) {
+        memcpy(&word, key.data + at, sizeof(word));
+        hash = (hash ^ word) * HASH_FACTOR;
+        hash ^= hash >> 32;
+    }
+    for (word = 0; at < key.len; at++)
+        word = word << 8 | key.data[at];
+    return (hash ^ word) * HASH_FACTOR;
+}
+
+/* Adds a job to the summary of the queue. True if an earlier one may have its key. */
+static inline bool note_job(struct pipeline *pipeline, struct redis_job *job)
+{
+    uint64_t *word, bit;
+    bool is_seen;
+
+    pipeline->has_only_reads &= job_is_read(job);
+    if (job->is_barrier || job->is_refused)
+        return false;
+    job->key_hash = hash_of(job->call.args[1]);
+    word = &pipeline->seen_keys[(job->key_hash >> 48) % PIPELINE_SEEN_WORDS];
+    bit = 1ull << (job->key_hash >> 58);
+    is_seen = *word & bit;
+    *word |= bit;
+    return is_seen;
 }
 
 /* Two keys with one hash only wait for each other. */
@@ -252,7 +278,7 @@ static void follow_key(struct redis_job *job)
     for (struct list *at = jobs->prev; at != jobs && !job_at(at)->is_barrier; at = at->prev) {
         struct redis_job *before = job_at(at);
 
-        if (before->is_refused || key_hash(before) != key_hash(job))
+        if (before->is_refused || before->key_hash != job->key_hash)
             continue;
         job->is_blocked = before->stage != REDIS_JOB_DONE;
         before->follower = job;
@@ -271,7 +297,12 @@ static void enqueue(struct redis_conn *rc, struct redis_job *job)
         conn_close(c, -ERR_NO_MEMORY);
         return;
     }
-    if (!job->is_barrier && !job->is_refused)
+    if (pipeline->n_jobs == 1) {
+        pipeline->has_only_reads = true;
+        memset(pipeline->seen_keys, 0, sizeof(pipeline->seen_keys));
+        note_job(pipeline, job_at(pipeline->jobs.next));
+    }
+    if (pipeline->n_jobs > 0 && note_job(pipeline, job))
         follow_key(job);
     list_append(&pipeline->jobs, &job->link);
     pipeline->n_jobs++;
@@ -279,7 +310,7 @@ static void enqueue(struct redis_conn *rc, struct redis_job *job)
     if (++pipeline->n_waiting > 1)
         client_wake(&rc->client, 0); /* one look serves all that arrive together */
     else if (job_is_first(job) || !job_at(pipeline->jobs.next)->is_barrier)
-        run(rc, job_is_read(job) ? pipeline->jobs.next : &job->link);
+        run(rc, job_is_read(job) && !pipeline->has_only_reads ? pipeline->jobs.next : &job->link);
     if (pipeline->n_jobs > 0 && !c->is_busy)
         redis_conn_busy(rc, true);
     if (memory_limits_is_full(rc))

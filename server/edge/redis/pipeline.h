@@ -32,6 +32,9 @@ struct pipeline_multi {
     uint32_t bucket;    /* of the watches */
 };
 
+/* Size of the filter of keys in a queue: few false positives in a pipeline of some dozens. */
+#define PIPELINE_SEEN_WORDS 4u
+
 struct pipeline {
     struct list jobs; /* in order of arrival, until their replies are appended */
     uint32_t n_jobs, n_waiting;
@@ -40,6 +43,10 @@ struct pipeline {
     size_t read_bytes; /* size of recent replies to reads: a decaying maximum */
     bool is_running;   /* inside run() of pipeline.c, which goes on while has_news */
     bool has_news;
+    /* A summary of the queue while it has several jobs, so that few arrivals have to search it. It
+     * also covers jobs that have left since it had only one. */
+    bool has_only_reads;
+    uint64_t seen_keys[PIPELINE_SEEN_WORDS]; /* a bit for the hash of each key */
     const struct redis_call *fast_get; /* the read whose get is being sent without a job; or NULL */
     struct redis_bucket bucket;
     struct pipeline_requests requests;

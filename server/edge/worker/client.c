@@ -137,6 +137,7 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
     } else if (question_is(cl->wl, req)) {
         question_ask(cl->wl, c, req, body, tag);
     } else {
+        struct forwarding_place place;
         struct event event = {.type = EVENT_REQUEST,
                               .u.request = {.conn = c->id,
                                             .request = req,
@@ -144,7 +145,7 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
                                             .queued_ms = c->queued_ms,
                                             .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
 
-        if (!cl->wl->forward.requests || !forward_request(cl, &event))
+        if (!cl->wl->forward.requests || !forward_request(cl, &event, &place))
             worker_loop_feed(cl->wl, &event);
     }
 }

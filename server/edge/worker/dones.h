@@ -7,7 +7,8 @@
 
 /* Capacity of the queue. Each entry belongs to an operation or a pending reply of the core, so
  * their limits bound it. Memory is touched only as far as it is used. */
-#define DONES_MAX (WORKER_PENDING_MAX + 2u * WORKER_OPS_MAX + 2u * EFFECTS_MAX + DONES_REFUSALS_MAX)
+#define DONES_MAX                                                                                  \
+    (WORKER_PENDING_MAX + 2u * WORKER_OPS_TABLE_MAX + 2u * EFFECTS_MAX + DONES_REFUSALS_MAX)
 
 /* Queued refusals of requests that could not be sent. Further ones are dropped like lost
  * messages. */

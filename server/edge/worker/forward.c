@@ -6,8 +6,8 @@
  *
  * The owner coordinates the request as if it came from its own client, so its replica costs no
  * message. Everything about the connection stays with its worker: permissions, tenant limits,
- * back-pressure, metrics and the protocol. The owner's core sees the connection's id, which names
- * that worker, and in place of a tag the index of a struct forwarded there.
+ * admission, back-pressure, metrics and the protocol. The owner's core sees the connection's id,
+ * which names that worker, and in place of a tag the index of a struct forwarded there.
  *
  * Order: batches between two workers stay in order, so a connection's writes of one key start in
  * order as long as they take one route. A connection therefore keeps its ring while it is owed an
@@ -19,11 +19,12 @@
  * The connection's worker coordinates a request itself if:
  *   - the owner has stalled, as on a page fault, so that the other replicas can make a quorum. It
  *     also recalls the requests in that owner's mailbox, and answers the rest at their deadline;
- *   - the owner returns it, because it is overloaded or there is no room for a large reply;
+ *   - it is a get, and the owner returns it because there is no room for a large reply;
  *   - there is no room for it (MAILBOX_PAYLOAD_MAX, FORWARD_REQUESTS_MAX);
  *   - it is a get, and the connection's recent replies were large.
  * The exception is a write while the owner has another of the same connection and key. To stay in
- * order, it waits for the owner or is refused with OVERLOADED.
+ * order, it goes to the owner too. If a stalled owner has used up even the room for that, it is
+ * refused with OVERLOADED.
  */
 #include "server/edge/worker/forward_impl.h"
 #include <stdlib.h>
@@ -42,21 +43,14 @@ static void refuse(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t 
     worker_effects_reply(wl, &e);
 }
 
-void forward_refuse_write(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t tag)
-{
-    log_warn(&wl->node->log, "refusing writes: too many for one key wait for another worker",
-             "worker=%u", wl->index);
-    refuse(wl, conn, id, tag, ERR_OVERLOADED);
-}
-
 /* ---- deadlines ----------------------------------------------------------------------------- */
 
 static void on_timer(uv_timer_t *timer);
 
 /* The timer is never put off, so it fires about once per FORWARD_RECALL_MS, not per request. */
-static void arm(struct worker_loop *wl, uint64_t due_ms)
+static inline void arm(struct worker_loop *wl, uint64_t due_ms, uint64_t now_ms)
 {
-    due_ms = min_u64(due_ms, loop_now_ms(&wl->loop) + FORWARD_RECALL_MS);
+    due_ms = min_u64(due_ms, now_ms + FORWARD_RECALL_MS);
     if (due_ms >= wl->forward.due_ms || wl->closing)
         return;
     wl->forward.due_ms = due_ms;
@@ -78,6 +72,7 @@ static void on_timer(uv_timer_t *timer)
         r->due_ms = NEVER_MS;
         list_remove(&r->link);
         f->n_owed--;
+        forwarding_release(wl->core, &r->charge, now_ms);
         refuse(wl, r->conn, r->id, r->tag,
                op_writes(meter_tag_op(r->tag)) ? ERR_UNKNOWN_OUTCOME : ERR_DEADLINE);
     }
@@ -85,7 +80,7 @@ static void on_timer(uv_timer_t *timer)
         forward_recall(wl, owner);
     f->due_ms = NEVER_MS;
     if (f->n_owed > 0)
-        arm(wl, next_ms);
+        arm(wl, next_ms, now_ms);
 }
 
 /* ---- sending a request --------------------------------------------------------------------- */
@@ -99,29 +94,60 @@ static inline void copy_request_bytes(struct deep_copy *c, struct wire_request *
         deep_copy_slice(c, &req->u.update.if_value);
 }
 
-struct forward_request *forward_add_request(struct worker_loop *wl, uint32_t to,
-                                            const struct wire_request *req, struct blob *frame)
+/* For a large value, which stays in its frame if that is a blob. */
+static struct forward_request *add_large(struct worker_loop *wl, uint32_t to,
+                                         const struct wire_request *req, size_t payload,
+                                         struct blob *frame)
 {
-    size_t head = offsetof(struct forward_request, request) + REQUEST_BYTES;
-    size_t values = req->value.len + (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
-    size_t payload = forward_payload_of(values);
-    struct deep_copy c = {.len = req->key.partition.len + req->key.sort.len + values};
+    struct deep_copy c = {.owner = frame};
     struct forward_request *r;
 
-    if (payload && forward_is_crowded(wl, to, MAILBOX_PAYLOAD_MAX))
-        return NULL;
-    if (payload && frame) {
-        c = (struct deep_copy){.owner = frame};
-        copy_request_bytes(&c, (struct wire_request *)(uintptr_t)req); /* only measures */
-    }
-    r = forward_entry_add(wl, to, ENTRY_REQUEST, head + c.len, payload, payload ? frame : NULL);
+    copy_request_bytes(&c, (struct wire_request *)(uintptr_t)req); /* only measures */
+    r = forward_entry_add(wl, to, ENTRY_REQUEST, REQUEST_HEAD_BYTES + c.len, payload, frame);
     if (!r)
         return NULL;
     memcpy(&r->request, req, REQUEST_BYTES);
-    c.at = (uint8_t *)r + head;
-    c.len = 0;
+    c = (struct deep_copy){.owner = frame, .at = (uint8_t *)r + REQUEST_HEAD_BYTES};
     copy_request_bytes(&c, &r->request);
     return r;
+}
+
+static inline struct forward_request *add_small(struct worker_loop *wl, uint32_t to,
+                                                const struct wire_request *req, size_t value_bytes)
+{
+    size_t bytes = REQUEST_HEAD_BYTES + req->key.partition.len + req->key.sort.len + value_bytes;
+    struct forward_request *r = forward_entry_add(wl, to, ENTRY_REQUEST, bytes, 0, NULL);
+    struct deep_copy c = {0};
+
+    if (!r)
+        return NULL;
+    memcpy(&r->request, req, REQUEST_BYTES);
+    c.at = (uint8_t *)r + REQUEST_HEAD_BYTES;
+    copy_request_bytes(&c, &r->request);
+    return r;
+}
+
+/* Adds an entry, and fills in its `request`. NULL: there is no room for it. */
+static struct forward_request *add_request(struct client *cl, uint32_t to,
+                                           const struct wire_request *req, size_t payload_max)
+{
+    size_t values = req->value.len + (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
+
+    if (!forward_payload_of(values))
+        return add_small(cl->wl, to, req, values);
+    if (forward_is_crowded(cl->wl, to, payload_max))
+        return NULL;
+    return add_large(cl->wl, to, req, values, cl->conn.large);
+}
+
+bool forward_return(struct worker_loop *wl, const struct forward_request *r)
+{
+    struct forward_request *back =
+        add_small(wl, loop_of_conn(r->conn), &r->request, r->request.value.len);
+
+    if (back)
+        memcpy(back, r, offsetof(struct forward_request, request));
+    return back;
 }
 
 /* Counts a request whose reply is to share one write with the others of its wake-up. Those of later
@@ -137,39 +163,57 @@ static bool await(struct client *cl, const struct event *event)
 }
 
 /* False: there is no room for it. */
-static bool send_request(struct client *cl, uint32_t to, uint64_t token, const struct event *event)
+static bool send_request(struct client *cl, uint32_t to, const struct event *event, uint64_t now_ms,
+                         size_t payload_max)
 {
     const struct wire_request *req = event->u.request.request;
     struct worker_loop *wl = cl->wl;
     struct forward *f = &wl->forward;
-    uint64_t now_ms = loop_now_ms(&wl->loop);
+    uint64_t left_ms = minus_u64(worker_patience_ms(req), event->u.request.waited_ms);
     struct forward_request *r;
     struct forwarded *kept;
 
-    if (f->first_free == FORWARD_REQUESTS_MAX ||
-        !(r = forward_add_request(wl, to, req, cl->conn.large)))
+    if (f->first_free == FORWARD_REQUESTS_MAX || !(r = add_request(cl, to, req, payload_max)))
         return false;
     r->index = f->first_free;
-    r->is_awaited = await(cl, event);
-    r->conn = cl->conn.id;
-    r->arrived_ms = now_ms - event->u.request.waited_ms;
-    r->queued_ms = minus_u64(now_ms, event->u.request.queued_ms);
     kept = &f->requests[r->index];
     f->first_free = r->index < f->n_used ? kept->next_free : ++f->n_used;
-    *kept = (struct forwarded){.conn = r->conn,
-                               .id = req->id,
-                               .tag = event->u.request.tag,
-                               .token = token,
-                               .due_ms = r->arrived_ms + worker_patience_ms(req) + FORWARD_GRACE_MS,
-                               .queued_ms = r->queued_ms,
-                               .trace_id = req->trace_id,
-                               .is_awaited = r->is_awaited};
-    list_init(&kept->link);
-    if (req->op != OP_GET)
+    kept->is_awaited = r->is_awaited = await(cl, event);
+    kept->conn = r->conn = cl->conn.id;
+    kept->queued_ms = r->queued_ms = minus_u64(now_ms, event->u.request.queued_ms);
+    r->arrived_ms = now_ms - event->u.request.waited_ms;
+    r->place = *event->u.request.place;
+    kept->id = req->id;
+    kept->tag = event->u.request.tag;
+    kept->token = r->place.in_ring.token;
+    kept->due_ms = now_ms + left_ms + FORWARD_GRACE_MS;
+    kept->trace_id = req->trace_id;
+    if (req->op == OP_GET)
+        list_init(&kept->link);
+    else
         list_append(&cl->route.writes, &kept->link);
     f->n_owed++;
-    arm(wl, kept->due_ms);
     meter_add(&wl->meters.forwarded, 1);
+    forwarding_charge(wl->core, req, now_ms, left_ms, &kept->charge);
+    arm(wl, kept->due_ms, now_ms);
+    return true;
+}
+
+/* For a write that its owner should not get now. False: it may be coordinated here. */
+static bool send_in_order(struct client *cl, uint32_t to, const struct event *event,
+                          uint64_t now_ms)
+{
+    struct worker_loop *wl = cl->wl;
+
+    if (!forward_is_key_away(cl, event->u.request.place->in_ring.token, &cl->route.writes)) {
+        wl->forward.has_kept_writes = true;
+        return false;
+    }
+    if (send_request(cl, to, event, now_ms, FORWARD_ORDERED_PAYLOAD_MAX(wl->node->n_workers)))
+        return true;
+    log_warn(&wl->node->log, "refusing writes: too many for one key wait for another worker",
+             "worker=%u", wl->index);
+    refuse(wl, cl->conn.id, event->u.request.request->id, event->u.request.tag, ERR_OVERLOADED);
     return true;
 }
 
@@ -194,13 +238,13 @@ void forward_keep_route(struct client *cl)
         cl->route.ring = ring_ref(cl->wl->ring);
 }
 
-bool forward_request(struct client *cl, const struct event *event)
+bool forward_request(struct client *cl, struct event *event, struct forwarding_place *place)
 {
     const struct wire_request *req = event->u.request.request;
     struct worker_loop *wl = cl->wl;
     struct forward *f = &wl->forward;
     bool is_get = req->op == OP_GET, is_kept;
-    uint64_t token;
+    uint64_t now_ms;
     uint32_t to;
 
     if (!(is_get || req->op == OP_PUT || req->op == OP_DELETE || req->op == OP_UPDATE) ||
@@ -210,22 +254,17 @@ bool forward_request(struct client *cl, const struct event *event)
         reset_route(cl);
     if (is_get && cl->conn.answer_size >= CONN_ZERO_COPY_BYTES)
         return false;
-    to = forwarding_target(wl->core, cl->route.ring ? cl->route.ring : wl->ring, req, &token);
+    to = forwarding_target(wl->core, cl->route.ring ? cl->route.ring : wl->ring, req, place);
+    event->u.request.place = place;
     if (to == wl->index)
         return false;
     f->has_kept_writes = f->has_kept_writes && forwarding_has_unstamped(wl->core);
-    is_kept = forward_batch_is_stalled(wl, to) || (!is_get && f->has_kept_writes);
-    if (!is_kept && send_request(cl, to, token, event))
+    now_ms = loop_now_ms(&wl->loop);
+    is_kept = forward_batch_is_stalled(&wl->node->workers[to]->forward.batches, now_ms) ||
+              (!is_get && f->has_kept_writes);
+    if (!is_kept && send_request(cl, to, event, now_ms, MAILBOX_PAYLOAD_MAX))
         return true;
-    if (is_get)
-        return false;
-    if (!forward_is_key_away(cl, token, &cl->route.writes)) {
-        f->has_kept_writes = true;
-        return false;
-    }
-    if (!is_kept || !send_request(cl, to, token, event))
-        forward_refuse_write(wl, cl->conn.id, req->id, event->u.request.tag);
-    return true;
+    return !is_get && send_in_order(cl, to, event, now_ms);
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */

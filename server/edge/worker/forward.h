@@ -16,6 +16,10 @@
 /* Bytes of values in letters to one worker above which a read's large reply becomes OVERLOADED.
  * From MAILBOX_PAYLOAD_MAX on no read starts, so this is for those that are under way. */
 #define FORWARD_PAYLOAD_MAX (2 * MAILBOX_PAYLOAD_MAX)
+/* The same for a write that must follow another to its owner: what all workers may admit. Only a
+ * stalled owner lets that much pile up. */
+#define FORWARD_ORDERED_PAYLOAD_MAX(n_workers)                                                     \
+    ((size_t)WORKER_INFLIGHT_BYTES(n_workers) * (n_workers))
 
 /* A connection's share. */
 struct forward_route {
@@ -43,9 +47,10 @@ void forward_deinit(struct forward *f);   /* accepts one that is all zero */
 void forward_route_init(struct forward_route *route);
 void forward_route_deinit(struct forward_route *route);
 
-/* Takes an admitted EVENT_REQUEST whose answer is counted as owed. False: the caller is to feed it
- * to its own core. Only on a node with several workers. */
-bool forward_request(struct client *cl, const struct event *event);
+/* Takes an EVENT_REQUEST that has passed the auth layer, and whose answer is counted as owed.
+ * False: the caller is to feed it to its own core; it may then point to *place. Only on a node with
+ * several workers. */
+bool forward_request(struct client *cl, struct event *event, struct forwarding_place *place);
 /* Handles the batches that have arrived. Call after each, and after a new ring. */
 void forward_receive(struct worker_loop *wl);
 /* Call for each client before wl->ring is replaced. */

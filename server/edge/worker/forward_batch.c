@@ -49,11 +49,12 @@ void forward_batch_close(struct worker_loop *wl, uint32_t to)
     b->open[to] = NULL;
 }
 
-static struct forward_batch *open_batch(struct worker_loop *wl, uint32_t to, size_t bytes,
-                                        size_t payload, struct blob *owner)
+struct forward_batch *forward_batch_open(struct worker_loop *wl, uint32_t to, size_t bytes,
+                                         size_t payload, struct blob *owner)
 {
     struct forward_batches *b = batches_of(wl);
     _Atomic uint64_t *unread_ms = &batches_of(wl->node->workers[to])->unread_ms;
+    uint64_t now_ms = loop_now_ms(&wl->loop);
     struct forward_batch *batch;
 
     if (payload == 0 && b->n_spare > 0) {
@@ -67,38 +68,17 @@ static struct forward_batch *open_batch(struct worker_loop *wl, uint32_t to, siz
     batch->letter.type = LETTER_FORWARD;
     batch->letter.from = wl->index;
     batch->letter.u.forward.owner = owner ? blob_ref(owner) : NULL;
-    batch->letter.u.forward.sent_ms = loop_now_ms(&wl->loop);
+    batch->letter.u.forward.sent_ms = now_ms;
     batch->letter.u.forward.payload = payload;
     batch->len = 0;
     if (payload)
         atomic_fetch_add(&wl->node->letter_bytes[to], payload);
     if (!atomic_load_explicit(unread_ms, memory_order_relaxed))
-        atomic_store_explicit(unread_ms, loop_now_ms(&wl->loop), memory_order_relaxed);
-    forward_batch_close(wl, to);
+        atomic_store_explicit(unread_ms, now_ms, memory_order_relaxed);
+    if (b->open[to])
+        forward_batch_close(wl, to);
     worker_loop_send(wl, to, &batch->letter);
     return b->open[to] = batch;
-}
-
-void *forward_batch_add(struct worker_loop *wl, uint32_t to, size_t bytes, size_t payload,
-                        struct blob *owner)
-{
-    struct forward_batch *batch = batches_of(wl)->open[to];
-
-    if (!batch || payload || batch->letter.u.forward.payload ||
-        batch->len + bytes > FORWARD_BATCH_BYTES)
-        batch = open_batch(wl, to, bytes, payload, owner);
-    if (!batch)
-        return NULL;
-    batch->len += bytes;
-    return batch->entries + batch->len - bytes;
-}
-
-bool forward_batch_is_stalled(const struct worker_loop *wl, uint32_t to)
-{
-    uint64_t unread_ms = atomic_load_explicit(&wl->node->workers[to]->forward.batches.unread_ms,
-                                              memory_order_relaxed);
-
-    return unread_ms && unread_ms + FORWARD_STALL_MS < loop_now_ms(&wl->loop);
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */

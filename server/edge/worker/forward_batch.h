@@ -36,14 +36,21 @@ struct forward_batches {
 void forward_batches_init(struct forward_batches *b);
 void forward_batches_deinit(struct forward_batches *b); /* accepts one that is all zero */
 
-/* Room for an entry of `bytes`, a multiple of 8, that worker `to` will read. NULL: no memory.
- * payload: bytes of its value if they count for MAILBOX_PAYLOAD_MAX, else 0. owner: NULL, or with a
- * payload a blob that the entry points into. */
-void *forward_batch_add(struct worker_loop *wl, uint32_t to, size_t bytes, size_t payload,
-                        struct blob *owner);
+/* Starts a new batch for worker `to`, whose first entry has `bytes`. NULL: no memory. payload: bytes
+ * of its value if they count for MAILBOX_PAYLOAD_MAX, else 0; the batch then takes no other entry.
+ * owner: NULL, or with a payload a blob that the entry points into. */
+struct forward_batch *forward_batch_open(struct worker_loop *wl, uint32_t to, size_t bytes,
+                                         size_t payload, struct blob *owner);
 /* Later entries start a new batch. Call before the outbox for that worker is posted. */
 void forward_batch_close(struct worker_loop *wl, uint32_t to);
-bool forward_batch_is_stalled(const struct worker_loop *wl, uint32_t to);
+
+/* theirs: of another worker. */
+static inline bool forward_batch_is_stalled(const struct forward_batches *theirs, uint64_t now_ms)
+{
+    uint64_t unread_ms = atomic_load_explicit(&theirs->unread_ms, memory_order_relaxed);
+
+    return unread_ms && unread_ms + FORWARD_STALL_MS < now_ms;
+}
 
 /* Takes a LETTER_FORWARD. */
 void forward_batch_arrived(struct worker_loop *wl, struct letter *letter);

@@ -16,12 +16,13 @@ struct forwarded {
     uint64_t due_ms;    /* when it is answered here; NEVER_MS: it is free, or has been answered */
     uint64_t queued_ms; /* since when it is on this node */
     struct wire_id trace_id;
+    struct forwarding_charge charge; /* held until it is answered */
     uint32_t next_free;
     bool is_awaited; /* it was counted in conn.n_awaited */
 };
 
 enum forward_entry_type {
-    ENTRY_REQUEST = 1, /* to the owner, or returned by it */
+    ENTRY_REQUEST = 1, /* to the owner, or a get that it returns */
     ENTRY_RECALLED,    /* a request that its sender has taken back */
     ENTRY_WAITS,       /* an awaited request has to wait, as for the disk */
     ENTRY_REPLY,
@@ -40,7 +41,8 @@ struct forward_request {
     bool is_awaited;
     uint64_t conn;
     uint64_t arrived_ms, queued_ms; /* when the event's waited_ms and queued_ms began */
-    struct wire_request request;    /* cut off behind u.update */
+    struct forwarding_place place;
+    struct wire_request request; /* cut off behind u.update */
 };
 
 struct forward_waits {
@@ -60,6 +62,7 @@ struct forward_slow {
 };
 
 #define REQUEST_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_update))
+#define REQUEST_HEAD_BYTES (offsetof(struct forward_request, request) + REQUEST_BYTES)
 #define REPLY_BYTES                                                                                \
     (offsetof(struct effect, u.reply.response.u) + sizeof(struct wire_update_result))
 _Static_assert(sizeof(struct wire_get_result) <= sizeof(struct wire_update_result) &&
@@ -70,15 +73,24 @@ _Static_assert(sizeof(struct forward_request) + LIMIT_KEY_BYTES + CONN_ANSWER_SM
                    FORWARD_BATCH_BYTES / 2,
                "an entry without a large value fits an ordinary batch");
 
+/* Room for an entry that worker `to` will read. NULL: no memory. See forward_batch_open. */
 static inline void *forward_entry_add(struct worker_loop *wl, uint32_t to,
                                       enum forward_entry_type type, size_t bytes, size_t payload,
                                       struct blob *owner)
 {
     size_t whole = (bytes + sizeof(uint64_t) - 1) & ~(sizeof(uint64_t) - 1);
-    struct forward_entry *entry = forward_batch_add(wl, to, whole, payload, owner);
+    struct forward_batch *batch = wl->forward.batches.open[to];
+    struct forward_entry *entry;
 
-    if (entry)
-        *entry = (struct forward_entry){.type = type, .bytes = (uint32_t)whole};
+    if (!batch || payload || batch->letter.u.forward.payload ||
+        batch->len + whole > FORWARD_BATCH_BYTES) {
+        batch = forward_batch_open(wl, to, whole, payload, owner);
+        if (!batch)
+            return NULL;
+    }
+    entry = (struct forward_entry *)(void *)(batch->entries + batch->len);
+    batch->len += whole;
+    *entry = (struct forward_entry){.type = type, .bytes = (uint32_t)whole};
     return entry;
 }
 
@@ -110,19 +122,15 @@ static inline bool forward_is_key_away(const struct client *cl, uint64_t token,
     return false;
 }
 
-/* Answers OVERLOADED to a write that only the owner could keep in order. */
-void forward_refuse_write(struct worker_loop *wl, uint64_t conn, uint64_t id, uint64_t tag);
-/* Adds an entry, and fills in its `request`. frame: the large frame in which the request lies, or
- * NULL. Returns NULL if there is no room. */
-struct forward_request *forward_add_request(struct worker_loop *wl, uint32_t to,
-                                            const struct wire_request *req, struct blob *frame);
+/* Adds a copy of a get that has come as *r, for its sender. False: no memory. */
+bool forward_return(struct worker_loop *wl, const struct forward_request *r);
 
 /* forward_receive.c: takes back the requests that the owner has not read in FORWARD_RECALL_MS. */
 void forward_recall(struct worker_loop *wl, uint32_t owner);
 
 /* forward_owner.c */
 void forward_recv_request(struct worker_loop *wl, const struct forward_request *r);
-/* Gives the request to this worker's core. */
+/* Gives the request to this worker's core, which admits it anew if it is its own. */
 void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag);
 
 #endif

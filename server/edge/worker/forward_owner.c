@@ -15,6 +15,8 @@ void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint6
     event.u.request.waited_ms = minus_u64(now_ms, r->arrived_ms);
     event.u.request.queued_ms = minus_u64(now_ms, r->queued_ms);
     event.u.request.tag = tag;
+    event.u.request.place = &r->place;
+    event.u.request.is_forwarded = loop_of_conn(r->conn) != wl->index;
     if (wl->stopping)
         forwarding_set_stopping(wl->core, false);
     worker_loop_feed(wl, &event);
@@ -25,19 +27,11 @@ void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint6
 void forward_recv_request(struct worker_loop *wl, const struct forward_request *r)
 {
     uint32_t from = loop_of_conn(r->conn);
-    struct forward_request *back = NULL;
     struct forward_waits *waits;
 
-    if ((r->request.op == OP_GET && forward_is_crowded(wl, from, MAILBOX_PAYLOAD_MAX)) ||
-        forwarding_is_overloaded(wl->core, &r->request))
-        back = forward_add_request(wl, from, &r->request, NULL);
-    if (back) {
-        back->index = r->index;
-        back->conn = r->conn;
-        back->arrived_ms = r->arrived_ms;
-        back->queued_ms = r->queued_ms;
+    if (r->request.op == OP_GET && forward_is_crowded(wl, from, MAILBOX_PAYLOAD_MAX) &&
+        forward_return(wl, r))
         return;
-    }
     wl->forward.last_reply = NULL;
     forward_feed(wl, r, r->index);
     if (r->is_awaited && !wl->forward.last_reply &&
@@ -62,7 +56,7 @@ static struct forward_reply *add_reply(struct worker_loop *wl, uint32_t to, cons
            len = bytes ? bytes->len : 0;
     size_t key_len = e->u.reply.subject.bucket ? e->u.reply.subject.key.len : 0;
     struct forward_reply *r;
-    struct deep_copy c = {0};
+    uint8_t *at;
 
     if (forward_payload_of(len) && !(res->type == RESULT_UPDATE && res->u.update.done) &&
         forward_is_crowded(wl, to, FORWARD_PAYLOAD_MAX))
@@ -72,11 +66,11 @@ static struct forward_reply *add_reply(struct worker_loop *wl, uint32_t to, cons
         return NULL;
     r->is_reported = false;
     memcpy(&r->effect, e, REPLY_BYTES);
-    c.at = (uint8_t *)r + head;
+    at = (uint8_t *)r + head;
     if (key_len)
-        deep_copy_slice(&c, &r->effect.u.reply.subject.key);
+        r->effect.u.reply.subject.key = slice_keep(&at, e->u.reply.subject.key);
     if (len)
-        deep_copy_slice(&c, bytes_of(&r->effect.u.reply.response));
+        *bytes_of(&r->effect.u.reply.response) = slice_keep(&at, *bytes);
     return r;
 }
 

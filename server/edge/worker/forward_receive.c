@@ -2,7 +2,7 @@
  * returns or leaves unread. See forward.c. */
 #include "server/edge/worker/forward_impl.h"
 
-static void await_no_more(struct worker_loop *wl, struct forwarded *r)
+static inline void await_no_more(struct worker_loop *wl, struct forwarded *r)
 {
     struct client *cl = r->is_awaited ? (struct client *)loop_find_conn(&wl->loop, r->conn) : NULL;
 
@@ -13,7 +13,7 @@ static void await_no_more(struct worker_loop *wl, struct forwarded *r)
 }
 
 /* Frees the place of a request, which is valid until the next is sent. NULL: it was overdue. */
-static const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t index)
+static inline const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t index)
 {
     struct forward *f = &wl->forward;
     struct forwarded *r = &f->requests[index];
@@ -24,8 +24,11 @@ static const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t i
     r->due_ms = NEVER_MS;
     r->next_free = f->first_free;
     f->first_free = (uint32_t)index;
-    f->n_owed -= is_owed;
-    return is_owed ? r : NULL;
+    if (!is_owed)
+        return NULL;
+    f->n_owed--;
+    forwarding_release(wl->core, &r->charge, loop_now_ms(&wl->loop));
+    return r;
 }
 
 /* Reports a request that became slow only while its reply waited for this worker. */
@@ -75,17 +78,11 @@ static void take_back(struct worker_loop *wl, const struct forward_request *requ
     forward_feed(wl, request, r->tag);
 }
 
-/* The owner may have accepted a later write of the key. Its reply cannot have come yet. */
 static void recv_returned(struct worker_loop *wl, const struct forward_request *request)
 {
-    const struct client *cl = (struct client *)loop_find_conn(&wl->loop, request->conn);
     const struct forwarded *r = take_forwarded(wl, request->index);
 
-    if (!r)
-        return;
-    if (cl && request->request.op != OP_GET && forward_is_key_away(cl, r->token, &cl->route.writes))
-        forward_refuse_write(wl, r->conn, r->id, r->tag);
-    else
+    if (r)
         take_back(wl, request, r);
 }
 
@@ -153,7 +150,7 @@ void forward_receive(struct worker_loop *wl)
 {
     struct forward_batch *batch;
 
-    while ((batch = forward_batch_next(wl))) {
+    while (!list_empty(&wl->forward.batches.arrived) && (batch = forward_batch_next(wl))) {
         for (size_t at = 0; at < batch->len;) {
             struct forward_entry *entry = (void *)(batch->entries + at);
 

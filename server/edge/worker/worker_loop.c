@@ -457,6 +457,8 @@ static bool post_outboxes(struct worker_loop *wl)
         wl->outbox_set &= ~(1ull << i);
         forward_batch_close(wl, i);
         loop_post(&wl->node->workers[i]->loop, &wl->outboxes[i]);
+        if (list_empty(&wl->outboxes[i]))
+            continue;
         list_init(&refused);
         list_splice(&refused, &wl->outboxes[i]);
         while (!list_empty(&refused)) {
@@ -467,9 +469,9 @@ static bool post_outboxes(struct worker_loop *wl)
     return bounced;
 }
 
-static void on_flush(struct loop *l)
+/* Not inlined, so that a flush without work does not pay for its stack frame. */
+static __attribute__((noinline)) void flush_rounds(struct worker_loop *wl)
 {
-    struct worker_loop *wl = (struct worker_loop *)l;
     bool again = true;
 
     for (unsigned round = 0; again && round < FLUSH_ROUNDS_MAX; round++) {
@@ -485,7 +487,16 @@ static void on_flush(struct loop *l)
         again |= post_outboxes(wl) || wl->owes_step || !list_empty(&wl->wakes.now);
     }
     if (again)
-        loop_wake(l);
+        loop_wake(&wl->loop);
+}
+
+static void on_flush(struct loop *l)
+{
+    struct worker_loop *wl = (struct worker_loop *)l;
+
+    if (wl->outbox_set || wl->owes_step || wl->batch.n > 0 || wl->dones.n > 0 ||
+        !list_empty(&wl->wakes.now))
+        flush_rounds(wl);
 }
 
 static bool all_written(const struct loop *l)

@@ -5,6 +5,7 @@ tests/unit/edge/test_edge_forward.c has the cases in which one worker is late.
     test_forwarding.py QUOITD QUOIT PROTO_DIR        prints TAP
 """
 
+import contextlib
 import secrets
 import signal
 import sys
@@ -46,6 +47,22 @@ def the_last_pipelined_put_wins_on_three_nodes():
         got = answers(k, [{"get": {"key": k.key(key)}} for key in KEYS])
         equal({result.value for result in got}, {b"3"}, "values")
         check(c.total(FORWARDED, [0]) - before >= len(KEYS), "nothing was forwarded")
+
+
+def a_full_pipeline_on_each_worker_may_write_one_key():
+    depth = 1000  # just under a worker's first admission limit
+    with cluster(1) as c, contextlib.ExitStack() as stack:
+        c.wait_healthy()
+        clients = [stack.enter_context(c.client()) for _ in range(WORKERS)]
+        for worker, k in enumerate(clients):
+            k.hello(worker + 1)
+        puts = [[k.request(put={"key": k.key(b"hot")}, deadline_ms=30_000) for _ in range(depth)]
+                for k in clients]
+        sent = [b"".join(frame(put.SerializeToString()) for put in its) for its in puts]
+        for k, data in zip(clients, sent):
+            k.send_bytes(data)
+        equal({k.receive().error.code for k in clients for _ in range(depth)}, {0}, "errors")
+        equal(c.total(FORWARDED), (WORKERS - 1) * depth, "forwarded")
 
 
 def a_put_does_not_overtake_a_transaction_on_its_key():
@@ -99,5 +116,6 @@ def permissions_apply_and_a_slow_request_is_reported_once_with_its_user():
 
 if __name__ == "__main__":
     main([the_last_pipelined_put_wins_on_three_nodes,
+          a_full_pipeline_on_each_worker_may_write_one_key,
           a_put_does_not_overtake_a_transaction_on_its_key, redis_replies_keep_their_order,
           permissions_apply_and_a_slow_request_is_reported_once_with_its_user], sys.argv[4:])

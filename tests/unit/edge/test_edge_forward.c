@@ -5,6 +5,7 @@
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/wire/frame.h"
+#include "server/core/value/admission.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 #include "storage/model/store_mem.h"
@@ -28,6 +29,7 @@ struct rig {
     struct buf in;
     size_t in_used; /* by the last response */
     int fd;
+    uint32_t worker; /* of that connection */
     bool is_disk_stalled;
     uint64_t last_id;
     char names[3][16]; /* a key of each worker, and OTHER */
@@ -105,13 +107,23 @@ static int no_estimate(struct store *s, uint32_t queue, uint32_t zone, struct st
     return -ERR_UNSUPPORTED;
 }
 
+/* Makes r->fd a new connection to that worker. The caller closes the old one. */
+static void connect_to(struct rig *r, uint32_t worker)
+{
+    int fds[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    client_accept_frames(r->node.workers[worker], fds[1]);
+    r->fd = fds[0];
+    r->worker = worker;
+}
+
 static int setup(void **state)
 {
     static const struct loop_hooks no_hooks;
     struct rig *r = *state = calloc(1, sizeof(*r));
     struct node *n = &r->node;
     struct store_config store = {.n_workers = 2, .notify = notify, .ctx = n};
-    int fds[2];
 
     n->config.idle_ms = n->config.frame_ms = n->config.stall_ms = WAIT_MS;
     n->disk.node_id.b[0] = 1;
@@ -141,9 +153,7 @@ static int setup(void **state)
             snprintf(r->names[i], sizeof(r->names[i]), "key-%u", k++);
         while (owner_of(r->ring, r->names[i]) != (i == HOME ? HOME : OWNER));
     }
-    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
-    client_accept_frames(n->workers[HOME], fds[1]);
-    r->fd = fds[0];
+    connect_to(r, HOME);
     arena_init(&r->arena, 0);
     return 0;
 }
@@ -178,7 +188,7 @@ static int teardown(void **state)
 
 /* ---- the client ------------------------------------------------------------------------------ */
 
-/* Returns its id. Worker 0 runs only if the socket is full. */
+/* Returns its id. The connection's worker runs only if the socket is full. */
 static uint64_t send_request(struct rig *r, struct wire_request req)
 {
     struct buf out = {0};
@@ -192,7 +202,7 @@ static uint64_t send_request(struct rig *r, struct wire_request req)
 
         at += n > 0 ? (size_t)n : 0;
         if (at < out.len)
-            run(r, HOME);
+            run(r, r->worker);
     }
     buf_deinit(&out);
     return req.id;
@@ -295,6 +305,42 @@ static void all_succeed(struct rig *r, uint32_t n)
         assert_int_equal(receive(r, 2).error.code, 0);
 }
 
+static void assert_charged(const struct rig *r, uint32_t worker, uint64_t n_requests)
+{
+    struct worker_stats stats;
+
+    worker_stats(r->node.workers[worker]->core, &stats);
+    assert_int_equal(stats.n_ops, n_requests);
+    assert_int_equal(stats.inflight_bytes > 0, n_requests > 0);
+}
+
+/* Sends puts of the owner's key, and lets both workers read them. Returns the first one's id. */
+static uint64_t pipeline_puts(struct rig *r, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        put(r, OWNER, slice_str("v"));
+        run(r, HOME);
+        run(r, OWNER);
+    }
+    return r->last_id + 1 - n;
+}
+
+static void succeed_in_order(struct rig *r, uint64_t first_id, uint32_t n)
+{
+    uint64_t *hlcs = calloc(n, sizeof(*hlcs));
+
+    for (uint32_t i = 0; i < n; i++) {
+        struct wire_response res = receive(r, 2);
+
+        assert_int_equal(res.error.code, 0);
+        assert_in_range(res.id, first_id, first_id + n - 1);
+        hlcs[res.id - first_id] = res.u.write.version.hlc;
+    }
+    for (uint32_t i = 1; i < n; i++)
+        assert_true(hlcs[i - 1] < hlcs[i]);
+    free(hlcs);
+}
+
 /* Makes the next ring, in which worker 0 owns the key that worker 1 has owned. */
 static void move_key_home(struct rig *r)
 {
@@ -334,7 +380,7 @@ static void only_a_request_that_needs_this_nodes_replica_is_forwarded(void **sta
     struct rig *r = *state;
     struct ring *ring = ring_of(4, 3);
     uint32_t n_kept = 0, n_sent = 0;
-    uint64_t token;
+    struct forwarding_place place;
     char name[16];
 
     for (uint32_t i = 0; i < 100; i++) {
@@ -347,12 +393,12 @@ static void only_a_request_that_needs_this_nodes_replica_is_forwarded(void **sta
         ring_lookup(ring, ring_locate(ring, &req.key).partition, &entry);
         for (uint32_t s = 0; s < entry.n_slots; s++)
             is_held |= entry.slots[s].node == 0;
-        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req, &token),
+        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req, &place),
                          is_held ? owner_of(ring, name) : HOME);
         n_kept += !is_held && owner_of(ring, name) == OWNER;
         n_sent += is_held && owner_of(ring, name) == OWNER;
         req.key.bucket = 9; /* the owner's ring may have it, as a hidden one */
-        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req, &token), HOME);
+        assert_int_equal(forwarding_target(r->node.workers[HOME]->core, ring, &req, &place), HOME);
     }
     assert_true(n_kept > 0 && n_sent > 0);
     ring_unref(ring);
@@ -467,8 +513,10 @@ static void a_stalled_owners_requests_end_at_their_deadline(void **state)
         assert_int_equal(res.error.code, res.id == read_id ? ERR_DEADLINE : ERR_UNKNOWN_OUTCOME);
     }
     assert_int_equal(n_forwarded(r), 2);
+    assert_charged(r, HOME, 0);
     assert_false(succeeds(r, get(r, OWNER)).u.get.found); /* and no second answer comes before */
     assert_int_equal(WORKERS_SUM(&r->node, answers[OP_GET][METER_DEADLINE]), 1);
+    assert_charged(r, HOME, 0);
     assert_int_equal(r->node.workers[HOME]->forward.n_owed, 0);
 }
 
@@ -533,10 +581,36 @@ static void unread_requests_are_recalled_unless_they_must_stay_in_order(void **s
     assert_holds(r, OTHER, slice_str("second"));
     assert_int_equal(WORKERS_SUM(&r->node, answers[OP_PUT][METER_OK]), 4);
     assert_int_equal(f->n_owed, 0);
+    assert_charged(r, HOME, 0);
+}
+
+static void a_hot_key_can_use_the_limits_of_both_workers(void **state)
+{
+    const uint32_t n = ADMISSION_FIRST - 1;
+    struct rig *r = *state;
+    int far_fd = r->fd;
+    uint64_t far_id, near_id;
+
+    r->is_disk_stalled = true;
+    far_id = pipeline_puts(r, n);
+    connect_to(r, OWNER);
+    near_id = pipeline_puts(r, n);
+    assert_charged(r, HOME, n);
+    assert_charged(r, OWNER, n);
+    r->is_disk_stalled = false;
+    succeed_in_order(r, near_id, n);
+    close(r->fd);
+    r->fd = far_fd;
+    succeed_in_order(r, far_id, n);
+    assert_int_equal(n_forwarded(r), n);
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_charged(r, i, 0);
+        assert_true(worker_idle(r->node.workers[i]->core));
+    }
 }
 
 /* Two of the largest values fill a worker's share for writes. */
-static void an_overloaded_owner_returns_writes_that_need_not_stay_in_order(void **state)
+static void forwarded_bytes_count_against_the_sender_only(void **state)
 {
     static uint8_t bytes[LIMIT_VALUE_BYTES];
     struct slice value = slice_of(bytes, sizeof(bytes));
@@ -544,18 +618,36 @@ static void an_overloaded_owner_returns_writes_that_need_not_stay_in_order(void 
     struct wire_response res;
 
     r->is_disk_stalled = true;
-    for (uint32_t i = 0; i < 3; i++) {
+    for (uint32_t i = 0; i < 2; i++) {
         put(r, OWNER, value);
         hand_over(r);
     }
-    res = receive(r, 2);
+    assert_false(worker_idle(r->node.workers[OWNER]->core));
+    put(r, OTHER, value);
+    res = receive(r, 1);
     assert_int_equal(res.id, r->last_id);
     assert_int_equal(res.error.code, ERR_OVERLOADED);
+    close(r->fd);
+    connect_to(r, OWNER);
     put(r, OTHER, value);
-    hand_over(r);
+    run(r, OWNER);
+    run(r, OWNER);
+    assert_charged(r, OWNER, 1);
     r->is_disk_stalled = false;
-    all_succeed(r, 3);
-    assert_true(worker_counters(r->node.workers[OWNER]->core)->n_peer_in > 0);
+    all_succeed(r, 1);
+}
+
+static void a_place_from_an_older_ring_is_not_used(void **state)
+{
+    struct rig *r = *state;
+    uint64_t id = put(r, OWNER, slice_str("v"));
+
+    move_key_home(r);
+    post(r, OWNER, LETTER_RING);
+    hand_over(r);
+    post(r, HOME, LETTER_RING);
+    succeeds(r, id);
+    assert_holds(r, OWNER, slice_str("v"));
 }
 
 static void replies_wait_for_each_other_but_not_for_a_stalled_owner(void **state)
@@ -601,12 +693,18 @@ static void without_room_for_values_gets_return_and_large_writes_wait(void **sta
         atomic_store(&r->node.letter_bytes[i], MAILBOX_PAYLOAD_MAX + 1);
     id = put(r, OWNER, slice_str("small"));
     hand_over(r);
-    put(r, OWNER, slice_of(large, sizeof(large))); /* it could overtake the other */
+    put(r, OWNER, slice_of(large, sizeof(large))); /* here it could overtake the other */
+    succeed_in_order(r, id, 2);
+    assert_int_equal(n_forwarded(r), 2);
+    atomic_store(&r->node.letter_bytes[OWNER], FORWARD_ORDERED_PAYLOAD_MAX(2) + 1);
+    id = put(r, OWNER, slice_str("small"));
+    hand_over(r);
+    put(r, OWNER, slice_of(large, sizeof(large)));
     assert_int_equal(receive(r, 1).error.code, ERR_OVERLOADED);
     succeeds(r, id);
     id = put(r, OTHER, slice_of(large, sizeof(large)));
     assert_holds(r, OWNER, slice_str("small"));
-    assert_int_equal(n_forwarded(r), 2);
+    assert_int_equal(n_forwarded(r), 4);
     assert_int_equal(worker_counters(r->node.workers[OWNER]->core)->n_peer_in, 1);
     assert_int_equal(r->node.workers[HOME]->forward.n_owed, 0);
     atomic_store(&r->node.letter_bytes[OWNER], 0);
@@ -671,7 +769,9 @@ int main(void)
         CASE(a_stalled_owner_gets_only_writes_that_must_stay_in_order),
         CASE(no_write_overtakes_one_that_waits_for_the_senders_clock),
         CASE(unread_requests_are_recalled_unless_they_must_stay_in_order),
-        CASE(an_overloaded_owner_returns_writes_that_need_not_stay_in_order),
+        CASE(a_hot_key_can_use_the_limits_of_both_workers),
+        CASE(forwarded_bytes_count_against_the_sender_only),
+        CASE(a_place_from_an_older_ring_is_not_used),
         CASE(replies_wait_for_each_other_but_not_for_a_stalled_owner),
         CASE(replies_do_not_wait_for_a_get_that_waits_for_the_disk),
         CASE(without_room_for_values_gets_return_and_large_writes_wait),
