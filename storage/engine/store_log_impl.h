@@ -531,7 +531,9 @@ size_t table_count(const struct table *t);
  * values in range i. budget: the memory of the part's tables, which sizes the filter. */
 struct table_need {
     size_t n[TABLE_RANGES], bytes[TABLE_RANGES];
+    uint64_t ranges; /* a bit for each i with n[i] > 0 */
 };
+_Static_assert(TABLE_RANGES <= 64, "table_need.ranges has a bit for each");
 void table_need_add(struct table_need *need, uint64_t token, size_t bytes);
 int table_reserve(struct table *t, const struct table_need *need, uint64_t budget);
 /* Like memtable_put; the memory must have been reserved. */

@@ -45,8 +45,8 @@ uint64_t store_log_put_bytes(const struct store_log *s)
 {
     uint64_t n = 0;
 
-    for (uint32_t q = 0; q < s->n_parts; q++)
-        n += atomic_load_explicit(&s->parts[q].bytes, memory_order_relaxed);
+    for (const struct part *p = s->parts, *end = p + s->n_parts; p < end; p++)
+        n += atomic_load_explicit(&p->bytes, memory_order_relaxed);
     return n;
 }
 

@@ -89,15 +89,16 @@ void table_need_add(struct table_need *need, uint64_t token, size_t bytes)
 {
     need->n[range_of(token)]++;
     need->bytes[range_of(token)] += bytes;
+    need->ranges |= 1ull << range_of(token);
 }
 
 int table_reserve(struct table *t, const struct table_need *need, uint64_t budget)
 {
     int r = 0;
 
-    for (uint32_t i = 0; r == 0 && i < TABLE_RANGES; i++) {
-        if (!need->n[i])
-            continue;
+    for (uint64_t left = need->ranges; r == 0 && left; left &= left - 1) {
+        uint32_t i = (uint32_t)__builtin_ctzll(left);
+
         if (!t->filter.words &&
             !key_filter_init(&t->filter, (uint32_t)(budget / FILTER_PART_OF_BUDGET)))
             return -ERR_NO_MEMORY;

@@ -84,11 +84,9 @@ static uint64_t atom_of(const struct log_room *r, size_t bytes)
 
 uint64_t log_room_atom(const struct log_room *r, size_t bytes)
 {
-    for (unsigned c = LOG_ROOM_CLASSES; c-- > 0;) {
-        if (r->n_of_class[c])
-            return max_u64(r->atom_of_class[c], atom_of(r, bytes));
-    }
-    return atom_of(r, bytes);
+    if (!r->classes)
+        return atom_of(r, bytes);
+    return max_u64(r->atom_of_class[31 - __builtin_clz(r->classes)], atom_of(r, bytes));
 }
 
 static unsigned class_of(uint64_t atom)
@@ -110,6 +108,7 @@ void log_room_take(struct log_room *r, size_t bytes)
         return;
     if (r->n_of_class[c]++ == 0)
         r->atom_of_class[c] = 0;
+    r->classes |= 1u << c;
     r->atom_of_class[c] = max_u64(r->atom_of_class[c], atom);
     r->charged += log_room_charge(r, bytes);
 }
@@ -123,7 +122,8 @@ void log_room_give(struct log_room *r, size_t bytes)
         return;
     /* Fails if a list was appended without being admitted, or larger than admitted. */
     assert(r->charged >= charge && r->n_of_class[c] > 0);
-    r->n_of_class[c]--;
+    if (--r->n_of_class[c] == 0)
+        r->classes &= ~(1u << c);
     r->charged -= charge;
 }
 

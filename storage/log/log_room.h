@@ -20,6 +20,7 @@ struct log_room_limits {
 struct log_room {
     struct log_room_limits limits;
     uint64_t charged;
+    uint32_t classes; /* a bit for each class whose n_of_class is not 0 */
     uint32_t n_of_class[LOG_ROOM_CLASSES];
     uint64_t atom_of_class[LOG_ROOM_CLASSES]; /* largest since the class was empty */
 };

@@ -118,20 +118,22 @@ static void cork(struct loop *l, struct conn *c)
         uv_timer_start(&l->uncork, on_uncork, LOOP_CORK_MS, 0);
 }
 
-static void loop_flush(struct loop *l)
+/* These two are not inlined, so that a flush without work does not pay for their stack frames. */
+static __attribute__((noinline)) void resume_conns(struct loop *l)
 {
     struct list batch;
 
-    if (!list_empty(&l->resume)) {
-        list_init(&batch);
-        list_splice(&batch, &l->resume);
-        while (!list_empty(&batch)) {
-            struct conn *c = list_entry(batch.next, struct conn, resume);
-            list_remove(&c->resume);
-            conn_resume(c);
-        }
+    list_init(&batch);
+    list_splice(&batch, &l->resume);
+    while (!list_empty(&batch)) {
+        struct conn *c = list_entry(batch.next, struct conn, resume);
+        list_remove(&c->resume);
+        conn_resume(c);
     }
-    l->hooks->on_flush(l);
+}
+
+static __attribute__((noinline)) void write_conns(struct loop *l)
+{
     while (!list_empty(&l->dirty)) {
         struct conn *c = list_entry(l->dirty.next, struct conn, dirty);
         list_remove(&c->dirty);
@@ -140,6 +142,15 @@ static void loop_flush(struct loop *l)
         else
             conn_flush(c);
     }
+}
+
+static inline void loop_flush(struct loop *l)
+{
+    if (!list_empty(&l->resume))
+        resume_conns(l);
+    l->hooks->on_flush(l);
+    if (!list_empty(&l->dirty))
+        write_conns(l);
     l->hooks->on_flushed(l);
     if (!list_empty(&l->resume)) /* released while flushing: do not sleep on it */
         loop_wake(l);

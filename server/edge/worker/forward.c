@@ -85,7 +85,7 @@ static void on_timer(uv_timer_t *timer)
 
 /* ---- sending a request --------------------------------------------------------------------- */
 
-static inline void copy_request_bytes(struct deep_copy *c, struct wire_request *req)
+static void copy_request_bytes(struct deep_copy *c, struct wire_request *req)
 {
     deep_copy_slice(c, &req->key.partition);
     deep_copy_slice(c, &req->key.sort);
@@ -94,36 +94,43 @@ static inline void copy_request_bytes(struct deep_copy *c, struct wire_request *
         deep_copy_slice(c, &req->u.update.if_value);
 }
 
-/* For a large value, which stays in its frame if that is a blob. */
-static struct forward_request *add_large(struct worker_loop *wl, uint32_t to,
-                                         const struct wire_request *req, size_t payload,
-                                         struct blob *frame)
+/* For an update, and for a large value, which stays in its frame if that is a blob. */
+static struct forward_request *add_any(struct worker_loop *wl, uint32_t to,
+                                       const struct wire_request *req, size_t payload,
+                                       struct blob *frame)
 {
+    size_t head = offsetof(struct forward_request, request) + UPDATE_BYTES;
     struct deep_copy c = {.owner = frame};
     struct forward_request *r;
 
     copy_request_bytes(&c, (struct wire_request *)(uintptr_t)req); /* only measures */
-    r = forward_entry_add(wl, to, ENTRY_REQUEST, REQUEST_HEAD_BYTES + c.len, payload, frame);
+    r = forward_entry_add(wl, to, ENTRY_REQUEST, head + c.len, payload, frame);
     if (!r)
         return NULL;
-    memcpy(&r->request, req, REQUEST_BYTES);
-    c = (struct deep_copy){.owner = frame, .at = (uint8_t *)r + REQUEST_HEAD_BYTES};
+    memcpy(&r->request, req, UPDATE_BYTES);
+    c = (struct deep_copy){.owner = frame, .at = (uint8_t *)r + head};
     copy_request_bytes(&c, &r->request);
     return r;
 }
 
-static inline struct forward_request *add_small(struct worker_loop *wl, uint32_t to,
-                                                const struct wire_request *req, size_t value_bytes)
+/* For a get, a delete or a small put. */
+static inline __attribute__((always_inline)) struct forward_request *
+add_plain(struct worker_loop *wl, uint32_t to, const struct wire_request *req)
 {
-    size_t bytes = REQUEST_HEAD_BYTES + req->key.partition.len + req->key.sort.len + value_bytes;
+    size_t head = offsetof(struct forward_request, request) + REQUEST_BYTES;
+    size_t bytes = head + req->key.partition.len + req->key.sort.len + req->value.len;
     struct forward_request *r = forward_entry_add(wl, to, ENTRY_REQUEST, bytes, 0, NULL);
-    struct deep_copy c = {0};
+    uint8_t *at;
 
     if (!r)
         return NULL;
     memcpy(&r->request, req, REQUEST_BYTES);
-    c.at = (uint8_t *)r + REQUEST_HEAD_BYTES;
-    copy_request_bytes(&c, &r->request);
+    at = (uint8_t *)r + head;
+    r->request.key.partition = slice_keep(&at, req->key.partition);
+    if (req->key.sort.len)
+        r->request.key.sort = slice_keep(&at, req->key.sort);
+    if (req->value.len)
+        r->request.value = slice_keep(&at, req->value);
     return r;
 }
 
@@ -134,16 +141,16 @@ static struct forward_request *add_request(struct client *cl, uint32_t to,
     size_t values = req->value.len + (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
 
     if (!forward_payload_of(values))
-        return add_small(cl->wl, to, req, values);
+        return req->op == OP_UPDATE ? add_any(cl->wl, to, req, 0, NULL)
+                                    : add_plain(cl->wl, to, req);
     if (forward_is_crowded(cl->wl, to, payload_max))
         return NULL;
-    return add_large(cl->wl, to, req, values, cl->conn.large);
+    return add_any(cl->wl, to, req, values, cl->conn.large);
 }
 
 bool forward_return(struct worker_loop *wl, const struct forward_request *r)
 {
-    struct forward_request *back =
-        add_small(wl, loop_of_conn(r->conn), &r->request, r->request.value.len);
+    struct forward_request *back = add_plain(wl, loop_of_conn(r->conn), &r->request);
 
     if (back)
         memcpy(back, r, offsetof(struct forward_request, request));

@@ -51,8 +51,11 @@ void forward_route_deinit(struct forward_route *route);
  * False: the caller is to feed it to its own core; it may then point to *place. Only on a node with
  * several workers. */
 bool forward_request(struct client *cl, struct event *event, struct forwarding_place *place);
-/* Handles the batches that have arrived. Call after each, and after a new ring. */
-void forward_receive(struct worker_loop *wl);
+/* Takes a LETTER_FORWARD. It is read at once, unless it has to wait for a newer ring. Not inside a
+ * step of the core. */
+void forward_receive(struct worker_loop *wl, struct letter *letter);
+/* Call when the core has got a new wl->ring. */
+void forward_follow_ring(struct worker_loop *wl);
 /* Call for each client before wl->ring is replaced. */
 void forward_keep_route(struct client *cl);
 

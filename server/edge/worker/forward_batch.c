@@ -24,15 +24,15 @@ static struct forward_batches *batches_of(struct worker_loop *wl)
 
 void forward_batches_init(struct forward_batches *b)
 {
-    list_init(&b->spare);
     list_init(&b->arrived);
 }
 
 void forward_batches_deinit(struct forward_batches *b)
 {
-    if (!b->spare.next)
+    if (!b->arrived.next)
         return;
-    letters_free(&b->spare);
+    while (b->n_spare > 0)
+        letter_free(&b->spare[--b->n_spare]->letter);
     letters_free(&b->arrived);
 }
 
@@ -41,68 +41,75 @@ void forward_batches_deinit(struct forward_batches *b)
 void forward_batch_close(struct worker_loop *wl, uint32_t to)
 {
     struct forward_batches *b = batches_of(wl);
+    struct forward_batch *batch = b->open[to];
+    _Atomic uint64_t *unread_ms;
 
-    if (!b->open[to])
+    if (!batch)
         return;
-    b->open[to]->ring_epoch = wl->ring ? ring_epoch(wl->ring) : 0;
-    b->open[to]->clock = forwarding_clock_of(wl->core);
     b->open[to] = NULL;
+    batch->ring_epoch = b->ring_epoch;
+    batch->clock = forwarding_clock_of(wl->core);
+    batch->letter.u.forward.sent_ms = loop_now_ms(&wl->loop);
+    unread_ms = &batches_of(wl->node->workers[to])->unread_ms;
+    if (!atomic_load_explicit(unread_ms, memory_order_relaxed))
+        atomic_store_explicit(unread_ms, batch->letter.u.forward.sent_ms, memory_order_relaxed);
+}
+
+static struct forward_batch *take_spare(struct forward_batches *b)
+{
+    return b->spare[--b->n_spare];
+}
+
+static struct forward_batch *new_batch(struct worker_loop *wl, uint32_t to, size_t bytes,
+                                       size_t payload, struct blob *owner)
+{
+    struct forward_batch *batch =
+        malloc(sizeof(*batch) + (payload ? bytes : FORWARD_BATCH_BYTES) + SLACK_BYTES);
+
+    if (!batch)
+        return NULL;
+    batch->letter.type = LETTER_FORWARD;
+    batch->letter.u.forward.owner = blob_ref(owner);
+    batch->letter.u.forward.payload = payload;
+    if (payload)
+        atomic_fetch_add(&wl->node->letter_bytes[to], payload);
+    return batch;
+}
+
+static inline struct forward_batch *start(struct worker_loop *wl, uint32_t to,
+                                          struct forward_batch *batch)
+{
+    batch->letter.from = wl->index;
+    batch->len = 0;
+    worker_loop_send(wl, to, &batch->letter);
+    return batches_of(wl)->open[to] = batch;
+}
+
+/* Not inlined, so that the usual case needs no stack frame. */
+static __attribute__((noinline)) struct forward_batch *
+open_any(struct worker_loop *wl, uint32_t to, size_t bytes, size_t payload, struct blob *owner)
+{
+    struct forward_batches *b = batches_of(wl);
+    struct forward_batch *batch =
+        payload || b->n_spare == 0 ? new_batch(wl, to, bytes, payload, owner) : take_spare(b);
+
+    if (!batch)
+        return NULL;
+    forward_batch_close(wl, to);
+    return start(wl, to, batch);
 }
 
 struct forward_batch *forward_batch_open(struct worker_loop *wl, uint32_t to, size_t bytes,
                                          size_t payload, struct blob *owner)
 {
     struct forward_batches *b = batches_of(wl);
-    _Atomic uint64_t *unread_ms = &batches_of(wl->node->workers[to])->unread_ms;
-    uint64_t now_ms = loop_now_ms(&wl->loop);
-    struct forward_batch *batch;
 
-    if (payload == 0 && b->n_spare > 0) {
-        batch = (struct forward_batch *)letters_pop(&b->spare);
-        b->n_spare--;
-    } else {
-        batch = malloc(sizeof(*batch) + (payload ? bytes : FORWARD_BATCH_BYTES) + SLACK_BYTES);
-    }
-    if (!batch)
-        return NULL;
-    batch->letter.type = LETTER_FORWARD;
-    batch->letter.from = wl->index;
-    batch->letter.u.forward.owner = owner ? blob_ref(owner) : NULL;
-    batch->letter.u.forward.sent_ms = now_ms;
-    batch->letter.u.forward.payload = payload;
-    batch->len = 0;
-    if (payload)
-        atomic_fetch_add(&wl->node->letter_bytes[to], payload);
-    if (!atomic_load_explicit(unread_ms, memory_order_relaxed))
-        atomic_store_explicit(unread_ms, now_ms, memory_order_relaxed);
-    if (b->open[to])
-        forward_batch_close(wl, to);
-    worker_loop_send(wl, to, &batch->letter);
-    return b->open[to] = batch;
+    if (b->open[to] || payload || b->n_spare == 0)
+        return open_any(wl, to, bytes, payload, owner);
+    return start(wl, to, take_spare(b));
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */
-
-void forward_batch_arrived(struct worker_loop *wl, struct letter *letter)
-{
-    list_append(&batches_of(wl)->arrived, &letter->link);
-}
-
-struct forward_batch *forward_batch_next(struct worker_loop *wl)
-{
-    struct forward_batches *b = batches_of(wl);
-    struct forward_batch *batch;
-
-    if (list_empty(&b->arrived))
-        return NULL;
-    batch = list_entry(b->arrived.next, struct forward_batch, letter.link);
-    if (batch->ring_epoch > (wl->ring ? ring_epoch(wl->ring) : 0))
-        return NULL;
-    list_remove(&batch->letter.link);
-    atomic_store_explicit(&b->unread_ms, 0, memory_order_relaxed);
-    forwarding_clock_adopt(wl->core, batch->clock, loop_now_ms(&wl->loop), loop_wall_ms(&wl->loop));
-    return batch;
-}
 
 void forward_batch_release(struct worker_loop *wl, struct forward_batch *batch)
 {
@@ -115,6 +122,5 @@ void forward_batch_release(struct worker_loop *wl, struct forward_batch *batch)
         letter_free(&batch->letter);
         return;
     }
-    list_append(b->spare.next, &batch->letter.link); /* in front: it is still in the cache */
-    b->n_spare++;
+    b->spare[b->n_spare++] = batch;
 }

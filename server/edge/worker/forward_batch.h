@@ -26,9 +26,10 @@ struct forward_batch {
 };
 
 struct forward_batches {
-    struct forward_batch *open[LIMIT_WORKERS_MAX]; /* of each outbox; takes entries. Or NULL */
-    struct list spare;
+    struct forward_batch *open[LIMIT_WORKERS_MAX];  /* of each outbox; takes entries. Or NULL */
+    struct forward_batch *spare[FORWARD_SPARE_MAX]; /* a stack: the last is still in the cache */
     uint32_t n_spare;
+    uint64_t ring_epoch;        /* of the worker's ring; 0: it has none */
     struct list arrived;        /* and not read yet, in order */
     _Atomic uint64_t unread_ms; /* since when a batch waits for this worker; 0: none. Any thread */
 };
@@ -36,9 +37,9 @@ struct forward_batches {
 void forward_batches_init(struct forward_batches *b);
 void forward_batches_deinit(struct forward_batches *b); /* accepts one that is all zero */
 
-/* Starts a new batch for worker `to`, whose first entry has `bytes`. NULL: no memory. payload: bytes
- * of its value if they count for MAILBOX_PAYLOAD_MAX, else 0; the batch then takes no other entry.
- * owner: NULL, or with a payload a blob that the entry points into. */
+/* Starts a batch for worker `to`, whose first entry has `bytes`. NULL: no memory. payload: bytes of
+ * its value if they count for MAILBOX_PAYLOAD_MAX, else 0. With a payload the batch takes no other
+ * entry, and `owner` may be a blob that the entry points into. */
 struct forward_batch *forward_batch_open(struct worker_loop *wl, uint32_t to, size_t bytes,
                                          size_t payload, struct blob *owner);
 /* Later entries start a new batch. Call before the outbox for that worker is posted. */
@@ -52,10 +53,7 @@ static inline bool forward_batch_is_stalled(const struct forward_batches *theirs
     return unread_ms && unread_ms + FORWARD_STALL_MS < now_ms;
 }
 
-/* Takes a LETTER_FORWARD. */
-void forward_batch_arrived(struct worker_loop *wl, struct letter *letter);
-/* The next batch to read, or NULL. Call again after a new ring. Not inside a step of the core. */
-struct forward_batch *forward_batch_next(struct worker_loop *wl);
+/* Frees a batch that has been read, or keeps it for reuse. */
 void forward_batch_release(struct worker_loop *wl, struct forward_batch *batch);
 
 #endif

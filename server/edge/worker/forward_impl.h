@@ -42,7 +42,7 @@ struct forward_request {
     uint64_t conn;
     uint64_t arrived_ms, queued_ms; /* when the event's waited_ms and queued_ms began */
     struct forwarding_place place;
-    struct wire_request request; /* cut off behind u.update */
+    struct wire_request request; /* cut off behind what its op uses of `u` */
 };
 
 struct forward_waits {
@@ -61,14 +61,17 @@ struct forward_slow {
     struct slow slow;
 };
 
-#define REQUEST_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_update))
-#define REQUEST_HEAD_BYTES (offsetof(struct forward_request, request) + REQUEST_BYTES)
+/* What an entry holds of the request of an update, and of any other. */
+#define UPDATE_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_update))
+#define REQUEST_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_life))
 #define REPLY_BYTES                                                                                \
     (offsetof(struct effect, u.reply.response.u) + sizeof(struct wire_update_result))
 _Static_assert(sizeof(struct wire_get_result) <= sizeof(struct wire_update_result) &&
                    sizeof(struct wire_write_result) <= sizeof(struct wire_update_result) &&
                    sizeof(struct wire_life) <= sizeof(struct wire_update),
                "an update is the largest request for one key, and has the largest result");
+_Static_assert(sizeof(((struct wire_request *)0)->u.stamp) <= sizeof(struct wire_life),
+               "a delete is no larger than a put");
 _Static_assert(sizeof(struct forward_request) + LIMIT_KEY_BYTES + CONN_ANSWER_SMALL_BYTES <=
                    FORWARD_BATCH_BYTES / 2,
                "an entry without a large value fits an ordinary batch");

@@ -13,7 +13,8 @@ static inline void await_no_more(struct worker_loop *wl, struct forwarded *r)
 }
 
 /* Frees the place of a request, which is valid until the next is sent. NULL: it was overdue. */
-static inline const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t index)
+static inline const struct forwarded *take_forwarded(struct worker_loop *wl, uint64_t index,
+                                                     uint64_t now_ms)
 {
     struct forward *f = &wl->forward;
     struct forwarded *r = &f->requests[index];
@@ -27,7 +28,7 @@ static inline const struct forwarded *take_forwarded(struct worker_loop *wl, uin
     if (!is_owed)
         return NULL;
     f->n_owed--;
-    forwarding_release(wl->core, &r->charge, loop_now_ms(&wl->loop));
+    forwarding_release(wl->core, &r->charge, now_ms);
     return r;
 }
 
@@ -52,14 +53,14 @@ static void report_slow(struct worker_loop *wl, const struct forwarded *r, const
     slow_report(wl, &slow);
 }
 
-static void recv_reply(struct worker_loop *wl, struct forward_reply *reply)
+static void recv_reply(struct worker_loop *wl, struct forward_reply *reply, uint64_t now_ms)
 {
-    const struct forwarded *r = take_forwarded(wl, reply->effect.u.reply.tag);
+    const struct forwarded *r = take_forwarded(wl, reply->effect.u.reply.tag, now_ms);
     uint32_t slow_ms = wl->node->config.slow_ms;
 
     if (!r)
         return;
-    if (slow_ms && loop_now_ms(&wl->loop) - r->queued_ms >= slow_ms && !reply->is_reported)
+    if (slow_ms && now_ms - r->queued_ms >= slow_ms && !reply->is_reported)
         report_slow(wl, r, &reply->effect);
     reply->effect.u.reply.tag = r->tag;
     worker_effects_reply(wl, &reply->effect);
@@ -80,7 +81,7 @@ static void take_back(struct worker_loop *wl, const struct forward_request *requ
 
 static void recv_returned(struct worker_loop *wl, const struct forward_request *request)
 {
-    const struct forwarded *r = take_forwarded(wl, request->index);
+    const struct forwarded *r = take_forwarded(wl, request->index, loop_now_ms(&wl->loop));
 
     if (r)
         take_back(wl, request, r);
@@ -95,7 +96,7 @@ static void recall_request(struct worker_loop *wl, struct forward_request *reque
     if (!cl || (!list_empty(&r->link) && forward_is_key_away(cl, r->token, &r->link)))
         return;
     request->entry.type = ENTRY_RECALLED;
-    if (take_forwarded(wl, request->index))
+    if (take_forwarded(wl, request->index, loop_now_ms(&wl->loop)))
         take_back(wl, request, r);
 }
 
@@ -123,7 +124,7 @@ void forward_recall(struct worker_loop *wl, uint32_t owner)
         loop_post(theirs, &batches);
 }
 
-static void recv_entry(struct worker_loop *wl, void *entry)
+static void recv_entry(struct worker_loop *wl, void *entry, uint64_t now_ms)
 {
     switch (((const struct forward_entry *)entry)->type) {
     case ENTRY_REQUEST:
@@ -138,7 +139,7 @@ static void recv_entry(struct worker_loop *wl, void *entry)
         await_no_more(wl, &wl->forward.requests[((const struct forward_waits *)entry)->index]);
         break;
     case ENTRY_REPLY:
-        recv_reply(wl, entry);
+        recv_reply(wl, entry, now_ms);
         break;
     case ENTRY_SLOW:
         slow_report(wl, &((const struct forward_slow *)entry)->slow);
@@ -146,17 +147,40 @@ static void recv_entry(struct worker_loop *wl, void *entry)
     }
 }
 
-void forward_receive(struct worker_loop *wl)
+static void read_batch(struct worker_loop *wl, struct forward_batch *batch)
 {
-    struct forward_batch *batch;
+    uint64_t now_ms = loop_now_ms(&wl->loop);
 
-    while (!list_empty(&wl->forward.batches.arrived) && (batch = forward_batch_next(wl))) {
-        for (size_t at = 0; at < batch->len;) {
-            struct forward_entry *entry = (void *)(batch->entries + at);
+    atomic_store_explicit(&wl->forward.batches.unread_ms, 0, memory_order_relaxed);
+    forwarding_clock_adopt(wl->core, batch->clock, now_ms, loop_wall_ms(&wl->loop));
+    for (uint8_t *at = batch->entries, *end = at + batch->len; at < end;) {
+        struct forward_entry *entry = (void *)at;
 
-            at += entry->bytes;
-            recv_entry(wl, entry);
-        }
-        forward_batch_release(wl, batch);
+        at += entry->bytes;
+        recv_entry(wl, entry, now_ms);
     }
+    forward_batch_release(wl, batch);
+}
+
+void forward_receive(struct worker_loop *wl, struct letter *letter)
+{
+    struct forward_batches *b = &wl->forward.batches;
+    struct forward_batch *batch = (struct forward_batch *)letter;
+
+    if (list_empty(&b->arrived) && batch->ring_epoch <= b->ring_epoch)
+        read_batch(wl, batch);
+    else
+        list_append(&b->arrived, &letter->link);
+}
+
+void forward_follow_ring(struct worker_loop *wl)
+{
+    struct forward_batches *b = &wl->forward.batches;
+    struct list waiting;
+
+    b->ring_epoch = ring_epoch(wl->ring);
+    list_init(&waiting);
+    list_splice(&waiting, &b->arrived);
+    while (!list_empty(&waiting))
+        forward_receive(wl, letters_pop(&waiting));
 }

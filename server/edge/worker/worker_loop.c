@@ -341,8 +341,7 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         take_peer(wl, letter);
         break;
     case LETTER_FORWARD: /* kept, not freed */
-        forward_batch_arrived(wl, letter);
-        forward_receive(wl);
+        forward_receive(wl, letter);
         return;
     case LETTER_SOCKET:
         if (wl->closing || wl->finishing)
@@ -354,7 +353,7 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         break;
     case LETTER_RING:
         take_ring(wl, letter->u.ring.ring);
-        forward_receive(wl);
+        forward_follow_ring(wl);
         break;
     case LETTER_DIAL:
         peers_nudge(&wl->peers, letter->u.dial.node);
@@ -432,17 +431,25 @@ static void on_woken(struct loop *l)
 
 /* ---- flush --------------------------------------------------------------------------------- */
 
-/* The sibling's mailbox was full: feeds the core an OVERLOADED reply in the sibling's name. */
-static void bounce(struct worker_loop *wl, uint32_t to, struct letter *letter)
+/* The sibling's mailbox was full: feeds the core OVERLOADED replies in the sibling's name. */
+static __attribute__((noinline)) void bounce_outbox(struct worker_loop *wl, uint32_t to)
 {
-    struct wire_peer reply;
-    struct event event = {.type = EVENT_PEER,
-                          .u.peer = {.from = {.kind = ADDR_WORKER, .worker = to}, .msg = &reply}};
+    struct list refused;
 
-    peer_refusal(&letter->u.peer.msg, ERR_OVERLOADED, &reply);
-    worker_loop_feed(wl, &event);
-    atomic_fetch_sub(&wl->node->letter_bytes[to], letter->u.peer.payload);
-    letter_free(letter);
+    list_init(&refused);
+    list_splice(&refused, &wl->outboxes[to]);
+    while (!list_empty(&refused)) {
+        struct letter *letter = letters_pop(&refused);
+        struct wire_peer reply;
+        struct event event = {
+            .type = EVENT_PEER,
+            .u.peer = {.from = {.kind = ADDR_WORKER, .worker = to}, .msg = &reply}};
+
+        peer_refusal(&letter->u.peer.msg, ERR_OVERLOADED, &reply);
+        worker_loop_feed(wl, &event);
+        atomic_fetch_sub(&wl->node->letter_bytes[to], letter->u.peer.payload);
+        letter_free(letter);
+    }
 }
 
 /* Returns whether any request was bounced. */
@@ -452,17 +459,12 @@ static bool post_outboxes(struct worker_loop *wl)
 
     for (uint64_t left = wl->outbox_set; left; left &= left - 1) {
         uint32_t i = (uint32_t)__builtin_ctzll(left);
-        struct list refused;
 
         wl->outbox_set &= ~(1ull << i);
         forward_batch_close(wl, i);
         loop_post(&wl->node->workers[i]->loop, &wl->outboxes[i]);
-        if (list_empty(&wl->outboxes[i]))
-            continue;
-        list_init(&refused);
-        list_splice(&refused, &wl->outboxes[i]);
-        while (!list_empty(&refused)) {
-            bounce(wl, i, letters_pop(&refused));
+        if (!list_empty(&wl->outboxes[i])) {
+            bounce_outbox(wl, i);
             bounced = true;
         }
     }
@@ -494,8 +496,8 @@ static void on_flush(struct loop *l)
 {
     struct worker_loop *wl = (struct worker_loop *)l;
 
-    if (wl->outbox_set || wl->owes_step || wl->batch.n > 0 || wl->dones.n > 0 ||
-        !list_empty(&wl->wakes.now))
+    if (wl->owes_step || wl->batch.n > 0 || wl->dones.n > 0 || !list_empty(&wl->wakes.now) ||
+        (wl->outbox_set && post_outboxes(wl)))
         flush_rounds(wl);
 }
 
