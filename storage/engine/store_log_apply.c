@@ -49,7 +49,7 @@ int apply_init(struct store_log *s)
     struct apply *a = &s->apply;
 
     *a = (struct apply){.wait_lsn = LSN_NONE, .remake.zone = ZONES, .stray.zone = ZONES};
-    a->scheduler.policy = &schedule_policy;
+    schedule_init(s);
     a->loads_tail = &a->loads;
     a->frozen = calloc(s->n_parts, sizeof(struct table *));
     a->taken = calloc(s->n_parts, sizeof(struct table *));

@@ -320,6 +320,9 @@ struct apply {
     struct holes holes;
     /* store_log_schedule.c */
     struct scheduler scheduler;
+    struct scheduler_policy policy;
+    uint64_t counted_ms, n_counted;         /* the last count of writes */
+    uint64_t pressure;                      /* their rate before it, in whole steps */
     uint64_t sampled_ms, n_sampled;         /* the last sample of the owners' activity */
     _Atomic uint64_t work_us[WORK_CLASSES]; /* scheduler.used_us, for other threads */
 };

@@ -61,14 +61,14 @@ struct build {
     struct lmdb_txn txn;
     struct local_index_writer *writer;
     struct local_index_marks *marks;
-    size_t n, n_max;
+    size_t n, n_max, pages_max;
     enum step step;
     uint32_t sweep_from; /* becomes that of the store when the transaction commits */
 };
 
 static bool is_full(const struct build *b)
 {
-    return b->n >= b->n_max || b->txn.n_pages >= BUILD_PAGES_MAX || b->writer->rc != 0;
+    return b->n >= b->n_max || b->txn.n_pages >= b->pages_max || b->writer->rc != 0;
 }
 
 static void count_work(struct build *b, size_t n_records)
@@ -343,6 +343,7 @@ static int try_slice(struct build *b, size_t records_max)
     b->marks = &b->writer->marks;
     b->n = 0;
     b->n_max = records_max;
+    b->pages_max = schedule_pages(s, BUILD_PAGES_MAX);
     b->step = DOES_NOTHING;
     b->sweep_from = s->indexes.sweep_from;
     fault_guard_enter();

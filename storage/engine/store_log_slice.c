@@ -26,6 +26,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
 #include "storage/engine/store_log_impl.h"
+#include "storage/engine/store_log_schedule.h"
 
 #include "storage/disk/fault_guard.h"
 #include "storage/engine/chunk_writer.h"
@@ -34,6 +35,8 @@
 
 /* Most pages that a purge slice dirties; half a MB, behind which a sync of the log may wait. */
 #define PURGE_PAGES_MAX 128u
+/* Records that a purge changes before it offers its core: about 100 us. */
+#define PURGE_YIELD_RECORDS 64u
 /* Most pages that a load slice dirties: 8 MB. Sorted records fill adjacent pages, which are quick
  * to write. With half as many, loads are about a tenth slower. */
 #define LOAD_PAGES_MAX 2000u
@@ -471,11 +474,6 @@ static int fill(struct slice_run *run, struct pass *pass)
 
 /* ---- a purge ------------------------------------------------------------------------------- */
 
-static bool purge_is_full(const struct slice_run *run)
-{
-    return run->n >= run->n_max || run->txn.n_pages >= PURGE_PAGES_MAX;
-}
-
 static struct store_range purge_range(const struct purge *purge, uint32_t zone)
 {
     struct store_range range = zone_range(zone);
@@ -506,7 +504,7 @@ static int purge_records(struct slice_run *run, struct purge_place *at)
 
     walk->seeks = true;
     run->n_ahead = 0;
-    while (!walk->ended && !purge_is_full(run)) {
+    while (!walk->ended && !run_is_full(run)) {
         bool removes;
         int rc;
 
@@ -522,7 +520,8 @@ static int purge_records(struct slice_run *run, struct purge_place *at)
         if (rc != 0)
             return rc;
         run->n_purged += removes;
-        run->n_changes++;
+        if (++run->n_changes % PURGE_YIELD_RECORDS == 0)
+            schedule_yield(run->s);
         walk->ended = !at->reads_all && !run->recount && run->zone->info.n_tombstones == 0;
     }
     return 0;
@@ -604,7 +603,7 @@ static int purge_chunks(struct slice_run *run, const struct purge *purge, struct
     run->chunks.floor_ms = purge_rule_reach(&purge->what).expiry_ms;
     for (;;) {
         at->walk.ended = slice_compare(store_bound_slice(&at->chunk), purge->range.high) >= 0;
-        if (rc != 0 || at->walk.ended || purge_is_full(run))
+        if (rc != 0 || at->walk.ended || run_is_full(run))
             return rc;
         rc = purge_chunk(run, purge, at);
     }
@@ -640,7 +639,7 @@ static int purge_zones(struct slice_run *run, const struct purge *purge, struct 
     bool said = true;
     uint64_t seq;
 
-    while (at->zone <= last && !purge_is_full(run)) {
+    while (at->zone <= last && !run_is_full(run)) {
         int rc;
 
         if (!purge_is_settled(run->s, at->zone, &seq))
@@ -691,7 +690,10 @@ int slice_apply(struct store_log *s, struct pass *pass, size_t records_max,
 int slice_purge(struct store_log *s, struct purge *purge, size_t records_max,
                 char why[COMMIT_WHY_BYTES])
 {
-    struct slice_run run = {.s = s, .zone = s->apply.zone, .n_max = records_max};
+    struct slice_run run = {.s = s,
+                            .zone = s->apply.zone,
+                            .n_max = records_max,
+                            .pages_max = schedule_pages(s, PURGE_PAGES_MAX)};
     struct pass_place place = s->apply.pass.place;
     struct purge_place at = purge->at;
     int r, rc;
