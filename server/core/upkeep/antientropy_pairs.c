@@ -590,6 +590,10 @@ static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struc
         p->due_ms = w->now_ms + a->round_ms;
         return false;
     }
+    if (!s->urgent && floor_is_uneven(w, partition)) {
+        p->due_ms = w->now_ms + ANTIENTROPY_AGAIN_MS;
+        return false;
+    }
     return w->nodes[s->node].mute_ms <= w->now_ms && has_room(a, kind_of(s), s->node);
 }
 

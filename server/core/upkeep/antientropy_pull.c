@@ -36,6 +36,11 @@
 
 /* Merges given to the store by one unit of work. */
 #define MERGES_AT_ONCE 16u
+/* Time that a slot needs to scan a leaf with few records. */
+#define LEAF_SCAN_US 8u
+/* Bytes that a routine repair is charged for each leaf under full load, whether it fetches anything
+ * or not. At ANTIENTROPY_BYTES_PER_S its scans then take 6 % of a worker. */
+#define LEAF_BYTES 4096u
 
 /* ---- leaves and tokens --------------------------------------------------------------------- */
 
@@ -59,9 +64,19 @@ static bool knows_nothing_of(const struct comparison *s, uint32_t index)
     return !s->row && ((const uint64_t *)(const void *)s->leaves->data)[s->arcs[index]] == 0;
 }
 
-static bool may_take(const struct pull *p, uint32_t index, uint32_t n_arcs)
+/* True if nobody waits for the comparison, so that it can give way to clients. */
+static bool is_routine(const struct comparison *s)
 {
-    return index < n_arcs && index - p->at < LIMIT_PULL_LEAVES;
+    return !s->filling && !s->urgent;
+}
+
+/* Each side reads the leaves of a request in one turn. */
+static bool may_take(const struct worker *w, const struct comparison *s, uint32_t index)
+{
+    uint32_t n = index - s->pull.at;
+
+    return index < s->n_arcs && n < LIMIT_PULL_LEAVES &&
+           (!is_routine(s) || n * LEAF_SCAN_US < scheduler_turn_us(&w->scheduler, w->now_ms));
 }
 
 static void emit_scan(struct worker *w, struct comparison *s, struct effects *out)
@@ -80,17 +95,15 @@ static void scan_next(struct worker *w, struct comparison *s, struct effects *ou
 {
     struct pull *p = &s->pull;
 
-    while (may_take(p, p->scan_at, s->n_arcs) && p->scanned.len == 0 &&
-           knows_nothing_of(s, p->scan_at))
+    while (may_take(w, s, p->scan_at) && p->scanned.len == 0 && knows_nothing_of(s, p->scan_at))
         p->scan_at++;
-    if (!may_take(p, p->scan_at, s->n_arcs)) {
+    if (!may_take(w, s, p->scan_at)) {
         p->end = p->scan_at;
         comparison_gate(w, s, COMPARISON_PULL, out);
         return;
     }
     p->scan_end = p->scan_at + 1;
-    while (may_take(p, p->scan_end, s->n_arcs) &&
-           s->arcs[p->scan_end] == s->arcs[p->scan_end - 1] + 1)
+    while (may_take(w, s, p->scan_end) && s->arcs[p->scan_end] == s->arcs[p->scan_end - 1] + 1)
         p->scan_end++;
     emit_scan(w, s, out);
 }
@@ -342,6 +355,10 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
         s->failed = true; /* what else differs stays */
         charge(w, s, ANTIENTROPY_DELETIONS_BYTES);
     }
+    if (is_routine(s))
+        charge(w, s,
+               msg.u.pull.n_leaves * LEAF_BYTES * scheduler_load(&w->scheduler, w->now_ms) /
+                   SCHEDULER_WINDOW_MS);
     comparison_move(s, COMPARISON_PULL);
     comparison_ask(w, s, &msg, out);
 }

@@ -14,6 +14,7 @@
  * code that splits partitions must write the facts of the new partitions first.
  */
 #include "server/core/upkeep/floor.h"
+#include "proto/base/number.h"
 #include "server/core/report/usage_cache.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
@@ -26,6 +27,10 @@ enum floor_work {
     WORK_PURGE,
     WORK_SPLIT_HANDOFF
 };
+
+/* Bits of floors.waits. */
+#define WAITS_TO_PURGE 1u
+#define WAITS_OTHERWISE 2u /* to close, or to serve */
 
 /* Incarnation (26 bits), work (2), partition (32). What was stored for one incarnation says nothing
  * about the next. */
@@ -221,9 +226,12 @@ static void follow_bands(struct worker *w, const struct ring *ring)
     }
 }
 
-static void want_purge(struct worker *w, struct floor *f, uint8_t n_looks)
+static void want_purge(struct worker *w, uint32_t partition, uint8_t n_looks)
 {
+    struct floor *f = floor_at(w->floors, partition);
+
     w->floors->n_due += !f->purge;
+    w->floors->waits[partition] |= WAITS_TO_PURGE;
     f->purge = true;
     f->dropped_only = false;
     f->purge_ms = 0;
@@ -231,18 +239,15 @@ static void want_purge(struct worker *w, struct floor *f, uint8_t n_looks)
     floors_look(w);
 }
 
-static void want_dropped_purged(struct worker *w, struct floor *f)
-{
-    if (!f || f->purge || w->floors->n_dropped == 0)
-        return;
-    want_purge(w, f, f->n_looks);
-    f->dropped_only = true;
-}
-
+/* A row goes with its bucket: tidy.h. */
 void floor_purge_dropped(struct worker *w, uint32_t partition)
 {
-    if (partition < w->floors->n_shared) /* a row goes with its bucket: tidy.h */
-        want_dropped_purged(w, floor_of(w, partition));
+    struct floor *f = partition < w->floors->n_shared ? floor_of(w, partition) : NULL;
+
+    if (!f || f->purge || w->floors->n_dropped == 0)
+        return;
+    want_purge(w, partition, f->n_looks);
+    f->dropped_only = true;
 }
 
 /* True if the slot's floors forget anything. */
@@ -256,7 +261,7 @@ void floor_purge(struct worker *w, uint32_t partition)
     struct floor *f = floor_of(w, partition);
 
     if (f && has_floor(f))
-        want_purge(w, f, FLOOR_LOOKS);
+        want_purge(w, partition, FLOOR_LOOKS);
     floor_purge_dropped(w, partition);
 }
 
@@ -265,6 +270,13 @@ bool floor_is_purging(const struct worker *w, uint32_t partition)
     const struct floor *f = floor_of(w, partition);
 
     return f && ((f->purge && !f->dropped_only) || wants_to_close(f));
+}
+
+bool floor_is_uneven(const struct worker *w, uint32_t partition)
+{
+    const struct floor *f = floor_of(w, partition);
+
+    return f && f->uneven_ms > w->now_ms;
 }
 
 bool floor_wants_look(const struct worker *w, uint32_t partition)
@@ -282,7 +294,7 @@ void floor_looked(struct worker *w, uint32_t partition, const struct store_info 
         return;
     if (info->n_tombstones > 0 ||
         (info->n_expiring > 0 && info->first_end_ms <= f->opened.expiry_ms))
-        want_purge(w, f, f->n_looks - 1);
+        want_purge(w, partition, f->n_looks - 1);
     else
         f->n_looks = 0;
 }
@@ -307,7 +319,7 @@ static void take_fact(struct worker *w, const struct floor_fact *fact)
     f->sealed_for = fact->sealed_for;
     f->noted = true;
     if (has_floor(f))
-        want_purge(w, f, FLOOR_LOOKS);
+        want_purge(w, fact->partition, FLOOR_LOOKS);
 }
 
 /* Starts each new slot of a row from the legacy of its band, unless it has a fact of its own. */
@@ -339,6 +351,7 @@ static void pass_legacy(struct worker *w, const struct ring *ring)
         f->feed = band->feed;
         f->handoff = SPLIT_HANDOFF_TO_NOTE;
         fl->n_due++;
+        fl->waits[p] |= WAITS_OTHERWISE;
         floors_look(w);
     }
 }
@@ -433,7 +446,7 @@ bool floor_open(struct worker *w, uint32_t partition, struct purge_floor floor, 
     struct floor *f = floor_at(w->floors, partition);
 
     if (floor.expiry_ms > f->opened.expiry_ms && (!f->purge || f->dropped_only)) {
-        want_purge(w, f, FLOOR_LOOKS);
+        want_purge(w, partition, FLOOR_LOOKS);
         f->purge_ms = w->now_ms + FLOOR_HOLLOW_MS;
     }
     f->opened = purge_floor_max(f->opened, floor);
@@ -466,6 +479,7 @@ void floor_close(struct worker *w, uint32_t partition, struct purge_floor floor)
         purge_floor_covers(purge_floor_max(f->closing, f->closed), floor))
         return;
     w->floors->n_due += !wants_to_close(f);
+    w->floors->waits[partition] |= WAITS_OTHERWISE;
     f->closing = purge_floor_max(purge_floor_max(f->closing, f->closed), floor);
     drop_requests(w, partition);
     floors_look(w);
@@ -485,6 +499,7 @@ void floor_keep(struct worker *w, uint32_t partition, struct kept_floor kept)
     if (!f || kept_floor_covers(kept_floor_max(f->feed_closing, f->feed), kept))
         return;
     w->floors->n_due += !wants_to_close(f);
+    w->floors->waits[partition] |= WAITS_OTHERWISE;
     f->feed_closing = kept_floor_max(f->feed_closing, kept);
     drop_requests(w, partition);
     floors_look(w);
@@ -501,8 +516,9 @@ static void recv_closed(struct worker *w, uint32_t partition, int error)
         f->closed = purge_floor_max(f->closed, f->writing);
         f->feed = kept_floor_max(f->feed, f->feed_writing);
         f->frozen_ms = 0;
+        f->uneven_ms = w->now_ms + FLOOR_PURGE_WAIT_MS;
         fl->n_due -= !wants_to_close(f);
-        want_purge(w, f, FLOOR_LOOKS);
+        want_purge(w, partition, FLOOR_LOOKS);
     }
     f->writing = (struct purge_floor){0};
     f->feed_writing = (struct kept_floor){0};
@@ -510,15 +526,17 @@ static void recv_closed(struct worker *w, uint32_t partition, int error)
     fl->look_ms = error ? w->now_ms + FLOOR_AGAIN_MS : w->now_ms;
 }
 
-static void recv_purged(struct worker *w, struct floor *f, int error)
+static void recv_purged(struct worker *w, uint32_t partition, struct floor *f, int error)
 {
     struct floors *fl = w->floors;
 
     fl->purging = false;
     fl->look_ms = w->now_ms;
+    if (f && !f->purge)
+        f->uneven_ms = min_u64(f->uneven_ms, w->now_ms + FLOOR_PURGE_LAG_MS);
     if (!error || !f)
         return;
-    want_purge(w, f, f->n_looks);
+    want_purge(w, partition, f->n_looks);
     fl->look_ms = w->now_ms + FLOOR_AGAIN_MS;
 }
 
@@ -534,7 +552,7 @@ void floors_recv_stored(struct worker *w, const struct event *in)
     if (work == WORK_PURGE)
         usage_cache_note(w->usage, partition, 0);
     if (work == WORK_PURGE)
-        recv_purged(w, f, in->u.stored.error);
+        recv_purged(w, partition, f, in->u.stored.error);
     else if (f && work == WORK_SPLIT_HANDOFF)
         split_handoff_recv_noted(w, partition, in->u.stored.error);
     else if (f)
@@ -580,6 +598,19 @@ static void begin_purge(struct worker *w, uint32_t partition, struct effects *ou
     }
 }
 
+/* True if the slot has something to do now. Clears the bits of what it no longer waits for. */
+static bool has_work(struct worker *w, uint32_t partition)
+{
+    struct floors *fl = w->floors;
+    const struct floor *f = floor_at(fl, partition);
+
+    if (f->handoff != SPLIT_HANDOFF_OVER || wants_to_close(f))
+        return true;
+    fl->waits[partition] = f->purge ? WAITS_TO_PURGE : 0;
+    /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
+    return f->purge && f->purge_ms <= w->now_ms && !fill_is_under_way(w, partition);
+}
+
 bool floors_drain(struct worker *w, struct effects *out)
 {
     struct floors *fl = w->floors;
@@ -587,14 +618,13 @@ bool floors_drain(struct worker *w, struct effects *out)
     if (fl->look_ms > w->now_ms || w->stopping)
         return true;
     fl->look_ms = fl->n_due > 0 ? w->now_ms + FLOOR_AGAIN_MS : UINT64_MAX;
-    for (uint32_t i = 0, first = fl->next; i < fl->n && fl->n_due > 0; i++) {
-        uint32_t p = (first + i) % fl->n;
-        struct floor *f = floor_at(fl, p);
+    for (uint32_t i = 0, p = fl->next; i < fl->n && fl->n_due > 0; i++, p++) {
+        struct floor *f;
 
-        /* A slot that is being filled is purged afterwards: it would keep all others waiting. */
-        if (f->handoff == SPLIT_HANDOFF_OVER && !wants_to_close(f) &&
-            (!f->purge || f->purge_ms > w->now_ms || fill_is_under_way(w, p)))
+        p = p < fl->n ? p : 0;
+        if (fl->waits[p] <= (fl->purging ? WAITS_TO_PURGE : 0) || !has_work(w, p))
             continue;
+        f = floor_at(fl, p);
         if (!worker_room(w, out)) {
             fl->look_ms = w->now_ms;
             return false;

@@ -58,6 +58,10 @@
 /* Pause between the opening of a floor and the hollowing of its records. Most floors are closed
  * within it, and their records are then removed without being rewritten first. */
 #define FLOOR_HOLLOW_MS 2000u
+/* Slots purge at different moments, and differ meanwhile. So comparisons that are not urgent wait
+ * until this long after our purge, but at most FLOOR_PURGE_WAIT_MS after the floor was closed. */
+#define FLOOR_PURGE_LAG_MS 2000u
+#define FLOOR_PURGE_WAIT_MS 30000u
 /* Floors of rows are allocated this many at a time, and never move. */
 #define FLOOR_BLOCK 64u
 /* A purge misses tombstones that were still in memory, on their way to disk. The slot checks for
@@ -83,6 +87,7 @@ struct floor {
     bool purge;                 /* there may be records to remove or to hollow */
     bool dropped_only;          /* purge: only those of dropped buckets */
     uint64_t purge_ms;          /* purge: not before this time */
+    uint64_t uneven_ms;         /* until then a purge may make the slots differ */
     /* What the slot has promised to leaders (../replica/replica_promise.c): in force; given to the
      * store; durable. */
     struct promise promised, written, kept;
@@ -115,6 +120,8 @@ struct floors {
     uint64_t keep_ms;       /* the longest of their keep times */
     bool has_shared_feed;   /* one of them lies on the shared ring */
     bool has_shared_stamps; /* a bucket there has a feed, or indexes that need settling rounds */
+    /* By partition: what its slot may wait for (floor.c). A search reads only these floors. */
+    uint8_t waits[LIMIT_PARTITIONS_MAX];
 };
 
 int floors_init(struct worker *w); /* 0 or -ERR_NO_MEMORY */
@@ -182,6 +189,8 @@ void floor_purge_dropped(struct worker *w, uint32_t partition);
 
 /* True if records that the partition's floors forget are still to be removed or hollowed. */
 bool floor_is_purging(const struct worker *w, uint32_t partition);
+/* True if other slots probably differ from ours only because they purge sooner or later. */
+bool floor_is_uneven(const struct worker *w, uint32_t partition);
 
 /* Call when a merge has finished: the closing of a floor may have waited for it. */
 void floors_look(struct worker *w);

@@ -19,6 +19,9 @@
 #include "server/core/upkeep/purge.h"
 #include <stdlib.h>
 
+/* Most waiting purges that lengthen the pause between two rounds, so that rounds never stop. */
+#define BACKLOG_MAX 8u
+
 /* ---- the next ------------------------------------------------------------------------------ */
 
 static bool has_clock_off(const struct worker *w, uint32_t node)
@@ -128,6 +131,22 @@ static uint64_t pause_ms(const struct purge *pu, uint64_t age_ms, bool hurries)
     uint64_t most_ms = hurries ? PURGE_PRESSED_PAUSE_MS : PURGE_PAUSE_MS;
 
     return share_ms < most_ms ? share_ms : most_ms;
+}
+
+/* Pause after a round has begun. Its messages and syncs disturb clients on all its nodes. So under
+ * load a worker begins them no faster than it must to give its part of the partitions one round per
+ * age. A round that comes later removes more.
+ *
+ * Nor should rounds run ahead of the store. Each node would work off its backlog in its own order,
+ * and repair and later rounds would read all that differs meanwhile. */
+static uint64_t round_pause_ms(const struct worker *w)
+{
+    const struct purge *pu = w->purge;
+    uint64_t n_drivers = (uint64_t)w->n_workers * ring_wire(w->ring)->n_members;
+    uint64_t ms = min_u64(pu->age_ms * n_drivers / pu->n, PURGE_PAUSE_MS);
+
+    ms *= 1 + min_u32(w->floors->n_due, BACKLOG_MAX);
+    return ms * scheduler_load(&w->scheduler, w->now_ms) / SCHEDULER_WINDOW_MS;
 }
 
 static uint64_t period_ms(const struct purge *pu, const struct purge_turn *turn)
@@ -242,6 +261,8 @@ static void take_info(struct worker *w, struct purge_round *r, const struct stor
     else if (purge_round_holds(w, r) && clock_ran_for(&w->clock, w->now_ms, age_ms) &&
              w->wall_ms > age_ms)
         purge_round_open(w, r, purge_next_floor(w, r->partition));
+    if (r->stage != PURGE_IDLE && !turn->pressed)
+        pu->look_ms = max_u64(pu->look_ms, w->now_ms + round_pause_ms(w));
 }
 
 void purge_recv_info(struct worker *w, const struct event *in)

@@ -407,6 +407,16 @@ void cluster_pass(struct cluster *c, uint64_t ms)
     }
 }
 
+void cluster_pass_with_clients(struct cluster *c, uint64_t ms)
+{
+    for (; ms > 0; ms--) {
+        for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+            scheduler_note_clients(worker_scheduler(c->workers[node]), c->now_ms,
+                                   SCHEDULER_WINDOW_MS);
+        cluster_pass(c, 1);
+    }
+}
+
 void cluster_ask(struct cluster *c, uint32_t partition, uint32_t slot, struct wire_peer *msg)
 {
     struct cluster_message m = {.from = CLUSTER_HAND};

@@ -164,6 +164,8 @@ void cluster_settle(struct cluster *c);
 void cluster_release(struct cluster *c);
 /* In ticks of CLUSTER_TICK_MS. */
 void cluster_pass(struct cluster *c, uint64_t ms);
+/* In ticks of a millisecond, with each worker's scheduler under full load. */
+void cluster_pass_with_clients(struct cluster *c, uint64_t ms);
 /* A request to a slot, its answer in c->hand. The envelope is filled in from c->ring. */
 void cluster_ask(struct cluster *c, uint32_t partition, uint32_t slot, struct wire_peer *msg);
 

@@ -34,26 +34,16 @@ static void each_kind_of_bucket_is_built_and_then_followed(void **state)
     }
 }
 
-static void pass_with_clients(uint32_t ms)
-{
-    for (; ms > 0; ms--) {
-        for (uint32_t node = 0; node < CLUSTER_NODES; node++)
-            scheduler_note_clients(worker_scheduler(s.c->workers[node]), s.c->now_ms,
-                                   SCHEDULER_WINDOW_MS);
-        cluster_pass(s.c, 1);
-    }
-}
-
 static void a_build_is_slow_only_while_there_are_clients(void **state)
 {
     uint32_t id;
 
     begin();
     load(0, 300);
-    pass_with_clients(1);
+    cluster_pass_with_clients(s.c, 1);
     id = define("a", true);
     publish();
-    pass_with_clients(40);
+    cluster_pass_with_clients(s.c, 40);
     assert_in_range(s.n_entry_puts / 2, 40, 100);
     s.c->now_ms += 1000;
     s.c->wall_ms += 1000;

@@ -1,6 +1,7 @@
 /* test_purge: rounds that let tombstones go, from the driver's side: what goes and what stays, when
  * there is no round, what ends one, and what comes in while it is made. The stage is round.h.
  */
+#include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
 #include "tests/unit/core/round.h"
@@ -661,6 +662,56 @@ static void a_round_that_waits_does_not_hold_up_another(void **state)
     round_deinit(&r);
 }
 
+/* The age allows 10 ms for each partition, and each of the three nodes drives a third of them. */
+static void under_load_rounds_begin_only_as_fast_as_the_age_demands(void **state)
+{
+    for (uint32_t is_loaded = 0; is_loaded < 2; is_loaded++) {
+        struct purge *pu;
+        struct round r;
+        char text[32];
+        uint32_t p;
+
+        round_init(&r, 0);
+        p = other_partition(&r);
+        round_write_all(&r, 0, OLD_MS, NULL);
+        for (uint32_t i = 0; i < N_NODES; i++)
+            cluster_write_record(r.c, i, cluster_key_in(r.c, p, 0, text), OLD_MS, slice_str(""),
+                                 true);
+        round_start(&r);
+        pu = r.c->workers[0]->purge;
+        pu->age_ms = 10 * (uint64_t)pu->n;
+        for (uint32_t i = 0; i < pu->n; i++)
+            pu->turns[i].due_ms = r.c->now_ms + (i == p || i == r.p ? 0 : AGE_MS);
+        pu->look_ms = pu->due_ms = r.c->now_ms;
+        for (uint32_t ms = 0; ms < 25; ms++)
+            (is_loaded ? cluster_pass_with_clients : cluster_pass)(r.c, 1);
+        assert_int_equal(round_n_closed(&r), is_loaded ? 1 : 2);
+        cluster_pass_with_clients(r.c, 10);
+        assert_int_equal(round_n_closed(&r), 2);
+        round_deinit(&r);
+    }
+}
+
+/* ---- repair -------------------------------------------------------------------------------- */
+
+static void routine_comparisons_wait_until_the_slots_have_purged(void **state)
+{
+    struct round r;
+
+    round_init(&r, 0);
+    round_write_all(&r, 0, OLD_MS, NULL);
+    round_start(&r);
+    round_make(&r);
+    round_write(&r, 1, 1, ANTIENTROPY_QUIET_MS + 1000, "v");
+    pair_of(r.c->workers[0], r.p, 1)->due_ms = r.c->now_ms;
+    antientropy_look(r.c->workers[0]);
+    cluster_pass(r.c, FLOOR_PURGE_LAG_MS / 2);
+    assert_int_equal(r.c->n_sent[PEER_PULL], 0);
+    cluster_pass(r.c, FLOOR_PURGE_LAG_MS + ANTIENTROPY_AGAIN_MS + ANTIENTROPY_BATCH_MS);
+    assert_int_equal(round_held(&r, 0, 1), VALUE);
+    round_deinit(&r);
+}
+
 /* ---- two drivers --------------------------------------------------------------------------- */
 
 /* By another driver, with a floor of its own, while ours waits for a list. */
@@ -732,6 +783,8 @@ int main(void)
         cmocka_unit_test(a_floor_that_is_closed_already_freezes_nothing),
         cmocka_unit_test(a_tombstone_that_came_back_holds_up_no_round),
         cmocka_unit_test(a_round_that_waits_does_not_hold_up_another),
+        cmocka_unit_test(under_load_rounds_begin_only_as_fast_as_the_age_demands),
+        cmocka_unit_test(routine_comparisons_wait_until_the_slots_have_purged),
         cmocka_unit_test(two_rounds_side_by_side_do_no_harm),
     };
 
