@@ -87,7 +87,7 @@ enum store_fetch {
 /* Tries after which reads wait for the disk: memory may be too short to keep their pages. Each
  * level of the data file's trees can take a try, and so can some thousand scattered records. */
 #define STORE_TRIES_MAX 32u
-/* The cookie of a caller that tries again by its own timer. A queue defers one such try at a time. */
+/* The cookie of a caller that retries by its own timer. A queue defers one such try at a time. */
 #define STORE_COOKIE_NONE UINT64_MAX
 
 /* The tries of some reads: see try_begin. */
@@ -553,7 +553,7 @@ struct store_ops {
      *   STORE_FETCH_NOW    their results are valid
      *   STORE_FETCH_LATER  they have left data out: discard all their results, errors and outputs.
      *                      Another thread reads that data; try again when `fetched` has the cookie
-     *   STORE_FETCH_FULL   discard them too, but no cookie comes. The next try waits for the disk */
+     *   STORE_FETCH_FULL   discard them too, but no cookie comes. The next try blocks */
     void (*try_begin)(struct store *s, uint32_t queue, const struct store_try *t);
     enum store_fetch (*try_end)(struct store *s, uint32_t queue, struct store_try *t);
     /* Takes up to max cookies of finished fetches, in any order, and returns their number. */

@@ -28,8 +28,8 @@
  * about as long as it takes to add all the rest. */
 #define NEIGHBOURS_FROM_PART 32u
 /* Huge pages make a lookup a tenth faster. They are asked for once there is a key for this part of
- * the lines: nearly all pages are in use then, and the kernel joins them in the background. Earlier,
- * the thread would stand still while they are found and cleared. */
+ * the lines: nearly all pages are in use then, and the kernel joins them in the background.
+ * Earlier, the thread would stand still while they are found and cleared. */
 #define HUGE_PAGES_FROM_PART 16u
 /* The smallest page of any system. A larger one is noted as several. */
 #define PAGE_BYTES 4096u

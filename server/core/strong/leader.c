@@ -62,7 +62,7 @@ static bool is_queue_full(const struct worker *w, const struct strong_key *key, 
            key->reservation != strong_reservation(op);
 }
 
-/* True if the step is answered at once: a heartbeat, or a reservation for which there is no room. */
+/* True if the step is answered at once: a heartbeat, or a reservation that finds no room. */
 static bool skips_queue(struct worker *w, struct strong_key *key, const struct op *step)
 {
     if (!strong_reserves(step))

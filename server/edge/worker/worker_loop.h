@@ -163,8 +163,8 @@ static inline uint64_t workers_sum(const struct node *node, size_t offset)
 }
 
 /* worker_effects.c */
-/* Carries out up to FETCHED_MAX operations whose data has come from disk; results of reads go to the
- * dones. Returns their number; after FETCHED_MAX, call again. */
+/* Carries out up to FETCHED_MAX operations whose data has come from disk; results of reads go to
+ * the dones. Returns their number; after FETCHED_MAX, call again. */
 size_t worker_effects_fetched(struct worker_loop *wl);
 void worker_effects_run(struct worker_loop *wl, const struct effects *effects);
 /* Carries out an EFFECT_REPLY for a connection of this worker. */

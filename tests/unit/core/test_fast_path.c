@@ -1,5 +1,6 @@
 /* test_fast_path: two clusters get the same requests and faults. One may take the fast path and the
- * other may not. All their answers must be the same bytes, for as many gets and puts between nodes. */
+ * other may not. All their answers must be the same bytes, for as many gets and puts between
+ * nodes. */
 #include "server/base/prng.h"
 #include "server/core/request/op.h"
 #include "tests/unit/core/fill_scene.h"
