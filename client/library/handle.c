@@ -29,8 +29,20 @@ void quoit_config_init(struct quoit_config *config)
         .max_requests = CLIENT_REQUESTS_DEFAULT,
         .max_bytes = CLIENT_BYTES_DEFAULT,
         .client = "libquoit " QUOIT_VERSION,
-        .per_worker = true,
     };
+}
+
+/* The struct cannot grow, so "off" is kept as a pointer other than NULL in reserved[0]. */
+void quoit_config_set_per_worker(struct quoit_config *config, bool is_on)
+{
+    static char off;
+
+    config->reserved[0] = is_on ? NULL : &off;
+}
+
+static uint32_t lanes_of(const struct quoit_config *config)
+{
+    return config->connections == 1 && !config->reserved[0] ? POOL_AUTO : config->connections;
 }
 
 /* Nodes accept only printable ASCII as text. */
@@ -74,7 +86,7 @@ static int handle_open(struct quoit *q, const struct quoit_config *config)
 {
     struct session_config sc = {
         .requests_max = config->max_requests,
-        .lanes = config->per_worker && config->connections == 1 ? POOL_AUTO : config->connections,
+        .lanes = lanes_of(config),
         .bytes_max = config->max_bytes,
         .direct = config->direct,
         .seed = client_uv_seed(),

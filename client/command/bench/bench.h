@@ -46,7 +46,7 @@ struct bench_config {
     uint64_t reads; /* percent */
     uint64_t keys, value_size, clients, depth, threads, seed;
     uint64_t connections; /* of each handle, as in quoit_config; 0: one for each of its clients */
-    bool per_worker;      /* as in quoit_config */
+    bool per_worker;      /* see quoit_config_set_per_worker */
     uint64_t rate;        /* operations per second, 0 = closed loop */
     uint64_t duration_us, warmup_us;
     enum bench_distribution distribution;

@@ -452,7 +452,7 @@ static int connect_thread(struct bench_thread *t, uint64_t clients)
     int code;
 
     cli.config.connections = (uint32_t)(connections ? connections : clients);
-    cli.config.per_worker = t->bench->config->per_worker;
+    quoit_config_set_per_worker(&cli.config, t->bench->config->per_worker);
     cli.config.max_requests = (uint32_t)t->n_hands;
     cli.config.max_bytes = SIZE_MAX; /* bounded by the hands */
     code = cli_connect_bucket(&cli);

@@ -29,14 +29,13 @@ struct quoit_config {
     size_t max_bytes;       /* bytes of keys and values in flight; default 32 MiB */
     const char *client;     /* name for the nodes' logs, at most 64 characters of printable ASCII;
                                default "libquoit <version>" */
-    __extension__ union {
-        void *reserved[4];
-        bool per_worker; /* if connections is 1: add one for each of a node's workers where that
-                            pays; default true */
-    };
+    void *reserved[4];
 };
 
 QUOIT_API void quoit_config_init(struct quoit_config *config);
+/* If `connections` is 1, a busy handle adds one for each of a node's workers where that pays. This
+ * turns that off, or on again. */
+QUOIT_API void quoit_config_set_per_worker(struct quoit_config *config, bool is_on);
 
 /* Makes a handle. Copies the configuration and connects to nothing yet. If SIGPIPE has its default
  * action, it is set to be ignored, so that writing to a lost connection does not end the process.
