@@ -29,7 +29,8 @@
 /* Runs without a reservation. One conflict is no sign of starvation, and a reservation makes other
  * writers wait for this program. */
 #define FREE_RUNS 2u
-/* The lease is what a program that dies costs the others. It doubles until the body fits. */
+/* The lease is what a program that dies costs the others, so the first is short. If that run fails
+ * too, the body may be slow, and has no time for many more. */
 #define LEASE_FIRST_MS 50u
 #define LEASE_MAX_MS 1000u
 /* A commit gets at least this time, or the whole timeout if that is less: one that is sent just
@@ -459,7 +460,7 @@ static bool reserve(struct quoit_tx *tx, uint32_t n)
     if (tx->is_refused || timeout_ms == 0 || !list_keys(tx))
         return false;
     r->id = session_next_id(&tx->q->session);
-    r->lease_ms = (uint32_t)backoff_ms(LEASE_FIRST_MS, LEASE_MAX_MS, n);
+    r->lease_ms = n == 0 ? LEASE_FIRST_MS : LEASE_MAX_MS;
     tx->is_refused = !send_reservation(tx, r->lease_ms, timeout_ms);
     if (tx->is_refused)
         r->id = 0;

@@ -237,7 +237,7 @@ class Runs:
         left_ms = int((self._end_s - time.monotonic()) * 1000) + 1
         last = self._reservation
         if self._last and self._n_runs >= FREE_RUNS and (last is None or last.is_granted()):
-            lease_ms = min(2 * last.lease_ms, LEASE_MAX_MS) if last else LEASE_FIRST_MS
+            lease_ms = LEASE_MAX_MS if last else LEASE_FIRST_MS
             self._reservation = Reservation(self._last.places(), lease_ms)
             if left_ms > 1:
                 yield self._reservation.ask(self._how, left_ms, lease_ms)

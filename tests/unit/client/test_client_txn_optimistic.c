@@ -337,7 +337,7 @@ static void from_the_third_run_on_the_keys_are_reserved(void **state)
     transact("+b?a+a", 0, NULL);
     reconnect(*state); /* a release is not waited for beyond its lease */
     assert_string_equal(shared->asked, RUN RUN KEYS "lease 50 " RUN "lease 0 " KEYS "lease 0 " KEYS
-                                                    "lease 100 " RUN "lease 0 " KEYS "lease 0 ");
+                                                    "lease 1000 " RUN "lease 0 " KEYS "lease 0 ");
 }
 
 static void an_older_node_is_asked_for_a_reservation_once(void **state)
