@@ -1,4 +1,5 @@
 /* cmd_bench: options, threads, and the result of `quoit bench` (bench.h). */
+#include <ctype.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -95,8 +96,11 @@ static int parse_connections(const struct cli *cli, struct bench_config *c)
 {
     const char *text = cli->opt.of[OPT_CONNECTIONS];
 
-    if (!text || strcmp(text, "auto") != 0)
+    if (!text || isdigit((unsigned char)*text))
         return cli_number(cli, OPT_CONNECTIONS, 1, QUOIT_CONNECTIONS_MAX, &c->connections);
+    if (strcmp(text, "auto") != 0)
+        return report_usage(cli, "--connections %s: auto, or a number from 1 to %u", text,
+                            (unsigned)QUOIT_CONNECTIONS_MAX);
     c->connections = 1;
     c->per_worker = true;
     return CLI_OK;
