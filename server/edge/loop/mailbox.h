@@ -23,6 +23,7 @@ enum letter_type {
     LETTER_PEER = 1, /* a peer message of a sibling worker */
     LETTER_FORWARD,  /* requests and replies that a sibling forwards: worker/forward_batch.h */
     LETTER_SOCKET,   /* a connection moves to another loop */
+    LETTER_YIELD,    /* worker -> workers: dismiss an optional connection */
     LETTER_RING,     /* control -> workers: a ring is published */
     LETTER_DIAL,     /* control -> workers: that node is up, dial it now */
     LETTER_EVENT,    /* control -> workers: for their core */

@@ -453,7 +453,7 @@ static bool make_room(struct worker_loop *wl, int fd)
 
 void client_accept(struct worker_loop *wl, const struct client_protocol *protocol, int fd)
 {
-    client_optional_yield(wl);
+    client_optional_yield(wl, wl->index);
     if (atomic_fetch_add(&wl->node->n_clients, 1) >= wl->node->clients_max) {
         /* undo the add, or count the evicted client out */
         atomic_fetch_sub(&wl->node->n_clients, 1);

@@ -38,6 +38,9 @@ void client_keep_routes(struct worker_loop *wl);
 void client_accept_frames(void *worker_loop, int fd);
 /* Takes a connection that another worker has handed over (already counted). */
 void client_take(struct worker_loop *wl, struct letter *letter);
+/* The worker `acceptor` has got a new connection. If the node is getting full, an optional one
+ * makes room: here, or else at the next worker that has one (client_optional.c). */
+void client_optional_yield(struct worker_loop *wl, uint32_t acceptor);
 
 /* Finishes a connection. If all its requests are answered, a goodbye (SHUTTING_DOWN, id 0) is sent
  * first: it tells the client that its unanswered requests had no effect. */

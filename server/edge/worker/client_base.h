@@ -68,8 +68,6 @@ void client_wake(struct client *cl, uint64_t due_ms);
 
 /* The hello calls the connection optional. False: it was refused for lack of room. */
 bool client_optional_admit(struct client *cl, uint64_t hello_id);
-/* A new connection has come. If the node is getting full, an optional one makes room. */
-void client_optional_yield(struct worker_loop *wl);
 /* True if the auth layer's refusal rc ends an optional connection. Its request gets no answer. */
 bool client_optional_refused(struct client *cl, int rc);
 /* The on_wake of a protocol with optional connections. */

@@ -40,10 +40,21 @@ static void dismiss(struct client *cl)
     client_wake(cl, 0);
 }
 
-void client_optional_yield(struct worker_loop *wl)
+void client_optional_yield(struct worker_loop *wl, uint32_t acceptor)
 {
-    if (!list_empty(&wl->optional) && is_fuller_than(wl->node, OPTIONAL_YIELD_PERCENT))
+    struct node *n = wl->node;
+    uint32_t next = (wl->index + 1) % n->n_workers;
+    struct letter *letter;
+
+    if (wl->closing || wl->finishing || !is_fuller_than(n, OPTIONAL_YIELD_PERCENT))
+        return;
+    if (!list_empty(&wl->optional)) {
         dismiss(list_entry(wl->optional.next, struct client, optional));
+        return;
+    }
+    letter = next == acceptor ? NULL : letter_new(LETTER_YIELD, acceptor);
+    if (letter)
+        loop_post_one(&n->workers[next]->loop, letter);
 }
 
 bool client_optional_refused(struct client *cl, int rc)

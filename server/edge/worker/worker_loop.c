@@ -351,6 +351,9 @@ static void take_letter(struct worker_loop *wl, struct letter *letter)
         else
             link_accept(wl, letter);
         break;
+    case LETTER_YIELD:
+        client_optional_yield(wl, letter->from);
+        break;
     case LETTER_RING:
         take_ring(wl, letter->u.ring.ring);
         forward_follow_ring(wl);

@@ -127,6 +127,24 @@ def half_are_admitted_and_a_dismissed_one_gets_its_answers_first():
         equal({code_of(made.ping) for made in first}, {0, SHUTTING_DOWN})
 
 
+def they_yield_also_to_the_clients_of_other_workers():
+    with node(monitors=True) as c, contextlib.ExitStack() as stack:
+        def n_left():
+            for made in list(first):
+                with contextlib.suppress(QuoitError, OSError):
+                    made.ping()
+                    continue
+                first.remove(made)
+            return len(first)
+
+        wait_until("no client is left", lambda: c.total("quoit_client_connections", [0]) == 0)
+        first = [stack.enter_context(optional(c, 1)) for _ in range(CONNECTIONS_MAX // 2)]
+        for n in range(1, CONNECTIONS_MAX + 1):
+            stack.enter_context(c.client()).hello()
+            most = max(0, CONNECTIONS_MAX * 3 // 4 + 1 - n)
+            wait_until(f"client {n} leaves {most} optional ones", lambda: n_left() <= most)
+
+
 def users_get_them_with_tls_unless_they_have_a_limit():
     with node(tls=True) as c:
         c.add_user("ann", roles=["writer"], password="a long secret")
@@ -150,4 +168,5 @@ if __name__ == "__main__":
     main([only_a_default_handle_with_descriptors_to_spare_connects_to_each_worker,
           all_the_nodes_connections_go_to_other_clients_and_no_write_fails,
           half_are_admitted_and_a_dismissed_one_gets_its_answers_first,
+          they_yield_also_to_the_clients_of_other_workers,
           users_get_them_with_tls_unless_they_have_a_limit], sys.argv[3:])
