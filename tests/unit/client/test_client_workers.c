@@ -38,8 +38,8 @@ static void start(uint32_t lanes, bool takes_optional)
     run(t);
     give_ring(t, 1);
     for (uint32_t i = 0; i < N_WORKERS; i++) /* 9 is a multiple of the nodes, and 1 more than 8 */
-        strcpy(keys[i], key_in(t, 9 * i));
-    strcpy(other_key, key_in(t, 21));
+        snprintf(keys[i], sizeof(keys[i]), "%s", key_in(t, 9 * i));
+    snprintf(other_key, sizeof(other_key), "%s", key_in(t, 21));
     forget(t);
 }
 
