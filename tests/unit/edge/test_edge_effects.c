@@ -851,6 +851,7 @@ static void the_client_that_is_idle_for_longest_makes_room(void **state)
     struct rig *r = rig_new();
     int first, second, third, fourth;
 
+    r->node.n_workers = 1; /* a full node writes to its next worker, and the rig has none */
     r->node.clients_max = 2;
     first = connect_client(r);
     last_conn(r)->active_ms -= CLIENT_YIELDS_MS + 1;
