@@ -45,6 +45,8 @@
 #define LEVEL_TIMELINES LEVEL_HEALING
 /* And reservations of keys for optimistic transactions. */
 #define LEVEL_RESERVATIONS LEVEL_HEALING
+/* And sorted runs in the store. */
+#define LEVEL_RUNS LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

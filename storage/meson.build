@@ -4,7 +4,7 @@ storage_pure_lib = static_library('storage_pure', [
   'record_counts.c', 'zone.c',
   'local_index.c', 'index_definitions.c',
   'disk/proc_maps.c', 'disk/headroom.c',
-  'engine/digest_cache.c', 'engine/memtable.c', 'engine/pace.c',
+  'memtable.c', 'runs/block.c', 'runs/bloom.c', 'engine/digest_cache.c', 'engine/pace.c',
   'engine/pass_place.c',
   'log/log_group.c', 'log/log_record.c', 'log/log_room.c'],
   dependencies: [proto_dep, isal_dep, xxhash_dep], include_directories: root_inc)
@@ -23,7 +23,13 @@ storage_sources = files(
   'engine/store_log_purge.c', 'engine/store_log_read.c', 'engine/store_log_recover.c',
   'engine/store_log_scrub.c', 'engine/store_log_slice.c', 'engine/store_log_space.c',
   'engine/store_log_submit.c', 'engine/store_log_read_ahead.c',
-  'engine/store_log_table.c',
+  'engine/store_log_table.c', 'engine/store_log_slice_load.c', 'engine/store_log_slice_pass.c',
+  'engine/store_log_slice_purge.c', 'engine/store_log_runs.c', 'engine/store_log_compact.c',
+  'engine/store_log_erase.c',
+  'runs/compaction.c', 'runs/compaction_policy.c', 'runs/dictionary.c', 'runs/layers.c',
+  'runs/layers_txn.c', 'runs/layers_walk.c', 'runs/manifest.c', 'runs/record_cache.c',
+  'runs/run.c', 'runs/run_buffer.c', 'runs/run_merge.c', 'runs/run_set.c', 'runs/run_writer.c',
+  'lmdb/lmdb_file.c', 'lmdb/store_lmdb_erase.c',
   'lmdb/address_cache.c', 'lmdb/store_lmdb_chunks.c', 'lmdb/store_lmdb_freed_pages.c',
   'lmdb/store_lmdb_cold.c', 'lmdb/store_lmdb_probe.c',
   'lmdb/store_lmdb_env.c', 'lmdb/store_lmdb_punch_holes.c', 'lmdb/store_lmdb_page_layout.c',
@@ -39,6 +45,6 @@ if lmdb_dep.version().version_compare('>= 0.9.90')
     ', which cannot open data files of 0.9: see docs/start/install.md')
 endif
 storage_lib = static_library('storage', storage_sources,
-  dependencies: [storage_pure_dep, lmdb_dep, threads_dep], include_directories: root_inc)
+  dependencies: [storage_pure_dep, lmdb_dep, zstd_dep, threads_dep], include_directories: root_inc)
 storage_dep = declare_dependency(link_with: storage_lib,
-  dependencies: [storage_pure_dep, lmdb_dep, threads_dep])
+  dependencies: [storage_pure_dep, lmdb_dep, zstd_dep, threads_dep])

@@ -401,13 +401,67 @@ struct store_purge {
     X(n_sifted, counter, "quoit_store_index_pages_total",                                          \
       "Pages of queries and change feed catch-ups served from an index alone.")                    \
     X(n_unsifted, counter, "quoit_store_index_fallbacks_total",                                    \
-      "Pages that fell back to a scan because the index was not built or not selective enough.")
+      "Pages that fell back to a scan because the index was not built or not selective enough.")   \
+    X(flushed_bytes, counter, "quoit_store_flushed_bytes_total",                                   \
+      "Bytes of sorted runs written by flushes.")                                                  \
+    X(compacted_bytes, counter, "quoit_store_compacted_bytes_total",                               \
+      "Bytes of sorted runs written by compactions.")                                              \
+    X(slowed_ms, counter, "quoit_store_slowed_milliseconds_total",                                 \
+      "Time for which flushes paused, which slows writes, because compaction was behind.")
 #define STORE_FIGURES(X) STORE_PURGE_FIGURES(X) STORE_WORK_FIGURES(X)
 #define STORE_STATS_FIELD(field, ...) uint64_t field;
 
+/* The steps of a manual compaction: X(name, what it does). */
+#define STORE_COMPACT_STEPS(X)                                                                     \
+    X(STORE_COMPACT_IDLE, "done")                                                                  \
+    X(STORE_COMPACT_TABLES, "flushing memtables")                                                  \
+    X(STORE_COMPACT_RUNS, "compacting sorted runs")                                                \
+    X(STORE_COMPACT_PAGES, "clearing the data file")                                               \
+    X(STORE_COMPACT_READERS, "waiting for older snapshots")                                        \
+    X(STORE_COMPACT_FREE_PAGES, "returning free pages")                                            \
+    X(STORE_COMPACT_LOG, "clearing the log")
+#define STORE_COMPACT_STEP(name, text) name,
+
+enum store_compact_step {
+    STORE_COMPACT_STEPS(STORE_COMPACT_STEP)
+};
+
+struct store_compact {
+    uint64_t n_asked, n_ended; /* calls of `compact`; those whose compaction has ended */
+    int error;                 /* of the last one that has ended */
+    enum store_compact_step step;
+    uint32_t percent; /* of that step */
+};
+
+/* All zero in a store without sorted runs. */
+struct store_runs {
+    uint64_t n_runs, bytes; /* the files, which used_bytes includes */
+    uint64_t logical_bytes; /* store keys and values of their live records */
+    uint64_t dead_bytes;    /* of deleted and replaced records, which compaction will free */
+    uint64_t debt_bytes;    /* the input of the compactions that are due */
+    uint64_t lacks_bytes;   /* disk space without which one of those cannot run; 0: all can */
+    uint32_t n_gaps;
+    bool slows_writes; /* compaction is behind */
+    bool is_converting;
+};
+
+/* Gaps that are kept apart. A further one widens the last. */
+#define STORE_GAPS_MAX 16u
+
+/* Store keys among which records were lost with a damaged block: those at or above low, and below
+ * high. Both have a token and a bucket. In a gap a get of an absent key, and any scan, is
+ * -ERR_CORRUPT, until the caller has healed all keys that a majority of the other slots has. */
+struct store_gap {
+    uint64_t serial; /* changes if more is lost */
+    struct store_bound low, high;
+};
+
 struct store_stats {
-    uint64_t map_bytes, used_bytes; /* size of the map; its pages in use, without free ones */
-    uint64_t free_bytes;            /* pages of the data file that are free for reuse */
+    /* The size limit; what counts towards it: the data file without its free pages, and runs. */
+    uint64_t map_bytes, used_bytes;
+    struct store_runs runs;
+    struct store_compact compact;
+    uint64_t free_bytes; /* pages of the data file that are free for reuse */
     /* Commits since the oldest open snapshot, which keeps the pages they replaced from being
      * reused; 0: no snapshot is behind. */
     uint64_t snapshot_age;
@@ -662,6 +716,16 @@ struct store_ops {
     int (*mark)(struct store *s, uint32_t format, char *why);
     /* The format that the directory is marked with. Any thread. */
     uint32_t (*format)(struct store *s);
+
+    /* Begins a manual compaction, or begins it again. It returns unused space, and erases from the
+     * store's files every value that was replaced, purged or wiped before the call. `stats` has
+     * its progress. Any thread. This and the next two are NULL in the model. */
+    void (*compact)(struct store *s);
+    /* Returns their number. Any thread. */
+    size_t (*gaps)(struct store *s, struct store_gap out[STORE_GAPS_MAX]);
+    /* Declares the beginning of a gap healed: all below a bound. The heals must be durable. It
+     * takes effect soon, or not at all if another call or a restart comes first. Any thread. */
+    void (*close_gap)(struct store *s, uint64_t serial, struct slice below);
 
     int (*stats)(struct store *s, uint32_t queue, struct store_stats *ret);
     /* Finishes what was submitted, then frees. Queues must not be used any more. */

@@ -30,7 +30,8 @@
     X(WORK_STREAMING, "streaming") /* copying records for a move or a repair */                    \
     X(WORK_INDEX, "index")                                                                         \
     X(WORK_CLEANUP, "cleanup") /* tombstones, moved data, stale index entries, old transactions */ \
-    X(WORK_COUNTING, "counting")
+    X(WORK_COUNTING, "counting")                                                                   \
+    X(WORK_COMPACTION, "compaction") /* of sorted runs, and the conversion to them */
 
 #define WORK_CLASS_ENUM(name, label) name,
 enum work_class {

@@ -116,8 +116,8 @@ bool fault_guard_install(int fd, const char *path)
         "it cannot be read. " ADVICE,
         path);
     snprintf(guard.in_reader, sizeof(guard.in_reader),
-             "quoit: the data file %.600s is damaged: LMDB crashed while reading its pages (or, if "
-             "the file proves good, this is a bug). " ADVICE,
+             "quoit: the data file %.600s is damaged, or a sorted run beside it: reading its pages "
+             "crashed (or, if the files prove good, this is a bug). " ADVICE,
              path);
     sigemptyset(&action.sa_mask);
     for (size_t i = 0; i < N_GUARDED; i++)

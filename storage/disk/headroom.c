@@ -11,7 +11,8 @@
  * Snapshots and the last transactions hold some free pages for a while. And a large value does not
  * fit among scattered free pages, so the file may grow all the same. Therefore a quarter of the
  * margin must be free on the file system itself, however many free pages the file has. If other
- * programs have taken that space, the data file gives back unused pages.
+ * programs have taken that space, the data file gives back unused pages. Sorted runs cannot use
+ * those pages, so with them all of the margin must be free on the file system.
  *
  * The log needs two segments and is faster with more. The surplus is limited to a fraction of the
  * room for puts, so the log shrinks early while the disk fills. Giving back a segment takes some
@@ -61,7 +62,7 @@ static struct share share_of(const struct headroom_look *look)
     return (struct share){.all = look->fs_free_bytes + look->reusable_bytes - held,
                           .all_kept = kept + reserve,
                           .on_fs = look->fs_free_bytes,
-                          .on_fs_kept = kept / LEAST_PART + reserve};
+                          .on_fs_kept = kept / (look->has_runs ? 1 : LEAST_PART) + reserve};
 }
 
 /* Free bytes above the margin, plus one: at exactly the margin the smallest put is accepted. */

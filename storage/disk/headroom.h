@@ -23,6 +23,7 @@ struct headroom_look {
     uint64_t fs_free_bytes;
     uint64_t log_surplus_bytes; /* log segments beyond the minimum, on this file system */
     bool has_reserve;           /* the reserve file is there */
+    bool has_runs;              /* records are written to new files */
 };
 
 struct room {

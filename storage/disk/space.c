@@ -113,7 +113,8 @@ struct room space_refresh(struct space *s, const struct space_use *use)
     struct headroom_look look = {.map_bytes = s->map_bytes,
                                  .used_bytes = use->used_bytes,
                                  .reusable_bytes = use->reusable_bytes,
-                                 .log_surplus_bytes = use->log_surplus_bytes};
+                                 .log_surplus_bytes = use->log_surplus_bytes,
+                                 .has_runs = use->has_runs};
     struct room room;
 
     if (space_of_fs(s, &look.fs_bytes, &look.fs_free_bytes) == 0)

@@ -39,7 +39,8 @@ struct space_use {
     uint64_t used_bytes;
     uint64_t reusable_bytes; /* unused pages of the data file, which does not shrink */
     uint64_t written_bytes; /* total ever written to the data file, as of used_bytes; never falls */
-    uint64_t log_surplus_bytes; /* as in headroom.h */
+    uint64_t log_surplus_bytes; /* this and the next as in headroom.h */
+    bool has_runs;
 };
 
 /* Measures map and file system, updates the atomic fields of *s, and re-creates the reserve file if

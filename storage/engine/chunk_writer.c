@@ -35,13 +35,13 @@ static int put_chunk(struct chunk_writer *w, const struct store_bound *low,
     raise_zone(w, chunk->info.max_version);
     w->zone->n_own_tombstones =
         minus_u64(w->zone->n_own_tombstones + chunk->info.n_tombstones, n_replaced);
-    return lmdb_txn_chunk_put(w->txn, store_bound_slice(low), chunk);
+    return lmdb_txn_chunk_put(&w->txn->tree, store_bound_slice(low), chunk);
 }
 
 static int delete_chunks(struct chunk_writer *w, struct store_range range)
 {
     uint64_t n_tombstones;
-    int rc = lmdb_txn_chunks_delete(w->txn, range, &n_tombstones);
+    int rc = lmdb_txn_chunks_delete(&w->txn->tree, range, &n_tombstones);
 
     w->zone->n_own_tombstones = minus_u64(w->zone->n_own_tombstones, n_tombstones);
     return rc;
@@ -95,20 +95,20 @@ static int count_record(struct chunk_writer *w, struct count *c, const struct lm
 static int recount(struct chunk_writer *w, struct store_range range)
 {
     struct lmdb_record rec;
-    struct lmdb_sift sift;
+    struct layers_sift sift;
     struct count c;
     int rc = delete_chunks(w, range);
 
     if (rc != 0)
         return rc;
     count_begin(w, &c, range.low);
-    rc = lmdb_txn_sift_aside(w->txn, range, &sift);
-    while (rc == 0 && (rc = lmdb_sift_next(&sift, &rec)) == 0) {
+    rc = layers_txn_sift_aside(w->txn, range, &sift);
+    while (rc == 0 && (rc = layers_sift_next(&sift, &rec)) == 0) {
         w->is_unsure = w->is_unsure || rec.order != LMDB_IN_ORDER;
         if (rec.error == 0 && rec.order == LMDB_IN_ORDER)
             rc = count_record(w, &c, &rec);
     }
-    lmdb_sift_end(&sift);
+    layers_sift_end(&sift);
     return rc == LMDB_SIFT_END ? count_end(w, &c) : rc;
 }
 
@@ -119,10 +119,10 @@ static int remove_misplaced(struct chunk_writer *w, struct store_range range, bo
     int rc = 0;
 
     *ret_removed = false;
-    lmdb_txn_sift(w->txn, range, &sift);
+    lmdb_txn_sift(&w->txn->tree, range, &sift);
     while (rc == 0 && !*ret_removed && (rc = lmdb_sift_next(&sift, &rec)) == 0)
         if (rec.order == LMDB_MISPLACED)
-            rc = lmdb_txn_remove(w->txn, ret_removed);
+            rc = lmdb_txn_remove(&w->txn->tree, ret_removed);
     return rc == LMDB_SIFT_END ? 0 : rc;
 }
 
@@ -134,9 +134,9 @@ int chunk_writer_recount(struct chunk_writer *w, struct slice first, struct slic
     int rc = chunk_writer_close(w);
 
     if (rc == 0)
-        rc = lmdb_txn_piece(w->txn, first, &from);
+        rc = lmdb_txn_piece(&w->txn->tree, first, &from);
     if (rc == 0)
-        rc = lmdb_txn_piece(w->txn, last, &to);
+        rc = lmdb_txn_piece(&w->txn->tree, last, &to);
     for (; rc == 0 && removed && n_misplaced > 0; n_misplaced--)
         rc = remove_misplaced(w, range_of(&from.low, &to.high), &removed);
     return rc == 0 ? recount(w, range_of(&from.low, &to.high)) : rc;
@@ -152,7 +152,7 @@ int chunk_writer_tell_zone(struct chunk_writer *w, uint32_t band)
 
     store_bound_set(&at, range.low);
     while (rc == 0 && slice_compare(store_bound_slice(&at), range.high) < 0) {
-        rc = lmdb_txn_piece(w->txn, store_bound_slice(&at), &w->piece);
+        rc = lmdb_txn_piece(&w->txn->tree, store_bound_slice(&at), &w->piece);
         if (rc == 0 && w->piece.kind == LMDB_PIECE_DAMAGED) {
             rc = recount(w, range_of(&w->piece.low, &w->piece.high));
             continue;
@@ -176,7 +176,7 @@ int chunk_writer_enter(struct chunk_writer *w, struct slice store_key)
         return 0;
     rc = chunk_writer_close(w);
     if (rc == 0)
-        rc = lmdb_txn_piece(w->txn, store_key, &w->piece);
+        rc = lmdb_txn_piece(&w->txn->tree, store_key, &w->piece);
     if (rc != 0)
         return rc;
     if (w->piece.kind == LMDB_PIECE_GAP)
@@ -202,7 +202,7 @@ void chunk_writer_change(struct chunk_writer *w, const struct key *key, const st
 static int join_or_put(struct chunk_writer *w)
 {
     struct lmdb_piece *open = &w->piece, left;
-    int rc = lmdb_txn_piece_below(w->txn, store_bound_slice(&open->low), &left);
+    int rc = lmdb_txn_piece_below(&w->txn->tree, store_bound_slice(&open->low), &left);
     uint64_t n_replaced;
 
     if (rc != 0)

@@ -10,12 +10,12 @@
 #ifndef QUOIT_STORAGE_CHUNK_WRITER_H
 #define QUOIT_STORAGE_CHUNK_WRITER_H
 
-#include "storage/lmdb/store_lmdb_env.h"
+#include "storage/runs/layers_txn.h"
 #include "storage/zone.h"
 
 struct chunk_writer {
     /* set by the caller */
-    struct lmdb_txn *txn;
+    struct layers_txn *txn;
     struct zone *zone; /* the band's last: it keeps the chunks' max_version, and their tombstones */
     uint32_t records_max;
     uint64_t floor_ms; /* a purge's moment, from which a recount estimates due_ms; else 0 */

@@ -5,12 +5,12 @@
 
 static const uint8_t damaged[] = {LOCAL_INDEX_DAMAGED};
 
-void local_index_writer_open(struct local_index_writer *w, struct lmdb_txn *txn)
+void local_index_writer_open(struct local_index_writer *w, struct layers_txn *txn)
 {
     if (w->txn)
         return;
     w->txn = txn;
-    w->rc = lmdb_txn_marks(txn, &w->marks);
+    w->rc = lmdb_txn_marks(&txn->tree, &w->marks);
 }
 
 static void put(struct local_index_writer *w, struct local_index_mark *mark, struct slice value,
@@ -23,7 +23,7 @@ static void put(struct local_index_writer *w, struct local_index_mark *mark, str
     if (w->rc != 0 || value.len == 0)
         return;
     entry = local_index_key(mark->serial, value, store_key, bytes);
-    w->rc = lmdb_txn_entry_put(w->txn, entry, &is_done);
+    w->rc = layers_txn_entry_put(w->txn, entry, &is_done);
     if (!is_done)
         return;
     mark->is_changed = true;
@@ -42,7 +42,7 @@ static void take_away(struct local_index_writer *w, struct local_index_mark *mar
     if (w->rc != 0 || value.len == 0)
         return;
     entry = local_index_key(mark->serial, value, store_key, bytes);
-    w->rc = lmdb_txn_entry_delete(w->txn, entry, &is_done);
+    w->rc = layers_txn_entry_delete(w->txn, entry, mark->n_damaged == 0, &is_done);
     if (!is_done)
         return;
     mark->is_changed = true;
@@ -67,8 +67,8 @@ static void change_entry(struct local_index_writer *w, struct local_index_mark *
     put(w, mark, after, store_key);
 }
 
-void local_index_writer_change(struct local_index_writer *w, struct lmdb_txn *txn, uint32_t bucket,
-                               struct slice store_key, const struct state *old,
+void local_index_writer_change(struct local_index_writer *w, struct layers_txn *txn,
+                               uint32_t bucket, struct slice store_key, const struct state *old,
                                const struct state *new)
 {
     local_index_writer_open(w, txn);
@@ -94,7 +94,7 @@ int local_index_writer_close(struct local_index_writer *w, int rc)
     rc = w->rc != 0 ? w->rc : rc; /* after its failure, LMDB has refused all else */
     for (size_t i = 0; rc == 0 && i < w->marks.n; i++)
         if (w->marks.list[i].is_changed)
-            rc = lmdb_txn_mark_put(w->txn, &w->marks.list[i]);
+            rc = lmdb_txn_mark_put(&w->txn->tree, &w->marks.list[i]);
     w->txn = NULL;
     return rc;
 }

@@ -111,10 +111,9 @@ static int log_store_stats(struct store *store, uint32_t queue, struct store_sta
 {
     struct store_log *s = log_of(store);
     struct store_stats stats = {
-        .map_bytes = s->env.map_bytes,
         .used_bytes = atomic_load_explicit(&s->env.used_bytes, memory_order_relaxed),
         .n_records = atomic_load_explicit(&s->env.n_records, memory_order_relaxed) +
-                     records_in_tables(&s->parts[queue]),
+                     atomic_load(&s->runs.n_records) + records_in_tables(&s->parts[queue]),
         .n_in_memory = records_in_tables(&s->parts[queue]),
         .n_tombstones = count_tombstones(s),
         .durable = log_durable(s->log),
@@ -124,9 +123,15 @@ static int log_store_stats(struct store *store, uint32_t queue, struct store_sta
     STORE_FIGURES(COPY)
     stats.n_syncs = log_n_syncs(s->log); /* the log counts them itself */
     for (size_t i = 0; i < WORK_CLASSES; i++)
-        stats.work_us[i] = atomic_load_explicit(&s->apply.work_us[i], memory_order_relaxed);
+        stats.work_us[i] = atomic_load(&s->apply.schedule.work_us[i]) +
+                           atomic_load(&s->compactor.schedule.work_us[i]);
     store_log_space_stats(s, &stats);
     lmdb_file_stats(&s->env, &stats);
+    store_log_size_stats(s, &stats);
+    (void)compactor_stats(s, &stats.runs);
+    pthread_mutex_lock(&s->apply.lock);
+    stats.compact = s->eraser.told;
+    pthread_mutex_unlock(&s->apply.lock);
     if (r == 0)
         *ret = stats;
     return r;
@@ -154,7 +159,9 @@ static void store_free(struct store_log *s)
 {
     reader_pool_deinit(&s->get_pool);
     reader_pool_deinit(&s->try_pool);
+    compactor_deinit(&s->compactor);
     log_free(s->log);
+    layers_close(&s->layers);
     lmdb_env_close(&s->env);
     for (uint32_t q = 0; s->parts && q < s->n_parts; q++)
         part_deinit(&s->parts[q]);
@@ -192,6 +199,7 @@ static void log_store_close(struct store *store)
     reader_pool_deinit(&s->get_pool);
     reader_pool_deinit(&s->try_pool);
     scrubber_stop(s);
+    compactor_ask_to_stop(s);
     apply_stop(s);
     log_stop(s->log);
     if (!atomic_load(&s->failed) && apply_rest(s) == 0)
@@ -236,6 +244,9 @@ static const struct store_ops log_ops = {
     .index_info = store_log_index_info,
     .mark = store_log_mark,
     .format = store_log_format,
+    .compact = store_log_compact,
+    .gaps = store_log_gaps,
+    .close_gap = store_log_close_gap,
     .stats = log_store_stats,
     .close = log_store_close,
 };
@@ -300,10 +311,13 @@ static uint64_t machine_bytes(void)
     return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
-static uint64_t tables_bytes_max(const struct store_log *s)
+static uint64_t tables_bytes_max(const struct store_log *s, bool flushes)
 {
-    return clamp(s->memory_bytes / TABLES_PART_OF_MEMORY, STORE_LOG_TABLES_BYTES_MIN,
-                 STORE_LOG_TABLES_BYTES_MAX);
+    uint64_t least = flushes ? clamp(s->memory_bytes / 4, STORE_LOG_TABLES_BYTES_MIN,
+                                     STORE_LOG_TABLES_BYTES_RUNS)
+                             : STORE_LOG_TABLES_BYTES_MIN;
+
+    return clamp(s->memory_bytes / TABLES_PART_OF_MEMORY, least, STORE_LOG_TABLES_BYTES_MAX);
 }
 
 static uint64_t log_bytes_for(uint64_t tables)
@@ -317,9 +331,11 @@ void store_log_resize(struct store_log *s)
 {
     uint64_t tables = s->tables_bytes;
 
-    if (!tables)
+    if (!tables && s->layers.flushes)
+        tables = tables_bytes_max(s, true);
+    else if (!tables)
         tables = clamp(atomic_load(&s->env.used_bytes) / TABLES_PART_OF_FILE,
-                       STORE_LOG_TABLES_BYTES_MIN, tables_bytes_max(s));
+                       STORE_LOG_TABLES_BYTES_MIN, tables_bytes_max(s, false));
     atomic_store(&s->part_bytes_max, tables / s->n_owners);
     if (!s->log_bytes_fixed)
         atomic_store(&s->log_bytes_max, log_bytes_for(tables));
@@ -330,14 +346,13 @@ static uint64_t choose_sizes(struct store_log *s, const struct store_log_options
 {
     s->slice_records = o->slice_records ? o->slice_records : SLICE_RECORDS_MAX;
     s->chunk_records = o->chunk_records ? o->chunk_records : CHUNK_RECORDS_MAX;
-    s->memory_bytes = o->memory_bytes ? o->memory_bytes : machine_bytes();
     s->tables_bytes = o->tables_bytes;
     s->log_bytes_fixed = o->log_bytes_max > 0;
     atomic_store(&s->log_bytes_max, o->log_bytes_max);
     store_log_resize(s);
     return o->log_bytes_max
                ? o->log_bytes_max
-               : log_bytes_for(o->tables_bytes ? o->tables_bytes : tables_bytes_max(s));
+               : log_bytes_for(o->tables_bytes ? o->tables_bytes : tables_bytes_max(s, true));
 }
 
 static int choose_log_dir(const struct store_log_options *o, char *out, size_t size, char *why)
@@ -388,8 +403,10 @@ static int start(struct store_log *s, const struct store_log_options *o, char *w
     r = log_start(s->log);
     if (r == 0)
         r = apply_start(s);
-    if (r < 0)
+    if (r < 0) {
+        compactor_ask_to_stop(s);
         log_stop(s->log);
+    }
     return r < 0
                ? explain(why, r, s->dir,
                          "cannot start its threads (check the limit of tasks: TasksMax, ulimit -u)")
@@ -408,6 +425,7 @@ static void warn_of_disk(struct store_log *s)
 
 static int store_open(struct store_log *s, const struct store_log_options *o, char *why)
 {
+    struct store_lmdb_options lmdb = o->lmdb;
     int r = parts_init(s);
 
     if (r == 0)
@@ -415,13 +433,16 @@ static int store_open(struct store_log *s, const struct store_log_options *o, ch
     if (r < 0 || !s->dir)
         return explain(why, -ERR_NO_MEMORY, o->lmdb.dir, "out of memory");
     s->env.dir = s->dir;
-    r = lmdb_env_open(&s->env, &o->lmdb, why);
+    s->memory_bytes = o->memory_bytes ? o->memory_bytes : machine_bytes();
+    lmdb.maps_all = o->runs != STORE_RUNS_NEVER;
+    r = lmdb_env_open(&s->env, &lmdb, why);
     if (r < 0)
         return r;
     warn_of_disk(s);
-    s->space.map_bytes = s->env.map_bytes;
     lmdb_env_guard_faults(&s->env); /* until opened */
     r = store_log_mend_mark(s, why);
+    if (r == 0)
+        r = runs_open(s, o, why);
     if (r == 0)
         r = start(s, o, why);
     fault_guard_remove();
@@ -449,6 +470,7 @@ int store_log_open(const struct store_config *config, const struct store_log_opt
     pthread_mutex_init(&s->mark_lock, NULL);
     scrubber_init(s);
     indexes_init(&s->indexes);
+    compactor_init(&s->compactor);
     r = facts_init(&s->facts);
     if (r == 0)
         r = store_log_cold_init(s);

@@ -8,6 +8,9 @@
  * data file, at most a sixteenth of the memory that the node may use, and within these bounds. */
 #define STORE_LOG_TABLES_BYTES_MIN (32ull << 20)
 #define STORE_LOG_TABLES_BYTES_MAX (512ull << 20)
+/* With sorted runs it is at least this, or a quarter of memory: each pass writes 12 MiB of
+ * summaries. */
+#define STORE_LOG_TABLES_BYTES_RUNS (64ull << 20)
 /* Most entries of the memtables that an estimate counts: more than a zone's share of the
  * largest. */
 #define STORE_LOG_ESTIMATE_ENTRIES 8192u
@@ -21,11 +24,13 @@ struct store_log_options {
     const char *log_dir;   /* made if need be; NULL: "log" in the store's directory */
     uint64_t tables_bytes; /* memory for all memtables; 0: chosen as above */
     uint64_t memory_bytes; /* memory that the node may use; 0: all of the machine's */
+    enum store_runs_mode runs;
     /* For tests: small segments, a small log, passes of many slices. 0: the default. */
     uint32_t segment_bytes;
     uint64_t log_bytes_max;
     uint32_t slice_records;
     uint32_t chunk_records; /* at least 4 */
+    uint64_t range_bytes;   /* of a key range of sorted runs; their other limits shrink with it */
     /* If the log of a cleanly stopped store is gone, fail with -ERR_CORRUPT instead of beginning a
      * new log. */
     bool needs_log;

@@ -28,7 +28,6 @@
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 #include "storage/engine/store_log_impl.h"
-#include "storage/engine/store_log_schedule.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -49,7 +48,7 @@ int apply_init(struct store_log *s)
     struct apply *a = &s->apply;
 
     *a = (struct apply){.wait_lsn = LSN_NONE, .remake.zone = ZONES, .stray.zone = ZONES};
-    schedule_init(s);
+    schedule_init(&a->schedule);
     a->loads_tail = &a->loads;
     a->frozen = calloc(s->n_parts, sizeof(struct table *));
     a->taken = calloc(s->n_parts, sizeof(struct table *));
@@ -293,6 +292,10 @@ static int work_between(struct store_log *s)
     pthread_mutex_unlock(&s->apply.lock);
     r = s->apply.loading ? run_loads(s) : 0;
     if (r == 0 && !stopping)
+        r = runs_work(s);
+    if (r == 0 && !stopping)
+        r = erase_run(s);
+    if (r == 0 && !stopping)
         holes_run(s);
     return r == 0 && !stopping ? build_run(s) : r;
 }
@@ -340,7 +343,7 @@ static bool wait_for_room(struct store_log *s)
         wait_tick(a);
     stopping = a->stopping;
     pthread_mutex_unlock(&a->lock);
-    if (build_run(s) < 0) /* it may have entries to remove */
+    if (compactor_install(s) < 0 || build_run(s) < 0) /* both may free space */
         return false;
     apply_look_at_space(s);   /* makes the reserve again */
     space_ran_out(&s->space); /* a quota is invisible: only a successful write proves space */
@@ -400,18 +403,25 @@ static uint32_t pass_progress(const struct pass *pass)
     return (uint32_t)((done + ahead) * PACE_WHOLE / total);
 }
 
-static void publish_progress(struct store_log *s, const struct pass *pass)
+void pass_publish_progress(struct store_log *s, const struct pass *pass)
 {
-    uint32_t progress = pass_progress(pass), n_ranges = pass->zone / TABLE_RANGE_ZONES;
+    uint32_t progress = pass_progress(pass);
 
-    for (uint32_t q = 0; q < s->n_parts; q++) {
-        if (!pass->tables[q])
-            continue;
-        atomic_store(&s->parts[q].progress, progress);
-        if (atomic_exchange(&s->parts[q].n_ranges_applied, n_ranges) < n_ranges)
-            s->config.notify(s->config.ctx, q); /* so that even an idle owner frees them */
-    }
+    for (uint32_t q = 0; q < s->n_parts; q++)
+        if (pass->tables[q])
+            atomic_store(&s->parts[q].progress, progress);
     notify_held_up(s);
+}
+
+/* After a commit. */
+static void publish_ranges(struct store_log *s, const struct pass *pass)
+{
+    uint32_t n_ranges = pass->zone / TABLE_RANGE_ZONES;
+
+    for (uint32_t q = 0; q < s->n_parts; q++)
+        if (pass->tables[q] && atomic_exchange(&s->parts[q].n_ranges_applied, n_ranges) < n_ranges)
+            s->config.notify(s->config.ctx, q); /* so that even an idle owner frees them */
+    pass_publish_progress(s, pass);
 }
 
 /* Ends a finished pass: releases the log, and lets the owners drop their tables. */
@@ -573,7 +583,7 @@ static int pass_run(struct store_log *s)
 
         pass->pages_max = pace_pages(ease);
         r = run_slice(s, pass_slice, pass);
-        publish_progress(s, pass);
+        publish_ranges(s, pass);
         if (r == 0 && !pass->finished)
             r = pass_rest(s, pace_rest_ms(ease, clock_ms() - begin_ms));
     }
@@ -597,6 +607,26 @@ static int apply_taken(struct store_log *s)
         return r;
     pass_begin(s);
     return pass_run(s);
+}
+
+int apply_nothing(struct store_log *s)
+{
+    return s->apply.passing ? 0 : apply_taken(s);
+}
+
+bool apply_reaches(struct store_log *s, uint64_t lsn)
+{
+    bool has = true;
+
+    for (uint32_t q = 0; q < s->n_parts; q++) {
+        if (part_applied(s, &s->parts[q]) >= lsn)
+            continue;
+        has = false;
+        if (atomic_load(&s->parts[q].active_first) <= lsn)
+            atomic_store(&s->parts[q].wants_freeze, true);
+        s->config.notify(s->config.ctx, q);
+    }
+    return has;
 }
 
 static void take_rest(struct store_log *s, bool frozen)
@@ -693,7 +723,7 @@ static int work(struct store_log *s, bool tick, bool purge)
 {
     struct apply *a = &s->apply;
     struct remake remake = a->remake;
-    bool remakes = has_remake(a), load, tables;
+    bool remakes = has_remake(a), stopping = a->stopping, load, tables;
     int r = 0;
 
     loads_take(s);
@@ -723,6 +753,10 @@ static int work(struct store_log *s, bool tick, bool purge)
         r = remake_stray(s);
     if (r == 0)
         r = build_run(s);
+    if (r == 0 && !stopping)
+        r = runs_work(s);
+    if (r == 0 && !stopping)
+        r = erase_run(s);
     if (r == 0)
         holes_run(s);
     pthread_mutex_lock(&a->lock);
@@ -744,7 +778,8 @@ static void *apply_main(void *arg)
         uint64_t ms = APPLY_TICK_MS;
         bool purge = !a->stopping && purge_is_due(s, &ms);
         bool busy = has_tables(s) || has_load(s) || has_remake(a) || purge ||
-                    (!a->stopping && (build_is_due(s, &ms) || holes_are_due(s, &ms)));
+                    (!a->stopping && (build_is_due(s, &ms) || holes_are_due(s, &ms) ||
+                                      runs_are_due(s, &ms) || erase_is_due(s, &ms)));
 
         if (!busy && a->stopping)
             break;

@@ -16,10 +16,11 @@ static void read_key(void *ctx, uint32_t reader, struct slice store_key)
     uint32_t queue = s->n_parts + reader;
     struct state unused;
 
-    if (lmdb_snapshot_next(&s->env, queue) != 0)
+    if (layers_snapshot_next(&s->layers, queue) != 0)
         return;
-    lmdb_env_get(&s->env, queue, store_key, &unused); /* the requester meets any error again */
-    lmdb_snapshots_end(&s->env, queue);
+    /* The requester meets any error again. */
+    (void)layers_get(&s->layers, queue, store_key, LAYERS_PEEK, &unused);
+    layers_snapshots_end(&s->layers, queue);
 }
 
 static void read_pages(void *ctx, uint32_t reader, struct slice missing)
@@ -47,9 +48,13 @@ int store_log_cold_init(struct store_log *s)
 
 bool part_would_wait(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key)
 {
+    struct state cached;
+
     if (!lmdb_gets_are_probed(&s->env, queue) || !part_needs_disk(s, queue, token, store_key))
         return false;
-    return part_look(s, queue) == 0 && lmdb_get_would_wait(&s->env, queue, store_key);
+    part_begin(s, queue);
+    return !layers_get_cached(&s->layers, queue, store_key, &cached) && part_look(s, queue) == 0 &&
+           layers_get_would_wait(&s->layers, queue, store_key);
 }
 
 bool store_log_is_cold(struct store *store, uint32_t queue)

@@ -9,7 +9,8 @@
  *   store_log_read_ahead.c  reads pages ahead of the apply thread
  *   store_log_facts.c    small facts and the clock bound (any thread)
  *   store_log_apply.c    the apply thread: tables and loads into LMDB
- *   store_log_slice.c    one transaction of the apply thread
+ *   store_log_slice.h    one transaction of the apply thread: four more files
+ *   store_log_runs.h     sorted runs, compaction and erasure: three more files
  *   store_log_purge.c    removes what a floor forgets, and dropped buckets
  *   store_log_scrub.c    the scrub thread: records on disk against their summaries
  *   store_log_local_index.h    indexes: three more files
@@ -27,16 +28,18 @@
 
 #include "storage/disk/space.h"
 #include "storage/engine/digest_cache.h"
-#include "storage/engine/memtable.h"
 #include "storage/engine/pace.h"
 #include "storage/engine/pass_place.h"
 #include "storage/engine/reader_pool.h"
 #include "storage/engine/store_log.h"
 #include "storage/engine/store_log_local_index.h"
+#include "storage/engine/store_log_runs.h"
+#include "storage/engine/store_log_schedule.h"
 #include "storage/key_filter.h"
-#include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/log.h"
 #include "storage/log/log_record.h"
+#include "storage/memtable.h"
+#include "storage/runs/layers.h"
 #include "storage/zone.h"
 
 #define META_NAME_LOG_ID "s:log"
@@ -53,6 +56,7 @@
 enum {
     READER_SCRUB = READER_POOL_THREADS,
     READER_APPLY,
+    READER_COMPACTION,
     READERS_BESIDE_PARTS
 };
 
@@ -261,6 +265,7 @@ struct pass {
         uint64_t bytes, n_entries;
     } ranges[TABLE_RANGES];             /* totals over all tables, as frozen */
     uint64_t n_applied;                 /* entries applied in the current range */
+    struct store_bound wiped;           /* the next wipe has removed the runs' records below this */
     uint64_t seq_of[LIMIT_WORKERS_MAX]; /* per owner: the last log group that its table covers */
     struct pass_place place;            /* of all passes: kept from one to the next */
     /* Share of the parts' `bytes` that this and all earlier passes have written. */
@@ -318,13 +323,7 @@ struct apply {
     uint64_t seq_applied;      /* the last pass's `seq`, as on disk */
     struct zone *zone;         /* scratch */
     struct holes holes;
-    /* store_log_schedule.c */
-    struct scheduler scheduler;
-    struct scheduler_policy policy;
-    uint64_t counted_ms, n_counted;         /* the last count of writes */
-    uint64_t pressure;                      /* their rate before it, in whole steps */
-    uint64_t sampled_ms, n_sampled;         /* the last sample of the owners' activity */
-    _Atomic uint64_t work_us[WORK_CLASSES]; /* scheduler.used_us, for other threads */
+    struct schedule schedule;
 };
 
 enum scrub_state {
@@ -365,12 +364,16 @@ struct store_log {
     struct store store;
     struct store_config config;
     struct lmdb_env env;
+    struct layers layers;
     struct log *log;
     struct space space;
     struct facts facts;
     struct apply apply;
     struct scrubber scrubber;
     struct indexes indexes;
+    struct runs runs;
+    struct compactor compactor;
+    struct eraser eraser;
     struct reader_pool get_pool, try_pool;
     struct part *parts; /* [n_parts], one per queue */
     uint32_t n_parts, n_owners;
@@ -488,6 +491,8 @@ void store_log_fail_disk(struct store_log *s, const char *why);
 void store_log_resize(struct store_log *s);
 
 /* ---- store_log_space.c: any thread */
+/* Sets map_bytes and used_bytes. */
+void store_log_size_stats(const struct store_log *s, struct store_stats *ret);
 /* Estimated size on disk of all puts since the start, written or not. space.room is its limit. */
 uint64_t store_log_put_bytes(const struct store_log *s);
 /* The share of store_log_put_bytes that is not written yet. */
@@ -626,7 +631,8 @@ struct part_visit {
     const struct key *key;
     uint64_t token, lsn;
 };
-/* Calls `visit` for each record of the range, in order, until it returns false. 0 or negative. */
+/* Calls `visit` for each record of the range, in order, until it returns false. The record is valid
+ * only during the call. 0 or negative. */
 int part_walk(struct store_log *s, uint32_t queue, struct store_range range,
               bool (*visit)(void *ctx, const struct part_visit *v), void *ctx);
 /* The merged state of a key as its owner sees it. *ret_lsn: the table entry's LSN, 0 if the state
@@ -740,10 +746,17 @@ typedef int slice_fn(struct store_log *s, void *what, size_t records_max,
 int apply_try_slice(struct store_log *s, slice_fn *slice, void *what, size_t records_max);
 /* True if tables should be written soon to free log space. Any thread. */
 bool log_is_filling(const struct store_log *s);
+/* Apply thread, inside a slice of a pass: lets puts use the memory that it is about to free. */
+void pass_publish_progress(struct store_log *s, const struct pass *pass);
+/* Apply thread: true if all parts are on disk up to the LSN. Otherwise asks for that. */
+bool apply_reaches(struct store_log *s, uint64_t lsn);
+/* Apply thread: commits the facts and releases the log, by a pass without tables unless one is
+ * under way. Returns as apply_rest. */
+int apply_nothing(struct store_log *s);
 /* Notifies the queues that were refused as FULL. Any thread. */
 void notify_held_up(struct store_log *s);
 
-/* ---- store_log_slice.c: transactions of the apply thread. All return enum commit_result, or a
+/* ---- store_log_slice*.c: transactions of the apply thread. All return enum commit_result, or a
  * negative error with a message in why if the store cannot continue. */
 
 /* Runs the next transaction of a pass, synced. */
@@ -768,6 +781,8 @@ size_t part_reap_purge(struct store_log *s, uint32_t queue, struct store_done *o
 bool part_has_purged(const struct part *p);
 /* Owner: true if its purge is not reaped, and overlaps the interval. */
 bool part_is_purging(const struct part *p, struct store_range range);
+/* An LSN up to which all of the part's operations are durable and on disk. */
+uint64_t part_applied(struct store_log *s, const struct part *p);
 /* True if the zone's tombstones may be purged. The zone's records are then on disk up to the log
  * group *ret_seq, and the purge's transaction must record that; 0: nothing to record. */
 bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq);
@@ -798,6 +813,8 @@ void part_take_raised(struct store_log *s, uint32_t queue);
 /* Apply thread: rebuilds a summary or chunks, and tells the scrub. On a full disk it gives up, and
  * the scrub asks again later. Negative: the store has failed. */
 int remake_run(struct store_log *s, struct remake what);
+/* Apply thread: the same for others than the scrub. Returns as apply_try_slice. */
+int remake_now(struct store_log *s, struct remake *what);
 /* Apply thread: removes a reported stray. Call it only at ticks, because reads report a stray that
  * cannot be removed again and again. Negative: the store has failed. */
 int remake_stray(struct store_log *s);

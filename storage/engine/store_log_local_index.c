@@ -196,8 +196,8 @@ void index_check_record(void *check, uint32_t bucket, struct slice store_key,
         size_t len = local_index_value(path_slice(&mark->path), state, value);
 
         if (len > 0 && local_index_mark_covers(mark, store_key))
-            c->r = lmdb_env_find_entry(
-                &c->s->env, c->queue,
+            c->r = layers_find_entry(
+                &c->s->layers, c->queue,
                 local_index_key(mark->serial, slice_of(value, len), store_key, bytes));
     }
 }

@@ -15,7 +15,6 @@
  * deleted, which takes a few pages. The records then need no entries, and the sweep frees space.
  */
 #include "storage/engine/store_log_impl.h"
-#include "storage/engine/store_log_schedule.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -58,7 +57,7 @@ struct build {
     struct store_log *s;
     struct index_set *set; /* the definitions */
     bool gives_up;
-    struct lmdb_txn txn;
+    struct layers_txn txn;
     struct local_index_writer *writer;
     struct local_index_marks *marks;
     size_t n, n_max, pages_max;
@@ -68,7 +67,7 @@ struct build {
 
 static bool is_full(const struct build *b)
 {
-    return b->n >= b->n_max || b->txn.n_pages >= b->pages_max || b->writer->rc != 0;
+    return b->n >= b->n_max || b->txn.tree.n_pages >= b->pages_max || b->writer->rc != 0;
 }
 
 static void count_work(struct build *b, size_t n_records)
@@ -98,7 +97,9 @@ static int drop_marks(struct build *b)
             continue;
         b->step = b->gives_up ? DOES_GIVE_UP : DOES_DROP;
         b->sweep_from = b->sweep_from ? min_u32(b->sweep_from, mark->serial) : mark->serial;
-        rc = lmdb_txn_mark_delete(&b->txn, mark);
+        rc = lmdb_txn_mark_delete(&b->txn.tree, mark);
+        if (rc == 0)
+            rc = layers_txn_drop_entries(&b->txn, mark->serial);
     }
     return rc;
 }
@@ -130,13 +131,13 @@ static int make_mark(struct build *b, const struct store_index *index)
 {
     struct local_index_mark mark = {.bucket = index->bucket,
                                     .id = index->id,
-                                    .serial = (uint32_t)lmdb_txn_number(&b->txn),
+                                    .serial = (uint32_t)lmdb_txn_number(&b->txn.tree),
                                     .path.len = (uint16_t)index->path.len};
 
     while (mark.serial == 0 || has_mark(b, mark.serial))
         mark.serial++;
     slice_put(mark.path.bytes, index->path);
-    return lmdb_txn_mark_put(&b->txn, &mark);
+    return lmdb_txn_mark_put(&b->txn.tree, &mark);
 }
 
 static int sweep(struct build *b)
@@ -145,7 +146,7 @@ static int sweep(struct build *b)
 
     b->step = DOES_SWEEP;
     while (b->sweep_from != 0 && !is_full(b)) {
-        int rc = lmdb_txn_entry_first(&b->txn, b->sweep_from, &found);
+        int rc = lmdb_txn_entry_first(&b->txn.tree, b->sweep_from, &found);
 
         if (rc != 0)
             return rc;
@@ -155,7 +156,7 @@ static int sweep(struct build *b)
         } else if (found != 0) {
             dropped = found;
             count_work(b, 1);
-            rc = lmdb_txn_entry_delete_found(&b->txn);
+            rc = lmdb_txn_entry_delete_found(&b->txn.tree);
             if (rc != 0)
                 return rc;
         }
@@ -220,12 +221,12 @@ static void add_entries(struct build *b, const struct lmdb_record *rec)
 static int walk(struct build *b, const struct local_index_mark *lead, struct store_range range)
 {
     struct lmdb_record rec;
-    struct lmdb_sift sift;
+    struct layers_sift sift;
     size_t n = 0;
     int rc;
 
-    lmdb_txn_sift_after(&b->txn, range, store_bound_slice(&lead->built), &sift);
-    while ((rc = lmdb_sift_next(&sift, &rec)) == 0) {
+    layers_txn_sift(&b->txn, range, store_bound_slice(&lead->built), &sift);
+    while ((rc = layers_sift_next(&sift, &rec)) == 0) {
         if (n++ % APPLY_AHEAD_RECORDS == 0)
             read_ahead_of_walk(b->s, range, rec.store_key);
         add_entries(b, &rec);
@@ -246,7 +247,7 @@ static bool zone_is_needed(struct build *b, uint32_t number)
     struct zone *z = b->s->apply.zone;
     struct slice bytes;
 
-    if (lmdb_txn_zone_get(&b->txn, number, &bytes) != 0 || !bytes.data)
+    if (lmdb_txn_zone_get(&b->txn.tree, number, &bytes) != 0 || !bytes.data)
         return true;
     b->n += BUILD_ZONE_RECORDS;
     if (zone_decode(bytes, number, z) < 0)
@@ -325,10 +326,11 @@ static int fill_and_commit(struct build *b, char why[COMMIT_WHY_BYTES])
     local_index_writer_open(b->writer, &b->txn);
     rc = local_index_writer_close(b->writer, b->writer->rc == 0 ? take_step(b) : 0);
     if (rc != 0 || b->step == DOES_NOTHING || b->step == DOES_PAUSE) {
-        lmdb_txn_abort(&b->txn);
+        layers_txn_abort(&b->txn);
         return lmdb_txn_result(rc, false, why);
     }
-    rc = lmdb_has_derived(&b->s->env) ? lmdb_txn_commit(&b->txn) : lmdb_txn_commit_derived(&b->txn);
+    rc = lmdb_has_derived(&b->s->env) ? layers_txn_commit(&b->txn)
+                                      : lmdb_txn_commit_derived(&b->txn.tree);
     return lmdb_txn_result(rc, true, why);
 }
 
@@ -347,7 +349,7 @@ static int try_slice(struct build *b, size_t records_max)
     b->step = DOES_NOTHING;
     b->sweep_from = s->indexes.sweep_from;
     fault_guard_enter();
-    rc = lmdb_txn_begin(&s->env, &b->txn);
+    rc = layers_txn_begin(&s->layers, &b->txn);
     r = rc == 0 ? fill_and_commit(b, why) : lmdb_txn_result(rc, false, why);
     fault_guard_leave();
     if (r == COMMIT_OK)

@@ -173,7 +173,7 @@ static void pick_on_disk(struct index_scan *v)
     int r = 0;
 
     if (!v->has_failed)
-        r = lmdb_env_entries(&v->s->env, v->queue, begin_walk(v, v->range->serial), pick, v);
+        r = layers_entries(&v->s->layers, v->queue, begin_walk(v, v->range->serial), pick, v);
     if (r == -ERR_CORRUPT)
         fail_for_damage(v);
     v->has_failed |= r < 0;

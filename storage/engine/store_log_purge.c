@@ -42,7 +42,6 @@
  */
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
-#include "storage/engine/store_log_schedule.h"
 
 #include <assert.h>
 
@@ -53,8 +52,7 @@
 
 /* ---- when it may be done -------------------------------------------------------------------- */
 
-/* An LSN up to which all of the part's operations are durable and on disk. */
-static uint64_t part_applied(struct store_log *s, const struct part *p)
+uint64_t part_applied(struct store_log *s, const struct part *p)
 {
     uint64_t lsn = log_durable(s->log), first; /* read first: later operations get higher LSNs */
 

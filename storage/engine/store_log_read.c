@@ -36,7 +36,7 @@ void part_begin(struct store_log *s, uint32_t queue)
 int part_look(struct store_log *s, uint32_t queue)
 {
     part_begin(s, queue);
-    return lmdb_snapshot_open(&s->env, queue) ? 0 : lmdb_snapshot_next(&s->env, queue);
+    return lmdb_snapshot_open(&s->env, queue) ? 0 : layers_snapshot_next(&s->layers, queue);
 }
 
 void part_end(struct store_log *s, uint32_t queue)
@@ -45,7 +45,7 @@ void part_end(struct store_log *s, uint32_t queue)
         s->parts[queue].n_disk_reads = 0;
         lmdb_note_gets(&s->env, queue);
     }
-    lmdb_snapshots_end(&s->env, queue);
+    layers_snapshots_end(&s->layers, queue);
     s->parts[queue].read = false;
     part_free_retired(&s->parts[queue]);
     /* These outcomes could not be reaped while the queue held all its snapshots. */
@@ -118,10 +118,13 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
     *ret_lsn = found == 1 ? e->lsn : hidden_by ? hidden_by->lsn : 0;
     if (hidden_by || (found == 1 && !must_look_twice(p, e->lsn)))
         return 0;
+    if (found != 1 && layers_get_cached(&s->layers, queue, store_key, ret))
+        return 0;
     p->n_disk_reads++;
     r = part_look(s, queue);
     if (r == 0)
-        r = lmdb_env_get(&s->env, queue, store_key, &disk);
+        r = layers_get(&s->layers, queue, store_key, found == 1 ? LAYERS_LEND : LAYERS_CACHE,
+                       &disk);
     if (r < 0)
         return r;
     if (merge_states(ret, &disk) == OUTCOME_STORED) {
@@ -164,7 +167,7 @@ void store_log_prefetch(struct store *store, uint32_t queue, const uint64_t *tok
     for (size_t i = 0; i < n; i++)
         hashes[i] = store_key_hash(slice_of(bytes, store_key_encode(tokens[i], &keys[i], bytes)));
     if (n > 0)
-        lmdb_env_prefetch_records(&log_of(store)->env, queue, hashes, n);
+        layers_prefetch_records(&log_of(store)->layers, queue, hashes, n);
 }
 
 /* ---- the merged walk ----------------------------------------------------------------------- */
@@ -176,7 +179,7 @@ struct merge_walk {
     struct scan_span span;
     const struct table *table[2];
     struct table_iter it[2]; /* entry NULL: past the end of the span */
-    struct lmdb_walk disk;
+    struct layers_walk disk;
     int disk_r;      /* last result of the disk walk: 0 a record, 1 the end, negative */
     bool has_wipes;  /* one of the tables has some */
     bool passes_own; /* the span is of tokens, and reaches over the own records of a band */
@@ -207,7 +210,8 @@ static void seek_start(const struct table *t, const struct scan_span *span, stru
 }
 
 static int walk_open(struct merge_walk *w, struct store_log *s, uint32_t queue,
-                     const struct store_range *range, const struct scan_span *span)
+                     const struct store_range *range, const struct scan_span *span,
+                     enum layers_use use)
 {
     struct part *p = &s->parts[queue];
     int r = part_look(s, queue);
@@ -221,15 +225,15 @@ static int walk_open(struct merge_walk *w, struct store_log *s, uint32_t queue,
         w->has_wipes |= w->table[i]->n_wipes > 0;
     }
     w->passes_own = order_band(range->first) != order_band(range->last);
-    w->disk_r = lmdb_walk_first(&s->env, queue, span, &w->disk);
+    w->disk_r = layers_walk_first(&s->layers, queue, span, use, &w->disk);
     return 0;
 }
 
 static void walk_close(struct merge_walk *w)
 {
-    if (w->disk.met_stray)
-        apply_give_stray(w->s, w->disk.stray);
-    lmdb_walk_end(&w->s->env, w->queue, &w->disk, w->disk_r);
+    if (w->disk.tree.met_stray)
+        apply_give_stray(w->s, w->disk.tree.stray);
+    layers_walk_end(&w->s->layers, w->queue, &w->disk, w->disk_r);
 }
 
 /* Takes the key that comes first among the three as the current one, and notes which sources stand
@@ -238,7 +242,7 @@ static bool walk_pick(struct merge_walk *w)
 {
     w->on_disk = w->disk_r <= 0;
     if (w->on_disk)
-        w->store_key = w->disk.store_key;
+        w->store_key = w->disk.at->store_key;
     w->in_table[0] = w->in_table[1] = NULL;
     for (int i = 0; i < 2; i++) {
         const struct memtable_entry *e = w->it[i].entry;
@@ -275,7 +279,8 @@ static const struct memtable_entry *walk_entry(const struct merge_walk *w)
 /* The wipe that hides the record at which the disk walk stands, or NULL. */
 static const struct table_wipe *walk_hides_disk(const struct merge_walk *w, uint64_t token)
 {
-    return w->has_wipes ? disk_hidden_by(&w->s->parts[w->queue], token, w->disk.store_key) : NULL;
+    return w->has_wipes ? disk_hidden_by(&w->s->parts[w->queue], token, w->disk.at->store_key)
+                        : NULL;
 }
 
 /* Merges the sources' states of the current key. 0, or the disk walk's error. */
@@ -284,8 +289,8 @@ static int walk_merge(struct merge_walk *w)
     const struct memtable_entry *e;
 
     if (w->on_disk && w->disk_r == 0) {
-        w->token = w->disk.token;
-        w->key = w->disk.key;
+        w->token = w->disk.at->token;
+        w->key = w->disk.at->key;
     } else if (store_key_decode(w->store_key, &w->token, &w->key) < 0) {
         return -ERR_CORRUPT;
     }
@@ -297,8 +302,8 @@ static int walk_merge(struct merge_walk *w)
         return 0;
     if (w->disk_r < 0)
         return w->disk_r;
-    if (!e || merge_states(&w->state, &w->disk.state) == OUTCOME_STORED) {
-        w->state = w->disk.state;
+    if (!e || merge_states(&w->state, &w->disk.at->state) == OUTCOME_STORED) {
+        w->state = w->disk.at->state;
         w->lsn = 0;
     }
     return 0;
@@ -309,10 +314,10 @@ static void skip_wiped(struct merge_walk *w)
 {
     const struct table_wipe *wipe;
 
-    while (w->disk_r == 0 && (wipe = walk_hides_disk(w, w->disk.token))) {
+    while (w->disk_r == 0 && (wipe = walk_hides_disk(w, w->disk.at->token))) {
         struct scan_span wiped = scan_span_of(&wipe->range, &w->skipped);
 
-        w->disk_r = lmdb_walk_skip(&w->disk, &wiped);
+        w->disk_r = layers_walk_skip(&w->disk, &wiped);
     }
 }
 
@@ -330,7 +335,7 @@ static void pass_own(struct merge_walk *w)
         if (w->in_table[i])
             seek_start(w->table[i], &rest, &w->it[i]);
     if (w->on_disk)
-        w->disk_r = lmdb_walk_skip(&w->disk, &own);
+        w->disk_r = layers_walk_skip(&w->disk, &own);
 }
 
 /* Past the current key, in every source that stands on it. */
@@ -346,7 +351,7 @@ static void walk_step(struct merge_walk *w)
         stop_at_end(&w->span, &w->it[i]);
     }
     if (w->on_disk)
-        w->disk_r = lmdb_walk_next(&w->disk);
+        w->disk_r = layers_walk_next(&w->disk);
 }
 
 /* The next record that is there. 0; 1: the end; negative: w->store_key names the bad record, or is
@@ -358,7 +363,7 @@ static int walk_next(struct merge_walk *w)
     for (;;) {
         w->store_key = (struct slice){0};
         skip_wiped(w);
-        if (w->disk_r < 0 && w->disk.store_key.len == 0)
+        if (w->disk_r < 0 && w->disk.at->store_key.len == 0)
             return w->disk_r; /* the next key on disk is unknown */
         if (!walk_pick(w))
             return 1;
@@ -410,7 +415,7 @@ static int scan_all(struct store_log *s, uint32_t queue, const struct store_rang
                     const struct scan_span *span, struct scan_page *fill)
 {
     struct merge_walk w;
-    int r = walk_open(&w, s, queue, range, span);
+    int r = walk_open(&w, s, queue, range, span, LAYERS_LEND);
 
     if (r < 0)
         return r;
@@ -455,7 +460,7 @@ int part_walk(struct store_log *s, uint32_t queue, struct store_range range,
     struct scan_span_tokens bytes;
     struct scan_span span = scan_span_of(&range, &bytes);
     struct merge_walk w;
-    int r = walk_open(&w, s, queue, &range, &span);
+    int r = walk_open(&w, s, queue, &range, &span, LAYERS_PEEK);
 
     if (r < 0)
         return r;
@@ -521,7 +526,7 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
             now = memtable_state(it.entry);
             lsn = it.entry->lsn;
             if (on_disk >> key.bucket % 64 & 1)
-                r = lmdb_env_get(&s->env, queue, store_key, &old);
+                r = layers_get(&s->layers, queue, store_key, LAYERS_PEEK, &old);
             if (r == 0 && (i == 1 || must_look_twice(p, lsn)))
                 r = part_find(s, queue, token, store_key, &now, &lsn);
             if (r < 0)

@@ -14,7 +14,7 @@
 /* Most bytes that are read ahead of a walk. A purge reads only the first page of most values. */
 #define WALK_BYTES_MAX (2u << 20)
 
-typedef void probe_fn(struct store_log *s, uint32_t queue, const void *what);
+typedef void probe_fn(struct store_log *s, uint32_t queue, const void *what, unsigned round);
 
 static void read_ahead(struct store_log *s, probe_fn *probe, const void *what)
 {
@@ -26,14 +26,23 @@ static void read_ahead(struct store_log *s, probe_fn *probe, const void *what)
         return;
     do {
         lmdb_try_begin(&s->env, queue);
-        probe(s, queue, what);
+        probe(s, queue, what, n);
         missing = lmdb_try_end(&s->env, queue);
         lmdb_fetch(&s->env, missing, true);
     } while (missing.len > 0 && ++n < ROUNDS_MAX);
     lmdb_snapshots_end(&s->env, queue);
 }
 
-static void probe_pass(struct store_log *s, uint32_t queue, const void *what)
+/* A run tells a block's address at once, and walks over runs read ahead by themselves. */
+static void probe_record(struct store_log *s, uint32_t queue, struct slice store_key,
+                         unsigned round)
+{
+    if (round == 0)
+        layers_read_ahead(&s->layers, store_key);
+    (void)lmdb_try_record(&s->env, queue, store_key);
+}
+
+static void probe_pass(struct store_log *s, uint32_t queue, const void *what, unsigned round)
 {
     const struct pass *pass = what;
     size_t n = 0;
@@ -52,7 +61,7 @@ static void probe_pass(struct store_log *s, uint32_t queue, const void *what)
         for (; it.entry && n <= APPLY_AHEAD_RECORDS; table_next(&it), n++) {
             if (zone_of(store_cursor_token(memtable_key(it.entry))) != zone)
                 break;
-            (void)lmdb_try_record(&s->env, queue, memtable_key(it.entry));
+            probe_record(s, queue, memtable_key(it.entry), round);
         }
         if (n > n_before)
             (void)lmdb_try_zone(&s->env, queue, zone);
@@ -64,13 +73,13 @@ void read_ahead_of_pass(struct store_log *s, const struct pass *pass)
     read_ahead(s, probe_pass, pass);
 }
 
-static void probe_load(struct store_log *s, uint32_t queue, const void *what)
+static void probe_load(struct store_log *s, uint32_t queue, const void *what, unsigned round)
 {
     const struct load *load = what;
 
     for (size_t i = load->tried_item; i < load->n && i < load->tried_item + APPLY_AHEAD_RECORDS;
          i++)
-        (void)lmdb_try_record(&s->env, queue, load->items[i].key);
+        probe_record(s, queue, load->items[i].key, round);
 }
 
 void read_ahead_of_load(struct store_log *s, const struct load *load)
@@ -78,7 +87,7 @@ void read_ahead_of_load(struct store_log *s, const struct load *load)
     read_ahead(s, probe_load, load);
 }
 
-static void probe_walk(struct store_log *s, uint32_t queue, const void *span)
+static void probe_walk(struct store_log *s, uint32_t queue, const void *span, unsigned round)
 {
     lmdb_try_expect(&s->env, queue, APPLY_AHEAD_RECORDS, WALK_BYTES_MAX);
     (void)lmdb_try_walk(&s->env, queue, span, (struct slice){0});

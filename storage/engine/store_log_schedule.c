@@ -9,6 +9,8 @@
 
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
+#include "storage/engine/store_log_impl.h"
+#include "storage/runs/compaction_policy.h"
 
 /* Records of a slice for each microsecond of a turn. Clients do not wait for this thread, only for
  * its disk and its core, and a slice has to be worth its two syncs. */
@@ -24,50 +26,84 @@
 #define SHARE_PERCENT 12u
 #define PURGE_STEP_PERCENT 4u
 #define PURGE_MAX_PERCENT 25u
+/* The most for a conversion. Until it ends, each put reads a page of the tree. */
+#define CONVERSION_MAX_PERCENT 50u
+/* What each run of backlog adds for compaction, so that it has all its time before writes slow. */
+#define BACKLOG_STEP_PERCENT 15u
 
-void schedule_init(struct store_log *s)
+void schedule_init(struct schedule *x)
 {
-    s->apply.policy = (struct scheduler_policy){
-        .min_percent = {[WORK_INDEX] = SHARE_PERCENT, [WORK_CLEANUP] = SHARE_PERCENT},
-        .pause_max_ms = 1000};
-    s->apply.scheduler.policy = &s->apply.policy;
+    x->policy = (struct scheduler_policy){.min_percent = {[WORK_INDEX] = SHARE_PERCENT,
+                                                          [WORK_CLEANUP] = SHARE_PERCENT,
+                                                          [WORK_COMPACTION] = SHARE_PERCENT},
+                                          .pause_max_ms = 1000};
+    x->scheduler.policy = &x->policy;
 }
 
-static void count_writes(struct apply *a, uint64_t now_ms, uint64_t n_writes)
+static void count_writes(struct schedule *x, uint64_t now_ms, uint64_t n_writes)
 {
-    if (now_ms - a->counted_ms < PRESSURE_MS)
+    uint64_t percent;
+
+    if (now_ms - x->counted_ms < PRESSURE_MS)
         return;
-    a->pressure = (n_writes - a->n_counted) * 1000 / (now_ms - a->counted_ms) / PRESSURE_WRITES;
-    a->policy.min_percent[WORK_CLEANUP] =
-        (uint8_t)min_u64(SHARE_PERCENT + a->pressure * PURGE_STEP_PERCENT, PURGE_MAX_PERCENT);
-    a->counted_ms = now_ms;
-    a->n_counted = n_writes;
+    x->pressure = (n_writes - x->n_counted) * 1000 / (now_ms - x->counted_ms) / PRESSURE_WRITES;
+    percent = SHARE_PERCENT + x->pressure * PURGE_STEP_PERCENT;
+    x->policy.min_percent[WORK_CLEANUP] = (uint8_t)min_u64(percent, PURGE_MAX_PERCENT);
+    x->policy.min_percent[WORK_COMPACTION] = (uint8_t)min_u64(percent, CONVERSION_MAX_PERCENT);
+    x->counted_ms = now_ms;
+    x->n_counted = n_writes;
 }
 
 /* Reserves time for each write, and for each wake-up with reads, since the last sample. */
-static void sample_clients(struct store_log *s, uint64_t now_ms)
+static void sample_clients(const struct store_log *s, struct schedule *x, uint64_t now_ms)
 {
-    struct apply *a = &s->apply;
     uint64_t n_writes = atomic_load_explicit(&s->counts.n_ops, memory_order_relaxed);
-    uint64_t n = SCHEDULER_WRITE_MS * n_writes, gap_ms = now_ms - a->sampled_ms, n_ms;
+    uint64_t n = SCHEDULER_WRITE_MS * n_writes, gap_ms = now_ms - x->sampled_ms, n_ms;
 
     if (gap_ms == 0)
         return;
-    count_writes(a, now_ms, n_writes);
+    count_writes(x, now_ms, n_writes);
     for (uint32_t q = 0; q < s->n_owners; q++)
         n += atomic_load_explicit(&s->parts[q].n_read_ends, memory_order_relaxed);
-    n_ms = min_u64(n - a->n_sampled, gap_ms) * min_u64(gap_ms, SCHEDULER_WINDOW_MS) / gap_ms;
-    scheduler_note_clients(&a->scheduler, now_ms, n_ms);
-    a->sampled_ms = now_ms;
-    a->n_sampled = n;
+    n_ms = min_u64(n - x->n_sampled, gap_ms) * min_u64(gap_ms, SCHEDULER_WINDOW_MS) / gap_ms;
+    scheduler_note_clients(&x->scheduler, now_ms, n_ms);
+    x->sampled_ms = now_ms;
+    x->n_sampled = n;
+}
+
+static void charge(struct schedule *x, enum work_class work, uint64_t begin_ns, uint64_t end_ns)
+{
+    scheduler_charge(&x->scheduler, work, begin_ns / 1000000, (end_ns - begin_ns) / 1000);
+    atomic_store_explicit(&x->work_us[work], x->scheduler.used_us[work], memory_order_relaxed);
+}
+
+/* On a busy core each yield may cost a whole time slice. */
+static void offer_core(const struct store_log *s, const struct schedule *x)
+{
+    if (x->pressure == 0 && !atomic_load(&s->space.low))
+        (void)sched_yield();
+}
+
+uint64_t schedule_compaction(struct store_log *s, uint64_t begin_ns, size_t backlog)
+{
+    struct schedule *x = &s->compactor.schedule;
+    uint8_t *percent = &x->policy.min_percent[WORK_COMPACTION];
+    uint64_t end_ns = clock_ns(), now_ms = end_ns / 1000000;
+    uint64_t needed = minus_u64(backlog, COMPACTION_RUNS_MIN) * BACKLOG_STEP_PERCENT;
+
+    sample_clients(s, x, now_ms);
+    *percent = (uint8_t)min_u64(max_u64(*percent, atomic_load(&s->space.low) ? 100 : needed), 100);
+    charge(x, WORK_COMPACTION, begin_ns, end_ns);
+    offer_core(s, x);
+    return scheduler_next_ms(&x->scheduler, WORK_COMPACTION, now_ms);
 }
 
 bool schedule_allows(struct store_log *s, enum work_class work, uint64_t *ret_wait_ms)
 {
     uint64_t now_ms = clock_ms(), next_ms;
 
-    sample_clients(s, now_ms);
-    next_ms = scheduler_next_ms(&s->apply.scheduler, work, now_ms);
+    sample_clients(s, &s->apply.schedule, now_ms);
+    next_ms = scheduler_next_ms(&s->apply.schedule.scheduler, work, now_ms);
     if (next_ms > now_ms)
         *ret_wait_ms = min_u64(*ret_wait_ms, next_ms - now_ms);
     return next_ms <= now_ms;
@@ -75,7 +111,7 @@ bool schedule_allows(struct store_log *s, enum work_class work, uint64_t *ret_wa
 
 size_t schedule_records(const struct store_log *s)
 {
-    uint64_t turn_us = scheduler_turn_us(&s->apply.scheduler, clock_ms());
+    uint64_t turn_us = scheduler_turn_us(&s->apply.schedule.scheduler, clock_ms());
 
     if (atomic_load(&s->space.low))
         return s->slice_records;
@@ -84,26 +120,22 @@ size_t schedule_records(const struct store_log *s)
 
 size_t schedule_pages(const struct store_log *s, size_t most)
 {
-    uint64_t turn_us = scheduler_turn_us(&s->apply.scheduler, clock_ms());
+    uint64_t turn_us = scheduler_turn_us(&s->apply.schedule.scheduler, clock_ms());
 
     if (atomic_load(&s->space.low))
         return most;
-    return (size_t)min_u64(most, turn_us / TURN_US_PER_PAGE * (1 + s->apply.pressure));
+    return (size_t)min_u64(most, turn_us / TURN_US_PER_PAGE * (1 + s->apply.schedule.pressure));
 }
 
-/* On a busy core each yield may cost a whole time slice. */
 void schedule_yield(const struct store_log *s)
 {
-    if (s->apply.pressure == 0 && !atomic_load(&s->space.low))
-        (void)sched_yield();
+    offer_core(s, &s->apply.schedule);
 }
 
 void schedule_charge(struct store_log *s, enum work_class work, uint64_t begin_ns)
 {
-    struct apply *a = &s->apply;
     uint64_t end_ns = clock_ns();
 
-    sample_clients(s, end_ns / 1000000);
-    scheduler_charge(&a->scheduler, work, begin_ns / 1000000, (end_ns - begin_ns) / 1000);
-    atomic_store_explicit(&a->work_us[work], a->scheduler.used_us[work], memory_order_relaxed);
+    sample_clients(s, &s->apply.schedule, end_ns / 1000000);
+    charge(&s->apply.schedule, work, begin_ns, end_ns);
 }

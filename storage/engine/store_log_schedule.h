@@ -1,13 +1,35 @@
-/* store_log_schedule: when the apply thread may run a slice of a purge or of an index build, or
- * punch holes, and how large a slice is. This adapts proto/base/scheduler.h to a thread that sees
- * no requests. Passes are not scheduled: they must keep up with the puts (pace.h). Apply thread
- * only. */
+/* store_log_schedule: when the apply thread may run a slice of a purge, of an index build or of a
+ * conversion, or punch holes, and how large a slice is; and when the compaction thread pauses. This
+ * adapts proto/base/scheduler.h to threads that see no requests. Passes are not scheduled: they
+ * must keep up with the puts (pace.h). */
 #ifndef QUOIT_STORAGE_STORE_LOG_SCHEDULE_H
 #define QUOIT_STORAGE_STORE_LOG_SCHEDULE_H
 
-#include "storage/engine/store_log_impl.h"
+#include <stdatomic.h>
+#include <stddef.h>
 
-void schedule_init(struct store_log *s);
+#include "proto/base/scheduler.h"
+
+struct store_log;
+
+/* Of one thread. */
+struct schedule {
+    struct scheduler scheduler;
+    struct scheduler_policy policy;
+    uint64_t counted_ms, n_counted;         /* the last count of writes */
+    uint64_t pressure;                      /* their rate before it, in whole steps */
+    uint64_t sampled_ms, n_sampled;         /* the last sample of the owners' activity */
+    _Atomic uint64_t work_us[WORK_CLASSES]; /* scheduler.used_us, for other threads */
+};
+
+void schedule_init(struct schedule *x);
+
+/* Compaction thread: charges the turn that began at begin_ns, and returns when the next may begin,
+ * by clock_ms. backlog: as in compaction_policy.h. */
+uint64_t schedule_compaction(struct store_log *s, uint64_t begin_ns, size_t backlog);
+
+/* ---- the apply thread ---- */
+
 /* True if a slice of the class may run now. Otherwise lowers *ret_wait_ms to the wait. */
 bool schedule_allows(struct store_log *s, enum work_class work, uint64_t *ret_wait_ms);
 /* Most records of the next slice. */

@@ -58,9 +58,14 @@ static int remake_slice(struct store_log *s, void *what, size_t records_max,
     return slice_remake(s, what, why);
 }
 
+int remake_now(struct store_log *s, struct remake *what)
+{
+    return apply_try_slice(s, remake_slice, what, 0);
+}
+
 int remake_run(struct store_log *s, struct remake what)
 {
-    int r = apply_try_slice(s, remake_slice, &what, 0);
+    int r = remake_now(s, &what);
 
     if (r < 0)
         return r;
@@ -79,7 +84,7 @@ int remake_stray(struct store_log *s)
     m = s->apply.stray;
     s->apply.stray.zone = ZONES;
     pthread_mutex_unlock(&s->apply.lock);
-    r = m.zone < ZONES ? apply_try_slice(s, remake_slice, &m, 0) : 0;
+    r = m.zone < ZONES ? remake_now(s, &m) : 0;
     return r < 0 ? r : 0;
 }
 
@@ -148,7 +153,7 @@ static int read_told(struct store_log *s, uint32_t zone)
     return r == -ERR_CORRUPT ? 1 : r;
 }
 
-/* As lmdb_scrub_zone, and checks that the records have their entries in the indexes. */
+/* As layers_scrub_zone, and checks that the records have their entries in the indexes. */
 static int fold_zone(struct store_log *s, struct scrub_fold *f)
 {
     struct index_check check;
@@ -158,7 +163,7 @@ static int fold_zone(struct store_log *s, struct scrub_fold *f)
     f->saw = index_check_record;
     f->ctx = &check;
     fault_guard_enter();
-    r = lmdb_scrub_zone(&s->env, reader_of(s), f);
+    r = layers_scrub_zone(&s->layers, reader_of(s), f);
     f->saw = NULL;
     f->ctx = NULL;
     return index_check_end(&check, r);
@@ -188,14 +193,14 @@ static int count_records(struct store_log *s, struct store_range range, uint64_t
 {
     const struct state none = {0};
     struct lmdb_record rec;
-    struct lmdb_sift sift;
-    int rc = lmdb_sift_begin(&s->env, reader_of(s), range, (struct slice){0}, &sift);
+    struct layers_sift sift;
+    int rc = layers_sift_begin(&s->layers, reader_of(s), range, (struct slice){0}, &sift);
 
     *ret = (struct chunk_summary){0};
-    while (rc == 0 && ret->info.n_records <= n_max && (rc = lmdb_sift_next(&sift, &rec)) == 0)
+    while (rc == 0 && ret->info.n_records <= n_max && (rc = layers_sift_next(&sift, &rec)) == 0)
         if (rec.error == 0 && rec.order == LMDB_IN_ORDER)
             chunk_change(ret, &rec.key, &none, &rec.state);
-    lmdb_sift_end(&sift);
+    layers_sift_end(&sift);
     return rc == LMDB_SIFT_END ? 0 : lmdb_err(rc);
 }
 
@@ -258,14 +263,14 @@ static bool find_own(struct store_log *s, uint32_t zone, struct store_scrub_plac
     struct store_range band = store_band_range(order_band(zone_range(zone).last), &bytes);
     struct lmdb_record rec;
     struct lmdb_piece piece;
-    struct lmdb_sift sift;
+    struct layers_sift sift;
     bool has_any;
 
     if (!zone_ends_band(zone) || atomic_load(&s->format) < FORMAT_OWN)
         return false;
-    has_any = lmdb_sift_begin(&s->env, reader_of(s), band, (struct slice){0}, &sift) != 0 ||
-              lmdb_sift_next(&sift, &rec) != LMDB_SIFT_END;
-    lmdb_sift_end(&sift);
+    has_any = layers_sift_begin(&s->layers, reader_of(s), band, (struct slice){0}, &sift) != 0 ||
+              layers_sift_next(&sift, &rec) != LMDB_SIFT_END;
+    layers_sift_end(&sift);
     *ret = (struct store_scrub_place){.zone = zone, .after_len = band.low.len};
     slice_put(ret->after, band.low);
     return has_any || lmdb_env_piece(&s->env, reader_of(s), band.low, &piece) != 0 ||
@@ -285,16 +290,18 @@ static void scrub_slice(struct store_log *s, const struct store_scrub_place *fro
     struct remake what = {.zone = from->zone};
     struct store_scrub_place own;
     bool disagrees = false, own_follow = false;
-    int r = lmdb_snapshot_next(&s->env, reader_of(s));
+    int r = layers_snapshot_next(&s->layers, reader_of(s));
 
     *out = (struct store_scrub){.zone = from->zone};
     if (r == 0) {
+        if (from->zone == 0 && store_scrub_at_zone(from))
+            layers_check_manifest(&s->layers, reader_of(s));
         fault_guard_enter();
         own_follow = !is_own(from) && find_own(s, from->zone, &own);
         r = is_own(from) ? run_own(s, from, bytes_max, out, &what, &disagrees)
                          : run_hashed(s, from, bytes_max, out, &disagrees);
         fault_guard_leave();
-        lmdb_snapshots_end(&s->env, reader_of(s));
+        layers_snapshots_end(&s->layers, reader_of(s));
     }
     if (r == 0 && disagrees) {
         r = have_remade(s, &what);

@@ -15,7 +15,6 @@
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
-#include "storage/engine/store_log_schedule.h"
 
 /* Least size of a put that must itself fit into the room left. A smaller put only needs some room:
  * the margin kept for deletes absorbs the last one. */
@@ -40,6 +39,23 @@
 #define BUILD_LEAVES_BYTES_MAX (1u << 30)
 
 /* ---- any thread ---------------------------------------------------------------------------- */
+
+/* The limit of the data file alone. A default map is larger than that until runs are in use. */
+static uint64_t tree_limit(const struct store_log *s)
+{
+    return s->runs.map_is_limit || atomic_load(&s->runs.flushes)
+               ? s->env.map_bytes
+               : min_u64(s->env.map_bytes, s->runs.small_map_bytes);
+}
+
+/* Runs that do not count towards the limit raise it by what they would take of it. */
+void store_log_size_stats(const struct store_log *s, struct store_stats *ret)
+{
+    uint64_t runs = atomic_load(&s->runs.file_bytes);
+
+    ret->used_bytes = atomic_load_explicit(&s->env.used_bytes, memory_order_relaxed) + runs;
+    ret->map_bytes = tree_limit(s) + (s->runs.map_is_limit ? 0 : runs / STORE_SPACE_PERCENT * 100);
+}
 
 uint64_t store_log_put_bytes(const struct store_log *s)
 {
@@ -144,11 +160,13 @@ static void look_at_others(struct store_log *s)
 
 static struct room refresh(struct store_log *s)
 {
-    struct store_stats file = {.used_bytes = atomic_load(&s->env.used_bytes)};
-    struct space_use use = {.written_bytes = s->apply.pass.written};
+    struct store_stats file = {.used_bytes = atomic_load(&s->env.used_bytes)}, all;
+    struct space_use use = {.written_bytes = s->apply.pass.written, .has_runs = s->layers.flushes};
 
     lmdb_file_stats(&s->env, &file);
-    use.used_bytes = minus_u64(file.used_bytes, atomic_load(&s->env.summary_bytes));
+    store_log_size_stats(s, &all);
+    s->space.map_bytes = all.map_bytes;
+    use.used_bytes = minus_u64(all.used_bytes, atomic_load(&s->env.summary_bytes));
     use.reusable_bytes = file.free_bytes;
     use.log_surplus_bytes = s->log_shares_disk ? log_surplus_bytes(s->log) : 0;
     return space_refresh(&s->space, &use);
@@ -171,10 +189,10 @@ static bool give_back(struct store_log *s, uint64_t bytes)
 }
 
 /* LMDB reuses its oldest unused pages first, and those are the holes. So its commits need new
- * blocks, however many of its unused pages still have theirs. */
+ * blocks, however many of its unused pages still have theirs. So do sorted runs. */
 bool holes_make_room(struct store_log *s)
 {
-    if (atomic_load(&s->env.hole_bytes) < HOLES_FEW_BYTES)
+    if (atomic_load(&s->env.hole_bytes) < HOLES_FEW_BYTES && !s->layers.flushes)
         return false;
     s->apply.give_ms = 0;
     return give_back(s, UINT64_MAX);
@@ -185,6 +203,7 @@ void apply_look_at_space(struct store_log *s)
     struct room room;
 
     look_at_others(s);
+    runs_look(s);
     room = refresh(s);
     if (give_back(s, room.file_gives))
         room = refresh(s);
@@ -192,7 +211,8 @@ void apply_look_at_space(struct store_log *s)
         log_share(s->log, room.log_spare);
 }
 
-/* While the data still shrinks, its unused pages lie scattered. Later fewer holes free them. */
+/* While the data still shrinks, its unused pages lie scattered. Later fewer holes free them. A
+ * conversion frees them in key order, and needs the space. */
 static bool is_worth_a_sweep(struct store_log *s)
 {
     struct store_stats file = {.used_bytes = atomic_load(&s->env.used_bytes)};
@@ -200,7 +220,8 @@ static bool is_worth_a_sweep(struct store_log *s)
 
     lmdb_file_stats(&s->env, &file);
     s->apply.holes.used_bytes = file.used_bytes;
-    return file.used_bytes >= before && file.free_bytes >= HOLES_BYTES_MIN &&
+    return (file.used_bytes >= before || atomic_load(&s->runs.is_converting)) &&
+           file.free_bytes >= HOLES_BYTES_MIN &&
            file.free_bytes >= (file.used_bytes + file.free_bytes) / HOLES_PART;
 }
 

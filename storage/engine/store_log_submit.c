@@ -58,7 +58,7 @@ void part_free_retired(struct part *p)
 
 bool part_renew_snapshot(struct store_log *s, uint32_t queue)
 {
-    return !lmdb_snapshot_open(&s->env, queue) || lmdb_snapshot_next(&s->env, queue) == 0;
+    return !lmdb_snapshot_open(&s->env, queue) || layers_snapshot_next(&s->layers, queue) == 0;
 }
 
 /* Frees the frozen table's applied ranges, unless bytes are lent out. */
@@ -315,6 +315,7 @@ static int store_state(struct submit *m, struct slice store_key, const struct st
     /* The LSN is known when the log has taken the list: see number_entries. */
     m->p->made[m->n_made++] = (struct memtable_entry *)(uintptr_t)table_put(
         m->p->active, store_key, &op->state, LSN_NONE, op->owner);
+    layers_note_put(&m->s->layers, m->queue, store_key);
     part_note_put(m->p, op->key.bucket, store_key, &op->state);
     zone_saw(m->s, op->token, op->key.bucket, op->state.version);
     return 0;
@@ -329,6 +330,8 @@ static void submit_merge(struct submit *m, const struct store_op *op, struct sto
 
     assert(part_of(m->s, op->token) == m->queue);
     m->p->made[m->n_made] = NULL;
+    if (op->heal) /* a cached copy would hide the damage */
+        layers_note_put(&m->s->layers, m->queue, store_key);
     if (!put_is_blind(m->s, op->token, &op->key, op->state.version)) {
         done->error = part_find(m->s, m->queue, op->token, store_key, &old, &lsn);
         /* No heal if the page itself is unreadable (the snapshot is then broken): it could not be

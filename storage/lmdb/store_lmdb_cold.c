@@ -38,6 +38,8 @@
 #define NEIGHBOURS 2u
 /* A walk over index entries does not know its end, and probes this multiple of what it has read. */
 #define ENTRIES_GROWTH 4u
+/* A read of other files may note this multiple of the expected bytes: it needs pages of several. */
+#define OTHER_FILES_FACTOR 64u
 /* Without probes: the faults between two looks that make gets cold, and for how many gets. One in
  * SAMPLE_ONE_IN of those is not deferred, and may wait. */
 #define UNPROBED_FAULTS 2
@@ -108,7 +110,18 @@ static void forget_pages(struct lmdb_missing *m)
     memset(m->seen, 0, sizeof(m->seen));
 }
 
-bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_key)
+static bool is_in_memory(void *unused, struct slice bytes)
+{
+    return lmdb_is_in_memory(bytes) == 1;
+}
+
+struct lmdb_page_check lmdb_memory_check(void)
+{
+    return (struct lmdb_page_check){is_in_memory};
+}
+
+bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_key,
+                         bool has_missed)
 {
     struct lmdb_probe p = {LMDB_KV_NAME, store_key, .is_point = true, .left = records(1)};
     struct lmdb_cold *c = cold_of(e, queue);
@@ -118,7 +131,9 @@ bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_
         return c->n_gets % SAMPLE_ONE_IN != 0;
     }
     forget_pages(&c->missing);
-    lmdb_probe(e, queue, &p);
+    p.has_missed = has_missed;
+    if (store_key.len > 0)
+        lmdb_probe(e, queue, &p);
     c->missing.n = 0;
     c->n_gets = p.has_missed ? LMDB_COLD_GETS : (uint32_t)minus_u64(c->n_gets, 1);
     if (p.has_missed)
@@ -146,6 +161,13 @@ void lmdb_try_expect(struct lmdb_env *e, uint32_t queue, size_t n_records, size_
 
     c->ahead = (struct lmdb_amount){max_u64(min_u64(n_records, AHEAD_RECORDS), 1),
                                     max_u64(min_u64(n_bytes, AHEAD_BYTES), 1)};
+}
+
+void lmdb_try_expected(const struct lmdb_env *e, uint32_t queue, uint64_t *ret_n_records,
+                       uint64_t *ret_n_bytes)
+{
+    *ret_n_records = cold_of(e, queue)->ahead.n_records;
+    *ret_n_bytes = cold_of(e, queue)->ahead.n_bytes;
 }
 
 bool lmdb_try_has_missed(const struct lmdb_env *e, uint32_t queue)
@@ -191,6 +213,13 @@ struct slice lmdb_try_end(struct lmdb_env *e, uint32_t queue)
     return slice_of(c->missing.list, n * sizeof(*c->missing.list));
 }
 
+static bool is_of_data_file(const struct lmdb_env *e, struct slice bytes)
+{
+    uintptr_t at = (uintptr_t)bytes.data - (uintptr_t)e->map, len = e->map_bytes + e->spare_bytes;
+
+    return at < len && bytes.len <= len - at;
+}
+
 void lmdb_fetch(const struct lmdb_env *e, struct slice missing, bool has_snapshot)
 {
     struct slice bytes;
@@ -201,7 +230,8 @@ void lmdb_fetch(const struct lmdb_env *e, struct slice missing, bool has_snapsho
     }
     for (size_t at = 0; at < missing.len; at += sizeof(bytes)) {
         memcpy(&bytes, missing.data + at, sizeof(bytes));
-        if (!has_snapshot && lmdb_populate(bytes)) /* touching a hole of a full tmpfs is SIGBUS */
+        /* Touching a hole of a full tmpfs is SIGBUS, and another file may be unmapped by now. */
+        if (!has_snapshot && (lmdb_populate(bytes) || !is_of_data_file(e, bytes)))
             continue;
         for (size_t i = 0; i < bytes.len; i += e->page_bytes)
             (void)((const volatile uint8_t *)bytes.data)[i];
@@ -233,6 +263,25 @@ static size_t probe(struct lmdb_env *e, uint32_t queue, struct lmdb_probe p, uin
     c->left = (struct lmdb_amount){c->left.n_records - (n - p.left.n_records), p.left.n_bytes};
     assert(p.has_missed || p.n_cached > 0); /* or a result that lacks records would be valid */
     return p.has_missed ? 0 : p.n_cached;
+}
+
+static bool may_touch(void *cold, struct slice bytes)
+{
+    struct lmdb_cold *c = cold;
+
+    if (!must_probe(c, 1))
+        return true;
+    if (!may_note_more(c))
+        return false;
+    if (!lmdb_note_if_missing(&c->missing, bytes))
+        return true;
+    c->left.n_bytes = minus_u64(c->left.n_bytes, bytes.len / OTHER_FILES_FACTOR);
+    return false;
+}
+
+struct lmdb_page_check lmdb_try_check(struct lmdb_env *e, uint32_t queue)
+{
+    return (struct lmdb_page_check){lmdb_is_trying(e, queue) ? may_touch : NULL, cold_of(e, queue)};
 }
 
 /* Probes the entries that a cursor looks at before it begins at p.from. True: one is missing. */

@@ -12,10 +12,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/number.h"
 #include "storage/disk/fault_guard.h"
 #include "storage/disk/fs_kind.h"
 #include "storage/disk/store_dir.h"
@@ -26,6 +29,9 @@
  * transaction has replaced. */
 #define SUMMARIES_SPARE_BYTES (2ull * STORE_ZONES * 3 * 4096)
 
+/* A quarter of a process's address space. Network file systems report exabytes. */
+#define MAP_BYTES_MAX (32ull << 40)
+
 #define READERS_SPARE 16u
 #define DATABASES_MAX 4u
 
@@ -35,6 +41,8 @@ int lmdb_err(int rc)
     case 0:
         return 0;
     case ENOMEM:
+    case EMFILE: /* when a sorted run is made */
+    case ENFILE:
         return -ERR_NO_MEMORY;
     case MDB_MAP_FULL:
     case ENOSPC:
@@ -271,7 +279,7 @@ static int databases_make(struct lmdb_env *e, MDB_txn *txn)
     if (rc == 0)
         rc = mdb_set_compare(txn, e->kv, lmdb_key_order);
     if (rc == 0)
-        rc = mdb_dbi_open(txn, "meta", MDB_CREATE, &e->meta);
+        rc = mdb_dbi_open(txn, LMDB_META_NAME, MDB_CREATE, &e->meta);
     if (rc == 0)
         rc = mdb_dbi_open(txn, LMDB_ZONES_NAME, MDB_CREATE, &e->zones);
     if (rc == 0)
@@ -338,11 +346,29 @@ static int data_open(struct lmdb_env *e, const struct store_lmdb_options *o, cha
     return r < 0 ? explain(why, r, o->dir, what) : 0;
 }
 
+/* Twice the file system, which may grow. An attempt shows whether there is that much address space,
+ * and as much again for all else. */
+static uint64_t default_map_bytes(const struct store_lmdb_options *o)
+{
+    struct statvfs fs;
+    uint64_t bytes = 0;
+    void *room;
+
+    if (o->maps_all && statvfs(o->dir, &fs) == 0)
+        bytes = min_u64((uint64_t)fs.f_blocks * fs.f_frsize, MAP_BYTES_MAX / 2) * 2;
+    for (; bytes > STORE_LMDB_MAP_DEFAULT; bytes /= 2) {
+        room = mmap(NULL, 2 * bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+        if (room != MAP_FAILED && munmap(room, 2 * bytes) == 0)
+            return bytes;
+    }
+    return STORE_LMDB_MAP_DEFAULT;
+}
+
 /* A map that the data fills to the last page could not even take deletes, so one that is too small
  * is made somewhat larger than the data: puts are then refused, and deletes make room. */
 static uint64_t choose_map_bytes(const struct store_lmdb_options *o, uint64_t spare_bytes)
 {
-    uint64_t bytes = o->map_bytes ? o->map_bytes : STORE_LMDB_MAP_DEFAULT, least;
+    uint64_t bytes = o->map_bytes ? o->map_bytes : default_map_bytes(o), least;
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
     char path[4096];
     struct stat st;

@@ -27,6 +27,7 @@
 #include "storage/chunk_summary.h"
 #include "storage/disk/fs_kind.h"
 #include "storage/lmdb/address_cache.h"
+#include "storage/lmdb/lmdb_file.h"
 #include "storage/lmdb/store_lmdb.h"
 #include "storage/purge_rule.h"
 #include "storage/record.h"
@@ -51,7 +52,6 @@ struct MDB_cursor;
 #define META_NAME_CLOCK "s:clock"
 
 struct reader;
-struct scrub_fold;
 
 struct lmdb_env {
     struct MDB_env *env;
@@ -126,6 +126,10 @@ void lmdb_look_at_others(struct lmdb_env *e);
 uint64_t lmdb_snapshot_age(const struct lmdb_env *e);
 /* Sets free_bytes and snapshot_age; ret->used_bytes must be set. Any thread. */
 void lmdb_file_stats(const struct lmdb_env *e, struct store_stats *ret);
+/* Ends the snapshot that lmdb_snapshot_next has just opened. The one before counts as unusable. */
+void lmdb_snapshot_undo(struct lmdb_env *e, uint32_t queue);
+/* The commit that the queue's newest snapshot shows, or an earlier one. */
+uint64_t lmdb_snapshot_commit(const struct lmdb_env *e, uint32_t queue);
 /* The queue holds a snapshot that can be used. */
 bool lmdb_snapshot_open(const struct lmdb_env *e, uint32_t queue);
 void lmdb_snapshots_end(struct lmdb_env *e, uint32_t queue);
@@ -156,35 +160,6 @@ struct lmdb_piece {
 /* The piece that holds a key or bound, which lies in store_band_range. */
 int lmdb_env_piece(struct lmdb_env *e, uint32_t queue, struct slice key, struct lmdb_piece *ret);
 
-/* A walk over a span of keys. */
-struct lmdb_walk {
-    struct lmdb_env *env;
-    uint32_t queue;
-    size_t n_cached; /* steps that it may take before it asks lmdb_try_walk */
-    struct MDB_cursor *cursor;
-    struct scan_span span;
-    struct slice previous;  /* the last key that was in order */
-    bool begun;             /* `previous` lies in the span */
-    bool broken;            /* LMDB has met a damaged page, and refuses the snapshot from now on */
-    struct slice store_key; /* of the current record; empty: unknown */
-    uint64_t token;
-    struct key key;
-    struct state state;
-    bool met_stray;     /* the walk has skipped a stray */
-    struct slice stray; /* a key of the zone or piece whose sift will report the last stray */
-};
-
-/* Opens the walk at the span's first record in its direction (call lmdb_walk_end whatever the
- * result). The span's bytes must stay valid. 0: a record. 1: the span has ended. -ERR_CORRUPT:
- * w->store_key names a bad record, or is empty. -ERR_IO, ... */
-int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, const struct scan_span *span,
-                    struct lmdb_walk *w);
-int lmdb_walk_next(struct lmdb_walk *w);
-/* Moves past the keys of a span that holds the current one. Its bytes must stay valid. */
-int lmdb_walk_skip(struct lmdb_walk *w, const struct scan_span *passed);
-/* r: the last result of lmdb_walk_first or lmdb_walk_next. */
-void lmdb_walk_end(struct lmdb_env *e, uint32_t queue, struct lmdb_walk *w, int r);
-
 /* Whether an entry is in order among its intact neighbours. */
 enum lmdb_order {
     LMDB_IN_ORDER,
@@ -200,6 +175,32 @@ struct lmdb_record {
     struct key key;
     struct state state;
 };
+
+/* A walk over a span of keys. */
+struct lmdb_walk {
+    struct lmdb_env *env;
+    uint32_t queue;
+    size_t n_cached; /* steps that it may take before it asks lmdb_try_walk */
+    struct MDB_cursor *cursor;
+    struct scan_span span;
+    struct slice previous; /* the last key that was in order */
+    bool begun;            /* `previous` lies in the span */
+    bool broken;           /* LMDB has met a damaged page, and refuses the snapshot from now on */
+    struct lmdb_record at; /* the current one, without `error`; store_key empty: unknown */
+    bool met_stray;        /* the walk has skipped a stray */
+    struct slice stray;    /* a key of the zone or piece whose sift will report the last stray */
+};
+
+/* Opens the walk at the span's first record in its direction (call lmdb_walk_end whatever the
+ * result). The span's bytes must stay valid. 0: a record. 1: the span has ended. -ERR_CORRUPT:
+ * w->at.store_key names a bad record, or is empty. -ERR_IO, ... */
+int lmdb_walk_first(struct lmdb_env *e, uint32_t queue, const struct scan_span *span,
+                    struct lmdb_walk *w);
+int lmdb_walk_next(struct lmdb_walk *w);
+/* Moves past the keys of a span that holds the current one. Its bytes must stay valid. */
+int lmdb_walk_skip(struct lmdb_walk *w, const struct scan_span *passed);
+/* r: the last result of lmdb_walk_first or lmdb_walk_next. */
+void lmdb_walk_end(struct lmdb_env *e, uint32_t queue, struct lmdb_walk *w, int r);
 
 /* A sift: a walk over a range that continues where a damaged key breaks the order. See
  * store_lmdb_sift.c. Its functions return LMDB codes. */
@@ -230,10 +231,6 @@ int lmdb_sift_begin(struct lmdb_env *e, uint32_t queue, struct store_range range
 #define LMDB_SIFT_END (-2) /* no code of LMDB's */
 int lmdb_sift_next(struct lmdb_sift *w, struct lmdb_record *ret);
 void lmdb_sift_end(struct lmdb_sift *w);
-/* Runs a scrub slice in the queue's snapshot, from the fold's position until the fold is full (0)
- * or the zone's hashed or own records end (1). Negative: pages are unreadable, or a record has a
- * newer format. */
-int lmdb_scrub_zone(struct lmdb_env *e, uint32_t queue, struct scrub_fold *f);
 
 /* ---- reading without waiting for the disk: store_lmdb_cold.c; on the queue's thread ---- */
 
@@ -245,14 +242,22 @@ int lmdb_scrub_zone(struct lmdb_env *e, uint32_t queue, struct scrub_fold *f);
 /* Call after some gets: if the thread has waited for the disk, gets are probed from now on. */
 void lmdb_note_gets(struct lmdb_env *e, uint32_t queue);
 bool lmdb_gets_are_probed(const struct lmdb_env *e, uint32_t queue);
-/* Probes a get, outside a try. Needs an open snapshot. */
-bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_key);
+/* Probes a get, outside a try. Needs an open snapshot. store_key: empty if the get does not come to
+ * the tree. has_missed: it misses a page of another file, by lmdb_memory_check. */
+bool lmdb_get_would_wait(struct lmdb_env *e, uint32_t queue, struct slice store_key,
+                         bool has_missed);
+/* Allows the pages that are known to be in memory. */
+struct lmdb_page_check lmdb_memory_check(void);
 
 /* Until lmdb_try_end, the queue's reads of records, summaries, chunks and index entries find
  * nothing where they would wait for the disk. Facts and sifts still wait. */
 void lmdb_try_begin(struct lmdb_env *e, uint32_t queue);
 /* Tells how much the try will read at most, and so how far to read ahead. */
 void lmdb_try_expect(struct lmdb_env *e, uint32_t queue, size_t n_records, size_t n_bytes);
+void lmdb_try_expected(const struct lmdb_env *e, uint32_t queue, uint64_t *ret_n_records,
+                       uint64_t *ret_n_bytes);
+/* For reads of other files: in a try it notes their missing pages, and outside it allows all. */
+struct lmdb_page_check lmdb_try_check(struct lmdb_env *e, uint32_t queue);
 /* True if a read of this try has left something out, so that no result may be kept. */
 bool lmdb_try_has_missed(const struct lmdb_env *e, uint32_t queue);
 /* Returns the list of missing pages, which lasts until the queue's next probe. Empty: the results
@@ -295,14 +300,21 @@ int lmdb_txn_commit(struct lmdb_txn *t);
 #define LMDB_INSERTED (-1) /* no code of LMDB's */
 int lmdb_txn_insert(struct lmdb_txn *t, struct slice store_key, const struct state *state,
                     struct state *ret, int *ret_error);
+/* As lmdb_txn_insert, but an absent key only leaves ret->store_key empty. */
+int lmdb_txn_find(struct lmdb_txn *t, struct slice store_key, struct lmdb_record *ret);
 int lmdb_txn_replace(struct lmdb_txn *t, struct slice store_key, const struct state *state);
 int lmdb_txn_fact_put(struct lmdb_txn *t, struct slice name, struct slice value);
+/* It need not exist. */
+int lmdb_txn_fact_delete(struct lmdb_txn *t, struct slice name);
 int lmdb_txn_number_put(struct lmdb_txn *t, const char *name, uint64_t number);
 /* Writes a numeric fact in its own transaction. Any thread: waits for the current transaction. */
 int lmdb_env_number_put(struct lmdb_env *e, const char *name, uint64_t number);
 /* Finds the first record of the range above `after`. Slices are valid until the next change. */
 int lmdb_txn_seek(struct lmdb_txn *t, struct store_range range, struct slice after,
                   struct lmdb_record *ret);
+/* The same among all records. One of more than len_max bytes is not read: -ERR_VALUE_TOO_LARGE. */
+int lmdb_txn_seek_small(struct lmdb_txn *t, struct slice after, size_t len_max,
+                        struct lmdb_record *ret);
 /* Begins a sift over the range in the transaction; it needs no lmdb_sift_end. Do not use the
  * transaction for anything else during the sift. */
 void lmdb_txn_sift(struct lmdb_txn *t, struct store_range range, struct lmdb_sift *w);
@@ -320,8 +332,13 @@ struct lmdb_purge {
     uint8_t after[STORE_KEY_BYTES_MAX]; /* the last key examined */
     size_t after_len;
     bool ended;
-    bool seeks; /* the cursor must be repositioned; set it when a transaction begins */
+    bool seeks;     /* the cursor must be repositioned; set it when a transaction begins */
+    bool is_second; /* for layers_txn.h: one layer has been read, and `after` is of the other */
 };
+/* Notes that the walk has come to a record, and sets ret's token and key. True if its header claims
+ * that it is not to stay as it is. */
+bool lmdb_purge_examine(struct lmdb_purge *p, struct slice store_key, struct slice header,
+                        struct lmdb_record *ret);
 /* Finds the next intact record that is not to stay as it is; the caller must delete or replace it
  * before any other call. Adds the number of records examined to *n. ret->store_key is empty if the
  * range has ended or *n has reached n_max. */

@@ -4,12 +4,13 @@
 
 #include <lmdb.h>
 
-#include "storage/lmdb/store_lmdb_env.h"
+#include "storage/lmdb/store_lmdb_erase.h"
 
 /* Snapshots that one queue may hold between two read_end. */
 #define SNAPSHOTS_MAX 8u
 
 #define LMDB_KV_NAME "kv"
+#define LMDB_META_NAME "meta"
 #define LMDB_ZONES_NAME "zones"
 #define LMDB_DERIVED_NAME "derived"
 
@@ -82,8 +83,11 @@ int lmdb_zone_get(struct lmdb_env *e, MDB_txn *txn, uint32_t number, struct slic
 /* The queue's newest snapshot. */
 MDB_txn *lmdb_snapshot_txn(struct lmdb_env *e, uint32_t queue);
 
-/* The oldest commit that any process reads; 0: none, or unknown. */
-uint64_t lmdb_oldest_snapshot(struct lmdb_env *e);
+/* 0, or an error of lmdb_err. */
+int lmdb_write_zeros(int fd, uint64_t from, uint64_t to);
+
+/* mdb_txn_commit, which reports a short write as ENOSPC. */
+int lmdb_commit(MDB_txn *txn);
 
 /* Updates file_bytes and newest. Call after a commit. */
 void lmdb_note_file(struct lmdb_env *e);
@@ -122,6 +126,9 @@ struct lmdb_probe {
 
 /* Adds the probe's pages that are not in memory to the queue's list. Needs an open snapshot. */
 void lmdb_probe(struct lmdb_env *e, uint32_t queue, struct lmdb_probe *p);
+/* Adds bytes of a map to the list unless they are in memory. If the kernel does not tell, or the
+ * list has no room, it returns false too, and the read waits for them. */
+bool lmdb_note_if_missing(struct lmdb_missing *m, struct slice bytes);
 /* For bytes of the map, at most a record: 1 or 0; negative if the kernel does not tell. */
 int lmdb_is_in_memory(struct slice bytes);
 /* Has the kernel begin to read bytes of the map. */
@@ -182,8 +189,13 @@ struct lmdb_entry {
 
 /* The address of the map, or NULL if that or the layout is not known. */
 const uint8_t *lmdb_find_map(MDB_env *env);
-/* These three return false for what is empty or makes no sense. The layout must be known. */
+/* The unused middle of a leaf or branch; empty if the page makes no sense. */
+struct slice lmdb_page_slack(struct slice bytes);
+/* These return false for what is empty or makes no sense. The layout must be known. */
 bool lmdb_tree_of(MDB_txn *txn, const char *database, struct lmdb_tree *ret);
+/* LMDB's own database 0 or 1 as of a commit, which must be the last. */
+bool lmdb_own_tree_of(const struct lmdb_env *e, uint64_t commit, unsigned dbi,
+                      struct lmdb_tree *ret);
 bool lmdb_page_open(const uint8_t *bytes, size_t page_bytes, struct lmdb_page *ret);
 bool lmdb_page_entry(const struct lmdb_page *page, size_t i, struct lmdb_entry *ret);
 

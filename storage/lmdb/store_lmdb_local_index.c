@@ -89,9 +89,8 @@ int lmdb_txn_mark_put(struct lmdb_txn *t, const struct local_index_mark *mark)
 int lmdb_txn_mark_delete(struct lmdb_txn *t, const struct local_index_mark *mark)
 {
     uint8_t name[LOCAL_INDEX_MARK_NAME_BYTES];
-    MDB_val k = lmdb_val(local_index_mark_name(mark->bucket, mark->id, name));
 
-    return mdb_del(t->txn, t->e->meta, &k, NULL);
+    return lmdb_txn_fact_delete(t, local_index_mark_name(mark->bucket, mark->id, name));
 }
 
 /* ---- reading entries ----------------------------------------------------------------------- */
@@ -221,5 +220,16 @@ int lmdb_txn_entry_first(struct lmdb_txn *t, uint32_t serial, uint32_t *ret_seri
     *ret_serial = 0;
     if (rc == 0 && k.mv_size >= sizeof(bytes) && bytes_get_be(k.mv_data, sizeof(bytes)) >= serial)
         *ret_serial = (uint32_t)bytes_get_be(k.mv_data, sizeof(bytes));
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+int lmdb_txn_entry_any(struct lmdb_txn *t, struct slice *ret)
+{
+    MDB_val k;
+    int rc = open_cursor(t);
+
+    if (rc == 0)
+        rc = mdb_cursor_get(t->derived, &k, NULL, MDB_FIRST);
+    *ret = rc == 0 ? lmdb_slice(k) : (struct slice){0};
     return rc == MDB_NOTFOUND ? 0 : rc;
 }

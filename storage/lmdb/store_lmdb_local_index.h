@@ -45,6 +45,8 @@ int lmdb_txn_entry_delete(struct lmdb_txn *t, struct slice entry, bool *ret_done
 /* Finds the first entry with this serial or a higher one, and gives its serial; 0: there is none.
  * lmdb_txn_entry_delete_found may delete it, as the very next call. */
 int lmdb_txn_entry_first(struct lmdb_txn *t, uint32_t serial, uint32_t *ret_serial);
+/* Likewise the first of all; empty: there is none. */
+int lmdb_txn_entry_any(struct lmdb_txn *t, struct slice *ret);
 int lmdb_txn_entry_delete_found(struct lmdb_txn *t);
 
 #endif

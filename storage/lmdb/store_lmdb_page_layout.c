@@ -1,8 +1,8 @@
 /* store_lmdb_page_layout: what the store knows of LMDB's pages, which lmdb.h does not promise.
  *
- * Four things need it: punching holes (store_lmdb_punch_holes.c), removing a damaged entry
- * (store_lmdb_sift.c), the address cache (store_lmdb_read.c, store_lmdb_freed_pages.c), and probes
- * (store_lmdb_probe.c). With a wrong idea of the layout the first two would destroy intact records.
+ * These need it: punching holes, erasing, removing a damaged entry (store_lmdb_sift.c), the address
+ * cache (store_lmdb_read.c, store_lmdb_freed_pages.c), probes, and the files of sorted runs
+ * (lmdb_file.c). With a wrong idea of the layout the first three would destroy intact records.
  * So all are left undone unless the library that is loaded is a 64-bit LMDB 0.9. LMDB 1.0 has a
  * longer page header, and its previews call themselves 0.9.90.
  *
@@ -39,6 +39,7 @@
 #define PAGE_FLAG_OVERFLOW 0x04u
 #define ENTRY_FLAG_LARGE 0x01u
 #define META_MAGIC 0xbeefc0deu /* follows the header of the first page */
+#define META_TREES_AT 40u      /* of the databases 0 and 1, in a meta page */
 #define MAIN_DBI 1u
 #define PAGE_BYTES_MIN 4096u
 
@@ -184,9 +185,8 @@ const uint8_t *lmdb_find_map(MDB_env *env)
     return at;
 }
 
-bool lmdb_tree_of(MDB_txn *txn, const char *database, struct lmdb_tree *ret)
+static bool read_tree(const uint8_t *bytes, struct lmdb_tree *ret)
 {
-    const uint8_t *bytes = find_tree(txn, database);
     struct tree_record r;
 
     if (!bytes)
@@ -194,6 +194,19 @@ bool lmdb_tree_of(MDB_txn *txn, const char *database, struct lmdb_tree *ret)
     memcpy(&r, bytes, sizeof(r));
     *ret = (struct lmdb_tree){r.depth, r.root, r.n_leaves, r.n_value_pages, r.n_entries};
     return r.depth <= LMDB_DEPTH_MAX && r.n_leaves > 0 && r.n_entries > 0;
+}
+
+bool lmdb_tree_of(MDB_txn *txn, const char *database, struct lmdb_tree *ret)
+{
+    return read_tree(find_tree(txn, database), ret);
+}
+
+bool lmdb_own_tree_of(const struct lmdb_env *e, uint64_t commit, unsigned dbi,
+                      struct lmdb_tree *ret)
+{
+    return read_tree(e->map + commit % 2 * e->page_bytes + META_TREES_AT +
+                         dbi * sizeof(struct tree_record),
+                     ret);
 }
 
 bool lmdb_page_open(const uint8_t *bytes, size_t page_bytes, struct lmdb_page *ret)
@@ -231,4 +244,24 @@ bool lmdb_page_entry(const struct lmdb_page *page, size_t i, struct lmdb_entry *
     else if (!page->is_leaf)
         ret->page = (uint64_t)h.flags << 32 | h.value_len;
     return true;
+}
+
+/* It ends at the lowest entry, whatever the header says of that. */
+struct slice lmdb_page_slack(struct slice bytes)
+{
+    size_t from, to = bytes.len;
+    struct lmdb_entry entry;
+    struct lmdb_page page;
+
+    if (!lmdb_page_open(bytes.data, bytes.len, &page))
+        return slice_of(bytes.data, 0);
+    from = LMDB_PAGE_HEADER_BYTES + page.n_entries * sizeof(uint16_t);
+    for (size_t i = 0; i < page.n_entries; i++) {
+        size_t at = lmdb_page_entry(&page, i, &entry)
+                        ? (size_t)(entry.key.data - bytes.data) - LMDB_ENTRY_HEADER_BYTES
+                        : 0;
+
+        to = at < to ? at : to;
+    }
+    return slice_of(bytes.data + from, to > from ? to - from : 0);
 }

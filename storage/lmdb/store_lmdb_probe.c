@@ -53,6 +53,20 @@ int lmdb_is_in_memory(struct slice bytes)
     return i == n;
 }
 
+bool lmdb_note_if_missing(struct lmdb_missing *m, struct slice bytes)
+{
+    struct slice *list;
+
+    if (lmdb_is_in_memory(bytes) != 0)
+        return false;
+    list = array_grow(m->list, &m->cap, m->n + 1, sizeof(*list));
+    if (!list)
+        return false;
+    m->list = list;
+    m->list[m->n++] = bytes;
+    return true;
+}
+
 void lmdb_advise(struct slice bytes)
 {
     uintptr_t end = (uintptr_t)bytes.data + bytes.len;
@@ -93,21 +107,12 @@ static void spend(struct descent *d, uint64_t n_records, uint64_t n_bytes)
     d->is_over |= lmdb_amount_is_spent(left);
 }
 
-/* If the kernel does not tell, or the list has no room, the read waits for the pages. */
 static bool is_missing(struct descent *d, uint64_t first, size_t len)
 {
-    struct slice bytes = slice_of(d->e->map + first * d->e->page_bytes, len), *list;
-    struct lmdb_missing *m = d->missing;
+    bool is = lmdb_note_if_missing(d->missing, slice_of(d->e->map + first * d->e->page_bytes, len));
 
-    if (lmdb_is_in_memory(bytes) != 0)
-        return false;
-    list = array_grow(m->list, &m->cap, m->n + 1, sizeof(*list));
-    if (!list)
-        return false;
-    m->list = list;
-    m->list[m->n++] = bytes;
-    d->p->has_missed = true;
-    return true;
+    d->p->has_missed |= is;
+    return is;
 }
 
 static void pass_missing(struct descent *d, unsigned level)

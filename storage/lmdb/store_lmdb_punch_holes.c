@@ -37,6 +37,8 @@ struct step {
     uint64_t n_pages, n_free;         /* of the whole file */
     uint64_t first, end;              /* the window's pages */
     uint64_t given;
+    bool erases; /* what cannot become a hole is cleared */
+    int r;       /* of that */
     uint8_t is_free[WINDOW_PAGES / 8];
 };
 
@@ -102,6 +104,23 @@ static uint64_t skip_holes(const struct step *s, uint64_t page)
     return at >= 0 ? (uint64_t)at / s->page_bytes : errno == ENXIO ? s->n_pages : page;
 }
 
+/* Frees the whole blocks among these bytes. False: the file system refuses, or erasing fails. */
+static bool free_bytes(struct step *s, uint64_t from, uint64_t to)
+{
+    uint64_t low = (from + s->block_bytes - 1) / s->block_bytes * s->block_bytes;
+    uint64_t high = to / s->block_bytes * s->block_bytes;
+    bool is_hole = high > low && fallocate(s->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                                           (off_t)low, (off_t)(high - low)) == 0;
+
+    s->given += is_hole ? high - low : s->erases ? to - from : 0;
+    if (!s->erases)
+        return is_hole || high <= low;
+    s->r = lmdb_write_zeros(s->fd, from, is_hole ? low : to);
+    if (s->r == 0 && is_hole)
+        s->r = lmdb_write_zeros(s->fd, high, to);
+    return s->r == 0;
+}
+
 /* Returns the page at which the next step begins; n_pages if the file system refuses a hole. */
 static uint64_t punch(struct step *s)
 {
@@ -109,22 +128,16 @@ static uint64_t punch(struct step *s)
 
     while (n_holes < STEP_HOLES * scale && s->given < STEP_BYTES * scale &&
            (page = find(s, page, true)) < s->end) {
-        uint64_t data = skip_holes(s, page), low, high;
+        uint64_t data = skip_holes(s, page), first = page, given = s->given;
 
         if (data > page) {
             page = data;
             continue;
         }
-        low = (page * s->page_bytes + s->block_bytes - 1) / s->block_bytes * s->block_bytes;
         page = min_u64(find(s, page, false), page + STEP_BYTES / s->page_bytes);
-        high = page * s->page_bytes / s->block_bytes * s->block_bytes;
-        if (high <= low)
-            continue;
-        if (fallocate(s->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)low,
-                      (off_t)(high - low)) != 0)
+        if (!free_bytes(s, first * s->page_bytes, page * s->page_bytes))
             return s->n_pages;
-        s->given += high - low;
-        n_holes++;
+        n_holes += s->given > given;
     }
     return page;
 }
@@ -145,28 +158,57 @@ static uint64_t take_step(struct lmdb_env *e, struct step *s, uint64_t first)
     s->n_pages = info.me_last_pgno + 1;
     s->first = first;
     s->end = min_u64(first + WINDOW_PAGES, s->n_pages);
-    next = read_free_list(e, s) ? punch(s) : 0;
+    s->r = 0;
+    if (!read_free_list(e, s)) {
+        s->r = -ERR_CORRUPT;
+        return 0;
+    }
+    next = punch(s);
+    /* A failed commit may have left pages behind the last one. */
+    if (s->erases && s->r == 0 && next >= s->n_pages)
+        (void)free_bytes(s, s->n_pages * s->page_bytes, (uint64_t)file.st_size);
+    if (s->erases && s->r == 0 && fdatasync(s->fd) != 0)
+        s->r = lmdb_err(errno);
     return next < s->n_pages ? next : 0;
 }
 
-uint64_t lmdb_give_back(struct lmdb_env *e, uint64_t *at)
+static int sweep(struct lmdb_env *e, uint64_t *at, bool erases, uint64_t *ret_given)
 {
     /* The map is found only if the first page looks as it should, whatever the version says. */
     struct step *s = lmdb_layout_is_known() && e->map ? calloc(1, sizeof(*s)) : NULL;
-    uint64_t first = *at, given;
+    uint64_t first = *at;
     MDB_txn *lock;
+    int r;
 
-    *at = 0;
+    *at = *ret_given = 0;
     if (!s)
-        return 0;
+        return e->map ? -ERR_NO_MEMORY : -ERR_UNSUPPORTED;
+    s->erases = erases;
+    s->r = -ERR_IO;
     fault_guard_enter();
     if (mdb_txn_begin(e->env, NULL, 0, &lock) == 0) {
         *at = take_step(e, s, first);
         mdb_txn_abort(lock);
     }
     fault_guard_leave();
-    given = s->given;
+    *ret_given = s->given;
+    r = s->r;
     free(s);
     lmdb_note_file(e);
+    return r;
+}
+
+uint64_t lmdb_give_back(struct lmdb_env *e, uint64_t *at)
+{
+    uint64_t given;
+
+    (void)sweep(e, at, false, &given);
     return given;
+}
+
+int lmdb_erase_free_pages(struct lmdb_env *e, uint64_t *at)
+{
+    uint64_t given;
+
+    return sweep(e, at, true, &given);
 }

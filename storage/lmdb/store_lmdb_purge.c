@@ -60,6 +60,13 @@ static bool is_due(struct lmdb_purge *p, struct slice record, const struct lmdb_
     return false;
 }
 
+bool lmdb_purge_examine(struct lmdb_purge *p, struct slice store_key, struct slice header,
+                        struct lmdb_record *ret)
+{
+    note_place(p, store_key);
+    return store_key_decode(store_key, &ret->token, &ret->key) == 0 && is_due(p, header, ret);
+}
+
 int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, size_t n_max,
                         struct lmdb_record *ret)
 {
@@ -78,9 +85,7 @@ int lmdb_txn_purge_next(struct lmdb_txn *t, struct lmdb_purge *p, size_t *n, siz
         if (p->ended)
             break;
         ++*n;
-        note_place(p, lmdb_slice(k));
-        if (store_key_decode(lmdb_slice(k), &ret->token, &ret->key) < 0 ||
-            !is_due(p, lmdb_slice(v), ret) ||
+        if (!lmdb_purge_examine(p, lmdb_slice(k), lmdb_slice(v), ret) ||
             lmdb_record_decode(lmdb_slice(k), lmdb_slice(v), &ret->state) < 0)
             continue;
         ret->store_key = lmdb_slice(k);

@@ -128,6 +128,20 @@ int lmdb_snapshot_next(struct lmdb_env *e, uint32_t queue)
     return 0;
 }
 
+void lmdb_snapshot_undo(struct lmdb_env *e, uint32_t queue)
+{
+    struct reader *r = &e->readers[queue];
+
+    mdb_txn_reset(r->txn[--r->n_open]);
+    r->uses_index = false;
+    r->broken = true;
+}
+
+uint64_t lmdb_snapshot_commit(const struct lmdb_env *e, uint32_t queue)
+{
+    return e->readers[queue].index.commit;
+}
+
 bool lmdb_snapshot_open(const struct lmdb_env *e, uint32_t queue)
 {
     return e->readers[queue].n_open > 0 && !e->readers[queue].broken;

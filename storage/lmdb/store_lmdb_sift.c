@@ -30,7 +30,6 @@
 #include "storage/lmdb/store_lmdb_impl.h"
 
 #include "storage/record.h"
-#include "storage/scrub_fold.h"
 
 /* Most damaged entries in a row that the look-ahead passes to find an intact one: a few pages. */
 #define SIFT_RUN_MAX 1024u
@@ -353,46 +352,4 @@ int lmdb_txn_remove(struct lmdb_txn *t, bool *ret_removed)
     int rc = lmdb_layout_is_known() ? is_sound(t, ret_removed) : 0;
 
     return rc == 0 && *ret_removed ? lmdb_txn_delete(t) : rc;
-}
-
-/* ---- a scrub ------------------------------------------------------------------------------- */
-
-static int fold_records(struct scrub_fold *f, struct lmdb_sift *w)
-{
-    struct lmdb_record rec;
-
-    while (!scrub_fold_is_full(f)) {
-        int rc = lmdb_sift_next(w, &rec);
-
-        if (rc != 0)
-            return rc == LMDB_SIFT_END ? 1 : lmdb_err(rc);
-        if (rec.error == -ERR_FORMAT)
-            return rec.error;
-        if (rec.order != LMDB_IN_ORDER)
-            scrub_fold_misplaced(f, rec.store_key, rec.error < 0);
-        else if (rec.error < 0)
-            scrub_fold_bad(f, rec.store_key);
-        else
-            scrub_fold_record(f, rec.store_key, rec.token, &rec.key, &rec.state);
-    }
-    return 0;
-}
-
-int lmdb_scrub_zone(struct lmdb_env *e, uint32_t queue, struct scrub_fold *f)
-{
-    uint8_t after[STORE_CURSOR_BYTES_MAX]; /* the fold moves on */
-    size_t len = f->at.after_len;
-    struct store_range range = zone_range(f->at.zone);
-    struct store_band_bytes bytes;
-    struct lmdb_sift w;
-    int r;
-
-    memcpy(after, f->at.after, len);
-    if (scrub_place_is_own(&f->at))
-        range = store_band_range(order_band(range.last), &bytes);
-    r = lmdb_err(lmdb_sift_begin(e, queue, range, slice_of(after, len), &w));
-    if (r == 0)
-        r = fold_records(f, &w);
-    lmdb_sift_end(&w);
-    return r;
 }

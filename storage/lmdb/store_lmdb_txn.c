@@ -101,7 +101,7 @@ void lmdb_file_stats(const struct lmdb_env *e, struct store_stats *ret)
     ret->snapshot_age = lmdb_snapshot_age(e);
 }
 
-static int commit(MDB_txn *txn)
+int lmdb_commit(MDB_txn *txn)
 {
     int rc;
 
@@ -117,7 +117,7 @@ static int commit_records(struct lmdb_env *e, MDB_txn *txn)
     int rc;
 
     atomic_store(&e->unnoted, number);
-    rc = commit(txn);
+    rc = lmdb_commit(txn);
     if (rc == 0)
         lmdb_note_freed_pages(e, number);
     atomic_store(&e->unnoted, 0);
@@ -135,7 +135,7 @@ int lmdb_txn_commit(struct lmdb_txn *t)
         mdb_txn_abort(t->txn);
         return rc;
     }
-    rc = t->touched && e->n_indexes > 0 ? commit_records(e, t->txn) : commit(t->txn);
+    rc = t->touched && e->n_indexes > 0 ? commit_records(e, t->txn) : lmdb_commit(t->txn);
     if (rc != 0)
         return rc;
     atomic_store_explicit(&e->used_bytes, used, memory_order_relaxed);
@@ -205,6 +205,14 @@ int lmdb_txn_fact_put(struct lmdb_txn *t, struct slice name, struct slice value)
     return 0;
 }
 
+int lmdb_txn_fact_delete(struct lmdb_txn *t, struct slice name)
+{
+    MDB_val k = lmdb_val(name);
+    int rc = mdb_del(t->txn, t->e->meta, &k, NULL);
+
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
 int lmdb_txn_number_put(struct lmdb_txn *t, const char *name, uint64_t number)
 {
     uint8_t bytes[8];
@@ -222,8 +230,42 @@ int lmdb_env_number_put(struct lmdb_env *e, const char *name, uint64_t number)
         return rc;
     rc = lmdb_txn_number_put(&t, name, number);
     if (rc == 0)
-        return commit(t.txn);
+        return lmdb_commit(t.txn);
     mdb_txn_abort(t.txn);
+    return rc;
+}
+
+static void decode(struct lmdb_txn *t, MDB_val k, MDB_val v, struct lmdb_record *ret)
+{
+    t->n_pages += v.mv_size / PAGE_BYTES;
+    ret->store_key = lmdb_slice(k);
+    ret->error = store_key_decode(ret->store_key, &ret->token, &ret->key);
+    if (ret->error == 0)
+        ret->error = lmdb_record_decode(ret->store_key, lmdb_slice(v), &ret->state);
+}
+
+int lmdb_txn_find(struct lmdb_txn *t, struct slice store_key, struct lmdb_record *ret)
+{
+    MDB_val k = lmdb_val(store_key), v;
+    int rc = mdb_cursor_get(t->kv, &k, &v, MDB_SET_KEY);
+
+    *ret = (struct lmdb_record){0};
+    if (rc == 0)
+        decode(t, k, v, ret);
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+/* Moves to the first entry from `from` on that is not `after`. */
+static int seek(struct lmdb_txn *t, struct slice from, struct slice after, MDB_val *k, MDB_val *v)
+{
+    int rc;
+
+    *k = lmdb_val(from);
+    rc = mdb_cursor_get(t->kv, k, v, from.len > 0 ? MDB_SET_RANGE : MDB_FIRST);
+    if (rc == 0 && slice_equal(lmdb_slice(*k), after))
+        rc = mdb_cursor_get(t->kv, k, v, MDB_NEXT);
+    if (rc == 0 && slice_compare(lmdb_slice(*k), from) < 0)
+        return MDB_NOTFOUND; /* damage has led the search astray */
     return rc;
 }
 
@@ -232,30 +274,27 @@ int lmdb_txn_seek(struct lmdb_txn *t, struct store_range range, struct slice aft
 {
     struct scan_span_tokens bytes;
     struct scan_span span = scan_span_of(&range, &bytes);
-    struct slice from = after;
     MDB_val k, v;
-    int rc;
+    int rc = seek(t, slice_compare(after, span.low) < 0 ? span.low : after, after, &k, &v);
 
     *ret = (struct lmdb_record){0};
-    if (slice_compare(from, span.low) < 0)
-        from = span.low;
-    k = lmdb_val(from);
-    rc = mdb_cursor_get(t->kv, &k, &v, MDB_SET_RANGE);
-    if (rc == 0 && slice_equal(lmdb_slice(k), after))
-        rc = mdb_cursor_get(t->kv, &k, &v, MDB_NEXT);
-    if (rc == MDB_NOTFOUND ||
-        (rc == 0 && k.mv_size >= sizeof(range.last) && scan_span_is_above(&span, lmdb_slice(k))))
-        return 0;
-    if (rc != 0)
-        return rc;
-    if (slice_compare(lmdb_slice(k), from) < 0)
-        return 0; /* damage has led the search astray */
-    t->n_pages += v.mv_size / PAGE_BYTES;
-    ret->store_key = lmdb_slice(k);
-    ret->error = store_key_decode(ret->store_key, &ret->token, &ret->key);
-    if (ret->error == 0)
-        ret->error = lmdb_record_decode(ret->store_key, lmdb_slice(v), &ret->state);
-    return 0;
+    if (rc == 0 && !(k.mv_size >= sizeof(range.last) && scan_span_is_above(&span, lmdb_slice(k))))
+        decode(t, k, v, ret);
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+int lmdb_txn_seek_small(struct lmdb_txn *t, struct slice after, size_t len_max,
+                        struct lmdb_record *ret)
+{
+    MDB_val k, v;
+    int rc = seek(t, after, after, &k, &v);
+
+    *ret = (struct lmdb_record){0};
+    if (rc == 0 && v.mv_size > len_max)
+        *ret = (struct lmdb_record){lmdb_slice(k), -ERR_VALUE_TOO_LARGE};
+    else if (rc == 0)
+        decode(t, k, v, ret);
+    return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
 int lmdb_txn_delete(struct lmdb_txn *t)

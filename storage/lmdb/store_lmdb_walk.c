@@ -76,8 +76,8 @@ static int read_entry(struct lmdb_walk *w, struct slice key)
         w->broken = true;
         return lmdb_err(rc);
     }
-    r = store_key_decode(key, &w->token, &w->key);
-    return r < 0 ? r : lmdb_record_decode(key, lmdb_slice(v), &w->state);
+    r = store_key_decode(key, &w->at.token, &w->at.key);
+    return r < 0 ? r : lmdb_record_decode(key, lmdb_slice(v), &w->at.state);
 }
 
 /* ---- one entry ----------------------------------------------------------------------------- */
@@ -156,7 +156,7 @@ static int look_inside(struct lmdb_walk *w, struct slice key)
             return !w->begun && scan_span_is_before_start(&w->span, next) ? WALK_PASS : r;
     }
     w->begun = true;
-    w->previous = w->store_key = key;
+    w->previous = w->at.store_key = key;
     return r;
 }
 
@@ -190,7 +190,7 @@ static void note_stray(struct lmdb_walk *w, struct slice stray, struct slice nex
  * stops walks, and a sift of its chunk removes it just the same. */
 static void note_disorder(struct lmdb_walk *w)
 {
-    if (w->broken || w->store_key.len > 0 || !store_key_is_own(w->span.low))
+    if (w->broken || w->at.store_key.len > 0 || !store_key_is_own(w->span.low))
         return;
     w->met_stray = true;
     w->stray = w->previous.len ? w->previous : scan_span_start(&w->span);
@@ -202,7 +202,7 @@ static int settle(struct lmdb_walk *w, int rc, struct slice key)
 {
     unsigned n_passed = 0;
 
-    w->store_key = (struct slice){0};
+    w->at.store_key = (struct slice){0};
     while (rc == 0) {
         struct slice passed = key;
         int r = look(w, key);

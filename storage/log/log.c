@@ -115,18 +115,41 @@ bool log_drops_segment(const struct log *l)
            last_is_surplus(l);
 }
 
+static bool can_do_without(const struct log *l, const struct log_segment *s)
+{
+    return room_without(l, l->room.limits.atom_bytes, s) >= l->room.charged;
+}
+
 bool log_leaves_head(const struct log *l)
 {
+    if (l->free && l->head->is_tainted && !l->free->is_tainted && can_do_without(l, l->head))
+        return true;
     return l->free && l->head == l->segments[l->n_segments - 1] && last_is_surplus(l);
+}
+
+struct log_segment *log_finds_tainted(const struct log *l)
+{
+    struct log_segment *s = l->free;
+
+    while (s && (!s->is_tainted || s->number == l->last.segment || !can_do_without(l, s)))
+        s = s->next;
+    return s;
+}
+
+void log_take_free(struct log *l, struct log_segment *s)
+{
+    struct log_segment **at = &l->free;
+
+    while (*at != s)
+        at = &(*at)->next;
+    *at = s->next;
 }
 
 struct log_segment *log_take_last(struct log *l)
 {
-    struct log_segment *last = l->segments[--l->n_segments], **at = &l->free;
+    struct log_segment *last = l->segments[--l->n_segments];
 
-    while (*at != last)
-        at = &(*at)->next;
-    *at = last->next;
+    log_take_free(l, last);
     l->segments_bytes -= last->size;
     l->spare_bytes += (int64_t)last->size;
     return last;
@@ -355,6 +378,38 @@ bool log_goes_round(struct log *l)
 uint64_t log_used_bytes(const struct log *l)
 {
     return atomic_load_explicit(&l->used_bytes, memory_order_relaxed);
+}
+
+void log_erase(struct log *l)
+{
+    pthread_mutex_lock(&l->lock);
+    for (size_t i = 0; i < l->n_segments; i++)
+        l->segments[i]->is_tainted = true;
+    pthread_mutex_unlock(&l->lock);
+}
+
+struct log_erasure log_erasure(struct log *l)
+{
+    struct log_erasure left = {0};
+    size_t n_clear = 0;
+
+    pthread_mutex_lock(&l->lock);
+    for (size_t i = 0; i < l->n_segments; i++) {
+        const struct log_segment *s = l->segments[i];
+
+        n_clear += !s->is_tainted;
+        if (s->is_tainted && s->use == LOG_SEGMENT_USED) {
+            left.wants_release = true;
+            left.release_lsn = s->lsn_max > left.release_lsn ? s->lsn_max : left.release_lsn;
+        }
+    }
+    left.has_ended = n_clear == l->n_segments;
+    left.percent = (uint32_t)(n_clear * 100 / (l->n_segments + !l->n_segments));
+    left.wants_group = l->head->is_tainted && log_leaves_head(l);
+    if (log_finds_tainted(l))
+        log_wake_keeper(l);
+    pthread_mutex_unlock(&l->lock);
+    return left;
 }
 
 /* ---- releasing ---------------------------------------------------------------------------- */

@@ -169,6 +169,19 @@ void log_share(struct log *l, int64_t spare_bytes);
 /* Bytes of the segments beyond the LOG_SEGMENTS_MIN that the log needs to cycle. */
 uint64_t log_surplus_bytes(struct log *l);
 
+/* Has all groups that are written so far overwritten with zeroes, each segment once it is free. */
+void log_erase(struct log *l);
+
+struct log_erasure {
+    bool has_ended;
+    uint32_t percent;
+    /* What it waits for: a group, with which the head moves on; a release up to this LSN. */
+    bool wants_group, wants_release;
+    uint64_t release_lsn;
+};
+
+struct log_erasure log_erasure(struct log *l);
+
 /* ---- releasing: one thread ---- */
 /* A sequence number that the store may record as applied: the highest known group up to which all
  * records have an LSN of at most `lsn`. `lsn` must be durable. */

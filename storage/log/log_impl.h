@@ -126,10 +126,15 @@ void log_publish_used(struct log *l);
 bool log_wants_segment(const struct log *l);
 /* True if the last segment is surplus and can be removed now. */
 bool log_drops_segment(const struct log *l);
-/* True if the head is the surplus last segment, and all admitted lists fit without it. */
+/* True if the head is the surplus last segment, or tainted, and all admitted lists fit without
+ * it. */
 bool log_leaves_head(const struct log *l);
 /* Takes the last segment, which must be free, out of the log. The caller then owns it. */
 struct log_segment *log_take_last(struct log *l);
+/* A free segment that is tainted and not needed at the moment, or NULL. */
+struct log_segment *log_finds_tainted(const struct log *l);
+/* Takes a segment off the free list. */
+void log_take_free(struct log *l, struct log_segment *s);
 void log_free_segment(struct log *l, struct log_segment *s);
 /* Adds a segment to the log as a free one. 0 or -ERR_NO_MEMORY. */
 int log_add_segment(struct log *l, struct log_segment *s);

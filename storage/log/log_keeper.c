@@ -6,6 +6,7 @@
  *   too many, and the disk fills            removes the last one
  *   no space on the disk                    says so to those who are refused, and tries again after
  *                                           a second and after each release
+ *   a free segment is tainted               fills it with zeroes
  *   each minute                             gives segments that share blocks with a copy their own
  *   any other error                         the log has failed
  *
@@ -89,6 +90,23 @@ static void tell(struct log *l)
     pthread_mutex_unlock(&l->lock);
     l->options.on_room(l->options.ctx);
     pthread_mutex_lock(&l->lock);
+}
+
+/* Called with the lock held; unlocks meanwhile. Only an error of the disk counts. */
+static int clear_segment(struct log *l, struct log_segment *s, char why[LOG_WHY_BYTES])
+{
+    int r;
+
+    log_take_free(l, s);
+    pthread_mutex_unlock(&l->lock);
+    r = log_segment_clear(s, &l->stopping, why);
+    pthread_mutex_lock(&l->lock);
+    s->is_tainted = r != 0;
+    log_free_segment(l, s);
+    tell(l);
+    if (r < 0 && r != -ERR_IO)
+        wait_for_space(l);
+    return r == -ERR_IO ? r : 0;
 }
 
 /* True for errors that may pass. A lack of memory or descriptors is retried like a full disk. */
@@ -176,6 +194,8 @@ void *log_keeper_main(void *arg)
             unshare_segments(l);
         else if (log_drops_segment(l))
             r = drop_segment(l, why);
+        else if (log_finds_tainted(l))
+            r = clear_segment(l, log_finds_tainted(l), why);
         else if (log_wants_segment(l))
             r = extend(l, &told, why);
         else

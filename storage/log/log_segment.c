@@ -236,6 +236,15 @@ static int fill(int fd, const char *name, uint64_t size, const atomic_bool *canc
     return 0;
 }
 
+int log_segment_clear(const struct log_segment *s, const atomic_bool *cancel,
+                      char why[LOG_WHY_BYTES])
+{
+    char name[LOG_FILE_NAME_BYTES];
+
+    log_segment_name(s->number, name);
+    return fill(s->fd, name, s->size, cancel, why);
+}
+
 static int put_in_place(int dir_fd, const char *from, const char *to, char why[LOG_WHY_BYTES])
 {
     int r;

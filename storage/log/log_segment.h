@@ -28,6 +28,7 @@ struct log_segment {
     uint64_t size;
     /* Under the lock of the log. */
     enum log_segment_use use;
+    bool is_tainted;     /* it may hold groups from before log_erase */
     uint64_t last_seq;   /* last durable group in it; 0: none since it became the head */
     uint64_t lsn_max;    /* highest LSN of those groups' records */
     uint64_t lsn_before; /* all of those records have a higher LSN */
@@ -44,6 +45,9 @@ int log_segment_open(int dir_fd, uint32_t number, struct log_segment **ret,
  * -ERR_NO_MEMORY: nothing is left behind; -ERR_IO. */
 int log_segment_make(int dir_fd, uint32_t number, uint64_t size, const atomic_bool *cancel,
                      struct log_segment **ret, char why[LOG_WHY_BYTES]);
+/* Fills it with zeroes again. Returns as log_segment_make. */
+int log_segment_clear(const struct log_segment *s, const atomic_bool *cancel,
+                      char why[LOG_WHY_BYTES]);
 /* Removes the segment's file and frees s. Syncs the directory, so that a crash leaves no gap in the
  * segment numbers. 0 or -ERR_IO. */
 int log_segment_remove(int dir_fd, struct log_segment *s, char why[LOG_WHY_BYTES]);

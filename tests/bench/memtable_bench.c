@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "storage/engine/memtable.h"
+#include "storage/memtable.h"
 #include "storage/record.h"
 
 #define VALUE_BYTES 100u

@@ -254,6 +254,7 @@ static void write_queries(void)
     write_file("program", 0, 9, BYTES(CONDITION "\2\1\0\2\0\0\0" END));
     write_file("program", 1, 9, BYTES(CONDITION "\2\1\0\2\0\0\1\0\1" END));
     write_file("program", 2, 9, BYTES(CONDITION "\4\1\0\3\0\6\0\10\1\1\0\1\2\0" END));
+    write_file("block", 0, 3, BYTES("\1\2k1v1\0\1\0k2\x17\2\3k33abc\4\0\1\6\0\2\x10\0\3\x20\0\4"));
     write_file("fold", 0, 16, BYTES("\x30\1k\x30\0\2\x40\3[1]\x30\1l\x30\0\0\x10\7"));
     write_file("fold", 1, 8 + 5, BYTES("\x30\1a\x10\2\x10\2\x10\5\x27\x3f\xf8\0\0\0\0\0\0\0"));
     write_file("document", 0, 'b',

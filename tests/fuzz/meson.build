@@ -9,6 +9,8 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   endforeach
   executable('fuzz_log', 'fuzz_log.c', dependencies: storage_pure_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
+  executable('fuzz_block', 'fuzz_block.c', dependencies: storage_pure_dep,
+    include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_record', 'fuzz_record.c', dependencies: storage_pure_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_txn', 'fuzz_txn.c', dependencies: core_dep,

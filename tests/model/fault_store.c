@@ -48,13 +48,16 @@ static int open_with_log(const struct store_config *config, struct store_lmdb_op
                                         .log_bytes_max = fault_engine.log_bytes_max,
                                         .slice_records = fault_engine.slice_records,
                                         .chunk_records = CHUNK_RECORDS};
-    int r = store_log_open(config, &options, ret, why);
+    int r;
 
+    if (rig_has_runs())
+        rig_choose_runs(&options);
+    r = store_log_open(config, &options, ret, why);
     if (r == 0 && fault_guarded)
         store_log_guard_faults(*ret);
     if (r == 0 && fault_engine.has_own)
         r = (*ret)->ops->mark(*ret, STORE_FORMAT_RELEASED + LEVEL_PARTITIONS, why);
-    return r;
+    return r == 0 && rig_has_runs() ? rig_begin_runs(*ret, why) : r;
 }
 
 int fault_store_open(struct fault_store *f, const char *dir, uint64_t map_bytes,

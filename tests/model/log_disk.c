@@ -20,7 +20,7 @@
 static bool is_ours(const char *name)
 {
     return strncmp(name, "log.", 4) == 0 || strcmp(name, "data.mdb") == 0 ||
-           strcmp(name, CLEAN_MARK_NAME) == 0 ||
+           strncmp(name, "run.", 4) == 0 || strcmp(name, CLEAN_MARK_NAME) == 0 ||
            strncmp(name, STORE_DIR_NAME, strlen(STORE_DIR_NAME)) == 0;
 }
 
@@ -133,6 +133,7 @@ void log_disk_event(struct log_disk *d, size_t at)
     case LOG_SHIM_GROUP:
     case LOG_SHIM_ZERO:
     case LOG_SHIM_DATA:
+    case LOG_SHIM_RUN:
     case LOG_SHIM_CLEAN:
     case LOG_SHIM_STORE:
         wait_for_sync(find(d, e->name), at);
@@ -154,6 +155,7 @@ void log_disk_event(struct log_disk *d, size_t at)
         break;
     case LOG_SHIM_SYNC_NEW:
     case LOG_SHIM_DATA_SYNC:
+    case LOG_SHIM_RUN_SYNC:
     case LOG_SHIM_RESERVE:
     case LOG_SHIM_MARK:
         break;

@@ -6,7 +6,7 @@
 #include "tests/model/log_shim.h"
 #include "tests/unit/test.h"
 
-#define LOG_DISK_FILES_MAX 16u
+#define LOG_DISK_FILES_MAX 256u
 #define LOG_DISK_SECTOR 512u
 
 struct log_disk_file {

@@ -18,6 +18,7 @@
 
 #include "storage/disk/store_dir.h"
 #include "storage/log/clean_mark.h"
+#include "storage/runs/run.h"
 
 #define PUBLIC __attribute__((visibility("default")))
 #define PATH_BYTES 4096
@@ -43,17 +44,25 @@ static struct {
     unsigned hold_after; /* so many of the kind pass first */
     enum log_shim_kind hold_kind;
     bool lose_log, lose_data;
+    _Atomic enum log_shim_kind lost_kind;
     unsigned n_direct;
-} shim = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+} shim = {.lock = PTHREAD_MUTEX_INITIALIZER,
+          .changed = PTHREAD_COND_INITIALIZER,
+          .lost_kind = LOG_SHIM_MARK};
 
 static bool is_store(const char *name)
 {
     return strncmp(name, STORE_DIR_NAME, strlen(STORE_DIR_NAME)) == 0;
 }
 
+static bool is_run(const char *name)
+{
+    return strncmp(name, RUN_NAME_PREFIX, strlen(RUN_NAME_PREFIX)) == 0;
+}
+
 static bool is_ours(const char *name)
 {
-    return strncmp(name, "log.", 4) == 0 || strcmp(name, DATA_NAME) == 0 ||
+    return is_run(name) || strncmp(name, "log.", 4) == 0 || strcmp(name, DATA_NAME) == 0 ||
            strcmp(name, CLEAN_MARK_NAME) == 0 || is_store(name);
 }
 
@@ -153,6 +162,8 @@ static ssize_t do_write(enum log_shim_kind kind, int fd, const void *data, size_
         return syscall(SYS_pwrite64, fd, data, len, offset);
     if (is_data(name))
         kind = data_kind(fd);
+    if (is_run(name))
+        kind = LOG_SHIM_RUN;
     if (fails(kind, &e)) {
         if (e) {
             errno = e;
@@ -225,7 +236,7 @@ PUBLIC ssize_t writev(int fd, const struct iovec *iov, int n_iov)
     off_t offset;
     ssize_t n;
 
-    if (!name_of(fd, name, dir) || !is_data(name))
+    if (!name_of(fd, name, dir) || !(is_data(name) || is_run(name)))
         return syscall(SYS_writev, fd, iov, n_iov);
     offset = (off_t)syscall(SYS_lseek, fd, 0, SEEK_CUR);
     n = pwritev64(fd, iov, n_iov, offset);
@@ -257,14 +268,14 @@ PUBLIC ssize_t write(int fd, const void *data, size_t len)
     return n;
 }
 
-/* How it is taken away. */
+/* How it and the runs are taken away. */
 PUBLIC int unlink(const char *path)
 {
     char dir[PATH_BYTES];
     const char *slash = strrchr(path, '/');
     int r;
 
-    if (!slash || !is_clean_mark(slash + 1))
+    if (!slash || !(is_clean_mark(slash + 1) || is_run(slash + 1)))
         return (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
     snprintf(dir, sizeof(dir), "%.*s", (int)(slash - path), path);
     pthread_mutex_lock(&shim.lock);
@@ -296,6 +307,8 @@ static enum log_shim_kind sync_kind(const char *name)
         return LOG_SHIM_DIR_SYNC;
     if (is_data(name))
         return LOG_SHIM_DATA_SYNC;
+    if (is_run(name))
+        return LOG_SHIM_RUN_SYNC;
     if (is_clean_mark(name))
         return LOG_SHIM_CLEAN;
     if (is_store(name))
@@ -315,7 +328,8 @@ static int do_sync(int fd, long number)
         return -1;
     }
     hold_if_told(sync_kind(name));
-    if ((sync_kind(name) == LOG_SHIM_SYNC && shim.lose_log) || (is_data(name) && shim.lose_data))
+    if ((sync_kind(name) == LOG_SHIM_SYNC && shim.lose_log) || (is_data(name) && shim.lose_data) ||
+        sync_kind(name) == atomic_load(&shim.lost_kind))
         return 0;
     pthread_mutex_lock(&shim.lock);
     r = (int)syscall(number, fd);
@@ -355,7 +369,8 @@ static bool is_ours_at(int dir_fd, const char *name, char dir[PATH_BYTES])
 {
     char ignored[LOG_SHIM_NAME_BYTES];
 
-    return (strncmp(name, "log.", 4) == 0 || is_store(name)) && name_of(dir_fd, ignored, dir);
+    return (strncmp(name, "log.", 4) == 0 || is_store(name) || is_run(name)) &&
+           name_of(dir_fd, ignored, dir);
 }
 
 PUBLIC int renameat(int from_fd, const char *from, int to_fd, const char *to)
@@ -487,6 +502,11 @@ void log_shim_lose_syncs(bool of_log, bool of_data)
     shim.lose_log = of_log;
     shim.lose_data = of_data;
     pthread_mutex_unlock(&shim.lock);
+}
+
+void log_shim_lose(enum log_shim_kind kind)
+{
+    atomic_store(&shim.lost_kind, kind);
 }
 
 void log_shim_wait_held(void)

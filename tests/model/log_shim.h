@@ -1,5 +1,5 @@
 /* log_shim: stands between the program and the kernel for the files of the log, and for the data
- * file, the clean mark and the file STORE beside them.
+ * file, the sorted runs, the clean mark and the file STORE beside them.
  *
  * Linked into a test, it takes the place of the calls by which storage/log/log_segment.c, LMDB,
  * storage/log/clean_mark.c and storage/disk/store_dir.c change files. It can keep a journal of
@@ -28,6 +28,8 @@ enum log_shim_kind {
     LOG_SHIM_CLEAN,     /* of the clean mark: a write; a sync, which in the journal is a SYNC */
     LOG_SHIM_STORE,     /* of STORE.tmp: a write; in the journal its sync is a SYNC, its renaming a
                            RENAME */
+    LOG_SHIM_RUN,       /* a write to a sorted run */
+    LOG_SHIM_RUN_SYNC,  /* of one; in the journal it is a SYNC */
     LOG_SHIM_MARK       /* the test's own remark */
 };
 
@@ -69,5 +71,7 @@ void log_shim_let_go(void);
 /* From now on syncs of whole segments, or of the data file, do nothing and are not in the
  * journal. */
 void log_shim_lose_syncs(bool of_log, bool of_data);
+/* The same for syncs of one other kind; LOG_SHIM_MARK: none. */
+void log_shim_lose(enum log_shim_kind kind);
 
 #endif

@@ -1,7 +1,7 @@
 # The same suite against the store and its model, and one against the other.
 # What several tests share is compiled once.
 foreach name, sources : {'store': ['store_rig.c', 'index_rig.c'], 'log': 'log_rig.c',
-    'fault': 'fault_store.c', 'disk': ['log_shim.c', 'log_disk.c'],
+    'runs': 'runs_rig.c', 'fault': 'fault_store.c', 'disk': ['log_shim.c', 'log_disk.c'],
     'tamper': ['fault_tamper.c', 'scrub_rig.c']}
   rigs += {name: declare_dependency(link_whole: static_library('rig_' + name, sources,
     dependencies: [storage_dep, cmocka_dep], kwargs: for_tests))}
@@ -12,7 +12,11 @@ claim_exact_dep = declare_dependency(sources: files('claim_exact.c'),
   dependencies: [core_dep, cc.find_library('m', required: false)])
 # Left to scripts/check: each takes more than three seconds of CPU time.
 long_tests = ['claim', 'store_twin', 'log_crash', 'store_order', 'store_chunks', 'store_log_io',
-  'store_log_full', 'store_log_power', 'store_scan', 'store_scrub', 'store_index_scan']
+  'store_log_full', 'store_log_power', 'store_scan', 'store_scrub', 'store_index_scan',
+  'store_runs_damage']
+# These run again with sorted runs, in the whole gate.
+runs_tests = ['store_twin', 'store_estimate', 'store_wipes', 'store_log_power', 'store_log_io',
+  'store_log_full', 'store_kill']
 model_tests = {
   'claim': claim_exact_dep,
   'log': log_rig_dep,
@@ -26,6 +30,8 @@ model_tests = {
   'store_memory': [store_rig_dep, wrap_malloc_dep,
     declare_dependency(link_args: '-Wl,--wrap=aligned_alloc')],
   'store_strong': [store_rig_dep, declare_dependency(link_args: '-Wl,--wrap=lmdb_env_get')],
+  'store_runs': [rigs['runs'], store_rig_dep],
+  'store_runs_damage': [rigs['runs'], store_rig_dep, lmdb_dep],
   'store_twin': store_rig_dep,
   'store_estimate': store_rig_dep,
   'store_weigh': [store_rig_dep, core_dep],
@@ -38,6 +44,10 @@ foreach name, deps : model_tests
   test_targets += link
   test('model_' + name, env_exe, args: link[0], protocol: 'tap', env: unit_env, timeout: 400,
     suite: name in long_tests ? ['model', 'long'] : 'model')
+  if name in runs_tests
+    test('model_' + name + ' with runs', env_exe, args: ['QUOIT_TEST_RUNS=1', link[0]],
+      protocol: 'tap', env: unit_env, timeout: 400, suite: ['model', 'long'])
+  endif
 endforeach
 
 # Claim under another rule of zones than its own.
@@ -98,4 +108,8 @@ foreach name, t : fault_tests
   test_targets += link
   test(name, env_exe, args: link[0], protocol: 'tap', env: unit_env, timeout: 1200,
     suite: name in long_tests ? ['fault', 'long'] : 'fault')
+  if name in runs_tests
+    test(name + ' with runs', env_exe, args: ['QUOIT_TEST_RUNS=1', link[0]], protocol: 'tap',
+      env: unit_env, timeout: 1200, suite: ['fault', 'long'])
+  endif
 endforeach

@@ -9,8 +9,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "storage/engine/store_log_impl.h"
+
 #define SHM_FREE_BYTES_MIN (2ull << 30)
 
+enum store_runs_mode rig_runs_mode;
+uint64_t rig_range_bytes = RIG_RANGE_BYTES;
 uint32_t rig_segment_bytes;
 uint32_t rig_slice_records;
 uint32_t rig_chunk_records;
@@ -101,6 +105,29 @@ void rig_dir_remove(const char *dir)
     nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
 }
 
+bool rig_has_runs(void)
+{
+    return rig_runs_mode == STORE_RUNS_ALWAYS || getenv("QUOIT_TEST_RUNS") != NULL;
+}
+
+void rig_choose_runs(struct store_log_options *options)
+{
+    options->runs = STORE_RUNS_ALWAYS;
+    options->range_bytes = rig_range_bytes;
+}
+
+int rig_begin_runs(struct store *s, char why[STORE_WHY_BYTES])
+{
+    int r = s->ops->mark(s, STORE_FORMAT_RELEASED + LEVEL_RUNS, why);
+
+    apply_kick(log_of(s));
+    for (unsigned ms = 0; r == 0 && !atomic_load(&log_of(s)->runs.flushes); ms++) {
+        r = ms < RIG_WAIT_S * 1000u ? 0 : -ERR_DEADLINE;
+        usleep(1000);
+    }
+    return r;
+}
+
 void rig_start(struct rig *rig)
 {
     struct store_config config = {.n_workers = RIG_WORKERS,
@@ -114,14 +141,20 @@ void rig_start(struct rig *rig)
                                          .tables_bytes = rig->tables_bytes,
                                          .segment_bytes = rig_segment_bytes,
                                          .slice_records = rig_slice_records,
-                                         .chunk_records = rig_chunk_records};
+                                         .chunk_records = rig_chunk_records,
+                                         .runs = rig_runs_mode,
+                                         .range_bytes = rig_range_bytes};
     char why[STORE_WHY_BYTES] = "";
     int r;
 
+    if (rig_has_runs())
+        rig_choose_runs(&with_log);
     if (rig->engine == RIG_MEM)
         r = store_mem_open(&config, &rig->s);
     else
         r = store_log_open(&config, (with_log.lmdb = options, &with_log), &rig->s, why);
+    if (r == 0 && rig->engine == RIG_LOG && rig_has_runs())
+        r = rig_begin_runs(rig->s, why);
     if (r != 0)
         fail_msg("open: %s (%s)", err_name(r), why);
 }

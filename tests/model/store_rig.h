@@ -38,6 +38,20 @@ extern uint32_t rig_owners;
 /* The files of the log lie in the store's directory itself. */
 extern bool rig_log_beside;
 
+/* Of a key range of sorted runs: so small that flushes, compactions and splits never stop. */
+#define RIG_RANGE_BYTES (32u << 10)
+extern uint64_t rig_range_bytes; /* that, at first; 0: the default */
+
+/* STORE_RUNS_ALWAYS also marks the store for them. */
+extern enum store_runs_mode rig_runs_mode;
+
+/* True with that mode, or if QUOIT_TEST_RUNS is set: every store of the program then has runs. */
+bool rig_has_runs(void);
+/* Sets the options for that. */
+void rig_choose_runs(struct store_log_options *options);
+/* Marks the store for sorted runs, and waits until it writes them. */
+int rig_begin_runs(struct store *s, char why[STORE_WHY_BYTES]);
+
 struct rig {
     enum rig_engine engine;
     struct store *s;

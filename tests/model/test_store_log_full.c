@@ -30,7 +30,8 @@
 #define LOG_FS_MIB 24u /* of a segment and a half */
 #define WAIT_S 120     /* what takes longer never comes */
 #define BALLAST_STEP (256u << 10)
-#define VALUE_BYTES (32u << 10)
+#define TREE_VALUE_BYTES (32u << 10) /* too large for a sorted run */
+#define VALUE_BYTES (rig_has_runs() ? 15u << 10 : TREE_VALUE_BYTES)
 #define DELETED_HLC 100u
 #define OVERWRITES 6000u /* twice what fits the map, and more */
 #define PASS_KEYS 300u
@@ -100,8 +101,12 @@ static void start(struct world *w)
 
 static void set_up_disk(struct world *w, uint64_t map_bytes, size_t len)
 {
-    *w = (struct world){.map_bytes = map_bytes, .len = len, .value = calloc(1, LIMIT_VALUE_BYTES)};
+    struct test_random random = {.s = 1};
+
+    *w = (struct world){.map_bytes = map_bytes, .len = len, .value = calloc(2, LIMIT_VALUE_BYTES)};
     assert_non_null(w->value);
+    for (size_t at = 0; rig_has_runs() && at < (size_t)2 * LIMIT_VALUE_BYTES; at += 8)
+        bytes_put_le(w->value + at, test_random_u64(&random), 8);
     rig_dir_make(w->dir);
     if (!mount_tmpfs(w->dir, FS_MIB))
         fail_msg("mount: %s", strerror(errno));
@@ -143,10 +148,16 @@ static size_t len_of(const struct world *w, uint64_t token)
     return w->some_large && token > UINT64_MAX / 2 && token % 32 == 0 ? PASS_LARGE : w->len;
 }
 
+/* Each key has other bytes, so that no dictionary compresses them. */
+static struct slice value_of(const struct world *w, uint64_t i, size_t len)
+{
+    return slice_of(w->value + i * len % LIMIT_VALUE_BYTES, len);
+}
+
 static int put(struct world *w, uint64_t i, uint64_t hlc, size_t len)
 {
     char name[24];
-    struct store_op op = numbered(i, name, hlc, slice_of(w->value, len));
+    struct store_op op = numbered(i, name, hlc, value_of(w, i, len));
 
     return fault_store_do(&w->f, &op);
 }
@@ -361,11 +372,12 @@ static void a_disk_that_was_full_takes_puts_when_all_is_deleted(void **state)
 }
 
 /* Others have taken what was free beside the data file, which does not shrink. */
+/* Only of values in the data file: compaction gives the space of the others away at once. */
 static void a_store_that_is_emptied_on_a_disk_that_others_fill_takes_puts(void **state)
 {
     struct world w;
 
-    set_up(&w, 1ull << 30, VALUE_BYTES);
+    set_up(&w, 1ull << 30, TREE_VALUE_BYTES);
     put_until_refused(&w);
     while (w.n_deleted < w.n_stored)
         delete_one(&w);
@@ -527,7 +539,7 @@ static void a_full_map_refuses_puts_and_a_wipe_makes_room(void **state)
 static int put_needed(struct world *w)
 {
     char name[24];
-    struct store_op op = numbered(w->n_stored, name, 1, slice_of(w->value, w->len));
+    struct store_op op = numbered(w->n_stored, name, 1, value_of(w, w->n_stored, w->len));
 
     op.needed = true;
     return fault_store_do(&w->f, &op);
@@ -819,6 +831,7 @@ int main(void)
         cmocka_unit_test(a_stop_on_a_full_disk_in_the_middle_of_a_pass_loses_nothing),
     };
 
+    rig_range_bytes = 0; /* it follows from the size of the disk */
     /* Values of 8 MiB must fit a segment. */
     fault_engine = (struct fault_engine){
         .tables_bytes = 4u << 20, .segment_bytes = 20u << 20, .log_bytes_max = 40u << 20};

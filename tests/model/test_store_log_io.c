@@ -271,6 +271,30 @@ static void a_full_disk_at_a_meta_write_is_fatal(void **state)
         .name = "meta write, ENOSPC", .kind = LOG_SHIM_META, .error_number = ENOSPC, .step = 5});
 }
 
+static void run_with_runs(struct plan p)
+{
+    rig_runs_mode = STORE_RUNS_ALWAYS;
+    run_for_every_k(p);
+    rig_runs_mode = STORE_RUNS_AUTO;
+}
+
+static void a_failed_write_or_sync_of_a_run_is_fatal(void **state)
+{
+    run_with_runs(
+        (struct plan){.name = "run, EIO", .kind = LOG_SHIM_RUN, .error_number = EIO, .step = 7});
+    run_with_runs((struct plan){
+        .name = "run sync, EIO", .kind = LOG_SHIM_RUN_SYNC, .error_number = EIO, .step = 3});
+}
+
+static void a_full_disk_under_a_run_is_not(void **state)
+{
+    run_with_runs((struct plan){.name = "run, ENOSPC",
+                                .kind = LOG_SHIM_RUN,
+                                .error_number = ENOSPC,
+                                .lives = true,
+                                .step = 7});
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -286,6 +310,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_failed_sync_of_the_data_is_fatal),
         cmocka_unit_test(a_failed_meta_write_is_fatal),
         cmocka_unit_test(a_full_disk_at_a_meta_write_is_fatal),
+        cmocka_unit_test(a_failed_write_or_sync_of_a_run_is_fatal),
+        cmocka_unit_test(a_full_disk_under_a_run_is_not),
     };
 
     if (argc > 1)

@@ -593,12 +593,26 @@ static void a_data_file_that_is_not_synced_is_found_out(void **state)
     assert_true(status == FAULT_EXIT_LOST || status == FAULT_EXIT_SENTENCE);
 }
 
+static void runs_that_are_not_synced_are_found_out(void **state)
+{
+    uint64_t n_purged;
+    int status;
+
+    rig_runs_mode = STORE_RUNS_ALWAYS;
+    log_shim_lose(LOG_SHIM_RUN_SYNC);
+    status = run(STEPS_QUICK, false, false, &n_purged);
+    log_shim_lose(LOG_SHIM_MARK);
+    rig_runs_mode = STORE_RUNS_AUTO;
+    assert_true(status == FAULT_EXIT_LOST || status == FAULT_EXIT_OPEN);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_acknowledged_is_lost_at_any_power_cut),
         cmocka_unit_test(a_log_that_does_not_sync_is_found_out),
         cmocka_unit_test(a_data_file_that_is_not_synced_is_found_out),
+        cmocka_unit_test(runs_that_are_not_synced_are_found_out),
     };
 
     fault_engine = (struct fault_engine){.log_beside = true,

@@ -8,7 +8,7 @@
  */
 #include <stdlib.h>
 
-#include "storage/engine/memtable.h"
+#include "storage/memtable.h"
 #include "tests/model/store_rig.h"
 
 #define ALLOCATIONS_MAX 100

@@ -50,7 +50,8 @@ ROOMS = {
     "storage/disk": ("storage",),
     "storage/log": ("storage", "storage/disk"),
     "storage/lmdb": ("storage", "storage/disk"),
-    "storage/engine": ("storage", "storage/disk", "storage/log", "storage/lmdb"),
+    "storage/runs": ("storage", "storage/disk", "storage/lmdb"),
+    "storage/engine": ("storage", "storage/disk", "storage/log", "storage/lmdb", "storage/runs"),
     "storage/model": ("storage",),
 
     "server/base": (),
@@ -235,7 +236,7 @@ THIRD_PARTY = {
     "xxhash.h": r"(storage/.*|server/edge/control/cluster/ring_shelf\.c|"
                 r"client/command/copy/key_sync\.c|tests/.*)",
     "zstd.h": r"(server/edge/control/cluster/ring_shelf\.c|client/command/import/decompress\.c|"
-              r"client/command/backup/compressor\.c|tests/.*)",
+              r"client/command/backup/compressor\.c|storage/runs/dictionary\.c|tests/.*)",
     "zlib.h": r"(client/command/import/decompress\.c|tests/.*)",
     "hiredis/": r"client/command/import/redis_connection\.h",
     "histedit.h": r"client/command/shell/editor\.c",

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "proto/base/err.h"
-#include "storage/engine/memtable.h"
+#include "storage/memtable.h"
 #include "storage/record.h"
 #include "storage/store.h"
 

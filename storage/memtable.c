@@ -31,7 +31,7 @@
  * pointers to the previous leaf, which puts would have to keep up: a walk in reverse searches from
  * the root once per leaf.
  */
-#include "storage/engine/memtable.h"
+#include "storage/memtable.h"
 
 #include <assert.h>
 #include <stdlib.h>
