@@ -6,6 +6,7 @@ libquoit_sources = files(
   'library/iter.c', 'library/lease.c', 'library/lease_keepalive.c', 'library/multi_key.c',
   'library/spread_merge.c',
   'library/scan_executor.c', 'library/spread.c', 'library/cancel.c', 'library/tenant_limits.c',
+  'library/compaction.c',
   'library/heal_settings.c',
   'library/period_name.c', 'library/traceparent.c',
   'library/txn_optimistic.c', 'library/txn.c', 'library/update_convert.c', 'library/users.c',

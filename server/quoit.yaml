@@ -109,9 +109,14 @@ data: /var/lib/quoit
 # data directory. The systemd unit must be allowed to write there: see quoitd(8). Example:
 #log-dir: /srv/quoit-log
 
-# Maximum size of the data file. Puts are refused when it is 85 % full. It reserves address space,
-# not memory, and can be raised at any restart.
+# Maximum size of the stored data. Puts are refused when it is 85 % full. It reserves address space,
+# not memory, and can be raised at any restart. Unless you set it, only the disk limits a node with
+# sorted runs.
 #map-size: 64GiB
+
+# When records are kept in compressed sorted runs: auto (once the data outgrows `memory`), always or
+# never. The node converts its data in the background, in either direction.
+#sorted-runs: auto
 
 # Minimum retention of tombstones and expired records (only seconds on a full node). After that they
 # are purged once all replicas agree. Use the same value on all nodes.

@@ -41,6 +41,7 @@ verbs = {
   'admin_untag': 'admin/cmd_change.c',
   'admin_heal': 'admin/cmd_heal.c',
   'admin_maintenance': 'admin/cmd_heal.c',
+  'admin_compact': 'admin/cmd_compact.c',
   'admin_job': 'admin/cmd_job.c',
   'admin_jobs': 'admin/cmd_job.c',
   'admin_history': 'admin/cmd_job.c',

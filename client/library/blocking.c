@@ -311,6 +311,13 @@ int quoit_heal(struct quoit *q, const struct quoit_heal_request *request,
                            ret);
 }
 
+int quoit_compact(struct quoit *q, uint64_t epoch, struct quoit_compaction *told,
+                  const struct quoit_options *options, struct quoit_result *ret)
+{
+    return handle_wait_for(q, quoit_compact_async(q, epoch, told, options, handle_on_waited, NULL),
+                           ret);
+}
+
 int quoit_index_list(struct quoit *q, uint32_t bucket, bool details, struct quoit_indexes *told,
                      const struct quoit_options *options, struct quoit_result *ret)
 {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "client/library/admin.h"
+#include "client/library/compaction.h"
 #include "client/library/handle.h"
 #include "client/library/heal_settings.h"
 #include "client/library/indexes.h"
@@ -171,6 +172,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? tenants_fill(&res->u.limits, handle_arena_for(q, res), told) : 0;
     case RESULT_HEAL:
         return told ? heal_settings_fill(&res->u.heal, handle_arena_for(q, res), told) : 0;
+    case RESULT_COMPACT:
+        return told ? compaction_fill(&res->u.compact, handle_arena_for(q, res), told) : 0;
     case RESULT_ACTIVITY:
         return told ? activity_fill(res->u.activity, handle_arena_for(q, res), told) : 0;
     case RESULT_LOGIN:

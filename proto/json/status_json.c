@@ -15,7 +15,7 @@ static const char *const problem_words[] = {
     "expires",   "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
     "no_period", "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
     "paused",    "index_lag",   "index_paused", "quota",       "capacity",  "healing",
-    "standby"};
+    "standby",   "gap",         "compaction"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {
@@ -72,6 +72,13 @@ const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
     return m->candidate ? &nothing : &s->tags[m - s->members];
 }
 
+const struct quoit_runs *status_runs_of(const struct quoit_status *s, const struct quoit_member *m)
+{
+    static const struct quoit_runs nothing;
+
+    return m->candidate ? &nothing : s->runs[m - s->members];
+}
+
 const struct quoit_healing *status_healing_of(const struct quoit_status *s,
                                               const struct quoit_member *m)
 {
@@ -119,7 +126,7 @@ bool status_is_note(const struct quoit_problem *p)
     return (p->kind >= PROBLEM_EXPIRES && p->kind <= PROBLEM_USER_EXPIRES) ||
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
-           p->kind == PROBLEM_STANDBY;
+           p->kind == PROBLEM_STANDBY || p->kind == PROBLEM_COMPACTION;
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)
@@ -242,6 +249,16 @@ static json_t *strong_json(const struct quoit_status *s, const struct quoit_memb
     });
 }
 
+static json_t *runs_json(const struct quoit_runs *runs)
+{
+    return FIELDS({
+        field_int("files", runs->n_runs),
+        field_int("logical_bytes", runs->logical_bytes),
+        field_int("physical_bytes", runs->physical_bytes),
+        field_int("debt_bytes", runs->debt_bytes),
+    });
+}
+
 static json_t *load_json(const struct quoit_status *s, const struct quoit_member *m)
 {
     return FIELDS({
@@ -255,6 +272,7 @@ static json_t *load_json(const struct quoit_status *s, const struct quoit_member
         field_bool("hangs", m->hangs),
         field_bool("behind", m->behind),
         field_json("strong", strong_json(s, m)),
+        field_json("runs", runs_json(status_runs_of(s, m))),
     });
 }
 

@@ -45,6 +45,7 @@ enum quoit_wait status_wait_of(const struct quoit_status *s, const struct quoit_
 const struct quoit_member_tags *status_tags_of(const struct quoit_status *s,
                                                const struct quoit_member *m);
 
+const struct quoit_runs *status_runs_of(const struct quoit_status *s, const struct quoit_member *m);
 /* What self-healing does about a member; nothing for a candidate. */
 const struct quoit_healing *status_healing_of(const struct quoit_status *s,
                                               const struct quoit_member *m);

@@ -290,6 +290,23 @@ static_assert((int)QUOIT_STANDBY_OUT == STANDBY_OUT && (int)QUOIT_GUARD_NO_MAJOR
                   (int)QUOIT_HEALING_MAINTENANCE == HEAL_STATE_MAINTENANCE,
               "the states and guards of quoit.h are those of the wire");
 
+static int fill_runs(const struct wire_status_result *from, struct arena *arena,
+                     struct quoit_status *to)
+{
+    const struct quoit_runs **list = arena_alloc(arena, (from->n_members + 1) * sizeof(*list));
+    struct quoit_runs *all = arena_alloc(arena, (from->n_members + 1) * sizeof(*all));
+
+    for (size_t i = 0; list && all && i < from->n_members; i++) {
+        const struct wire_runs_load *runs = &from->members[i].load.runs;
+
+        all[i] = (struct quoit_runs){runs->n_runs, runs->logical_bytes, runs->physical_bytes,
+                                     runs->debt_bytes};
+        list[i] = &all[i];
+    }
+    to->runs = list;
+    return list && all ? 0 : -ERR_NO_MEMORY;
+}
+
 static int fill_healing(const struct wire_status_result *from, struct arena *arena,
                         struct quoit_status *to)
 {
@@ -369,7 +386,7 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->candidates = candidates;
     if (!ok || fill_buckets(from, arena, to) < 0 || fill_strong(from, arena, to) < 0 ||
         fill_tags(from, arena, to) < 0 || fill_healing(from, arena, to) < 0 ||
-        (from->ring && fill_partitions(from, arena, to) < 0))
+        fill_runs(from, arena, to) < 0 || (from->ring && fill_partitions(from, arena, to) < 0))
         return -ERR_NO_MEMORY;
     *ret = to;
     return 0;

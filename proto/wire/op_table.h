@@ -59,7 +59,8 @@ enum op_access {
     X(CHANGES, "changes", CHANGES, WORKER, READS_PARTITION, FEED, false)                           \
     X(INDEX, "index", INDEX, ADMIN, DEFINITIONS, QUERIES, req->u.index->order != INDEX_LIST)       \
     X(LIMITS, "limits", LIMITS, ADMIN, DEFINITIONS, LIMITS, req->u.limits->order != LIMITS_LIST)   \
-    X(HEAL, "heal", HEAL, ADMIN, NO_RECORD, HEALING, req->u.heal->order != HEAL_LOOK)
+    X(HEAL, "heal", HEAL, ADMIN, NO_RECORD, HEALING, req->u.heal->order != HEAL_LOOK)              \
+    X(COMPACT, "compact", COMPACT, ADMIN, NO_RECORD, RUNS, req->u.compact.epoch != 0)
 
 enum wire_op {
 #define OP_ENUM(name, ...) OP_##name,

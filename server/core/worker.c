@@ -30,6 +30,7 @@
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/heal_gap.h"
 #include "server/core/upkeep/purge.h"
 #include "server/core/upkeep/split_handoff.h"
 #include "server/core/upkeep/tidy.h"
@@ -112,6 +113,9 @@ static void recv_reply(struct worker *w, struct addr from, uint32_t node,
         break;
     case OWNER_HEAL:
         heal_recv_reply(w, msg);
+        break;
+    case OWNER_GAP:
+        heal_gap_recv_reply(w, msg);
         break;
     case OWNER_PURGE:
         if (msg->type == PEER_PURGE_REPLY)
@@ -325,10 +329,11 @@ static int drain(struct worker *w, enum event_type step, struct effects *out)
 {
     return drain_timers(w, out) && drain_feed(w, out) && drain_index(w, out) &&
                    drain_gathered(w, out) && drain_gate(w, out) && drain_reads(w, step, out) &&
-                   drain_sweep(w, out) && drain_stamping(w, out) && heal_drain(w, out) &&
-                   drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
-                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_sweeper(w, out) &&
-                   drain_strong(w, out) && drain_epoch_read(w, out) && list_empty(&w->gathered)
+                   drain_sweep(w, out) && drain_stamping(w, out) && heal_gap_drain(w, out) &&
+                   heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
+                   fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
+                   drain_sweeper(w, out) && drain_strong(w, out) && drain_epoch_read(w, out) &&
+                   list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -616,7 +621,10 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         fill_recv_permit(w, in);
         break;
     case EVENT_GOT:
-        replica_got(w, in, out);
+        if (id_owner(in->u.got.cookie) == OWNER_GAP)
+            heal_gap_recv_got(w, in);
+        else
+            replica_got(w, in, out);
         break;
     case EVENT_SCANNED:
         recv_scanned(w, in, out);
@@ -632,6 +640,9 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         break;
     case EVENT_DAMAGED:
         heal_record(w, in->u.damaged.store_key);
+        break;
+    case EVENT_GAP:
+        heal_gap_begin(w, in->u.gap);
         break;
     case EVENT_REMADE:
         antientropy_range_changed(w, in->u.remade.range);
@@ -684,6 +695,7 @@ uint64_t worker_deadline_ms(struct worker *w)
 
     TIMED_PARTS(TAKE_DEADLINE)
     TAKE_DEADLINE(heal)
+    TAKE_DEADLINE(heal_gap)
     TAKE_DEADLINE(floors)
     TAKE_DEADLINE(fill)
     TAKE_DEADLINE(antientropy)

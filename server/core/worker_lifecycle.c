@@ -189,6 +189,16 @@ bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms)
     return clock_is_off(&w->clock, wall_ms);
 }
 
+uint64_t worker_clean_epoch(struct worker *w)
+{
+    if (!w->ring || tidy_has_work(w) || w->floors->purging)
+        return 0;
+    for (uint32_t p = 0; w->floors->n_dropped > 0 && p < w->floors->n_shared; p++)
+        if (floor_of(w, p) && floor_of(w, p)->purge)
+            return 0;
+    return ring_epoch(w->ring);
+}
+
 bool worker_keeps_expired(const struct worker *w)
 {
     return w->now_ms < w->keeps_expired_ms;

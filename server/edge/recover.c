@@ -222,9 +222,10 @@ static int open_and_recover(const struct config *k, bool yes)
     static struct disk disk; /* paths: not for the stack */
     struct waiter w = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, false};
     struct store_config config = {.notify = on_notify, .fatal = on_fatal, .ctx = &w};
-    struct store_log_options options = {.lmdb = {.map_bytes = k->map_bytes, .adds_summaries = true},
-                                        .log_dir = k->log_dir[0] ? k->log_dir : NULL,
-                                        .needs_log = true};
+    struct store_log_options options = {
+        .lmdb = {.map_bytes = k->given.map_bytes ? k->map_bytes : 0, .adds_summaries = true},
+        .log_dir = k->log_dir[0] ? k->log_dir : NULL,
+        .needs_log = true};
     struct machine machine;
     char why[DISK_WHY_BYTES > STORE_WHY_BYTES ? DISK_WHY_BYTES : STORE_WHY_BYTES];
     struct store *store;

@@ -180,14 +180,20 @@ static int open_store(struct node *n)
                                   .ctx = n};
     struct store_log_options options = {
         .lmdb = {.dir = n->disk.store,
-                 .map_bytes = n->config.map_bytes,
+                 .map_bytes = n->config.given.map_bytes ? n->config.map_bytes : 0,
                  .adds_summaries = true,
                  .accept_suspect = n->config.accept_suspect},
         .log_dir = n->config.log_dir[0] ? n->config.log_dir : NULL,
         .memory_bytes = n->machine.memory_bytes,
+        .runs = n->config.runs,
     };
     bool suspect = suspect_is_marked(n->disk.store, why, sizeof(why));
 
+    if (test_env_has_small_runs()) {
+        options.runs = options.runs == STORE_RUNS_AUTO ? STORE_RUNS_ALWAYS : options.runs;
+        options.tables_bytes = TEST_ENV_TABLES_BYTES;
+        options.range_bytes = TEST_ENV_RANGE_BYTES;
+    }
     /* Before the store opens, which removes its mark. */
     if (suspect && n->config.accept_suspect && !suspect_set_past(n->disk.store, true))
         return log_give_up("cannot write %s/" SUSPECT_PAST_NAME ": %s", n->disk.store,

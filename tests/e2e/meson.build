@@ -33,6 +33,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'bucket_switch': [1, [quoitd, quoit_exe, proto_dir, programs['library_switch']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'cold': [2, [quoitd, quoit_exe]],
+    'sorted_runs': [4, [quoitd, quoit_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
     'copies': [2, [quoitd, quoit_exe, proto_dir]],
@@ -167,7 +168,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
-    'cold 2',
+    'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
@@ -207,6 +208,13 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   foreach name, case : {'chaos': 'killed_nodes_lose_nothing', 'jobs': 'a_lost_node_is_replaced'}
     test(name + ' short', e2e_python, suite: ['e2e', 'nodes'], kwargs: e2e_test,
       args: ['-B', files('cluster/test_' + name + '.py'), e2e_tests[name][1], case])
+  endforeach
+  # With sorted runs so small that flushes and compactions never stop.
+  foreach part : range(1, e2e_tests['chaos'][0] + 1)
+    test('chaos with runs @0@'.format(part), e2e_python, suite: ['e2e', 'nodes', 'long'],
+      kwargs: e2e_test, env: {'QUOIT_TEST_RUNS': '1'},
+      args: ['-B', files('cluster/test_chaos.py'), e2e_tests['chaos'][1],
+             '@0@/@1@'.format(part, e2e_tests['chaos'][0])])
   endforeach
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
   test('repair', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test,

@@ -132,8 +132,9 @@ static void carry_out(struct world *w, struct node *n, uint32_t worker)
         case EFFECT_STORE:
             ops[n_ops++] = e->u.store;
             break;
-        case EFFECT_DEMAND: /* no time bucket: see jobs_demand.c */
-        case EFFECT_SLOW:   /* no threshold is set */
+        case EFFECT_CLOSE_GAP: /* the model of the store has no gaps */
+        case EFFECT_DEMAND:    /* no time bucket: see jobs_demand.c */
+        case EFFECT_SLOW:      /* no threshold is set */
             break;
         case EFFECT_TRACE:
             trace(w, n, worker, e);

@@ -230,6 +230,33 @@ static void print_strong_member(const struct quoit_status *s, const struct quoit
     print_wait("waits", 10, s, m);
 }
 
+/* A table of the members that have sorted runs. */
+static void print_runs(const struct quoit_status *s, const struct quoit_member *const *members,
+                       size_t n, int name_columns)
+{
+    struct table t = {.columns = {{"RUNS", COLUMN_LEFT, name_columns, SCREEN_NAME_COLUMNS},
+                                  {"FILES", COLUMN_RIGHT, 9},
+                                  {"LOGICAL", COLUMN_RIGHT, 9},
+                                  {"PHYSICAL", COLUMN_RIGHT, 9},
+                                  {"DEBT", COLUMN_RIGHT, 9}}};
+    bool has_row = false;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct quoit_runs *runs = status_runs_of(s, members[i]);
+
+        if (!member_has_load(members[i]) || runs->n_runs == 0)
+            continue;
+        has_row = true;
+        table_row(&t, "%s\t%" PRIu64 "\t%s\t%s\t%s", members[i]->name, runs->n_runs,
+                  text_bytes(runs->logical_bytes).s, text_bytes(runs->physical_bytes).s,
+                  text_bytes(runs->debt_bytes).s);
+    }
+    if (!has_row)
+        return;
+    putchar('\n');
+    table_print(&t);
+}
+
 /* Candidates last. */
 static int print_members(const struct quoit_status *s, const struct job_view *job)
 {
@@ -260,6 +287,7 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
     print_tags(s, sorted);
     if (has_strong_bucket(s))
         print_strong(s, sorted, t.columns[0].width);
+    print_runs(s, sorted, s->n_members, t.columns[0].width);
     free(sorted);
     return CLI_OK;
 }
@@ -398,6 +426,7 @@ static int print_screen(const struct cli *cli, const struct quoit_status *s,
             screen_words("tags", 10, "%s", member_show_tags(status_tags_of(s, only)).s);
         if (has_strong_bucket(s))
             print_strong_member(s, only);
+        print_runs(s, &only, 1, (int)strlen(only->name));
     } else {
         print_verdict(cli, s, job);
         print_cluster(s);

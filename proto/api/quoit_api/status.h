@@ -33,7 +33,7 @@ struct quoit_member {
     uint32_t n_slots, n_joining; /* replicas that it holds; of these, those being filled */
     uint64_t boot;               /* number of starts on its data directory */
     bool has_load;               /* the fields below are set, from its last report (seconds old) */
-    uint64_t n_keys, n_bytes;    /* records, deleted ones included; bytes of its data file */
+    uint64_t n_keys, n_bytes;    /* records, deleted ones included; bytes of its data files */
     uint64_t ops_per_s, p99_us;  /* rate and latency of the client requests that it answers */
     uint32_t disk_percent;       /* used share of the space for writes; 100: writes are refused */
     bool no_space, clock_off;    /* refuses writes: disk full; clients' writes: clock wrong */
@@ -164,6 +164,15 @@ struct quoit_healing {
     const char *advice; /* the command that overrides it, or "" */
 };
 
+/* The sorted runs of a member, which hold its data once that has outgrown memory. All zero without
+ * them. Since 0.4.0. */
+struct quoit_runs {
+    uint64_t n_runs;         /* files */
+    uint64_t logical_bytes;  /* keys and values of their live records, before compression */
+    uint64_t physical_bytes; /* of the files */
+    uint64_t debt_bytes;     /* the input of the compactions that are due */
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -202,6 +211,7 @@ struct quoit_status {
     /* [n_buckets]: n_bytes without the tombstones and expired records that were found, as a quota
      * counts them. NULL without counts, or from a node before 0.4.0. */
     const uint64_t *live_bytes;
+    const struct quoit_runs *const *runs; /* [n_members] */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -230,6 +230,41 @@ static void tell_filling_up(const struct subject *s, char *text, char *advice)
     advise_room(s, advice);
 }
 
+static bool has_gap(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & LOAD_GAP);
+}
+
+static void tell_gap(const struct subject *s, char *text, char *advice)
+{
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "%.*s has lost records with a damaged file, and fetches them from the other replicas",
+             s->name_len, s->name);
+    snprintf(advice, TROUBLE_TEXT_BYTES,
+             "check the disk of %.*s. The repair needs three replicas, and the others up; without "
+             "it, replace the node, or give the records up by one start with --accept-suspect",
+             s->name_len, s->name);
+}
+
+static bool compacts_late(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & (LOAD_SLOWED | LOAD_NO_COMPACTION));
+}
+
+static void tell_compaction(const struct subject *s, char *text, char *advice)
+{
+    bool lacks_space = s->m->load.flags & LOAD_NO_COMPACTION;
+
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s has %s to compact, and %s", s->name_len, s->name,
+             format_units_bytes(s->m->load.runs.debt_bytes).s,
+             lacks_space ? "too little free disk space for it"
+                         : "slows writes until it catches up");
+    snprintf(advice, TROUBLE_TEXT_BYTES,
+             lacks_space ? "make room in the file system of %.*s"
+                         : "nothing during an import; else give %.*s a faster disk, or add a node",
+             s->name_len, s->name);
+}
+
 static bool has_bad_clock(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && (m->load.flags & LOAD_CLOCK);
@@ -397,6 +432,7 @@ static const struct {
     {PROBLEM_UPROOTED, is_uprooted, tell_uprooted},
     {PROBLEM_EXPIRED, has_expired, tell_expiry},
     {PROBLEM_WAS_SUSPECT, was_suspect, tell_was_suspect},
+    {PROBLEM_GAP, has_gap, tell_gap},
     {PROBLEM_NO_SPACE, is_full, tell_full},
     {PROBLEM_LOW_SPACE, is_filling_up, tell_filling_up},
     {PROBLEM_UNFINISHED, has_unfinished, tell_unfinished, .of_idleness = true},
@@ -406,6 +442,7 @@ static const struct {
     {PROBLEM_LEAVING, stays, tell_stays, .of_idleness = true},
     {PROBLEM_EXPIRES, expires, tell_expiry},
     {PROBLEM_STANDBY, is_on_standby, tell_healing},
+    {PROBLEM_COMPACTION, compacts_late, tell_compaction},
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
@@ -824,6 +861,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
            list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind != PROBLEM_STANDBY &&
+           list[n_faults].kind != PROBLEM_COMPACTION &&
            (list[n_faults].kind < PROBLEM_INDEX_PAUSED || list[n_faults].kind > PROBLEM_CAPACITY) &&
            (list[n_faults].kind < PROBLEM_NEXT_PERIOD || list[n_faults].kind > PROBLEM_SKEW))
         n_faults++;

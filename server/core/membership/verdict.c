@@ -9,7 +9,7 @@
 
 /* Any of these flags on any member makes the cluster DEGRADED. */
 static const uint32_t worrying = LOAD_NO_SPACE | LOAD_LOW_SPACE | LOAD_CLOCK | LOAD_HANGS |
-                                 LOAD_UNREACHED | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
+                                 LOAD_UNREACHED | LOAD_UPROOTED | LOAD_WAS_SUSPECT | LOAD_GAP;
 
 bool verdict_is_up(enum wire_member_state state)
 {

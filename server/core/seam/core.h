@@ -48,6 +48,7 @@
 struct op;
 struct pending;
 struct antientropy;
+struct gap_heal;
 struct heals;
 struct floors;
 struct purge;
@@ -204,6 +205,7 @@ struct worker {
     struct node_state nodes[WORKER_NODES_MAX];
     struct antientropy *antientropy;
     struct heals *heals;
+    struct gap_heal *gap; /* NULL: the store has had no gap */
     struct floors *floors;
     struct purge *purge;
     uint64_t keeps_expired_ms; /* monotonic: worker_keeps_expired holds until then */

@@ -83,6 +83,7 @@ enum event_type {
     EVENT_SUMMED,    /* done: EFFECT_SUM */
     EVENT_INFO,      /* done: EFFECT_INFO */
     EVENT_DAMAGED,   /* a record of ours fails its checksum: heal.h */
+    EVENT_GAP,       /* records of ours are lost in a key range: heal_gap.h */
     EVENT_REMADE,    /* wrong leaves of our hash tree were rebuilt: antientropy.h */
     EVENT_STORED,    /* done: EFFECT_STORE, EFFECT_LOAD, EFFECT_PURGE, EFFECT_WIPE; durable */
     EVENT_DURABLE,   /* store.durable has moved */
@@ -169,6 +170,7 @@ struct event {
         struct {
             struct slice store_key;
         } damaged;
+        const struct store_gap *gap;
         struct {
             struct store_range range;
         } remade;
@@ -197,6 +199,7 @@ enum effect_type {
     EFFECT_WIPE,      /* remove all records of a range for good -> EVENT_STORED */
     EFFECT_FILLING,   /* report the progress of a slot's filling to control */
     EFFECT_DEMAND,    /* ask control to have a period opened; may be lost */
+    EFFECT_CLOSE_GAP, /* tell the store how far a gap is repaired; may be lost */
     EFFECT_LOAD,      /* merge many records in one piece -> EVENT_STORED */
     EFFECT_STORE,     /* submit -> EVENT_STORED; all of one wake-up may go in one submit */
     EFFECT_SLOW,      /* the request of the reply before it was slow */
@@ -285,6 +288,10 @@ struct effect {
         struct {
             uint64_t period; /* on_demand_key */
         } demand;
+        struct {
+            uint64_t serial;
+            struct slice below;
+        } close_gap;
         struct {
             uint64_t cookie;
             const struct store_item *items; /* in key order */

@@ -25,6 +25,7 @@ enum id_owner {
     OWNER_RELAY,      /* replica/replica.c: a peer's request that waits for a sibling worker */
     OWNER_COMPARISON, /* upkeep/antientropy.c */
     OWNER_HEAL,       /* upkeep/heal.c */
+    OWNER_GAP,        /* upkeep/heal_gap.c */
     OWNER_FLOOR,      /* upkeep/floor.c */
     OWNER_PURGE,      /* upkeep/purge.c */
     OWNER_FILL,       /* upkeep/fill.c */

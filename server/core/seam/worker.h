@@ -153,6 +153,8 @@ bool worker_clock_is_off(const struct worker *w, uint64_t wall_ms);
 /* True if a full node has expired records that this worker may not purge, because its clock has not
  * been steady for the trust time. */
 bool worker_keeps_expired(const struct worker *w);
+/* The ring's epoch if no record that it has dropped or moved away is left here; else 0. */
+uint64_t worker_clean_epoch(struct worker *w);
 /* An hlc that no stamp of this worker's clock lies above, as of its last step. */
 uint64_t worker_clock(const struct worker *w);
 /* The hlc that a response at wall_ms would tell as `now`: the mark of an attempt. */

@@ -137,6 +137,15 @@ static uint64_t replies_count_until_ms(const struct heals *all, uint64_t token)
     return until_ms > all->unseen_until_ms ? until_ms : all->unseen_until_ms;
 }
 
+uint64_t heal_replies_count_until_ms(const struct worker *w)
+{
+    uint64_t until_ms = 0;
+
+    for (uint64_t token = 0; token < HEAL_DEADLINES; token++)
+        until_ms = max_u64(until_ms, replies_count_until_ms(w->heals, token));
+    return until_ms;
+}
+
 static struct heal *heal_new(struct worker *w, uint32_t partition, uint64_t token,
                              struct slice store_key)
 {
@@ -185,21 +194,30 @@ void heal_token(struct worker *w, uint32_t partition, uint64_t token)
         heal_move(h, HEAL_WAIT);
 }
 
-/* source: as in struct heal. */
-static void heal_key(struct worker *w, struct slice store_key, uint32_t source)
+/* source: as in struct heal. NULL: no heal was begun. */
+static struct heal *heal_key(struct worker *w, struct slice store_key, uint32_t source)
 {
     struct ring_place place = place_of(w, store_key);
     struct heal *h;
 
     if (place.partition == RING_CLOSED)
-        return; /* the store removes it, or tidying does */
+        return NULL; /* the store removes it, or tidying does */
     h = heal_new(w, place.partition, place.token, store_key);
     if (!h)
-        return;
+        return NULL;
     memcpy(h->store_key, store_key.data, store_key.len);
     h->store_key_len = store_key.len;
     h->source = source;
     heal_move(h, HEAL_WAIT);
+    return h;
+}
+
+void heal_lost(struct worker *w, struct slice store_key)
+{
+    struct heal *h = w->heals->n < HEAL_MAX / 2 ? heal_key(w, store_key, 0) : NULL;
+
+    if (h)
+        h->ask_from_ms = 0;
 }
 
 void heal_record(struct worker *w, struct slice store_key)
@@ -459,21 +477,25 @@ void heal_recv_reply(struct worker *w, const struct wire_peer *msg)
 
 /* ---- merging ------------------------------------------------------------------------------- */
 
-/* True if the fence version and all slots are unchanged since the requests. */
-static bool still_holds(const struct worker *w, const struct heal *h)
+bool heal_entry_holds(const struct worker *w, uint32_t partition, const struct ring_entry *asked)
 {
     struct ring_entry e;
 
-    if (h->partition >= ring_wire(w->ring)->n_partitions)
+    if (partition >= ring_wire(w->ring)->n_partitions)
         return false;
-    ring_lookup(w->ring, h->partition, &e);
-    if (e.fence != h->entry.fence || e.n_slots != h->entry.n_slots)
+    ring_lookup(w->ring, partition, &e);
+    if (e.fence != asked->fence || e.n_slots != asked->n_slots)
         return false;
     for (uint32_t i = 0; i < e.n_slots; i++)
-        if (e.slots[i].incarnation != h->entry.slots[i].incarnation ||
-            e.slots[i].state != h->entry.slots[i].state)
+        if (e.slots[i].incarnation != asked->slots[i].incarnation ||
+            e.slots[i].state != asked->slots[i].state)
             return false;
     return true;
+}
+
+static bool still_holds(const struct worker *w, const struct heal *h)
+{
+    return heal_entry_holds(w, h->partition, &h->entry);
 }
 
 uint64_t heal_bands_landing(const struct worker *w)
@@ -662,4 +684,5 @@ void heal_deinit(struct worker *w)
     for (uint32_t i = 0; w->heals && i < HEAL_MAX; i++)
         blob_unref(w->heals->list[i].value);
     free(w->heals);
+    free(w->gap);
 }

@@ -79,6 +79,13 @@ void heal_note_unseen_replies(struct worker *w);
 void heal_token(struct worker *w, uint32_t partition, uint64_t token);
 /* Heals the damaged record with this store key. */
 void heal_record(struct worker *w, struct slice store_key);
+/* The same for a key in a gap, once heal_replies_count_until_ms has passed. It leaves half of the
+ * table to others, so call it until the key is healed. */
+void heal_lost(struct worker *w, struct slice store_key);
+/* The time until which a coordinator may count any reply that was sent so far. */
+uint64_t heal_replies_count_until_ms(const struct worker *w);
+/* True if the fence version and all slots of the partition are still as in `asked`. */
+bool heal_entry_holds(const struct worker *w, uint32_t partition, const struct ring_entry *asked);
 /* Fetches a record from `slot`, because a purge floor refused its write-back. */
 void heal_fetch(struct worker *w, struct slice store_key, uint32_t slot);
 /* Drops the partition's requests: their replies are not taken any more. */

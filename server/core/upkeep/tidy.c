@@ -92,6 +92,14 @@ void tidy_recv_ring(struct worker *w, const struct ring *held)
         look_at(t, w->now_ms);
 }
 
+bool tidy_has_work(const struct worker *w)
+{
+    for (uint32_t p = 0; p < w->tidy->n_shared; p++)
+        if (w->tidy->due_ms[p])
+            return true;
+    return tidy_n_left(w) > 0;
+}
+
 /* Finishes with the present partition, unless its slot has come and gone again meanwhile. again_ms:
  * the pause before a retry; 0: none. */
 static void next(struct worker *w, uint64_t again_ms)

@@ -56,6 +56,8 @@ void tidy_recv_info(struct worker *w, const struct event *in);
 void tidy_recv_scanned(struct worker *w, const struct event *in);
 /* Rows and bands in which records may be left that the ring does not give to this node. */
 uint32_t tidy_n_left(const struct worker *w);
+/* The same for all partitions. */
+bool tidy_has_work(const struct worker *w);
 void tidy_recv_stored(struct worker *w, int error);
 /* False: no room. */
 bool tidy_drain(struct worker *w, struct effects *out);

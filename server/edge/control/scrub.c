@@ -16,6 +16,7 @@
 #include <inttypes.h>
 
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/edge/control/control.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -61,11 +62,13 @@ static struct logger *log_of(const struct scrub *s)
 static uint64_t pause_after(const struct scrub *s, uint64_t cost_bytes)
 {
     const struct config *config = &s->control->node->config;
+    const struct store_stats *store = &s->control->usage.load.store;
     uint64_t ms;
 
     if (config->given.scrub_rate)
         return scrub_pause_ms(cost_bytes, config->scrub_rate);
-    ms = scrub_pause_ms(cost_bytes, scrub_rate_of(s->control->usage.load.store.used_bytes));
+    ms = scrub_pause_ms(cost_bytes, scrub_rate_of(minus_u64(store->used_bytes, store->runs.bytes) +
+                                                  store->runs.logical_bytes));
     return ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
 }
 

@@ -318,10 +318,10 @@ static void write_store(struct prometheus *p, const struct node *n, const struct
                "Tombstones (deleted records, and expired ones without a value) in the data file.",
                store->n_tombstones);
     STORE_PURGE_FIGURES(OF_STORE)
-    prom_gauge(p, "quoit_store_map_bytes", "Size limit of the data file (--map-size).",
+    prom_gauge(p, "quoit_store_map_bytes", "Size limit of the data (--map-size).",
                store->map_bytes);
-    prom_gauge(p, "quoit_store_used_bytes", "Bytes in used pages of the data file.",
-               store->used_bytes);
+    prom_gauge(p, "quoit_store_used_bytes",
+               "Bytes in used pages of the data file, and in sorted runs.", store->used_bytes);
     prom_gauge(p, "quoit_store_free_bytes", "Bytes in free, reusable pages of the data file.",
                store->free_bytes);
     prom_gauge(p, "quoit_store_snapshot_age_commits",
@@ -355,6 +355,26 @@ static void write_store(struct prometheus *p, const struct node *n, const struct
     prom_gauge(p, "quoit_filesystem_free_bytes",
                "Free bytes in the file system that holds the data directory.",
                store->fs_free_bytes);
+}
+
+static void write_runs(struct prometheus *p, const struct store_runs *runs)
+{
+    prom_gauge(p, "quoit_store_runs", "Files of sorted runs.", runs->n_runs);
+    prom_gauge(p, "quoit_store_runs_logical_bytes",
+               "Keys and values of the live records in sorted runs, before compression.",
+               runs->logical_bytes);
+    prom_gauge(p, "quoit_store_runs_physical_bytes", "Size of the files of sorted runs.",
+               runs->bytes);
+    prom_gauge(p, "quoit_store_runs_dead_bytes",
+               "Bytes of replaced and deleted records in sorted runs, which compaction frees.",
+               runs->dead_bytes);
+    prom_gauge(p, "quoit_store_compaction_debt_bytes", "Input of the compactions that are due.",
+               runs->debt_bytes);
+    prom_gauge(p, "quoit_store_converting",
+               "1 while records move from the data file to sorted runs, or back.",
+               runs->is_converting);
+    prom_gauge(p, "quoit_store_gaps", "Key ranges with lost records that wait for repair.",
+               runs->n_gaps);
 }
 
 static void write_scrub(struct prometheus *p, const struct scrub *s)
@@ -529,6 +549,7 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     write_redis(&p, c->node);
     write_strong(&p, c->node, &c->usage.load.waits);
     write_store(&p, c->node, &c->usage.load);
+    write_runs(&p, &c->usage.load.store.runs);
     write_scrub(&p, &c->scrub);
     write_ring(&p, c);
     write_partitions(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL);

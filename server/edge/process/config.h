@@ -8,6 +8,7 @@
 #include "server/edge/process/config_table.h"
 #include "server/edge/process/log.h"
 #include "server/edge/process/sockaddr.h"
+#include "storage/lmdb/store_lmdb.h"
 
 #define CONFIG_WHY_BYTES 512
 #define CONFIG_ADDRESSES_MAX FORM_NODES_MAX
@@ -36,6 +37,7 @@ struct config_addresses {
 #define CONFIG_FIELD_addresses(f) struct config_addresses f
 #define CONFIG_FIELD_hosts(f) CONFIG_FIELD_addresses(f) /* without ports */
 #define CONFIG_FIELD_log_level(f) enum log_level f
+#define CONFIG_FIELD_runs_mode(f) enum store_runs_mode f
 #define CONFIG_FIELD_log_format(f) enum log_format f
 
 #define CONFIG_NO_HEADING(text)

@@ -7,7 +7,6 @@
 #include "proto/bucket_definition.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/joining.h"
-#include "storage/lmdb/store_lmdb.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -220,6 +219,19 @@ static int read_log_format(const struct config_option *o, const char *text, void
     if (log_format_parse(text, ret) < 0)
         return config_refuse(why, "\"%.40s\": logfmt or json is needed", text);
     return 0;
+}
+
+static int read_runs_mode(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    static const char *const words[] = {
+        [STORE_RUNS_AUTO] = "auto", [STORE_RUNS_ALWAYS] = "always", [STORE_RUNS_NEVER] = "never"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (strcmp(text, words[i]) == 0) {
+            *(enum store_runs_mode *)ret = (enum store_runs_mode)i;
+            return 0;
+        }
+    return config_refuse(why, "\"%.40s\": auto, always or never is needed", text);
 }
 
 /* ---- the rows ------------------------------------------------------------------------------ */

@@ -107,9 +107,14 @@
     OPTION("log-dir", path, log_dir, "DIR",                                                        \
            "Directory of the write-ahead log, to put it on a separate device; created if it does " \
            "not exist [in the data directory]")                                                    \
-    OPTION("map-size", size, map_bytes, "SIZE", "Maximum size of the data file",                   \
+    OPTION("map-size", size, map_bytes, "SIZE",                                                    \
+           "Maximum size of the stored data. With sorted runs it binds only if it is set",         \
            .preset = "64GiB", .min = STORE_LMDB_MAP_MIN, .max = CONFIG_MAP_BYTES_MAX,              \
            .step = CONFIG_MAP_PAGE_BYTES, .example = "64GiB")                                      \
+    OPTION("sorted-runs", runs_mode, runs, "WHEN",                                                 \
+           "Keep records in compressed sorted runs: auto (once the data outgrows --memory), "      \
+           "always or never",                                                                      \
+           .preset = "auto")                                                                       \
     /* Longer than any write is under way: see purge.h. */                                         \
     OPTION("purge-age", duration, purge_age_ms, "TIME",                                            \
            "Minimum retention of tombstones and expired records (only seconds on a full node); "   \

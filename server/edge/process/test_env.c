@@ -9,6 +9,7 @@
 
 #define SEED "QUOIT_TEST_SEED"
 #define PARTITIONS "QUOIT_TEST_PARTITIONS"
+#define RUNS "QUOIT_TEST_RUNS"
 
 /* Whether the variable is set to a number in min .. max. */
 static bool read_number(const char *name, uint32_t min, uint32_t max, uint32_t *ret)
@@ -25,6 +26,13 @@ uint32_t test_env_partitions(void)
     if (!read_number(PARTITIONS, LIMIT_PARTITIONS_MIN, LIMIT_PARTITIONS_DEFAULT, &n))
         return 0;
     return (n & (n - 1)) == 0 ? n : 0;
+}
+
+bool test_env_has_small_runs(void)
+{
+    uint32_t n;
+
+    return read_number(RUNS, 1, 1, &n);
 }
 
 int test_env_check(char why[CONFIG_WHY_BYTES])
@@ -55,6 +63,9 @@ void test_env_warn(struct logger *log)
                  PARTITIONS " is set, which is only for tests: a new cluster gets this number of "
                             "partitions",
                  "partitions=%u", n_partitions);
+    if (test_env_has_small_runs())
+        log_warn(log, RUNS " is set, which is only for tests: sorted runs are on, and tiny",
+                 "range_bytes=%u", TEST_ENV_RANGE_BYTES);
 }
 
 int test_env_random(enum test_env_use use, size_t len, void *ret)

@@ -75,6 +75,7 @@ struct meters {
     meter records_in_memory; /* of the store, on their way to the data file */
     meter clock_off;         /* 0 or 1 */
     meter keeps_expired;     /* 0 or 1 */
+    meter clean_epoch;       /* the highest worker_clean_epoch so far */
     meter unsynced_ms;       /* start of the wait for the disk to confirm; 0: nothing waits */
     meter looked_ms;         /* time of the last copy; 0: never */
 

@@ -644,6 +644,11 @@ static void run_trace(struct worker_loop *wl, const struct effect *e)
     }
 }
 
+static void run_close_gap(struct worker_loop *wl, const struct effect *e)
+{
+    wl->node->store->ops->close_gap(wl->node->store, e->u.close_gap.serial, e->u.close_gap.below);
+}
+
 void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
 {
     for (const struct effect *e = effects->list, *end = e + effects->n; e < end; e++) {
@@ -677,6 +682,9 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             break;
         case EFFECT_DEMAND:
             run_demand(wl, e);
+            break;
+        case EFFECT_CLOSE_GAP:
+            run_close_gap(wl, e);
             break;
         case EFFECT_LOAD:
             run_load(wl, e);

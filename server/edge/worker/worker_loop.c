@@ -293,6 +293,7 @@ static void take_look(struct worker_loop *wl)
     meter_set(&m->store_waiting, wl->batch.n);
     meter_set(&m->clock_off, worker_clock_is_off(wl->core, loop_wall_ms(&wl->loop)));
     meter_set(&m->keeps_expired, worker_keeps_expired(wl->core));
+    meter_set(&m->clean_epoch, max_u64(meter_get(&m->clean_epoch), worker_clean_epoch(wl->core)));
     if (wl->node->store->ops->stats(wl->node->store, wl->index, &store) == 0)
         meter_set(&m->records_in_memory, store.n_in_memory);
     meter_set(&m->unsynced_ms, wl->given > wl->durable ? wl->moved_ms : 0);

@@ -162,6 +162,7 @@ admin history -> listed
 admin upgrade
 admin recover -> nothing to recover
 admin heal -> fewer than three nodes
+10 admin compact -> n2 was not compacted
 admin heal off
 admin heal --after 1h
 admin maintenance n2 --for 1h -> n2 is in maintenance

@@ -365,6 +365,8 @@ CLUSTER = [
           NO_JOB) for order in ("LIMIT", "LEAST", "SLOTS")),
     Row("upgrade, report", MONITORS, {"upgrade": {}}),
     Row("upgrade, level", ADMINS, lambda root: {"upgrade": {"level": root.call(upgrade={}).level}}),
+    Row("compact, look", MONITORS, {"compact": {}}),
+    Row("compact, begin", ADMINS, {"compact": {"epoch": 1}}),
     Row("heal, look", MONITORS, heal("LOOK")),
     Row("heal, set the delay", ADMINS, lambda _: heal("SET_DELAY", ms=10**6 + next(NUMBERS))),
     Row("heal, maintenance of a node", ADMINS, heal("MAINTENANCE", nodes=[b"n0"], ms=10**6)),

@@ -8,6 +8,7 @@ values, versions, what was deleted, and who the node is.
 import json
 import random
 import signal
+import subprocess
 
 import rig
 from client import Client, QuoitError
@@ -137,6 +138,10 @@ class One:
     def client(self):
         return Client(self.p.pb, ("127.0.0.1", self.ports[0]), 60)
 
+    def run(self, *words):
+        subprocess.run([self.p.new.quoit, "-e", f"127.0.0.1:{self.ports[0]}", *words], env=rig.ENV,
+                       check=True, stdout=subprocess.DEVNULL)
+
     def told(self):
         return (self.root / "stderr").read_text(errors="replace")
 
@@ -184,6 +189,27 @@ def data_of_a_killed_node_opens_whole(p):
               "it was applied already: nothing is tried here")
         node.start(p.new)
         is_whole(node, records, versions, who)
+
+
+def data_converts_to_sorted_runs_whole(p):
+    """Only after the level is raised, and although the node is killed meanwhile."""
+    def runs():
+        return sorted((node.root / "data/store").glob("run.*"))
+    with One(p) as node:
+        said = filled(node, 3)
+        equal(node.end(), 0, "status of the released quoitd")
+        with open(node.root / "quoit.yaml", "a") as file:
+            file.write("sorted-runs: always\n")
+        node.start(p.new)
+        is_whole(node, *said)
+        equal(runs(), [], "sorted runs before the upgrade")
+        node.run("admin", "upgrade", "6", "--yes")
+        wait_until("it converts", runs)
+        node.end(signal.SIGKILL)
+        node.start(p.new)
+        is_whole(node, *said)
+        node.run("admin", "compact")
+        is_whole(node, *said)
 
 
 def the_released_daemon_refuses_a_newer_format(p):

@@ -164,13 +164,14 @@ static void field_numbers_never_change(void **state)
                    {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
                    {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
                    {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
-                   {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41});
+                   {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41},
+                   {"compact", 43});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
-                   {"index", 27}, {"limits", 28}, {"heal", 29});
+                   {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -330,7 +331,12 @@ static void field_numbers_never_change(void **state)
         {"disk_left_ms", 14}, {"strong", 15}, {"certificate_left_s", 16}, {"plain_left_s", 17},
         {"n_plain", 18}, {"user_left_s", 19}, {"user", 20}, {"hot_partition", 21},
         {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25},
-        {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28});
+        {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28}, {"runs", 29});
+    ASSERT_NUMBERS(quoit__runs_load__descriptor, {"n_runs", 1}, {"logical_bytes", 2},
+                   {"physical_bytes", 3}, {"debt_bytes", 4});
+    ASSERT_NUMBERS(quoit__compact_request__descriptor, {"epoch", 1});
+    ASSERT_NUMBERS(quoit__compact_result__descriptor, {"node", 1}, {"state", 2}, {"text", 3},
+                   {"percent", 4}, {"n_bytes", 5}, {"n_tombstones", 6});
     ASSERT_NUMBERS(quoit__status_request__descriptor, {"ring", 1});
     ASSERT_NUMBERS(quoit__status_result__descriptor, {"verdict", 1}, {"text", 2}, {"node_id", 3},
                    {"cluster_id", 4}, {"epoch", 5}, {"n_partitions", 6}, {"n_replicas", 7},

@@ -69,6 +69,7 @@ static void only_orders_change_the_cluster(void **state)
         {{.op = OP_BUCKET, .u.bucket = &find}, {.op = OP_BUCKET, .u.bucket = &create}},
         {{.op = OP_ACCESS, .u.access = &list}, {.op = OP_ACCESS, .u.access = &drop}},
         {{.op = OP_HEAL, .u.heal = &look}, {.op = OP_HEAL, .u.heal = &delay}},
+        {{.op = OP_COMPACT}, {.op = OP_COMPACT, .u.compact.epoch = 1}},
         {{.op = OP_PUT}, {.op = OP_JOIN}}};
 
     for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {

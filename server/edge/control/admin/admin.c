@@ -8,6 +8,7 @@
  *     OP_INDEX, to look      --> index_list.c --> answered at once
  *     OP_LIMITS, to look     --> limit_list.c --> answered at once
  *     OP_HEAL, to look       --> answered at once
+ *     OP_COMPACT             --> ../usage/store_upkeep.c --> answered at once
  *     OP_ACCESS, OP_JOIN     --> access_requests.c
  *     OP_PLAN, to commit     --> planner.c --+
  *     change a bucket, an index or a limit --+
@@ -659,6 +660,18 @@ static void take_heal(struct admin *a, const struct asked *asked)
         order(a, asked, event, NULL, answer_healing);
 }
 
+static void take_compact(struct admin *a, const struct asked *asked)
+{
+    struct wire_response res = {.type = RESULT_COMPACT};
+
+    if (!a->cluster->serving) {
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+        return;
+    }
+    res.u.compact = store_upkeep_compact(a->usage, &asked->req.u.compact);
+    question_answer(a->cluster, asked->letter, &res);
+}
+
 static void take_access(struct admin *a, const struct asked *asked)
 {
     access_requests_take(&a->access_requests, a, asked->letter, asked->until_ms);
@@ -681,7 +694,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct aske
     [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
-    [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,
+    [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,         [OP_COMPACT] = take_compact,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

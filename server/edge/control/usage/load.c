@@ -126,7 +126,13 @@ static void look_at_store(struct load *l, struct node *n)
         return; /* keep the last measurement */
     l->now.n_keys = s->n_records + WORKERS_SUM(n, records_in_memory);
     l->now.n_bytes = s->used_bytes + s->in_memory_bytes;
+    l->now.runs = (struct wire_runs_load){.n_runs = s->runs.n_runs,
+                                          .logical_bytes = s->runs.logical_bytes,
+                                          .physical_bytes = s->runs.bytes,
+                                          .debt_bytes = s->runs.debt_bytes};
     look_at_room(l);
+    l->now.flags |= (s->runs.n_gaps ? LOAD_GAP : 0) | (s->runs.slows_writes ? LOAD_SLOWED : 0) |
+                    (s->runs.lacks_bytes ? LOAD_NO_COMPACTION : 0);
 }
 
 static bool is_long_ago(uint64_t at_ms, uint64_t now_ms)
@@ -386,6 +392,7 @@ static void on_load_timer(uv_timer_t *timer)
 {
     measure(timer->data, true);
     limit_usage_tick(((struct load *)timer->data)->usage);
+    store_upkeep_tick(((struct load *)timer->data)->usage);
 }
 
 void load_start(struct load *l, struct usage_tracker *u)
@@ -395,6 +402,7 @@ void load_start(struct load *l, struct usage_tracker *u)
     l->next = l->from;
     uv_timer_init(&u->loop->uv, &l->timer);
     l->timer.data = l;
+    store_upkeep_init(u);
     data_paths_record(&l->data_paths, &u->node->disk, u->node->config.log_dir);
     measure(l, true);
     uv_timer_start(&l->timer, on_load_timer, LOAD_TICK_MS, LOAD_TICK_MS);

@@ -11,6 +11,7 @@
 #include "server/edge/control/usage/peer_disk_clock_flags.h"
 #include "server/edge/control/usage/quotas.h"
 #include "server/edge/control/usage/rate_driver.h"
+#include "server/edge/control/usage/store_upkeep.h"
 #include "server/edge/control/usage/traffic.h"
 
 struct usage_tracker {
@@ -25,6 +26,7 @@ struct usage_tracker {
     struct traffic traffic;
     struct rate_driver rates;
     struct peer_health peer_health;
+    struct store_upkeep store_upkeep;
 };
 
 #endif

@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+"""Sorted runs on real nodes: they turn on, are repaired, and `quoit admin compact` erases.
+
+    test_sorted_runs.py QUOITD QUOIT [NAME...]       prints TAP
+"""
+
+import random
+import signal
+import sys
+
+import rig
+from harness import check, equal, has, main, wait_until
+
+N_RECORDS = 3000
+BUCKETS = {"plain": "", "ranged": "--by range --at k2", "locks": "--kind strong"}
+PAGE_BYTES = 4096
+
+
+def lines(n, padding=200):
+    return "".join(f'k{i}\t{{"n":{i},"note":"{"lorem ipsum " * (padding // 12)}"}}\n'
+                   for i in range(n))
+
+
+def runs_of(c, i):
+    return c.told(f"admin status n{i}")["nodes"][0]["load"]["runs"]
+
+
+def files_with(c, text):
+    return [str(path) for i in c.running() for path in (c.data(i) / "store").rglob("*")
+            if path.is_file() and path.name != "reserve" and text.encode() in path.read_bytes()]
+
+
+def runs_turn_on_when_data_outgrows_memory():
+    n = 30_000
+    with rig.cluster(1, replicas=1, memory="128MiB", monitors=True) as c:
+        c.run("put -", stdin=lines(n // 2, 4000))
+        equal(c.total("quoit_store_flushed_bytes_total"), 0, "bytes in runs while the data fits")
+        c.run("put -", stdin=lines(n, 4000))
+        wait_until("all is in runs", lambda: runs_of(c, 0)["logical_bytes"] > n * 4000)
+        c.run("admin compact")
+        wait_until("the data is compressed", lambda: c.total("quoit_store_used_bytes") < n * 1000)
+        has(c.run("admin status"), "RUNS FILES LOGICAL PHYSICAL DEBT")
+        c.stop(number=signal.SIGKILL)
+        c.start()
+        c.all_reach(1)
+        equal(c.count("default", "k"), n)
+
+
+def compact_erases(mode, layout):
+    rng = random.Random(1)
+    replaced, deleted, dropped, kept = (rng.randbytes(12).hex() for _ in range(4))
+    with rig.cluster(3, sorted_runs=mode) as c:
+        c.create("doomed " + layout)
+        for words in (f"a {replaced}", f"b {deleted}", f"-b doomed c {dropped}", f"d {kept}"):
+            c.run("put -c all " + words)
+        c.run("admin compact")
+        check(all(files_with(c, text) for text in (replaced, deleted, dropped)), "they are stored")
+        for line in ("put -c all a new", "del -c all b", "admin bucket drop doomed --yes"):
+            c.run(line)
+        has(c.run("admin compact"), "the keys of 3 tombstones")
+        for text in (replaced, deleted, dropped):
+            equal(files_with(c, text), [], "files with an old value")
+        check(len(files_with(c, kept)) >= 3, "a live value is kept")
+        has(c.run("admin compact n7", ok=3), "there is no member n7")
+
+
+def compact_erases_old_values_in_the_tree():
+    """It waits a minute, for writes to the dropped partition that were under way."""
+    compact_erases("never", "--by range")
+
+
+def compact_erases_old_values_in_runs():
+    compact_erases("always", "")
+
+
+def damage_blocks(c, i):
+    """Each fifth page of each run loses its checksum."""
+    for path in (c.data(i) / "store").glob("run.*"):
+        content = bytearray(path.read_bytes())
+        for at in range(2 * PAGE_BYTES + 16, len(content), 5 * PAGE_BYTES):
+            content[at] ^= 1
+        path.write_bytes(content)
+
+
+def export_all(c):
+    return [sorted(c.run(f"export --jsonl -b {name}").splitlines()) for name in BUCKETS]
+
+
+def lost_blocks_are_fetched_from_the_other_replicas():
+    with rig.cluster(3, sorted_runs="always", monitors=True, scrub_rate="100MiB") as c:
+        for name, how in BUCKETS.items():
+            c.create(f"{name} {how}")
+            c.run(f"put -b {name} -", stdin=lines(N_RECORDS))
+        c.run("put -c all -b plain k1 --sort s sorted")
+        for name in BUCKETS:
+            c.run(f"count -b {name}" if name == "locks" else f"count -c all -b {name}")
+        c.run("admin compact")
+        before = export_all(c)
+        c.stop([1, 2])
+        damage_blocks(c, 1)
+        c.start([1])
+        has(c.problem("gap")["text"], "n1 has lost records")
+        check(c.total("quoit_store_gaps", [1]) > 0, "one other replica is no majority")
+        c.start([2])
+        wait_until("the gaps are closed", lambda: c.total("quoit_store_gaps", [1]) == 0)
+        c.settle()
+        check(c.total("quoit_repair_healed_records_total", [1]) > 100, "records were healed")
+        c.stop([0])
+        c.asked = 1
+        check(export_all(c) == before, "n1 and n2 have all records")
+        c.run("admin compact n1 n2")
+        wait_until("n1 counts each record once", lambda: c.total("quoit_store_keys", [1]) ==
+                   c.total("quoit_store_keys", [2]))
+
+
+if __name__ == "__main__":
+    main([compact_erases_old_values_in_runs, lost_blocks_are_fetched_from_the_other_replicas,
+          runs_turn_on_when_data_outgrows_memory, compact_erases_old_values_in_the_tree],
+         sys.argv[3:])
