@@ -238,8 +238,11 @@ static void *compactor_main(void *arg)
     bool wakes = true;
 
     thread_is_bulk();
-    while (rest(&s->compactor, clock_ms() + pause_ms, wakes) && !atomic_load(&s->failed))
-        pause_ms = take_turn(s, &marks, &wakes);
+    while (rest(&s->compactor, clock_ms() + pause_ms, wakes) && !atomic_load(&s->failed)) {
+        atomic_store(&s->compactor.is_busy, true);
+        pause_ms = atomic_load(&s->compactor.is_held) ? LOOK_MS : take_turn(s, &marks, &wakes);
+        atomic_store(&s->compactor.is_busy, false);
+    }
     free(marks.list);
     return NULL;
 }
@@ -263,6 +266,25 @@ void compactor_look(struct store_log *s)
     pthread_mutex_unlock(&c->lock);
     if (!c->started && set->n_runs > 0 && !atomic_load(&c->stopping)) /* else at the next look */
         c->started = thread_start(&c->thread, "compaction", compactor_main, s) == 0;
+}
+
+bool compactor_force(struct store_log *s)
+{
+    struct compactor *c = &s->compactor;
+
+    atomic_store(&c->is_held, true);
+    if (atomic_load(&c->is_busy))
+        return false;
+    trainer_reset(&s->layers.trainer);
+    atomic_store(&c->forced_below, atomic_load(&s->layers.next_run_id));
+    atomic_store(&c->is_held, false);
+    return true;
+}
+
+void compactor_relax(struct compactor *c)
+{
+    atomic_store(&c->forced_below, 0);
+    atomic_store(&c->is_held, false);
 }
 
 static int install_slice(struct store_log *s, void *what, size_t records_max,

@@ -2,7 +2,8 @@
  * purged or wiped before it began, wherever a file may still hold it:
  *
  *   TABLES      the tables are written, so that their deletes and wipes take effect
- *   RUNS        all dictionaries are retired, and every key range is compacted fully
+ *   RUNS        once the entries of dropped indexes are gone, all dictionaries are retired, and
+ *               every key range is compacted fully
  *   PAGES       the unused bytes in the data file's pages are cleared
  *   READERS     the snapshots that may need older pages end
  *   FREE_PAGES  free pages become holes, or zeros
@@ -11,6 +12,8 @@
  * The steps run between all other work. Nothing of it is durable: after a restart the caller asks
  * again.
  */
+#include <errno.h>
+
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
@@ -71,10 +74,8 @@ static int compact_runs(struct store_log *s, struct eraser *x)
 
     if (atomic_load(&s->runs.is_converting) && s->layers.flushes && x->number == 0)
         return clock_ms() < s->runs.retry_ms ? -ERR_NO_SPACE : STEP_WAITS;
-    if (x->number == 0) {
-        trainer_reset(&s->layers.trainer);
-        atomic_store(&s->compactor.forced_below, atomic_load(&s->layers.next_run_id));
-    }
+    if (x->number == 0 && (build_has_work(s) || !compactor_force(s)))
+        return STEP_WAITS;
     runs_look(s);
     plan = compactor_stats(s, &runs);
     x->number = max_u64(x->number, plan.forced_bytes + 1);
@@ -83,7 +84,7 @@ static int compact_runs(struct store_log *s, struct eraser *x)
         return plan.is_due ? STEP_WAITS : -ERR_NO_SPACE;
     if (layers_has_retired(&s->layers))
         return STEP_WAITS;
-    return file_sync_dir(s->dir) == 0 ? STEP_ENDED : -ERR_IO;
+    return file_sync_dir(s->dir) == 0 ? STEP_ENDED : lmdb_err(errno);
 }
 
 static int clear_pages(struct store_log *s, struct eraser *x)
@@ -200,8 +201,10 @@ int erase_run(struct store_log *s)
     pthread_mutex_unlock(&s->apply.lock);
     if (!is_due)
         return 0;
-    if (x->n_begun != n_asked)
+    if (x->n_begun != n_asked) {
+        compactor_relax(&s->compactor);
         begin_step(x, STORE_COMPACT_TABLES);
+    }
     x->n_begun = n_asked;
     begin_ns = clock_ns();
     r = steps[x->step](s, x);
@@ -213,7 +216,7 @@ int erase_run(struct store_log *s)
     else if (r != STEP_GOES_ON)
         begin_step(x, r < 0 || x->step == STORE_COMPACT_LOG ? STORE_COMPACT_IDLE : x->step + 1);
     if (r < 0)
-        atomic_store(&s->compactor.forced_below, 0);
+        compactor_relax(&s->compactor);
     tell(s, r);
     return atomic_load(&s->failed) ? -ERR_IO : 0;
 }

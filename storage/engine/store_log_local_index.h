@@ -70,6 +70,8 @@ int index_check_end(struct index_check *c, int r);
 /* ---- store_log_local_index_build.c: the apply thread */
 /* True if a slice is due now. Otherwise lowers *ret_wait_ms if one is due sooner than that. */
 bool build_is_due(struct store_log *s, uint64_t *ret_wait_ms);
+/* True while an index is built or removed, unless that lacks space. */
+bool build_has_work(const struct store_log *s);
 /* Runs a slice if one is due. Negative: the store has failed. */
 int build_run(struct store_log *s);
 /* Gives up the entries of all indexes, because records cannot be written with them. They are built

@@ -380,6 +380,12 @@ bool build_give_up(struct store_log *s, const char *cause)
     return true;
 }
 
+bool build_has_work(const struct store_log *s)
+{
+    return atomic_load(&s->indexes.has_work) && atomic_load(&s->format) >= FORMAT_DERIVED &&
+           !atomic_load(&s->indexes.is_paused);
+}
+
 bool build_is_due(struct store_log *s, uint64_t *ret_wait_ms)
 {
     uint64_t now_ms;

@@ -274,6 +274,7 @@ bool index_scan_fill(struct store_log *s, uint32_t queue, const struct store_sca
                      struct scan_span *span, struct scan_span_tokens *bytes, struct scan_page *fill)
 {
     const struct store_index_scan *asked = what->via;
+    const struct run_set *runs = s->layers.readers[queue].set;
     struct slice keys[2 * INDEX_SCAN_KEEP_MAX];
     struct index_scan v = {.s = s,
                            .queue = queue,
@@ -283,6 +284,8 @@ bool index_scan_fill(struct store_log *s, uint32_t queue, const struct store_sca
 
     if (scan_span_is_empty(span))
         return true;
+    if (runs && runs->n_gaps > 0) /* a build passes them, so only a scan finds them */
+        return false;
     if (span->reverse || asked->n == 0 || v.is_own != store_range_is_interval(&what->range) ||
         (v.is_own ? !is_in_one_area(span, asked->bucket) : span->low.len < sizeof(bytes->first)))
         return false;

@@ -74,8 +74,6 @@ int runs_open(struct store_log *s, const struct store_log_options *o, char *why)
     if (l->current->n_runs > 0 && !l->drains)
         begin_flushing(s);
     runs_convert_again(s);
-    if (o->lmdb.accept_suspect) /* an operator accepts that records are lost */
-        x->accepts_gaps = l->current->n_gaps > 0;
     return 0;
 }
 
@@ -135,11 +133,7 @@ static int run_job(struct store_log *s, struct job *job)
 
 static int write_manifest(struct slice_run *run, struct job *job)
 {
-    struct run_set *draft = layers_txn_draft(&run->txn);
-
-    if (draft && run->s->runs.accepts_gaps)
-        draft->n_gaps = 0;
-    return draft ? 0 : ENOMEM;
+    return layers_txn_draft(&run->txn) ? 0 : ENOMEM;
 }
 
 /* ---- turning on ---------------------------------------------------------------------------- */
@@ -159,7 +153,7 @@ static bool should_flush(const struct store_log *s)
 
 static bool wants_manifest(const struct store_log *s)
 {
-    return should_flush(s) || s->runs.accepts_gaps || atomic_load(&s->layers.rewrites_manifest);
+    return should_flush(s) || atomic_load(&s->layers.rewrites_manifest);
 }
 
 static int commit_manifest(struct store_log *s)
@@ -168,7 +162,6 @@ static int commit_manifest(struct store_log *s)
 
     if (r != COMMIT_OK)
         return r;
-    s->runs.accepts_gaps = false;
     if (should_flush(s)) {
         begin_flushing(s);
         store_log_resize(s);

@@ -25,7 +25,6 @@ struct runs {
     /* the apply thread's own */
     struct layers_conversion conversion;
     uint64_t retry_ms; /* earliest time of the next transaction, after one found no room */
-    bool accepts_gaps; /* the operator has given their records up */
     /* under apply.lock */
     struct store_gap healed; /* what close_gap has asked for; serial 0: nothing */
 };
@@ -44,6 +43,7 @@ struct compactor {
     uint32_t n_gaps;
     /* any thread */
     atomic_bool stopping, has_finished, has_retired;
+    atomic_bool is_busy, is_held;   /* it has a set to work on; it may take none */
     _Atomic size_t backlog;         /* of `plan` */
     _Atomic uint64_t forced_below;  /* as in compaction_limits */
     _Atomic uint64_t full_until_ms; /* a compaction has run out of space: none writes before this */
@@ -94,6 +94,11 @@ void compactor_deinit(struct compactor *c);
 void compactor_look(struct store_log *s);
 /* Apply thread: installs a finished compaction, if there is one. Negative: the store has failed. */
 int compactor_install(struct store_log *s);
+/* Apply thread: retires the dictionaries, and has all runs so far compacted. False: call it again,
+ * because a compaction is under way, whose old values would become the new samples. */
+bool compactor_force(struct store_log *s);
+/* Undoes the forcing, or the attempt. */
+void compactor_relax(struct compactor *c);
 /* Apply thread, every few hundred records of a flush: pauses while compaction is behind. */
 void compactor_slow_down(struct store_log *s);
 /* Any thread. */

@@ -312,7 +312,7 @@ int slice_apply(struct store_log *s, struct pass *pass, size_t records_max,
     int r, rc;
 
     if (s->layers.flushes && records_max == SLICE_RECORDS_MAX) {
-        run.n_max = SIZE_MAX;
+        run.n_max = SIZE_MAX / 2; /* n may be set to it, and then counts on */
         run.pages_max = pace_pages(0);
     }
     fault_guard_enter();

@@ -176,7 +176,10 @@ static uint64_t *choose_way(const struct address_cache *x, struct address_cache_
                             uint64_t hash)
 {
     for (unsigned i = 0; i < WAYS; i++)
-        if (!line->way[i] || has_tag(line->way[i], hash))
+        if (line->way[i] && has_tag(line->way[i], hash)) /* first: a tag must not be there twice */
+            return &line->way[i];
+    for (unsigned i = 0; i < WAYS; i++)
+        if (!line->way[i])
             return &line->way[i];
     for (unsigned i = 0; i < WAYS; i++)
         if (!(line->way[i] & ADDRESS_MASK))

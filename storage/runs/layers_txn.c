@@ -252,6 +252,13 @@ static int put_in_tree(struct layers_txn *t, struct slice store_key, const struc
     return lmdb_txn_replace(&t->tree, store_key, state);
 }
 
+/* A pass that flushes has no limit of records, so the leaves that it dirties must count. */
+static int delete_in_tree(struct layers_txn *t)
+{
+    t->tree.n_pages += t->is_pass && t->layers->flushes;
+    return lmdb_txn_delete(&t->tree);
+}
+
 /* Writes the record where it belongs, and removes it from where it was. */
 static int place(struct layers_txn *t, struct slice store_key, const struct state *state)
 {
@@ -260,7 +267,7 @@ static int place(struct layers_txn *t, struct slice store_key, const struct stat
 
     if (rc == 0 && to_runs) {
         rc = add_record(t, store_key, state);
-        return rc == 0 && t->in_tree ? lmdb_txn_delete(&t->tree) : rc;
+        return rc == 0 && t->in_tree ? delete_in_tree(t) : rc;
     }
     if (rc == 0 && t->in_runs)
         rc = add_key(t, RUN_RECORDS, BLOCK_MARKER, store_key);
@@ -318,7 +325,7 @@ int layers_txn_delete(struct layers_txn *t, struct slice store_key)
 
     note_change(t, store_key);
     if (t->in_tree)
-        return lmdb_txn_delete(&t->tree);
+        return delete_in_tree(t);
     rc = count_dead(t, store_key);
     return rc == 0 ? add_key(t, RUN_RECORDS, BLOCK_MARKER, store_key) : rc;
 }

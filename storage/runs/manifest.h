@@ -8,9 +8,10 @@
  *   s:runs.set         live records | their logical bytes | key ranges | their highest id
  *                      | sum of their generations | gaps | for each: serial, low key, high key
  *   s:runs.range, id   generation | space | stale since | dead entries | dead bytes | low key
- *                      | runs | for each, oldest first: id | entries | their bytes | bytes of the file
- *                      | root page | bytes of a page | depth | offset of the filter | its length
- *                      | low key | high key | dictionaries | their ids
+ *                      | runs | for each, oldest first: id | entries | their bytes
+ *                      | bytes of the file | root page | bytes of a page | depth
+ *                      | offset of the filter | its length | low key | high key | dictionaries
+ *                      | their ids
  *   s:runs.dict, id    bucket | a zstd dictionary
  *
  * Ids in names are big-endian u64. A dictionary is stored as long as a listed run uses it.

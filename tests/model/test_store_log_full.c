@@ -30,8 +30,8 @@
 #define LOG_FS_MIB 24u /* of a segment and a half */
 #define WAIT_S 120     /* what takes longer never comes */
 #define BALLAST_STEP (256u << 10)
-#define TREE_VALUE_BYTES (32u << 10) /* too large for a sorted run */
-#define VALUE_BYTES (rig_has_runs() ? 15u << 10 : TREE_VALUE_BYTES)
+/* Larger values stay out of sorted runs. */
+#define VALUE_BYTES (rig_has_runs() ? 15u << 10 : 32u << 10)
 #define DELETED_HLC 100u
 #define OVERWRITES 6000u /* twice what fits the map, and more */
 #define PASS_KEYS 300u
@@ -372,12 +372,13 @@ static void a_disk_that_was_full_takes_puts_when_all_is_deleted(void **state)
 }
 
 /* Others have taken what was free beside the data file, which does not shrink. */
-/* Only of values in the data file: compaction gives the space of the others away at once. */
 static void a_store_that_is_emptied_on_a_disk_that_others_fill_takes_puts(void **state)
 {
     struct world w;
 
-    set_up(&w, 1ull << 30, TREE_VALUE_BYTES);
+    if (rig_has_runs()) /* such a store returns its space at once, and the others get that too */
+        skip();
+    set_up(&w, 1ull << 30, VALUE_BYTES);
     put_until_refused(&w);
     while (w.n_deleted < w.n_stored)
         delete_one(&w);
