@@ -225,6 +225,7 @@ static int open_and_recover(const struct config *k, bool yes)
     struct store_log_options options = {
         .lmdb = {.map_bytes = k->given.map_bytes ? k->map_bytes : 0, .adds_summaries = true},
         .log_dir = k->log_dir[0] ? k->log_dir : NULL,
+        .runs = k->runs,
         .needs_log = true};
     struct machine machine;
     char why[DISK_WHY_BYTES > STORE_WHY_BYTES ? DISK_WHY_BYTES : STORE_WHY_BYTES];

@@ -15,6 +15,7 @@
  */
 #include "server/edge/start.h"
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/access/non_member_access.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/control/control.h"
@@ -170,6 +171,24 @@ static void store_notify(void *ctx, uint32_t queue)
         loop_wake(&node->workers[queue]->loop);
 }
 
+/* The node then says "absent" for what it may have acknowledged, as a suspect store does. */
+static int give_up_gaps(struct node *n)
+{
+    struct store_gap gaps[STORE_GAPS_MAX];
+    size_t n_gaps = n->store->ops->gaps(n->store, gaps);
+
+    if (n_gaps == 0)
+        return 0;
+    if (!suspect_set_past(n->disk.store, true))
+        return log_give_up("cannot write %s/" SUSPECT_PAST_NAME ": %s", n->disk.store,
+                           strerror(errno));
+    for (size_t i = 0; i < n_gaps; i++)
+        n->gaps_given_up = max_u64(n->gaps_given_up, gaps[i].serial);
+    log_warn(&n->log, "records that were lost with a damaged file are given up on this node",
+             "key_ranges=%zu data=%s", n_gaps, LOG_STR(n->disk.dir));
+    return 0;
+}
+
 static int open_store(struct node *n)
 {
     char why[STORE_WHY_BYTES];
@@ -216,7 +235,7 @@ static int open_store(struct node *n)
                  "data=%s", LOG_STR(n->disk.dir));
     }
     store_log_guard_faults(n->store);
-    return 0;
+    return n->config.accept_suspect ? give_up_gaps(n) : 0;
 }
 
 /* Reads the ring of an earlier run into *ret, which points into bytes and arena. 0; 1: there is

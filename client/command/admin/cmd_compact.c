@@ -109,6 +109,12 @@ static void tell(const struct cli *cli, const struct outcome *o, struct totals *
         all->first_bad = all->first_bad ? all->first_bad : o->code;
         return;
     }
+    if (o->member->behind) {
+        report("admin compact: %s was still catching up, and may keep values that were replaced "
+               "while it was away. Compact it again when status no longer says so",
+               o->member->name);
+        all->first_bad = all->first_bad ? all->first_bad : CLI_PARTIAL;
+    }
     all->n_done++;
     all->n_tombstones += o->last.n_tombstones;
     if (cli_talks(cli))
@@ -128,6 +134,8 @@ static void print_remains(const struct quoit_status *s, const struct totals *all
         screen_words("-", 2, "the keys of %s, until they are purged",
                      text_counted(all->n_tombstones, "tombstone").s);
     screen_words("-", 2, "expired records that are not purged yet");
+    screen_words("-", 2, "a value whose replacement a replica has missed, until repair brings it");
+    screen_words("-", 2, "keys in stale entries of global indexes");
     screen_words("-", 2, "keys that serve as bounds of partitions or of sorted runs");
     screen_words("-", 2, "backups, and blocks that the file system has freed but not overwritten");
 }

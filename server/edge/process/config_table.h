@@ -146,8 +146,8 @@
            .preset = "logfmt")                                                                     \
     /* In the file it would accept the next failure too. */                                        \
     OPTION("accept-suspect", flag, accept_suspect, NULL,                                           \
-           "Start once despite an earlier failed disk sync, and log what may be lost; command "    \
-           "line only",                                                                            \
+           "Start once despite a failed disk sync or lost records, and log what may be lost; "     \
+           "command line only",                                                                    \
            .only = CONFIG_AS_FLAG)                                                                 \
     OPTION("check-config", flag, check_config, NULL,                                               \
            "Validate the options and the configuration file, then exit", .only = CONFIG_AS_FLAG)   \

@@ -113,7 +113,27 @@ def lost_blocks_are_fetched_from_the_other_replicas():
                    c.total("quoit_store_keys", [2]))
 
 
+def lost_blocks_without_replicas_are_errors_until_they_are_given_up():
+    with rig.cluster(1, replicas=1, sorted_runs="always", scrub_rate="100MiB") as c:
+        c.run("put -", stdin=lines(N_RECORDS))
+        c.run("admin compact")
+        c.stop()
+        damage_blocks(c, 0)
+        c.start()
+        c.all_reach(1)
+        c.run("admin compact")
+        has(c.problem("gap")["advice"], "--accept-suspect")
+        check(c.quoit(0, "-t", "1s", "count").returncode != 0, "a count would be too low")
+        c.stop()
+        c.more.append("--accept-suspect")
+        c.start()
+        c.all_reach(1)
+        wait_until("it counts", lambda: c.quoit(0, "-t", "1s", "count").returncode == 0)
+        check(0 < c.count("default", "k") < N_RECORDS, "the other records are there")
+        has(c.log(0), "are given up")
+
+
 if __name__ == "__main__":
     main([compact_erases_old_values_in_runs, lost_blocks_are_fetched_from_the_other_replicas,
-          runs_turn_on_when_data_outgrows_memory, compact_erases_old_values_in_the_tree],
-         sys.argv[3:])
+          runs_turn_on_when_data_outgrows_memory, compact_erases_old_values_in_the_tree,
+          lost_blocks_without_replicas_are_errors_until_they_are_given_up], sys.argv[3:])

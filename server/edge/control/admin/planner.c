@@ -310,7 +310,7 @@ static void look_at_members(struct work *w)
             continue;
         take_state(w, &view);
         is_counted[i] = verdict_is_up(view.state) && view.load.n_bytes > 0;
-        n_bytes += is_counted[i] ? view.load.n_bytes : 0;
+        n_bytes += is_counted[i] ? load_plain_bytes(&view.load) : 0;
     }
     for (uint32_t p = 0; p < ring->n_partitions; p++) {
         const struct wire_size *size = sizes_of(w->sizes, ring, p);

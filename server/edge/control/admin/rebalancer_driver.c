@@ -22,6 +22,7 @@
 #include "server/core/ring/ring.h"
 #include "server/core/ring/voters.h"
 #include "server/edge/control/cluster/cluster.h"
+#include "server/edge/control/usage/load.h"
 #include "server/edge/control/usage/partition_stats.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -228,7 +229,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
         is_unfit[i] = view.load.flags & unfit;
         disks[i] = (struct disk_use){.capacity_bytes = view.load.disk_bytes,
                                      .used_bytes = view.load.disk_used_bytes,
-                                     .data_bytes = view.load.n_bytes,
+                                     .data_bytes = load_plain_bytes(&view.load),
                                      .is_faulty = view.load.flags & faulty};
         room_bytes[i] = minus_u64(view.load.disk_bytes / 1000 * STEWARD_DISK_PERMILLE,
                                   view.load.disk_used_bytes);

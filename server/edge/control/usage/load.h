@@ -2,6 +2,7 @@
 #ifndef QUOIT_EDGE_LOAD_H
 #define QUOIT_EDGE_LOAD_H
 
+#include "proto/base/number.h"
 #include "server/core/membership/load_skew.h"
 #include "server/core/value/disk_watch.h"
 #include "server/edge/control/usage/latency_snapshot.h"
@@ -55,5 +56,11 @@ bool load_disk_hangs(const struct meters *m, uint64_t now_ms);
 
 /* Number of slots that a job is filling on this node. */
 uint32_t load_slots_filling(const struct cluster *c);
+
+/* A node's data with its sorted runs uncompressed, as the sizes of partitions count them. */
+static inline uint64_t load_plain_bytes(const struct wire_load *load)
+{
+    return minus_u64(load->n_bytes + load->runs.logical_bytes, load->runs.physical_bytes);
+}
 
 #endif

@@ -11,6 +11,18 @@
 
 #define STEP_TEXT(name, text) [name] = (text),
 
+static void report(struct usage_tracker *u, const struct store_gap *gap)
+{
+    uint64_t token = store_cursor_token(store_bound_slice(&gap->low));
+    struct blob *copy = blob_copy(slice_of(gap, sizeof(*gap)));
+    struct event event = {.type = EVENT_GAP};
+
+    if (!copy)
+        return;
+    event.u.gap = (const struct store_gap *)(const void *)copy->data;
+    (void)cluster_feed(u->cluster, token_worker(token, u->node->n_workers), &event, copy);
+}
+
 /* The gaps take turns, so that one that cannot be repaired does not keep the others waiting. */
 static void report_gap(uv_timer_t *timer)
 {
@@ -19,17 +31,14 @@ static void report_gap(uv_timer_t *timer)
     struct store_gap gaps[STORE_GAPS_MAX];
     size_t n = store->ops->gaps(store, gaps);
     const struct store_gap *gap = n ? &gaps[u->store_upkeep.n_reports++ % n] : NULL;
-    struct blob *copy = gap ? blob_copy(slice_of(gap, sizeof(*gap))) : NULL;
-    struct event event = {.type = EVENT_GAP};
 
-    if (!copy)
+    if (!gap)
         return;
     uv_timer_start(timer, report_gap, GAP_REPORT_MS, 0);
-    event.u.gap = (const struct store_gap *)(const void *)copy->data;
-    (void)cluster_feed(
-        u->cluster,
-        token_worker(store_cursor_token(store_bound_slice(&gap->low)), u->node->n_workers), &event,
-        copy);
+    if (gap->serial <= u->node->gaps_given_up)
+        store->ops->close_gap(store, gap->serial, store_bound_slice(&gap->high));
+    else
+        report(u, gap);
 }
 
 static bool has_leftovers(const struct node *n, uint64_t epoch)
