@@ -406,8 +406,8 @@ struct store_purge {
       "Bytes of sorted runs written by flushes.")                                                  \
     X(compacted_bytes, counter, "quoit_store_compacted_bytes_total",                               \
       "Bytes of sorted runs written by compactions.")                                              \
-    X(slowed_ms, counter, "quoit_store_slowed_milliseconds_total",                                 \
-      "Time for which flushes paused, which slows writes, because compaction was behind.")
+    X(n_flush_pauses, counter, "quoit_store_flush_pauses_total",                                   \
+      "Pauses of flushes, which slow writes, because compaction was behind.")
 #define STORE_FIGURES(X) STORE_PURGE_FIGURES(X) STORE_WORK_FIGURES(X)
 #define STORE_STATS_FIELD(field, ...) uint64_t field;
 

@@ -364,7 +364,7 @@ void compactor_slow_down(struct store_log *s)
         return;
     c->owed_ns = min_u64(c->owed_ns, PAUSE_NS_MAX);
     nanosleep(&(struct timespec){.tv_nsec = (long)c->owed_ns}, NULL);
-    atomic_fetch_add(&s->counts.slowed_ms, c->owed_ns / 1000000);
+    atomic_fetch_add(&s->counts.n_flush_pauses, 1);
     c->owed_ns = 0;
     c->paused_ns = clock_ns();
     atomic_store(&c->slowed_ms, c->paused_ns / 1000000);
