@@ -105,8 +105,9 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
                        .stage = FILL_STAGE_NEW,
                        .slot = home->slot,
                        .incarnation = home->incarnation,
-                       .moves = home->stay == STAY_FOLLOWS};
-    if (!floor || !floor->noted) {
+                       .moves = home->stay == STAY_FOLLOWS,
+                       .was_resumed = floor && floor->noted};
+    if (!f->was_resumed) {
         fill_enter(w, f, FILL_STAGE_WIPE);
     } else if (f->moves) {
         f->sealed_ms = w->now_ms; /* the source may be sealed */
@@ -209,6 +210,15 @@ void fill_recv_permit(struct worker *w, const struct event *in)
 bool fill_is_under_way(const struct worker *w, uint32_t partition)
 {
     return fill_of(w, partition) != NULL;
+}
+
+bool fill_abandon(struct worker *w, uint32_t partition)
+{
+    struct fill *f = fill_of(w, partition);
+
+    if (f && f->stage < FILL_STAGE_READY)
+        fill_enter(w, f, FILL_STAGE_STUCK);
+    return f && f->stage == FILL_STAGE_STUCK && !f->was_resumed;
 }
 
 bool fill_is_sealed(const struct worker *w, uint32_t partition)

@@ -26,7 +26,8 @@
  *   TAKE          notes the floors and the promise of its sources on disk, if they have changed
  *   READY         has everything; waits for the ring that says so
  *   STUCK         cannot finish; waits for the ring that gives it up. The source was sealed for too
- *                 long, or the job was cancelled and a record is damaged or finds no space here
+ *                 long; records were lost here (heal_gap.h); or the job was cancelled and a record
+ *                 is damaged or finds no space here
  *
  * A record that fails its checksum at the source is in no hash tree, so the trees may be equal
  * without it. The source replies with an error for that key, but the new slot would reply "absent".
@@ -141,6 +142,7 @@ struct fill {
     uint64_t question;   /* id of the last message */
     uint64_t due_ms;     /* when to go on; if `asked`, the time-out */
     uint64_t compare_ms; /* no comparison begins before this time */
+    bool was_resumed;    /* after a restart, before which it may have told READY */
     bool damaged;        /* a record of the source is damaged, and must be healed first */
     bool floors_changed; /* floors or promise have risen since they were noted on disk */
     bool repeats_seal;   /* MOVE: the source may have been sealed before the last request */
@@ -188,6 +190,9 @@ uint64_t fill_deadline_ms(const struct worker *w);
 
 /* True if our slot of the partition is still being filled. */
 bool fill_is_under_way(const struct worker *w, uint32_t partition);
+/* Records of the slot that is being filled are lost here: the fill gets stuck, and so begins anew.
+ * True if no ring can make the slot READY with what it has now. */
+bool fill_abandon(struct worker *w, uint32_t partition);
 /* True if our slot of the partition is sealed: it replies only to requests of a fill. */
 bool fill_is_sealed(const struct worker *w, uint32_t partition);
 /* True if our slot of the partition joins, and may be written to already. */

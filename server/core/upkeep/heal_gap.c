@@ -12,13 +12,14 @@
  *     |       '-|------|-- the piece is closed
  *     '---------'------'-- any obstacle: control reports the gap again
  *
- * A piece in which this node has no slot is closed at once. A slot that is being filled waits
- * until it is READY or gone: if it closed a piece, the fill could end without those records.
+ * A piece in which this node has no slot is closed at once. A slot that is being filled has
+ * vouched for nothing, so its piece is closed too, once the fill cannot end without those records.
  */
 #include "server/core/upkeep/heal_gap.h"
 
 #include <stdlib.h>
 
+#include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/heal.h"
 
 enum gap_stage {
@@ -228,7 +229,7 @@ static void begin_piece(struct worker *w, struct gap_heal *g, struct effects *ou
         stay = ring_home(w->ring, g->partition, w->node).stay;
         ring_lookup(w->ring, g->partition, &g->entry);
     }
-    if (stay == STAY_NONE)
+    if (stay == STAY_NONE || (stay != STAY_READY && fill_abandon(w, g->partition)))
         close_piece(w, g, out);
     else if (stay == STAY_READY && answers_needed(g) < g->entry.n_ready)
         ask(w, g, out);
