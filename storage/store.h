@@ -440,6 +440,7 @@ struct store_runs {
     uint64_t dead_bytes;    /* of deleted and replaced records, which compaction will free */
     uint64_t debt_bytes;    /* the input of the compactions that are due */
     uint64_t lacks_bytes;   /* disk space without which one of those cannot run; 0: all can */
+    uint64_t from_bytes;    /* used_bytes at which they turn on; 0: they are; UINT64_MAX: never */
     uint32_t n_gaps;
     bool slows_writes; /* compaction is behind */
     bool is_converting;

@@ -91,6 +91,7 @@ struct compaction_plan compactor_stats(struct store_log *s, struct store_runs *r
                                .dead_bytes = plan.dead_bytes,
                                .debt_bytes = plan.debt_bytes,
                                .lacks_bytes = plan.lacks_bytes,
+                               .from_bytes = runs_from_bytes(s),
                                .n_gaps = c->n_gaps,
                                .slows_writes = slowed_ms && clock_ms() - slowed_ms < SLOWED_TOLD_MS,
                                .is_converting = atomic_load(&s->runs.is_converting)};

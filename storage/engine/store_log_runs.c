@@ -9,6 +9,7 @@
  * moves the records back.
  */
 #include <errno.h>
+#include <stdio.h>
 
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
@@ -100,9 +101,8 @@ void runs_look(struct store_log *s)
 /* ---- transactions -------------------------------------------------------------------------- */
 
 struct job {
-    int (*fill)(struct slice_run *run, struct job *job);
-    struct layers_conversion at; /* out, of a conversion */
-    struct store_gap healed;
+    int (*fill)(struct slice_run *run, void *what);
+    void *what;
 };
 
 static int job_slice(struct store_log *s, void *what, size_t records_max,
@@ -114,15 +114,15 @@ static int job_slice(struct store_log *s, void *what, size_t records_max,
 
     fault_guard_enter();
     rc = layers_txn_begin(&s->layers, &run.txn);
-    r = rc == 0 ? slice_end(&run, job->fill(&run, job), why) : lmdb_txn_result(rc, false, why);
+    r = rc == 0 ? slice_end(&run, job->fill(&run, job->what), why)
+                : lmdb_txn_result(rc, false, why);
     fault_guard_leave();
     return r;
 }
 
-/* Returns as apply_try_slice. */
-static int run_job(struct store_log *s, struct job *job)
+int runs_commit(struct store_log *s, int (*fill)(struct slice_run *run, void *what), void *what)
 {
-    int r = apply_try_slice(s, job_slice, job, s->slice_records);
+    int r = apply_try_slice(s, job_slice, &(struct job){fill, what}, s->slice_records);
 
     if (r > 0)
         s->runs.retry_ms = clock_ms() + RETRY_MS;
@@ -131,7 +131,7 @@ static int run_job(struct store_log *s, struct job *job)
     return r;
 }
 
-static int write_manifest(struct slice_run *run, struct job *job)
+static int write_manifest(struct slice_run *run, void *what)
 {
     return layers_txn_draft(&run->txn) ? 0 : ENOMEM;
 }
@@ -139,16 +139,21 @@ static int write_manifest(struct slice_run *run, struct job *job)
 /* ---- turning on ---------------------------------------------------------------------------- */
 
 /* With the default map, half of it counts as memory: only a flushing store has no such limit. */
-static bool should_flush(const struct store_log *s)
+uint64_t runs_from_bytes(const struct store_log *s)
 {
     uint64_t most = s->memory_bytes / 4 * 3;
 
-    if (s->layers.flushes || s->runs.mode == STORE_RUNS_NEVER ||
-        atomic_load(&s->format) < FORMAT_RUNS || !lmdb_file_is_supported())
-        return false;
-    if (!s->runs.map_is_limit)
-        most = min_u64(most, STORE_LMDB_MAP_DEFAULT / 2);
-    return s->runs.mode == STORE_RUNS_ALWAYS || atomic_load(&s->env.used_bytes) > most;
+    if (s->runs.mode == STORE_RUNS_NEVER || !lmdb_file_is_supported())
+        return UINT64_MAX;
+    if (s->runs.mode == STORE_RUNS_ALWAYS || atomic_load(&s->runs.flushes))
+        return 0;
+    return s->runs.map_is_limit ? most : min_u64(most, STORE_LMDB_MAP_DEFAULT / 2);
+}
+
+static bool should_flush(const struct store_log *s)
+{
+    return !s->layers.flushes && atomic_load(&s->format) >= FORMAT_RUNS &&
+           atomic_load(&s->env.used_bytes) >= runs_from_bytes(s);
 }
 
 static bool wants_manifest(const struct store_log *s)
@@ -158,7 +163,7 @@ static bool wants_manifest(const struct store_log *s)
 
 static int commit_manifest(struct store_log *s)
 {
-    int r = run_job(s, &(struct job){write_manifest});
+    int r = runs_commit(s, write_manifest, NULL);
 
     if (r != COMMIT_OK)
         return r;
@@ -179,20 +184,53 @@ void runs_convert_again(struct store_log *s)
     atomic_store(&s->runs.is_converting, l->flushes || (l->drains && l->current->n_runs > 0));
 }
 
-static int convert(struct slice_run *run, struct job *job)
+struct step {
+    struct layers_conversion at; /* where it has ended */
+    size_t n_readable;           /* records before a page that LMDB cannot read; SIZE_MAX: all */
+};
+
+/* Such a page breaks the transaction, but must not fail the store: every start would meet it. */
+static int convert(struct slice_run *run, void *what)
 {
     const struct store_range all = {.low = slice_of("", 1), .high = slice_str(RUN_FILTER_KEY)};
-    struct layers_conversion *at = &job->at;
+    struct step *step = what;
+    struct layers_conversion *at = &step->at;
     int rc = 0;
 
     *at = run->s->runs.conversion;
     at->goes_on = false;
-    for (; rc == 0 && at->space < RUN_SPACES && !slice_is_full(run); run->n++) {
+    run->n_max = min_u64(run->n_max, step->n_readable);
+    for (; rc == 0 && at->space < RUN_SPACES && !slice_is_full(run); run->n += rc == 0) {
         if (at->space == RUN_RECORDS && run->s->layers.flushes && slice_reads_ahead(run))
             read_ahead_of_walk(run->s, all, block_bound_slice(&at->after));
         rc = layers_txn_convert_next(&run->txn, at);
     }
-    return rc;
+    if (lmdb_err(rc) != -ERR_CORRUPT || at->space != RUN_RECORDS)
+        return rc;
+    step->n_readable = run->n;
+    return ENOMEM;
+}
+
+/* The rest of the zone stays where it is. */
+static void skip_zone(const struct store_log *s, struct layers_conversion *at)
+{
+    char sentence[STORE_WHY_BYTES];
+    uint8_t token[8] = {0};
+    uint64_t last;
+
+    memcpy(token, at->after.bytes, min_u64(at->after.len, sizeof(token)));
+    last = zone_range(zone_of(bytes_get_be(token, sizeof(token)))).last;
+    *at = (struct layers_conversion){.space = last == UINT64_MAX ? RUN_ENTRIES : RUN_RECORDS};
+    if (last != UINT64_MAX) {
+        bytes_put_token(at->after.bytes, last + 1);
+        at->after.len = sizeof(token);
+    }
+    snprintf(sentence, sizeof(sentence),
+             "store %.200s: a page of the data file cannot be read, so the records near it are not "
+             "converted to or from sorted runs",
+             s->dir);
+    if (s->config.warn)
+        s->config.warn(s->config.ctx, sentence);
 }
 
 /* The way back takes more space than it frees, so it stops where an index build would. */
@@ -205,119 +243,26 @@ static bool conversion_is_due(struct store_log *s, uint64_t *ret_wait_ms)
 
 static int convert_some(struct store_log *s)
 {
-    struct job job = {convert};
+    struct step step = {.n_readable = SIZE_MAX};
     uint64_t begin_ns = clock_ns();
-    int r = run_job(s, &job);
+    int r = runs_commit(s, convert, &step);
 
+    if (r >= 0 && step.n_readable != SIZE_MAX) {
+        s->runs.retry_ms = 0;
+        r = runs_commit(s, convert, &step);
+        skip_zone(s, &step.at);
+    }
     schedule_charge(s, WORK_COMPACTION, begin_ns);
     if (r != COMMIT_OK)
         return r;
-    s->runs.conversion = job.at;
-    if (job.at.space < RUN_SPACES)
+    s->runs.conversion = step.at;
+    if (step.at.space < RUN_SPACES)
         return r;
     atomic_store(&s->runs.is_converting, false);
     if (s->layers.drains) { /* entries of dropped indexes may have come along */
         s->indexes.sweep_from = lmdb_has_derived(&s->env);
         atomic_store(&s->indexes.has_work, true);
     }
-    return r;
-}
-
-/* ---- gaps ---------------------------------------------------------------------------------- */
-
-size_t store_log_gaps(struct store *store, struct store_gap out[STORE_GAPS_MAX])
-{
-    struct run_set *set = layers_current(&log_of(store)->layers);
-    size_t n = set->n_gaps;
-
-    for (size_t i = 0; i < n; i++)
-        out[i] = set->gaps[i];
-    run_set_unref(set);
-    return n;
-}
-
-void store_log_close_gap(struct store *store, uint64_t serial, struct slice below)
-{
-    struct apply *a = &log_of(store)->apply;
-
-    pthread_mutex_lock(&a->lock);
-    log_of(store)->runs.healed.serial = serial;
-    store_bound_set(&log_of(store)->runs.healed.high, below);
-    pthread_cond_signal(&a->more);
-    pthread_mutex_unlock(&a->lock);
-}
-
-static int close_gap(struct slice_run *run, struct job *job)
-{
-    struct run_set *draft = layers_txn_draft(&run->txn);
-
-    if (draft)
-        run_set_close_gap(draft, job->healed.serial, store_bound_slice(&job->healed.high));
-    return draft ? 0 : ENOMEM;
-}
-
-/* Cuts the gap down to its first zone, or the own records of its first band, and returns what
- * counts those. */
-static struct remake first_part(struct store_gap *gap)
-{
-    struct slice low = store_bound_slice(&gap->low), end;
-    struct remake what = {.zone = zone_of(store_cursor_token(low))};
-    struct store_range zone = zone_range(what.zone);
-    struct scan_span_tokens bytes;
-
-    end = scan_span_of(&zone, &bytes).high;
-    if (store_key_is_own(low)) {
-        bytes_put_token(bytes.first, zone.last + 1);
-        end = zone.last == UINT64_MAX ? slice_str(RUN_FILTER_KEY) : slice_of(bytes.first, 8);
-    }
-    if (slice_compare(end, store_bound_slice(&gap->high)) < 0)
-        store_bound_set(&gap->high, end);
-    if (store_key_is_own(low)) {
-        struct store_band_bytes band_bytes;
-        struct slice last = store_band_range(order_band(zone.last), &band_bytes).high;
-
-        what.first = gap->low;
-        what.last = gap->high;
-        if (slice_compare(store_bound_slice(&what.last), last) > 0)
-            store_bound_set(&what.last, last);
-    }
-    return what;
-}
-
-/* Sets gap->low to where the gap begins now. False: nothing below gap->high is left of it. */
-static bool find_rest(const struct run_set *set, struct store_gap *gap)
-{
-    for (size_t i = 0; i < set->n_gaps; i++) {
-        const struct store_gap *open = &set->gaps[i];
-
-        if (open->serial != gap->serial)
-            continue;
-        gap->low = open->low;
-        if (slice_compare(store_bound_slice(&open->high), store_bound_slice(&gap->high)) < 0)
-            gap->high = open->high;
-        return slice_compare(store_bound_slice(&gap->low), store_bound_slice(&gap->high)) < 0;
-    }
-    return false;
-}
-
-/* The summaries still count the lost records, and the healed ones again. */
-static int close_some(struct store_log *s, const struct store_gap *healed)
-{
-    struct job job = {close_gap, .healed = *healed};
-    int r = COMMIT_FULL;
-
-    if (find_rest(s->layers.current, &job.healed)) {
-        struct remake what = first_part(&job.healed);
-
-        r = remake_now(s, &what);
-    }
-    if (r == COMMIT_OK)
-        r = run_job(s, &job);
-    pthread_mutex_lock(&s->apply.lock);
-    if (r != COMMIT_OK && s->runs.healed.serial == healed->serial &&
-        slice_equal(store_bound_slice(&s->runs.healed.high), store_bound_slice(&healed->high)))
-        s->runs.healed.serial = 0;
-    pthread_mutex_unlock(&s->apply.lock);
     return r;
 }
 
@@ -333,15 +278,11 @@ bool runs_are_due(struct store_log *s, uint64_t *ret_wait_ms)
 
 int runs_work(struct store_log *s)
 {
-    struct store_gap healed;
     uint64_t wait_ms = 0;
     int r = compactor_install(s);
 
-    pthread_mutex_lock(&s->apply.lock);
-    healed = s->runs.healed;
-    pthread_mutex_unlock(&s->apply.lock);
-    if (r >= 0 && healed.serial != 0)
-        r = close_some(s, &healed);
+    if (r >= 0)
+        r = gaps_close_some(s);
     if (r >= 0 && wants_manifest(s) && clock_ms() >= s->runs.retry_ms)
         r = commit_manifest(s);
     if (r >= 0 && conversion_is_due(s, &wait_ms) && clock_ms() >= s->runs.retry_ms)

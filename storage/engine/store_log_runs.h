@@ -1,6 +1,7 @@
 /* store_log_runs: the storage engine's private declarations for sorted runs (../runs/README.md).
  *
- *   store_log_runs.c     turns them on, converts, closes gaps (apply thread)
+ *   store_log_runs.c     turns them on, and converts the data (apply thread)
+ *   store_log_gaps.c     closes healed gaps (apply thread)
  *   store_log_compact.c  the compaction thread
  *   store_log_erase.c    a manual compaction, which also erases old values (apply thread)
  */
@@ -13,6 +14,8 @@
 #include "storage/runs/compaction.h"
 #include "storage/runs/compaction_policy.h"
 #include "storage/runs/layers_txn.h"
+
+struct slice_run;
 
 struct runs {
     enum store_runs_mode mode;
@@ -72,6 +75,8 @@ struct eraser {
 /* ---- store_log_runs.c */
 /* After the data file is opened. 0, or an error with a message in why. */
 int runs_open(struct store_log *s, const struct store_log_options *o, char *why);
+/* As in struct store_runs. */
+uint64_t runs_from_bytes(const struct store_log *s);
 /* Most memory for what one transaction flushes. */
 size_t runs_flush_bytes(const struct store_log *s);
 /* Apply thread: as purge_is_due, for all that runs_work does. Under apply.lock. */
@@ -81,6 +86,12 @@ int runs_work(struct store_log *s);
 /* Apply thread: call after any commit. */
 void runs_look(struct store_log *s);
 void runs_convert_again(struct store_log *s);
+/* Apply thread: one transaction, which `fill` fills. Returns as apply_try_slice. */
+int runs_commit(struct store_log *s, int (*fill)(struct slice_run *run, void *what), void *what);
+
+/* ---- store_log_gaps.c */
+/* Apply thread: one transaction, if something is healed. Negative: the store has failed. */
+int gaps_close_some(struct store_log *s);
 size_t store_log_gaps(struct store *store, struct store_gap out[STORE_GAPS_MAX]);
 void store_log_close_gap(struct store *store, uint64_t serial, struct slice below);
 

@@ -31,7 +31,7 @@ model_tests = {
     declare_dependency(link_args: '-Wl,--wrap=aligned_alloc')],
   'store_strong': [store_rig_dep, declare_dependency(link_args: '-Wl,--wrap=lmdb_env_get')],
   'store_runs': [rigs['runs'], store_rig_dep],
-  'store_runs_damage': [rigs['runs'], store_rig_dep, lmdb_dep],
+  'store_runs_damage': [rigs['runs'], rigs['tamper'], store_rig_dep, lmdb_dep],
   'store_twin': store_rig_dep,
   'store_estimate': store_rig_dep,
   'store_weigh': [store_rig_dep, core_dep],

@@ -152,6 +152,20 @@ static void an_address_is_forgotten_with_its_page_and_stays_so(void **state)
     }
 }
 
+/* The first key's way is free when the second is added again. */
+static void a_key_has_one_address_even_behind_a_free_way(void **state)
+{
+    struct address_cache x = cache_of(SIZE_MAX);
+
+    address_cache_add(&x, 0, address_of(0), 1);
+    address_cache_add(&x, 1ull << 48, address_of(2048), 1);
+    freed_pages_note(&freed, 0, 4096, ++x.commit);
+    address_cache_add(&x, 1ull << 48, address_of(4096), 1);
+    freed_pages_note(&freed, (uintptr_t)address_of(4096), 1, ++x.commit);
+    assert_null(address_cache_find(&x, 1ull << 48));
+    address_cache_deinit(&x);
+}
+
 static void keys_that_move_ask_for_neighbours_and_take_no_more_memory(void **state)
 {
     struct address_cache x = cache_of(SIZE_MAX), crowded = cache_of(SIZE_MAX);
@@ -767,6 +781,7 @@ int main(void)
         cmocka_unit_test(an_index_grows_to_what_the_records_need),
         cmocka_unit_test(an_index_keeps_to_its_limit_and_knows_the_last_address),
         cmocka_unit_test(an_address_is_forgotten_with_its_page_and_stays_so),
+        cmocka_unit_test(a_key_has_one_address_even_behind_a_free_way),
         cmocka_unit_test(keys_that_move_ask_for_neighbours_and_take_no_more_memory),
         cmocka_unit_test(a_put_is_seen_before_and_after_its_apply),
         cmocka_unit_test(a_prefetch_neither_searches_nor_changes_an_answer),

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
+#include "storage/engine/store_log_impl.h"
 #include "tests/model/runs_rig.h"
 
 static struct runs_rig r;
@@ -167,6 +168,37 @@ static void cached_records_follow_puts_loads_purges_and_wipes(void **state)
     rig_close(&r.rig);
 }
 
+/* ---- backpressure -------------------------------------------------------------------------- */
+
+static void flushes_pause_while_compaction_is_behind_and_only_then(void **state)
+{
+    struct compactor *compactor;
+    uint64_t n_pauses;
+
+    runs_open_rig(&r, STORE_RUNS_ALWAYS);
+    compactor = &log_of(r.rig.s)->compactor;
+    atomic_store(&compactor->is_held, true);
+    runs_put(&r, 1);
+    assert_false(runs_stats(&r).runs.slows_writes);
+    for (unsigned n = 0; !runs_stats(&r).runs.slows_writes; n++) {
+        assert_in_range(n, 0, 10 * COMPACTION_RUNS_MIN);
+        runs_put(&r, 1);
+        runs_flush(&r);
+    }
+    assert_true(runs_stats(&r).runs.debt_bytes > 0);
+    runs_assert_whole(&r);
+
+    compactor_relax(compactor);
+    RUNS_WAIT(runs_stats(&r).runs.debt_bytes == 0);
+    n_pauses = runs_stats(&r).n_flush_pauses;
+    assert_true(n_pauses > 0);
+    runs_put(&r, 2);
+    runs_flush(&r);
+    assert_int_equal(runs_stats(&r).n_flush_pauses, n_pauses);
+    runs_assert_whole(&r);
+    rig_close(&r.rig);
+}
+
 /* ---- erasure ------------------------------------------------------------------------------- */
 
 #define SECRETS 600u
@@ -277,6 +309,7 @@ int main(void)
         cmocka_unit_test(a_conversion_that_is_killed_loses_nothing),
         cmocka_unit_test(overwritten_and_wiped_records_give_their_space_back),
         cmocka_unit_test(cached_records_follow_puts_loads_purges_and_wipes),
+        cmocka_unit_test(flushes_pause_while_compaction_is_behind_and_only_then),
         cmocka_unit_test(compaction_erases_old_values_in_the_tree),
         cmocka_unit_test(compaction_erases_old_values_in_runs),
         cmocka_unit_test(compaction_erases_old_values_during_a_conversion),

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "tests/model/fault_tamper.h"
 #include "tests/model/runs_rig.h"
 
 #define ROUNDS 12u
@@ -181,6 +182,39 @@ static void one_damaged_copy_of_the_manifest_is_replaced_but_two_are_refused(voi
     rig_dir_remove(r.rig.dir);
 }
 
+static void convert_with_damage(enum fault_tampering kind)
+{
+    struct fault_tampered which[3];
+
+    runs_open_rig(&r, STORE_RUNS_AUTO);
+    runs_put(&r, 1);
+    rig_stop(&r.rig);
+    fault_tamper(r.rig.dir, kind, ARRAY_LEN(which), &dice, which);
+    runs_start(&r, STORE_RUNS_ALWAYS);
+    RUNS_WAIT(runs_stats(&r).runs.n_runs > 0 && !runs_stats(&r).runs.is_converting);
+}
+
+static void a_conversion_passes_pages_that_cannot_be_read(void **state)
+{
+    convert_with_damage(TAMPER_PLACE);
+    assert_true(rig_has_warned(&r.rig, "are not converted"));
+    assert_int_equal(count_damaged(), 3);
+    assert_true(runs_stats(&r).runs.logical_bytes > RUNS_KEYS * 170);
+    rig_close(&r.rig);
+}
+
+static void a_wipe_removes_the_damaged_records_that_a_conversion_has_left(void **state)
+{
+    for (unsigned in_key = 0; in_key < 2; in_key++) {
+        convert_with_damage(in_key ? TAMPER_KEY_IN_PLACE : TAMPER_RECORD);
+        rig_wipe(&r.rig, 0, UINT64_MAX);
+        runs_flush(&r);
+        memset(r.hlc, 0, sizeof(r.hlc));
+        runs_assert_whole(&r);
+        rig_close(&r.rig);
+    }
+}
+
 static void a_missing_run_is_refused(void **state)
 {
     glob_t files;
@@ -201,6 +235,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(damage_in_runs_uncovers_nothing_and_is_healed),
         cmocka_unit_test(one_damaged_copy_of_the_manifest_is_replaced_but_two_are_refused),
+        cmocka_unit_test(a_conversion_passes_pages_that_cannot_be_read),
+        cmocka_unit_test(a_wipe_removes_the_damaged_records_that_a_conversion_has_left),
         cmocka_unit_test(a_missing_run_is_refused),
     };
 
