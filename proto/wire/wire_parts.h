@@ -136,23 +136,24 @@ static inline bool wire_scan_is_plain_range(const struct wire_scan_request *scan
 /* ---- loads --------------------------------------------------------------------------------- */
 
 enum wire_load_flag {
-    LOAD_NO_SPACE = 1,         /* refuses writes */
-    LOAD_CLOCK = 2,            /* its clock is off: it stamps nothing */
-    LOAD_BEHIND = 4,           /* it was away, or full, and may lack what was written meanwhile */
-    LOAD_HANGS = 8,            /* a worker or the disk does not answer */
-    LOAD_MAP = 16,             /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
-    LOAD_UNREACHED = 32,       /* in a status only: up, but the answering node has no link to it */
-    LOAD_LOW_SPACE = 64,       /* little room is left for writes, or none */
-    LOAD_UPROOTED = 128,       /* its data directory was moved or replaced: it refuses writes */
-    LOAD_WAS_SUSPECT = 256,    /* its store was accepted as suspect: it is out of strong buckets */
-    LOAD_EXPIRES = 512,        /* its certificate expires within LOAD_EXPIRES_MS, or has expired */
-    LOAD_AUTHORITY = 1024,     /* with EXPIRES: because its authority does */
-    LOAD_TLS_FILES = 2048,     /* it cannot use its files for TLS, and keeps the earlier ones */
-    LOAD_INDEX_PAUSED = 4096,  /* it builds no index until it has more space */
-    LOAD_EXPIRED = 8192,       /* with NO_SPACE: expired records wait for --clock-trust */
-    LOAD_GAP = 16384,          /* records are lost in a key range, and not yet repaired */
-    LOAD_SLOWED = 32768,       /* it slows writes, because compaction is behind */
-    LOAD_NO_COMPACTION = 65536 /* a compaction lacks disk space */
+    LOAD_NO_SPACE = 1,          /* refuses writes */
+    LOAD_CLOCK = 2,             /* its clock is off: it stamps nothing */
+    LOAD_BEHIND = 4,            /* it was away, or full, and may lack what was written meanwhile */
+    LOAD_HANGS = 8,             /* a worker or the disk does not answer */
+    LOAD_MAP = 16,              /* with NO_SPACE, LOW_SPACE: the limit is the map, not the disk */
+    LOAD_UNREACHED = 32,        /* in a status only: up, but the answering node has no link to it */
+    LOAD_LOW_SPACE = 64,        /* little room is left for writes, or none */
+    LOAD_UPROOTED = 128,        /* its data directory was moved or replaced: it refuses writes */
+    LOAD_WAS_SUSPECT = 256,     /* its store was accepted as suspect: it is out of strong buckets */
+    LOAD_EXPIRES = 512,         /* its certificate expires within LOAD_EXPIRES_MS, or has expired */
+    LOAD_AUTHORITY = 1024,      /* with EXPIRES: because its authority does */
+    LOAD_TLS_FILES = 2048,      /* it cannot use its files for TLS, and keeps the earlier ones */
+    LOAD_INDEX_PAUSED = 4096,   /* it builds no index until it has more space */
+    LOAD_EXPIRED = 8192,        /* with NO_SPACE: expired records wait for --clock-trust */
+    LOAD_GAP = 16384,           /* records are lost in a key range, and not yet repaired */
+    LOAD_SLOWED = 32768,        /* it slows writes, because compaction is behind */
+    LOAD_NO_COMPACTION = 65536, /* a compaction lacks disk space */
+    LOAD_COMPRESSES = 131072    /* it has sorted runs, or will before its disk is half full */
 };
 
 /* Notice that is given of a certificate's end: time enough for a holiday. */

@@ -33,7 +33,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'bucket_switch': [1, [quoitd, quoit_exe, proto_dir, programs['library_switch']]],
     'library_doors': [1, [quoitd, quoit_exe, proto_dir, programs['library_doors']]],
     'cold': [2, [quoitd, quoit_exe]],
-    'sorted_runs': [5, [quoitd, quoit_exe]],
+    'sorted_runs': [7, [quoitd, quoit_exe]],
     'daemon': [2, [quoitd, proto_dir]],
     'recover': [2, [quoitd, quoit_exe]],
     'copies': [2, [quoitd, quoit_exe, proto_dir]],
@@ -169,6 +169,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
+    'sorted_runs 6', 'sorted_runs 7',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',

@@ -18,7 +18,7 @@ struct quoit_compaction {
     enum quoit_compaction_state state;
     const char *text;      /* its step, or why it has failed; valid until the next quoit_compact */
     uint32_t percent;      /* of that step */
-    uint64_t n_bytes;      /* that the node's data files take on disk */
+    uint64_t n_bytes;      /* of the node's data files, with the records not yet in them */
     uint64_t n_tombstones; /* they keep their keys until they are purged */
 };
 

@@ -62,9 +62,10 @@ static void check_disks(struct plan_work *w)
 {
     for (uint32_t i = 0; i < w->plan.n_members; i++) {
         struct plan_share *share = &w->plan.shares[i];
-        uint64_t permille;
+        uint64_t incoming = share->begun_bytes + share->bytes_in, permille;
 
-        share->disk_peak_bytes = share->disk_used_bytes + share->begun_bytes + share->bytes_in;
+        share->disk_peak_bytes =
+            share->disk_used_bytes + incoming - incoming / 1000 * share->saved_permille;
         if (share->disk_bytes == 0 || share->in == 0)
             continue;
         permille = (uint64_t)((unsigned __int128)share->disk_peak_bytes * 1000 / share->disk_bytes);

@@ -68,6 +68,7 @@ struct plan_state {
     struct wire_id id;
     bool up;
     uint64_t disk_used_bytes, disk_bytes; /* space open to writes; 0: unknown, not checked */
+    uint32_t saved_permille;              /* of incoming bytes, by compression; below 1000 */
 };
 
 struct plan_input {
@@ -108,6 +109,7 @@ struct plan_share {
     uint32_t in, out; /* slots that it copies in, and that others copy from it */
     uint64_t bytes_before, bytes_after, bytes_in;
     uint64_t disk_used_bytes, disk_bytes;
+    uint32_t saved_permille;
     uint64_t begun_bytes;     /* still to arrive by kept steps of the previous job */
     uint64_t disk_peak_bytes; /* used plus all incoming bytes: outgoing slots are dropped later */
 };

@@ -83,10 +83,9 @@ static int make(struct plan_work *w, const struct wire_balance *asked)
 
     for (size_t i = 0; i < w->ring->n_members; i++) {
         const struct plan_share *s = &plan->shares[plan_member_of(w, &w->ring->members[i].id)];
+        uint64_t room = minus_u64(s->disk_bytes / 1000 * PLAN_DISK_PERMILLE, s->disk_used_bytes);
 
-        room_bytes[i] =
-            s->disk_bytes ? minus_u64(s->disk_bytes / 1000 * PLAN_DISK_PERMILLE, s->disk_used_bytes)
-                          : UINT64_MAX;
+        room_bytes[i] = s->disk_bytes ? uncompressed(room, s->saved_permille) : UINT64_MAX;
     }
     if (!bytes || balance_make(&in, w->arena, &plan->balance) < 0)
         return -ERR_NO_MEMORY;

@@ -74,6 +74,7 @@ static void read_states(struct plan_work *w)
         w->plan.shares[i].up = state->up;
         w->plan.shares[i].disk_used_bytes = state->disk_used_bytes;
         w->plan.shares[i].disk_bytes = state->disk_bytes;
+        w->plan.shares[i].saved_permille = state->saved_permille;
     }
 }
 

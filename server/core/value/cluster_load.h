@@ -29,7 +29,13 @@ struct loads {
     struct partition_load partitions[];
 };
 
-/* A member's disk, as it has gossiped. */
+/* The bytes of records that take so many on a disk, if compression saves a part of them. */
+static inline uint64_t uncompressed(uint64_t disk_bytes, uint32_t saved_permille)
+{
+    return disk_bytes + disk_bytes / (1000 - saved_permille) * saved_permille;
+}
+
+/* A member's disk, as it has gossiped; all in uncompressed bytes. */
 struct disk_use {
     uint64_t capacity_bytes, used_bytes; /* the space open to writes; 0: not known yet */
     uint64_t data_bytes;                 /* its store's part of used_bytes */

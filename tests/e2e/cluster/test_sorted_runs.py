@@ -30,6 +30,24 @@ def files_with(c, text):
             if path.is_file() and path.name != "reserve" and text.encode() in path.read_bytes()]
 
 
+def candidate(c):
+    i = c.add()
+    c.join(i, 0)
+    c.wait_candidates([f"n{k}" for k in range(1, i + 1)], [0])
+    return f"n{i}"
+
+
+def planned_bytes(c):
+    """Of the disk of a further node, if it were added."""
+    name = candidate(c)
+
+    def share():
+        return next(n for n in c.told(f"admin add {name} --dry-run")["nodes"] if n["node"] == name)
+
+    wait_until("its disk is known", lambda: share()["disk_bytes"])
+    return share()["disk_peak_bytes"]
+
+
 def runs_turn_on_when_data_outgrows_memory():
     n = 30_000
     with rig.cluster(1, replicas=1, memory="128MiB", monitors=True) as c:
@@ -44,6 +62,8 @@ def runs_turn_on_when_data_outgrows_memory():
         c.start()
         c.all_reach(1)
         equal(c.count("default", "k"), n)
+        c.options = lambda i: ["--sorted-runs", "never"] if i == 2 else []
+        check(planned_bytes(c) * 3 < planned_bytes(c), "plans expect compression of n1, not of n2")
 
 
 def compact_erases(mode, layout):
@@ -71,6 +91,19 @@ def compact_erases_old_values_in_the_tree():
 
 def compact_erases_old_values_in_runs():
     compact_erases("always", "")
+
+
+def compact_erases_moved_values():
+    rng = random.Random(1)
+    values = [rng.randbytes(12).hex() for _ in range(20)]
+    with rig.cluster(1, replicas=1, sorted_runs="always") as c:
+        c.run("put -", stdin="".join(f"k{i}\t{value}\n" for i, value in enumerate(values)))
+        c.run("admin compact")
+        c.run(f"admin add {candidate(c)} --yes")
+        c.run("admin compact")
+        holders = [[i for i in (0, 1) if str(c.data(i)) in " ".join(files_with(c, value))]
+                   for value in values]
+        equal(sorted({tuple(nodes) for nodes in holders}), [(0,), (1,)], "nodes with a value")
 
 
 def damage_blocks(c, i):
@@ -113,9 +146,31 @@ def lost_blocks_are_fetched_from_the_other_replicas():
                    c.total("quoit_store_keys", [2]))
 
 
+def a_move_whose_target_loses_blocks_begins_anew():
+    n = 4 * N_RECORDS
+    with rig.cluster(1, replicas=1, sorted_runs="always", monitors=True, scrub_rate="100MiB") as c:
+        c.create("ranged --by range")
+        c.run("put -b ranged -", stdin=lines(n, 2000))
+        c.run(f"admin add {candidate(c)} tag n1 far --only --yes")
+        c.run("admin partitions pin ranged --on far --yes --detach")
+        c.run("admin job limit 1")
+        wait_until("n1 has runs", lambda: len(list((c.data(1) / "store").glob("run.*"))) > 2)
+        c.stop([1])
+        equal(c.told("admin job")["state"], "running")
+        damage_blocks(c, 1)
+        c.start([1])
+        wait_until("n1 finds the loss", lambda: "records are lost" in c.log(1))
+        c.run("admin job limit 0")
+        c.run("admin job watch")
+        equal([p["nodes"] for p in c.partitions("ranged").values()], [["n1"]])
+        equal(c.count("ranged", "k"), n)
+        equal(c.total("quoit_store_gaps", [1]), 0)
+
+
 def lost_blocks_without_replicas_are_errors_until_they_are_given_up():
     with rig.cluster(1, replicas=1, sorted_runs="always", scrub_rate="100MiB") as c:
         c.run("put -", stdin=lines(N_RECORDS))
+        c.run("admin index create by_n .n")
         c.run("admin compact")
         c.stop()
         damage_blocks(c, 0)
@@ -124,6 +179,8 @@ def lost_blocks_without_replicas_are_errors_until_they_are_given_up():
         c.run("admin compact")
         has(c.problem("gap")["advice"], "--accept-suspect")
         check(c.quoit(0, "-t", "1s", "count").returncode != 0, "a count would be too low")
+        check(c.quoit(0, "-t", "1s", "query", "SELECT count(*) FROM default WHERE n < 300"
+                      ).returncode != 0, "and so would one by the index, which is built again")
         c.stop()
         c.more.append("--accept-suspect")
         c.start()
@@ -136,4 +193,5 @@ def lost_blocks_without_replicas_are_errors_until_they_are_given_up():
 if __name__ == "__main__":
     main([compact_erases_old_values_in_runs, lost_blocks_are_fetched_from_the_other_replicas,
           runs_turn_on_when_data_outgrows_memory, compact_erases_old_values_in_the_tree,
-          lost_blocks_without_replicas_are_errors_until_they_are_given_up], sys.argv[3:])
+          lost_blocks_without_replicas_are_errors_until_they_are_given_up,
+          a_move_whose_target_loses_blocks_begins_anew, compact_erases_moved_values], sys.argv[3:])

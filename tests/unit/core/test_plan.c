@@ -834,6 +834,10 @@ static void a_full_disk_is_refused(void **state)
     assert_in_range(refusal(st, PLAN_DISK)->figure, 951, 1000);
     assert_int_equal(refusal(st, PLAN_DISK)->limit, 950);
     assert_int_not_equal(plan->n_steps, 0);
+    st->n_changes++; /* the same, if the node compresses the records to half */
+    st->states[4].saved_permille = 500;
+    plan = make_good(st);
+    assert_int_equal(plan->shares[4].disk_peak_bytes, plan->shares[4].in * GB / 2);
     stage_free(st);
 }
 

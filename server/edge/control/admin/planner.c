@@ -43,6 +43,7 @@ struct work {
     struct plan_state *states;
     struct wire_size *row_sizes;
     uint64_t *partition_bytes;
+    uint32_t saved_permille; /* load_saved_permille */
     struct slice *refusals;
 };
 
@@ -139,10 +140,12 @@ static struct wire_member *keep_member(struct arena *arena, const struct wire_me
 
 static void take_state(struct work *w, const struct membership_view *view)
 {
-    w->states[w->in.n_states++] = (struct plan_state){.id = view->id,
-                                                      .up = verdict_is_up(view->state),
-                                                      .disk_used_bytes = view->load.disk_used_bytes,
-                                                      .disk_bytes = view->load.disk_bytes};
+    w->states[w->in.n_states++] = (struct plan_state){
+        .id = view->id,
+        .up = verdict_is_up(view->state),
+        .disk_used_bytes = view->load.disk_used_bytes,
+        .disk_bytes = view->load.disk_bytes,
+        .saved_permille = view->load.flags & LOAD_COMPRESSES ? w->saved_permille : 0};
 }
 
 static int refuse_missing(struct work *w, struct slice name)
@@ -650,6 +653,7 @@ static int prepare(struct work *w)
 
     w->changes = arena_alloc(arena, (2 * n + 1) * sizeof(*w->changes)); /* see take_spare */
     w->states = arena_alloc(arena, (n + ring->n_members) * sizeof(*w->states));
+    w->saved_permille = load_saved_permille(w->c, w->out->ring);
     w->partition_bytes = arena_alloc(arena, ring->n_partitions * sizeof(uint64_t));
     w->row_sizes = arena_alloc(arena, (ring->n_rows + 1) * sizeof(*w->row_sizes));
     w->refusals = arena_alloc(arena, LIMIT_REFUSALS_MAX * sizeof(*w->refusals));

@@ -208,6 +208,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
     const uint32_t faulty = LOAD_HANGS | LOAD_UPROOTED | LOAD_WAS_SUSPECT;
     const uint32_t unfit = LOAD_NO_SPACE | LOAD_LOW_SPACE | faulty;
     const struct ring *ring = j->cluster->decided;
+    const uint32_t saved_by_runs = load_saved_permille(j->cluster, ring);
     bool is_unfit[LIMIT_MEMBERS_MAX] = {false};
     uint64_t room_bytes[LIMIT_MEMBERS_MAX] = {0};
     struct disk_use disks[LIMIT_MEMBERS_MAX] = {0};
@@ -222,17 +223,19 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
                                                  .time_ms = sizes->agreed_ms,
                                                  .is_steady = sizes->is_steady}};
     struct membership_view view;
+    uint32_t saved;
 
     for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++) {
         if (!membership_driver_view(&j->cluster->membership, ring_member_node(ring, i), &view))
             continue;
+        saved = view.load.flags & LOAD_COMPRESSES ? saved_by_runs : 0;
         is_unfit[i] = view.load.flags & unfit;
-        disks[i] = (struct disk_use){.capacity_bytes = view.load.disk_bytes,
-                                     .used_bytes = view.load.disk_used_bytes,
+        disks[i] = (struct disk_use){.capacity_bytes = uncompressed(view.load.disk_bytes, saved),
+                                     .used_bytes = uncompressed(view.load.disk_used_bytes, saved),
                                      .data_bytes = load_plain_bytes(&view.load),
                                      .is_faulty = view.load.flags & faulty};
-        room_bytes[i] = minus_u64(view.load.disk_bytes / 1000 * STEWARD_DISK_PERMILLE,
-                                  view.load.disk_used_bytes);
+        room_bytes[i] =
+            minus_u64(disks[i].capacity_bytes / 1000 * STEWARD_DISK_PERMILLE, disks[i].used_bytes);
     }
     feed(j, &event);
 }

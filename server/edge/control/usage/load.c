@@ -14,6 +14,9 @@
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 
+/* A node keeps a part of what it receives in its log and tree, where nothing is compressed. */
+#define SAVED_PERMILLE_MAX 900u
+
 /* The log tells of a user's expiring certificate once a day. */
 #define USER_TELL_MS (24ull * 3600 * 1000)
 
@@ -49,6 +52,19 @@ uint32_t load_slots_filling(const struct cluster *c)
         n += ring->steps[i].incarnation != 0 &&
              wire_id_equal(&ring->members[ring->steps[i].member].id, &c->node->disk.node_id);
     return n;
+}
+
+uint32_t load_saved_permille(const struct cluster *c, const struct ring *ring)
+{
+    uint64_t plain = 0, stored = 0;
+    struct membership_view view;
+
+    for (uint32_t i = 0; i < ring_wire(ring)->n_members; i++)
+        if (membership_driver_view(&c->membership, ring_member_node(ring, i), &view)) {
+            plain += load_plain_bytes(&view.load);
+            stored += view.load.n_bytes;
+        }
+    return (uint32_t)min_u64(minus_u64(plain, stored) / (plain / 1000 + 1), SAVED_PERMILLE_MAX);
 }
 
 /* The map and the file system each have a limit. True if the map has less room left, or hardly
@@ -131,6 +147,7 @@ static void look_at_store(struct load *l, struct node *n)
                                           .physical_bytes = s->runs.bytes,
                                           .debt_bytes = s->runs.debt_bytes};
     look_at_room(l);
+    l->now.flags |= s->runs.from_bytes < l->now.disk_bytes / 2 ? LOAD_COMPRESSES : 0;
     l->now.flags |= (s->runs.n_gaps ? LOAD_GAP : 0) | (s->runs.slows_writes ? LOAD_SLOWED : 0) |
                     (s->runs.lacks_bytes ? LOAD_NO_COMPACTION : 0);
 }

@@ -13,6 +13,7 @@
 #include <uv.h>
 
 struct cluster;
+struct ring;
 struct usage_tracker;
 
 #define LOAD_TICK_MS 1000u
@@ -62,5 +63,9 @@ static inline uint64_t load_plain_bytes(const struct wire_load *load)
 {
     return minus_u64(load->n_bytes + load->runs.logical_bytes, load->runs.physical_bytes);
 }
+
+/* The part of load_plain_bytes that compression saves, over all members. A node with
+ * LOAD_COMPRESSES is expected to save as much of what it receives. */
+uint32_t load_saved_permille(const struct cluster *c, const struct ring *ring);
 
 #endif

@@ -84,7 +84,7 @@ struct wire_compact_result store_upkeep_compact(struct usage_tracker *u,
         u->store_upkeep.compact_epoch = max_u64(request->epoch, ring_epoch(u->cluster->ring));
     begin_compaction_if_due(u);
     (void)store->ops->stats(store, u->loop->index, &s);
-    ret.n_bytes = s.used_bytes + s.free_bytes;
+    ret.n_bytes = s.used_bytes + s.free_bytes + s.in_memory_bytes;
     ret.n_tombstones = s.n_tombstones;
     if (u->store_upkeep.compact_epoch) {
         ret.state = COMPACT_RUNNING;
