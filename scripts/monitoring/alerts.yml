@@ -192,6 +192,22 @@ groups:
           description: >-
             They are repaired from other replicas; quoit_repair_damaged_records counts those that
             are still waiting. Check the disk.
+      - alert: QuoitRecordsLost
+        expr: quoit_store_gaps > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost records that are not repaired yet"
+          description: >-
+            A sorted run was damaged. The repair needs a majority of the other replicas; see
+            `quoit admin status`. Check the disk.
+      - alert: QuoitCompactionBehind
+        expr: increase(quoit_store_flush_pauses_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Compaction is behind on {{ $labels.instance }}, which slows writes
+          description: Write less, or add a node.
       - alert: QuoitDiskUnreadable
         expr: quoit_scrub_unreadable_parts_total > 0
         labels: {severity: critical}
