@@ -2,10 +2,11 @@
 """bigdata: inserts and overwrites with far more data than memory, beside Kvrocks if it is there.
 
 Each store runs alone, in a memory cgroup below this script's own. It imports records with random
-keys of 16 bytes, and then half of them again. Both sync what they acknowledge; Kvrocks gets 256
-records in each MSET, and uses zstd on all levels. A user byte is a byte of a key or value.
+keys of 16 bytes, in several steps, and then overwrites one step. Both sync what they
+acknowledge; Kvrocks gets 256 records in each MSET, and uses zstd on all levels. quoit then
+queries all, reads random keys, and drops the bucket. A user byte is a byte of a key or value.
 
-    tests/bench/bigdata.py [--build build] [--directory /var/tmp] [--megabytes 400]
+    tests/bench/bigdata.py [--build build] [--directory /var/tmp] [--megabytes 400] [--steps 2]
                            [--values json200,json1000,debian,random1000] [--memory 256]
 
 `debian` is apt's list of packages as JSON, repeated as needed. It needs root, and cgroups v1, or
@@ -34,6 +35,10 @@ KVROCKS = ["--rocksdb.write_options.sync", "yes", "--rocksdb.compression", "zstd
            "--rocksdb.compression_start_level", "0", "--rocksdb.write_buffer_size", "32",
            "--rocksdb.max_write_buffer_number", "2", "--rocksdb.block_cache_size", "32"]
 QUIET_S = 7  # longer than a memtable stays idle
+DISTINCT_VALUES = 200_000  # they then repeat, too far apart for compression to notice
+GETS = 20_000
+LEFT_AFTER_DROP = 0.1
+BUCKET = ["-b", "big"]
 
 
 # ---- the data
@@ -60,26 +65,32 @@ def values_of(kind: str, rng: random.Random) -> Iterator[bytes]:
     if kind == "debian":
         return debian(rng)
     size = int(re.sub(r"\D", "", kind))
-    if kind.startswith("json"):
-        return generated(size, rng)
-    return (rng.randbytes(size) for _ in itertools.count())
+    values = (generated(size, rng) if kind.startswith("json")
+              else (rng.randbytes(size) for _ in itertools.count()))
+    return itertools.cycle(itertools.islice(values, DISTINCT_VALUES))
+
+
+def key_of(number: int) -> bytes:
+    return hashlib.md5(b"%d" % number).hexdigest()[:KEY_BYTES].encode()
 
 
 class Input:
-    """The same records in both stores' formats."""
+    """A file of records, from key number `first` on, in the format of one store."""
 
-    def __init__(self, stem: Path, values: Iterator[bytes], user_bytes: int) -> None:
-        self.lines, self.commands = stem.with_suffix(".tsv"), stem.with_suffix(".resp")
+    def __init__(self, store: "Store", values: Iterator[bytes], first: int, size: int) -> None:
+        self.path = store.data.with_suffix(".tsv")
         self.n = self.user_bytes = 0
-        with open(self.lines, "wb") as lines, open(self.commands, "wb") as commands:
-            while self.user_bytes < user_bytes:
-                commands.write(b"*%d\r\n$4\r\nMSET\r\n" % (1 + 2 * BATCH))
-                for value in itertools.islice(values, BATCH):
-                    key = hashlib.md5(b"%d" % self.n).hexdigest()[:KEY_BYTES].encode()
-                    commands.writelines(b"$%d\r\n%s\r\n" % (len(x), x) for x in (key, value))
-                    lines.write(b"%s\t%s\n" % (key, escaped(value)))
-                    self.n += 1
-                    self.user_bytes += len(key) + len(value)
+        with open(self.path, "wb") as file:
+            while self.user_bytes < size:
+                batch = [(key_of(first + self.n + i), next(values)) for i in range(BATCH)]
+                if store.name == "quoit":
+                    file.writelines(b"%s\t%s\n" % (key, escaped(value)) for key, value in batch)
+                else:
+                    file.write(b"*%d\r\n$4\r\nMSET\r\n" % (1 + 2 * BATCH))
+                    file.writelines(b"$%d\r\n%s\r\n" % (len(x), x) for pair in batch for x in pair)
+                self.n += BATCH
+                self.user_bytes += sum(KEY_BYTES + len(value) for _, value in batch)
+            os.fsync(file.fileno())
 
 
 def escaped(value: bytes) -> bytes:
@@ -123,6 +134,8 @@ class Store:
             self.argv += ["kvrocks", *KVROCKS, "--bind", "127.0.0.1", "--port", str(port),
                           "--dir", str(self.data)]
         self.start()
+        if name == "quoit":
+            servers.run([*self.client, "admin", "bucket", "create", BUCKET[1]])
 
     def start(self) -> None:
         self.server.start(self.argv)
@@ -140,19 +153,23 @@ class Store:
 
     def disk_bytes(self) -> int:
         """Without the log, and quoit's reserve for full disks."""
-        return sum(path.stat().st_blocks * 512 for path in self.data.rglob("*")
-                   if path.suffix in (".sst", ".mdb") or path.name.startswith("run."))
+        n = 0
+        for path in self.data.rglob("*"):
+            if path.suffix in (".sst", ".mdb") or path.name.startswith("run."):
+                with contextlib.suppress(FileNotFoundError):  # compacted meanwhile
+                    n += path.stat().st_blocks * 512
+        return n
 
     def load(self, records: Input) -> None:
         if self.name == "quoit":
-            servers.run([*self.client, "--timeout", "60s", "import", str(records.lines)])
+            servers.run([*self.client, "--timeout", "60s", "import", *BUCKET, str(records.path)])
             return
-        with open(records.commands, "rb") as commands:
+        with open(records.path, "rb") as commands:
             subprocess.run([*self.client, "--pipe"], stdin=commands, stdout=subprocess.DEVNULL,
                            check=True)
 
 
-def seconds_of(work: Callable[[], None]) -> float:
+def seconds_of(work: Callable[[], object]) -> float:
     began = time.monotonic()
     work()
     return time.monotonic() - began
@@ -164,26 +181,58 @@ def measure(store: Store, what: str, records: Input, stored_bytes: int) -> None:
     memory = store.figure("status", "RssAnon") >> 10
     time.sleep(QUIET_S)
     cpu, written = servers.cpu_seconds([store.pid]) - cpu, store.written() - written
-    print(f"  {store.name:8}{what:11}{records.n / seconds:9,.0f}/s "
+    print(f"  {store.name:8}{what:20}{records.n / seconds:9,.0f}/s "
           f"{cpu / records.n * 1e6:5.1f} us; per user byte: "
           f"written {written / records.user_bytes:.2f}, "
           f"disk {store.disk_bytes() / stored_bytes:.2f}; "
           f"anonymous memory {memory} MiB", flush=True)
 
 
+def measure_gets(store: Store, n_keys: int) -> None:
+    """The first round warms filters and block indexes."""
+    for _ in range(2):
+        keys = [key_of(random.randrange(n_keys)).decode() for _ in range(GETS)]
+        before = store.figure("io", "read_bytes")
+        subprocess.run([*store.client, "--timeout", "60s", "get", *BUCKET, *keys],
+                       stdout=subprocess.DEVNULL, check=True)
+    print(f"  {store.name:8}reads {(store.figure('io', 'read_bytes') - before) / 4096 / GETS:.2f} "
+          "pages for a get of a random key")
+
+
+def measure_query(store: Store, stored_bytes: int) -> None:
+    seconds = seconds_of(lambda: servers.run([
+        *store.client, "--timeout", "60s", "query", "SELECT count(*) FROM big WHERE id > 0"]))
+    print(f"  {store.name:8}queries {stored_bytes / seconds / 1e6:,.0f} MB/s")
+
+
+def measure_drop(store: Store, stored_bytes: int) -> None:
+    servers.run([*store.client, "admin", "bucket", "drop", BUCKET[1], "--yes"])
+    seconds = seconds_of(lambda: servers.wait_until(
+        "the space returns", lambda: store.disk_bytes() <= LEFT_AFTER_DROP * stored_bytes, 600))
+    print(f"  {store.name:8}has under {LEFT_AFTER_DROP} left {seconds:.0f} s after a drop")
+
+
+def run_store(args: argparse.Namespace, store: Store, values: Iterator[bytes]) -> None:
+    size, n_keys, stored_bytes = args.megabytes * 10**6 // args.steps, 0, 0
+    for _ in range(args.steps):
+        records = Input(store, values, n_keys, size)
+        n_keys, stored_bytes = n_keys + records.n, stored_bytes + records.user_bytes
+        measure(store, f"inserts to {n_keys / 1e6:.2f} M", records, stored_bytes)
+    measure(store, "overwrites", Input(store, values, 0, size), stored_bytes)
+    os.kill(store.pid, signal.SIGKILL)
+    store.server.processes[-1].wait()
+    print(f"  {store.name:8}starts in {seconds_of(store.start):.1f} s after kill -9", flush=True)
+    if store.name == "quoit":
+        measure_query(store, stored_bytes)
+        measure_gets(store, n_keys)
+        measure_drop(store, stored_bytes)
+
+
 def run_case(args: argparse.Namespace, kind: str, folder: Path) -> None:
-    values = values_of(kind, random.Random(1))
-    inserts = Input(folder / "inserts", values, args.megabytes * 10**6)
-    overwrites = Input(folder / "overwrites", values, args.megabytes * 10**6 // 2)
-    print(f"{kind}: {inserts.n:,} records")
+    print(kind)
     for name in ["quoit"] + ["kvrocks"] * bool(servers.RESP_PROGRAMS["kvrocks"]):
         with memory_cgroup(args) as group:
-            store = Store(name, args, group, folder)
-            measure(store, "inserts", inserts, inserts.user_bytes)
-            measure(store, "overwrites", overwrites, inserts.user_bytes)
-            os.kill(store.pid, signal.SIGKILL)
-            store.server.processes[-1].wait()
-            print(f"  {name:8}starts in {seconds_of(store.start):.1f} s after kill -9")
+            run_store(args, Store(name, args, group, folder), values_of(kind, random.Random(1)))
 
 
 def main() -> None:
@@ -192,6 +241,7 @@ def main() -> None:
     parser.add_argument("--build", type=os.path.abspath, default=os.path.abspath("build"))
     parser.add_argument("--directory", default="/var/tmp")
     parser.add_argument("--megabytes", type=int, default=400)
+    parser.add_argument("--steps", type=int, default=2)
     parser.add_argument("--memory", type=int, default=256, help="MiB")
     parser.add_argument("--values", default="json200,json1000,debian,random1000")
     parser.add_argument("--cgroup", type=Path)

@@ -8,7 +8,7 @@ Then a small bucket is read, whose gets are the cached ones.
     gets     the median of cached gets beside gets of cold keys, beside that without
     move     the same while half of the cold data moves to a second node
 
-    tests/bench/cold.py [--build build] [--only move] [--records 400000]
+    tests/bench/cold.py [--build build] [--only move] [--records 400000] [--sorted-runs always]
 """
 import argparse
 import json
@@ -32,6 +32,10 @@ SECONDS = 2
 
 class ColdNode(Nodes):
     cold_gets_per_s = 0
+    sorted_runs = "auto"
+
+    def start(self, i: int, how: list[str]) -> None:
+        super().start(i, [*how, "--sorted-runs", self.sorted_runs])
 
     def load(self, n_records: int) -> None:
         self.n_records = n_records
@@ -126,7 +130,9 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=400_000, help="[400000]")
     parser.add_argument("--rate", type=int, default=10_000, help="cold gets per second [10000]")
     parser.add_argument("--directory", help="where data lives, on a disk [the build directory]")
+    parser.add_argument("--sorted-runs", default="auto", help="as for quoitd [auto]")
     args = parser.parse_args()
+    ColdNode.sorted_runs = args.sorted_runs
     with tempfile.TemporaryDirectory(prefix="quoit-cold-", dir=args.directory or args.build) as d, \
             ColdNode(args.build, d, replicas=1, n=1) as node:
         node.cold_gets_per_s = args.rate

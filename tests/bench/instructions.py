@@ -65,10 +65,13 @@ UNCOUNTED = ("main", "apply_main", "scrubber_main", "pair_next", "store_log_leav
 
 
 class Nodes(rig.Cluster):
+    extra_options = ()
+
     def __init__(self, build, n, partitions, workers):
         build = build.resolve()
         super().__init__(n, programs=(build / "server/quoitd", build / "client/quoit"),
-                         partitions=partitions, workers=workers, slow_request="1h")
+                         partitions=partitions, workers=workers, slow_request="1h",
+                         more=self.extra_options)
         self.counts, self.wrap = rig.scratch(), []
 
     def program(self, i):
@@ -225,7 +228,10 @@ def main():
     parser.add_argument("--record", action="store_true", help="write down what is found")
     parser.add_argument("--beside", type=pathlib.Path, metavar="OTHER",
                         help="compare strong requests with those of this other build")
+    parser.add_argument("--sorted-runs", metavar="MODE", help="as for quoitd")
     args = parser.parse_args()
+    if args.sorted_runs:
+        Nodes.extra_options = ("--sorted-runs", args.sorted_runs)
     if not shutil.which("valgrind"):
         sys.exit("instructions: valgrind is missing: scripts/setup check installs it")
     if args.beside:

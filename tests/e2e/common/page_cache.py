@@ -1,4 +1,4 @@
-"""page_cache: evicts a node's data file, and counts who waits for the disk."""
+"""page_cache: evicts a node's data files, and counts who waits for the disk."""
 
 import os
 from pathlib import Path
@@ -10,8 +10,9 @@ def data_file(data):
 
 def evict(data):
     """Of a node that is stopped: pages that are mapped would stay."""
-    with open(data_file(data), "rb") as file:
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    for path in [data_file(data), *Path(data, "store").glob("run.*")]:
+        with open(path, "rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def bytes_on_disk(data):
