@@ -240,15 +240,15 @@ static bool has_room_for_gaps(struct run_set *draft)
 
 static bool share_all(struct run_set *draft, const struct run_set *base)
 {
-    if (!reserve(draft, base->n) || (base->n_gaps > 0 && !has_room_for_gaps(draft)))
+    if (!reserve(draft, base->n))
         return false;
     for (; draft->n < base->n; draft->n++) {
         draft->ranges[draft->n] = base->ranges[draft->n];
         atomic_fetch_add_explicit(&base->ranges[draft->n]->refs, 1, memory_order_relaxed);
     }
-    for (; draft->n_gaps < base->n_gaps; draft->n_gaps++)
+    for (; draft->n_gaps < base->n_gaps && has_room_for_gaps(draft); draft->n_gaps++)
         draft->gaps[draft->n_gaps] = base->gaps[draft->n_gaps];
-    return true;
+    return draft->n_gaps == base->n_gaps;
 }
 
 struct run_set *run_set_draft(const struct run_set *base)
@@ -351,7 +351,7 @@ static bool list_runs(struct run_set *set)
 
     for (size_t i = 0; i < set->n; i++)
         n += set->ranges[i]->n;
-    set->runs = malloc((n + 1) * sizeof(*set->runs));
+    set->runs = calloc(n + 1, sizeof(*set->runs));
     if (!set->runs)
         return false;
     n = 0;

@@ -56,6 +56,7 @@ static struct forward_reply *add_reply(struct worker_loop *wl, uint32_t to, cons
            len = bytes ? bytes->len : 0;
     size_t key_len = e->u.reply.subject.bucket ? e->u.reply.subject.key.len : 0;
     struct forward_reply *r;
+    struct slice *kept;
     uint8_t *at;
 
     if (forward_payload_of(len) && !(res->type == RESULT_UPDATE && res->u.update.done) &&
@@ -69,8 +70,8 @@ static struct forward_reply *add_reply(struct worker_loop *wl, uint32_t to, cons
     at = (uint8_t *)r + head;
     if (key_len)
         r->effect.u.reply.subject.key = slice_keep(&at, e->u.reply.subject.key);
-    if (len)
-        *bytes_of(&r->effect.u.reply.response) = slice_keep(&at, *bytes);
+    if (len && (kept = bytes_of(&r->effect.u.reply.response)))
+        *kept = slice_keep(&at, *kept);
     return r;
 }
 
