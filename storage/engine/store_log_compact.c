@@ -17,6 +17,7 @@
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 #include "storage/disk/fault_guard.h"
+#include "storage/disk/headroom.h"
 #include "storage/engine/store_log_slice.h"
 #include "storage/lmdb/store_lmdb_local_index.h"
 
@@ -216,6 +217,19 @@ static bool compact(struct store_log *s, struct compaction *job)
     return is_done;
 }
 
+/* Once others have filled the disk, deletes free nothing until a compaction gets the reserve. */
+static void lend_reserve(struct store_log *s, const struct compaction_plan *plan)
+{
+    uint64_t fs_bytes = 0, free_bytes, reserve;
+
+    if (plan->is_due || plan->lacks_bytes == 0 ||
+        space_of_fs(&s->space, &fs_bytes, &free_bytes) < 0)
+        return;
+    reserve = headroom_reserve_bytes(fs_bytes);
+    if (plan->dead_bytes >= reserve && plan->lacks_bytes <= free_bytes + reserve)
+        (void)space_release_reserve(&s->space);
+}
+
 /* Returns the pause before the next look; *ret_wakes: a kick ends it. */
 static uint64_t take_turn(struct store_log *s, struct local_index_marks *marks, bool *ret_wakes)
 {
@@ -226,6 +240,7 @@ static uint64_t take_turn(struct store_log *s, struct local_index_marks *marks, 
                  compact(s, &(struct compaction){set, plan.range, plan.first_run, .marks = marks});
     run_set_unref(set);
     remove_retired(s);
+    lend_reserve(s, &plan);
     if (plan.is_due)
         return *ret_wakes ? 0 : RETRY_MS;
     return atomic_load(&s->compactor.has_retired) ? RETIRED_LOOK_MS : LOOK_MS;

@@ -329,18 +329,23 @@ static bool has_reserve(const struct world *w)
 static void the_reserve_is_given_up_for_facts_and_comes_back(void **state)
 {
     time_t until = time(NULL) + WAIT_S;
-    struct store_op large = {.type = STORE_OP_META, .name = slice_str("large")};
+    struct store_op large = {.type = STORE_OP_META};
+    const char *name = "large-fact";
     struct world w;
 
     set_up(&w, 1ull << 30, VALUE_BYTES);
     add_ballast(&w, (FS_MIB << 20) / 8); /* what an operator could remove */
     put_until_refused(&w);
     restart(&w);
-    add_ballast(&w, UINT64_MAX);
     assert_true(has_reserve(&w));
     large.value = slice_of(w.value, 1u << 20); /* larger than any page left over */
-    assert_int_equal(fault_store_do(&w.f, &large), 0);
-    restart(&w);
+    /* Sorted runs may give back more space after the ballast: each fact then takes some of it. */
+    for (size_t n = 1; n <= (rig_has_runs() ? strlen(name) : 1) && has_reserve(&w); n++) {
+        add_ballast(&w, UINT64_MAX);
+        large.name = slice_of(name, n);
+        assert_int_equal(fault_store_do(&w.f, &large), 0);
+        restart(&w);
+    }
     assert_false(has_reserve(&w));
     remove_ballast(&w);
     while (!has_reserve(&w) && time(NULL) < until)
@@ -371,19 +376,21 @@ static void a_disk_that_was_full_takes_puts_when_all_is_deleted(void **state)
     tear_down(&w);
 }
 
-/* Others have taken what was free beside the data file, which does not shrink. */
+/* Others have taken what was free beside the data file, which does not shrink. Sorted runs do, so
+ * there the others come before the deletes. */
 static void a_store_that_is_emptied_on_a_disk_that_others_fill_takes_puts(void **state)
 {
     struct world w;
 
-    if (rig_has_runs()) /* such a store returns its space at once, and the others get that too */
-        skip();
     set_up(&w, 1ull << 30, VALUE_BYTES);
     put_until_refused(&w);
+    if (rig_has_runs())
+        add_ballast(&w, UINT64_MAX);
     while (w.n_deleted < w.n_stored)
         delete_one(&w);
     restart(&w);
-    add_ballast(&w, UINT64_MAX);
+    if (!rig_has_runs())
+        add_ballast(&w, UINT64_MAX);
     for (uint64_t n = w.n_stored / 4; n > 0; n--)
         put_with_patience(&w);
     assert_all_there(&w);
