@@ -150,6 +150,7 @@ struct pair {
     bool refused;       /* our store has refused a put since the last comparison that differed */
     uint8_t n_whole;    /* complete comparisons since it became urgent or ours; 0 when equal */
     uint8_t n_vain;
+    uint8_t n_put_off; /* times that it has waited for a purge since its last comparison */
 };
 
 /* An urgent pair whose other slot has missed a put. Sorted by missed_ms, the newest first. */

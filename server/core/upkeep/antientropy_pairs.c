@@ -454,6 +454,7 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
     }
     if (!p)
         return;
+    p->n_put_off = 0;
     if (end == COMPARISON_EQUAL) {
         set_differs(a, p, false);
         p->urgent = p->ours = false;
@@ -577,6 +578,15 @@ static bool pair_enter(struct worker *w, uint32_t partition, uint32_t slot, stru
     return true;
 }
 
+/* For a limited time, since one purge may follow the other for good. */
+static bool waits_for_purge(const struct worker *w, uint32_t partition, const struct pair *p)
+{
+    uint64_t waited_ms = (uint64_t)p->n_put_off * ANTIENTROPY_AGAIN_MS;
+
+    return floor_is_uneven(w, partition) && waited_ms < FLOOR_PURGE_WAIT_MS &&
+           waited_ms < w->antientropy->round_ms;
+}
+
 /* A due pair that is not to be compared from here now becomes due again in a round. If its node
  * returns before that, it becomes urgent. */
 static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struct comparison *s)
@@ -590,7 +600,8 @@ static bool pair_take(struct worker *w, uint32_t partition, uint32_t slot, struc
         p->due_ms = w->now_ms + a->round_ms;
         return false;
     }
-    if (!s->urgent && floor_is_uneven(w, partition)) {
+    if (!s->urgent && waits_for_purge(w, partition, p)) {
+        p->n_put_off++;
         p->due_ms = w->now_ms + ANTIENTROPY_AGAIN_MS;
         return false;
     }
