@@ -342,6 +342,7 @@ static void the_reserve_is_given_up_for_facts_and_comes_back(void **state)
     /* Sorted runs may give back more space after the ballast: each fact then takes some of it. */
     for (size_t n = 1; n <= (rig_has_runs() ? strlen(name) : 1) && has_reserve(&w); n++) {
         add_ballast(&w, UINT64_MAX);
+        assert_true(has_reserve(&w) || rig_has_runs()); /* a compaction may need it first */
         large.name = slice_of(name, n);
         assert_int_equal(fault_store_do(&w.f, &large), 0);
         restart(&w);
