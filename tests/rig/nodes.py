@@ -147,6 +147,12 @@ class Cluster(Commands):
     def node_name(self, i):
         return f"n{i}"
 
+    def host_of(self, _):
+        return self.host
+
+    def monitor_host(self, _):
+        return self.monitors_at
+
     def options(self, _):
         """More options of node i, which override the others."""
         return []
@@ -187,7 +193,10 @@ class Cluster(Commands):
         return json.loads((self.data(i) / "quoit.json").read_text())
 
     def address(self, i):
-        return f"{self.host}:{self.clients[i]}"
+        return f"{self.host_of(i)}:{self.clients[i]}"
+
+    def peer_address(self, i):
+        return f"{self.host_of(i)}:{self.peers[i]}"
 
     @property
     def endpoints(self):
@@ -201,24 +210,24 @@ class Cluster(Commands):
         return len(self.processes) - 1
 
     def command_line(self, i, how):
-        monitors = f"{self.monitors_at}:{self.monitors[i]}" if self.monitors_at else "off"
-        redis = ["--redis-listen", f"{self.host}:{self.redis[i]}"] if self.has_redis else []
+        monitors = f"{self.monitor_host(i)}:{self.monitors[i]}" if self.monitors_at else "off"
+        redis = ["--redis-listen", f"{self.host_of(i)}:{self.redis[i]}"] if self.has_redis else []
         settings = [f"--{name.replace('_', '-')}={value}" for name, value in self.settings.items()]
         return [*self.program(i), "--data", self.data(i), "--name", self.node_name(i),
-                "--listen", self.address(i), "--peer-listen", f"{self.host}:{self.peers[i]}",
+                "--listen", self.address(i), "--peer-listen", self.peer_address(i),
                 "--http-listen", monitors, *redis, "--workers", i % 2 + 1, "--map-size", "1GiB",
                 *how, *self.tls_options(i), *settings, *self.more, *self.options(i)]
 
     def start(self, nodes=None, how=None):
         """how: options in place of --cluster."""
         if how is None:
-            how = ["--cluster", ",".join(f"{self.host}:{p}" for p in self.peers)]
+            how = ["--cluster", ",".join(map(self.peer_address, range(len(self.peers))))]
         for i in self.nodes(nodes):
             self.processes[i] = process.Process(self.command_line(i, how), self.log_file(i),
                                                 self.environment(i), self.n_partitions)
 
     def join(self, i, *by):
-        self.start([i], ["--join", ",".join(f"{self.host}:{self.peers[k]}" for k in by)])
+        self.start([i], ["--join", ",".join(map(self.peer_address, by))])
 
     def stop(self, nodes=None, number=signal.SIGTERM):
         for i in self.nodes(nodes):
@@ -240,7 +249,7 @@ class Cluster(Commands):
         """Of node i's certificates."""
         folder = self.root / f"tls-n{i}"
         if not folder.exists():
-            self.authority.node(f"n{i}", [self.host, "localhost"], folder=folder)
+            self.authority.node(f"n{i}", [self.host_of(i), "localhost"], folder=folder)
         return folder
 
     def folder_of(self, user):
@@ -281,7 +290,7 @@ class Cluster(Commands):
 
     def client(self, i=0, user="root", password=None, **options):
         """With a password it shows no certificate, and has logged in."""
-        made = Client(schemas(), (self.host, self.clients[i]), **{
+        made = Client(schemas(), (self.host_of(i), self.clients[i]), **{
             "tls": self.context_of(None if password else user), "deadline_ms": TIMEOUT_S * 1000,
             **options})
         try:
@@ -295,11 +304,11 @@ class Cluster(Commands):
 
     def resp(self, i=0, user="root", **options):
         """The user None shows no certificate, and leaves AUTH to the caller."""
-        return Resp(self.redis[i], tls=self.context_of(user), host=self.host, **options)
+        return Resp(self.redis[i], tls=self.context_of(user), host=self.host_of(i), **options)
 
     def scrape(self, i):
         import urllib.request  # slow to import, and few tests need it
-        with urllib.request.urlopen(f"http://{self.monitors_at}:{self.monitors[i]}/metrics",
+        with urllib.request.urlopen(f"http://{self.monitor_host(i)}:{self.monitors[i]}/metrics",
                                     timeout=START_S) as page:
             return page.read().decode()
 
