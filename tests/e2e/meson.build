@@ -57,6 +57,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'worker_connections': [1, [quoitd, quoit_exe]],
     'quota': [2, [quoitd, quoit_exe, proto_dir]],
     'alerts': [1, []],
+    'region_outage': [1, [quoitd, quoit_exe]],
     'residency': [1, [quoitd, quoit_exe]],
     'sweeper': [1, [quoitd, quoit_exe, proto_dir]],
     'install': [1, [quoitd, quoit_exe]],
@@ -161,7 +162,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # the long ones only in the whole gate.
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
-    'cold 1', 'feed_outage',
+    'cold 1', 'feed_outage', 'region_outage',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',

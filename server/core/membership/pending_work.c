@@ -7,7 +7,7 @@
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/job.h"
-#include "server/core/placement/key_bounds.h"
+#include "server/core/placement/periods.h"
 #include "server/core/value/format_units.h"
 
 #include <inttypes.h>
@@ -17,6 +17,8 @@ struct outage {
     struct pending_tombstones tombstones;
     bool up[LIMIT_MEMBERS_MAX];
     uint32_t n_degraded; /* partitions with a replica that is down */
+    bool lacks_voters;   /* no majority of them is up */
+    uint64_t now_ms;     /* wall clock; 0: not known */
 };
 
 static const char *plural(uint64_t n)
@@ -94,6 +96,42 @@ static void describe_balancing(const struct outage *o, char *text)
         chars_append(text, TROUBLE_TEXT_BYTES, "automatic rebalancing: skew is not corrected");
 }
 
+/* The first period from now on that is not open. */
+static uint32_t first_closed_period(const struct outage *o, uint32_t bucket, enum period every)
+{
+    uint32_t number = period_at(every, o->now_ms);
+
+    for (size_t i = 0; i < o->ring->n_bounds && !periods_is_closed(o->ring, bucket, number); i++)
+        number++;
+    return number;
+}
+
+/* Names the time bucket whose open periods end first. */
+static void describe_periods(const struct outage *o, char *text)
+{
+    const struct bucket *first = NULL;
+    uint64_t first_ms = UINT64_MAX;
+
+    if (!o->lacks_voters || !o->now_ms || !o->ring->definitions)
+        return;
+    for (size_t i = 0; i < o->ring->n_buckets; i++) {
+        const struct bucket *b = &o->ring->definitions[i];
+        enum period every = policy_of(b)->every;
+        uint64_t end_ms = every ? period_begin_ms(every, first_closed_period(o, b->id, every)) : 0;
+
+        if (end_ms > o->now_ms && end_ms < first_ms) { /* otherwise it is a problem already */
+            first = b;
+            first_ms = end_ms;
+        }
+    }
+    if (first)
+        chars_append(text, TROUBLE_TEXT_BYTES,
+                     "new periods need a majority of the voters: the open periods of %s run out "
+                     "first, at %s:00Z",
+                     key_bounds_show(first->name).s,
+                     period_name(PERIOD_HOUR, period_at(PERIOD_HOUR, first_ms)).s);
+}
+
 static void describe_old_level(const struct outage *o, char *text)
 {
     if (o->ring->level >= LEVEL_PARTITIONS && o->ring->level < LEVEL_HEALING)
@@ -110,7 +148,7 @@ static void describe_refusals(const struct outage *o, char *text)
 }
 
 static void (*const describers[])(const struct outage *o, char *text) = {
-    describe_purges,    describe_job,      describe_steward,
+    describe_periods,   describe_purges,   describe_job,      describe_steward,
     describe_balancing, describe_refusals, describe_old_level};
 
 #define N_KINDS (sizeof(describers) / sizeof(describers[0]))
@@ -118,7 +156,8 @@ static void (*const describers[])(const struct outage *o, char *text) = {
 int pending_work_list(const struct wire_ring *ring, struct pending_tombstones tombstones,
                       struct arena *arena, struct wire_status_result *status)
 {
-    struct outage o = {.ring = ring, .tombstones = tombstones};
+    struct outage o = {.ring = ring, .tombstones = tombstones, .now_ms = status->now_ms};
+    uint32_t n_voters, n_voters_up;
     bool is_outage = false;
     struct slice *list;
     size_t n = 0;
@@ -129,6 +168,7 @@ int pending_work_list(const struct wire_ring *ring, struct pending_tombstones to
     }
     if (!is_outage)
         return 0;
+    o.lacks_voters = trouble_lacks_voters(status, &n_voters, &n_voters_up);
     for (uint32_t p = 0; p < ring->n_partitions; p++)
         o.n_degraded += is_degraded(&o, p);
     list = arena_alloc(arena, N_KINDS * sizeof(*list));

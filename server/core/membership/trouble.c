@@ -525,9 +525,8 @@ static void tell_foreign(const struct subject *s, char *text, char *advice)
 
 /* ---- who decides --------------------------------------------------------------------------- */
 
-/* True if no majority of the voters is up. Clients notice nothing of that, so it is easily
- * overlooked. */
-static bool lacks_voters(const struct wire_status_result *status, uint32_t *ret_n, uint32_t *ret_up)
+bool trouble_lacks_voters(const struct wire_status_result *status, uint32_t *ret_n,
+                          uint32_t *ret_up)
 {
     *ret_n = *ret_up = 0;
     for (size_t i = 0; i < status->n_members; i++) {
@@ -699,7 +698,7 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
     uint64_t n_replicas, n_wanted;
     int r = 0, n = 0;
 
-    if (lacks_voters(status, &n_voters, &n_up))
+    if (trouble_lacks_voters(status, &n_voters, &n_up))
         r = tell_voters(n_voters, n_up, has_foreign(status), arena, &out[n++]);
     else if (idle && (n_voters_wanted = missing_voters(status, n_voters)) > 0)
         r = tell_few_voters(n_voters, n_voters_wanted, arena, &out[n++]);

@@ -47,4 +47,9 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n);
 #define TROUBLE_DURATION_BYTES 48u
 void trouble_duration(uint64_t ms, char ret[TROUBLE_DURATION_BYTES]);
 
+/* True if no majority of the voters is up. Clients notice nothing of that, so it is easily
+ * overlooked. */
+bool trouble_lacks_voters(const struct wire_status_result *status, uint32_t *ret_n,
+                          uint32_t *ret_up);
+
 #endif

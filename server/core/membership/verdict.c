@@ -119,6 +119,24 @@ void verdict_of(const struct ring *ring, const struct verdict_member *members, s
         ret->state = VERDICT_HEALTHY;
 }
 
+bool verdict_of_tag(const struct ring *ring, const struct verdict_member *members, struct slice tag,
+                    struct verdict *ret)
+{
+    struct ring_entry entry;
+
+    *ret = (struct verdict){0};
+    for (uint32_t p = 0; p < ring_wire(ring)->n_partitions; p++) {
+        const struct wire_row *row = ring_row(ring, p);
+
+        if (!row || row->area == 0 || !slice_equal(row->tag, tag))
+            continue;
+        ring_lookup(ring, p, &entry);
+        look_at(&entry, count_wanted_of_row(ring_wire(ring), p), members, ret);
+    }
+    ret->lacks_most = ret->n_no_quorum > ret->n_partitions / 2;
+    return ret->n_partitions > 0;
+}
+
 /* ---- in words ------------------------------------------------------------------------------ */
 
 static const char *plural(uint32_t n, const char *one, const char *more)

@@ -2,7 +2,8 @@
  *
  *   GET /metrics   figures for Prometheus (metrics.c)
  *   GET /healthz   200 while the control thread runs; otherwise restart the process
- *   GET /readyz    200 while this node serves clients; otherwise 503 with the reason
+ *   GET /readyz    200 while this node serves clients; otherwise 503 with the reason. With ?tag=TAG
+ *                  the partitions pinned to that tag count in place of the shared ring
  *   GET /          the page for browsers, with its files and /api/ (console.c)
  *
  * libmicrohttpd speaks HTTP, without a thread of its own. The control loop runs it when its epoll
@@ -142,14 +143,14 @@ static enum MHD_Result get_health(struct http *h, const struct http_seat *seat)
 /* True if more than half of the shared ring has no quorum from here, as on a node that is cut off.
  * A few partitions without a quorum must not count, nor the many of a bucket whose nodes are down:
  * all nodes would be unready, although they serve the other partitions. */
-static bool lacks_quorum(const struct control *c)
+static bool lacks_quorum(const struct control *c, struct slice tag)
 {
     struct verdict v;
 
-    return status_judge(&c->cluster, &v) == 0 && v.lacks_most;
+    return status_judge(&c->cluster, tag, &v) == 0 && v.lacks_most;
 }
 
-const char *http_not_ready(const struct control *c)
+static const char *why_not_ready(const struct control *c, struct slice tag)
 {
     uint64_t now_ms = loop_now_ms(&c->loop);
 
@@ -173,14 +174,20 @@ const char *http_not_ready(const struct control *c)
         if (meter_get(&m->clock_off))
             return "not ready: the clock is off, writes are refused\n";
     }
-    if (lacks_quorum(c) || disk_rollback_is_asking(&c->node->directory->rollback))
+    if (lacks_quorum(c, tag) || disk_rollback_is_asking(&c->node->directory->rollback))
         return "not ready: too few other nodes are reached, most keys have no quorum here\n";
     return NULL;
 }
 
+const char *http_not_ready(const struct control *c)
+{
+    return why_not_ready(c, (struct slice){0});
+}
+
 static enum MHD_Result get_ready(struct http *h, const struct http_seat *seat)
 {
-    const char *why_not = http_not_ready(h->control);
+    const char *tag = MHD_lookup_connection_value(seat->conn, MHD_GET_ARGUMENT_KIND, "tag");
+    const char *why_not = why_not_ready(h->control, slice_str(tag ? tag : ""));
 
     return why_not ? say(seat, MHD_HTTP_SERVICE_UNAVAILABLE, why_not)
                    : say(seat, MHD_HTTP_OK, "ready\n");

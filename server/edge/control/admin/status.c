@@ -125,7 +125,8 @@ static struct wire_member_status *look_at_members(const struct cluster *c, struc
 }
 
 static int judge_members(const struct cluster *c, struct arena *arena,
-                         const struct wire_member_status *members, struct verdict *ret)
+                         const struct wire_member_status *members, struct slice tag,
+                         struct verdict *ret)
 {
     size_t n = ring_wire(c->ring)->n_members;
     struct verdict_member *seen = arena_alloc(arena, n * sizeof(*seen));
@@ -135,11 +136,12 @@ static int judge_members(const struct cluster *c, struct arena *arena,
     for (size_t i = 0; i < n; i++)
         seen[i] =
             (struct verdict_member){.state = members[i].state, .flags = members[i].load.flags};
-    verdict_of(c->ring, seen, ret);
+    if (!tag.len || !verdict_of_tag(c->ring, seen, tag, ret))
+        verdict_of(c->ring, seen, ret);
     return 0;
 }
 
-int status_judge(const struct cluster *c, struct verdict *ret)
+int status_judge(const struct cluster *c, struct slice tag, struct verdict *ret)
 {
     const struct wire_member_status *members;
     struct arena arena;
@@ -148,7 +150,7 @@ int status_judge(const struct cluster *c, struct verdict *ret)
     arena_init(&arena, STATUS_ARENA_BYTES);
     members = look_at_members(c, &arena);
     if (members)
-        rc = judge_members(c, &arena, members, ret);
+        rc = judge_members(c, &arena, members, tag, ret);
     arena_deinit(&arena);
     return rc;
 }
@@ -159,7 +161,7 @@ static int judge(const struct cluster *c, struct arena *arena,
     char *text = arena_alloc(arena, LIMIT_ERROR_TEXT_BYTES);
     struct verdict v;
 
-    if (!text || judge_members(c, arena, members, &v) < 0)
+    if (!text || judge_members(c, arena, members, (struct slice){0}, &v) < 0)
         return -ERR_NO_MEMORY;
     ret->verdict = v.state;
     ret->text = slice_of(text, verdict_text(&v, text, LIMIT_ERROR_TEXT_BYTES));

@@ -22,8 +22,9 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
 int status_list_buckets(const struct cluster *c, const struct letter *letter, struct arena *arena,
                         struct wire_status_result *ret);
 
-/* Computes only the verdict. There must be a ring. 0 or -ERR_NO_MEMORY. */
-int status_judge(const struct cluster *c, struct verdict *ret);
+/* Computes only the verdict, or verdict_of_tag if partitions are pinned to `tag`. There must be a
+ * ring. 0 or -ERR_NO_MEMORY. */
+int status_judge(const struct cluster *c, struct slice tag, struct verdict *ret);
 
 /* Answers a client's question for the status. Takes the letter (answers.c). */
 void status_answer(struct admin *admin, struct letter *letter);
