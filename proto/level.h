@@ -47,6 +47,8 @@
 #define LEVEL_RESERVATIONS LEVEL_HEALING
 /* And sorted runs in the store. */
 #define LEVEL_RUNS LEVEL_HEALING
+/* And placement by region, and lead tags. */
+#define LEVEL_REGIONS LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

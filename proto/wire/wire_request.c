@@ -276,6 +276,8 @@ void pb_read_change(const Quoit__Change *pb, struct pb_reader *r, struct wire_ch
                 WIRE_MALFORMED "a balance has no keys and no node");
         pb_need(r, ret->kind != CHANGE_BALANCE || ret->balance.by != BALANCE_BY_NONE,
                 WIRE_MALFORMED "a balance is by load or by size");
+        pb_need(r, (ret->kind == CHANGE_LEAD) == (ret->lead.len > 0),
+                WIRE_MALFORMED "lead must be set for a change of kind LEAD, and not for a balance");
         return;
     }
     if (ret->kind >= CHANGE_PIN) { /* a field that was passed over might have named fewer keys */
@@ -341,7 +343,7 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
     pb_read_bucket_request_fields(pb, r, ret);
     if (b && ((unsigned int)b->kind > BUCKET_STRONG || b->base.n_unknown_fields))
         pb_fail(r, -ERR_UNSUPPORTED);
-    if (pb->sets >= 2 * POLICY_REPLICAS ||
+    if (pb->sets >= 2 * POLICY_LEAD ||
         (b && b->policy &&
          ((unsigned int)b->policy->every > PERIOD_YEAR || b->policy->base.n_unknown_fields)))
         pb_fail(r, -ERR_UNSUPPORTED);

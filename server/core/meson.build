@@ -29,6 +29,7 @@ core_lib = static_library('core', [
   'membership/trouble.c', 'membership/trouble_pins.c', 'membership/verdict.c',
   'placement/claim.c', 'placement/claim_deal.c', 'placement/claim_path.c',
   'placement/claim_quota.c', 'placement/claim_roles.c', 'placement/claim_seats.c',
+  'ring/lead.c',
   'placement/claim_walk.c', 'placement/job.c', 'placement/job_members.c', 'placement/job_wait.c',
   'placement/job_restore_weights.c', 'placement/key_bounds.c', 'placement/partitions.c',
   'placement/choose_replicas.c', 'placement/partitions_split_merge.c',

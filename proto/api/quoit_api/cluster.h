@@ -20,9 +20,10 @@ enum quoit_change_kind {
     QUOIT_CHANGE_SPLIT = 11,
     QUOIT_CHANGE_MERGE = 12, /* the partitions within some keys become one, as far as they can */
     /* Each of these stands alone in its plan. */
-    QUOIT_CHANGE_BALANCE = 13,       /* primaries, then slots, leave the busiest or fullest nodes */
-    QUOIT_CHANGE_AUTO_BALANCE = 14,  /* the cluster does that by itself, or no longer */
-    QUOIT_CHANGE_FORGET_BALANCE = 15 /* later plans may move what balances have placed */
+    QUOIT_CHANGE_BALANCE = 13,      /* primaries, then slots, leave the busiest or fullest nodes */
+    QUOIT_CHANGE_AUTO_BALANCE = 14, /* the cluster does that by itself, or no longer */
+    QUOIT_CHANGE_FORGET_BALANCE = 15, /* later plans may move what balances have placed */
+    QUOIT_CHANGE_LEAD = 17            /* sets the lead of the shared ring. Level 6; since 0.4.0 */
 };
 
 struct quoit_change {
@@ -119,6 +120,9 @@ struct quoit_plan {
      * that member is back, or is replaced. */
     uint32_t n_pending;
     const enum quoit_standby *standby; /* [n_shares], after this plan. Since 0.4.0 */
+    /* Since 0.4.0: after this plan, as in struct quoit_status. None with is_at_once. */
+    const struct quoit_region_loss *const *region_losses;
+    size_t n_region_losses;
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that

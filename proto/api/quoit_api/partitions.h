@@ -64,6 +64,7 @@ struct quoit_policy {
      * end. Only a new bucket takes them. None: all periods, or with `intervals` no past one. */
     const uint32_t *on_demand;
     size_t n_on_demand;
+    const char *lead; /* of a new period, as in struct quoit_layout. Since 0.4.0 */
 };
 
 struct quoit_interval;
@@ -82,10 +83,13 @@ struct quoit_layout {
     const char *tag;     /* only nodes with this tag hold the partitions; NULL: any node */
     const struct quoit_policy *policy; /* NULL: the defaults */
     /* The whole map, in the place of all above but scheme and policy: ascending intervals as
-     * quoit_map tells them with details. Only low, is_closed, tag, n_replicas and is_auto are read.
-     * A time bucket then has just these periods, until the steward opens more. */
+     * quoit_map tells them with details. Only low, is_closed, tag, lead, n_replicas and is_auto are
+     * read. A time bucket then has just these periods, until the steward opens more. */
     const struct quoit_interval *const *intervals;
     size_t n_intervals;
+    /* Since 0.4.0, with level 6: primaries are preferably on nodes with this tag, or in this
+     * region. "auto": the steward chooses; NULL: on any node. `intervals` have their own. */
+    const char *lead;
 };
 
 /* Like quoit_buckets with QUOIT_BUCKET_CREATE, for a bucket of any scheme. -QUOIT_ERR_REFUSED also
@@ -110,7 +114,8 @@ enum quoit_policy_field {
     QUOIT_POLICY_COLD = 64,
     QUOIT_POLICY_COLD_AFTER = 128,
     QUOIT_POLICY_TAG = 256,
-    QUOIT_POLICY_REPLICAS = 512
+    QUOIT_POLICY_REPLICAS = 512,
+    QUOIT_POLICY_LEAD = 1024 /* since 0.4.0 */
 };
 
 /* Like quoit_buckets with QUOIT_BUCKET_SET, but leaves the time to live, and sets those fields of
@@ -164,6 +169,7 @@ struct quoit_interval {
      * counts them. An older node does not report it. */
     bool has_live_bytes;
     uint64_t live_bytes;
+    const char *lead; /* as in struct quoit_layout; "": none. Since 0.4.0 */
 };
 
 /* Its lists are valid until the next quoit_map. */
@@ -219,6 +225,9 @@ struct quoit_edit {
     uint32_t shown_steps;
     uint64_t shown_bytes;
     bool is_spare; /* ADD: the candidate becomes a spare. Needs level 6. Since 0.4.0 */
+    /* PIN, OPEN, LEAD: as in struct quoit_layout; "any": none; NULL: as it is. A PIN with nothing
+     * else copies no data. Since 0.4.0. */
+    const char *lead;
 };
 
 /* Like quoit_plan, for changes of all kinds. */

@@ -173,6 +173,15 @@ struct quoit_runs {
     uint64_t debt_bytes;     /* the input of the compactions that are due */
 };
 
+/* What would stop if all members of one region were lost, and no others. Since 0.4.0. */
+struct quoit_region_loss {
+    const char *region;
+    uint32_t n_no_quorum;  /* partitions that would have no majority of their replicas */
+    uint32_t n_no_replica; /* those of them that would have no replica at all */
+    uint32_t n_pinned;     /* those of n_no_quorum that are pinned to a tag */
+    bool stops_voters;     /* no majority of the voters would be left */
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -212,6 +221,10 @@ struct quoit_status {
      * counts them. NULL without counts, or from a node before 0.4.0. */
     const uint64_t *live_bytes;
     const struct quoit_runs *const *runs; /* [n_members] */
+    /* Ascending by region. None unless zones name at least two regions, as "eu/a" does. */
+    const struct quoit_region_loss *const *region_losses;
+    size_t n_region_losses;
+    const char *lead; /* tag or region of the shared ring's primaries; "": none */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -62,7 +62,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_CREATE_OWN:
         return of_cluster(RIGHT_ADMIN, "creating a bucket");
     case BUCKET_SET_POLICY:
-        if (req->sets & (POLICY_COLD | POLICY_TAG | POLICY_REPLICAS)) /* as a pin does */
+        if (req->sets & (POLICY_COLD | POLICY_TAG | POLICY_REPLICAS | POLICY_LEAD)) /* as a pin */
             return of_cluster(RIGHT_ADMIN, "choosing the nodes of a bucket");
         if (req->sets & (POLICY_PARTS | POLICY_AHEAD)) /* as an open does */
             return of_cluster(RIGHT_ADMIN, "opening more partitions");

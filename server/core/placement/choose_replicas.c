@@ -9,6 +9,7 @@
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "server/core/placement/balance_overrides.h"
+#include "server/core/ring/lead.h"
 
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
  * be done. The bound keeps the largest plan short. */
@@ -408,8 +409,11 @@ void spread_primaries(const struct spread *s, uint32_t bucket, uint32_t first_ar
         if (b->partition == 0 || wire_own_row(s->ring, b->partition)->area < first_area)
             continue;
         n_led[row[*best]]--;
+        if (row[lead_primary(s->ring, b->partition, *best)] != SPREAD_NONE)
+            *best = lead_primary(s->ring, b->partition, *best);
         for (uint32_t slot = 0; slot < s->n_slots; slot++)
-            if (row[slot] != SPREAD_NONE && n_led[row[slot]] < n_led[row[*best]])
+            if (row[slot] != SPREAD_NONE && n_led[row[slot]] < n_led[row[*best]] &&
+                lead_allows(s->ring, b->partition, slot))
                 *best = slot;
         n_led[row[*best]]++;
     }

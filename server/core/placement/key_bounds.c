@@ -159,6 +159,7 @@ static struct key_bounds_text show_balance(const struct wire_change *change)
 
     if (change->kind == CHANGE_FORGET_BALANCE)
         return key_bounds_show(slice_str("--forget"));
+    show_option(&t, "--lead ", change->lead);
     if (change->kind == CHANGE_AUTO_BALANCE)
         chars_append(t.s, sizeof(t.s), "--auto %s", b->by ? "on " : "off");
     if (b->by)
@@ -190,6 +191,7 @@ struct key_bounds_text key_bounds_show_change(const struct wire_ring *ring,
     for (size_t i = 0; i < change->n_at; i++)
         show_option(&t, i ? "," : " --at ", change->at[i]);
     show_option(&t, " --on ", change->tag);
+    show_option(&t, " --lead ", change->lead);
     show_option(&t, " --index-on ", change->index_on);
     show_number(&t, " --replicas ", change->replicas);
     show_number(&t, " --parts ", change->parts);
@@ -350,7 +352,8 @@ static int key_bounds_of_pieces(const struct wire_layout *l, uint32_t bucket, st
 
     if (!map.bounds)
         return -ERR_NO_MEMORY;
-    if (l->n_at || l->n_listed || l->parts || l->only_listed || l->replicas || l->tag.len)
+    if (l->n_at || l->n_listed || l->parts || l->only_listed || l->replicas || l->tag.len ||
+        l->lead.len)
         return key_bounds_refuse(why,
                                  "pieces name the whole map: leave the rest of the layout out");
     for (size_t i = 0; i < l->n_pieces; i++) {

@@ -13,6 +13,7 @@
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
+#include "server/core/ring/lead.h"
 
 #include <stdio.h>
 
@@ -29,10 +30,21 @@ static int check_tag(struct partitions_edit *e, struct slice tag)
         key_bounds_show(tag).s, LIMIT_TAG_BYTES);
 }
 
-/* Sets those of tag and replicas that were named. */
-static int take_wishes(struct partitions_edit *e, struct slice tag, uint32_t n_replicas,
-                       struct wire_row *row)
+int partitions_check_lead(struct partitions_edit *e, struct slice setting)
 {
+    if (setting.len == 0 || slice_equal(setting, slice_str(LEAD_ANY)))
+        return 0;
+    return e->ring->level < LEVEL_REGIONS ? key_bounds_refuse(e->why, LEAD_NEEDS_LEVEL)
+                                          : check_tag(e, setting);
+}
+
+/* Sets those of tag, lead and replicas that were named. */
+static int take_wishes(struct partitions_edit *e, struct slice tag, struct slice lead,
+                       uint32_t n_replicas, struct wire_row *row)
+{
+    if (partitions_check_lead(e, lead) < 0)
+        return -ERR_REFUSED;
+    lead_set(row, lead);
     if (n_replicas > LIMIT_REPLICAS_MAX)
         return key_bounds_refuse(e->why, "--replicas is at most %u", LIMIT_REPLICAS_MAX);
     if (n_replicas)
@@ -347,7 +359,8 @@ static int open_keys(struct partitions_edit *e, const struct cut *cuts, size_t n
                                  .tag = p->tag,
                                  .waits_for = waits_for,
                                  .is_warm = p->every != PERIOD_NONE}};
-    int r = take_wishes(e, change->tag, change->replicas, &o.like);
+    int r = take_wishes(e, change->tag, change->lead.len ? change->lead : p->lead, change->replicas,
+                        &o.like);
 
     if (r == 0 && p->every && n_cuts == 1) /* it may span several periods */
         r = periods_list(p, *cuts, e->wall_ms, e->arena, &o.cuts, &o.n_cuts, e->why);
@@ -376,14 +389,14 @@ static int read_layout(struct partitions_edit *e, const struct wire_layout *layo
 
     *ret_likes = (struct likes){rows, layout->n_pieces == 0};
     if (r < 0 || layout->n_pieces == 0)
-        return r < 0 ? r : take_wishes(e, layout->tag, layout->replicas, rows);
+        return r < 0 ? r : take_wishes(e, layout->tag, layout->lead, layout->replicas, rows);
     for (size_t i = 0; i < layout->n_pieces && r == 0; i++) {
         const struct wire_piece *piece = &layout->pieces[i];
         struct wire_row *row = &rows[ret_likes->n];
 
         if (piece->closed)
             continue;
-        r = take_wishes(e, piece->tag, piece->replicas, row);
+        r = take_wishes(e, piece->tag, piece->lead, piece->replicas, row);
         row->is_warm = p->every && slice_equal(row->tag, p->tag);
         ret_likes->n++;
     }
@@ -463,6 +476,8 @@ int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket
         return partitions_drop_bucket(e, *ret_id);
     }
     r = buckets_change(e->ring, order, e->arena, ret_id);
+    if (r == 0 && (order->order == BUCKET_CREATE_OWN || order->order == BUCKET_SET_POLICY))
+        r = partitions_check_lead(e, key_bounds_policy(e->ring, *ret_id)->lead);
     if (r == 0 && order->order == BUCKET_CREATE_OWN)
         return create(e, order->layout, *ret_id);
     return r == 0 && order->order == BUCKET_SET_POLICY ? index_edit_check(e, *ret_id) : r;
@@ -475,6 +490,7 @@ static bool is_as_laid_out(const struct wire_ring *w, const struct wire_bound *b
 
     return slice_equal(b->low, wanted->low) && !row == !wanted->partition &&
            (!row || (slice_equal(row->tag, like->tag) &&
+                     slice_equal(lead_setting(row), lead_setting(like)) &&
                      wire_ring_replicas(w, b->partition) ==
                          (like->n_replicas ? like->n_replicas : w->n_replicas)));
 }
@@ -537,7 +553,7 @@ static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row
                    const struct wire_change *change)
 {
     uint32_t n_now = table_count_slots(e->ring, e->ring->bounds[index].partition);
-    int r = take_wishes(e, change->tag, change->replicas, row);
+    int r = take_wishes(e, change->tag, change->lead, change->replicas, row);
 
     if (r == 0 && change->replicas && change->replicas < n_now)
         return key_bounds_refuse(
@@ -546,6 +562,31 @@ static int pin_row(struct partitions_edit *e, size_t index, struct wire_row *row
             "leave --replicas out, or copy the records to a new bucket",
             key_bounds_show_cut(e->ring, key_bounds_at(e->ring, index)).s, n_now);
     return r;
+}
+
+/* Changes the primaries that are against their partition's lead. */
+static int follow_leads(struct partitions_edit *e)
+{
+    uint32_t *primary = table_zeroed(e->arena, e->ring->n_partitions, sizeof(*primary));
+
+    if (!primary)
+        return -ERR_NO_MEMORY;
+    for (uint32_t p = 0; p < e->ring->n_partitions; p++)
+        primary[p] = lead_primary(e->ring, p, e->ring->primary[p]);
+    e->ring->primary = primary;
+    return 0;
+}
+
+int partitions_lead(struct partitions_edit *e, uint32_t partition, struct slice lead)
+{
+    struct wire_row *rows = table_own_rows(e, 0);
+
+    if (!rows)
+        return -ERR_NO_MEMORY;
+    if (partitions_check_lead(e, lead) < 0 || (lead.len && check_tag(e, lead) < 0))
+        return -ERR_REFUSED;
+    rows[partition - wire_ring_n_shared(e->ring)].lead = lead;
+    return follow_leads(e);
 }
 
 int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change)
@@ -557,7 +598,7 @@ int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_
 
     if (!rows)
         return -ERR_NO_MEMORY;
-    if (r == 0 && !change->tag.len && !change->replicas)
+    if (r == 0 && !change->tag.len && !change->replicas && !change->lead.len)
         return key_bounds_refuse(e->why,
                                  "say where they belong: --on TAG, --on any, or --replicas N");
     for (size_t i = first; i < end && r == 0; i++) {
@@ -570,7 +611,7 @@ int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_
         return key_bounds_refuse(e->why,
                                  "these keys are closed, so there is nothing to pin: `quoit "
                                  "admin partitions open` takes --on TAG too");
-    return r;
+    return r == 0 && change->lead.len ? follow_leads(e) : r;
 }
 
 static bool is_named(const struct wire_change *change, struct slice tag)

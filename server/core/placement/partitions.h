@@ -39,15 +39,20 @@ int partitions_drop_bucket(struct partitions_edit *e, uint32_t id);
 /* Cuts the interval out, closes it, frees its rows and ends their steps. */
 int partitions_drop(struct partitions_edit *e, struct cut cut);
 /* Gives partitions to what is closed of the interval. They may have to wait. Of `change`,
- * tag, replicas and parts count. In a time bucket each period is opened by itself, and what
+ * tag, lead, replicas and parts count. In a time bucket each period is opened by itself, and what
  * `change` leaves out is the policy's. */
 int partitions_open(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
 /* The same for n periods of one time bucket, which ascend. tag: empty for the policy's. */
 int partitions_open_periods(struct partitions_edit *e, const struct cut *periods, size_t n,
                             struct slice tag);
-/* Cuts the interval out, and sets tag and replicas of its rows. It moves no slot: that needs a plan
- * (plan.h). */
+/* Cuts the interval out, and sets tag, lead and replicas of its rows. It moves no slot: that needs
+ * a plan (plan.h). */
 int partitions_pin(struct partitions_edit *e, struct cut cut, const struct wire_change *change);
+/* Gives one of a bucket's own partitions this lead (../ring/lead.h), a tag or empty, and a primary
+ * that follows it. It leaves is_auto_lead as it is, and moves no slot. */
+int partitions_lead(struct partitions_edit *e, uint32_t partition, struct slice lead);
+/* Refuses a --lead that is no tag, "any" or "auto", or that the cluster's level lacks. */
+int partitions_check_lead(struct partitions_edit *e, struct slice setting);
 /* Carries out a CHANGE_TAG or CHANGE_UNTAG on one member. It moves no slot either. */
 int partitions_tag(struct partitions_edit *e, struct wire_member *member,
                    const struct wire_change *change);

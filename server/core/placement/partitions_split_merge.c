@@ -12,6 +12,7 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "server/core/ring/lead.h"
 #include "server/core/ring/ring.h"
 
 /* ---- what both need ------------------------------------------------------------------------ */
@@ -94,7 +95,7 @@ bool partitions_has_row(const struct wire_ring *ring, uint32_t band, size_t n)
     return n_left >= n;
 }
 
-/* The next slot after the primary of the partition, on a member that is up if there is one. */
+/* The next slot after the primary that the lead allows, on a member that is up if there is one. */
 static uint32_t next_primary(const struct splitting *s, uint32_t partition)
 {
     const struct wire_ring *w = s->e->ring;
@@ -104,7 +105,7 @@ static uint32_t next_primary(const struct splitting *s, uint32_t partition)
         uint32_t slot = (primary + k) % w->n_slots;
         size_t at = (size_t)partition * w->n_slots + slot;
 
-        if (w->slot_state[at] != SLOT_READY)
+        if (!lead_allows(w, partition, slot))
             continue;
         if (!s->e->up || s->e->up[w->slot_member[at]])
             return slot;
@@ -224,6 +225,8 @@ const char *partitions_apart(const struct wire_ring *ring, size_t index)
     if (!slice_equal(left->tag, right->tag) ||
         wire_ring_replicas(ring, b[-1].partition) != wire_ring_replicas(ring, b->partition))
         return "first give them the same --on and --replicas, with `quoit admin partitions pin`";
+    if (!slice_equal(lead_setting(left), lead_setting(right)))
+        return "first give them the same --lead, with `quoit admin partitions pin`";
     if (table_count_slots(ring, b[-1].partition) != table_count_slots(ring, b->partition))
         return "one of them lacks a replica, which `quoit admin balance` creates";
     return NULL;

@@ -15,12 +15,17 @@ static bool tags_are_sound(const struct wire_ring *ring, const struct wire_membe
     return ring->level >= LEVEL_PARTITIONS;
 }
 
+static bool lead_is_sound(const struct wire_ring *ring, struct slice lead)
+{
+    return lead.len == 0 || (ring->level >= LEVEL_REGIONS && wire_tag_is_valid(lead));
+}
+
 static bool row_is_sound(const struct wire_ring *ring, const struct wire_row *row)
 {
     return row->band < ORDER_BANDS && (row->area == 0 || row->area < ring->next_area) &&
            row->fact <= ring->last_fact && row->first_band < ORDER_BANDS &&
            row->n_replicas <= LIMIT_REPLICAS_MAX && row->waits_for <= ring->epoch &&
-           (row->tag.len == 0 || wire_tag_is_valid(row->tag));
+           (row->tag.len == 0 || wire_tag_is_valid(row->tag)) && lead_is_sound(ring, row->lead);
 }
 
 static bool bound_is_sound(const struct wire_bound *bound, const struct wire_bound *before)
@@ -98,7 +103,7 @@ bool partition_map_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->n_members; i++)
         if (!tags_are_sound(ring, &ring->members[i]))
             return false;
-    if (ring->last_fact > ring->n_rows)
+    if (ring->last_fact > ring->n_rows || !lead_is_sound(ring, ring->lead))
         return false;
     if (ring->n_rows + ring->n_bounds == 0)
         return maps_are_sound(ring);

@@ -25,7 +25,9 @@ static const char *periods_fault(const struct wire_policy *p)
         return "--replicas is at most 7";
     if (p->keep_ms > LIMIT_TTL_MS || p->cold_after_ms > LIMIT_TTL_MS)
         return "--keep and --cold-after are at most 100 years";
-    if ((p->tag.len && !wire_tag_is_valid(p->tag)) || (p->cold.len && !wire_tag_is_valid(p->cold)))
+    if ((p->tag.len && !wire_tag_is_valid(p->tag)) ||
+        (p->cold.len && !wire_tag_is_valid(p->cold)) ||
+        (p->lead.len && !wire_tag_is_valid(p->lead)))
         return "a tag has 1 to 32 letters, digits, '-', '_' and '.', and begins with a letter or a "
                "digit";
     if (p->cold_after_ms && !p->cold.len)
@@ -51,6 +53,9 @@ const char *policies_fault(enum scheme scheme, const struct wire_policy *p)
     if (p->parts || p->tag.len || p->replicas)
         return "only a time bucket has settings for new partitions: use `quoit admin partitions "
                "split` for --parts, and `pin` for --on and --replicas";
+    if (p->lead.len)
+        return "only a time bucket has a --lead for new partitions: use `quoit admin partitions "
+               "pin`";
     return NULL;
 }
 
@@ -61,7 +66,7 @@ bool policies_equal(const struct wire_policy *a, const struct wire_policy *b)
            max_u64(a->parts, 1) == max_u64(b->parts, 1) && policy_ahead(a) == policy_ahead(b) &&
            a->keep_ms == b->keep_ms && slice_equal(a->cold, b->cold) &&
            a->cold_after_ms == b->cold_after_ms && slice_equal(a->tag, b->tag) &&
-           a->replicas == b->replicas;
+           a->replicas == b->replicas && slice_equal(a->lead, b->lead);
 }
 
 static struct slice tag_of(struct slice typed)
@@ -83,6 +88,7 @@ static void take_fields(struct wire_policy *p, const struct wire_policy *from, u
     p->cold_after_ms = p->cold.len ? p->cold_after_ms : 0;
     p->cold_after_ms = (sets & POLICY_COLD_AFTER ? from : p)->cold_after_ms;
     p->tag = tag_of((sets & POLICY_TAG ? from : p)->tag);
+    p->lead = tag_of((sets & POLICY_LEAD ? from : p)->lead);
     p->replicas = (sets & POLICY_REPLICAS ? from : p)->replicas;
 }
 
@@ -97,6 +103,7 @@ struct wire_policy policies_of_order(const struct wire_bucket_request *order,
     if (l && p.every) {
         p.parts = l->parts ? l->parts : p.parts;
         p.replicas = l->replicas ? l->replicas : p.replicas;
+        p.lead = l->lead.len ? tag_of(l->lead) : p.lead;
         p.tag = l->tag.len ? tag_of(l->tag) : p.tag;
     }
     return p;

@@ -95,7 +95,7 @@ static size_t strings_bytes(const struct wire_ring *w)
     for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
         n += w->definitions[i].name.len + w->definitions[i].extra.len +
              policy_of(&w->definitions[i])->tag.len + policy_of(&w->definitions[i])->cold.len +
-             policy_of(&w->definitions[i])->extra.len;
+             policy_of(&w->definitions[i])->lead.len + policy_of(&w->definitions[i])->extra.len;
     for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
         for (size_t k = 0; k < w->definitions[i].n_indexes; k++) {
             const struct bucket_index *x = &w->definitions[i].indexes[k];
@@ -114,10 +114,11 @@ static size_t strings_bytes(const struct wire_ring *w)
              w->drops[i].nodes.len + w->drops[i].extra.len;
     /* A row has two store keys, and a bound stands in two of them. */
     for (size_t i = 0; i < w->n_rows; i++)
-        n += w->rows[i].tag.len + w->rows[i].extra.len + 2 * (size_t)STORE_AREA_BYTES;
+        n += w->rows[i].tag.len + w->rows[i].lead.len + w->rows[i].extra.len +
+             2 * (size_t)STORE_AREA_BYTES;
     for (size_t i = 0; i < w->n_bounds; i++)
         n += 3 * w->bounds[i].low.len + w->bounds[i].extra.len;
-    return n + w->access.len + w->extra.len;
+    return n + w->access.len + w->lead.len + w->extra.len;
 }
 
 static size_t count_moves(const struct wire_ring *w)
@@ -230,6 +231,7 @@ static void copy_buckets(struct wire_ring *to, struct bucket *definitions,
             continue;
         policies[i] = *definitions[i].policy;
         policies[i].tag = slice_keep(text, policies[i].tag);
+        policies[i].lead = slice_keep(text, policies[i].lead);
         policies[i].cold = slice_keep(text, policies[i].cold);
         policies[i].extra = slice_keep(text, policies[i].extra);
         definitions[i].policy = &policies[i];
@@ -275,6 +277,7 @@ static void copy_rows(struct ring *ring, struct wire_row *rows, struct wire_boun
 
         rows[i] = w->rows[i];
         rows[i].tag = slice_keep(text, rows[i].tag);
+        rows[i].lead = slice_keep(text, rows[i].lead);
         rows[i].extra = slice_keep(text, rows[i].extra);
         ring->own[i] = (struct ring_own){.range = {last, last}};
         if (rows[i].area == 0)
@@ -374,6 +377,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     copy_jobs((struct wire_job *)(base + jobs), w, &strings);
     ring->wire.jobs = (const struct wire_job *)(base + jobs);
     ring->wire.access = slice_keep(&strings, w->access);
+    ring->wire.lead = slice_keep(&strings, w->lead);
     ring->wire.extra = slice_keep(&strings, w->extra);
     ring->wire.level = w->level ? w->level : LEVEL_FIRST;
     if (w->n_steps > 0)

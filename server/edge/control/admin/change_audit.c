@@ -64,7 +64,8 @@ static void say_plan(struct words *w, const struct cluster *c, const struct wire
                                         [CHANGE_MERGE] = " partitions merge ",
                                         [CHANGE_BALANCE] = " balance ",
                                         [CHANGE_AUTO_BALANCE] = " balance ",
-                                        [CHANGE_FORGET_BALANCE] = " balance "};
+                                        [CHANGE_FORGET_BALANCE] = " balance ",
+                                        [CHANGE_LEAD] = " balance "};
 
     say(w, "commit");
     for (size_t i = 0; i < plan->n_changes; i++) {
@@ -117,6 +118,8 @@ static void say_policy(struct words *w, const struct wire_policy *p, uint32_t se
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
         if (numbers[i].value || sets & numbers[i].field)
             say(w, " %s %" PRIu64 "%s", numbers[i].name, numbers[i].value, numbers[i].unit);
+    if (p->lead.len || sets & POLICY_LEAD)
+        say_word(w, " lead ", p->lead.len ? p->lead : slice_str("any"));
     if (p->cold.len || sets & POLICY_COLD)
         say_word(w, " cold ", p->cold.len ? p->cold : slice_str("any"));
     if (p->tag.len || sets & POLICY_TAG)
@@ -132,6 +135,8 @@ static void say_layout(struct words *w, const struct wire_layout *layout, enum p
             layout->scheme <= SCHEME_HASH ? scheme_name((enum scheme)layout->scheme) : "?");
     if (layout->tag.len)
         say_word(w, " on ", layout->tag);
+    if (layout->lead.len)
+        say_word(w, " lead ", layout->lead);
     if (layout->replicas)
         say(w, " replicas %u", layout->replicas);
     if (layout->parts)

@@ -6,6 +6,7 @@
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/lead.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
 
@@ -106,6 +107,7 @@ struct wire_interval partition_list_interval(const struct wire_ring *ring, size_
     v.is_auto = ring->bounds[index].is_auto;
     if (v.partition) {
         v.obstacle = wire_own_row(ring, v.partition)->obstacle;
+        v.lead = lead_setting(wire_own_row(ring, v.partition));
         v.tag = wire_own_row(ring, v.partition)->tag;
         v.n_replicas = wire_ring_replicas(ring, v.partition);
         v.has_own_replicas = wire_own_row(ring, v.partition)->n_replicas > 0;

@@ -202,6 +202,7 @@ static enum plan_change_kind kind_of(enum wire_change_kind kind)
     case CHANGE_AUTO_BALANCE:
     case CHANGE_FORGET_BALANCE:
     case CHANGE_ADD_SPARE:
+    case CHANGE_LEAD:
     case CHANGE_ADD:
         return PLAN_CHANGE_ADD;
     case CHANGE_DRAIN:
@@ -348,8 +349,8 @@ static void say(char *text, size_t *len, const char *word, struct slice name)
 static int describe(struct work *w)
 {
     static const char *const verbs[] = {
-        "",    "add",  "drain", "remove", "weight", "replace", "tag",     "untag",
-        "pin", "open", "drop",  "split",  "merge",  "balance", "balance", "balance"};
+        "",     "add",  "drain", "remove", "weight",  "replace", "tag",     "untag", "pin",
+        "open", "drop", "split", "merge",  "balance", "balance", "balance", "add",   "balance"};
     const struct wire_plan_request *r = w->request;
     char *text = arena_alloc(&w->out->arena, LIMIT_JOB_TEXT_BYTES + 1);
     char weight[16];
