@@ -45,6 +45,8 @@
 #define LEVEL_TIMELINES LEVEL_HEALING
 /* And reservations of keys for optimistic transactions. */
 #define LEVEL_RESERVATIONS LEVEL_HEALING
+/* And replicas that confirm the page of a scan by its digest. */
+#define LEVEL_SCAN_DIGESTS LEVEL_HEALING
 /* And sorted runs in the store. */
 #define LEVEL_RUNS LEVEL_HEALING
 /* And placement by region, and lead tags. */

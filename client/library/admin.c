@@ -192,6 +192,8 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .balance = keep_balance(from, arena, &ok),
         .n_placed = from->n_placed,
         .n_pending = from->n_pending,
+        .cross_zone_bytes = from->cross_zone_bytes,
+        .latency_ms = from->latency_ms,
         .standby = standby,
         .auto_balance = status_auto_balance(&from->auto_balance)};
     if (!ok)

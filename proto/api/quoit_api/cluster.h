@@ -123,6 +123,9 @@ struct quoit_plan {
     /* Since 0.4.0: after this plan, as in struct quoit_status. None with is_at_once. */
     const struct quoit_region_loss *const *region_losses;
     size_t n_region_losses;
+    /* Since 0.4.0, both estimated, and 0 from an older node: the bytes that are copied from one
+     * zone to another, and the time that round trips between the nodes add to the job. */
+    uint64_t cross_zone_bytes, latency_ms;
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that

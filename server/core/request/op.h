@@ -107,6 +107,7 @@ struct scan_answer {
     size_t n;
     struct purge_floor floor; /* closed: absent keys are deleted or expired up to it */
     struct slice cursor;      /* last store key that the slot has looked at; empty: all */
+    uint64_t digest;          /* scan_confirm.h; 0: no slot was asked to confirm this page */
 };
 
 struct scan_route;
@@ -133,7 +134,7 @@ struct op_scan {
     struct scan_route *aim;       /* NULL on the shared ring */
     struct op_catch_up *catch_up; /* NULL: it is none */
     struct op_match *match;       /* NULL: it has no program (scan_query.h) */
-    bool asks_one;                /* a match page that has no first page yet */
+    bool asks_one;                /* the other slots wait for the first page */
     struct blob *kept;            /* holds the records of earlier rounds; not in op.bytes */
 };
 

@@ -243,7 +243,8 @@ static void field_numbers_never_change(void **state)
                    {"job", 11}, {"step_kind", 12}, {"step_partition", 13}, {"step_slot", 14},
                    {"step_from", 15}, {"step_to", 16}, {"replaces", 17}, {"replaces_moved", 18},
                    {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22},
-                   {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25}, {"n_pending", 26});
+                   {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25}, {"n_pending", 26},
+                   {"cross_zone_bytes", 27}, {"latency_ms", 28});
     ASSERT_NUMBERS(quoit__plan_share__descriptor, {"member", 1}, {"joins", 2}, {"up", 3},
                    {"slots_before", 4}, {"slots_after", 5}, {"bytes_before", 6}, {"bytes_after", 7},
                    {"n_in", 8}, {"n_out", 9}, {"disk_bytes", 10}, {"disk_used_bytes", 11},
@@ -300,14 +301,16 @@ static void field_numbers_never_change(void **state)
                    {"patch", 3});
     ASSERT_NUMBERS(quoit__peer__purge__descriptor, {"step", 1}, {"floor", 2}, {"leaves", 3},
                    {"floor_expiry_ms", 4}, {"low", 5}, {"high", 6}, {"kept", 7}, {"next_kept", 8},
-                   {"round", 9}, {"by_majority", 10}, {"timeline", 11}, {"entered", 12});
+                   {"round", 9}, {"by_majority", 10}, {"timeline", 11}, {"entered", 12},
+                   {"root_only", 13});
     ASSERT_NUMBERS(quoit__peer__sum__descriptor, {"low", 1}, {"digest", 2});
     ASSERT_NUMBERS(quoit__peer__pass__descriptor, {"record", 1});
     ASSERT_NUMBERS(quoit__peer__purge_reply__descriptor, {"entered", 1}, {"digests", 2},
                    {"has_joined", 3}, {"timeline", 4});
     ASSERT_NUMBERS(quoit__peer__compare__descriptor, {"slot", 1}, {"digest", 2}, {"bits", 3},
                    {"arcs", 4}, {"salt", 5}, {"closed", 6}, {"filling", 7}, {"closed_expiry_ms", 8},
-                   {"low", 9}, {"high", 10}, {"settled", 11}, {"kept", 12}, {"next_kept", 13});
+                   {"low", 9}, {"high", 10}, {"settled", 11}, {"kept", 12}, {"next_kept", 13},
+                   {"bounds_only", 14});
     ASSERT_NUMBERS(quoit__peer__compare_reply__descriptor, {"digest", 1}, {"parts", 2},
                    {"later", 3}, {"closed", 4}, {"closed_expiry_ms", 5}, {"promised", 6},
                    {"high", 7}, {"sums", 8}, {"settled", 9}, {"kept", 10}, {"next_kept", 11});
@@ -383,12 +386,13 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__scan__descriptor, {"cursor", 1}, {"page_bytes", 2}, {"bucket", 3},
                    {"partition_key", 4}, {"key_prefix", 5}, {"sort_from", 6}, {"sort_to", 7},
                    {"reverse", 8}, {"limit", 9}, {"brief", 10}, {"low", 11}, {"high", 12},
-                   {"feed", 13}, {"since", 14}, {"probes", 15}, {"sieve", 16});
+                   {"feed", 13}, {"since", 14}, {"probes", 15}, {"sieve", 16}, {"digest", 17});
     ASSERT_NUMBERS(quoit__select_request__descriptor, {"keys", 1}, {"range", 2});
     ASSERT_NUMBERS(quoit__selection__descriptor, {"key_start", 1}, {"key_end", 2}, {"low", 3},
                    {"high", 4}, {"probes", 5});
     ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
-                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6}, {"place", 7}, {"sieved", 8});
+                   {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6}, {"place", 7}, {"sieved", 8},
+                   {"confirmed", 9});
 }
 
 static void field_numbers_of_ranges_never_change(void **state)
