@@ -33,6 +33,7 @@ edge_lib = static_library('edge', [
   'monitor/metrics_indexes.c',
   'front/cursor_encrypt.c', 'front/auth.c', 'front/auth_admit.c', 'front/auth_login.c',
   'front/auth_rate_limit.c', 'process/tenant_limiters.c',
+  'loop/congestion.c',
   'loop/conn.c', 'loop/conn_zero_copy.c', 'loop/conn_large.c', 'loop/conn_lifecycle.c',
   'loop/conn_handshake.c', 'loop/conn_tls.c', 'loop/frame_budget.c', 'loop/listener.c',
   'loop/loop.c', 'loop/loop_resolve.c', 'loop/mailbox.c', 'loop/handshake_thread.c',

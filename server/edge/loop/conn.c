@@ -37,6 +37,7 @@
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/wire/frame.h"
+#include "server/edge/loop/congestion.h"
 #include "server/edge/loop/conn_impl.h"
 #include <assert.h>
 #include <linux/sockios.h>
@@ -683,8 +684,13 @@ bool conn_is_idle(const struct conn *c, uint64_t now_ms, uint64_t for_ms)
 
 void conn_sweep(struct conn *c, uint64_t now_ms)
 {
+    uv_os_fd_t fd;
+
     if (c->state == CONN_CLOSING)
         return;
+    if (c->handler->peer && now_ms - c->active_ms < LOOP_SWEEP_MAX_MS &&
+        uv_fileno(&c->handle, &fd) == 0)
+        c->has_left_bbr = congestion_review(fd, c->has_left_bbr);
     if (c->state == CONN_FINISHING && c->reads_late && c->writing)
         c->must_ms = now_ms + CONN_LINGER_MS; /* the replies before a QUIT; conn_stalled applies */
     if (c->must_ms && now_ms >= c->must_ms) {

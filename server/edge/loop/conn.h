@@ -166,6 +166,7 @@ struct conn {
     int os_error; /* libuv's error code, or 0 */
     uint8_t holds;
     bool reading, eof, shut;
+    bool has_left_bbr;          /* congestion.h */
     bool reads_late;            /* set by the owner: CONN_OUT_UNREAD_BYTES applies */
     bool is_busy;               /* set by the owner: it owes replies beyond those in n_answers */
     struct conn_write *writing; /* the pending write, or NULL; freed by its callback */
