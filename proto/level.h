@@ -49,6 +49,8 @@
 #define LEVEL_SCAN_DIGESTS LEVEL_HEALING
 /* And sorted runs in the store. */
 #define LEVEL_RUNS LEVEL_HEALING
+/* And slow members: all nodes must pass over the same leaders. */
+#define LEVEL_SLOW_MEMBERS LEVEL_HEALING
 /* And placement by region, and lead tags. */
 #define LEVEL_REGIONS LEVEL_HEALING
 

@@ -141,6 +141,9 @@
 /* Nodes described in one gossip message: all members and live candidates. They fit one frame at
  * more than a KiB each. */
 #define LIMIT_RUMOURS_MAX (LIMIT_MEMBERS_MAX + LIMIT_CANDIDATES_MAX)
+/* Zones whose round trips are gossiped: ten regions of three. Each adds 3 bytes to a ping's ACK. */
+#define LIMIT_MEASURED_ZONES_MAX 32u
+#define LIMIT_ROUND_TRIPS_MAX (LIMIT_MEASURED_ZONES_MAX * (LIMIT_MEASURED_ZONES_MAX + 1u) / 2u)
 /* Buckets at one time: their definitions travel with every ring, and each has counts on disk. */
 #define LIMIT_BUCKETS_MAX 256u
 /* Ranges of dropped ids in a ring. Only a bucket that exists, or a recovery, lies between two. */

@@ -25,6 +25,7 @@ core_lib = static_library('core', [
   'membership/join_rules.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/cluster_limit_usage.c', 'membership/disk_rollback.c', 'membership/load_skew.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',
+  'membership/membership_distance.c', 'membership/membership_slow.c',
   'membership/membership_ring.c', 'membership/membership_table.c', 'membership/membership_tell.c',
   'membership/trouble.c', 'membership/trouble_pins.c', 'membership/verdict.c',
   'placement/claim.c', 'placement/claim_deal.c', 'placement/claim_path.c',

@@ -413,6 +413,14 @@ static void recv_full(struct worker *w, uint32_t node, bool full, bool clock_off
     purge_room_changed(w);
 }
 
+static void recv_pace(struct worker *w, uint32_t node, uint32_t distance_ms, bool is_slow)
+{
+    if (node >= WORKER_NODES_MAX)
+        return;
+    w->nodes[node].distance_ms = distance_ms;
+    w->nodes[node].slow = is_slow;
+}
+
 /* Marks the nodes in this node's zone. */
 static void note_zones(struct worker *w)
 {
@@ -606,6 +614,9 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         break;
     case EVENT_NODE_SEEN:
         recv_seen(w, in->u.node_seen.node, in->u.node_seen.state, out);
+        break;
+    case EVENT_NODE_PACE:
+        recv_pace(w, in->u.node_pace.node, in->u.node_pace.distance_ms, in->u.node_pace.is_slow);
         break;
     case EVENT_NODE_FULL:
         recv_full(w, in->u.node_full.node, in->u.node_full.full, in->u.node_full.clock_off);

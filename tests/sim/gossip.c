@@ -217,6 +217,7 @@ static void carry_out(struct world *w, struct sim_node *n, const struct membersh
         printf("FAILED: a ring is refused: %s\n", e->why);
         exit(1);
     case MEMBERSHIP_OUTDATED:
+    case MEMBERSHIP_PACE:
     case MEMBERSHIP_CLOCK:
         break;
     }

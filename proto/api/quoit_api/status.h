@@ -182,6 +182,12 @@ struct quoit_region_loss {
     bool stops_voters;     /* no majority of the voters would be left */
 };
 
+/* The least round trip between members of two zones, or of one. Since 0.4.0. */
+struct quoit_round_trip {
+    const char *zone, *other_zone; /* in byte order */
+    uint64_t us;
+};
+
 /* The cluster as the answering node sees it. */
 struct quoit_status {
     enum quoit_verdict verdict;
@@ -221,6 +227,9 @@ struct quoit_status {
      * counts them. NULL without counts, or from a node before 0.4.0. */
     const uint64_t *live_bytes;
     const struct quoit_runs *const *runs; /* [n_members] */
+    /* The pairs of zones that have been measured, ascending; none if there is only one zone. */
+    const struct quoit_round_trip *const *round_trips;
+    size_t n_round_trips;
     /* Ascending by region. None unless zones name at least two regions, as "eu/a" does. */
     const struct quoit_region_loss *const *region_losses;
     size_t n_region_losses;

@@ -4,6 +4,7 @@
  *   every 100 ms   unfinished rumours go to three members (membership_tell.c)
  *   every 10 s     a digest of the table is compared with one member; if it differs, the two
  *                  exchange their whole tables
+ *   every 250 ms   this node checks whether it is slow (membership_slow.c)
  *   every 1 s      one member that is down is pinged: it may be back, or only have been cut off
  *
  * A node therefore sends ten to twenty messages a second, in a cluster of any size. A broken link
@@ -54,13 +55,14 @@ static void recv_message(struct membership *m, uint32_t handle, const struct wir
         return; /* a LINK_UP comes before any message */
     from->heard_ms = m->now_ms;
     ring_said(m, from, ring_epoch);
-    table_set_load(from, &g->load);
+    table_set_load(m, from, &g->load);
     learn_all(m, g);
     switch (g->kind) {
     case GOSSIP_PING:
         tell(m, from, GOSSIP_ACK, g->number, NULL, out);
         break;
     case GOSSIP_ACK:
+        distance_acked(m, from, g, out);
         probe_acked(m, from, g, out);
         break;
     case GOSSIP_PING_REQUEST:
@@ -95,6 +97,7 @@ static void recv_link_up(struct membership *m, const struct membership_event *in
     ring_said_hello(m, n, in->u.link.ring_epoch);
     if (!node_is_there(n) || n->state == MEMBER_SUSPECT)
         tell(m, n, GOSSIP_PING, ++m->next_number, NULL, out); /* carries the rumour about it */
+    distance_measure(m, n, out);
     if (first)
         m->sync_ms = m->now_ms; /* fetch what we have missed */
 }
@@ -214,6 +217,8 @@ static bool run_timers(struct membership *m, struct membership_effects *out)
     if (!probe_run(m, out))
         return false;
     table_expire(m);
+    if (m->slow.check_ms <= m->now_ms)
+        slow_check(m);
     if (ring_deadline_ms(m) <= m->now_ms) {
         if (!has_room(out))
             return false;
@@ -231,9 +236,9 @@ static bool run_timers(struct membership *m, struct membership_effects *out)
 
 uint64_t membership_deadline_ms(const struct membership *m)
 {
-    const uint64_t due_ms[] = {m->probe_ms,        m->rumour_ms,         m->sync_ms,
-                               m->revive_ms,       probe_deadline_ms(m), table_expiry_ms(m),
-                               ring_deadline_ms(m)};
+    const uint64_t due_ms[] = {m->probe_ms,         m->rumour_ms,         m->sync_ms,
+                               m->revive_ms,        probe_deadline_ms(m), table_expiry_ms(m),
+                               ring_deadline_ms(m), m->slow.check_ms};
     uint64_t first = UINT64_MAX;
 
     for (size_t i = 0; !m->stopping && i < sizeof(due_ms) / sizeof(due_ms[0]); i++)
@@ -269,7 +274,7 @@ static bool announce(struct membership *m, struct membership_effects *out)
         out->list[out->n++] =
             (struct membership_effect){.type = MEMBERSHIP_CHANGED, .node = n->handle};
     }
-    return true;
+    return distance_announce(m, out);
 }
 
 static void recv_event(struct membership *m, const struct membership_event *in,
@@ -322,6 +327,7 @@ int membership_step(struct membership *m, const struct membership_event *in,
     m->n_told = 0;
     if (in->type != MEMBERSHIP_MORE) /* the rest of a step is never late */
         look_at_clock(m, in->now_ms);
+    m->now_us = in->now_us;
     clock_watch(m, in->wall_ms);
     recv_event(m, in, out);
     clock_judge(m);
@@ -355,6 +361,9 @@ struct membership *membership_new(const struct membership_config *config)
     m->ctx = config->ctx;
     m->now_ms = config->now_ms;
     m->clock.stepped_ms = m->now_ms;
+    m->measures = config->measures;
+    m->slow.check_ms = m->measures ? m->now_ms : UINT64_MAX;
+    m->slow.well_ms = m->now_ms;
     prng_init(&m->prng, config->seed);
     m->probe_ms = m->now_ms + prng_below(&m->prng, MEMBERSHIP_PROBE_MS);
     m->sync_ms = m->now_ms + prng_below(&m->prng, MEMBERSHIP_SYNC_MS);
@@ -378,8 +387,10 @@ void membership_free(struct membership *m)
     if (!m)
         return;
     for (uint32_t i = 0; i < LIMIT_NODES_MAX; i++) {
-        if (m->nodes[i])
-            blob_unref(m->nodes[i]->profile_bytes);
+        if (!m->nodes[i])
+            continue;
+        blob_unref(m->nodes[i]->profile_bytes);
+        free(m->nodes[i]->distance.zone_us);
         free(m->nodes[i]);
     }
     ring_unref(m->ring.held);

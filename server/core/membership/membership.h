@@ -72,6 +72,19 @@
 #define MEMBERSHIP_CLOCK_SAID_MS 5000u
 /* If no other member is up within this time, our wall clock is taken to be right. */
 #define MEMBERSHIP_CLOCK_ALONE_MS 2000u
+/* A node's distance is the least of this many round trips. */
+#define MEMBERSHIP_SAMPLES 4u
+/* Most distance that time-outs allow for: more than any route on land. A node that needs longer is
+ * suspected. */
+#define MEMBERSHIP_DISTANCE_MAX_MS 600u
+/* A member is slow once it has needed over SLOW_MS, and SLOW_FACTOR times as long as most others,
+ * for SLOW_AFTER_MS. It stays so until it has been well for WELL_AFTER_MS, since each change moves
+ * leaders. At most one member in SLOW_ONE_IN is: the others must carry its load. */
+#define MEMBERSHIP_SLOW_MS 20u
+#define MEMBERSHIP_SLOW_FACTOR 8u
+#define MEMBERSHIP_SLOW_AFTER_MS 10000u
+#define MEMBERSHIP_WELL_AFTER_MS 60000u
+#define MEMBERSHIP_SLOW_ONE_IN 3u
 
 /* ---- the seam -------------------------------------------------------------------------------- */
 
@@ -94,6 +107,7 @@ enum membership_event_type {
 struct membership_event {
     enum membership_event_type type;
     uint64_t now_ms;
+    uint64_t now_us;  /* monotonic, from any start: times the pings */
     uint64_t wall_ms; /* since 1970; 0: the wall clock is not judged */
     union {
         struct {
@@ -119,13 +133,14 @@ struct membership_event {
             uint32_t node;
             const struct wire_ring *ring; /* NULL: it refuses */
         } reply;
-        struct wire_load load; /* its number is ignored */
+        struct wire_load load; /* its number, stall_ms, slow and slow_ms are ignored */
     } u;
 };
 
 enum membership_effect_type {
     MEMBERSHIP_SEND = 1, /* over the control link, which is made if there is none; may be lost */
     MEMBERSHIP_CHANGED,  /* a node's state, boot or profile: ask membership_view */
+    MEMBERSHIP_PACE,     /* a node's distance or slowness has changed; it may be this node */
     MEMBERSHIP_OUTDATED, /* another process with our id has a higher boot: ours is an old image */
     MEMBERSHIP_CLOCK,    /* our wall clock has been judged */
     MEMBERSHIP_RING_ASK, /* ask the node for its ring; may be lost */
@@ -135,6 +150,11 @@ enum membership_effect_type {
      * MEMBERSHIP_RING; on failure feed MEMBERSHIP_RING_LOST. */
     MEMBERSHIP_RING_TAKE,
     MEMBERSHIP_RING_REFUSED /* the ring of `node` is not taken: `why` */
+};
+
+struct membership_pace {
+    uint32_t distance_ms; /* rounded down; at most MEMBERSHIP_DISTANCE_MAX_MS */
+    bool is_slow;
 };
 
 struct membership_effect {
@@ -149,7 +169,8 @@ struct membership_effect {
         int64_t offset_ms;  /* wall clock less monotonic clock: what was judged */
         uint64_t behind_ms; /* behind by at least this; 0: within the tolerance */
         enum clock_witnesses witnesses;
-    } clock; /* CLOCK */
+    } clock;                     /* CLOCK */
+    struct membership_pace pace; /* PACE */
 };
 
 #define MEMBERSHIP_EFFECTS_MAX 64u
@@ -164,6 +185,7 @@ struct membership_config {
     uint64_t boot;
     uint64_t seed;
     uint64_t now_ms;
+    bool measures; /* false: every distance is 0, and this node never counts as slow */
     /* A node's handle (ring.h) below LIMIT_NODES_MAX, or UINT32_MAX when there are too many. Handle
      * 0 is this node. */
     uint32_t (*intern)(void *ctx, const struct wire_id *id);
@@ -197,5 +219,12 @@ uint64_t membership_deadline_ms(const struct membership *m);
 /* False: never heard of. */
 bool membership_view(const struct membership *m, uint32_t node, struct membership_view *ret);
 void membership_stats(const struct membership *m, struct membership_stats *ret);
+/* The round trip between two nodes, by their handles; 0: not known, or the same node. Between two
+ * others it is the longer of the distances that each reports to the other's zone. */
+uint32_t membership_round_trip_us(const struct membership *m, uint32_t node, uint32_t other);
+/* Fills in the round trips between zones. Their names live as long as our ring. 0 or
+ * -ERR_NO_MEMORY. */
+int membership_list_round_trips(const struct membership *m, struct arena *arena,
+                                struct wire_status_result *ret);
 
 #endif

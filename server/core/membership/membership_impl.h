@@ -6,6 +6,8 @@
  *   membership_tell.c    chooses the rumours for each message
  *   membership_ring.c    fetches a newer ring
  *   membership_clock.c   is our wall clock right?
+ *   membership_distance.c  round trips to nodes, and between zones
+ *   membership_slow.c    is this node slow?
  */
 #ifndef QUOIT_CORE_MEMBERSHIP_IMPL_H
 #define QUOIT_CORE_MEMBERSHIP_IMPL_H
@@ -25,6 +27,17 @@
 #define UNIT_EFFECTS 5u
 /* Rumours in all messages of one step. */
 #define STEP_RUMOURS (16 * MEMBERSHIP_RUMOURS)
+/* Timer delays of which the median is taken: two seconds' worth. */
+#define STALL_SAMPLES 9u
+#define ZONES_MAX LIMIT_MEASURED_ZONES_MAX
+
+struct distance {
+    uint64_t number, sent_us; /* of the ping that is being timed; number 0: none is */
+    uint32_t samples_us[MEMBERSHIP_SAMPLES]; /* newest first; 0: none yet */
+    uint32_t *zone_us; /* [ZONES_MAX]: its distance to each zone; NULL: it has reported none */
+    struct membership_pace told;
+    uint8_t zone; /* 1 + index in membership.zones; 0: none of them */
+};
 
 struct node {
     struct wire_id id;
@@ -40,6 +53,8 @@ struct node {
     struct blob *profile_bytes;
     struct wire_profile profile; /* in profile_bytes; number 0: none */
     struct wire_load load;
+    struct distance distance;
+    bool tells_load;         /* its rumour carries its load */
     bool in_ring;            /* our ring names it, or we have no ring yet */
     uint64_t ring_epoch;     /* in its last message */
     uint64_t ring_refused;   /* epoch of its ring that we refused; not asked for again */
@@ -110,6 +125,17 @@ struct membership {
         uint64_t tell_ms; /* start of the present MEMBERSHIP_RING_TELL_MS */
         uint64_t n_bytes; /* bytes of rings sent since tell_ms */
     } ring;
+    bool measures;
+    bool paces_changed; /* some may be to be announced */
+    uint64_t now_us;
+    struct slice zones[ZONES_MAX]; /* the first of our ring in byte order; borrowed from it */
+    uint32_t n_zones;
+    struct {
+        uint64_t check_ms; /* when the next check is due */
+        uint32_t n_checks;
+        uint32_t stalls_ms[STALL_SAMPLES]; /* how late the last checks were */
+        uint64_t well_ms, unwell_ms;       /* the last checks with these results */
+    } slow;
     uint64_t next_number;
     struct probe probes[PROBES_MAX];
     struct favour favours[FAVOURS_MAX];
@@ -136,6 +162,13 @@ static inline bool has_room(const struct membership_effects *out)
     return out->n + UNIT_EFFECTS <= MEMBERSHIP_EFFECTS_MAX;
 }
 
+/* Keeps the lesser of two measurements, where 0 is none. */
+static inline void keep_least(uint32_t *least, uint32_t value)
+{
+    if (value && (!*least || value < *least))
+        *least = value;
+}
+
 /* ---- membership_table.c */
 /* The node's entry, made if need be; NULL: no memory, or no handle. */
 struct node *table_intern(struct membership *m, const struct wire_id *id);
@@ -155,7 +188,7 @@ uint64_t table_digest(const struct membership *m);
 bool node_is_there(const struct node *n);
 /* True if the node belongs in a whole table. A node that is neither up nor in the ring does not. */
 bool node_matters(const struct node *n);
-void table_set_load(struct node *n, const struct wire_load *load);
+void table_set_load(struct membership *m, struct node *n, const struct wire_load *load);
 void table_set_own_load(struct membership *m, const struct wire_load *load);
 /* This node was away and may have missed writes: sets LOAD_BEHIND for MEMBERSHIP_BACK_MS. */
 void table_is_back(struct membership *m);
@@ -171,6 +204,8 @@ void tell_all(struct membership *m, struct node *to, enum wire_gossip_kind kind,
               struct membership_effects *out);
 /* The entry of `n` has changed: starts a rumour about it. */
 void tell_news(struct membership *m, struct node *n, bool of_profile);
+/* `n` has become slow, or well again: starts a rumour with its load. */
+void tell_slowness(struct membership *m, struct node *n);
 /* A random node that fits and whose handle is not in `except`; or NULL. */
 typedef bool node_fits_fn(const struct node *n);
 struct node *pick_node(struct membership *m, node_fits_fn *fits, const uint32_t *except,
@@ -184,6 +219,26 @@ void clock_watch(struct membership *m, uint64_t wall_ms);
 void clock_said(struct membership *m, struct node *n, uint64_t asked_ms, uint64_t said_ms);
 /* Judges our wall clock by the readings known now. */
 void clock_judge(struct membership *m);
+
+/* ---- membership_distance.c */
+/* Times this ping, unless an earlier one is still being timed. */
+void distance_pinged(struct membership *m, struct node *n, uint64_t number);
+/* Sends a ping only to time it. */
+void distance_measure(struct membership *m, struct node *n, struct membership_effects *out);
+void distance_acked(struct membership *m, struct node *n, const struct wire_gossip *g,
+                    struct membership_effects *out);
+/* Call before `ring` replaces the one that is held. */
+void distance_set_ring(struct membership *m, const struct ring *ring);
+/* Brings this node's distances to the zones up to date. */
+void distance_survey(struct membership *m);
+/* Time that a reply of the node may take beyond that of a neighbour. */
+uint32_t distance_allowance_ms(const struct membership *m, const struct node *n);
+/* False: `out` is full, and work is left. */
+bool distance_announce(struct membership *m, struct membership_effects *out);
+
+/* ---- membership_slow.c */
+/* Judges this node, at slow.check_ms. */
+void slow_check(struct membership *m);
 
 /* ---- membership_ring.c */
 /* A node has reported the epoch of its ring, in a message or in a hello. */

@@ -4,6 +4,8 @@
  *   100 ms        no ACK: PING again, and PING_REQUEST to three helpers, which ping the target
  *   200 ms        no ACK from anybody: the target is suspect
  *
+ * Each wait is longer by the round trip of its path (membership_distance.c).
+ *
  * A helper always replies: ACK if the target answered it, else NACK before the probe ends. A node
  * that hears from neither the target nor its helpers may be the slow one itself. It lengthens its
  * time-outs (`health`, Lifeguard's local health multiplier), and shortens them with each success.
@@ -48,6 +50,8 @@ static bool is_being_probed(const struct membership *m, uint32_t handle)
 
 void probe_start(struct membership *m, struct node *target, struct membership_effects *out)
 {
+    uint64_t from_ms = m->now_ms + distance_allowance_ms(m, target);
+
     for (uint32_t i = 0; i < PROBES_MAX && !is_being_probed(m, target->handle); i++) {
         struct probe *p = &m->probes[i];
 
@@ -56,9 +60,10 @@ void probe_start(struct membership *m, struct node *target, struct membership_ef
         *p = (struct probe){.target = target->handle,
                             .number = ++m->next_number,
                             .wall_ms = m->wall_ms,
-                            .indirect_ms = m->now_ms + patience(m, MEMBERSHIP_PING_MS),
-                            .end_ms = m->now_ms + patience(m, MEMBERSHIP_PROBE_MS)};
+                            .indirect_ms = from_ms + patience(m, MEMBERSHIP_PING_MS),
+                            .end_ms = from_ms + patience(m, MEMBERSHIP_PROBE_MS)};
         m->stats.n_probes++;
+        distance_pinged(m, target, p->number);
         tell(m, target, GOSSIP_PING, p->number, NULL, out);
         return;
     }
@@ -91,10 +96,20 @@ struct node *probe_next(struct membership *m)
     return NULL;
 }
 
+/* The round trip to the target through a helper. */
+static uint32_t detour_ms(const struct membership *m, const struct node *helper,
+                          const struct node *target)
+{
+    uint32_t onward_ms = membership_round_trip_us(m, helper->handle, target->handle) / 1000;
+
+    return helper->distance.told.distance_ms + min_u32(onward_ms, MEMBERSHIP_DISTANCE_MAX_MS);
+}
+
 static void ask_helpers(struct membership *m, struct probe *p, struct membership_effects *out)
 {
     struct node *target = m->nodes[p->target], *helper;
     uint32_t except[MEMBERSHIP_HELPERS + 1] = {p->target};
+    uint32_t longest_ms = distance_allowance_ms(m, target);
 
     p->indirect = true;
     tell(m, target, GOSSIP_PING, p->number, NULL, out);
@@ -102,7 +117,9 @@ static void ask_helpers(struct membership *m, struct probe *p, struct membership
            (helper = pick_node(m, node_is_there, except, p->n_helpers + 1u)) != NULL) {
         except[++p->n_helpers] = helper->handle;
         tell(m, helper, GOSSIP_PING_REQUEST, p->number, &target->id, out);
+        longest_ms = max_u32(longest_ms, detour_ms(m, helper, target));
     }
+    p->end_ms += longest_ms;
 }
 
 static void probe_failed(struct membership *m, struct probe *p)
@@ -145,7 +162,8 @@ void probe_favour(struct membership *m, struct node *from, uint64_t number,
         *f = (struct favour){.from = from->handle,
                              .from_number = number,
                              .number = ++m->next_number,
-                             .nack_ms = m->now_ms + left_ms - left_ms / FAVOUR_NACK_PART,
+                             .nack_ms = m->now_ms + left_ms - left_ms / FAVOUR_NACK_PART +
+                                        to->distance.told.distance_ms,
                              .end_ms = m->now_ms + MEMBERSHIP_PROBE_MS * MEMBERSHIP_HEALTH_MAX};
         tell(m, to, GOSSIP_PING, f->number, NULL, out);
         return;

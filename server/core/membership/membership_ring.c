@@ -240,6 +240,7 @@ void ring_set(struct membership *m, struct ring *ring)
     bool news = m->ring.held != NULL;
 
     mark_members(m, ring);
+    distance_set_ring(m, ring);
     m->clock.knows_members = true;
     ring_unref(m->ring.held);
     m->ring.held = ring_ref(ring);

@@ -128,19 +128,25 @@ static void set_state(struct membership *m, struct node *n, enum wire_member_sta
     set_changed(m, n);
 }
 
-void table_set_load(struct node *n, const struct wire_load *load)
+void table_set_load(struct membership *m, struct node *n, const struct wire_load *load)
 {
-    if (load->number > n->load.number)
-        n->load = *load;
+    if (load->number <= n->load.number)
+        return;
+    if (!load->slow != !n->load.slow)
+        tell_slowness(m, n);
+    n->load = *load;
 }
 
 void table_set_own_load(struct membership *m, const struct wire_load *load)
 {
     struct wire_load *own = &m->nodes[0]->load;
-    uint32_t number = own->number + 1;
+    struct wire_load was = *own;
 
     *own = *load;
-    own->number = number;
+    own->number = was.number + 1;
+    own->stall_ms = was.stall_ms;
+    own->slow = was.slow;
+    own->slow_ms = was.slow_ms;
     if (m->now_ms < m->back_ms)
         own->flags |= LOAD_BEHIND;
 }
@@ -213,6 +219,7 @@ static uint64_t suspect_until_ms(const struct membership *m, const struct node *
     uint32_t of = others < MEMBERSHIP_CONFIRMATIONS ? others : MEMBERSHIP_CONFIRMATIONS;
     uint32_t n_confirmed = n->n_confirmers > 0 ? n->n_confirmers - 1u : 0;
 
+    least_ms += n->distance.told.distance_ms;
     return n->since_ms + least_ms + more_ms * (64 - confirmed_64ths(n_confirmed, of)) / 64;
 }
 
@@ -373,7 +380,7 @@ void table_learn(struct membership *m, const struct wire_rumour *r)
         suspect_by(m, n, &r->by, CAUSE_CONFIRMED);
     if (r->boot != n->boot)
         return;
-    table_set_load(n, &r->load);
+    table_set_load(m, n, &r->load);
     learn_profile(m, r, n);
 }
 

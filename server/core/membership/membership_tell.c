@@ -32,6 +32,15 @@ void tell_news(struct membership *m, struct node *n, bool of_profile)
         m->rumour_ms = m->now_ms;
 }
 
+void tell_slowness(struct membership *m, struct node *n)
+{
+    m->paces_changed = true;
+    if (n->state == MEMBER_UNKNOWN) /* no rumour has that state */
+        return;
+    n->tells_load = true;
+    tell_news(m, n, false);
+}
+
 static void fill(struct wire_rumour *r, const struct node *n, bool profile)
 {
     *r = (struct wire_rumour){.id = n->id,
@@ -40,6 +49,8 @@ static void fill(struct wire_rumour *r, const struct node *n, bool profile)
                               .state = n->state,
                               .by = n->by,
                               .profile = profile && n->profile.number ? &n->profile : NULL};
+    if (n->tells_load)
+        r->load = n->load;
 }
 
 /* The rumour about `n` has been sent once more. */
@@ -54,6 +65,7 @@ static void count_sent(struct membership *m, struct node *n)
         list_append(&m->telling[n->n_sent], &n->telling);
     else
         m->n_telling--;
+    n->tells_load &= n->n_sent < max;
 }
 
 /* Up to `max` nodes whose rumours were sent least. The caller counts them afterwards, because
@@ -77,8 +89,11 @@ static struct membership_effect *send_to(struct membership *m, struct node *to,
     e->type = MEMBERSHIP_SEND;
     e->node = to->handle;
     e->gossip = (struct wire_gossip){.kind = kind, .number = number, .load = m->nodes[0]->load};
-    if (kind == GOSSIP_ACK)
+    if (kind == GOSSIP_ACK) {
         e->gossip.wall_ms = m->wall_ms;
+        e->gossip.zone_us = m->nodes[0]->distance.zone_us;
+        e->gossip.n_zone_us = e->gossip.zone_us ? m->n_zones : 0;
+    }
     m->stats.n_sent++;
     return e;
 }

@@ -364,7 +364,8 @@ static void reply_hello(struct worker *w, uint64_t conn, const struct wire_reque
                                              .software = blob_slice(w->software),
                                              .n_workers = w->n_workers,
                                              .worker = w->index,
-                                             .takes_optional = true};
+                                             .takes_optional = true,
+                                             .is_slow = w->nodes[w->node].slow};
     if (w->ring) {
         res.u.hello.cluster_id = ring_wire(w->ring)->cluster_id;
         res.u.hello.ring_seed = ring_wire(w->ring)->space.seed;
@@ -380,7 +381,8 @@ static void reply_ping(struct worker *w, uint64_t conn, const struct wire_reques
     res.u.ping = (struct wire_ping_result){.node_id = w->node_id,
                                            .name = blob_slice(w->name),
                                            .software = blob_slice(w->software),
-                                           .serving = w->ring && !w->stopping};
+                                           .serving = w->ring && !w->stopping,
+                                           .is_slow = w->nodes[w->node].slow};
     worker_reply(w, conn, &res, out);
 }
 

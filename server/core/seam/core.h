@@ -83,11 +83,13 @@ struct node_state {
     bool missed;           /* puts that this worker coordinates may not have reached it */
     bool suspect;          /* asked last */
     bool near;             /* in our zone, by the ring */
+    bool slow;             /* it counts as slow in the whole cluster */
     /* Its store was accepted as suspect, so its slots do not count for strong buckets. Of another
      * node this is learnt from a refusal, and forgotten with the link. */
     bool was_suspect;
     uint32_t n_workers;
-    uint64_t mute_ms; /* a comparison with it timed out: begin no other before this time */
+    uint32_t distance_ms; /* see worker_distance_ms */
+    uint64_t mute_ms;     /* a comparison with it timed out: begin no other before this time */
     struct hedge_node reads;
     uint64_t voted_round, voted_epoch; /* its last report to an epoch_read */
 };
@@ -280,6 +282,20 @@ static inline bool worker_node_up(const struct worker *w, uint32_t node)
 {
     return node == w->node ||
            (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
+}
+
+/* The round trip to a node, rounded down; 0 if it is not known. It only chooses whom to ask and how
+ * long to wait, and never counts in a quorum. */
+static inline uint32_t worker_distance_ms(const struct worker *w, uint32_t node)
+{
+    return node < WORKER_NODES_MAX ? w->nodes[node].distance_ms : 0;
+}
+
+/* True if a node is clearly nearer than another. Distances within 1 ms and a quarter are equal, so
+ * that jitter changes no choice. */
+static inline bool distance_is_nearer(uint32_t ms, uint32_t other_ms)
+{
+    return ms + ms / 4 + 1 < other_ms;
 }
 
 /* True if enough READY slots of the partition are up for a quorum. */

@@ -74,6 +74,7 @@ enum event_type {
     EVENT_NODE_DOWN, /* a node's last link is gone: requests sent to it may be lost */
     EVENT_NODE_SEEN, /* how the cluster sees a node: membership.h */
     EVENT_NODE_FULL, /* whether a node, this one too, lacks space, and whether its clock is off */
+    EVENT_NODE_PACE, /* a node's distance, and whether it (this one too) is slow: membership.h */
     EVENT_CLOCK,     /* our wall clock has been judged: membership.h */
     EVENT_UPROOTED,  /* whether our data directory is gone from its path: refuse writes */
     EVENT_PERMIT,    /* slots that are being filled may go on: fill.h */
@@ -129,6 +130,10 @@ struct event {
             uint32_t node;
             bool full, clock_off;
         } node_full;
+        struct {
+            uint32_t node, distance_ms;
+            bool is_slow;
+        } node_pace;
         struct {
             bool right;
             int64_t offset_ms;

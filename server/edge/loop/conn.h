@@ -186,6 +186,8 @@ struct conn {
     uint32_t n_awaited; /* those that other workers answer at once: `out` waits for them */
     size_t answer_size; /* size of recent replies: a decaying maximum */
 
+    _Atomic uint64_t *sent_bytes; /* set by the owner: counts what is written; NULL: nothing does */
+
     uint64_t turn_ms;     /* loop time of its last turn */
     uint64_t turn_ns;     /* start of that turn, by uv_hrtime */
     uint32_t n_quick;     /* quick frames since the last look at the clock */

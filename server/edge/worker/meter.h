@@ -63,6 +63,7 @@ struct meters {
     meter took_us[METER_VERBS];
     METER_FIGURES(METER_FIELD)
     meter redis_conns, redis_accepted, redis_commands, redis_broken;
+    meter sync_waits, sync_wait_ms; /* waits for a sync of the log, and their total time */
 
     /* Copied when control asks (LETTER_LOOK), as are the gauges of METER_FIGURES. */
     WORKER_FIGURES(METER_FIELD)

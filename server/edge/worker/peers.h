@@ -61,6 +61,7 @@ struct peers {
     /* Since when this worker has had no link to a node that the cluster considers up; 0: it has a
      * link, or the node is not up. Read by any thread. */
     meter missed_ms[DIRECTORY_NODES_MAX];
+    meter sent_bytes[DIRECTORY_NODES_MAX]; /* on this worker's links, whichever side dialled */
 };
 
 void peers_init(struct peers *p, struct worker_loop *wl);

@@ -32,6 +32,7 @@ struct control_peer {
     enum wire_member_state state;    /* as membership reported last */
     bool usurped;                    /* another cluster answered on the last link that we dialled */
     bool is_candidate;               /* by its last hello, and no ring of ours has named it since */
+    _Atomic uint64_t sent_bytes;     /* on control links */
 
     /* Private to control_links.c. */
     struct address ring_address;

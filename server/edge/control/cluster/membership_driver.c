@@ -4,8 +4,8 @@
  *     links up and down, the timer ---> | membership | --> states of nodes: log, workers, hooks
  *     our ring, our load -------------> +------------+ --> rings: ring_transfer.c, ring_keeper.c
  *
- * Workers are told which nodes are down, so that they send no requests there, and whether this
- * node's wall clock is right.
+ * Workers are told which nodes are down, so that they send no requests there; how far away and
+ * how slow each is; and whether this node's wall clock is right.
  */
 #include "server/edge/control/cluster/membership_driver.h"
 
@@ -97,6 +97,20 @@ static void node_changed(struct membership_driver *d, uint32_t node)
     tell_workers(d, node, view.state);
 }
 
+static void tell_pace(struct membership_driver *d, uint32_t node, struct membership_pace pace)
+{
+    struct event event = {.type = EVENT_NODE_PACE,
+                          .u.node_pace = {node, pace.distance_ms, pace.is_slow}};
+
+    if (node == 0) /* whose distance never changes */
+        log_write(&d->cluster->node->log, pace.is_slow ? LOG_WARN : LOG_INFO,
+                  pace.is_slow ? "this node counts as slow: see quoit admin status"
+                               : "this node no longer counts as slow",
+                  "node=%s", LOG_STR(d->cluster->node->disk.name));
+    if (!cluster_feed_all(d->cluster, &event)) /* the workers would disagree about leaders */
+        log_die("out of memory.");
+}
+
 static void tell_clock(struct membership_driver *d, const struct membership_effect *e)
 {
     struct cluster *c = d->cluster;
@@ -133,6 +147,9 @@ static void carry_out(struct membership_driver *d)
             break;
         case MEMBERSHIP_CHANGED:
             node_changed(d, e->node);
+            break;
+        case MEMBERSHIP_PACE:
+            tell_pace(d, e->node, e->pace);
             break;
         case MEMBERSHIP_CLOCK:
             tell_clock(d, e);
@@ -176,6 +193,7 @@ static void feed(struct membership_driver *d, struct membership_event *event)
         return;
     loop_catch_up(d->cluster->loop); /* records expire by the difference of the two clocks */
     event->now_ms = loop_now_ms(d->cluster->loop);
+    event->now_us = uv_hrtime() / 1000;
     event->wall_ms = loop_wall_ms(d->cluster->loop);
     do {
         r = membership_step(d->core, event, &d->effects);
@@ -287,6 +305,7 @@ static int start(struct membership_driver *d, struct cluster *c)
 {
     struct membership_config config = {.boot = c->node->disk.boot,
                                        .seed = prng_next(&c->loop->prng),
+                                       .measures = true,
                                        .intern = intern,
                                        .ctx = c->node->directory};
 

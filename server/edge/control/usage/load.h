@@ -30,9 +30,10 @@ struct load {
     struct store_stats store;           /* of the last measurement; all zero before the first */
     struct disk_watch disk;             /* how full the disk is */
     struct pauses pauses;
-    struct skew skew;          /* of the whole cluster */
-    struct strong_waits waits; /* of all workers together */
-    struct wire_load now;      /* gossiped to the other nodes */
+    uint64_t n_syncs, sync_wait_ms, synced_ms; /* the workers' totals, and when they last grew */
+    struct skew skew;                          /* of the whole cluster */
+    struct strong_waits waits;                 /* of all workers together */
+    struct wire_load now;                      /* gossiped to the other nodes */
     struct data_paths data_paths;
     bool uprooted; /* a data file is out of place (data_path_check.h); the workers know */
 };
