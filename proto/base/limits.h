@@ -194,6 +194,8 @@
 #define LIMIT_ACTIVITY_SAMPLE 2048u
 /* Causes of skew that are told at one time; curing the first changes the others. */
 #define LIMIT_FINDINGS_MAX 8u
+/* Pairs of a partition and a client region that are counted: two regions for each partition. */
+#define LIMIT_ORIGINS_MAX (2u * LIMIT_PARTITIONS_MAX)
 /* Columns and lines of the heat map: each cell has some pixels, also on a phone. */
 #define LIMIT_HISTORY_STEPS 60u
 #define LIMIT_HEAT_LINES 128u

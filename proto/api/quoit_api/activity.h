@@ -14,7 +14,8 @@ enum quoit_activity_part {
     QUOIT_ACTIVITY_FINDINGS = 16,
     QUOIT_ACTIVITY_SLOW = 32,
     QUOIT_ACTIVITY_CLIENTS = 64,
-    QUOIT_ACTIVITY_HISTORY = 128
+    QUOIT_ACTIVITY_HISTORY = 128,
+    QUOIT_ACTIVITY_TRENDS = 256 /* with FINDINGS: also the kinds GROWING, FAR and FULL_SCANS */
 };
 
 enum quoit_ranking {
@@ -52,7 +53,10 @@ enum quoit_finding_kind {
     QUOIT_FINDING_MANY_KEYS = 2, /* a busy partition that can be split */
     QUOIT_FINDING_MOVABLE = 3,   /* a partition of a busy node that another node could take */
     QUOIT_FINDING_ONE_USER = 4,  /* one of several users sends most requests */
-    QUOIT_FINDING_ONE_NODE = 5   /* clients send most requests to one node */
+    QUOIT_FINDING_ONE_NODE = 5,  /* clients send most requests to one node */
+    QUOIT_FINDING_GROWING = 6,   /* a partition's share has doubled within an hour */
+    QUOIT_FINDING_FAR = 7,       /* a partition is far from the region of its clients */
+    QUOIT_FINDING_FULL_SCANS = 8 /* most scans and queries of a bucket read all partitions */
 };
 
 /* A cause of skew. In this and the next structs, `is_hidden` says that keys and bounds are left
@@ -61,7 +65,7 @@ struct quoit_finding {
     enum quoit_finding_kind kind;
     uint32_t bucket;
     const char *bucket_name;
-    uint32_t partition;      /* ONE_KEY, MANY_KEYS, MOVABLE */
+    uint32_t partition;      /* ONE_KEY, MANY_KEYS, MOVABLE, GROWING, FAR */
     struct quoit_bytes name; /* ONE_KEY: the key. ONE_USER: the user */
     bool is_hidden;
     double share;              /* of all requests: 0 to 1 */

@@ -93,7 +93,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__layout__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
-    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 3);
+    assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__index_result__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__peer__size__descriptor), 1);
@@ -197,7 +197,8 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
-                   {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21});
+                   {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21},
+                   {"lead_moved_ms", 30});
     ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
                    {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
@@ -334,7 +335,8 @@ static void field_numbers_never_change(void **state)
         {"disk_left_ms", 14}, {"strong", 15}, {"certificate_left_s", 16}, {"plain_left_s", 17},
         {"n_plain", 18}, {"user_left_s", 19}, {"user", 20}, {"hot_partition", 21},
         {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25},
-        {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28}, {"runs", 29});
+        {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28}, {"runs", 29},
+        {"disk_full_hours", 40}, {"large_partition", 41}, {"large_percent", 42});
     ASSERT_NUMBERS(quoit__runs_load__descriptor, {"n_runs", 1}, {"logical_bytes", 2},
                    {"physical_bytes", 3}, {"debt_bytes", 4});
     ASSERT_NUMBERS(quoit__compact_request__descriptor, {"epoch", 1});
@@ -461,7 +463,7 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"obstacle", 8}, {"has_named", 9}, {"n_named_records", 10},
                    {"n_named_bytes", 11}, {"has_live_bytes", 12}, {"live_bytes", 13});
     ASSERT_NUMBERS(quoit__peer__sizes_reply__descriptor, {"sizes", 1}, {"tidy_epoch", 2},
-                   {"indexes", 3}, {"served", 4}, {"window_ms", 5});
+                   {"indexes", 3}, {"served", 4}, {"window_ms", 5}, {"origins", 6});
 }
 
 static void field_numbers_of_strong_buckets_never_change(void **state)
