@@ -40,6 +40,11 @@ void quoit_config_set_per_worker(struct quoit_config *config, bool is_on)
     config->reserved[0] = is_on ? NULL : &off;
 }
 
+void quoit_config_set_zone(struct quoit_config *config, const char *zone)
+{
+    config->reserved[1] = (void *)zone;
+}
+
 static uint32_t lanes_of(const struct quoit_config *config)
 {
     return config->connections == 1 && !config->reserved[0] ? POOL_AUTO : config->connections;

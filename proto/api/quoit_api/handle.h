@@ -36,6 +36,10 @@ QUOIT_API void quoit_config_init(struct quoit_config *config);
 /* If `connections` is 1, a busy handle adds one for each of a node's workers where that pays. This
  * turns that off, or on again. */
 QUOIT_API void quoit_config_set_per_worker(struct quoit_config *config, bool is_on);
+/* Names the program's zone, as in `quoitd --zone`: its replicas are asked first. NULL or "", the
+ * default, takes the zone with the shortest round trip. "any" asks a key's primary, however far or
+ * slow. At most 64 characters of printable ASCII, which quoit_new checks and copies. */
+QUOIT_API void quoit_config_set_zone(struct quoit_config *config, const char *zone);
 
 /* Makes a handle. Copies the configuration and connects to nothing yet. If SIGPIPE has its default
  * action, it is set to be ignored, so that writing to a lost connection does not end the process.

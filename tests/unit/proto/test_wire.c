@@ -274,7 +274,10 @@ static void assert_request(const struct wire_request *a, const struct wire_reque
         assert_slice(a->u.hello.client, b->u.hello.client);
         assert_int_equal(a->u.hello.is_optional, b->u.hello.is_optional);
         assert_int_equal(a->u.hello.worker, b->u.hello.worker);
+        assert_slice(a->u.hello.zone, b->u.hello.zone);
     }
+    if (a->op == OP_PING)
+        assert_slice(a->u.ping.zone, b->u.ping.zone);
     if (a->op == OP_PLAN) {
         assert_true(a->u.plan.commit_epoch == b->u.plan.commit_epoch);
         assert_slice(a->u.plan.by, b->u.plan.by);

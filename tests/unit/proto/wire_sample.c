@@ -141,8 +141,9 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS])
     for (size_t i = 0; i < SAMPLE_REQUESTS; i++)
         out[i] = base;
     out[0].op = OP_HELLO;
-    out[0].u.hello = (struct wire_hello_request){1, SLICE("python 3.11"), 3, true};
+    out[0].u.hello = (struct wire_hello_request){1, SLICE("python 3.11"), 3, true, SLICE("eu/a")};
     out[1].op = OP_PING;
+    out[1].u.ping.zone = SLICE("eu/b");
     out[2].op = OP_GET;
     out[2].level = LEVEL_ONE;
     out[2].key = key_of(1, SLICE("k\0ey"), SLICE("sort\xff"));
