@@ -6,8 +6,8 @@
 
 const char *activity_finding_word(enum quoit_finding_kind kind)
 {
-    static const char *const words[] = {"other",   "one_key",  "many_keys",
-                                        "movable", "one_user", "one_node"};
+    static const char *const words[] = {"other",    "one_key", "many_keys", "movable",   "one_user",
+                                        "one_node", "growing", "far",       "full_scans"};
 
     return words[(size_t)kind < sizeof(words) / sizeof(words[0]) ? kind : 0];
 }
@@ -170,7 +170,8 @@ static json_t *user_json(const struct quoit_hot_user *u)
 static json_t *finding_json(const struct quoit_finding *f)
 {
     const struct quoit_bytes none = {0};
-    bool has_partition = f->kind >= QUOIT_FINDING_ONE_KEY && f->kind <= QUOIT_FINDING_MOVABLE;
+    bool has_partition = (f->kind >= QUOIT_FINDING_ONE_KEY && f->kind <= QUOIT_FINDING_MOVABLE) ||
+                         f->kind == QUOIT_FINDING_GROWING || f->kind == QUOIT_FINDING_FAR;
 
     return FIELDS({
         field_text("kind", activity_finding_word(f->kind)),

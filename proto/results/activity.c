@@ -10,9 +10,9 @@
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
 
-static_assert((int)QUOIT_ACTIVITY_HISTORY == ACTIVITY_HISTORY &&
+static_assert((int)QUOIT_ACTIVITY_TRENDS == ACTIVITY_TRENDS &&
                   (int)QUOIT_RANK_BYTES == RANK_BYTES && (int)QUOIT_SAMPLED_SCAN == SAMPLED_SCAN &&
-                  (int)QUOIT_FINDING_ONE_NODE == FINDING_ONE_NODE,
+                  (int)QUOIT_FINDING_FULL_SCANS == FINDING_FULL_SCANS,
               "the enums of quoit.h are those of the wire");
 
 struct fill {
@@ -155,7 +155,8 @@ static struct quoit_hot_partition partition(struct fill *f, const struct wire_ho
     for (size_t i = 0; i < f->to.n_findings && !to.finding; i++) {
         const struct wire_finding *w = &f->from->findings[i];
 
-        if (w->kind >= FINDING_ONE_KEY && w->kind <= FINDING_MOVABLE &&
+        if (((w->kind >= FINDING_ONE_KEY && w->kind <= FINDING_MOVABLE) ||
+             w->kind == FINDING_GROWING || w->kind == FINDING_FAR) &&
             w->partition == from->partition)
             to.finding = f->to.findings[i];
     }

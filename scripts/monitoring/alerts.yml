@@ -101,6 +101,42 @@ groups:
         annotations:
           summary: One key, partition, worker or node of {{ $labels.job }} is a hot spot
           description: "`quoit admin status` identifies it and suggests a fix."
+      - alert: QuoitHotSpotGrows
+        expr: max by (job) (quoit_hot_findings{kind="growing"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A partition of {{ $labels.job }} has doubled its share of the requests
+          description: "`quoit admin hot` names it."
+      - alert: QuoitClientsFar
+        expr: max by (job) (quoit_hot_findings{kind="far"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A partition of {{ $labels.job }} is far from the region of its clients
+          description: "`quoit admin hot` gives the command that brings it nearer."
+      - alert: QuoitFullScans
+        expr: >-
+          sum by (job, bucket) (rate(quoit_bucket_full_scans_total[10m]))
+          / sum by (job, bucket) (rate(quoit_bucket_scans_total[10m])) >= 0.5
+          and sum by (job, bucket) (rate(quoit_bucket_full_scans_total[10m])) >= 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $value | humanizePercentage }} of the scans and queries of {{ $labels.bucket }} read
+            all partitions
+          description: Name a key or prefix, or use a global index. `--explain` shows what is read.
+      - alert: QuoitQuotaForecast
+        expr: >-
+          min by (job, limit, bucket, first_part, user) (quoit_limit_full_in_seconds) <= 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The quota of {{ $labels.bucket }} {{ $labels.first_part }}{{ $labels.user }} will be
+            full in {{ $value | humanizeDuration }}
+          description: Delete records, or raise it with `quoit admin limit set`.
       - alert: QuoitQuotaNearlyFull
         expr: >-
           max by (job, limit, bucket, first_part, user)
@@ -182,6 +218,37 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running out of space for writes"
           description: quoit_store_room_bytes shows what is left. Free space, or add a node.
+      - alert: QuoitDiskForecast
+        expr: quoit_store_full_in_seconds <= 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
+          description: It has grown steadily for days. Add disk space or a node, or delete records.
+      # For growth too new for that forecast. The short range ends the alert after an import.
+      - alert: QuoitDiskFullWithinADay
+        expr: >-
+          predict_linear(quoit_store_room_bytes[6h], 86400) < 0
+          and predict_linear(quoit_store_room_bytes[30m], 86400) < 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will be full within a day at its current rate"
+          description: Find the writer with `quoit admin hot --by writes`, or add disk space.
+      - alert: QuoitReplicationLags
+        expr: max by (job, node) (quoit_replication_lag_seconds) > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} has been missing writes for {{ $value | humanizeDuration }}"
+          description: Stop no other node. `quoit admin status` says why it is behind.
+      - alert: QuoitSizeSkew
+        expr: max by (job) (quoit_partition_size_skew_ratio) >= 3
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A partition of {{ $labels.job }} has {{ $value }} times its bucket's median size
+          description: "`quoit admin status` names it and suggests a fix."
       - alert: QuoitRecordsDamaged
         expr: >-
           increase(quoit_corrupt_records_total[1h]) + increase(quoit_scrub_bad_records_total[1h])

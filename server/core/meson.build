@@ -7,6 +7,8 @@ core_lib = static_library('core', [
   'activity/history.c', 'activity/recent_rates.c', 'activity/hot_key_sketch.c',
   'activity/request_counts.c',
   'activity/counter_table.c', 'activity/request_sampler.c',
+  'activity/origins.c', 'activity/scan_counts.c', 'membership/size_skew.c', 'value/growth.c',
+  'steward/steward_lead.c',
   'fast_path.c', 'forwarding.c', 'worker.c', 'worker_lifecycle.c',
   'feed/changes.c', 'feed/feed.c', 'feed/long_poll.c', 'request/feed_catch_up.c',
   'request/feed_read.c',

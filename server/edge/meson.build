@@ -31,6 +31,7 @@ edge_lib = static_library('edge', [
   'control/usage/peer_disk_clock_flags.c', 'control/usage/quotas.c', 'control/usage/rate_driver.c',
   'control/usage/partition_stats.c', 'control/usage/slot_loads.c', 'control/usage/traffic.c',
   'monitor/metrics_indexes.c',
+  'control/admin/survey.c', 'control/usage/forecast.c', 'monitor/metrics_trends.c',
   'front/cursor_encrypt.c', 'front/auth.c', 'front/auth_admit.c', 'front/auth_login.c',
   'front/auth_rate_limit.c', 'process/tenant_limiters.c',
   'loop/congestion.c',

@@ -106,7 +106,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   }
   # TSan and libfaketime do not go together.
   if get_option('b_sanitize') != 'thread'
-    e2e_tests += {'periods': [2, [quoitd, quoit_exe]]}
+    e2e_tests += {'periods': [2, [quoitd, quoit_exe]], 'early_warnings': [1, [quoitd, quoit_exe]]}
   endif
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
   # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=7
@@ -172,6 +172,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
+    'early_warnings',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']

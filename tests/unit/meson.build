@@ -108,6 +108,8 @@ unit_tests = {
     'core_values': core_dep,
     'slow_trace': rigs['story'],
     'disk_watch': core_dep,
+    'growth': core_dep,
+    'trends': rigs['own_ring'],
     'replica': rigs['story'],
     'replica_suspect': rigs['story'],
     'scan_range': rigs['scan'],

@@ -87,7 +87,7 @@ ROOMS = {
     "server/core/limits": (*VALUES, "server/core/access", "server/core/redis",
                            "server/core/placement/key_bounds.h",
                            "server/core/report/usage_cache.h"),
-    "server/core/steward": ("server/core/placement", *VALUES),
+    "server/core/steward": ("server/core/placement", "server/core/activity/origins.h", *VALUES),
     "server/core/self_healing": ("server/core/placement", "server/core/membership/trouble.h",
                                  *VALUES),
     "server/core/rebalancer": ("server/core/steward", "server/core/register",

@@ -40,8 +40,8 @@ struct text activity_show_partition(const struct quoit_hot_partition *p)
 
 const char *activity_show_kind(const struct quoit_finding *f)
 {
-    static const char *const words[] = {"skew",    "one key",  "many keys",
-                                        "movable", "one user", "one node"};
+    static const char *const words[] = {"skew",     "one key", "many keys", "movable",   "one user",
+                                        "one node", "growing", "far",       "full scans"};
 
     return !f ? "" : words[(size_t)f->kind < sizeof(words) / sizeof(words[0]) ? f->kind : 0];
 }
@@ -52,7 +52,8 @@ struct text activity_show_subject(const struct quoit_finding *f)
 
     if (f->kind == QUOIT_FINDING_ONE_KEY)
         t = text_format("key %s", name.s);
-    else if (f->kind == QUOIT_FINDING_MANY_KEYS || f->kind == QUOIT_FINDING_MOVABLE)
+    else if (f->kind == QUOIT_FINDING_MANY_KEYS || f->kind == QUOIT_FINDING_MOVABLE ||
+             f->kind == QUOIT_FINDING_GROWING || f->kind == QUOIT_FINDING_FAR)
         t = text_format("partition %u", f->partition);
     else if (f->kind == QUOIT_FINDING_ONE_USER && *name.s)
         return text_format("user %s", name.s);

@@ -106,15 +106,22 @@ static void print_users(const struct quoit_activity *a)
 
 static void print_verdict(const struct cli *cli, const struct quoit_activity *a)
 {
-    static const char *const subjects[] = {"something", "one key",  "one partition",
-                                           "one node",  "one user", "one node"};
+    static const char *const subjects[] = {"something is hot",
+                                           "one key is hot",
+                                           "one partition is hot",
+                                           "one node is hot",
+                                           "one user is hot",
+                                           "one node is hot",
+                                           "one partition is getting hot",
+                                           "one partition is far from its clients",
+                                           "one bucket has many full scans"};
     const struct quoit_finding *f = a->n_findings > 0 ? a->findings[0] : NULL;
     double rate = activity_requests(&a->total);
     struct text all = text_format("%s requests/s", activity_show_rate(rate).s);
 
     if (f)
-        screen_words("HOT", ACTIVITY_LABEL_COLUMNS, "%s is hot%s; the cluster has %s",
-                     subjects[f->kind], a->n_findings > 1 ? ", and there is more" : "", all.s);
+        screen_words("HOT", ACTIVITY_LABEL_COLUMNS, "%s%s; the cluster has %s", subjects[f->kind],
+                     a->n_findings > 1 ? ", and there is more" : "", all.s);
     else if (rate > 0)
         screen_words("EVEN", ACTIVITY_LABEL_COLUMNS, "nothing is hot%s; the cluster has %s",
                      activity_where(cli).s, all.s);
@@ -168,6 +175,7 @@ static int cmd_admin_hot(struct cli *cli)
         if (query.parts == QUOIT_ACTIVITY_FINDINGS)
             return report_usage(cli, "--bucket goes with keys and partitions, not with %s", word);
     }
+    query.parts |= QUOIT_ACTIVITY_TRENDS;
     query.ranking = (enum quoit_ranking)ranking;
     query.limit = (uint32_t)limit;
     code = activity_ask(cli, &query, &a);
@@ -196,7 +204,9 @@ const struct verb verb_admin_hot = {
              "estimates. Without an argument, shows the top of each list. Each cause of skew\n"
              "is reported with a suggested fix. The causes are: one key (splitting does not\n"
              "help); many keys in a partition that can be split; a partition that is movable\n"
-             "to another node; one user; or one node that receives most client traffic.\n\n"
+             "to another node; one user; or one node that receives most client traffic.\n"
+             "Also reported: a partition that is growing hot, one that is far from the region\n"
+             "of its clients, and a bucket with frequent full scans.\n\n"
              "BYTE/S counts value bytes, MEAN is the mean latency, SIZE the size of one\n"
              "replica, and NODE the primary. Requires the `monitor` permission, and shows only\n"
              "keys and bounds that you may read.\n\n"

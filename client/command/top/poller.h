@@ -9,7 +9,7 @@
 /* The parts that are always asked for, so that the views of a paused screen show one moment. */
 #define POLLER_PARTS                                                                               \
     (QUOIT_ACTIVITY_KEYS | QUOIT_ACTIVITY_PARTITIONS | QUOIT_ACTIVITY_BUCKETS |                    \
-     QUOIT_ACTIVITY_USERS | QUOIT_ACTIVITY_FINDINGS | QUOIT_ACTIVITY_SLOW)
+     QUOIT_ACTIVITY_USERS | QUOIT_ACTIVITY_FINDINGS | QUOIT_ACTIVITY_TRENDS | QUOIT_ACTIVITY_SLOW)
 #define POLLER_ROWS 200u /* of a list; more than a person scrolls through */
 
 enum poller_kind {

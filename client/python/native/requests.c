@@ -144,7 +144,7 @@ static bool read_request(PyObject *self, PyObject *args, struct request *r, PyOb
         return PyArg_ParseTuple(rest, "sK", &r->bucket.name, &r->feed_ms);
     case NATIVE_ACTIVITY:
         r->query.size = sizeof(r->query);
-        r->query.parts = QUOIT_ACTIVITY_HISTORY - 1; /* all before it */
+        r->query.parts = (QUOIT_ACTIVITY_HISTORY - 1) | QUOIT_ACTIVITY_TRENDS; /* all but that */
         return PyArg_ParseTuple(rest, "iI", &r->query.ranking, &r->query.limit);
     default:
         return true;

@@ -4,7 +4,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-_KINDS = ("other", "one_key", "many_keys", "movable", "one_user", "one_node")
+_KINDS = ("other", "one_key", "many_keys", "movable", "one_user", "one_node", "growing", "far",
+          "full_scans")
+_OF_PARTITIONS = ("one_key", "many_keys", "movable", "growing", "far")
 _US = timedelta(microseconds=1)
 _MS = timedelta(milliseconds=1)
 
@@ -30,7 +32,8 @@ class Traffic:
 class Finding:
     """A cause of skew, and what to do. `share` is that of all requests, from 0 to 1.
 
-    kind: "one_key", "many_keys", "movable", "one_user", "one_node", or "other".
+    kind: "one_key", "many_keys", "movable", "one_user", "one_node", "growing", "far",
+        "full_scans", or "other".
     bucket, partition, key, user: what it is about, as far as its kind has them.
     """
 
@@ -160,8 +163,8 @@ def _traffic(told: tuple[float, float, float, float, float, int]) -> Traffic:
 
 def _finding(told: Any) -> Finding:
     number, bucket, partition, name, share, text, advice = told
-    kind = _KINDS[number]
-    return Finding(kind, bucket or None, partition if kind in _KINDS[1:4] else None,
+    kind = _KINDS[number if number < len(_KINDS) else 0]
+    return Finding(kind, bucket or None, partition if kind in _OF_PARTITIONS else None,
                    name if name and kind == "one_key" else None,
                    name.decode(errors="replace") if name and kind == "one_user" else None,
                    share, text, advice)

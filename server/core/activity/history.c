@@ -250,3 +250,70 @@ struct wire_history *history_look(const struct history *h, uint64_t wall_ms,
                                   .bucket = bucket_is_own(req->bucket) ? req->bucket : 0};
     return h->ring && tell_lines(&l, told) < 0 ? NULL : told;
 }
+
+/* ---- growth -------------------------------------------------------------------------------- */
+
+/* Minutes that count as "lately". As many must be known of the first half of the hour. */
+#define GROWTH_STEPS 5u
+/* A partition with less than this part of the node's requests is not reported. */
+#define GROWTH_PARTS 1000u
+
+/* Some known minutes of the last hour. */
+struct minutes {
+    uint32_t n, columns[LIMIT_HISTORY_STEPS];
+    uint64_t ms, n_requests;
+};
+
+static struct minutes known_minutes(const struct history *h, uint64_t first, uint32_t n)
+{
+    struct minutes m = {0};
+
+    for (uint64_t number = first; number != first + n; number++) {
+        const struct history_step *step = &h->steps[HISTORY_HOUR][number % HISTORY_COLUMNS];
+
+        if (step->number != number || step->ms == 0)
+            continue;
+        m.columns[m.n++] = (uint32_t)(number % HISTORY_COLUMNS);
+        m.ms += step->ms;
+        m.n_requests += usage_weight(&step->total, RANK_REQUESTS);
+    }
+    return m;
+}
+
+static uint64_t rate_in(const struct minutes *m, const struct history_heat *heat)
+{
+    uint64_t n = 0;
+
+    for (uint32_t i = 0; heat && i < m->n; i++)
+        for (uint32_t kind = 0; kind < USAGE_KINDS; kind++)
+            n += heat->n[heat_index(HISTORY_HOUR, m->columns[i], kind)];
+    return n * USAGE_MINUTE_MS / m->ms;
+}
+
+int history_growth(const struct history *h, uint64_t wall_ms, struct arena *arena,
+                   struct wire_trends *ret)
+{
+    uint64_t end = wall_ms / HISTORY_STEP_MS(HISTORY_HOUR);
+    struct minutes earlier = known_minutes(h, end - LIMIT_HISTORY_STEPS, LIMIT_HISTORY_STEPS / 2);
+    struct minutes lately = known_minutes(h, end - GROWTH_STEPS, GROWTH_STEPS);
+    struct wire_growth *list;
+
+    if (!h->ring || earlier.n < GROWTH_STEPS || lately.ms == 0)
+        return 0;
+    if (!(list = arena_alloc(arena, n_partitions(h) * sizeof *list)))
+        return -ERR_NO_MEMORY;
+    ret->has_history = true;
+    ret->total.earlier = earlier.n_requests * USAGE_MINUTE_MS / earlier.ms;
+    ret->total.lately = lately.n_requests * USAGE_MINUTE_MS / lately.ms;
+    ret->partitions = list;
+    for (uint32_t p = 0; p < n_partitions(h); p++) {
+        struct wire_growth g = {.partition = p,
+                                .earlier = rate_in(&earlier, h->heat[p]),
+                                .lately = rate_in(&lately, h->heat[p])};
+
+        if (g.earlier > ret->total.earlier / GROWTH_PARTS ||
+            g.lately > ret->total.lately / GROWTH_PARTS)
+            list[ret->n_partitions++] = g;
+    }
+    return 0;
+}

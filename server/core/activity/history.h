@@ -52,5 +52,8 @@ void history_add(struct history *h, const struct sheet *sheet);
  * depends on the ring alone. NULL: out of memory. */
 struct wire_history *history_look(const struct history *h, uint64_t wall_ms,
                                   const struct wire_activity_request *req, struct arena *arena);
+/* Sets has_history, total and partitions. 0 or -ERR_NO_MEMORY. */
+int history_growth(const struct history *h, uint64_t wall_ms, struct arena *arena,
+                   struct wire_trends *ret);
 
 #endif

@@ -395,6 +395,121 @@ static void find_user(struct search *f)
     }
 }
 
+/* ---- trends -------------------------------------------------------------------------------- */
+
+static bool is_growing(const struct search *f, const struct wire_hot_partition *p)
+{
+    const struct wire_growth *g = &f->sum->growth[p->partition], *all = &f->sum->total_growth;
+    uint32_t share = permille(g->lately, all->lately);
+
+    /* The load of a time bucket moves on with each period. */
+    return g->lately >= FINDING_RATE_MIN && g->lately > g->earlier &&
+           share >= FINDING_GROWING_PERMILLE && share >= 2 * permille(g->earlier, all->earlier) &&
+           !(p->bucket && key_bounds_policy(f->ring, p->bucket)->every);
+}
+
+/* Requests that a node without history had earlier would look like growth on the others. */
+static void find_growing(struct search *f, uint32_t n_heard)
+{
+    const struct wire_growth *all = &f->sum->total_growth;
+
+    if (f->sum->n_histories < n_heard || all->earlier < FINDING_RATE_MIN)
+        return;
+    for (size_t i = 0; i < f->r->n_partitions; i++) {
+        const struct wire_hot_partition *p = &f->r->partitions[i];
+        const struct wire_growth *g = &f->sum->growth[p->partition];
+
+        if (!is_asked_about(f, p) || !is_growing(f, p))
+            continue;
+        SAY(f->text,
+            "partition %u of %s has grown from %u %% to %u %% of all requests within an hour",
+            p->partition, p->bucket ? bucket_name(f, p->bucket).s : "the shared ring",
+            percent(g->earlier, all->earlier), percent(g->lately, all->lately));
+        SAY(f->advice, "find the cause before it overloads a node: quoit admin hot keys");
+        add(f,
+            (struct wire_finding){
+                .kind = FINDING_GROWING, .bucket = p->bucket, .partition = p->partition},
+            traffic_requests(&p->traffic));
+    }
+}
+
+static bool has_one_partition(const struct search *f, uint32_t bucket)
+{
+    size_t first = 0, end = bucket_is_own(bucket)
+                                ? key_bounds_find(f->ring, (struct cut){.bucket = bucket}, &first)
+                                : 0;
+
+    return end - first == 1;
+}
+
+static void find_full_scans(struct search *f)
+{
+    for (size_t i = 0; i < f->sum->scans.n; i++) {
+        const struct wire_scans *s = &f->sum->scans.buckets[i];
+
+        if (s->n_full < FINDING_SCANS_MIN || s->n_full < s->n_all / 2 ||
+            (f->sum->req.bucket && f->sum->req.bucket != s->bucket) ||
+            !ring_has_bucket(f->sum->ring, s->bucket) || has_one_partition(f, s->bucket))
+            continue;
+        SAY(f->text,
+            "%u %% of the scans and queries of %s read all partitions: %" PRIu64 " a minute",
+            percent(s->n_full, s->n_all), bucket_name(f, s->bucket).s, s->n_full);
+        SAY(f->advice,
+            "name a key, use a global index, or give a prefix in a bucket with --by range or "
+            "list; --explain shows what a query reads");
+        add(f, (struct wire_finding){.kind = FINDING_FULL_SCANS, .bucket = s->bucket}, s->n_full);
+    }
+}
+
+/* A pin may be there for the law, so the first advice is to keep it. */
+static void advise_nearer(struct search *f, const struct wire_hot_partition *p, struct slice region,
+                          bool has_replica)
+{
+    const struct wire_row *row = wire_own_row(f->ring, p->partition);
+    struct key_bounds_text tag =
+        key_bounds_show(origins_name_is_tag(region) ? region : slice_str("TAG"));
+
+    f->advice[0] = '\0';
+    if (!has_replica)
+        SAY(f->advice,
+            "run its clients near its replicas; or%s give the tag %s to the nodes there, then ",
+            row->tag.len ? ", if its pin may change," : "", tag.s);
+    else if (row->is_auto_lead)
+        SAY(f->advice, "wait for the steward, or end --lead auto: ");
+    chars_append(f->advice, sizeof(f->advice),
+                 "quoit admin partitions pin %s --partition %u --%s %s",
+                 bucket_name(f, p->bucket).s, p->partition, has_replica ? "lead" : "on", tag.s);
+}
+
+static void find_far(struct search *f)
+{
+    for (size_t i = 0; i < f->r->n_partitions && f->n < LIMIT_FINDINGS_MAX; i++) {
+        const struct wire_hot_partition *p = &f->r->partitions[i];
+        struct origin_share from = origins_dominant(&f->sum->origins, p->partition);
+
+        if (!from.region || !p->bucket || !is_asked_about(f, p) ||
+            ring_hides(f->sum->ring, p->bucket))
+            continue;
+        size_t at = origins_find_member(f->ring, p->holders, p->n_holders, from.region);
+        bool has_replica = at < p->n_holders;
+
+        if (has_replica && (at == 0 || !ring_bucket_is_strong(f->sum->ring, p->bucket)))
+            continue;
+        struct slice region = origins_region_name(f->ring, from.region);
+
+        if (region.len == 0)
+            continue;
+        SAY(f->text, "%u %% of the requests for partition %u of %s come from %s, which %s",
+            from.percent, p->partition, bucket_name(f, p->bucket).s, key_bounds_show(region).s,
+            has_replica ? "does not have its leader" : "has none of its replicas");
+        advise_nearer(f, p, region, has_replica);
+        add(f,
+            (struct wire_finding){
+                .kind = FINDING_FAR, .bucket = p->bucket, .partition = p->partition},
+            from.requests);
+    }
+}
+
 void findings_make(struct sum *s, struct wire_activity_result *r)
 {
     struct search f = {.sum = s,
@@ -429,6 +544,9 @@ void findings_make(struct sum *s, struct wire_activity_result *r)
         find_node(&f);
         find_user(&f);
     }
+    find_growing(&f, n_heard);
+    find_full_scans(&f);
+    find_far(&f);
     r->findings = f.findings;
     r->n_findings = f.n;
 }

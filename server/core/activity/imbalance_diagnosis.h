@@ -12,6 +12,14 @@
  *     one node    clients send it far more than its share, for partitions that other nodes lead
  *     one user    among at least FINDING_USERS_MIN users, one sends two thirds of the requests
  *
+ * With ACTIVITY_TRENDS there are three more, which look further back than two seconds:
+ *
+ *     growing     a partition's share of the last five minutes is at least twice its share of 60 to
+ *                 30 minutes ago
+ *     full scans  at least half of a bucket's scans and queries read all partitions
+ *     far         the region that dominates a partition (origins.h) has none of its replicas or, in
+ *                 a strong bucket, lacks its primary
+ *
  * The texts contain no keys, bounds or user names, because not every viewer may see those.
  */
 #ifndef QUOIT_CORE_IMBALANCE_DIAGNOSIS_H
@@ -35,6 +43,10 @@
 #define FINDING_SPREAD_MIN 8u
 /* With fewer users, a program and its helpers are more likely than tenants. */
 #define FINDING_USERS_MIN 4u
+/* A growing partition has at least this share: below it, doubling again would still do no harm. */
+#define FINDING_GROWING_PERMILLE 50u
+/* Full scans per minute from which a program sends them, not a person or a backup. */
+#define FINDING_SCANS_MIN 60u
 
 /* Sets r->findings from r's keys, users and described partitions, which may be in any order. */
 void findings_make(struct sum *s, struct wire_activity_result *r);

@@ -18,7 +18,9 @@
 #define SHEET_BYTES                                                                                \
     (SHEET_ROWS * sizeof(struct usage_row) + (size_t)SKETCH_KEPT_MAX * LIMIT_KEY_BYTES +           \
      USER_NAMES_BYTES)
-_Static_assert(TALLY_BYTES + 3 * SHEET_BYTES <= 16u << 20, "the manual promises 16 MiB");
+#define TREND_BYTES (TALLY_ORIGINS_MAX * sizeof(struct wire_origin) + sizeof(struct scan_counts))
+_Static_assert(TALLY_BYTES + 3 * SHEET_BYTES + 4 * TREND_BYTES <= 16u << 20,
+               "the manual promises 16 MiB");
 _Static_assert(offsetof(struct blob, data) % _Alignof(struct sheet) == 0,
                "the bytes of a blob are aligned for a sheet");
 
@@ -31,13 +33,16 @@ static void begin_second(struct tally *t, uint64_t now_ms)
     t->begin_ms = now_ms;
     t->until_timed = 1;
     t->n_sampled = 0;
+    t->scans.n = 0;
+    t->n_origins = 0;
 }
 
 int tally_init(struct tally *t, uint64_t seed, uint64_t now_ms)
 {
     *t = (struct tally){.partitions = calloc(1 + LIMIT_PARTITIONS_MAX, sizeof *t->partitions),
-                        .user_names = malloc(USER_NAMES_BYTES)};
-    if (!t->partitions || !t->user_names || sketch_init(&t->sketch, seed) < 0 ||
+                        .user_names = malloc(USER_NAMES_BYTES),
+                        .origins = malloc(TALLY_ORIGINS_MAX * sizeof *t->origins)};
+    if (!t->partitions || !t->user_names || !t->origins || sketch_init(&t->sketch, seed) < 0 ||
         usage_table_init(&t->buckets, TALLY_BUCKETS_MAX, NUMBER_GOLDEN) < 0 ||
         usage_table_init(&t->users, TALLY_USERS_MAX, NUMBER_GOLDEN) < 0)
         return -ERR_NO_MEMORY;
@@ -52,6 +57,7 @@ void tally_deinit(struct tally *t)
     usage_table_deinit(&t->users);
     free(t->partitions);
     free(t->user_names);
+    free(t->origins);
 }
 
 /* ---- counting ------------------------------------------------------------------------------ */
@@ -120,6 +126,22 @@ void tally_time(struct tally *t, const struct tally_tab *tab, const struct subje
                                     [SHEET_USERS] = tab->user},
                              .began_us = began_us,
                              .weight = every};
+}
+
+void tally_note_origin(struct tally *t, const struct ring *ring, uint32_t first, uint32_t region)
+{
+    for (uint32_t i = first; region && i < t->n_timed && t->n_origins < TALLY_ORIGINS_MAX; i++) {
+        const struct usage *of = t->timed[i].of[SHEET_PARTITIONS];
+        uint32_t partition =
+            of == &t->nowhere ? RING_CLOSED : (uint32_t)(of - tally_partition(t, 0));
+
+        if (partition != RING_CLOSED && partition >= wire_ring_n_shared(ring_wire(ring)))
+            t->origins[t->n_origins++] =
+                (struct wire_origin){.partition = partition,
+                                     .region = region,
+                                     .requests = (uint32_t)t->timed[i].weight,
+                                     .n_samples = 1};
+    }
 }
 
 void tally_end_times(struct tally *t, uint64_t now_us)
@@ -255,12 +277,19 @@ static struct blob *sheet_new(const struct tally *t, const struct ring *ring, st
         sheet.n_rows[list] = tables[list] ? tables[list]->n : sheet.n_rows[list];
         n_rows += sheet.n_rows[list];
     }
-    struct blob *b = blob_new(sizeof sheet + n_rows * sizeof(struct usage_row) + names_bytes);
+    struct slice scans = slice_of(t->scans.buckets, t->scans.n * sizeof *sheet.scans);
+    struct slice origins = slice_of(t->origins, t->n_origins * sizeof *sheet.origins);
+    struct blob *b = blob_new(sizeof sheet + n_rows * sizeof(struct usage_row) + scans.len +
+                              origins.len + names_bytes);
     if (!b)
         return NULL;
     struct usage_row *rows = (struct usage_row *)(void *)(b->data + sizeof sheet);
     uint8_t *names = (uint8_t *)(rows + n_rows);
 
+    sheet.scans = (const void *)slice_keep(&names, scans).data;
+    sheet.n_scans = t->scans.n;
+    sheet.origins = (const void *)slice_keep(&names, origins).data;
+    sheet.n_origins = t->n_origins;
     for (uint32_t list = 0; list < SHEET_LISTS; list++) {
         if (tables[list])
             copy_rows(tables[list], rows, &names);

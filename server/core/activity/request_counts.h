@@ -12,6 +12,7 @@
 #define QUOIT_CORE_REQUEST_COUNTS_H
 
 #include "server/core/activity/hot_key_sketch.h"
+#include "server/core/activity/scan_counts.h"
 #include "server/core/ring/ring.h"
 
 /* Timing a request costs four times as much as counting it. So a second's first request is timed,
@@ -19,6 +20,8 @@
 #define TALLY_TIMED_EVERY 128u
 /* Timed requests between two calls of tally_end_times; further ones are not timed. */
 #define TALLY_TIMED_MAX 256u
+/* Timed requests of one second whose region is noted: those among half a million requests. */
+#define TALLY_ORIGINS_MAX 4096u
 /* Buckets and users in one second: twice their limit, since each may be replaced meanwhile. */
 #define TALLY_BUCKETS_MAX (2u * LIMIT_BUCKETS_MAX)
 #define TALLY_USERS_MAX (2u * ACCESS_USERS_MAX)
@@ -37,6 +40,9 @@ struct sheet {
     struct usage total;
     const struct usage_row *rows[SHEET_LISTS];
     uint32_t n_rows[SHEET_LISTS];
+    const struct wire_scans *scans; /* these two have counts, not rates */
+    const struct wire_origin *origins;
+    size_t n_scans, n_origins;
 };
 
 /* Where the last request of a connection was counted, which saves the next one two searches. Zero
@@ -63,6 +69,9 @@ struct tally {
     uint32_t n_sampled;   /* timed requests of this second */
     uint32_t n_timed;     /* those whose end is not known yet */
     struct tally_timed timed[TALLY_TIMED_MAX];
+    struct scan_counts scans;
+    struct wire_origin *origins; /* [TALLY_ORIGINS_MAX] */
+    uint32_t n_origins;
 };
 
 /* 0 or -ERR_NO_MEMORY; call tally_deinit after a failure too. */
@@ -113,6 +122,8 @@ void tally_time(struct tally *t, const struct tally_tab *tab, const struct subje
 /* Counts a transaction that has items, with its answer, and may time it as tally_time does. */
 void tally_count_txn(struct tally *t, const struct ring *ring, const struct wire_txn_request *txn,
                      const struct wire_response *res, struct slice user, uint64_t began_us);
+/* The timed requests from t->timed[first] on have come from this region (origins.h). */
+void tally_note_origin(struct tally *t, const struct ring *ring, uint32_t first, uint32_t region);
 void tally_end_times(struct tally *t, uint64_t now_us);
 
 /* Ends the second, after tally_end_times, and begins the next. ring: the worker's, or NULL. Returns

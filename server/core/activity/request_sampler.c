@@ -5,6 +5,7 @@
 #include "proto/base/number.h"
 #include "proto/order_span.h"
 #include "server/base/prng.h"
+#include "server/core/activity/scan_counts.h"
 
 #include <stdlib.h>
 
@@ -76,29 +77,14 @@ void recorder_note_txn(struct recorder *r, const struct wire_txn_request *txn)
     }
 }
 
-/* Where the lowest key that a scan wants would lie. Exactly one of its subranges contains that. */
-static struct slice first_order_key(uint32_t bucket, struct slice prefix, struct order_span keys,
-                                    struct order_room *room)
-{
-    if (bucket_scheme(bucket) != SCHEME_LIST)
-        return order_span_of(bucket, prefix, keys, room).low;
-    return order_key(bucket, slice_compare(prefix, keys.low) > 0 ? prefix : keys.low, 0, room->low);
-}
-
 void recorder_note_scan(struct recorder *r, const struct wire_request *req)
 {
     static const struct wire_selection all;
     const struct wire_scan_request *scan = &req->u.scan;
     const struct wire_selection *select = scan->select ? scan->select : &all;
     struct order_span keys = {select->key_start, select->key_end};
-    struct order_room room;
 
-    if (scan->range.key.len + scan->cursor.len + scan->after_key.len > 0 || scan->partition ||
-        scan->since || scan->is_lookup || select->probes ||
-        scan->range.prefix.len > LIMIT_KEY_BYTES)
-        return;
-    if (order_span_has((struct order_span){select->low, select->high},
-                       first_order_key(req->key.bucket, scan->range.prefix, keys, &room)))
+    if (scan->range.key.len == 0 && !scan->is_lookup && scan_is_first_page(req))
         note(r, (struct wire_sampled){.kind = SAMPLED_SCAN,
                                       .bucket = req->key.bucket,
                                       .key = scan->range.prefix,

@@ -43,6 +43,7 @@ void sum_deinit(struct sum *s)
     buf_deinit(&s->slow);
     buf_deinit(&s->clients);
     buf_deinit(&s->sample);
+    origins_deinit(&s->origins);
     arena_deinit(&s->arena);
     ring_unref(s->ring);
 }
@@ -80,6 +81,27 @@ static void add_bucket(struct wire_hot_bucket *to, const struct wire_hot_bucket 
     to->n_bytes += b->n_bytes;
     to->disk_bytes += b->disk_bytes;
     to->may_have_expired |= b->may_have_expired;
+}
+
+static void add_growth(struct wire_growth *to, const struct wire_growth *g)
+{
+    to->earlier += g->earlier;
+    to->lately += g->lately;
+}
+
+static void add_trends(struct sum *s, const struct wire_trends *t)
+{
+    uint32_t n_partitions = ring_wire(s->ring)->n_partitions;
+
+    if (!s->growth && !(s->growth = sum_alloc(s, n_partitions, sizeof(*s->growth))))
+        return;
+    s->n_histories += t->has_history;
+    add_growth(&s->total_growth, &t->total);
+    for (size_t i = 0; i < t->n_partitions; i++)
+        if (t->partitions[i].partition < n_partitions)
+            add_growth(&s->growth[t->partitions[i].partition], &t->partitions[i]);
+    origins_add(&s->origins, t->origins, t->n_origins);
+    scan_counts_add(&s->scans, t->scans, t->n_scans);
 }
 
 /* ---- lists --------------------------------------------------------------------------------- */
@@ -239,6 +261,8 @@ void sum_add(struct sum *s, uint32_t member, const struct wire_activity_result *
     add_names(s, share);
     add_sample(s, share);
     add_events(s, ring->members[member].name, share);
+    if (share->trends)
+        add_trends(s, share->trends);
     if (share->history)
         add_history(s, share->history);
 }

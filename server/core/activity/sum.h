@@ -10,6 +10,8 @@
 #ifndef QUOIT_CORE_SUM_H
 #define QUOIT_CORE_SUM_H
 
+#include "server/core/activity/origins.h"
+#include "server/core/activity/scan_counts.h"
 #include "server/core/ring/ring.h"
 
 /* Entries of a list if the request names no limit: they fit a terminal. */
@@ -39,6 +41,13 @@ struct sum {
     struct buf sample;                     /* likewise */
     bool is_crowded;                       /* a worker has no room for the recording */
     struct wire_history history;           /* n_steps 0: none has come */
+
+    /* The trends, which only findings use. */
+    uint32_t n_histories; /* members that have told their growth */
+    struct wire_growth total_growth;
+    struct wire_growth *growth; /* by partition; NULL: no member has told trends */
+    struct origins origins;
+    struct scan_counts scans;
 };
 
 static inline uint64_t traffic_requests(const struct wire_traffic *t)

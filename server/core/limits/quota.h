@@ -70,6 +70,9 @@ void quota_set(struct quota *q, struct quota_count count, uint32_t n_nodes, bool
 
 /* ---- quota_message.c */
 
+/* "the quota of bucket users" */
+void quota_tell_name(const struct wire_ring *ring, const struct wire_limit *limit, char *ret,
+                     size_t size);
 /* "the quota of first part eu in bucket users is full: it has 1.2 MiB of 1.0 MiB". shows_use false:
  * without the use. */
 void quota_tell_full(const struct wire_ring *ring, const struct wire_limit *limit,

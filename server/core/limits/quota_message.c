@@ -14,16 +14,23 @@ static struct key_bounds_text bucket_of(const struct wire_ring *ring,
     return key_bounds_show(tenant_limits_bucket_name(ring, limit));
 }
 
-void quota_tell_full(const struct wire_ring *ring, const struct wire_limit *limit,
-                     uint64_t used_bytes, bool shows_use, char *ret, size_t size)
+void quota_tell_name(const struct wire_ring *ring, const struct wire_limit *limit, char *ret,
+                     size_t size)
 {
     snprintf(ret, size, "the quota of ");
     if (limit->first_part.len > 0)
         chars_append(ret, size, "key prefix %s in ", key_bounds_show(limit->first_part).s);
     if (limit->bucket)
-        chars_append(ret, size, "bucket %s is full", bucket_of(ring, limit).s);
+        chars_append(ret, size, "bucket %s", bucket_of(ring, limit).s);
     else
-        chars_append(ret, size, "user %s is full", key_bounds_show(limit->user).s);
+        chars_append(ret, size, "user %s", key_bounds_show(limit->user).s);
+}
+
+void quota_tell_full(const struct wire_ring *ring, const struct wire_limit *limit,
+                     uint64_t used_bytes, bool shows_use, char *ret, size_t size)
+{
+    quota_tell_name(ring, limit, ret, size);
+    chars_append(ret, size, " is full");
     if (shows_use)
         chars_append(ret, size, " (%s of %s)", format_units_bytes(used_bytes).s,
                      format_units_bytes(limit->quota_bytes).s);

@@ -7,6 +7,7 @@
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/voters.h"
 #include "server/core/value/format_units.h"
+#include "server/core/value/growth.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -230,6 +231,19 @@ static void tell_filling_up(const struct subject *s, char *text, char *advice)
     advise_room(s, advice);
 }
 
+static bool will_be_full(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && m->load.disk_full_hours > 0 && !is_full(m);
+}
+
+static void tell_forecast(const struct subject *s, char *text, char *advice)
+{
+    snprintf(text, TROUBLE_TEXT_BYTES, "%.*s will be full %s if it keeps growing (%u %% used)",
+             s->name_len, s->name, growth_show(s->m->load.disk_full_hours).s,
+             s->m->load.disk_percent);
+    advise_room(s, advice);
+}
+
 static bool has_gap(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && (m->load.flags & LOAD_GAP);
@@ -287,12 +301,17 @@ static bool is_behind(const struct wire_member_status *m)
 
 static void tell_behind(const struct subject *s, char *text, char *advice)
 {
+    char lag[TROUBLE_DURATION_BYTES];
+
+    trouble_duration(s->m->lag_ms, lag);
     snprintf(text, TROUBLE_TEXT_BYTES, "%.*s is catching up on writes that it missed", s->name_len,
              s->name);
     if (s->m->load.n_behind > 0) /* versions before this do not say */
         chars_append(text, TROUBLE_TEXT_BYTES,
                      ": it still has to compare its data with %u %s of other nodes",
                      s->m->load.n_behind, s->m->load.n_behind == 1 ? "replica" : "replicas");
+    if (s->m->lag_ms >= SECOND_MS)
+        chars_append(text, TROUBLE_TEXT_BYTES, "; it has been behind for %s", lag);
     snprintf(advice, TROUBLE_TEXT_BYTES, "nothing, but wait for %.*s before you stop another node",
              s->name_len, s->name);
 }
@@ -443,6 +462,7 @@ static const struct {
     {PROBLEM_EXPIRES, expires, tell_expiry},
     {PROBLEM_STANDBY, is_on_standby, tell_healing},
     {PROBLEM_COMPACTION, compacts_late, tell_compaction},
+    {PROBLEM_DISK_FORECAST, will_be_full, tell_forecast},
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 

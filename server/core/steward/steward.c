@@ -107,6 +107,8 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
     if (rc == 0)
         rc = round_cuts(&r);
     if (rc == 0)
+        rc = round_leads(&r);
+    if (rc == 0)
         rc = round_balance(&r);
     if (rc == 0 && r.is_idle)
         rc = round_moves(&r);

@@ -7,6 +7,7 @@
  *
  *     steward_periods.c       open a time bucket's periods ahead, pin old ones to cold nodes, drop
  *     steward_split_merge.c   split large or busy partitions, and merge small ones
+ *     steward_lead.c          with --lead auto, move a primary to the region of its clients
  *     steward_balance.c       if enabled, relieve a member that has long been above its share
  *     steward_moves.c         move slots to cold nodes, off busy ones, and towards even shares
  *
@@ -37,6 +38,10 @@
 #define STEWARD_SKEW_BYTES (1ull << 30)
 /* Rounds in a row for which a member is skewed before it is relieved: five minutes. */
 #define STEWARD_SKEW_ROUNDS 30u
+/* Rounds in a row for which a region dominates a partition before it leads: five minutes. */
+#define STEWARD_FAR_ROUNDS 30u
+/* Least time between two changes of one lead: it follows the working day, not bursts. */
+#define STEWARD_LEAD_REST_MS (4ull * 3600 * 1000)
 /* Rounds without moves after some were given up, because the next would probably fail too. */
 #define STEWARD_REST_ROUNDS 6u
 /* Highest fill of a disk that its moves may cause, in thousandths of the space open to writes.
@@ -48,6 +53,8 @@
  * of them used wait for the next round. */
 #define STEWARD_ARENA_BUDGET (160u << 20)
 
+struct origins;
+
 /* What the members have told in one round. */
 struct steward_report {
     const struct wire_size
@@ -57,20 +64,23 @@ struct steward_report {
     const uint64_t *room_bytes; /* per member, up to STEWARD_DISK_PERMILLE; NULL: no limit */
     uint64_t time_ms;           /* this node's clock_expiry_ms (../value/clock.h); 0: it has none */
     bool is_steady; /* clock_is_steady held at that time, for the time of --clock-trust */
-    const struct loads *loads;    /* NULL: they were not asked for */
-    const struct disk_use *disks; /* per member, for self-healing; NULL: no limit */
-    uint64_t now_ms;              /* monotonic */
+    const struct loads *loads;     /* NULL: they were not asked for */
+    const struct disk_use *disks;  /* per member, for self-healing; NULL: no limit */
+    uint64_t now_ms;               /* monotonic */
+    const struct origins *origins; /* the regions of clients; NULL: not known */
 };
 
 /* Zeroed: it remembers nothing. */
 struct steward {
     struct steward_row {
-        uint32_t fence;           /* of the row, when it was last told of */
-        uint8_t n_hot;            /* rounds in a row above its rate */
-        uint8_t n_small;          /* rounds in a row below a quarter of both limits */
-        uint8_t n_differ;         /* rounds in a row with another obstacle than the ring has */
-    } rows[LIMIT_PARTITIONS_MAX]; /* by partition */
-    uint32_t n_resting;           /* rounds in which no move is to begin */
+        uint32_t fence;   /* of the row, when it was last told of */
+        uint8_t n_hot;    /* rounds in a row above its rate */
+        uint8_t n_small;  /* rounds in a row below a quarter of both limits */
+        uint8_t n_differ; /* rounds in a row with another obstacle than the ring has */
+        uint8_t n_far;    /* rounds in a row in which far_region should have had the lead */
+        uint32_t far_region;
+    } rows[LIMIT_PARTITIONS_MAX];        /* by partition */
+    uint32_t n_resting;                  /* rounds in which no move is to begin */
     uint8_t n_skewed[LIMIT_MEMBERS_MAX]; /* by member: rounds in a row */
     uint64_t spent_epoch, spent_seen_ms; /* of the ring's auto_balance; when a round first saw it */
 };

@@ -438,6 +438,7 @@ static void on_membership_tick(struct cluster *c)
     admin_look(admin);
     access_requests_go_on(&admin->access_requests, admin);
     stale_access_driver_look(&c->stale_access, c);
+    survey_tick(&control_of(c)->admin);
 }
 
 static void on_order_done(struct cluster *c, const struct rebalancer_effect *done)
@@ -545,6 +546,7 @@ void control_deinit(struct control *c)
     admin_deinit(&c->admin);
     sizes_deinit(&c->usage);
     activity_deinit(&c->admin);
+    forecast_deinit(&c->usage.forecast);
     holdings_deinit(&c->usage.holdings);
     quotas_deinit(&c->usage.quotas);
     limit_usage_deinit(&c->usage.limit_usage);

@@ -318,6 +318,7 @@ static void get_activity(const struct console_request *req, struct console_answe
         return;
     ask.hour = hour;
     a->parts = ask.parts;
+    ask.parts |= ask.parts & ACTIVITY_FINDINGS ? ACTIVITY_TRENDS : 0;
     if (req->viewer.rights.user)
         chars_copy(viewer.user, sizeof(viewer.user), req->viewer.rights.user->wire->name);
     pay(a->page, CONSOLE_ASK_NS);

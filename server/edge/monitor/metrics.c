@@ -23,6 +23,7 @@
 #include "server/edge/monitor/metrics_buckets.h"
 #include "server/edge/monitor/metrics_indexes.h"
 #include "server/edge/monitor/metrics_limits.h"
+#include "server/edge/monitor/metrics_trends.h"
 #include "server/edge/monitor/prometheus.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
@@ -165,6 +166,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
     WORKER_INDEX_FIGURES(OF_INDEXES)
     write_background(p, c);
     write_unsettled(p, n);
+    metrics_write_trends(p, c);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is out of sync, so that it timestamps no writes.",
                (c->usage.load.now.flags & LOAD_CLOCK) != 0);

@@ -32,6 +32,15 @@ static void write_traffic(struct prometheus *p, const struct control *c,
     for (size_t i = 0; i < n; i++)
         prom_series(p, "{bucket=\"%s\"} %.6f", prom_escape(buckets[i].name).s,
                     (double)totals[i].took_us / 1e6);
+    prom_head(p, METRIC_COUNTER, "quoit_bucket_scans_total",
+              "Scans and queries that began on this node.");
+    for (size_t i = 0; i < n; i++)
+        prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s, totals[i].scans);
+    prom_head(p, METRIC_COUNTER, "quoit_bucket_full_scans_total",
+              "Scans and queries that began on this node and address all partitions.");
+    for (size_t i = 0; i < n; i++)
+        prom_series(p, "{bucket=\"%s\"} %" PRIu64, prom_escape(buckets[i].name).s,
+                    totals[i].full_scans);
 }
 
 /* Until they are counted there is no series, rather than a 0 that looks like a loss. */

@@ -15,6 +15,9 @@
     X("quoit_limit_used_bytes", GAUGE,                                                             \
       "Bytes that count against the quota in the whole cluster, for one replica.",                 \
       quota.has_bytes, quota.n_bytes)                                                              \
+    X("quoit_limit_full_in_seconds", GAUGE,                                                        \
+      "Forecast time until the quota is full. Absent without steady growth.", full_hours,          \
+      full_hours * 3600ull)                                                                        \
     X("quoit_limit_requests_per_second", GAUGE, "Request rate limit.", l->rate, l->rate)           \
     X("quoit_limit_bytes_per_second", GAUGE, "Byte rate limit.", l->byte_rate, l->byte_rate)       \
     X("quoit_limit_requests_total", COUNTER, "Requests that this node admitted under the limit.",  \
@@ -49,6 +52,7 @@ static void write_series(struct prometheus *p, const struct control *c, size_t i
     const struct wire_limit *l = &ring->limits[index];
     struct wire_limit_use quota = limit_usage_of_quota(&c->usage, l);
     struct limiter_use here = limiter_use(c->node->limiters.limiters->list[index]);
+    uint32_t full_hours = forecast_quota_hours(&c->usage, l);
     struct slice bucket = tenant_limits_bucket_name(ring, l);
     const struct {
         bool exists;

@@ -7,6 +7,7 @@
  */
 #include "proto/base/err.h"
 #include "proto/base/number.h"
+#include "server/core/activity/origins.h"
 #include "server/edge/process/sockaddr.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/login_throttle.h"
@@ -120,6 +121,11 @@ struct slice client_user(const struct conn *c)
     return slice_str(auth->seat ? auth->name : "");
 }
 
+uint32_t client_region(const struct conn *c)
+{
+    return ((const struct client *)c)->region;
+}
+
 /* ---- requests ------------------------------------------------------------------------------ */
 
 /* A request that has passed the auth layer goes to whoever answers it. */
@@ -164,7 +170,10 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
         return false;
     }
     hand_on(cl, req, body, rc == AUTH_BLIND);
-    if (req->op == OP_SCAN && wl->recorder.n > 0)
+    if (req->op != OP_SCAN)
+        return true;
+    scan_counts_note(&wl->tally.scans, req);
+    if (wl->recorder.n > 0)
         recorder_note_scan(&wl->recorder, req);
     return true;
 }
@@ -282,6 +291,7 @@ static struct client *client_new(struct worker_loop *wl, const struct client_pro
         return NULL;
     cl->wl = wl;
     cl->counted = counted;
+    cl->region = ORIGINS_LOCAL;
     cl->begun_ms = loop_now_ms(&wl->loop);
     list_init(&cl->waking);
     list_init(&cl->optional);

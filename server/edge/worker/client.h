@@ -61,6 +61,8 @@ const struct wire_response *client_screen(struct conn *c, const struct effect *e
 void client_asker(const struct conn *c, struct asker *ret);
 /* Empty if nobody is logged in. */
 struct slice client_user(const struct conn *c);
+/* Where its requests come from (core/activity/origins.h). */
+uint32_t client_region(const struct conn *c);
 
 static inline struct tally_tab *client_tab(struct conn *c)
 {

@@ -33,6 +33,7 @@ struct client {
     uint64_t wake_ms;
     uint64_t begun_ms;
     uint64_t n_requests;                            /* that have been admitted */
+    uint32_t region;                                /* see client_region */
     uint32_t move_to;                               /* with CONN_MOVE_WITH: the worker asked for */
     bool counted;                                   /* in node.n_clients */
     bool refused;                                   /* in wl->n_refused */

@@ -11,6 +11,7 @@
  */
 #include "proto/base/err.h"
 #include "proto/base/number.h"
+#include "server/core/activity/origins.h"
 #include "server/edge/worker/client_base.h"
 #include <inttypes.h>
 
@@ -45,6 +46,12 @@ static void refuse(struct conn *c, const struct wire_request *req, int rc)
     }
 }
 
+static void take_zone(struct client *cl, struct slice zone)
+{
+    if (zone.len)
+        cl->region = origins_region(zone);
+}
+
 /* True if the hello asks for another worker, and this connection can still move there. */
 static bool take_hello(struct client *cl, const struct wire_hello_request *hello)
 {
@@ -52,6 +59,7 @@ static bool take_hello(struct client *cl, const struct wire_hello_request *hello
 
     cl->n_software = (uint8_t)min_u64(hello->client.len, sizeof(cl->software));
     slice_put(cl->software, slice_of(hello->client.data, cl->n_software));
+    take_zone(cl, hello->zone);
     if (wanted == 0 || wanted > cl->wl->node->n_workers || wanted - 1 == cl->wl->index)
         return false;
     cl->move_to = wanted - 1;
@@ -80,6 +88,8 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     client_ask(cl, &req, body);
     if (req.op == OP_GET || req.op == OP_PUT)
         return cl->wl->has_read_large ? CONN_NEXT : CONN_QUICK;
+    if (req.op == OP_PING)
+        take_zone(cl, req.u.ping.zone);
     return CONN_NEXT;
 }
 

@@ -98,15 +98,21 @@ static void count_reply(struct worker_loop *wl, struct conn *c, const struct eff
         struct slice user = c ? client_user(c) : (struct slice){0};
 
         if (s->bucket == SUBJECT_TXN) { /* no tab fits it */
+            uint32_t first = wl->tally.n_timed;
+
             tally_count_txn(&wl->tally, wl->ring, e->u.reply.txn, &e->u.reply.response, user,
                             meter_tag_us(e->u.reply.tag & ~CLIENT_TAG_BLIND));
+            tally_note_origin(&wl->tally, wl->ring, first, c ? client_region(c) : 0);
             record_reply(wl, e, size);
             return;
         }
         tally_tab_open(&wl->tally, tab, s, user);
     }
     if (tally_count(&wl->tally, tab, s, size + s->n_written)) {
+        uint32_t first = wl->tally.n_timed;
+
         tally_time(&wl->tally, tab, s, meter_tag_us(e->u.reply.tag & ~CLIENT_TAG_BLIND));
+        tally_note_origin(&wl->tally, wl->ring, first, c ? client_region(c) : 0);
         record_reply(wl, e, size);
     }
 }

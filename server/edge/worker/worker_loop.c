@@ -319,7 +319,7 @@ static void end_second(struct worker_loop *wl)
     end_times(wl);
     if (!(sheet = tally_turn(&wl->tally, wl->ring, now_ms)))
         return;
-    if (sheet_of(sheet)->n_rows[SHEET_BUCKETS] > 0)
+    if (sheet_of(sheet)->n_rows[SHEET_BUCKETS] > 0 || sheet_of(sheet)->n_scans > 0)
         wl->n_idle_sheets = 0;
     else if (wl->n_idle_sheets <= RECENT_SHEETS)
         wl->n_idle_sheets++;

@@ -54,6 +54,10 @@ def slow(n_slow, n):
             'quoit_request_seconds_count{verb="get"}': grows(n)}
 
 
+def scans(n_full, n):
+    return {"quoit_bucket_full_scans_total": grows(n_full), "quoit_bucket_scans_total": grows(n)}
+
+
 def terms(n):
     return {"quoit_strong_terms_total": grows(n), "quoit_strong_led_partitions": stays(300)}
 
@@ -108,6 +112,10 @@ SCENES = {
          requests(ok=1, not_found=9, conflict=9, new_term=9, bad_request=9, denied=9, error=0)]),
     "QuoitRequestsSlow": ([slow(100, 1000)], [slow(10, 1000), slow(1, 1)]),
     "QuoitSkew": lasts("quoit_cluster_skewed", 15),
+    "QuoitHotSpotGrows": lasts('quoit_hot_findings{kind="growing"}', 10),
+    "QuoitClientsFar": lasts('quoit_hot_findings{kind="far"}', 60),
+    "QuoitFullScans": ([scans(100, 150)], [scans(100, 250), scans(5, 5), scans(0, 0)]),
+    "QuoitQuotaForecast": lasts("quoit_limit_full_in_seconds", 60, value=14 * DAY, fine=15 * DAY),
     "QuoitQuotaNearlyFull": tuple(
         [{**scene, "quoit_limit_quota_bytes": stays(100)} for scene in scenes]
         for scenes in lasts("quoit_limit_used_bytes", 5, value=90, fine=89)),
@@ -126,6 +134,13 @@ SCENES = {
     "QuoitDiskFillsUp": (
         [{"quoit_store_room_low": stays(1), "quoit_store_space_low": stays(0)}],
         [{"quoit_store_room_low": stays(n), "quoit_store_space_low": stays(n)} for n in (0, 1)]),
+    "QuoitDiskForecast": lasts("quoit_store_full_in_seconds", 60, value=14 * DAY, fine=15 * DAY),
+    "QuoitDiskFullWithinADay": (
+        [{"quoit_store_room_bytes": f"1000-1x{MINUTES}"}],
+        [{"quoit_store_room_bytes": values}
+         for values in (f"2000-1x{MINUTES}", stays(9), becomes(1000, 100, 70))]),
+    "QuoitReplicationLags": lasts('quoit_replication_lag_seconds{node="n3"}', 1, 901, 900),
+    "QuoitSizeSkew": lasts("quoit_partition_size_skew_ratio", 60, value=3, fine=2.9),
     "QuoitRecordsDamaged": ([damaged(becomes(0, 1, 30), stays(0)),
                              damaged(stays(0), becomes(0, 1, 30))], [damaged(stays(3), stays(3))]),
     "QuoitRecordsLost": lasts("quoit_store_gaps", 10),

@@ -389,6 +389,11 @@ static void the_gravest_is_told_first(void **state)
                 "n3 is catching up on writes that it missed: it still has to compare its data with "
                 "212 replicas of other nodes");
     assert_text(got[5].advice, "nothing, but wait for n3 before you stop another node");
+    members[2].load.n_behind = 0;
+    members[2].lag_ms = 250000;
+    list_of(members, ARRAY_LEN(members), &arena, got);
+    assert_text(got[5].text,
+                "n3 is catching up on writes that it missed; it has been behind for 4 min 10 s");
     arena_deinit(&arena);
 }
 

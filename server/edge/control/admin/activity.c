@@ -49,15 +49,18 @@ static void ask_free(struct activity_ask *a)
 
 /* ---- the end ------------------------------------------------------------------------------- */
 
-static void tell_node(struct cluster *c, struct activity_ask *a)
+static void tell_node(struct admin *admin, struct activity_ask *a)
 {
+    struct cluster *c = admin->cluster;
     struct wire_activity_result share;
     struct wire_peer reply = {
         .type = PEER_ACTIVITY_REPLY, .id = a->node_id, .u.activity_reply = &share};
 
-    if (!control_links_is_crowded(&c->links, a->node) &&
-        sum_end_share(&a->sum, a->self, &share) == 0)
-        control_links_send(&c->links, a->node, &reply);
+    if (control_links_is_crowded(&c->links, a->node) || sum_end_share(&a->sum, a->self, &share) < 0)
+        return;
+    if (a->parts & ACTIVITY_TRENDS)
+        share.trends = traffic_trends(admin->usage, &a->sum.arena);
+    control_links_send(&c->links, a->node, &reply);
 }
 
 static void tell_viewer(struct cluster *c, struct activity_ask *a)
@@ -106,7 +109,7 @@ static void on_activity_timer(uv_timer_t *timer)
         if (a->done)
             tell_viewer(admin->cluster, a);
         else
-            tell_node(admin->cluster, a);
+            tell_node(admin, a);
         ask_free(a);
     }
     set_timer(admin);
@@ -127,6 +130,8 @@ static void add_own(struct admin *admin, struct activity_ask *a)
     a->sum.has_failed |=
         holdings_look(admin->usage, &(struct wire_activity_request){.parts = a->parts}, &arena,
                       &sizes) < 0;
+    if (a->done && a->parts & ACTIVITY_TRENDS)
+        requests.trends = traffic_trends(admin->usage, &arena);
     sum_add(&a->sum, a->self, &requests);
     sum_add(&a->sum, a->self, &sizes);
     arena_deinit(&arena);

@@ -6,6 +6,7 @@
 #include "server/edge/control/admin/access_requests.h"
 #include "server/edge/control/admin/activity.h"
 #include "server/edge/control/admin/rebalancer_driver.h"
+#include "server/edge/control/admin/survey.h"
 #include "server/edge/control/usage/usage_tracker.h"
 
 struct admin_order;
@@ -24,6 +25,7 @@ struct admin {
     struct usage_tracker *usage;
     struct rebalancer_driver rebalancer;
     struct activity activity;
+    struct survey survey;
     struct access_requests access_requests;
     struct list questions;      /* letters from workers, oldest first */
     struct admin_order *orders; /* awaiting their outcome; at most QUESTIONS_MAX a worker */

@@ -216,6 +216,7 @@ void rebalancer_driver_sizes(struct rebalancer_driver *j, const struct sizes *si
                                      .u.sizes = {.rows = sizes->rows,
                                                  .n_rows = sizes->n_rows,
                                                  .loads = sizes->loads,
+                                                 .origins = &sizes->origins,
                                                  .now_ms = loop_now_ms(j->cluster->loop),
                                                  .is_unfit = is_unfit,
                                                  .room_bytes = room_bytes,

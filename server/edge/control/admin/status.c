@@ -7,6 +7,7 @@
 #include "server/edge/control/admin/status.h"
 #include "proto/base/err.h"
 #include "server/core/membership/pending_work.h"
+#include "server/core/membership/size_skew.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/ring.h"
@@ -205,6 +206,8 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
     if (!members || !problems || !candidates)
         return -ERR_NO_MEMORY;
     count_slots(wire, members);
+    for (uint32_t i = 0; i < wire->n_members; i++)
+        members[i].lag_ms = load_lag_ms(&admin->usage->load, i);
     *ret =
         (struct wire_status_result){.node_id = admin->node->disk.node_id,
                                     .cluster_id = wire->cluster_id,
@@ -234,6 +237,11 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
         ret->n_problems += skew_note(&admin->usage->load.skew, &problems[n]);
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
         ret->n_problems += limit_usage_note(admin->usage, arena, &problems[ret->n_problems]);
+    if (ret->n_problems < LIMIT_PROBLEMS_MAX)
+        ret->n_problems += forecast_quota_note(admin->usage, arena, &problems[ret->n_problems]);
+    if (ret->n_problems < LIMIT_PROBLEMS_MAX)
+        ret->n_problems +=
+            size_skew_note(ret, admin->cluster->ring, arena, &problems[ret->n_problems]);
     capacity = status_capacity(admin->cluster);
     n = capacity_notes(&capacity, arena, &problems[ret->n_problems],
                        LIMIT_PROBLEMS_MAX - ret->n_problems);

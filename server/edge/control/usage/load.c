@@ -8,6 +8,7 @@
 #include "server/edge/control/usage/load.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/standby.h"
 #include "server/edge/control/usage/index_stats.h"
 #include "server/edge/control/usage/traffic.h"
 #include "server/edge/control/usage/usage_tracker.h"
@@ -122,12 +123,14 @@ static void look_at_room(struct load *l)
                              .planned = load_slots_filling(l->usage->cluster) > 0};
     enum disk_state before = l->disk.told;
     bool is_news = disk_watch_look(&l->disk, loop_now_ms(l->usage->loop), &look);
+    uint32_t full_hours = forecast_disk_hours(l->usage);
 
     l->now.disk_percent = l->disk.percent;
     l->now.disk_bytes = look.used_bytes + look.room_bytes;
     l->now.disk_used_bytes = look.used_bytes;
     l->now.disk_missing_bytes = s->missing_bytes;
     l->now.disk_left_ms = l->disk.left_ms;
+    l->now.disk_full_hours = full_hours <= GROWTH_WARN_HOURS ? full_hours : 0;
     l->now.flags = (s->space_low ? LOAD_NO_SPACE : 0) | (l->disk.state ? LOAD_LOW_SPACE : 0) |
                    (l->disk.state && is_map ? LOAD_MAP : 0);
     if (is_news)
@@ -226,6 +229,36 @@ static void look_at_skew(struct load *l, const struct usage_tracker *u)
                                           view.load.worker_permille,  view.load.n_workers};
     }
     skew_look(&l->skew, u->cluster->ring, members, loop_now_ms(u->loop));
+}
+
+/* ---- replication lag ----------------------------------------------------------------------- */
+
+static void look_at_lag(struct load *l, const struct cluster *c)
+{
+    const uint32_t misses_writes = LOAD_BEHIND | LOAD_NO_SPACE | LOAD_UPROOTED;
+    uint64_t since_ms[LIMIT_NODES_MAX] = {0};
+    struct membership_view view;
+
+    for (uint32_t i = 0; c->ring && i < ring_wire(c->ring)->n_members; i++) {
+        uint32_t node = ring_member_node(c->ring, i);
+
+        if (node >= LIMIT_NODES_MAX ||
+            (membership_driver_view(&c->membership, node, &view) && verdict_is_up(view.state) &&
+             !(view.load.flags & misses_writes)) ||
+            standby_is_idle(ring_wire(c->ring), i))
+            continue;
+        since_ms[node] = l->lags_since_ms[node] ? l->lags_since_ms[node] : loop_now_ms(c->loop);
+    }
+    memcpy(l->lags_since_ms, since_ms, sizeof(since_ms));
+}
+
+uint64_t load_lag_ms(const struct load *l, uint32_t member)
+{
+    uint32_t node = ring_member_node(l->usage->cluster->ring, member);
+
+    return node < LIMIT_NODES_MAX && l->lags_since_ms[node]
+               ? loop_now_ms(l->usage->loop) - l->lags_since_ms[node]
+               : 0;
 }
 
 /* ---- strong buckets ------------------------------------------------------------------------- */
@@ -393,6 +426,7 @@ static void measure(struct load *l, bool ends_second)
     index_stats_gossip(u, &l->now);
     membership_driver_set_load(&u->cluster->membership, &l->now);
     look_at_skew(l, u);
+    look_at_lag(l, u->cluster);
     peer_health_look(&u->peer_health, u->cluster);
     if (ends_second)
         traffic_tick(u);
@@ -410,6 +444,7 @@ static void on_load_timer(uv_timer_t *timer)
     measure(timer->data, true);
     limit_usage_tick(((struct load *)timer->data)->usage);
     store_upkeep_tick(((struct load *)timer->data)->usage);
+    forecast_tick(((struct load *)timer->data)->usage);
 }
 
 void load_start(struct load *l, struct usage_tracker *u)
@@ -420,6 +455,7 @@ void load_start(struct load *l, struct usage_tracker *u)
     uv_timer_init(&u->loop->uv, &l->timer);
     l->timer.data = l;
     store_upkeep_init(u);
+    forecast_start(u);
     data_paths_record(&l->data_paths, &u->node->disk, u->node->config.log_dir);
     measure(l, true);
     uv_timer_start(&l->timer, on_load_timer, LOAD_TICK_MS, LOAD_TICK_MS);

@@ -34,6 +34,7 @@ struct load {
     struct skew skew;                          /* of the whole cluster */
     struct strong_waits waits;                 /* of all workers together */
     struct wire_load now;                      /* gossiped to the other nodes */
+    uint64_t lags_since_ms[LIMIT_NODES_MAX];   /* by handle; 0: it does not lag */
     struct data_paths data_paths;
     bool uprooted; /* a data file is out of place (data_path_check.h); the workers know */
 };
@@ -55,6 +56,10 @@ void load_damaged(struct load *l, uint64_t filling, bool damaged);
  * writes is confirmed. */
 bool load_worker_hangs(const struct meters *m, uint64_t now_ms);
 bool load_disk_hangs(const struct meters *m, uint64_t now_ms);
+
+/* Replication lag of a member of the cluster's ring: for how long this node has seen it down,
+ * refusing writes or catching up. */
+uint64_t load_lag_ms(const struct load *l, uint32_t member);
 
 /* Number of slots that a job is filling on this node. */
 uint32_t load_slots_filling(const struct cluster *c);

@@ -93,6 +93,10 @@ static void answer(struct usage_tracker *u, const struct tour *t, uint64_t id)
                                                 .n_sizes = report_end(t->report),
                                                 .tidy_epoch = t->is_untidy ? 0 : t->workers.epoch}};
 
+    if (t->report->question.is_round) {
+        reply.u.sizes_reply.origins = u->traffic.window.last_origins;
+        reply.u.sizes_reply.n_origins = u->traffic.window.n_last_origins;
+    }
     if (t->served) {
         reply.u.sizes_reply.served = t->served;
         reply.u.sizes_reply.n_served = slot_loads_end(u, t->served, t->n_served);
@@ -134,6 +138,7 @@ static void on_sizes_timer(uv_timer_t *timer);
 static void sizes_free(struct sizes *s)
 {
     arena_deinit(&s->arena);
+    origins_deinit(&s->origins);
     free(s->loads);
     free(s);
 }
@@ -273,6 +278,7 @@ static void take_reply(struct sizes *s, uint32_t node, const struct wire_sizes_r
         if (i < s->n_rows)
             report_merge(&s->rows[i], z, &s->arena);
     }
+    origins_add(&s->origins, reply->origins, reply->n_origins);
     if (s->loads)
         loads_add(s->loads, reply);
     for (size_t i = 0; i < reply->n_indexes; i++) {

@@ -4,6 +4,7 @@
 #ifndef QUOIT_EDGE_PARTITION_STATS_H
 #define QUOIT_EDGE_PARTITION_STATS_H
 
+#include "server/core/activity/origins.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/report/index_state_summary.h"
 #include "server/core/ring/ring.h"
@@ -43,7 +44,8 @@ struct sizes {
     struct arena arena;        /* of the bounds in `rows`, and of `indexes` */
     struct index_sum *indexes; /* if they are asked about: one for each of the ring's */
     size_t n_indexes;
-    struct loads *loads; /* if the question has `loads`; else NULL */
+    struct loads *loads;    /* if the question has `loads`; else NULL */
+    struct origins origins; /* in a steward's round */
     uint32_t n_awaited;
     uint8_t nodes[LIMIT_NODES_MAX]; /* enum sizes_node, by handle */
     uint32_t n_shared, n_rows;

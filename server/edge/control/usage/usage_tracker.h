@@ -4,6 +4,7 @@
 #define QUOIT_EDGE_USAGE_TRACKER_H
 
 #include "server/edge/control/cluster/cluster.h"
+#include "server/edge/control/usage/forecast.h"
 #include "server/edge/control/usage/holdings.h"
 #include "server/edge/control/usage/limit_usage.h"
 #include "server/edge/control/usage/load.h"
@@ -20,6 +21,7 @@ struct usage_tracker {
     struct cluster *cluster;
     struct sizes_driver sizes;
     struct load load;
+    struct forecast forecast;
     struct holdings holdings;
     struct quotas quotas;
     struct limit_usage limit_usage;

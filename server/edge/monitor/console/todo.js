@@ -10,6 +10,9 @@ export const FINDINGS = {
   movable: 'Can be moved',
   one_user: 'Busy user',
   one_node: 'Busy node',
+  growing: 'Growing',
+  far: 'Far from clients',
+  full_scans: 'Full scans',
   other: 'Skew',
 };
 
