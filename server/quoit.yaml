@@ -89,7 +89,8 @@ data: /var/lib/quoit
 #replicas: 3
 
 # Failure domain of the node, such as a rack or site. The replicas of a key are placed in different
-# zones. By default the node has no zone. Example:
+# zones. In eu/a, eu is a region, and they spread over regions first.
+# By default the node has no zone. Example:
 #zone: rack1
 
 # This node's share of the data, relative to the other nodes.

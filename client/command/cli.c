@@ -297,8 +297,8 @@ int cli_tag(const struct cli *cli, enum opt_id id, const char **ret)
 
     *ret = cli->opt.of[id];
     if (*ret && (!**ret || cli->opt.is_repeated[id]))
-        return report_usage(cli, "--%s takes one tag, like --%s eu; --%s any means no pin", name,
-                            name, name);
+        return report_usage(cli, "--%s takes one tag, like --%s eu; --%s any means no %s", name,
+                            name, name, id == OPT_LEAD ? "lead" : "pin");
     return CLI_OK;
 }
 

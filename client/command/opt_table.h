@@ -53,6 +53,7 @@
     X(OPT_ONLY_LISTED, 0, "only-listed", NULL, NULL, "refuse keys with any other key prefix")      \
     X(OPT_PARTS, 0, "parts", "N", NULL, "split the keys into N partitions [1]")                    \
     X(OPT_REPLICAS, 0, "replicas", "N", NULL, "replication factor [the cluster's]")                \
+    X(OPT_LEAD, 0, "lead", "TAG", NULL, "tag or region of primaries; any; auto")                   \
     X(OPT_ON, 0, "on", "TAG", NULL, "pin to nodes with this tag; any: unpin")                      \
     X(OPT_STEWARD, 0, "steward", "on|off", NULL, "manage partitions automatically [on]")           \
     X(OPT_SPLIT_SIZE, 0, "split-size", "BYTES", NULL, "split partitions above this size [512MiB]") \

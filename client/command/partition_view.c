@@ -51,6 +51,8 @@ struct text interval_cells(const struct quoit_interval *v)
     else
         text_append(&t, "\t?\t?");
     text_append(&t, "\t%s", *v->tag ? v->tag : "-");
+    if (*v->lead)
+        text_append(&t, " (lead %s)", text_safe(v->lead).s);
     return t;
 }
 
@@ -135,6 +137,7 @@ static json_t *interval_json(const struct quoit_interval *v)
         field_bool("closed", v->is_closed),
         field_bool("opening", v->is_opening),
         field_text("tag", *v->tag ? v->tag : NULL),
+        field_text("lead", *v->lead ? v->lead : NULL),
         field_int("replicas", v->n_replicas),
         field_known("records", v->is_counted, v->n_records),
         field_known("bytes", v->is_counted, v->n_bytes),

@@ -18,6 +18,7 @@ static_assert((int)QUOIT_CHANGE_REPLACE == CHANGE_REPLACE && (int)QUOIT_STEP_GRO
                   (int)QUOIT_JOB_CANCELLING == JOB_CANCELLING &&
                   (int)QUOIT_BUCKET_DROP == BUCKET_DROP && (int)QUOIT_BUCKET_LWW == BUCKET_LWW &&
                   (int)QUOIT_CHANGE_FORGET_BALANCE == CHANGE_FORGET_BALANCE &&
+                  (int)QUOIT_CHANGE_LEAD == CHANGE_LEAD &&
                   (int)QUOIT_BALANCE_BY_SIZE == BALANCE_BY_SIZE &&
                   (int)QUOIT_BALANCE_BUDGET == BALANCE_END_BUDGET,
               "kinds, orders and states");
@@ -195,6 +196,9 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .cross_zone_bytes = from->cross_zone_bytes,
         .latency_ms = from->latency_ms,
         .standby = standby,
+        .region_losses =
+            status_region_losses(arena, from->region_losses, from->n_region_losses, &ok),
+        .n_region_losses = from->n_region_losses,
         .auto_balance = status_auto_balance(&from->auto_balance)};
     if (!ok)
         return -ERR_NO_MEMORY;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/json/region_json.h"
 #include "proto/order_key.h"
 #include "proto/time_period.h"
 
@@ -211,6 +212,7 @@ json_t *bucket_policy_json(const struct quoit_policy *p)
         field_text("cold", *p->cold ? p->cold : NULL),
         field_known("cold_after_ms", *p->cold, p->cold_after_ms),
         field_text("tag", *p->tag ? p->tag : NULL),
+        field_text("lead", *p->lead ? p->lead : NULL),
         field_known("replicas", p->n_replicas > 0, p->n_replicas),
     });
 }
@@ -416,6 +418,8 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         field_json("nodes", members_json(s, s->members, s->n_members, only)),
         field_json("candidates", members_json(s, s->candidates, s->n_candidates, only)),
         field_json("problems", problems),
+        field_text("lead", *s->lead ? s->lead : NULL),
+        field_json("region_losses", region_losses_json(s->region_losses, s->n_region_losses)),
         field_texts("pending", s->pending, s->n_pending),
         field_json("buckets", buckets),
         FIELD_IF(with_vnodes && s->partitions, field_json("vnodes", vnodes_json(s))),

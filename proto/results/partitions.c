@@ -8,8 +8,7 @@
 #include "proto/results/status.h"
 
 static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_MERGE == CHANGE_MERGE &&
-                  (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR &&
-                  (int)QUOIT_POLICY_REPLICAS == POLICY_REPLICAS &&
+                  (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR && (int)QUOIT_POLICY_LEAD == POLICY_LEAD &&
                   (int)QUOIT_OBSTACLE_NO_ROOM == OBSTACLE_NO_ROOM,
               "the enums of quoit.h are those of the wire");
 
@@ -49,6 +48,8 @@ static const struct slice *read_bounds(const struct quoit_bytes *from, size_t n,
 static const struct wire_piece *read_pieces(const struct quoit_layout *l, struct arena *arena)
 {
     struct wire_piece *list = arena_alloc(arena, (l->n_intervals + 1) * sizeof(*list));
+    /* An interval has no size. It got its lead in the same version as the layout. */
+    bool has_lead = l->size > offsetof(struct quoit_layout, lead);
 
     for (size_t i = 0; list && i < l->n_intervals; i++) {
         const struct quoit_interval *v = l->intervals[i];
@@ -56,6 +57,7 @@ static const struct wire_piece *read_pieces(const struct quoit_layout *l, struct
         list[i] = (struct wire_piece){.low = slice_of_bytes(v->low),
                                       .closed = v->is_closed,
                                       .tag = slice_of_text(v->tag),
+                                      .lead = slice_of_text(has_lead ? v->lead : NULL),
                                       .replicas = v->n_replicas,
                                       .is_auto = v->is_auto};
     }
@@ -79,6 +81,7 @@ int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy
                                 .cold = slice_of_text(p.cold),
                                 .cold_after_ms = p.cold_after_ms,
                                 .tag = slice_of_text(p.tag),
+                                .lead = slice_of_text(p.lead),
                                 .replicas = p.n_replicas};
     if (p.n_on_demand > LIMIT_ON_DEMAND_MAX)
         return wrong("a policy has too many entries in on_demand", ret_why);
@@ -99,6 +102,8 @@ int partitions_read_layout(const struct quoit_layout *theirs, struct arena *aren
     if (l.n_at > LIMIT_PARTITIONS_MAX || l.n_listed > LIMIT_PARTITIONS_MAX ||
         l.n_intervals > LIMIT_BOUNDS_MAX)
         return wrong(TOO_MANY_BOUNDS, ret_why);
+    if (l.scheme == QUOIT_SCHEME_SHARED && l.lead)
+        return wrong("a lead needs a scheme: range, list or hash", ret_why);
     if (l.scheme == QUOIT_SCHEME_SHARED)
         return l.n_at || l.n_listed || l.is_only_listed || l.n_parts || l.n_replicas || l.tag ||
                        l.policy || l.n_intervals
@@ -121,6 +126,7 @@ int partitions_read_layout(const struct quoit_layout *theirs, struct arena *aren
                                .only_listed = l.is_only_listed,
                                .replicas = l.n_replicas,
                                .tag = slice_of_text(l.tag),
+                               .lead = slice_of_text(l.lead),
                                .pieces = read_pieces(&l, arena),
                                .n_pieces = l.n_intervals};
     ret->order = BUCKET_CREATE_OWN;
@@ -151,6 +157,7 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                          .end = slice_of_bytes(e->end),
                                          .partition = e->partition},
                                 .tag = slice_of_text(e->tag),
+                                .lead = slice_of_text(e->lead),
                                 .index_on = slice_of_text(e->index_tag),
                                 .replicas = e->n_replicas,
                                 .parts = e->n_parts,
@@ -222,6 +229,7 @@ const struct quoit_interval *partitions_interval(struct arena *arena,
                                   .targets = pick(arena, names, from->targets, from->n_targets, ok),
                                   .bucket_name = status_text(arena, from->name, ok),
                                   .tag = status_text(arena, from->tag, ok),
+                                  .lead = status_text(arena, from->lead, ok),
                                   .n_replicas = from->n_replicas,
                                   .is_counted = from->counted,
                                   .n_records = from->n_records,

@@ -69,6 +69,7 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
                                 .n_parts = p->every && !p->parts ? 1 : p->parts,
                                 .n_replicas = p->replicas,
                                 .tag = status_text(arena, p->tag, ok),
+                                .lead = status_text(arena, p->lead, ok),
                                 .on_demand = on_demand,
                                 .n_on_demand = p->n_on_demand};
     return to;
@@ -335,6 +336,24 @@ struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *fr
     return (struct quoit_auto_balance){(enum quoit_balance_by)from->by, balance_budget_bytes(from)};
 }
 
+const struct quoit_region_loss *const *
+status_region_losses(struct arena *arena, const struct wire_region_loss *from, size_t n, bool *ok)
+{
+    const struct quoit_region_loss **list = arena_alloc(arena, (n + 1) * sizeof(*list));
+    struct quoit_region_loss *all = arena_alloc(arena, (n + 1) * sizeof(*all));
+
+    *ok &= list && all;
+    for (size_t i = 0; list && all && i < n; i++) {
+        all[i] = (struct quoit_region_loss){.region = status_text(arena, from[i].region, ok),
+                                            .n_no_quorum = from[i].n_no_quorum,
+                                            .n_no_replica = from[i].n_no_replica,
+                                            .n_pinned = from[i].n_pinned,
+                                            .stops_voters = from[i].stops_voters};
+        list[i] = &all[i];
+    }
+    return list;
+}
+
 static void fill_numbers(const struct wire_status_result *from, struct quoit_status *to)
 {
     *to = (struct quoit_status){.verdict = (enum quoit_verdict)from->verdict,
@@ -373,6 +392,10 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->text = status_text(arena, from->text, &ok);
     to->pending = status_texts(arena, from->pending, from->n_pending, &ok);
     to->n_pending = from->n_pending;
+    to->region_losses =
+        status_region_losses(arena, from->region_losses, from->n_region_losses, &ok);
+    to->n_region_losses = from->n_region_losses;
+    to->lead = status_text(arena, from->lead, &ok);
     for (size_t i = 0; i < from->n_members; i++)
         fill_member(&from->members[i], arena, &ok, &members[i]);
     for (size_t i = 0; i < from->n_candidates; i++) {

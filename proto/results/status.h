@@ -11,10 +11,12 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
 
 /* Copies a text into the arena and ends it with a NUL. Sets *ok to false if the arena is full. */
 const char *status_text(struct arena *arena, struct slice from, bool *ok);
-/* These copy bytes, texts and a bucket's definition in the same way. */
+/* These copy bytes, texts, a bucket's definition and regions in the same way. */
 struct quoit_bytes status_bytes(struct arena *arena, struct slice from, bool *ok);
 const char *const *status_texts(struct arena *arena, const struct slice *from, size_t n, bool *ok);
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok);
+const struct quoit_region_loss *const *
+status_region_losses(struct arena *arena, const struct wire_region_loss *from, size_t n, bool *ok);
 /* With the default in the place of a budget of 0. */
 struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *from);
 /* NULL for a bucket on the shared ring. */

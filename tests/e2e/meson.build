@@ -122,6 +122,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_tests += {'redis_walk': [4, [quoitd, quoit_exe, quoitd_4[0]]]}
   e2e_tests += {
     'heal_commands': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
+  e2e_tests += {'regions': [1, [quoitd, quoit_exe, quoitd_4[0]]]}
   e2e_tests += {'dead_node': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
   # Programs of users cannot load a library that a sanitizer has changed.
   if get_option('b_sanitize') == 'none'
@@ -166,7 +167,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
-    'dead_node', 'heal_commands', 'late_writes', 'open_quorum',
+    'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',

@@ -423,8 +423,8 @@ void healings_tell(struct world *w)
 
 static uint32_t count_pairs(const struct wire_ring *ring, uint32_t partition)
 {
-    return spread_n_pairs(ring->members, &ring->slot_member[(size_t)partition * ring->n_slots],
-                          ring->n_slots);
+    return spread_n_pairs(ring, ring->members,
+                          &ring->slot_member[(size_t)partition * ring->n_slots], ring->n_slots);
 }
 
 static void check_rebuild(const struct world *w, const struct wire_ring *next,

@@ -189,6 +189,7 @@ unit_tests = {
     'rebalancer_cutover': rigs['job'],
     'cutover_pause': rigs['txn'],
     'plan_partitions': rigs['job'],
+    'plan_regions': rigs['job'],
     'plan_split_points': rigs['job'],
     'steward_balance': rigs['job'],
     'steward_split_merge': rigs['job'],

@@ -65,6 +65,7 @@ static uint32_t given_fields(const struct cli *cli)
                 {OPT_COLD, QUOIT_POLICY_COLD},
                 {OPT_COLD_AFTER, QUOIT_POLICY_COLD_AFTER},
                 {OPT_ON, QUOIT_POLICY_TAG},
+                {OPT_LEAD, QUOIT_POLICY_LEAD},
                 {OPT_REPLICAS, QUOIT_POLICY_REPLICAS}};
     uint32_t fields = 0;
 
@@ -88,7 +89,8 @@ int bucket_policy_read(const struct cli *cli, struct quoit_policy *ret, uint32_t
         read_count(cli, OPT_AHEAD, POLICY_AHEAD_MAX, &ret->n_ahead) != CLI_OK ||
         read_age(cli, OPT_KEEP, &ret->keep_ms) != CLI_OK ||
         read_age(cli, OPT_COLD_AFTER, &ret->cold_after_ms) != CLI_OK ||
-        cli_tag(cli, OPT_ON, &ret->tag) != CLI_OK || cli_tag(cli, OPT_COLD, &ret->cold) != CLI_OK)
+        cli_tag(cli, OPT_LEAD, &ret->lead) != CLI_OK || cli_tag(cli, OPT_ON, &ret->tag) != CLI_OK ||
+        cli_tag(cli, OPT_COLD, &ret->cold) != CLI_OK)
         return CLI_USAGE;
     ret->is_manual = is_off;
     if (cli->opt.of[OPT_EVERY])
@@ -121,6 +123,8 @@ static void print_periods(const struct quoit_policy *p)
         text_append(&where, " with %s", text_counted(p->n_replicas, "replica").s);
     if (*p->tag)
         text_append(&where, " on the tag %s", p->tag);
+    if (*p->lead)
+        text_append(&where, " with --lead %s", text_safe(p->lead).s);
     screen_words("Periods", LABEL_COLUMNS, "each %s (UTC) gets %s%s, %s ahead", period,
                  text_counted(p->n_parts, "partition").s, where.s,
                  text_counted(p->n_ahead, period).s);

@@ -1,5 +1,5 @@
 /* cmd_balance: `quoit admin balance`. Without options it evens out the number of slots per node;
- * --by, --auto and --forget each request one change. */
+ * --by, --auto, --lead and --forget each request one change. */
 #include "client/command/admin/change.h"
 #include "proto/json/status_json.h"
 
@@ -21,6 +21,7 @@ static int read_edit(const struct cli *cli, struct quoit_edit *ret)
 
     if (cli_choice(cli, OPT_BY, &is_by_size) != CLI_OK ||
         cli_choice(cli, OPT_AUTO, &is_off) != CLI_OK ||
+        cli_tag(cli, OPT_LEAD, &ret->lead) != CLI_OK ||
         read_budget(cli, &ret->budget_bytes) != CLI_OK)
         return CLI_USAGE;
     if (of[OPT_FORGET] && (of[OPT_BY] || of[OPT_AUTO]))
@@ -30,7 +31,12 @@ static int read_edit(const struct cli *cli, struct quoit_edit *ret)
                                  "balance that you have asked for");
     if (of[OPT_BY] && is_off)
         return report_usage(cli, "--auto off takes no --by: it turns off both kinds");
-    if (of[OPT_FORGET]) {
+    if (ret->lead && (of[OPT_BY] || of[OPT_AUTO] || of[OPT_FORGET]))
+        return report_usage(
+            cli, "--lead cannot be combined with --by, --auto or --forget: run it alone");
+    if (ret->lead) {
+        ret->kind = QUOIT_CHANGE_LEAD;
+    } else if (of[OPT_FORGET]) {
         ret->kind = QUOIT_CHANGE_FORGET_BALANCE;
     } else if (of[OPT_AUTO] || of[OPT_BY]) {
         ret->kind = of[OPT_AUTO] ? QUOIT_CHANGE_AUTO_BALANCE : QUOIT_CHANGE_BALANCE;
@@ -48,6 +54,8 @@ static struct text describe(const struct quoit_edit *e)
         text_append(&t, " --forget");
     if (e->kind == QUOIT_CHANGE_AUTO_BALANCE)
         text_append(&t, " --auto %s", e->balance_by ? "on" : "off");
+    if (e->lead)
+        text_append(&t, " --lead %s", text_shown(slice_str(e->lead), CLI_REASON_BYTES).s);
     if (e->balance_by)
         text_append(&t, " --by %s", status_balance_word(e->balance_by));
     return t;
@@ -76,16 +84,22 @@ const struct verb verb_admin_balance = {
              "then moves slots. Zones and pins are respected. Run --by load while the cluster\n"
              "is under load. Later plans keep this placement, or warn if they cannot. With\n"
              "--auto on, the cluster rebalances automatically.\n\n"
+             "--lead puts the shared ring's primaries on the nodes with a tag, or in a region.\n"
+             "It copies no data. Where regions have unequal numbers of replicas, the next\n"
+             "balance gives that region the most.\n\n"
              "The plan is shown first, and nothing changes until you confirm it. Reads and\n"
              "writes continue throughout. Ctrl-C leaves the job running.",
     .examples = "  quoit admin balance --by load --dry-run    show each node before and after\n"
                 "  quoit admin balance --by size\n"
                 "  quoit admin balance --auto on --budget 10GiB\n"
+                "  quoit admin balance --lead eu\n"
                 "  quoit admin balance\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_BY, OPT_AUTO, OPT_BUDGET, OPT_FORGET, OPT_YES, OPT_DRY_RUN, OPT_DETACH),
+    .options = OPTIONS(OPT_BY, OPT_AUTO, OPT_BUDGET, OPT_FORGET, OPT_LEAD, OPT_YES, OPT_DRY_RUN,
+                       OPT_DETACH),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
-    .wordings = WORDINGS({OPT_BY, "load|size", "balance request load, or data size"}),
+    .wordings = WORDINGS({OPT_BY, "load|size", "balance request load, or data size"},
+                         {OPT_LEAD, "TAG", "tag or region of primaries; any: none"}),
     .exits = CHANGE_EXITS,
     .see_also = "quoit admin hot, quoit admin weight, quoit admin status",
     .run = cmd_admin_balance,

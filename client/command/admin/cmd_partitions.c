@@ -25,9 +25,9 @@ static const struct action {
     {"split", QUOIT_CHANGE_SPLIT, OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_PARTS, OPTS_OF_PLAN)},
     {"merge", QUOIT_CHANGE_MERGE, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN, OPT_DETACH)},
     {"pin", QUOIT_CHANGE_PIN,
-     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_INDEX_ON, OPTS_OF_PLAN, OPT_DETACH)},
+     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_INDEX_ON, OPTS_OF_PLAN, OPT_DETACH)},
     {"open", QUOIT_CHANGE_OPEN,
-     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN)},
+     OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN)},
     {"drop", QUOIT_CHANGE_DROP, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN)},
 };
 
@@ -203,12 +203,16 @@ static int read_placing(struct task *t)
         cli_tag(t->cli, OPT_INDEX_ON, &t->edit.index_tag) != CLI_OK)
         return CLI_USAGE;
     if (t->edit.kind == QUOIT_CHANGE_PIN && !given && !t->edit.index_tag)
-        return report_usage(t->cli, "%s needs --on TAG, --on any or --replicas N", t->what.s);
+        return report_usage(t->cli, "%s needs --on TAG, --on any or --replicas N, or --lead TAG",
+                            t->what.s);
     t->edit.tag = l.tag;
+    t->edit.lead = l.lead;
     t->edit.n_replicas = l.n_replicas;
     t->edit.n_parts = l.n_parts;
     if (l.tag)
         text_append(&t->asked, " --on %s", text_shown(slice_str(l.tag), KEY_SHOWN_BYTES).s);
+    if (l.lead)
+        text_append(&t->asked, " --lead %s", text_shown(slice_str(l.lead), KEY_SHOWN_BYTES).s);
     if (t->edit.index_tag)
         text_append(&t->asked, " --index-on %s",
                     text_shown(slice_str(t->edit.index_tag), KEY_SHOWN_BYTES).s);
@@ -348,7 +352,8 @@ const struct verb verb_admin_partitions = {
              "         in between into --parts. Copies no data. The bounds stay until `merge`\n"
              "  merge  merges the partitions within KEYS\n"
              "  pin    moves KEYS to nodes with a tag, or sets their replication factor.\n"
-             "         If that needs a node that is down, the job is pending, and it exits 10\n"
+             "         If that needs a node that is down, the job is pending, and it exits 10.\n"
+             "         --lead puts their primaries on a tag or region, and copies no data\n"
              "  drop   permanently deletes the records in KEYS and closes that key range:\n"
              "         reads find nothing, and puts are refused\n"
              "  open   creates partitions for closed keys, and waits until they accept\n"
@@ -369,12 +374,13 @@ const struct verb verb_admin_partitions = {
                 "  quoit admin partitions merge orders --start g --end t\n"
                 "  quoit admin partitions pin users acme --on big\n"
                 "  quoit admin partitions pin users de fr --on eu\n"
+                "  quoit admin partitions pin users jp --lead ap\n"
                 "  quoit admin partitions pin orders --start g --end n --replicas 5\n"
                 "  quoit admin partitions drop users us --dry-run\n"
                 "  quoit admin partitions open events --start 2026-11-01 --end 2026-12-01\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_ON, OPT_REPLICAS, OPT_INDEX_ON, OPT_PARTS,
-                       OPTS_OF_PLAN, OPT_DETACH),
+    .options = OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_INDEX_ON,
+                       OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = CHANGE_EXITS ", 3 no such bucket",
     .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",

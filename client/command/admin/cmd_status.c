@@ -15,6 +15,7 @@
 #include "client/command/admin/member_view.h"
 #include "client/command/cli.h"
 #include "client/command/text/shell_quote.h"
+#include "proto/json/region_json.h"
 #include "proto/json/status_json.h"
 #include "proto/level.h"
 #include "proto/text/text.h"
@@ -89,6 +90,10 @@ static void print_cluster(const struct quoit_status *s)
         screen_words("voters", 7, "%s, %zu not up", voters.s, n_away);
     else if (*voters.s)
         screen_words("voters", 7, "%s, all up", voters.s);
+    for (size_t i = 0; i < s->n_region_losses; i++)
+        screen_words("", 0, "%s", region_loss_text(s->region_losses[i]).s);
+    if (*s->lead)
+        printf("the shared ring is led in %s\n", text_safe(s->lead).s);
     if (s->n_own_partitions > 0)
         printf("buckets have %s of their own: see quoit admin partitions\n",
                text_counted(s->n_own_partitions, "partition").s);

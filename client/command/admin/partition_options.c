@@ -46,7 +46,8 @@ static int refuse_without_scheme(const struct cli *cli, bool is_time)
                  {OPT_COLD, "time"},        {OPT_COLD_AFTER, "time"},  {OPT_LISTED, "list"},
                  {OPT_ONLY_LISTED, "list"}, {OPT_AT, "range"},         {OPT_HEX, "range"},
                  {OPT_STEWARD, "range"},    {OPT_SPLIT_SIZE, "range"}, {OPT_SPLIT_RATE, "range"},
-                 {OPT_PARTS, "hash"},       {OPT_REPLICAS, "hash"},    {OPT_ON, "hash"}};
+                 {OPT_PARTS, "hash"},       {OPT_REPLICAS, "hash"},    {OPT_ON, "hash"},
+                 {OPT_LEAD, "hash"}};
 
     for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++) {
         const char *name = opt_find(needs[i].id)->name;
@@ -105,9 +106,10 @@ int partition_options_read(const struct cli *cli, struct partition_options *ret)
         .n_parts = ret->policy.n_parts,
         .n_replicas = ret->policy.n_replicas,
         .tag = ret->policy.tag,
+        .lead = ret->policy.lead,
         .policy = &ret->policy};
     ret->policy.n_parts = ret->policy.n_replicas = 0; /* the layout has them now */
-    ret->policy.tag = NULL;
+    ret->policy.tag = ret->policy.lead = NULL;
     return CLI_OK;
 }
 

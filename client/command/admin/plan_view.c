@@ -12,6 +12,7 @@
 #include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
 #include "client/command/partition_view.h"
+#include "proto/json/region_json.h"
 #include "proto/json/status_json.h"
 
 #define LABEL_COLUMNS 9
@@ -152,7 +153,7 @@ static void print_loss(const struct quoit_plan *p)
     struct text what =
         text_format("%s%s (%s)", sum.is_estimate ? "at most " : "",
                     text_counted(sum.n_records, "record").s, text_bytes(sum.n_bytes).s);
-    bool is_pinned = false, has_own_replicas = false;
+    bool is_pinned = false, has_own_replicas = false, has_lead = false;
 
     if (p->n_intervals == 0) {
         screen_words("Deletes", LABEL_COLUMNS, "nothing: these keys are closed already");
@@ -168,11 +169,15 @@ static void print_loss(const struct quoit_plan *p)
                      "count` counts a prefix exactly");
     for (size_t i = 0; i < p->n_intervals; i++) {
         is_pinned |= *p->intervals[i]->tag != '\0';
+        has_lead |= *p->intervals[i]->lead != '\0';
         has_own_replicas |= p->intervals[i]->has_own_replicas;
     }
     if (is_pinned)
         screen_words("Pin", LABEL_COLUMNS,
                      "is removed too: give --on TAG again when you open the keys");
+    if (has_lead)
+        screen_words("Lead", LABEL_COLUMNS,
+                     "is removed too: give --lead TAG again when you open the keys");
     if (has_own_replicas)
         screen_words(
             "Replicas", LABEL_COLUMNS,
@@ -323,6 +328,9 @@ static void print_zones(const struct quoit_plan *p)
     if (n < 2)
         screen_words("Zones", LABEL_COLUMNS,
                      "all nodes are in one: if that zone fails, every replica fails");
+    else if (p->n_region_losses > 0)
+        screen_words("Zones", LABEL_COLUMNS, "%u, in %zu regions; %s", n, p->n_region_losses,
+                     cost.s);
     else if (n == p->n_replicas_after)
         screen_words("Zones", LABEL_COLUMNS, "unpinned keys keep one replica in each of %s; %s",
                      named.s, cost.s);
@@ -393,6 +401,9 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     print_time(p);
     print_replicas(p);
     print_zones(p);
+    for (size_t i = 0; i < p->n_region_losses; i++)
+        screen_words(i ? "" : "Regions", LABEL_COLUMNS, "%s",
+                     region_loss_text(p->region_losses[i]).s);
     if (p->n_steps > 0)
         screen_words("Serving", LABEL_COLUMNS,
                      "no interruption; each slot pauses briefly during its handover");
@@ -475,6 +486,7 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
         field_int("replicas_after", p->n_replicas_after),
         field_text("zone_node", p->zone_share ? p->zone_share->name : NULL),
         field_int("zone_permille", p->zone_permille),
+        field_json("region_losses", region_losses_json(p->region_losses, p->n_region_losses)),
         field_int("bytes_per_s", p->bytes_per_s),
         field_int("seconds", plan_seconds(p)),
         field_json("balance", balance_json(p)),

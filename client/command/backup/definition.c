@@ -50,6 +50,7 @@ static json_t *intervals_json(const struct quoit_map *map, uint32_t n_shared)
                                         field_bytes("low", slice_of_bytes(v->low)),
                                         FIELD_IF(v->is_closed, field_bool("closed", true)),
                                         FIELD_IF(*v->tag, field_text("tag", v->tag)),
+                                        FIELD_IF(*v->lead, field_text("lead", v->lead)),
                                         FIELD_IF(has_own, field_int("replicas", v->n_replicas)),
                                         FIELD_IF(v->is_auto, field_bool("auto", true)),
                                     }));
@@ -151,6 +152,7 @@ static bool read_policy(const json_t *json, struct quoit_policy *p)
                                .n_ahead = (uint32_t)member_number(json, "ahead"),
                                .keep_ms = member_number(json, "keep_ms"),
                                .cold = member_text(json, "cold"),
+                               .lead = member_text(json, "lead"),
                                .cold_after_ms = member_number(json, "cold_after_ms"),
                                .n_parts = (uint32_t)member_number(json, "parts"),
                                .n_replicas = (uint32_t)member_number(json, "replicas"),
@@ -189,6 +191,7 @@ static bool read_intervals(const json_t *list, struct definition *d)
         all[i] = (struct quoit_interval){.low = {low.data, low.len},
                                          .is_closed = json_is_true(json_object_get(json, "closed")),
                                          .tag = member_text(json, "tag"),
+                                         .lead = member_text(json, "lead"),
                                          .n_replicas = (uint32_t)member_number(json, "replicas"),
                                          .is_auto = json_is_true(json_object_get(json, "auto"))};
         d->intervals[d->n_intervals++] = &all[i];

@@ -48,9 +48,12 @@ static void put_intervals(struct buf *out, const struct definition *d, bool are_
             put_keys(out, d, i, i + 1);
 }
 
-/* " on eu" or " with 5"; "" where the cluster decides. */
-static struct text placement(enum property property, const char *tag, uint32_t n_replicas)
+/* " on eu", " led by eu" or " with 5"; "" where the cluster decides. */
+static struct text placement(enum property property, const char *tag, const char *lead,
+                             uint32_t n_replicas)
 {
+    if (property == PROPERTY_LEADS)
+        return *lead ? text_format(" led by %s", lead) : (struct text){""};
     if (property == PROPERTY_PINS)
         return *tag ? text_format(" on %s", tag) : (struct text){""};
     return n_replicas ? text_format(" with %u", n_replicas) : (struct text){""};
@@ -58,7 +61,8 @@ static struct text placement(enum property property, const char *tag, uint32_t n
 
 static struct text placement_at(enum property property, const struct definition *d, size_t i)
 {
-    return placement(property, d->intervals[i]->tag, d->intervals[i]->n_replicas);
+    return placement(property, d->intervals[i]->tag, d->intervals[i]->lead,
+                     d->intervals[i]->n_replicas);
 }
 
 static size_t next_open(const struct definition *d, size_t i)
@@ -71,7 +75,7 @@ static size_t next_open(const struct definition *d, size_t i)
 /* Neighbours that are placed alike make one item, so that a split changes nothing. */
 static void put_placements(struct buf *out, enum property property, const struct definition *d)
 {
-    struct text coming = placement(property, d->policy.tag, d->policy.n_replicas);
+    struct text coming = placement(property, d->policy.tag, d->policy.lead, d->policy.n_replicas);
     size_t start = next_open(d, 0), first = start;
 
     while (first < d->n_intervals) {
@@ -163,7 +167,8 @@ static void describe(enum property property, const struct definition *d, struct 
         put(out, scheme_name((enum scheme)d->scheme));
     else if (property == PROPERTY_PARTITIONS || property == PROPERTY_CLOSED)
         put_intervals(out, d, property == PROPERTY_CLOSED);
-    else if (property == PROPERTY_PINS || property == PROPERTY_REPLICAS)
+    else if (property == PROPERTY_PINS || property == PROPERTY_REPLICAS ||
+             property == PROPERTY_LEADS)
         put_placements(out, property, d);
     else if (property == PROPERTY_TTL)
         put(out, d->ttl_ms ? show_time(d->ttl_ms).s : "");
@@ -184,6 +189,7 @@ static const struct {
     [PROPERTY_CLOSED] = {"closed keys", "none"},
     [PROPERTY_PINS] = {"pins", "none"},
     [PROPERTY_REPLICAS] = {"replicas", "the cluster's default"},
+    [PROPERTY_LEADS] = {"leads", "none"},
     [PROPERTY_TTL] = {"--ttl", "never"},
     [PROPERTY_FEED] = {"--feed", "off"},
     [PROPERTY_INDEXES] = {"indexes", "none"},

@@ -67,6 +67,7 @@ static void take_policy(struct quoit_policy *p, const struct quoit_policy *typed
     p->cold_after_ms = *p->cold ? p->cold_after_ms : 0;
     p->cold_after_ms = (fields & QUOIT_POLICY_COLD_AFTER ? typed : p)->cold_after_ms;
     p->tag = tag_of((fields & QUOIT_POLICY_TAG ? typed : p)->tag);
+    p->lead = tag_of((fields & QUOIT_POLICY_LEAD ? typed : p)->lead);
     p->n_replicas = (fields & QUOIT_POLICY_REPLICAS ? typed : p)->n_replicas;
 }
 
@@ -75,6 +76,8 @@ static void take_placement(struct definition *d, const struct copy_asked *asked)
     for (size_t i = 0; i < d->n_intervals; i++) {
         if (asked->fields & QUOIT_POLICY_TAG)
             d->intervals[i]->tag = tag_of(asked->policy.tag);
+        if (asked->fields & QUOIT_POLICY_LEAD)
+            d->intervals[i]->lead = tag_of(asked->policy.lead);
         if (asked->fields & QUOIT_POLICY_REPLICAS)
             d->intervals[i]->n_replicas = asked->policy.n_replicas;
     }
@@ -94,13 +97,14 @@ static int refuse_mixed(const struct copy *c, enum property property, const char
                        d.from.s, advice, to);
 }
 
-/* The pin and the replicas that all partitions have. A time bucket cools its periods again. */
+/* The pin, lead and replicas that all partitions have. A time bucket cools its periods again. */
 static int find_common(const struct copy *c, bool stays_time, struct quoit_interval *ret)
 {
     const struct definition *d = &c->planned;
     bool is_found = d->policy.every != QUOIT_PERIOD_NONE;
 
-    *ret = (struct quoit_interval){.tag = d->policy.tag, .n_replicas = d->policy.n_replicas};
+    *ret = (struct quoit_interval){
+        .tag = d->policy.tag, .lead = d->policy.lead, .n_replicas = d->policy.n_replicas};
     for (size_t i = 0; i < d->n_intervals; i++) {
         const struct quoit_interval *v = d->intervals[i];
         bool is_cold = stays_time && *v->tag && !strcmp(v->tag, d->policy.cold);
@@ -108,13 +112,16 @@ static int find_common(const struct copy *c, bool stays_time, struct quoit_inter
         if (v->is_closed)
             continue;
         if (!is_found)
-            *ret = (struct quoit_interval){.tag = v->tag, .n_replicas = v->n_replicas};
+            *ret = (struct quoit_interval){
+                .tag = v->tag, .lead = v->lead, .n_replicas = v->n_replicas};
         is_found = true;
         if (!has(c, OPT_ON) && !is_cold && strcmp(v->tag, ret->tag) != 0)
             return refuse_mixed(c, PROPERTY_PINS,
                                 "Add --on TAG to pin all records, or --on any to remove the pins");
         if (!has(c, OPT_REPLICAS) && v->n_replicas != ret->n_replicas)
             return refuse_mixed(c, PROPERTY_REPLICAS, "Add --replicas N for all records");
+        if (!has(c, OPT_LEAD) && strcmp(v->lead, ret->lead) != 0)
+            return refuse_mixed(c, PROPERTY_LEADS, "Add --lead TAG for all records, or --lead any");
     }
     return CLI_OK;
 }
@@ -144,6 +151,7 @@ static int take_scheme(struct copy *c, const struct copy_asked *asked)
     d->policy.n_on_demand = 0; /* so the copy's own writes open its past periods */
     d->policy.n_ahead = every == old.every ? old.n_ahead : 0;
     d->policy.tag = every ? all->tag : "";
+    d->policy.lead = every ? all->lead : "";
     d->policy.n_replicas = every ? all->n_replicas : 0;
     return CLI_OK;
 }
@@ -209,6 +217,7 @@ struct quoit_layout target_layout(const struct copy *c, const struct copy_asked 
     if (has(c, OPT_BY)) {
         layout = *asked->layout;
         layout.tag = d->intervals[0]->tag;
+        layout.lead = d->intervals[0]->lead;
         layout.n_replicas = d->intervals[0]->n_replicas;
     } else {
         layout.intervals = (const struct quoit_interval *const *)d->intervals;

@@ -28,7 +28,7 @@ struct simulation {
 
 static void note_left_out(const struct cli *cli, const char *name)
 {
-    static const enum opt_id ids[] = {OPT_ON, OPT_SPLIT_RATE, OPT_KEEP, OPT_COLD};
+    static const enum opt_id ids[] = {OPT_ON, OPT_LEAD, OPT_SPLIT_RATE, OPT_KEEP, OPT_COLD};
 
     for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]) && !cli->quiet; i++)
         if (cli->opt.of[ids[i]])

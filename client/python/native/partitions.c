@@ -25,9 +25,9 @@ PyObject *native_plan(PyObject *self, PyObject *args)
     const char *prefix;
     int kind;
 
-    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "y(izII)K", &edit.bucket,
+    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "y(izIIz)K", &edit.bucket,
                           NATIVE_OPTIONS_INTO(self, o), &prefix, &kind, &edit.tag, &edit.n_replicas,
-                          &edit.n_parts, &commit_epoch) ||
+                          &edit.n_parts, &edit.lead, &commit_epoch) ||
         !native_enter(h))
         return NULL;
     edit.kind = (enum quoit_change_kind)kind;

@@ -79,9 +79,9 @@ static bool read_policy(PyObject *tuple, struct request *r)
     struct quoit_policy *p = &r->policy;
     int is_manual;
 
-    if (!PyArg_ParseTuple(tuple, "I(pKIiIKzKIIz):Policy", &r->fields, &is_manual, &p->split_bytes,
+    if (!PyArg_ParseTuple(tuple, "I(pKIiIKzKIIzz):Policy", &r->fields, &is_manual, &p->split_bytes,
                           &p->split_rate, &p->every, &p->n_ahead, &p->keep_ms, &p->cold,
-                          &p->cold_after_ms, &p->n_parts, &p->n_replicas, &p->tag))
+                          &p->cold_after_ms, &p->n_parts, &p->n_replicas, &p->tag, &p->lead))
         return false;
     p->size = sizeof(*p);
     p->is_manual = is_manual;
@@ -96,8 +96,8 @@ static bool read_layout(PyObject *tuple, struct request *r)
     PyObject *bounds;
     int is_only_listed;
 
-    if (!PyArg_ParseTuple(tuple, "iO!npIIz:create_bucket", &l->scheme, &PyTuple_Type, &bounds,
-                          &n_at, &is_only_listed, &l->n_parts, &l->n_replicas, &l->tag))
+    if (!PyArg_ParseTuple(tuple, "iO!npIIzz:create_bucket", &l->scheme, &PyTuple_Type, &bounds,
+                          &n_at, &is_only_listed, &l->n_parts, &l->n_replicas, &l->tag, &l->lead))
         return false;
     n = PyTuple_Size(bounds);
     r->bounds = PyMem_Calloc((size_t)n, sizeof(*r->bounds));

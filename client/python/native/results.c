@@ -56,6 +56,20 @@ static PyObject *healing_tuple(const struct quoit_healing *h)
                          native_text(h->advice));
 }
 
+static PyObject *region_loss_list(const struct quoit_status *s)
+{
+    PyObject *list = PyList_New(0);
+
+    for (size_t i = 0; list && i < s->n_region_losses; i++) {
+        const struct quoit_region_loss *l = s->region_losses[i];
+
+        list =
+            native_append(list, Py_BuildValue("sIIIO", l->region, l->n_no_quorum, l->n_no_replica,
+                                              l->n_pinned, l->stops_voters ? Py_True : Py_False));
+    }
+    return list;
+}
+
 static PyObject *status_tuple(const struct quoit_status *s)
 {
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
@@ -78,20 +92,21 @@ static PyObject *status_tuple(const struct quoit_status *s)
             native_append(problems, Py_BuildValue("zNN", p->member ? p->member->name : NULL,
                                                   native_text(p->text), native_text(p->advice)));
     }
-    return Py_BuildValue("ssIINNNK", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
+    return Py_BuildValue("ssIINNNKsN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
                          nodes, problems,
                          nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
-                         (unsigned long long)s->heal_after_ms);
+                         (unsigned long long)s->heal_after_ms, s->lead,
+                         nodes && problems ? region_loss_list(s) : NULL);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)
 {
     if (!p)
         return Py_NewRef(Py_None);
-    return Py_BuildValue("iKIiIKNKIIN", p->is_manual, (unsigned long long)p->split_bytes,
+    return Py_BuildValue("iKIiIKNKIINN", p->is_manual, (unsigned long long)p->split_bytes,
                          p->split_rate, (int)p->every, p->n_ahead, (unsigned long long)p->keep_ms,
                          native_text(p->cold), (unsigned long long)p->cold_after_ms, p->n_parts,
-                         p->n_replicas, native_text(p->tag));
+                         p->n_replicas, native_text(p->tag), native_text(p->lead));
 }
 
 static PyObject *bucket_list(const struct quoit_buckets *told, size_t n)
@@ -116,10 +131,10 @@ static PyObject *interval_tuple(const struct quoit_interval *v)
 
     for (size_t i = 0; nodes && i < v->nodes.n; i++)
         nodes = native_append(nodes, native_text(v->nodes.names[i]));
-    return Py_BuildValue("iIy#y#NNiKK", v->is_closed, v->partition, v->low.data,
-                         (Py_ssize_t)v->low.len, v->high.data, (Py_ssize_t)v->high.len,
-                         native_text(v->tag), nodes, v->is_counted,
-                         (unsigned long long)v->n_records, (unsigned long long)v->n_bytes);
+    return Py_BuildValue(
+        "iIy#y#NNiKKN", v->is_closed, v->partition, v->low.data, (Py_ssize_t)v->low.len,
+        v->high.data, (Py_ssize_t)v->high.len, native_text(v->tag), nodes, v->is_counted,
+        (unsigned long long)v->n_records, (unsigned long long)v->n_bytes, native_text(v->lead));
 }
 
 PyObject *native_reach(const struct quoit_reach *reach)

@@ -49,6 +49,7 @@ NO_CONDITION: Final = (_native.IF_ANY, 0, 0, b"", 0)
 _LEVELS = {"one": _native.ONE, "quorum": _native.QUORUM, "all": _native.ALL}
 _KINDS = {"lww": _native.BUCKET_LWW, "strong": _native.BUCKET_STRONG}
 _SPLIT_FIELDS, _ALL_FIELDS = 0x7, 0x3ff
+_LEAD_FIELD = 0x400  # sent only with a lead, because older nodes refuse it
 _TIMESTAMP_S = 10**9  # 31 years: whoever means so long a life gives a timedelta
 _FEED_MS_MAX = 366 * 86400 * 1000  # as the nodes have it; create_bucket must know before it creates
 _VERSION = re.compile(r"([0-9a-f]{16})-([0-9a-f]{16})")
@@ -273,15 +274,17 @@ def _policy(p: Policy) -> "tuple[int, _native.Policy]":
     if p.every not in PERIODS:
         raise invalid(f"every is 'hour', 'day', 'month' or 'year', not {p.every!r}")
     of_periods = p.every, p.ahead, p.keep, p.cold, p.cold_after, p.parts, p.replicas, p.on
-    return _ALL_FIELDS if any(of_periods) else _SPLIT_FIELDS, (
+    fields = _ALL_FIELDS if any(of_periods) else _SPLIT_FIELDS
+    return fields | (_LEAD_FIELD if p.lead else 0), (
         not p.steward, count(p.split_size, "split_size", 2**63 - 1),
         count(p.split_rate, "split_rate"), PERIODS.index(p.every), count(p.ahead, "ahead"),
         age(p.keep, "keep"), tag_name(p.cold, "cold"), age(p.cold_after, "cold_after"),
-        count(p.parts, "parts"), count(p.replicas, "replicas"), tag_name(p.on, "on"))
+        count(p.parts, "parts"), count(p.replicas, "replicas"), tag_name(p.on, "on"),
+        tag_name(p.lead, "lead"))
 
 
 def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_listed: bool,
-           parts: int | None, replicas: int | None, on: str | None,
+           parts: int | None, replicas: int | None, on: str | None, lead: str | None,
            policy: Policy | None) -> "_native.Layout":
     """Refuses what cannot be handed to the library. The node checks the rest."""
     def items(given: Iterable[Data], what: str) -> list[bytes]:
@@ -296,7 +299,8 @@ def layout(by: By | None, at: Iterable[Data], listed: Iterable[Data], only_liste
     bounds = items(at, "at")
     return (SCHEMES["list" if by == "time" else by] if by else _native.SCHEME_SHARED,
             (*bounds, *items(listed, "listed")), len(bounds), bool(only_listed),
-            count(parts, "parts"), count(replicas, "replicas"), tag_name(on, "on"))
+            count(parts, "parts"), count(replicas, "replicas"), tag_name(on, "on"),
+            tag_name(lead, "lead"))
 
 
 def bucket_order(order: int, timeout: Seconds | None, name: str = "", kind: Kind = "lww",

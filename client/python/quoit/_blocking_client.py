@@ -73,7 +73,7 @@ class Client(Bucket[bytes, Data]):
                       listed: Iterable[Data] = (), only_listed: bool = False,
                       parts: int | None = None, replicas: int | None = None,
                       on: str | None = None, policy: Policy | None = None,
-                      feed: Seconds | None = None,
+                      feed: Seconds | None = None, lead: str | None = None,
                       timeout: Seconds | None = None) -> Bucket[bytes, Data]:
         """Creates a bucket and returns it. Succeeds too if it exists with this definition.
 
@@ -89,10 +89,12 @@ class Client(Bucket[bytes, Data]):
         parts: the number of partitions of a "hash" bucket, or of each listed first part.
         replicas: of each partition. None: as in other buckets.
         on: only nodes with this tag hold the partitions.
+        lead: their primaries are on nodes with this tag, or in this region; "auto": where the
+            steward sees most requests. It needs level 6.
         policy: when partitions are split, and how periods age.
 
         feed: then calls set_feed with it, for any bucket. If that fails, the bucket stays."""
-        cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        cut = layout(by, at, listed, only_listed, parts, replicas, on, lead, policy)
         feeding = _arguments.feed_order(timeout, name, feed)
         self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut, policy))
         self._pool.forget_buckets()
@@ -173,7 +175,7 @@ class Client(Bucket[bytes, Data]):
         self._pool.run(bucket, _indexes.drop, _indexes.removal(timeout, bucket, name))
 
     def open_tenant(self, bucket: str, tenant: Data, *, on: str | None = None,
-                    replicas: int | None = None, parts: int | None = None,
+                    replicas: int | None = None, parts: int | None = None, lead: str | None = None,
                     wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
         """Creates partitions for a closed key prefix of a list bucket, and returns once they accept
         writes. Needs the `admin` permission for the cluster. `set_limit` adds a quota and rates.
@@ -184,13 +186,14 @@ class Client(Bucket[bytes, Data]):
 
         tenant: the key prefix, without its ":".
         on: pins the partitions to the nodes with this tag. None: any node.
+        lead: as in `lead_tenant`.
         replicas, parts: the replication factor, and the number of partitions.
         wait: limits retries and waiting; `timeout` is that of each request.
 
         Raises Invalid if too few nodes have the tag, or the tenant is open with another placement.
         After Unavailable (nothing changed), OutcomeUnknown or Incomplete, call it again. The
         cluster's warnings go to the logger "quoit"."""
-        self._apply(_tenants.Open(bucket, tenant, on, replicas, parts, wait, timeout))
+        self._apply(_tenants.Open(bucket, tenant, on, replicas, parts, lead, wait, timeout))
 
     def pin_tenant(self, bucket: str, tenant: Data, *, on: str, wait: Seconds = _tenants.WAIT_S,
                    timeout: Seconds | None = None) -> None:
@@ -205,6 +208,13 @@ class Client(Bucket[bytes, Data]):
         also after Ctrl-C or cancellation; call again to wait for it. Raises Invalid if the tenant
         is closed, or too few nodes have the tag."""
         self._apply(_tenants.Pin(bucket, tenant, on, wait, timeout))
+
+    def lead_tenant(self, bucket: str, tenant: Data, *, lead: str,
+                    wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
+        """Puts the primaries of an open tenant on the nodes with the tag `lead`, or in that region.
+        "auto" lets the steward choose, and "any" removes the lead. It copies no data, and needs
+        level 6. The other arguments and the permission are as in `open_tenant`."""
+        self._apply(_tenants.Lead(bucket, tenant, lead, wait, timeout))
 
     def _apply(self, change: _tenants.Change) -> None:
         with change:

@@ -32,14 +32,16 @@ Item: TypeAlias = str | tuple[bytes, ...]  # a key; or key, sort key, and for a 
 # Key, prefix, start, end, from, to, reverse, keys_only, spread, as in struct quoit_query.
 Query: TypeAlias = tuple[bytes, bytes, bytes, bytes, bytes, bytes, bool, bool, int]
 # SCHEME_x, the bounds and then the listed parts, the number of bounds, only_listed, parts,
-# replicas, tag.
-Layout: TypeAlias = tuple[int, tuple[bytes, ...], int, bool, int, int, str | None]
+# replicas, tag, lead.
+Layout: TypeAlias = tuple[int, tuple[bytes, ...], int, bool, int, int, str | None, str | None]
 # The fields of struct quoit_policy, in their order.
-Policy: TypeAlias = tuple[bool, int, int, int, int, int, str | None, int, int, int, str | None]
-# Closed, partition, low, high, tag, nodes, counted, records, bytes.
-Interval: TypeAlias = tuple[int, int, bytes, bytes, str, list[str], int, int, int]
+Policy: TypeAlias = tuple[bool, int, int, int, int, int, str | None, int, int, int, str | None,
+                          str | None]
+# Closed, partition, low, high, tag, nodes, counted, records, bytes, lead.
+Interval: TypeAlias = tuple[int, int, bytes, bytes, str, list[str], int, int, int, str]
 Reach: TypeAlias = tuple[int, int, int, list[Interval]]  # needed, of all, ordered, intervals
-Edit: TypeAlias = tuple[int, str | None, int, int]  # CHANGE_x, tag, replicas, parts
+# CHANGE_x, tag, replicas, parts, lead.
+Edit: TypeAlias = tuple[int, str | None, int, int, str | None]
 # Code, sentence, records, partitions that are finished, page token, deletes that failed.
 Progress: TypeAlias = tuple[int, str, int, int, str | None, int]
 # Key, sort key, value, hlc, actor, expires_ms, type, the page token for all after this record.

@@ -69,6 +69,7 @@ class Policy:
         that is far below the period gives a UserWarning; a timedelta does not.
     cold, cold_after: it is pinned to this tag, this long after its end.
     parts, replicas, on: the number of partitions of a new period, their replicas, and their tag.
+    lead: of a new period, as in create_bucket. In set_policy None keeps it, and "any" removes it.
     """
 
     steward: bool = True
@@ -82,6 +83,7 @@ class Policy:
     parts: int | None = None
     replicas: int | None = None
     on: str | None = None
+    lead: str | None = None
 
     def __post_init__(self) -> None:
         if isinstance(self.keep, (int, float)) and \
@@ -115,6 +117,7 @@ class Partition:
     tag: that it is pinned to, or None.
     nodes: the names of those that serve it.
     records, size: of the whole partition, the size in bytes; None: not counted.
+    lead: the tag or region of its primary, "auto", or None.
     """
 
     number: int | None
@@ -124,6 +127,7 @@ class Partition:
     nodes: tuple[str, ...]
     records: int | None
     size: int | None
+    lead: str | None = None
 
 
 @dataclass(frozen=True)
@@ -183,6 +187,22 @@ class Problem:
 
 
 @dataclass(frozen=True)
+class RegionLoss:
+    """What would stop if one region were lost.
+
+    without_quorum: the partitions that would have no majority of their replicas.
+    without_replica, pinned: those of them that would have none at all, and that are pinned.
+    stops_voters: the cluster could not be changed.
+    """
+
+    region: str
+    without_quorum: int
+    without_replica: int
+    pinned: int
+    stops_voters: bool
+
+
+@dataclass(frozen=True)
 class Status:
     """The cluster as the answering node sees it.
 
@@ -190,6 +210,8 @@ class Status:
         otherwise "UNAVAILABLE". `text` says it in a sentence.
     pending: sentences about the work that waits for nodes that are down.
     heal_after: the delay of self-healing; None if it is off.
+    lead: the tag or region of the shared ring's primaries, or None.
+    region_losses: one for each region, if zones like "eu/a" name at least two.
     """
 
     verdict: str
@@ -200,6 +222,8 @@ class Status:
     problems: tuple[Problem, ...]
     pending: tuple[str, ...] = ()
     heal_after: timedelta | None = None
+    lead: str | None = None
+    region_losses: tuple[RegionLoss, ...] = ()
 
 
 def version(hlc: int, actor: int) -> str:
@@ -225,11 +249,11 @@ def record(key: bytes, sort: bytes, value: Any, hlc: int, actor: int, expires_ms
 
 
 def _policy(told: "_native.Policy") -> Policy:
-    is_manual, size, rate, every, ahead, keep_ms, cold, cold_ms, parts, replicas, on = told
+    is_manual, size, rate, every, ahead, keep_ms, cold, cold_ms, parts, replicas, on, lead = told
     return Policy(steward=not is_manual, split_size=size, split_rate=rate, every=PERIODS[every],
                   ahead=ahead or None, keep=keep_ms * _MS or None, cold=cold or None,
                   cold_after=cold_ms * _MS or None, parts=parts or None, replicas=replicas or None,
-                  on=on or None)
+                  on=on or None, lead=lead or None)
 
 
 def buckets(told: "list[tuple[str, int, str, int, int, int, _native.Policy | None]]"
@@ -245,8 +269,9 @@ def buckets(told: "list[tuple[str, int, str, int, int, int, _native.Policy | Non
 def explanation(told: "_native.Reach") -> Explanation:
     return Explanation(told[0], told[1], bool(told[2]), tuple(
         Partition(None if is_closed else number, low or None, high or None, tag or None,
-                  tuple(nodes), n_records if is_counted else None, size if is_counted else None)
-        for is_closed, number, low, high, tag, nodes, is_counted, n_records, size in told[3]))
+                  tuple(nodes), n_records if is_counted else None, size if is_counted else None,
+                  lead or None)
+        for is_closed, number, low, high, tag, nodes, is_counted, n_records, size, lead in told[3]))
 
 
 def _healing(state: str, guard: str | None, left_ms: int, text: str, advice: str) -> Healing:
@@ -257,6 +282,8 @@ def _node(told: tuple[str, str, str, str, str, str | None, Any]) -> Node:
     return Node(*told[:6], _healing(*told[6]) if told[6] else None)
 
 
-def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int]) -> Status:
+def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int, str, list[Any]]
+           ) -> Status:
     return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
-                  tuple(told[6]), told[7] * _MS or None)
+                  tuple(told[6]), told[7] * _MS or None, told[8] or None,
+                  tuple(RegionLoss(*loss) for loss in told[9]))

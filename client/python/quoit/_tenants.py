@@ -149,9 +149,11 @@ class Change(ABC):
 
 class Open(Change):
     def __init__(self, bucket: str, tenant: Data, on: str | None, replicas: int | None,
-                 parts: int | None, wait: Seconds, timeout: Seconds | None) -> None:
+                 parts: int | None, lead: str | None, wait: Seconds,
+                 timeout: Seconds | None) -> None:
         edit = (_native.CHANGE_OPEN, _arguments.tag_name(on, "on"),
-                _arguments.count(replicas, "replicas"), _arguments.count(parts, "parts"))
+                _arguments.count(replicas, "replicas"), _arguments.count(parts, "parts"),
+                _arguments.tag_name(lead, "lead"))
         super().__init__("opening", bucket, tenant, edit, wait, timeout)
 
     def _advance(self, handle: Handle) -> bool:
@@ -162,6 +164,19 @@ class Open(Change):
         epoch, partitions = self._partitions(handle, False)
         self._obstacle = "the tenant accepts no writes yet, and Client.status says why"
         return epoch >= self._epoch and not any(p.is_opening for p in partitions)
+
+
+class Lead(Change):
+    def __init__(self, bucket: str, tenant: Data, lead: str, wait: Seconds,
+                 timeout: Seconds | None) -> None:
+        if lead is None:
+            raise TypeError("lead must be a tag, a region, 'auto', or 'any' to remove it")
+        edit = _native.CHANGE_PIN, None, 0, 0, _arguments.tag_name(lead, "lead")
+        super().__init__("setting the lead of", bucket, tenant, edit, wait, timeout)
+
+    def _advance(self, handle: Handle) -> bool:
+        self._commit(handle, self._plan(handle))
+        return self._epoch > 0
 
 
 class Pin(Change):
@@ -175,7 +190,7 @@ class Pin(Change):
                  timeout: Seconds | None) -> None:
         if on is None:  # as from a failed look-up of the region, which must not remove a pin
             raise TypeError("on must be a tag, or 'any' to remove the pin")
-        edit = _native.CHANGE_PIN, _arguments.tag_name(on, "on"), 0, 0
+        edit = _native.CHANGE_PIN, _arguments.tag_name(on, "on"), 0, 0, None
         super().__init__("pinning", bucket, tenant, edit, wait, timeout)
         self._tag = "" if on == "any" else on
 

@@ -448,9 +448,9 @@ class Client(Bucket[bytes, Data]):
                             listed: Iterable[Data] = (), only_listed: bool = False,
                             parts: int | None = None, replicas: int | None = None,
                             on: str | None = None, policy: Policy | None = None,
-                            feed: Seconds | None = None,
+                            feed: Seconds | None = None, lead: str | None = None,
                             timeout: Seconds | None = None) -> Bucket[bytes, Data]:
-        cut = layout(by, at, listed, only_listed, parts, replicas, on, policy)
+        cut = layout(by, at, listed, only_listed, parts, replicas, on, lead, policy)
         feeding = _arguments.feed_order(timeout, name, feed)
         await self._call(bucket_order(_native.BUCKET_CREATE, timeout, name, kind, ttl, cut,
                                       policy))
@@ -502,12 +502,17 @@ class Client(Bucket[bytes, Data]):
 
     async def open_tenant(self, bucket: str, tenant: Data, *, on: str | None = None,
                           replicas: int | None = None, parts: int | None = None,
+                          lead: str | None = None,
                           wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
-        await self._apply(_tenants.Open(bucket, tenant, on, replicas, parts, wait, timeout))
+        await self._apply(_tenants.Open(bucket, tenant, on, replicas, parts, lead, wait, timeout))
 
     async def pin_tenant(self, bucket: str, tenant: Data, *, on: str,
                          wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
         await self._apply(_tenants.Pin(bucket, tenant, on, wait, timeout))
+
+    async def lead_tenant(self, bucket: str, tenant: Data, *, lead: str,
+                          wait: Seconds = _tenants.WAIT_S, timeout: Seconds | None = None) -> None:
+        await self._apply(_tenants.Lead(bucket, tenant, lead, wait, timeout))
 
     async def _apply(self, change: _tenants.Change) -> None:
         with change:

@@ -23,6 +23,7 @@
 #include "server/core/placement/balance_impl.h"
 
 #include "proto/base/err.h"
+#include "server/core/ring/lead.h"
 
 #include <stdlib.h>
 
@@ -75,10 +76,10 @@ static bool may_hold(const struct balance_work *w, const struct piece *x, uint32
     return spread_fits(&ring->members[member], balance_tag(w, x->partition)) &&
            (!w->in->room_bytes ||
             2 * (w->nodes[member].bytes_in + x->bytes) <= w->in->room_bytes[member]) &&
-           spread_suits(ring->members, row_in(w, w->before, x->partition), ring->n_slots, x->slot,
-                        member) &&
-           spread_suits(ring->members, row_in(w, w->out.table, x->partition), ring->n_slots,
-                        x->slot, member);
+           spread_suits(ring, x->partition, ring->members, row_in(w, w->before, x->partition),
+                        ring->n_slots, x->slot, member) &&
+           spread_suits(ring, x->partition, ring->members, row_in(w, w->out.table, x->partition),
+                        ring->n_slots, x->slot, member);
 }
 
 /* The member that has least with the piece, if that is little enough; else SPREAD_NONE. */
@@ -105,7 +106,7 @@ static uint32_t find_taker(const struct pass *pass, const struct piece *x)
             continue;
         after = w->nodes[i].amount + x->amount - (makes_room ? w->nodes[i].small : 0);
         if (after >= limit * w->nodes[i].share || (w->in->is_unfit && w->in->is_unfit[i]) ||
-            !(pass->of_roles || may_hold(w, x, i)))
+            !(pass->of_roles ? lead_allows(w->ring, x->partition, k) : may_hold(w, x, i)))
             continue;
         limit = after / w->nodes[i].share;
         best = i;

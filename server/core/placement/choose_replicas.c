@@ -1,6 +1,6 @@
 /* choose_replicas: see choose_replicas.h.
  *
- * A move is made only if it lowers, in this order: the replicas of a partition that share a zone;
+ * A move is made only if it lowers, in this order: the ranks of a partition's holders (rank_of);
  * the sum of n (n + 1) / weight over the members, with n their slots of one bucket; the same sum
  * for the slots of all buckets. So balancing ends, and a second run moves nothing.
  */
@@ -10,6 +10,7 @@
 #include "proto/base/number.h"
 #include "server/core/placement/balance_overrides.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/regions.h"
 
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
  * be done. The bound keeps the largest plan short. */
@@ -52,13 +53,26 @@ uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, ui
     return min_u32(n, n_replicas);
 }
 
-uint32_t spread_n_pairs(const struct wire_member *members, const uint32_t *row, uint32_t n_slots)
+uint32_t spread_crowding(const struct wire_ring *ring, const struct wire_member *members,
+                         const uint32_t *row, uint32_t n_slots, uint32_t slot, uint32_t member)
 {
     uint32_t n = 0;
 
-    for (uint32_t a = 0; a < n_slots; a++)
-        for (uint32_t b = 0; b < a && row[a] != SPREAD_NONE; b++)
-            n += row[b] != SPREAD_NONE && slice_equal(members[row[a]].zone, members[row[b]].zone);
+    for (uint32_t k = 0; k < n_slots; k++)
+        if (k != slot && row[k] != SPREAD_NONE &&
+            regions_same(ring, &members[row[k]], &members[member]))
+            n += SPREAD_REGION_PAIR + slice_equal(members[row[k]].zone, members[member].zone);
+    return n;
+}
+
+uint32_t spread_n_pairs(const struct wire_ring *ring, const struct wire_member *members,
+                        const uint32_t *row, uint32_t n_slots)
+{
+    uint32_t n = 0;
+
+    for (uint32_t slot = 0; slot < n_slots; slot++)
+        if (row[slot] != SPREAD_NONE)
+            n += spread_crowding(ring, members, row, slot, SPREAD_NONE, row[slot]);
     return n;
 }
 
@@ -70,19 +84,22 @@ bool spread_has_twice(const uint32_t *row, uint32_t n_slots)
     return false;
 }
 
-bool spread_suits(const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
+bool spread_suits(const struct wire_ring *ring, uint32_t partition,
+                  const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
                   uint32_t slot, uint32_t member)
 {
-    int n_more = 0;
+    const struct wire_member *from = &members[row[slot]], *to = &members[member];
+    struct slice lead = lead_of(ring, partition);
+    uint32_t before, after;
 
-    for (uint32_t k = 0; k < n_slots; k++) {
-        if (row[k] == member)
-            return false;
-        if (k != slot && row[k] != SPREAD_NONE)
-            n_more += slice_equal(members[row[k]].zone, members[member].zone) -
-                      slice_equal(members[row[k]].zone, members[row[slot]].zone);
-    }
-    return n_more <= 0;
+    if (array_has_u32(row, n_slots, member) ||
+        (lead_matches(from, lead) && !lead_matches(to, lead)))
+        return false;
+    before = spread_crowding(ring, members, row, n_slots, slot, row[slot]);
+    after = spread_crowding(ring, members, row, n_slots, slot, member);
+    if (ring->has_regions && after > 0 && !regions_same(ring, from, to))
+        return after / SPREAD_REGION_PAIR < before / SPREAD_REGION_PAIR;
+    return after <= before;
 }
 
 /* ---- counting ------------------------------------------------------------------------------ */
@@ -137,13 +154,33 @@ static void count_bucket(struct spread *s, uint32_t bucket)
                 home_of(s, b->partition, slot)->n_in_bucket++;
 }
 
+/* A lead that the steward chooses never attracts replicas. */
+static void note_lead(struct spread *s, const struct wire_bound *bound)
+{
+    const struct wire_row *row = wire_own_row(s->ring, bound->partition);
+    struct slice lead = row->is_auto_lead ? (struct slice){0} : row->lead;
+    const struct wire_member *leader;
+
+    if (slice_equal(s->lead, lead))
+        return;
+    s->lead = lead;
+    leader = regions_of_lead(s->ring, s->members, s->n_members, lead);
+    for (size_t i = 0; i < s->n_members; i++) {
+        s->loads[i].leads = lead_matches(&s->members[i], lead);
+        s->loads[i].is_favoured = leader && regions_same(s->ring, leader, &s->members[i]);
+    }
+}
+
 void spread_begin(struct spread *s)
 {
+    s->lead = (struct slice){0};
     s->bucket = 0;
     for (uint32_t i = 0; i < s->n_members; i++) {
         s->loads[i] = (struct spread_load){0};
         while (!slice_equal(s->members[s->loads[i].zone].zone, s->members[i].zone))
             s->loads[i].zone++;
+        while (!regions_same(s->ring, &s->members[s->loads[i].region], &s->members[i]))
+            s->loads[i].region++;
     }
     for (size_t k = (size_t)wire_ring_n_shared(s->ring) * s->n_slots;
          k < (size_t)s->ring->n_partitions * s->n_slots; k++) {
@@ -187,13 +224,21 @@ static int by_weight(const struct spread *s, uint32_t a, uint64_t x, uint32_t b,
                    (unsigned __int128)y * s->members[a].weight);
 }
 
-static uint32_t n_in_zone(const struct spread *s, const uint32_t *row, uint32_t member)
+/* The first preference of choose_replicas.h, against the row's other holders; lower is better. */
+static uint32_t rank_of(const struct spread *s, const uint32_t *row, uint32_t member)
 {
-    uint32_t n = 0;
+    const struct spread_load *own = &s->loads[member];
+    uint32_t n_in_region = 0, n_in_zone = 0;
+    bool is_led = own->leads;
 
-    for (uint32_t slot = 0; slot < s->n_slots; slot++)
-        n += row[slot] != SPREAD_NONE && s->loads[row[slot]].zone == s->loads[member].zone;
-    return n;
+    for (uint32_t slot = 0; slot < s->n_slots; slot++) {
+        if (row[slot] == SPREAD_NONE || row[slot] == member)
+            continue;
+        n_in_region += s->loads[row[slot]].region == own->region;
+        n_in_zone += s->loads[row[slot]].zone == own->zone;
+        is_led |= s->loads[row[slot]].leads;
+    }
+    return ((n_in_region * 2 + !own->is_favoured) * LIMIT_SLOTS_MAX + n_in_zone) * 2 + !is_led;
 }
 
 /* Negative: member a suits a further slot of the row better than b. Neither has a slot of it. */
@@ -201,7 +246,7 @@ static int compare_members(const struct spread *s, const uint32_t *row, uint32_t
                            bool weighs_bytes)
 {
     const struct spread_load *x = &s->loads[a], *y = &s->loads[b];
-    int order = compare(n_in_zone(s, row, a), n_in_zone(s, row, b));
+    int order = compare(rank_of(s, row, a), rank_of(s, row, b));
 
     if (order == 0)
         order = compare(is_up(s, b), is_up(s, a));
@@ -235,6 +280,7 @@ static uint32_t pick(const struct spread *s, const struct wire_bound *bound, boo
 uint32_t spread_pick(struct spread *s, const struct wire_bound *bound)
 {
     count_bucket(s, bound->bucket);
+    note_lead(s, bound);
     return pick(s, bound, true);
 }
 
@@ -262,7 +308,7 @@ static bool may_move(const struct spread *s, const struct wire_bound *bound)
     return true;
 }
 
-/* The slot whose holder shares its zone with the most others, and then has the most slots. */
+/* The slot whose holder has the worst rank, and then the most slots. */
 static uint32_t worst_slot(const struct spread *s, const uint32_t *row)
 {
     uint32_t worst = SPREAD_NONE;
@@ -273,7 +319,7 @@ static uint32_t worst_slot(const struct spread *s, const uint32_t *row)
 
         if (a == SPREAD_NONE)
             continue;
-        order = compare(n_in_zone(s, row, a), n_in_zone(s, row, b));
+        order = compare(rank_of(s, row, a), rank_of(s, row, b));
         if (order == 0)
             order = by_weight(s, a, s->loads[a].n_in_bucket, b, s->loads[b].n_in_bucket);
         if (order == 0)
@@ -296,7 +342,7 @@ static bool try_slot(struct spread *s, const struct wire_bound *bound, uint32_t 
     spread_set(s, bound, slot, SPREAD_NONE);
     to = pick(s, bound, false);
     is_better = is_up(s, to) && compare_members(s, row, to, from, false) < 0 &&
-                (n_in_zone(s, row, to) < n_in_zone(s, row, from) ||
+                (rank_of(s, row, to) < rank_of(s, row, from) ||
                  !balance_marks_has(s->ring, bound->partition));
     spread_set(s, bound, slot, is_better ? to : from);
     return is_better;
@@ -309,6 +355,7 @@ static bool improve(struct spread *s, const struct wire_bound *bound)
     if (bound->partition == 0 || !may_move(s, bound))
         return false;
     count_bucket(s, bound->bucket);
+    note_lead(s, bound);
     first = worst_slot(s, row_of(s, bound));
     for (uint32_t k = 0; k < s->n_slots; k++)
         if (try_slot(s, bound, (first + k) % s->n_slots))
@@ -332,7 +379,8 @@ bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uin
 {
     return is_up(s, member) && s->members[member].weight > 0 &&
            spread_fits(&s->members[member], tag_of(s, bound)) &&
-           spread_suits(s->members, row_of(s, bound), s->n_slots, slot, member);
+           spread_suits(s->ring, bound->partition, s->members, row_of(s, bound), s->n_slots, slot,
+                        member);
 }
 
 static bool has_fewer(const struct spread *s, uint32_t a, uint32_t n_more, uint32_t b)

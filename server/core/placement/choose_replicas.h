@@ -4,7 +4,8 @@
  * pinned to a tag, so their slots are placed one at a time. Among the eligible members, the
  * preference is, in this order:
  *
- *   1. in a zone that has the fewest of the partition's replicas;
+ *   1. in a region that has the fewest of the partition's replicas; in the lead's region; in a zone
+ *      that has the fewest; matching the lead, if no other holder does;
  *   2. that is up;
  *   3. with the fewest slots of the partition's bucket, by weight;
  *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
@@ -30,9 +31,11 @@ struct spread {
     uint32_t n_slots;
     const uint64_t *bytes; /* per partition; NULL: not known */
 
-    uint32_t bucket; /* that n_in_bucket counts */
+    uint32_t bucket;   /* that n_in_bucket counts */
+    struct slice lead; /* that `leads` and `is_favoured` are for */
     struct spread_load {
-        uint32_t zone; /* the first member that is in the same zone */
+        bool leads, is_favoured; /* it matches the lead; it lies in the lead's region */
+        uint32_t zone, region;   /* the first member that is in the same one */
         uint32_t n_in_bucket, n_in_all;
         uint64_t bytes;
     } loads[LIMIT_MEMBERS_MAX];
@@ -50,11 +53,23 @@ uint32_t spread_n_fit_or_out(const struct wire_member *members, size_t n_members
  * members. */
 uint32_t spread_n_needed(const struct wire_member *members, size_t n_members, uint32_t n_replicas);
 
-/* Of a row of members and SPREAD_NONE: the pairs of holders that share a zone; whether a member has
- * two slots; and whether `member` has none, and would make no more such pairs in `slot`. */
-uint32_t spread_n_pairs(const struct wire_member *members, const uint32_t *row, uint32_t n_slots);
+/* A pair of replicas in one region counts this much, which is more than all pairs in zones. */
+#define SPREAD_REGION_PAIR (LIMIT_SLOTS_MAX * LIMIT_SLOTS_MAX)
+
+/* The rows below have indices into `members`, and SPREAD_NONE. */
+
+/* The pairs of holders that share a zone, and with their weight those that share a region. */
+uint32_t spread_n_pairs(const struct wire_ring *ring, const struct wire_member *members,
+                        const uint32_t *row, uint32_t n_slots);
+/* Such pairs between `member` and the holders of all slots but `slot`, which may be SPREAD_NONE. */
+uint32_t spread_crowding(const struct wire_ring *ring, const struct wire_member *members,
+                         const uint32_t *row, uint32_t n_slots, uint32_t slot, uint32_t member);
+/* True if a member has two slots. */
 bool spread_has_twice(const uint32_t *row, uint32_t n_slots);
-bool spread_suits(const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
+/* True if a move of the slot to `member` does no harm: it has no slot of the partition, makes no
+ * more pairs, shifts no majority to another region, and matches the lead if the holder does. */
+bool spread_suits(const struct wire_ring *ring, uint32_t partition,
+                  const struct wire_member *members, const uint32_t *row, uint32_t n_slots,
                   uint32_t slot, uint32_t member);
 
 void spread_begin(struct spread *s);
@@ -67,8 +82,7 @@ uint32_t spread_pick_or_out(struct spread *s, const struct wire_bound *bound);
 /* Moves slots until no single move improves zones or shares. Partitions with a holder that is down
  * or does not fit are left as they are. */
 void spread_balance(struct spread *s);
-/* True if the member could have the slot in place of its holder: it is up, fits, has no slot of the
- * partition, and shares its zone with no more of them. */
+/* True if the member could have the slot in place of its holder: it is up, fits, and suits. */
 bool spread_may_take(const struct spread *s, const struct wire_bound *bound, uint32_t slot,
                      uint32_t member);
 

@@ -19,6 +19,7 @@
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/claim.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/ring/lead.h"
 
 #include <assert.h>
 
@@ -226,6 +227,72 @@ static struct wire_job replace_job(struct job_edit *e, const struct plan *plan, 
     return before;
 }
 
+static bool has_new_lead(const struct job_edit *e, uint32_t partition)
+{
+    const struct wire_ring *old = ring_wire(e->ring);
+
+    return !slice_equal(lead_of(&e->next, partition), partition < old->n_partitions
+                                                          ? lead_of(old, partition)
+                                                          : (struct slice){0});
+}
+
+/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. So
+ * do those of placed partitions, which count at their homes. */
+static void share_roles(struct job_edit *e, bool only_new_leads)
+{
+    size_t q = e->next.n_partitions, n_flat = q * e->next.n_slots;
+    uint32_t *table = arena_alloc(e->arena, n_flat * sizeof(uint32_t));
+    uint32_t *roles = copy(e->arena, e->primary, q, q, sizeof(uint32_t));
+    struct claim_input in = {.members = claim_sharers(e->members, e->next.n_members, e->arena),
+                             .n_members = e->next.n_members,
+                             .n_partitions = wire_ring_n_shared(&e->next),
+                             .replicas = e->next.n_replicas,
+                             .table = table,
+                             .primary = roles,
+                             .n_slots = e->next.n_slots};
+    struct spread own = {.ring = &e->next, .table = table, .n_slots = e->next.n_slots};
+    uint32_t *primary;
+
+    if (!table || !roles || !in.members)
+        return;
+    for (size_t k = 0; k < n_flat; k++)
+        table[k] = e->slot_state[k] == SLOT_READY ? e->slot_member[k] : CLAIM_NONE;
+    balance_marks_send_home(&e->next, e->members, e->next.n_members, table, e->next.n_slots, roles);
+    for (uint32_t p = 0; p < q; p++) {
+        uint32_t *row = &table[(size_t)p * in.n_slots];
+
+        if (!balance_marks_has(&e->next, p) || !in.members[row[roles[p]]].weight)
+            continue;
+        for (uint32_t slot = 0; slot < in.n_slots; slot++) /* there is no other choice */
+            row[slot] = slot == roles[p] ? row[slot] : CLAIM_NONE;
+    }
+    for (uint32_t p = 0; p < in.n_partitions; p++)
+        for (uint32_t slot = 0; slot < in.n_slots; slot++)
+            if (!lead_allows(&e->next, p, slot) && !balance_marks_has(&e->next, p))
+                table[(size_t)p * in.n_slots + slot] = CLAIM_NONE;
+    if (claim_primaries(&in, e->arena, &primary) == 0)
+        memcpy(roles, primary, in.n_partitions * sizeof(uint32_t));
+    for (size_t i = 0; i < e->next.n_buckets; i++)
+        if (bucket_is_own(e->next.buckets[i]))
+            spread_primaries(&own, e->next.buckets[i], 0, roles);
+    for (uint32_t p = 0; p < q; p++)
+        if (!balance_marks_has(&e->next, p) && (!only_new_leads || has_new_lead(e, p)))
+            e->primary[p] = roles[p];
+}
+
+/* Changes the primaries that are against their partition's lead. */
+static void follow_leads(struct job_edit *e)
+{
+    bool has_new = false;
+
+    for (uint32_t p = 0; p < e->next.n_partitions; p++) {
+        e->primary[p] = lead_primary(&e->next, p, e->primary[p]);
+        has_new |= has_new_lead(e, p);
+    }
+    if (has_new)
+        share_roles(e, true);
+}
+
 /* The plan has the ring's members, perhaps in another order. New spares are appended, so that the
  * others keep their numbers. */
 static int commit_at_once(struct job_edit *e, const struct plan *plan)
@@ -239,6 +306,7 @@ static int commit_at_once(struct job_edit *e, const struct plan *plan)
         e->members[old < 0 ? e->next.n_members++ : (size_t)old] = plan->members[i];
     }
     show(e);
+    follow_leads(e);
     return 0;
 }
 
@@ -254,6 +322,7 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
         return commit_at_once(e, plan);
     if ((plan->is_named || plan->edited.n_placed > 0) && job_reopen(e, &plan->edited) < 0)
         return -ERR_NO_MEMORY;
+    e->next.has_regions = plan->edited.has_regions;
     before = replace_job(e, plan, wall_ms);
     if (take_members(e, plan, number) < 0 || job_note_weights(e, before.weights, &weights) < 0 ||
         take_slots(e, plan->n_slots, number) < 0 || take_steps(e, plan, number) < 0)
@@ -362,46 +431,6 @@ void job_cancel(struct job_edit *e, const bool *up)
             drop(e, i);
 }
 
-/* Balances the primaries (claim.h) over the final table. If that fails, they stay as they are. So
- * do those of placed partitions, which count at their homes. */
-static void share_roles(struct job_edit *e)
-{
-    size_t q = e->next.n_partitions, n_flat = q * e->next.n_slots;
-    uint32_t *table = arena_alloc(e->arena, n_flat * sizeof(uint32_t));
-    uint32_t *roles = copy(e->arena, e->primary, q, q, sizeof(uint32_t));
-    struct claim_input in = {.members = claim_sharers(e->members, e->next.n_members, e->arena),
-                             .n_members = e->next.n_members,
-                             .n_partitions = wire_ring_n_shared(&e->next),
-                             .replicas = e->next.n_replicas,
-                             .table = table,
-                             .primary = roles,
-                             .n_slots = e->next.n_slots};
-    struct spread own = {.ring = &e->next, .table = table, .n_slots = e->next.n_slots};
-    uint32_t *primary;
-
-    if (!table || !roles || !in.members)
-        return;
-    for (size_t k = 0; k < n_flat; k++)
-        table[k] = e->slot_state[k] == SLOT_READY ? e->slot_member[k] : CLAIM_NONE;
-    balance_marks_send_home(&e->next, e->members, e->next.n_members, table, e->next.n_slots, roles);
-    for (uint32_t p = 0; p < q; p++) {
-        uint32_t *row = &table[(size_t)p * in.n_slots];
-
-        if (!balance_marks_has(&e->next, p) || !in.members[row[roles[p]]].weight)
-            continue;
-        for (uint32_t slot = 0; slot < in.n_slots; slot++) /* there is no other choice */
-            row[slot] = slot == roles[p] ? row[slot] : CLAIM_NONE;
-    }
-    if (claim_primaries(&in, e->arena, &primary) == 0)
-        memcpy(roles, primary, in.n_partitions * sizeof(uint32_t));
-    for (size_t i = 0; i < e->next.n_buckets; i++)
-        if (bucket_is_own(e->next.buckets[i]))
-            spread_primaries(&own, e->next.buckets[i], 0, roles);
-    for (uint32_t p = 0; p < q; p++)
-        if (!balance_marks_has(&e->next, p))
-            e->primary[p] = roles[p];
-}
-
 /* Without memory the partitions stay apart, until the next job ends. */
 static void merge_aligned(struct job_edit *e)
 {
@@ -428,7 +457,8 @@ void job_end(struct job_edit *e, uint64_t wall_ms)
     if (e->next.n_rows > 0)
         merge_aligned(e);
     if (!is_balance)
-        share_roles(e);
+        share_roles(e, false);
+    follow_leads(e);
     (void)balance_marks_prune(&e->next, e->arena); /* without memory they wait for the next job */
     e->is_edited = true;
 }
@@ -481,6 +511,7 @@ void job_begin(struct job_edit *e, size_t step, const bool *up)
     if (s->kind == STEP_REPLACE && e->primary[s->partition] == s->slot)
         hand_on_role(e, s, up);
     put_slot(e, s, s->kind == STEP_REPLACE ? SLOT_REPLACING : SLOT_JOINING);
+    e->primary[s->partition] = lead_primary(&e->next, s->partition, e->primary[s->partition]);
     e->fence[s->partition]++;
 }
 
@@ -491,6 +522,7 @@ void job_finish(struct job_edit *e, size_t step)
     assert(s->kind != STEP_NONE && s->incarnation != 0);
     put_slot(e, s, SLOT_READY);
     e->fence[s->partition] += s->kind == STEP_GROW;
+    e->primary[s->partition] = lead_primary(&e->next, s->partition, e->primary[s->partition]);
     drop(e, step);
 }
 

@@ -728,6 +728,9 @@ void partitions_warn(const struct wire_ring *ring, struct cut cut, char ret[CUTS
                 "with %u %s a partition is unavailable while one of its nodes is down. If "
                 "that node is permanently lost, the partition must be dropped",
                 row->n_replicas, row->n_replicas == 1 ? "replica" : "replicas");
+        else if (row->lead.len && !lead_is_known(ring->members, ring->n_members, row->lead))
+            key_bounds_refuse(ret, LEAD_UNKNOWN ", so it has no effect yet",
+                              key_bounds_show(row->lead).s);
         else if (row->tag.len && n_fit <= wire_ring_replicas(ring, ring->bounds[i].partition))
             key_bounds_refuse(
                 ret,

@@ -7,6 +7,7 @@
  *   rows     the table's part for the partitions that belong to buckets  plan_partition_replicas.c
  *   settle   which steps of a job under way are kept                    plan_settle.c
  *   steps    which slots change, in which order, and whether they can   plan_steps.c
+ *   regions  whether it uses them, and what the loss of each would stop  plan_regions.c
  *   checks   voters, zones and disks, for the plan as a whole           here
  *
  * Disks. Incoming slots are written before outgoing slots are dropped, so a node needs room for all
@@ -122,6 +123,8 @@ static int make(struct plan_work *w)
     check_voters(w);
     check_zones(w);
     check_disks(w);
+    if (plan_regions_describe(w) < 0)
+        return -ERR_NO_MEMORY;
     return w->plan.at_once ? 0 : warn_of_pins(w);
 }
 

@@ -85,6 +85,7 @@ struct plan_input {
     uint64_t wall_ms;          /* since 1970 */
     const struct loads *loads; /* for CHANGE_BALANCE; NULL: not told */
     bool keeps_shares;         /* without a change or an edit: only carry on pins and merges */
+    bool is_by_operator;       /* somebody confirms it, so it may start to use regions */
 };
 
 enum plan_step_kind {
@@ -178,6 +179,9 @@ struct plan {
     const char *short_pins;    /* says that pinned keys will lack replicas; NULL: none will */
     const char *pending;       /* says that steps wait for a member that is down; NULL: none does */
     uint32_t n_pending;        /* those steps */
+    const char *regions;       /* a sentence about regions or a lead; NULL: none */
+    const struct wire_region_loss *region_losses; /* at the end; none if it is at once */
+    size_t n_region_losses;
     bool at_once;
     bool is_early; /* it is refused only because the loads are not known yet */
     /* Of CHANGE_BALANCE; else its `told.by` is NONE. It numbers members as the ring does. */

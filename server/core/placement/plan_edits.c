@@ -13,6 +13,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/lead.h"
 
 struct edits {
     struct plan_work *w;
@@ -120,21 +121,24 @@ static bool has_tags(const struct plan *plan)
 static int check_placed(struct edits *x, struct cut cut, const struct wire_change *change)
 {
     const struct wire_ring *ring = x->e.ring;
+    bool wants_lead = change->lead.len && !slice_equal(change->lead, slice_str(LEAD_ANY));
     bool wants_pin = change->tag.len && !slice_equal(change->tag, slice_str("any"));
     size_t first, end = key_bounds_find(ring, cut, &first);
 
     for (size_t i = first; i < end; i++) {
         uint32_t partition = ring->bounds[i].partition;
 
-        if ((wants_pin && !slice_equal(wire_own_row(ring, partition)->tag, change->tag)) ||
+        if ((wants_lead &&
+             !slice_equal(lead_setting(wire_own_row(ring, partition)), change->lead)) ||
+            (wants_pin && !slice_equal(wire_own_row(ring, partition)->tag, change->tag)) ||
             wire_ring_replicas(ring, partition) < change->replicas)
             return key_bounds_refuse(
                 x->e.why,
                 "the partition %s is open already, and is not "
-                "placed as asked: `quoit admin partitions pin %s` takes --on and "
+                "placed as asked: `quoit admin partitions pin %s` takes %s--on and "
                 "--replicas",
                 key_bounds_show_cut(ring, key_bounds_at(ring, i)).s,
-                key_bounds_show_keys(ring, i).s);
+                key_bounds_show_keys(ring, i).s, wants_lead ? "--lead, " : "");
     }
     return 0;
 }
@@ -329,9 +333,9 @@ static int pin_cut(struct edits *x, struct cut cut, const struct wire_change *ch
 {
     int r;
 
-    x->moves = true;
+    x->moves |= change->tag.len || change->replicas || change->index_on.len;
     x->w->may_wait = x->w->in->n_changes == 0 && x->e.ring->level >= LEVEL_HEALING;
-    if (change->index_on.len && !change->tag.len && !change->replicas)
+    if (change->index_on.len && !change->tag.len && !change->replicas && !change->lead.len)
         return 0;
     r = partitions_pin(&x->e, cut, change);
     if (r == 0)
@@ -484,13 +488,15 @@ int plan_edits(struct plan_work *w)
     if (r < 0 || w->in->n_edits == 0)
         return r;
     for (size_t i = 0; i < w->in->n_edits; i++)
-        if (w->in->edits[i].kind >= CHANGE_BALANCE)
+        if (w->in->edits[i].kind >= CHANGE_BALANCE && w->in->edits[i].kind != CHANGE_LEAD)
             return plan_balance(w, &w->in->edits[i]);
     x.is_named = arena_alloc(w->arena, LIMIT_PARTITIONS_MAX);
     if (!x.is_named)
         return -ERR_NO_MEMORY;
     w->plan.is_named = memset(x.is_named, 0, LIMIT_PARTITIONS_MAX);
-    if (w->ring->level < LEVEL_PARTITIONS)
+    if (w->ring->level < LEVEL_REGIONS && w->in->edits[0].lead.len)
+        r = key_bounds_refuse(x.e.why, LEAD_NEEDS_LEVEL);
+    else if (w->ring->level < LEVEL_PARTITIONS)
         r = key_bounds_refuse(
             x.e.why,
             "tags and pins need level %u, and the cluster has level %u: start this "
@@ -499,12 +505,16 @@ int plan_edits(struct plan_work *w)
     for (size_t i = 0; i < w->in->n_edits && r == 0; i++) {
         const struct wire_change *change = &w->in->edits[i];
 
-        r = change->kind >= CHANGE_PIN ? edit_cut(&x, change) : tag(&x, change);
+        r = change->kind == CHANGE_LEAD  ? plan_shared_lead(w, &x.e, change->lead)
+            : change->kind >= CHANGE_PIN ? edit_cut(&x, change)
+                                         : tag(&x, change);
         x.moves |= change->kind == CHANGE_UNTAG || (change->kind == CHANGE_TAG && change->only);
     }
     for (const struct wire_change *c = w->in->edits; c < w->in->edits + w->in->n_edits; c++)
         if (r == 0 && c->kind == CHANGE_PIN && (c->tag.len || c->index_on.len))
             r = pin_indexes(&x, c->keys.bucket);
+    for (size_t i = 0; i < w->in->n_edits && r == 0; i++)
+        r = plan_check_lead(w, w->in->edits[i].lead, x.e.why);
     w->plan.at_once = !x.moves;
     if (x.moves && !ring_job(w->in->ring))
         w->plan.edited.n_steps = 0;

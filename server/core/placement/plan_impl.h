@@ -57,7 +57,7 @@ int plan_split(struct partitions_edit *e, struct cut cut, const struct wire_chan
 
 /* ---- plan_balance.c: a balance by load or size --------------------------------------------- */
 
-/* Carries out an edit of kind CHANGE_BALANCE or above. Returns as plan_target. */
+/* Carries out one of the three kinds of balance. Returns as plan_target. */
 int plan_balance(struct plan_work *w, const struct wire_change *change);
 
 /* ---- plan_balance_overrides.c: what balances have placed
@@ -88,6 +88,17 @@ static inline struct slice plan_tag(const struct plan_work *w, uint32_t partitio
 
     return row ? row->tag : (struct slice){0};
 }
+
+/* ---- plan_regions.c: regions and leads ----------------------------------------------------- */
+
+/* Sets plan.edited.has_regions if the cluster uses regions from this plan on. */
+void plan_regions_adopt(struct plan_work *w);
+/* Refuses a --lead that no member matches. Returns as in partitions.h, as does the next. */
+int plan_check_lead(const struct plan_work *w, struct slice setting, char why[CUTS_WHY_BYTES]);
+/* Carries out a CHANGE_LEAD. The commit chooses the primaries. */
+int plan_shared_lead(struct plan_work *w, struct partitions_edit *e, struct slice setting);
+/* Sets plan.region_losses, and warns of a lead that lacks replicas. 0 or -ERR_NO_MEMORY. */
+int plan_regions_describe(struct plan_work *w);
 
 /* ---- plan_settle.c: the job under way ------------------------------------------------------ */
 

@@ -13,6 +13,7 @@
  */
 #include "proto/base/number.h"
 #include "server/core/placement/balance_overrides.h"
+#include "server/core/placement/claim_regions.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/plan_impl.h"
 #include "server/core/ring/standby.h"
@@ -414,7 +415,7 @@ static int count_violations_now(struct plan_work *w)
     for (size_t k = 0; k < (size_t)in.n_partitions * in.n_slots; k++)
         table[k] = w->ring->slot_state[k] == SLOT_NONE ? CLAIM_NONE : w->ring->slot_member[k];
     in.table = table;
-    r = claim_violations(&in, &w->plan.violations_before);
+    r = claim_regions_violations(&w->plan.edited, &in, &w->plan.violations_before);
     return r == -ERR_CONFIG ? 0 : r; /* no usable member now: no zone rule applies */
 }
 
@@ -475,7 +476,8 @@ static int claim_shared(struct plan_work *w, const uint32_t *today, const uint32
                              .table = next,
                              .present = today,
                              .n_slots = w->ring->n_slots};
-    int r = in.members ? claim_compute(&in, &w->scratch, ret) : -ERR_NO_MEMORY;
+    int r =
+        in.members ? claim_regions_compute(&w->plan.edited, &in, &w->scratch, ret) : -ERR_NO_MEMORY;
     uint32_t n_slots = slots_of_ring(w);
 
     if (r == -ERR_NO_MEMORY)
@@ -605,6 +607,7 @@ int plan_target(struct plan_work *w)
         return -ERR_NO_MEMORY;
     read_states(w);
     apply_changes(w);
+    plan_regions_adopt(w);
     r = rename_lost(w) < 0 ? -ERR_NO_MEMORY : plan_edits(w);
     if (r == 0 && w->plan.at_once)
         count_at_once(w);

@@ -6,7 +6,9 @@
  * voters.h chooses the voters. Incarnations are numbered from 1 in table order; fence versions
  * start at 1.
  */
-#include "server/core/placement/claim.h"
+#include "proto/level.h"
+#include "server/core/placement/claim_regions.h"
+#include "server/core/ring/regions.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/voters.h"
 
@@ -52,11 +54,10 @@ static int sort_members(struct build *b, const struct ring_form_input *in)
 static int choose_voters(struct build *b, struct wire_ring *ring)
 {
     uint32_t *voters = arena_alloc(b->out, LIMIT_VOTERS_MAX * sizeof(uint32_t));
-    struct wire_ring of = {.members = b->members, .n_members = b->n_members};
 
     if (!voters)
         return -ERR_NO_MEMORY;
-    ring->n_voters = voters_wanted(&of, voters);
+    ring->n_voters = voters_wanted(ring, voters);
     ring->voters = voters;
     return 0;
 }
@@ -71,7 +72,7 @@ static int build_table(struct build *b, uint32_t replicas, struct wire_ring *rin
     size_t n_flat;
     uint32_t *state, *fence, *primary;
     uint64_t *incarnation;
-    int r = claim_compute(&in, b->out, &claim);
+    int r = claim_regions_compute(ring, &in, b->out, &claim);
 
     if (r < 0)
         return r;
@@ -109,6 +110,10 @@ static int build_ring(struct build *b, const struct ring_form_input *in, struct 
     uint32_t *buckets = arena_alloc(b->out, sizeof(uint32_t));
     int r = buckets ? sort_members(b, in) : -ERR_NO_MEMORY;
 
+    ring.members = b->members;
+    ring.n_members = b->n_members;
+    ring.n_partitions = b->n_partitions;
+    ring.has_regions = in->level >= LEVEL_REGIONS && regions_are_named(in->members, in->n_members);
     if (r == 0)
         r = build_table(b, in->replicas, &ring);
     if (r == 0)
@@ -118,9 +123,6 @@ static int build_ring(struct build *b, const struct ring_form_input *in, struct 
     buckets[0] = BUCKET_DEFAULT;
     ring.buckets = buckets;
     ring.n_buckets = 1;
-    ring.members = b->members;
-    ring.n_members = b->n_members;
-    ring.n_partitions = b->n_partitions;
     ring.n_replicas = in->replicas;
     *ret = ring;
     return 0;

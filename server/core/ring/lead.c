@@ -33,6 +33,14 @@ bool lead_matches(const struct wire_member *member, struct slice lead)
            (wire_member_has_tag(member, lead) || slice_equal(region_of_zone(member->zone), lead));
 }
 
+bool lead_is_known(const struct wire_member *members, size_t n, struct slice lead)
+{
+    for (size_t i = 0; i < n; i++)
+        if (lead_matches(&members[i], lead))
+            return true;
+    return false;
+}
+
 /* Lists the READY slots whose holders match, and are neither leaving nor out. */
 static uint32_t list_matching(const struct wire_ring *ring, uint32_t partition,
                               uint32_t ret[LIMIT_SLOTS_MAX])

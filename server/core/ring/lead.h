@@ -15,6 +15,7 @@
 
 #define LEAD_NEEDS_LEVEL                                                                           \
     "--lead needs level 6: start this version on all nodes, then `quoit admin upgrade 6`"
+#define LEAD_UNKNOWN "no node has the tag or region %s of --lead"
 
 /* The lead in force; empty: none. */
 struct slice lead_of(const struct wire_ring *ring, uint32_t partition);
@@ -25,6 +26,8 @@ void lead_set(struct wire_row *row, struct slice setting);
 
 /* False for an empty lead. */
 bool lead_matches(const struct wire_member *member, struct slice lead);
+/* True if some member matches. */
+bool lead_is_known(const struct wire_member *members, size_t n, struct slice lead);
 /* True if the slot is READY, and its holder matches the lead or no other holder does. */
 bool lead_allows(const struct wire_ring *ring, uint32_t partition, uint32_t slot);
 /* `slot` if the lead allows it, else one that it allows. */

@@ -1,8 +1,10 @@
 /* voters: which members vote on rings.
  *
  * A member is usable if its weight is above 0: the cluster must not depend on a member that is
- * being drained. voters_count gives the number of voters. They are taken from the zones in turn, so
- * that no zone holds a majority where that can be avoided. Within a zone, current voters come
+ * being drained. voters_count gives the number of voters. They are taken from the regions in turn,
+ * and from the zones within them, so that none holds a majority where that can be avoided. If one
+ * region holds most of the shared ring, it gets the odd voter, so that only its loss is fatal.
+ * Within a zone, current voters come
  * first, then the lowest ids. The set therefore changes only for a reason, and every node computes
  * the same set, whatever the order of the members.
  *
@@ -18,6 +20,7 @@
 #include "server/core/ring/voters.h"
 
 #include "proto/base/array.h"
+#include "server/core/ring/regions.h"
 
 uint32_t voters_count(size_t n_usable)
 {
@@ -37,13 +40,30 @@ static uint32_t n_in_zone(const struct wire_ring *ring, const uint32_t *chosen, 
     return in_zone;
 }
 
-static bool is_better(const struct wire_ring *ring, const uint32_t *chosen, uint32_t n, uint32_t a,
-                      uint32_t b)
+static uint32_t n_in_region(const struct wire_ring *ring, const uint32_t *chosen, uint32_t n,
+                            uint32_t member)
 {
+    uint32_t in_region = 0;
+
+    for (uint32_t i = 0; i < n; i++)
+        in_region += regions_same(ring, &ring->members[chosen[i]], &ring->members[member]);
+    return in_region;
+}
+
+/* major: a member of the region that gets the odd voter, or NULL. */
+static bool is_better(const struct wire_ring *ring, const struct wire_member *major,
+                      const uint32_t *chosen, uint32_t n, uint32_t a, uint32_t b)
+{
+    uint32_t region_a = n_in_region(ring, chosen, n, a), region_b = n_in_region(ring, chosen, n, b);
+    bool is_major = major && regions_same(ring, major, &ring->members[a]);
     uint32_t zone_a = n_in_zone(ring, chosen, n, a), zone_b = n_in_zone(ring, chosen, n, b);
     bool is_a = array_has_u32(ring->voters, ring->n_voters, a),
          is_b = array_has_u32(ring->voters, ring->n_voters, b);
 
+    if (region_a != region_b)
+        return region_a < region_b;
+    if (major && is_major != regions_same(ring, major, &ring->members[b]))
+        return is_major;
     if (zone_a != zone_b)
         return zone_a < zone_b;
     if (is_a != is_b)
@@ -62,6 +82,7 @@ static void insert(uint32_t *list, uint32_t n, uint32_t member)
 
 uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_MAX])
 {
+    const struct wire_member *major = regions_of_majority(ring);
     size_t n_usable = 0;
     uint32_t n;
 
@@ -78,7 +99,7 @@ uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_M
 
         for (uint32_t i = 0; i < ring->n_members; i++)
             if (ring->members[i].weight > 0 && !array_has_u32(out, k, i) &&
-                (best == UINT32_MAX || is_better(ring, out, k, i, best)))
+                (best == UINT32_MAX || is_better(ring, major, out, k, i, best)))
                 best = i;
         insert(out, k, best);
     }

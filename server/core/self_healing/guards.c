@@ -1,6 +1,8 @@
 /* guards: the guards that hold all replicas of a member. See self_healing.h for A1 to A8. */
 #include "server/core/self_healing/self_healing_impl.h"
 
+#include "proto/region.h"
+
 /* More than one in this many members down is an outage, and not the death of a machine. */
 #define MANY_DOWN_DIVISOR 5u
 
@@ -15,12 +17,12 @@ static bool lacks_voters(const struct wire_ring *w, const struct healing_member 
 
 /* A spare that is up shows that its zone is reachable. One that is down is not missed. */
 static bool is_zone_down(const struct wire_ring *w, const struct healing_member *seen,
-                         struct slice zone)
+                         struct slice zone, bool is_region)
 {
     uint32_t n_down = 0;
 
     for (size_t i = 0; i < w->n_members; i++) {
-        if (!slice_equal(w->members[i].zone, zone))
+        if (!slice_equal(is_region ? region_of_zone(w->members[i].zone) : w->members[i].zone, zone))
             continue;
         if (seen[i].is_up)
             return false;
@@ -32,7 +34,9 @@ static bool is_zone_down(const struct wire_ring *w, const struct healing_member 
 static bool has_zone_down(const struct wire_ring *w, const struct healing_member *seen)
 {
     for (size_t i = 0; i < w->n_members; i++)
-        if (!seen[i].is_up && is_zone_down(w, seen, w->members[i].zone))
+        if (!seen[i].is_up &&
+            (is_zone_down(w, seen, w->members[i].zone, false) ||
+             (w->has_regions && is_zone_down(w, seen, region_of_zone(w->members[i].zone), true))))
             return true;
     return false;
 }

@@ -6,7 +6,8 @@
  * the preference is, in this order:
  *
  *   1. the target that an earlier round has chosen, so that a job settles;
- *   2. in the zone with the fewest replicas of the partition;
+ *   2. in the region, then the zone, with the fewest replicas of the partition; then one that keeps
+ *      its lead and the region of its majority;
  *   3. the spare that replaces the lost member;
  *   4. with the fewest slots by weight, on the shared ring or in buckets' own partitions.
  */
@@ -14,6 +15,8 @@
 
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
+#include "server/core/ring/lead.h"
+#include "server/core/ring/regions.h"
 
 #include <assert.h>
 
@@ -187,6 +190,14 @@ static bool has_replica(const struct rebuild *b, size_t at, uint32_t member)
     return false;
 }
 
+static uint32_t crowding(const struct rebuild *b, size_t at, uint32_t member)
+{
+    const struct wire_ring *w = b->h->w;
+
+    return spread_crowding(w, w->members, row_of(b, at), w->n_slots, (uint32_t)(at % w->n_slots),
+                           member);
+}
+
 /* What keeps the member from taking the slot, its weight aside. A later test has a graver guard,
  * so the gravest one of all members names the smallest fix. */
 static enum wire_heal_guard guard_of_target(const struct rebuild *b, size_t at, uint32_t member)
@@ -194,7 +205,6 @@ static enum wire_heal_guard guard_of_target(const struct rebuild *b, size_t at, 
     const struct healing_round *h = b->h;
     const struct wire_member *m = &h->w->members[member];
     const struct wire_row *row = wire_ring_row(h->w, partition_of(b, at));
-    uint32_t n_slots = h->w->n_slots;
     bool is_full = b->room_bytes[member] <= h->bytes[partition_of(b, at)];
     /* A member that is low on space is unfit too, but then the disk is the guard to name. */
     bool is_unfit =
@@ -204,23 +214,23 @@ static enum wire_heal_guard guard_of_target(const struct rebuild *b, size_t at, 
         return GUARD_NO_TARGET;
     if (!spread_fits(m, row ? row->tag : (struct slice){0}))
         return GUARD_PIN;
-    if (!spread_suits(h->w->members, row_of(b, at), n_slots, (uint32_t)(at % n_slots), member))
+    if (crowding(b, at, member) > crowding(b, at, b->table[at]))
         return GUARD_ZONE_SPREAD;
     return is_full ? GUARD_DISK : GUARD_NONE;
 }
 
 /* ---- targets ------------------------------------------------------------------------------- */
 
-static uint32_t count_in_zone(const struct rebuild *b, size_t at, uint32_t member)
+/* True if the member keeps what the lost one gave the partition: its lead, and its region's
+ * majority. */
+static bool is_like_lost(const struct rebuild *b, size_t at, uint32_t member)
 {
     const struct wire_ring *w = b->h->w;
-    const uint32_t *row = row_of(b, at);
-    uint32_t n = 0;
+    const struct wire_member *lost = &w->members[b->table[at]], *m = &w->members[member];
+    struct slice lead = lead_of(w, partition_of(b, at));
 
-    for (uint32_t slot = 0; slot < w->n_slots; slot++)
-        n += slot != at % w->n_slots && row[slot] != SPREAD_NONE &&
-             slice_equal(w->members[row[slot]].zone, w->members[member].zone);
-    return n;
+    return (!lead_matches(lost, lead) || lead_matches(m, lead)) &&
+           (!w->has_regions || crowding(b, at, member) == 0 || regions_same(w, lost, m));
 }
 
 static bool is_better(struct rebuild *b, size_t at, uint32_t x, uint32_t y)
@@ -229,8 +239,10 @@ static bool is_better(struct rebuild *b, size_t at, uint32_t x, uint32_t y)
     const uint32_t *n = counts_of(b, at);
     uint32_t spare = b->h->cases[b->table[at]].spare;
 
-    if (count_in_zone(b, at, x) != count_in_zone(b, at, y))
-        return count_in_zone(b, at, x) < count_in_zone(b, at, y);
+    if (crowding(b, at, x) != crowding(b, at, y))
+        return crowding(b, at, x) < crowding(b, at, y);
+    if (is_like_lost(b, at, x) != is_like_lost(b, at, y))
+        return is_like_lost(b, at, x);
     if (spare == x + 1 || spare == y + 1)
         return spare == x + 1;
     return (uint64_t)(n[x] + 1) * members[y].weight < (uint64_t)(n[y] + 1) * members[x].weight;

@@ -14,7 +14,7 @@
  *   A2  Nothing begins while more than one member, and more than a fifth of them, are down. Those
  *       that are out count, so overload cannot take out one node after another.
  *   A3  Nothing begins while a whole zone of two or more is down. No step puts more replicas of a
- *       partition into one zone.
+ *       partition into one zone. Both hold for regions too.
  *   A4  The delay starts when a maintenance ends. It also starts again when A2 or A3 stops holding
  *       because members have returned, since they never all return at the same moment.
  *   A5  No target gets more than HEALING_DISK_PERMILLE full.

@@ -73,7 +73,7 @@ bool healing_can_stand_in(const struct wire_ring *w, const struct healing_view *
                           uint32_t member);
 int healing_comeback_or_replan(struct healing_round *h);
 
-/* status_text.c: the guard as a clause, such as "a whole zone is down". */
+/* status_text.c: the guard as a clause, such as "self-healing is off". */
 const char *healing_guard_text(enum wire_heal_guard guard);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "proto/region.h"
 #include "server/core/ring/buckets.h"
 
 #include <stdio.h>
@@ -16,7 +17,9 @@ static bool is_meant(const struct wire_heal_request *request, const struct wire_
     for (size_t i = 0; i < request->n_nodes; i++)
         if (slice_equal(request->nodes[i], m->name))
             return true;
-    return request->all || (request->zone.len > 0 && slice_equal(request->zone, m->zone));
+    return request->all ||
+           (request->zone.len > 0 && (slice_equal(request->zone, m->zone) ||
+                                      slice_equal(request->zone, region_of_zone(m->zone))));
 }
 
 static bool means_any(const struct wire_ring *ring, const struct wire_heal_request *request)

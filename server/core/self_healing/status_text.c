@@ -19,7 +19,7 @@ static const struct {
     [GUARD_MAINTENANCE] = {"it is in maintenance", "quoit admin maintenance NODE off ends that"},
     [GUARD_VOTERS] = {"too few voters are up",
                       "start the voters; if they are permanently lost: quoit admin recover"},
-    [GUARD_ZONE_DOWN] = {"a whole zone is down, which may be a network partition",
+    [GUARD_ZONE_DOWN] = {"a whole region or zone is down, which may be a network partition",
                          "if the machine is gone: quoit admin remove NODE"},
     [GUARD_MANY_DOWN] = {"more than a fifth of the nodes are down",
                          "if the machine is gone: quoit admin remove NODE"},
@@ -33,7 +33,7 @@ static const struct {
                          "start another node, and then: quoit admin add NEW --spare"},
     [GUARD_PIN] = {"no other node fits the pin of a partition",
                    "give another node the tag: quoit admin tag OTHER TAG"},
-    [GUARD_ZONE_SPREAD] = {"a partition would have more replicas in one zone",
+    [GUARD_ZONE_SPREAD] = {"a partition would have more replicas in one zone or region",
                            "add a spare in the zone of NODE; to accept that instead: quoit admin "
                            "remove NODE"},
     [GUARD_DISK] = {"the other nodes would be more than 75 % full",

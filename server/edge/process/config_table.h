@@ -91,7 +91,7 @@
            .max = LIMIT_REPLICAS_MAX)                                                              \
     OPTION("zone", name, zone, "ZONE",                                                             \
            "Failure domain, such as a rack or site; the replicas of a key are placed in "          \
-           "different zones")                                                                      \
+           "different zones. In eu/a, eu is a region, and they spread over regions first")         \
     OPTION("weight", number, weight, "N",                                                          \
            "This node's share of the data, relative to other nodes", .preset = "1", .min = 1,      \
            .max = CONFIG_WEIGHT_MAX)                                                               \

@@ -128,7 +128,7 @@ def a_policy_is_set_field_by_field_and_leaves_the_time_to_live(c):
     first = c.told("admin bucket show events")
     policy = {"steward": True, "split_bytes": 1 << 30, "split_rate": 5000, "every": "month",
               "parts": 2, "ahead": 2, "keep_ms": 90 * DAY_MS, "cold": None, "cold_after_ms": None,
-              "tag": None, "replicas": None}
+              "tag": None, "lead": None, "replicas": None}
     equal((first["scheme"], first["policy"]), ("time", policy))
     page = (ROOT / "docs/reference/json.md").read_text().split("\n## Policy\n")[1].split("\n## ")[0]
     equal(re.findall(r"^\| `(\w+)` \|", page, re.M), list(policy), "names on the page")

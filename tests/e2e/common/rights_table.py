@@ -450,9 +450,9 @@ def map_of_all(root):
 PARTITIONS_OF_BUCKETS = [
     Row("bucket, create with a layout", ADMINS,
         lambda _: create_own(scheme=2, at=[b"m"], listed=[b"eu"], only_listed=False, parts=2,
-                             replicas=1, tag=b"any")),
+                             replicas=1, tag=b"any", lead=b"auto")),
     Row("bucket, create with a whole map", ADMINS, lambda _: create_own(scheme=1, pieces=[
-        {"closed": True}, {"low": b"g", "tag": b"any", "replicas": 1},
+        {"closed": True}, {"low": b"g", "tag": b"any", "lead": b"auto", "replicas": 1},
         {"low": b"n", "is_auto": True}])),
     Row("plan, TAG", MONITORS, of_tags("TAG", False)),
     *(Row(f"plan, commit {kind}", ADMINS, of_tags(kind, True)) for kind in ("TAG", "UNTAG")),
@@ -476,6 +476,9 @@ PARTITIONS_OF_BUCKETS = [
     Row("bucket, set cold nodes", ADMINS, of_a_policy(["COLD"], cold=b"any")),
     Row("bucket, set the tag of periods", ADMINS, of_a_policy(["TAG"], tag=b"any")),
     Row("bucket, set the replicas of periods", ADMINS, of_a_policy(["REPLICAS"], replicas=1)),
+    Row("bucket, set the lead of periods", ADMINS, of_a_policy(["LEAD"], lead=b"auto")),
+    Row("plan, commit LEAD", ADMINS, lambda root: {"plan": {
+        "changes": [{"kind": "CHANGE_LEAD", "lead": b"any"}], "commit_epoch": root.ring().epoch}}),
     Row("map", LOGGED_IN, map_of_all),
 ]
 

@@ -33,6 +33,7 @@ partitions   =    =       t  t    =       =   t        t     t     t      =     
 closed       =    =       t  t    =       =   t        =     =     =      =      =
 pins         =    =       r  t    =       =   t        =     =     t      =      r
 replicas     =    =       =  t    =       =   t        =     =     t      =      =
+leads        =    =       =  t    =       =   t        =     =     t      =      =
 ttl          t    =       =  t    =       =   t        =     =     =      =      =
 feed         =    =       =  t    =       =   =        =     =     =      =      =
 steward      =    =       =  t    =       =   t        =     =     =      =      =
@@ -53,10 +54,11 @@ YEAR = time.gmtime().tm_year + 1  # a period that is open even if the year ends 
 COMMON = "--ttl 30d --feed 2d --steward off --split-size 1GiB --split-rate 900"
 # name: options, a key, the words for that key's partitions
 BUCKETS = {
-    "tenants": (f"--by list --listed eu,us --only-listed --kind strong {COMMON}", "eu:1", "eu"),
+    "tenants": (f"--by list --listed eu,us --only-listed --kind strong --lead auto {COMMON}",
+                "eu:1", "eu"),
     "single": (f"--by hash --parts 2 --replicas 1 --on first {COMMON}", "k", "--all"),
     "events": ("--by time --every year --parts 2 --ahead 1 --keep 900d --cold hdd --cold-after 9d "
-               f"--on eu --replicas 3 {COMMON}", f"{YEAR}:1", str(YEAR)),
+               f"--on eu --lead hdd --replicas 3 {COMMON}", f"{YEAR}:1", str(YEAR)),
     "redis": ("--kind strong", "k", None),
 }
 SETTINGS = """
@@ -124,6 +126,8 @@ PROPERTIES = {
                      lambda s: placement(s, "tag")),
     "replicas": Property("Row.n_replicas Policy.replicas", listed("replicas") + "|--replicas N",
                          lambda s: placement(s, "replicas")),
+    "leads": Property("Row.lead Row.is_auto_lead Policy.lead", listed("leads") + "|--lead TAG",
+                      lambda s: placement(s, "lead")),
     "ttl": Property("Bucket.ttl_ms", listed("--ttl"), lambda s: s.bucket["ttl_ms"]),
     "feed": Property("Bucket.feed_ms", listed("--feed"), lambda s: s.bucket["feed_ms"]),
     "steward": Property("Policy.is_manual", listed("--steward"),
@@ -156,6 +160,7 @@ Bucket.base_bucket Index.id Limit.id Limit.bucket Limit.user Grant.bucket Bound.
 Bound.is_leaving Row.band Row.area Row.waits_for Row.born_hlc Row.open_epoch Row.cut_epoch
 Row.obstacle Row.is_warm Row.fact Row.first_band Policy.on_demand Bucket.dropped_hlc
 Drop.epoch Drop.bucket Drop.low Drop.high Drop.name Drop.nodes Drop.quorums Drop.is_stalled
+Row.lead_moved_ms
 """
 
 

@@ -290,6 +290,37 @@ def with_a_node_down_only_its_own_tenants_wait(_):
         raises(quoit.Unavailable, "too few", db.open_tenant, shop.name, "dent")
 
 
+@both
+def leads_are_set_and_shown(c, db):
+    def led(tenant):
+        c.settle()
+        return [(p.lead, p.nodes[0]) for p in shop.explain(prefix=tenant + ":").partitions]
+
+    shop = new_shop(db, lead="b")
+    db.open_tenant(shop.name, "bolt", lead="c")
+    equal(led("first") + led("bolt"), [("b", "n1"), ("c", "n2")])
+    db.lead_tenant(shop.name, "bolt", lead="a")
+    equal(led("bolt"), [("a", "n0")])
+    db.lead_tenant(shop.name, "bolt", lead="any")
+    equal(led("bolt")[0][0], None)
+    raises(quoit.Invalid, "region mars", db.lead_tenant, shop.name, "bolt", lead="mars")
+    events = db.create_bucket(uuid.uuid4().hex, by="time", policy=quoit.Policy(every="year"))
+    db.set_policy(events.name, quoit.Policy(every="year", lead="a"))
+    c.settle()
+    equal([b.policy.lead for b in db.buckets() if b.name == events.name], ["a"])
+
+
+@TESTS.append
+def the_status_has_the_loss_of_each_region(_):
+    class Regions(rig.Cluster):
+        def options(self, i):
+            return ["--zone", ("eu/a", "eu/b", "us/a")[i]]
+
+    with Regions(3) as c, quoit.connect(c.endpoints, timeout=30) as db:
+        equal(db.status().region_losses, (quoit.RegionLoss("eu", c.n_partitions, 0, 0, True),
+                                          quoit.RegionLoss("us", 0, 0, 0, False)))
+
+
 if __name__ == "__main__":
     with Tagged(3) as shared:
         sys.exit(run_all(chosen(TESTS, sys.argv[4:]), shared))

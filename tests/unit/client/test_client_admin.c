@@ -102,7 +102,7 @@ static void what_makes_no_sense_is_refused_before_it_is_sent(void **state)
         {{QUOIT_CHANGE_ADD, NULL, NULL, 0}, -ERR_BAD_REQUEST},
         {{QUOIT_CHANGE_ADD, "n\n4", NULL, 0}, -ERR_BAD_REQUEST},
         {{0, "n4", NULL, 0}, -ERR_BAD_REQUEST},
-        {{(enum quoit_change_kind)(CHANGE_ADD_SPARE + 1), "n4", NULL, 0}, -ERR_UNSUPPORTED},
+        {{(enum quoit_change_kind)(CHANGE_LEAD + 1), "n4", NULL, 0}, -ERR_UNSUPPORTED},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

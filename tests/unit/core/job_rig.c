@@ -394,6 +394,7 @@ void make_plan_with(struct rig *rig, const struct plan_change *changes, size_t n
                             .n_edits = n_edits,
                             .states = states,
                             .n_states = N,
+                            .is_by_operator = true,
                             .wall_ms = rig_wall_ms(rig)};
 
     for (uint32_t i = 0; i < N; i++)
@@ -551,6 +552,11 @@ uint32_t n_slots_of(const struct rig *rig, uint32_t n)
 
 void rig_init(struct rig *rig, uint32_t n, uint32_t replicas)
 {
+    rig_init_zones(rig, n, replicas, NULL);
+}
+
+void rig_init_zones(struct rig *rig, uint32_t n, uint32_t replicas, const char *const zones[N])
+{
     static const char *const names[] = {"", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"};
     struct ring_form_input in = {.members = &rig->members[1],
                                  .n_members = n,
@@ -567,6 +573,7 @@ void rig_init(struct rig *rig, uint32_t n, uint32_t replicas)
                                                .name = slice_str(names[i]),
                                                .client_address = slice_str("c:1"),
                                                .peer_address = slice_str("p:1"),
+                                               .zone = slice_str(zones ? zones[i - 1] : ""),
                                                .weight = 1};
     assert_int_equal(ring_form(&in, &rig->arena, &formed), 0);
     assert_int_equal(ring_new(&formed, NULL, NULL, &rig->ring), 0);

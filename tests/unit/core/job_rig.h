@@ -64,6 +64,8 @@ struct rig {
 
 /* Nodes 1 .. n are members, and each key has `replicas`; the others are candidates. All are up. */
 void rig_init(struct rig *rig, uint32_t n, uint32_t replicas);
+/* The same with a zone for each of the N nodes. */
+void rig_init_zones(struct rig *rig, uint32_t n, uint32_t replicas, const char *const zones[N]);
 void rig_deinit(struct rig *rig);
 void feed(struct rig *rig, uint32_t n, struct rebalancer_event event);
 uint64_t rig_wall_ms(const struct rig *rig);

@@ -221,6 +221,24 @@ static void it_is_refused_during_a_job_and_while_a_node_is_down(void **state)
     assert_true(!world.w->auto_balance.by && world.w->auto_balance.budget_bytes == 77);
 }
 
+static void primaries_stay_on_the_nodes_of_the_lead(void **state)
+{
+    struct wire_ring next;
+
+    begin(9, 3, 64, 3);
+    next = *world.w;
+    next.epoch++;
+    next.level = LEVEL_REGIONS;
+    take_ring(&next);
+    carry_out(plan_with(NULL, &(struct wire_change){.kind = CHANGE_LEAD, .lead = slice_str("a")}));
+    heat(BALANCE_BY_LOAD, world.gets, 8, true);
+    assert_int_equal(plan_by(BALANCE_BY_LOAD).balance.told.n_primaries, 0);
+    carry_out(plan_by(BALANCE_BY_LOAD));
+    assert_true(skew(BALANCE_BY_LOAD) < 2000);
+    for (uint32_t p = 0; p < 64; p++)
+        assert_int_equal(holder(p, world.w->primary[p]) % 3, 0);
+}
+
 static void check_rules(const struct balance_input *in, const struct balance *b)
 {
     uint32_t n = world.w->n_slots, n_moves = 0;
@@ -230,7 +248,8 @@ static void check_rules(const struct balance_input *in, const struct balance *b)
         const uint32_t *row = &b->table[(size_t)p * n], *old = &world.w->slot_member[(size_t)p * n];
 
         assert_false(spread_has_twice(row, n));
-        assert_true(spread_n_pairs(world.members, row, n) <= spread_n_pairs(world.members, old, n));
+        assert_true(spread_n_pairs(world.w, world.members, row, n) <=
+                    spread_n_pairs(world.w, world.members, old, n));
         assert_true(b->primary[p] == world.w->primary[p] ||
                     !(in->stays[p] || in->keeps_primary[p]));
         for (uint32_t slot = 0; slot < n; slot++) {
@@ -296,6 +315,7 @@ int main(void)
         cmocka_unit_test_teardown(
             however_few_partitions_are_hot_a_quarter_above_the_mean_is_reached, end),
         cmocka_unit_test_teardown(a_few_hot_partitions_move_and_not_the_many_cold_ones, end),
+        cmocka_unit_test_teardown(primaries_stay_on_the_nodes_of_the_lead, end),
         cmocka_unit_test_teardown(gets_are_cured_by_primaries_and_no_data_moves, end),
         cmocka_unit_test_teardown(near_the_mean_or_with_few_requests_nothing_is_done, end),
         cmocka_unit_test_teardown(one_key_is_named_as_the_cause_and_two_are_parted, end),

@@ -59,7 +59,8 @@ static void create_pinned(struct wire_ring *next, const char *name)
 }
 
 /* One letter per member. Roles: m is a member, and s a spare; e has the tag eu, and the others us.
- * With any e there is a bucket that is pinned to eu. zones: NULL for one zone. */
+ * With any e there is a bucket that is pinned to eu. zones: NULL for one zone; a letter each; or
+ * names with a region, as in "e/a e/b". */
 static void form_with(const char *roles, const char *zones, uint32_t replicas)
 {
     static char names[MEMBERS][4];
@@ -67,17 +68,19 @@ static void form_with(const char *roles, const char *zones, uint32_t replicas)
     struct ring_form_input in = {members, strlen(roles), replicas,
                                  Q,       {{1}},         .level = LEVEL_HEALING};
     struct wire_ring first;
+    bool has_regions = zones && strchr(zones, '/');
 
     arena_init(&arena, HEALING_ARENA_BUDGET);
     for (uint32_t i = 0; i < MEMBERS && roles[i]; i++) {
         snprintf(names[i], sizeof(names[i]), "n%x", i);
-        members[i] = (struct wire_member){.id = {{(uint8_t)(i + 1)}},
-                                          .name = slice_str(names[i]),
-                                          .client_address = slice_str("c:1"),
-                                          .peer_address = slice_str("p:1"),
-                                          .zone = slice_of(zones ? &zones[i] : "z", 1),
-                                          .tags = slice_str(roles[i] == 'e' ? "eu" : "us"),
-                                          .weight = 1};
+        members[i] = (struct wire_member){
+            .id = {{(uint8_t)(i + 1)}},
+            .name = slice_str(names[i]),
+            .client_address = slice_str("c:1"),
+            .peer_address = slice_str("p:1"),
+            .zone = has_regions ? slice_of(&zones[4 * i], 3) : slice_of(zones ? &zones[i] : "z", 1),
+            .tags = slice_str(roles[i] == 'e' ? "eu" : "us"),
+            .weight = 1};
         if (roles[i] == 's')
             standby_begin(&members[i], STANDBY_SPARE);
         revive(i, 0);
@@ -361,7 +364,7 @@ static void a3_a_zone_that_is_down_holds_all(void **state)
     view.wall_ms += DELAY_MS;
     heal(0);
     for (uint32_t p = 0; p < Q; p++)
-        assert_int_equal(spread_n_pairs(w->members, &w->slot_member[p * 3], 3), 0);
+        assert_int_equal(spread_n_pairs(w, w->members, &w->slot_member[p * 3], 3), 0);
 }
 
 static void a3_no_zone_gets_a_second_replica(void **state)
@@ -374,6 +377,35 @@ static void a3_no_zone_gets_a_second_replica(void **state)
     heal(4);
     assert_int_equal(n_slots(6), Q);
     assert_int_equal(w->members[5].standby, STANDBY_SPARE);
+}
+
+static void a3_a_region_that_is_down_holds_all(void **state)
+{
+    form_with("mmmmmmmmmm", "e/a e/b u/a u/b u/c a/a a/b a/c s/a s/b", 3);
+    lose(0);
+    lose(1);
+    assert_held(0, GUARD_ZONE_DOWN);
+    set((struct wire_heal_request){HEAL_MAINTENANCE, HOUR_MS, .zone = slice_str("e")});
+    assert_true(w->members[1].maintenance_ms > 0 && w->members[2].maintenance_ms == 0);
+}
+
+static void a3_no_region_gets_a_second_replica(void **state)
+{
+    form_with("mmmmms", "e/a e/b u/a u/b a/a a/b", 3);
+    lose(4);
+    lose(5);
+    assert_held(4, GUARD_ZONE_SPREAD);
+    revive(5, 0);
+    heal(4);
+    assert_int_equal(n_slots(5), Q);
+}
+
+static void of_two_regions_the_same_one_keeps_the_majority(void **state)
+{
+    form_with("mmmmmm", "e/a e/b e/c u/a u/b u/c", 3);
+    lose(0);
+    heal(0);
+    assert_int_equal(n_slots(1) + n_slots(2), 2 * Q);
 }
 
 static void a4_a_maintenance_holds_until_it_expires(void **state)
@@ -781,6 +813,9 @@ int main(void)
         CASE(a2_a_fifth_may_be_down_and_those_that_are_out_count),
         CASE(a3_a_zone_that_is_down_holds_all),
         CASE(a3_no_zone_gets_a_second_replica),
+        CASE(a3_a_region_that_is_down_holds_all),
+        CASE(a3_no_region_gets_a_second_replica),
+        CASE(of_two_regions_the_same_one_keeps_the_majority),
         CASE(a4_a_maintenance_holds_until_it_expires),
         CASE(a5_no_target_gets_more_than_three_quarters_full),
         CASE(a5_names_the_disk_of_a_target_that_is_low_on_space),

@@ -88,7 +88,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__login_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__plan_request__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 10);
+    assert_int_equal(count_repeated(&quoit__plan_result__descriptor), 11);
     assert_int_equal(count_repeated(&quoit__change__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__layout__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
@@ -104,7 +104,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 9);
+    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 10);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__bucket__descriptor), 2);
@@ -182,23 +182,23 @@ static void field_numbers_never_change(void **state)
                    {"expires_ms", 3}, {"existed", 4});
     ASSERT_NUMBERS(quoit__scan_request__descriptor, {"partition", 1}, {"n_partitions", 2},
                    {"level", 3}, {"cursor", 4}, {"page_bytes", 5});
-    ASSERT_NUMBERS(quoit__ring__descriptor, {"epoch", 1}, {"cluster_id", 2}, {"token_seed", 3},
-                   {"token_secret", 4}, {"n_partitions", 5}, {"n_replicas", 6}, {"n_slots", 7},
-                   {"members", 8}, {"voters", 9}, {"buckets", 10}, {"fence", 11}, {"primary", 12},
-                   {"slot_member", 13}, {"slot_incarnation", 14}, {"slot_state", 15},
-                   {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
-                   {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
-                   {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
-                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
-                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
-                   {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50});
+    ASSERT_NUMBERS(
+        quoit__ring__descriptor, {"epoch", 1}, {"cluster_id", 2}, {"token_seed", 3},
+        {"token_secret", 4}, {"n_partitions", 5}, {"n_replicas", 6}, {"n_slots", 7}, {"members", 8},
+        {"voters", 9}, {"buckets", 10}, {"fence", 11}, {"primary", 12}, {"slot_member", 13},
+        {"slot_incarnation", 14}, {"slot_state", 15}, {"next_incarnation", 16}, {"step_kind", 17},
+        {"step_partition", 18}, {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21},
+        {"jobs", 22}, {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
+        {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
+        {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
+        {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50}, {"has_regions", 55}, {"lead", 56});
     ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
                    {"name", 5}, {"nodes", 6}, {"quorums", 7}, {"is_stalled", 8});
     ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21},
-                   {"lead_moved_ms", 30});
+                   {"lead_moved_ms", 30}, {"lead", 22}, {"is_auto_lead", 23});
     ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
                    {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
@@ -207,7 +207,7 @@ static void field_numbers_never_change(void **state)
                    {"weights", 14}, {"is_balance", 15}, {"is_healing", 16}, {"replan", 17});
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
-                   {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13});
+                   {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13}, {"lead", 14});
     ASSERT_NUMBERS(quoit__balance__descriptor, {"by", 1}, {"budget_bytes", 2}, {"has_shown", 3},
                    {"shown_steps", 4}, {"shown_bytes", 5});
     ASSERT_NUMBERS(quoit__balance_result__descriptor, {"by", 1}, {"permille_before", 2},
@@ -245,7 +245,7 @@ static void field_numbers_never_change(void **state)
                    {"step_from", 15}, {"step_to", 16}, {"replaces", 17}, {"replaces_moved", 18},
                    {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22},
                    {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25}, {"n_pending", 26},
-                   {"cross_zone_bytes", 27}, {"latency_ms", 28});
+                   {"cross_zone_bytes", 27}, {"latency_ms", 28}, {"region_losses", 40});
     ASSERT_NUMBERS(quoit__plan_share__descriptor, {"member", 1}, {"joins", 2}, {"up", 3},
                    {"slots_before", 4}, {"slots_after", 5}, {"bytes_before", 6}, {"bytes_after", 7},
                    {"n_in", 8}, {"n_out", 9}, {"disk_bytes", 10}, {"disk_used_bytes", 11},
@@ -350,7 +350,9 @@ static void field_numbers_never_change(void **state)
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
-                   {"pending", 25}, {"has_live_bytes", 27});
+                   {"pending", 25}, {"has_live_bytes", 27}, {"region_losses", 40}, {"lead", 41});
+    ASSERT_NUMBERS(quoit__region_loss__descriptor, {"region", 1}, {"n_no_quorum", 2},
+                   {"n_no_replica", 3}, {"n_pinned", 4}, {"stops_voters", 5});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},
                    {"heard_ms", 4}, {"voter", 5}, {"n_slots", 6}, {"n_joining", 7}, {"boot", 8},
                    {"software", 9}, {"load", 10}, {"healing", 11});
@@ -425,9 +427,9 @@ static void field_numbers_of_ranges_never_change(void **state)
 static void field_numbers_of_partitions_never_change(void **state)
 {
     ASSERT_NUMBERS(quoit__layout__descriptor, {"scheme", 1}, {"at", 2}, {"listed", 3}, {"parts", 4},
-                   {"only_listed", 5}, {"replicas", 6}, {"tag", 7}, {"pieces", 8});
+                   {"only_listed", 5}, {"replicas", 6}, {"tag", 7}, {"pieces", 8}, {"lead", 9});
     ASSERT_NUMBERS(quoit__piece__descriptor, {"low", 1}, {"closed", 2}, {"tag", 3}, {"replicas", 4},
-                   {"is_auto", 5});
+                   {"is_auto", 5}, {"lead", 6});
     ASSERT_NUMBERS(quoit__keys__descriptor, {"bucket", 1}, {"prefix", 2}, {"start", 3}, {"end", 4},
                    {"partition", 5});
     ASSERT_NUMBERS(quoit__interval__descriptor, {"bucket", 1}, {"low", 2}, {"high", 3},
@@ -435,11 +437,12 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"name", 9}, {"tag", 10}, {"n_replicas", 11}, {"counted", 12}, {"n_records", 13},
                    {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
                    {"obstacle", 18}, {"is_part", 19}, {"has_own_replicas", 20},
-                   {"has_shared_replicas", 21}, {"has_live_bytes", 22}, {"live_bytes", 23});
+                   {"has_shared_replicas", 21}, {"has_live_bytes", 22}, {"live_bytes", 23},
+                   {"lead", 31});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},
-                   {"on_demand", 12});
+                   {"on_demand", 12}, {"lead", 13});
     ASSERT_NUMBERS(quoit__deed__descriptor, {"number", 1}, {"at_ms", 2}, {"verb", 3}, {"bucket", 4},
                    {"what", 5}, {"why", 6});
     ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});

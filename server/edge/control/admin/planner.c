@@ -615,6 +615,10 @@ static int tell(struct work *w)
         w->out->warnings[told->n_warnings++] = slice_str(plan->short_pins);
     if (plan->pending)
         w->out->warnings[told->n_warnings++] = slice_str(plan->pending);
+    if (plan->regions)
+        w->out->warnings[told->n_warnings++] = slice_str(plan->regions);
+    told->region_losses = plan->region_losses;
+    told->n_region_losses = plan->n_region_losses;
     told->n_pending = plan->n_pending;
     tell_replaced(w);
     if (rc == 0)
@@ -665,6 +669,7 @@ static int prepare(struct work *w)
     w->in = (struct plan_input){.ring = w->out->ring,
                                 .changes = w->changes,
                                 .edits = w->edits,
+                                .is_by_operator = true,
                                 .states = w->states,
                                 .partition_bytes = w->partition_bytes,
                                 .sizes = w->row_sizes,

@@ -20,7 +20,7 @@ struct planned {
     struct plan plan;
     struct wire_plan_result told;
     struct slice text; /* "add n4 n5": at most LIMIT_JOB_TEXT_BYTES */
-    struct slice warnings[4];
+    struct slice warnings[5];
     size_t n_missing; /* refusals that only say that a new node is not up yet */
 };
 

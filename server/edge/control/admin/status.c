@@ -10,6 +10,7 @@
 #include "server/core/membership/size_skew.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/ring/regions.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/answers.h"
@@ -220,6 +221,9 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
                                     .level = wire->level,
                                     .level_possible = levels_possible(admin->cluster)};
     ret->heal_after_ms = wire->heal_after_ms;
+    ret->lead = wire->lead;
+    if (regions_list_losses(wire, arena, &ret->region_losses, &ret->n_region_losses) < 0)
+        return -ERR_NO_MEMORY;
     n = judge(admin->cluster, arena, members, ret);
     if (n == 0 && admin->rebalancer.core)
         n = rebalancer_describe_healing(admin->rebalancer.core, loop_now_ms(admin->loop),
