@@ -35,6 +35,7 @@ struct purge_ask {
     uint64_t floor, entered; /* floor: its clock */
     struct purge_floor closed;
     uint64_t lsn;
+    bool root_only;
     uint32_t n, at;     /* number of leaves (0: all, from the tree), and the one being read */
     uint32_t n_looked;  /* since the last rest */
     struct place after; /* the scan continues after this key */
@@ -106,6 +107,11 @@ void replica_purge_leaves(struct worker *w, struct pending *p, const struct even
 
     if (err) {
         pending_refuse(w, p, err, out);
+        return;
+    }
+    if (ask_of(p)->root_only) {
+        ask_of(p)->digests[0] = tree_digest(in->u.leaves.leaves, in->u.leaves.n);
+        answer(w, p, entered, ask_of(p)->digests, 1, in->u.leaves.lsn, out);
         return;
     }
     copy = blob_copy(slice_of(in->u.leaves.leaves, in->u.leaves.n * sizeof *in->u.leaves.leaves));
@@ -296,6 +302,7 @@ void replica_purge(struct worker *w, struct addr from, const struct wire_peer *m
     int err = check_step(w, msg);
     struct purge_ask ask = {.floor = msg->u.purge.floor.hlc,
                             .closed = floor_closed(w, msg->replica.partition),
+                            .root_only = msg->u.purge.root_only,
                             .n = (uint32_t)msg->u.purge.n_leaves};
     struct pending *p;
 

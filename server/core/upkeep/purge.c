@@ -138,6 +138,7 @@ static void ask(struct worker *w, const struct purge_round *r, uint32_t slot, st
         msg.u.purge.entered = r->slots[slot].entered;
     }
     if (r->step == PURGE_LIST) {
+        msg.u.purge.root_only = r->root_only;
         msg.u.purge.leaves = r->leaves;
         msg.u.purge.n_leaves = r->n_leaves;
     }
@@ -210,6 +211,14 @@ static void take_list(struct purge_round *r, const uint64_t *digests, uint32_t n
         }
 }
 
+/* Nodes of 0.3 and earlier send all leaves. */
+static void take_root(struct purge_round *r, const struct wire_purge_reply *reply)
+{
+    uint64_t root = tree_digest(reply->digests, (uint32_t)reply->n_digests);
+
+    take_list(r, &root, 1);
+}
+
 static void take_answer(struct purge_round *r, struct purge_slot *s, const struct wire_peer *msg)
 {
     uint32_t n = r->n_leaves ? r->n_leaves : r->n_all;
@@ -226,7 +235,9 @@ static void take_answer(struct purge_round *r, struct purge_slot *s, const struc
         r->brought[msg->replica.slot] = msg->u.purge_reply.timeline;
         return;
     }
-    if (msg->u.purge_reply.n_digests == n)
+    if (r->root_only && (msg->u.purge_reply.n_digests == 1 || msg->u.purge_reply.n_digests == n))
+        take_root(r, &msg->u.purge_reply);
+    else if (msg->u.purge_reply.n_digests == n)
         take_list(r, msg->u.purge_reply.digests, n);
     else
         r->error = ERR_BAD_REQUEST;
@@ -462,6 +473,11 @@ static void decide_list(struct worker *w, struct purge_round *r, struct effects 
         again(w, r, true);
         return;
     }
+    if (r->root_only && r->n_differ > 0) {
+        r->root_only = false;
+        ask_all(w, r, out);
+        return;
+    }
     if ((r->row && descend(w, r, out)) || (r->sifts && sift(w, r, out)))
         return;
     if (r->n_differ == 0) {
@@ -538,6 +554,15 @@ struct purge_floor purge_next_floor(const struct worker *w, uint32_t partition)
     return (struct purge_floor){.hlc = version_hlc_from_ms(ms), .expiry_ms = expires ? ms : 0};
 }
 
+static bool crosses_zones(const struct worker *w, const struct ring_entry *entry)
+{
+    for (uint32_t i = 0; i < entry->n_slots; i++)
+        if (entry->slots[i].state == SLOT_READY && worker_node_up(w, entry->slots[i].node) &&
+            !w->nodes[entry->slots[i].node].near)
+            return true;
+    return false;
+}
+
 void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floor floor)
 {
     if (ring_row(w->ring, r->partition)) {
@@ -548,6 +573,7 @@ void purge_round_open(struct worker *w, struct purge_round *r, struct purge_floo
     }
     r->floor = floor;
     r->sifts = !r->row && floor_settles(w, r->partition);
+    r->root_only = !r->row && crosses_zones(w, &r->entry);
     r->step = PURGE_OPEN;
     r->n_leaves = r->n_tries = r->n_sifted = 0;
     r->n_all = r->row ? 1 : ring_n_leaves(w->ring);

@@ -8,7 +8,8 @@
  *
  *   INFO     count tombstones and expired records: are they worth a round?
  *   OPEN     every slot refuses pushed records at or below the floor, which is now minus an age
- *   LIST     every slot sends the digests of its leaves
+ *   LIST     every slot sends the digests of its leaves. Across zones it first sends only their
+ *            root: equal roots stand for equal lists, with the same counts of entered records
  *   DETAIL   leaves that differ are listed again without the records above the floor, which may go
  *            on changing
  *   FREEZE   every slot drops its own requests, and says whether a record at or below the floor has
@@ -144,6 +145,7 @@ struct purge_round {
     bool opens_only; /* a slot is away: the round ends after OPEN */
     bool settles;    /* it is a settling round */
     bool sifts;      /* of a shared partition with a feed */
+    bool root_only;  /* LIST asks for the root of the leaves */
     /* Of a settling round: feed_timeline.h. */
     bool by_majority;
     bool is_overtaken;                 /* a slot has not joined it, or has joined a later one */

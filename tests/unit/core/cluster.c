@@ -516,6 +516,21 @@ void cluster_set_level(struct cluster *c, uint32_t level)
     cluster_set_ring(c, &wire);
 }
 
+void cluster_publish_zones(struct cluster *c, const char *zones)
+{
+    struct wire_ring wire = *ring_wire(c->ring);
+    struct wire_member members[CLUSTER_NODES];
+
+    for (uint32_t i = 0; i < wire.n_members; i++) {
+        members[i] = wire.members[i];
+        members[i].zone = slice_of(zones + i, 1);
+    }
+    wire.members = members;
+    wire.epoch++;
+    cluster_set_ring(c, &wire);
+    cluster_publish_all(c);
+}
+
 static uint32_t change_buckets(struct cluster *c, enum wire_bucket_order order,
                                struct bucket bucket)
 {

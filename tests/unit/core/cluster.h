@@ -124,6 +124,8 @@ void cluster_change_slot(struct cluster *c, uint32_t partition, uint32_t slot,
                          enum wire_slot_state state, uint64_t incarnation, uint32_t fence);
 /* The next epoch in c->ring, at that level. */
 void cluster_set_level(struct cluster *c, uint32_t level);
+/* Publishes the next epoch, in which each node has one letter of `zones` as its zone. */
+void cluster_publish_zones(struct cluster *c, const char *zones);
 /* The next epoch in c->ring, with the order carried out. Returns the bucket's id. */
 uint32_t cluster_order_bucket(struct cluster *c, enum wire_bucket_order order, const char *name,
                               uint64_t ttl_ms);

@@ -753,6 +753,77 @@ static void two_rounds_side_by_side_do_no_harm(void **state)
     round_deinit(&r);
 }
 
+/* ---- across zones -------------------------------------------------------------------------- */
+
+static void start_in_zones(struct round *r)
+{
+    round_init(r, 0);
+    round_write_all(r, 0, OLD_MS, NULL);
+    round_start(r);
+    cluster_publish_zones(r->c, "abc");
+    r->c->n_bytes = 0;
+}
+
+static void equal_slots_in_other_zones_send_only_their_roots(void **state)
+{
+    struct round r;
+
+    start_in_zones(&r);
+    round_make(&r);
+    round_assert_all(&r, 0, NOTHING);
+    assert_in_range(r.c->n_bytes, 1, 5000);
+    round_deinit(&r);
+}
+
+static void roots_that_differ_lead_to_the_leaves(void **state)
+{
+    struct round r;
+
+    start_in_zones(&r);
+    round_write(&r, 2, 7, OLD_MS, "v");
+    round_write(&r, 0, 7, OLD_MS / 2, NULL);
+    round_write(&r, 1, 7, OLD_MS / 2, NULL);
+    round_make(&r);
+    assert_int_equal(round_n_closed(&r), 1);
+    round_assert_all(&r, 7, NOTHING);
+    round_deinit(&r);
+}
+
+static void what_enters_after_the_root_repeats_the_round(void **state)
+{
+    struct round r;
+
+    hold_a_pull(&r);
+    cluster_publish_zones(r.c, "abc");
+    hold_an_answer(&r, PURGE_LIST);
+    round_launch(&r);
+    cluster_release(r.c);
+    round_finish(&r);
+    assert_int_equal(round_n_closed(&r), 1);
+    assert_int_equal(r.n_asked[PURGE_LIST], 4);
+    round_deinit(&r);
+}
+
+static enum cluster_fate ignore_root_only(struct cluster *c, uint32_t from, uint32_t to,
+                                          const struct wire_peer *msg)
+{
+    if (msg->type == PEER_PURGE && to == 1)
+        ((struct wire_peer *)(uintptr_t)msg)->u.purge.root_only = false;
+    return CLUSTER_CARRY;
+}
+
+static void an_older_node_may_send_all_leaves_for_a_root(void **state)
+{
+    struct round r;
+
+    start_in_zones(&r);
+    r.c->fate = ignore_root_only;
+    round_make(&r);
+    round_assert_all(&r, 0, NOTHING);
+    assert_int_equal(r.c->n_bytes / (ring_n_leaves(r.c->ring) * sizeof(uint64_t)), 1);
+    round_deinit(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -786,6 +857,10 @@ int main(void)
         cmocka_unit_test(under_load_rounds_begin_only_as_fast_as_the_age_demands),
         cmocka_unit_test(routine_comparisons_wait_until_the_slots_have_purged),
         cmocka_unit_test(two_rounds_side_by_side_do_no_harm),
+        cmocka_unit_test(equal_slots_in_other_zones_send_only_their_roots),
+        cmocka_unit_test(roots_that_differ_lead_to_the_leaves),
+        cmocka_unit_test(what_enters_after_the_root_repeats_the_round),
+        cmocka_unit_test(an_older_node_may_send_all_leaves_for_a_root),
     };
 
     return cmocka_run_group_tests_name("purge", tests, NULL, NULL);
