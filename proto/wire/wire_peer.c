@@ -33,7 +33,7 @@ void pb_read_scan_record(const Quoit__Peer__ScanRecord *pb, struct pb_reader *r,
 static struct wire_scan plain_scan(const struct wire_scan *s)
 {
     return (struct wire_scan){
-        .cursor = s->cursor, .page_bytes = s->page_bytes, .bucket = s->bucket};
+        .cursor = s->cursor, .page_bytes = s->page_bytes, .bucket = s->bucket, .digest = s->digest};
 }
 
 void pb_write_scan(const struct wire_scan *from, struct pb_writer *w, Quoit__Peer__Scan *ret)

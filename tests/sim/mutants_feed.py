@@ -128,7 +128,7 @@ FEED_STORY_MUTANTS = {
         # F3: each read includes the followed slot and a majority
         ("a read for a reader takes any majority", CORE,
          ("if (op->required && feed_read_waits(op))",
-          "if (op->required && !read_ask_required(w, op, ask, out))"),
+          "if (op->required && read_need(op) == op->need && !read_ask_required(w, op, ask, out))"),
          ("if (false)",
           "if (false && !read_ask_required(w, op, ask, out))")),
         ("a read for a reader goes without what the followed slot has", CORE,

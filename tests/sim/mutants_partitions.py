@@ -281,6 +281,11 @@ PARTITION_STORY_MUTANTS = {
         ("a queued request joins a batch under its freed row", CORE,
          "op->partition = first->partition;", ""),
     ],
+    "unit/test_far_fill": [
+        ("a comparison is complete before its lanes are", CORE,
+         "return next == COMPARISON_FREE && s->n_lanes > 0;", "return false;"),
+        ("a lane fails alone", CORE, "return lane->whole ? NULL : parent;", "return NULL;"),
+    ],
     "unit/test_scan_route": [
         ("a page loses its earlier rounds when the rest is dropped", CORE,
          "if (!err && op->scan.aim->n_kept > 0) {", "if (false) {"),

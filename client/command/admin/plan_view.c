@@ -33,7 +33,7 @@ uint64_t plan_seconds(const struct quoit_plan *p)
     }
     if (p->bytes_per_s == 0 || p->n_steps == 0)
         return 0;
-    return 1 + (uint64_t)most * SLOT_MS / 1000 +
+    return 1 + ((uint64_t)most * SLOT_MS + p->latency_ms) / 1000 +
            (uint64_t)((double)p->n_bytes / (double)p->n_steps * most / (double)p->bytes_per_s);
 }
 
@@ -271,8 +271,12 @@ static void print_time(const struct quoit_plan *p)
         return;
     seconds = seconds < 60 ? seconds : (seconds + 59) / 60 * 60; /* it is a guess */
     screen_words("Time", LABEL_COLUMNS,
-                 "about %s at %s/s per node; slower with `quoit admin job limit`",
-                 text_seconds(seconds).s, text_bytes(p->bytes_per_s).s);
+                 "about %s at %s/s per node%s; slower with `quoit admin job limit`",
+                 text_seconds(seconds).s, text_bytes(p->bytes_per_s).s,
+                 p->latency_ms >= 1000 ? ", including round trips" : "");
+    if (p->cross_zone_bytes > 0)
+        screen_words("Traffic", LABEL_COLUMNS, "about %s will cross zones",
+                     text_bytes(p->cross_zone_bytes).s);
 }
 
 static void print_replicas(const struct quoit_plan *p)
@@ -479,6 +483,7 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
         field_texts("warnings", p->warnings, p->n_warnings),
         field_json("replaces", p->replaces ? replaced_json(p) : json_null()),
         field_int("bytes", p->n_bytes),
+        field_int("cross_zone_bytes", p->cross_zone_bytes),
         field_int("lower_bound", p->lower_bound),
         field_int("slots_left", p->n_left),
         field_int("slots_pending", p->n_pending),

@@ -101,6 +101,7 @@ struct plan_step {
     uint32_t from; /* GROW: PLAN_NONE */
     uint32_t to;
     uint32_t source; /* the holder that `to` copies; REPLACE and GROW may use another one */
+    uint64_t bytes;  /* estimated */
 };
 
 struct plan_share {

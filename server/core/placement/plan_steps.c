@@ -24,6 +24,7 @@
  * read from it.
  */
 #include "proto/base/number.h"
+#include "proto/region.h"
 #include "server/core/placement/plan_impl.h"
 
 #include <stdlib.h>
@@ -200,8 +201,20 @@ static bool check_step(struct plan_work *w, const struct plan_step *step)
     return check_row(w, step) || is_pending;
 }
 
-/* The source of a step. For REPLACE and GROW: the holder that is up and has the fewest copies read
+/* Lower for a holder in the target's zone or region, and then for one that has fewer copies read
  * from it by earlier steps. */
+static uint64_t source_cost(const struct plan_work *w, const struct plan_step *step,
+                            uint32_t member)
+{
+    struct slice from = w->plan.members[member].zone, to = w->plan.members[step->to].zone;
+    uint64_t distance = slice_equal(from, to)                                   ? 0
+                        : slice_equal(region_of_zone(from), region_of_zone(to)) ? 1
+                                                                                : 2;
+
+    return distance << 32 | w->plan.shares[member].out;
+}
+
+/* The source of a step. For REPLACE and GROW: the holder that is up and costs least. */
 static uint32_t choose_source(const struct plan_work *w, const struct plan_step *step)
 {
     const uint32_t *row = plan_row(w, w->now, step->partition);
@@ -214,16 +227,17 @@ static uint32_t choose_source(const struct plan_work *w, const struct plan_step 
         uint32_t slot = (step->partition + k) % w->plan.n_slots, member = row[slot];
 
         if (is_up(w, member) && !is_hollow(w, step->partition, slot) &&
-            (best == PLAN_NONE || w->plan.shares[member].out < w->plan.shares[best].out))
+            (best == PLAN_NONE || source_cost(w, step, member) < source_cost(w, step, best)))
             best = member;
     }
     return best;
 }
 
-static void count_step(struct plan_work *w, const struct plan_step *step)
+static void count_step(struct plan_work *w, struct plan_step *step)
 {
     uint64_t bytes = w->bytes ? w->bytes[step->partition] : 0;
 
+    step->bytes = bytes;
     w->plan.bytes += bytes;
     w->plan.shares[step->to].in++;
     w->plan.shares[step->to].bytes_in += bytes;

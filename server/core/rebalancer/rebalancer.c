@@ -177,6 +177,7 @@ void rebalancer_step(struct rebalancer *r, const struct rebalancer_event *in,
     r->wall_ms = in->wall_ms;
     if (r->started_ms == 0)
         r->started_ms = in->now_ms;
+    r->rtt_ms = in->rtt_ms;
     healing_notice_stall(r);
     switch (in->type) {
     case REBALANCER_TICK:

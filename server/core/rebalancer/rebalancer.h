@@ -75,7 +75,7 @@ struct rebalancer_event {
     enum rebalancer_event_type type;
     uint64_t now_ms;  /* monotonic */
     uint64_t wall_ms; /* since 1970 */
-    uint32_t rtt_ms;  /* TICK, ORDER: the longest round trip between two members; 0: not known */
+    uint32_t rtt_ms;  /* round trip to the farthest member that is up */
     union {
         struct ring *ring; /* the rebalancer takes its own reference */
         struct {

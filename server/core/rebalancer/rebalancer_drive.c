@@ -150,18 +150,29 @@ static void settle(struct drive *d, bool is_cancelled)
     }
 }
 
-uint32_t drive_begun_max(const struct wire_job *job)
+uint32_t drive_begun_factor(const struct rebalancer *r, const struct wire_step *step)
 {
+    const struct wire_job *job = ring_job(r->ring);
+
+    if (!job || job->n_steps == 0 || job->bounds.slots || job->bounds.limit ||
+        step->kind == STEP_MOVE || ring_row(r->ring, step->partition))
+        return 1;
+    return move_begun_factor(r->rtt_ms, job->n_bytes / job->n_steps);
+}
+
+uint32_t drive_begun_max(const struct rebalancer *r, const struct wire_step *step)
+{
+    const struct wire_job *job = ring_job(r->ring);
     uint32_t slots = job ? job->bounds.slots : 0;
 
-    return slots && slots < REBALANCER_BEGUN_MAX ? slots : REBALANCER_BEGUN_MAX;
+    return slots && slots < MOVE_BEGUN_NEAR ? slots : MOVE_BEGUN_NEAR * drive_begun_factor(r, step);
 }
 
 static void begin_steps(struct drive *d)
 {
     const struct rebalancer *r = d->r;
     const struct job_edit *e = &d->edit;
-    uint32_t member, n_max = drive_begun_max(job_of(&d->edit));
+    uint32_t member, n_max;
 
     if (r->now_ms < r->yield_ms)
         return;
@@ -174,6 +185,7 @@ static void begin_steps(struct drive *d)
         if (step->kind == STEP_NONE || d->taken[step->partition])
             continue;
         d->taken[step->partition] = true; /* those after it wait, even if this step cannot begin */
+        n_max = drive_begun_max(r, step);
         if (d->n_in[step->member] >= n_max || r->cut[step->member] ||
             r->now_ms < r->rests_ms[step->partition] ||
             job_waits(&e->next, step, r->up, &member) != JOB_WAIT_NOT)

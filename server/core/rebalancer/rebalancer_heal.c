@@ -270,7 +270,8 @@ bool healing_lets_begin(const struct rebalancer *r, const struct wire_step *step
         return true;
     return r->now_ms < r->heal.approved_ms && w->heal_after_ms &&
            !standby_in_maintenance(&w->members[holder], r->wall_ms) &&
-           (ring_job(r->ring)->bounds.slots || n_begun < HEALING_BEGUN_MAX);
+           (ring_job(r->ring)->bounds.slots ||
+            n_begun < HEALING_BEGUN_MAX * drive_begun_factor(r, step));
 }
 
 void healing_notice_stall(struct rebalancer *r)

@@ -19,12 +19,10 @@
 
 #include "server/base/prng.h"
 #include "server/core/placement/job.h"
+#include "server/core/placement/move_time.h"
 #include "server/core/rebalancer/rebalancer.h"
 #include "server/core/self_healing/self_healing.h"
 
-/* Most begun steps per target node. Enough that the node, which copies a few slots at a time, never
- * waits for a ring; few enough that a pause or a cancel takes effect soon. */
-#define REBALANCER_BEGUN_MAX 32u
 /* Interval between a node's regular reports on its fillings. */
 #define REBALANCER_REPORT_MS 1000u
 /* Longest delay of an urgent report while other slots are sealed, so that they share one ring. */
@@ -239,6 +237,7 @@ struct rebalancer {
     uint64_t since_ms[LIMIT_MEMBERS_MAX];
 
     /* The slots that this node is filling. */
+    uint32_t rtt_ms; /* as in the last event */
     struct wire_filling fillings[LIMIT_FILLINGS_MAX];
     uint32_t n_fillings;
     uint64_t report_ms;
@@ -399,7 +398,9 @@ uint64_t report_deadline_ms(const struct rebalancer *r);
 
 /* ---- rebalancer_drive.c */
 /* The job's limit of begun steps per target node. */
-uint32_t drive_begun_max(const struct wire_job *job);
+uint32_t drive_begun_max(const struct rebalancer *r, const struct wire_step *step);
+/* The factor by which distance raises such a limit. */
+uint32_t drive_begun_factor(const struct rebalancer *r, const struct wire_step *step);
 void drive_ring(struct rebalancer *r);
 void drive_go_on(struct rebalancer *r);
 uint64_t drive_deadline_ms(const struct rebalancer *r);

@@ -509,8 +509,7 @@ static void change_access(struct rebalancer *r)
 
 static int refuse_slots(struct rebalancer_order_held *o)
 {
-    snprintf(o->why, sizeof(o->why), "one node fills at most %u slots at a time",
-             REBALANCER_BEGUN_MAX);
+    snprintf(o->why, sizeof(o->why), "one node fills at most %u slots at a time", MOVE_BEGUN_NEAR);
     return -ERR_REFUSED;
 }
 
@@ -540,7 +539,7 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = -ERR_NO_QUORUM;
     else if (o->order == ORDER_COMMIT)
         rc = begin_commit(r, in);
-    else if (o->order == ORDER_SLOTS && o->value > REBALANCER_BEGUN_MAX)
+    else if (o->order == ORDER_SLOTS && o->value > MOVE_BEGUN_NEAR)
         rc = refuse_slots(o);
     else if (o->order == ORDER_LEVEL)
         rc = level_begin(r);

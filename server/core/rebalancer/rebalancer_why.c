@@ -223,7 +223,7 @@ static const char *why_not_begun(const struct rebalancer *r, const struct wire_s
     case JOB_WAIT_NOT:
         break;
     }
-    if (r->n_in[step->member] >= drive_begun_max(ring_job(r->ring))) {
+    if (r->n_in[step->member] >= drive_begun_max(r, step)) {
         snprintf(a.text, a.bytes, "%.*s has reached its limit of slots being filled at once",
                  NAME(r, step->member));
         return a.text;

@@ -1,5 +1,6 @@
 /* records: see records.h. */
 #include "server/core/record/records.h"
+#include "storage/merge.h"
 
 size_t records_size(const struct wire_record *records, size_t n)
 {
@@ -34,4 +35,20 @@ struct blob *records_copy(const struct wire_record *records, size_t n, struct sl
         *cursor = slice_keep(&at, *cursor);
     *ret = copy;
     return blob;
+}
+
+/* A version stands for its value, unless that was dropped at its expiry. */
+uint64_t records_digest(const struct wire_record *records, size_t n)
+{
+    uint64_t digest = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct wire_record *r = &records[i];
+        const uint8_t flags[] = {r->state.deleted, r->state.hollow, r->state.intent};
+        struct state brief = {
+            .kind = STATE_LWW, .version = r->state.version, .value = slice_of(flags, sizeof flags)};
+
+        digest ^= merge_digest(&r->key, &brief);
+    }
+    return digest | 1;
 }

@@ -18,5 +18,7 @@ size_t records_size(const struct wire_record *records, size_t n);
  * out of memory. */
 struct blob *records_copy(const struct wire_record *records, size_t n, struct slice *cursor,
                           const struct wire_record **ret);
+/* A digest that is equal for pages of the same writes. It reads no value, and is never 0. */
+uint64_t records_digest(const struct wire_record *records, size_t n);
 
 #endif

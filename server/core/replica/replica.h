@@ -30,6 +30,7 @@ struct pending {
     struct addr from;
     uint64_t id;       /* as the requester sent it */
     uint64_t token;    /* GET, BRIEF, PUT; SCAN of one key */
+    uint64_t digest;   /* SCAN: of a page that the coordinator has; 0: none */
     uint64_t until_ms; /* the request's deadline; 0: none */
     struct wire_replica replica;
     uint32_t n_shared; /* COMPARE, PULL, PURGE: partitions of the shared ring when it came */

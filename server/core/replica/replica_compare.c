@@ -26,6 +26,7 @@ struct compare_ask {
 /* The same in a row, with the progress and the reply. */
 struct row_ask {
     struct compare_ask ask;
+    bool bounds_only;
     struct sums sums;
     struct wire_sum told[LIMIT_COMPARE_SUMS];
 };
@@ -132,6 +133,7 @@ static void begin_row(struct worker *w, struct pending *p, const struct compare_
     row = row_ask_of(p);
     row->ask = *ask;
     row->ask.is_first = msg->u.compare.low.len == 0;
+    row->bounds_only = msg->u.compare.bounds_only && !row->ask.is_first;
     sums_init(w, &row->sums, interval, fill_is_sealed(w, p->replica.partition));
     row->sums.cuts = true;
     sums_emit(&row->sums, pending_cookie(w, p), out);
@@ -175,7 +177,7 @@ void replica_summed(struct worker *w, const struct event *in, struct effects *ou
     if (pending_gives_up(w, p, err, out))
         return;
     next = sums_take(&row_ask_of(p)->sums, in->u.summed.result);
-    if (next == SUMS_DONE)
+    if (next == SUMS_DONE || row_ask_of(p)->bounds_only)
         answer_row(w, p, out);
     else if (next == SUMS_REST)
         read_queue_resume(w, p, p->fills);

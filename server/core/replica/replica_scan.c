@@ -223,6 +223,7 @@ void replica_scan(struct worker *w, struct addr from, const struct wire_peer *ms
     if (ring_row(w->ring, msg->replica.partition))
         count_request(w, msg, token, &key);
     p->token = token;
+    p->digest = msg->u.scan.digest;
     p->bucket = msg->u.scan.bucket;
     p->until_ms = until_ms;
     read_page(w, p, &msg->u.scan, out);
@@ -303,6 +304,10 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
         reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
     if (p->sieve)
         query_filter_run(w, query_filter_of(p), page->items, page->is_sifted, &reply.u.scan_reply);
+    if (p->digest && p->digest == records_digest(page->items, reply.u.scan_reply.n_records)) {
+        reply.u.scan_reply.confirmed = p->digest; /* ../request/scan_confirm.h */
+        reply.u.scan_reply.n_records = 0;
+    }
     err = page->lsn > w->durable_lsn ? gate_page(w, p, &reply) : 0;
     if (err)
         pending_refuse(w, p, err, out);

@@ -195,7 +195,7 @@ void read_review(struct worker *w, struct op *op, read_ask_fn *ask, struct effec
     uint64_t next = read_refresh(w, op), hedge;
     struct op_tally t;
 
-    if (op->required && !read_ask_required(w, op, ask, out))
+    if (op->required && read_need(op) == op->need && !read_ask_required(w, op, ask, out))
         return;
     t = read_ask_more(w, op, ask, out);
     if (t.done + t.asked + t.retry < op->need && op->stage == STAGE_BACK &&

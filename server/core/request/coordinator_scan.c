@@ -26,6 +26,7 @@
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_catch_up.h"
 #include "server/core/request/partition_state.h"
+#include "server/core/request/scan_confirm.h"
 #include "server/core/request/scan_global_index.h"
 #include "server/core/request/scan_query.h"
 #include "server/core/request/scan_reread_keys.h"
@@ -304,6 +305,7 @@ static void scan_ask(struct worker *w, struct op *op, uint32_t slot, struct effe
         /* A slot counts hidden records too: small pages would let the client count them. */
         .page_bytes = meets_hidden(op) ? LIMIT_SCAN_PAGE_BYTES : op->scan.page_bytes,
         .bucket = op->key.bucket,
+        .digest = scan_confirm_digest(w, op, slot),
         .is_range = op->scan.is_range,
         .brief = op->scan.gives != GIVES_VALUES,
         .limit = op->scan.is_range ? op->scan.limit : 0,
@@ -465,14 +467,13 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
 /* ---- answers ------------------------------------------------------------------------------- */
 
 static int scan_keep(struct worker *w, struct op *op, struct scan_answer *answer,
-                     const struct wire_peer *msg)
+                     const struct wire_scan_reply *page)
 {
-    const struct wire_record *records = msg->u.scan_reply.records;
-    size_t n = msg->u.scan_reply.n_records;
+    const struct wire_record *records = page->records;
+    size_t n = page->n_records;
 
     worker_bury(w, answer->blob); /* an earlier page of this slot */
-    *answer = (struct scan_answer){
-        .n = n, .cursor = msg->u.scan_reply.cursor, .floor = msg->u.scan_reply.floor};
+    *answer = (struct scan_answer){.n = n, .cursor = page->cursor, .floor = page->floor};
     if (!op_charge(w, op, records_size(records, n)))
         return -ERR_OVERLOADED;
     answer->blob = records_copy(records, n, &answer->cursor, &answer->records);
@@ -493,8 +494,11 @@ static int page_refusal(const struct wire_peer *msg)
 void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
                struct effects *out)
 {
+    struct wire_scan_reply page = msg->u.scan_reply;
     int rc, err = page_refusal(msg);
 
+    if (!err)
+        err = scan_confirm_expand(op, &page);
     if (!err && op_sieves(op))
         err = scan_query_refusal(op, &msg->u.scan_reply);
     if (err) {
@@ -506,7 +510,7 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
         scan_review(w, op, out);
         return;
     }
-    rc = scan_keep(w, op, &op->scans[slot], msg);
+    rc = scan_keep(w, op, &op->scans[slot], &page);
     if (rc < 0) {
         op_reply_error(w, op, -rc, out);
         return;
@@ -528,6 +532,8 @@ void scan_start(struct worker *w, struct op *op, struct effects *out)
         catch_up_choose(w, op);
     if (op_sieves(op))
         scan_query_review(w, op);
+    else
+        op->scan.asks_one = scan_confirm_waits(w, op);
     read_start(w, op, scan_ask, out);
 }
 
@@ -541,6 +547,8 @@ void scan_review(struct worker *w, struct op *op, struct effects *out)
     }
     if (op_sieves(op))
         scan_query_review(w, op);
+    else
+        op->scan.asks_one = scan_confirm_waits(w, op);
     if (has_enough(w, op))
         scan_reply(w, op, out);
     else

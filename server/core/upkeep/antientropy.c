@@ -21,7 +21,7 @@
 /* ---- stages -------------------------------------------------------------------------------- */
 
 /* Stages in brackets may be skipped. A comparison may end in any stage: it becomes FREE, by way of
- * DRAIN if the store still has merges of it.
+ * DRAIN if the store still has merges of it, or if it exists only because of distance.
  *
  *   FREE --> LEAVES --> [GATE] --> COMPARE (repeats, down the tree)
  *              |                      |
@@ -46,17 +46,16 @@ static const uint16_t moves[] = {
         1u << COMPARISON_SUM | 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
     [COMPARISON_SCAN] = 1u << COMPARISON_SCAN | 1u << COMPARISON_GATE | 1u << COMPARISON_PULL |
                         1u << COMPARISON_FREE,
-    [COMPARISON_REST] = NEXT_PULL | 1u << COMPARISON_FREE,
+    [COMPARISON_REST] = 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
     [COMPARISON_PULL] =
         1u << COMPARISON_COMPARE | 1u << COMPARISON_MERGE | NEXT_PULL | 1u << COMPARISON_FREE,
-    [COMPARISON_MERGE] =
-        1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_DRAIN | 1u << COMPARISON_FREE,
+    [COMPARISON_MERGE] = 1u << COMPARISON_COMPARE | NEXT_PULL | 1u << COMPARISON_FREE,
     [COMPARISON_DRAIN] = 1u << COMPARISON_FREE,
 };
 
 void comparison_move(struct comparison *s, enum comparison_stage to)
 {
-    assert(moves[s->stage] & 1u << to);
+    assert(moves[s->stage] & 1u << (to == COMPARISON_DRAIN ? COMPARISON_FREE : to));
     s->stage = (uint8_t)to;
 }
 
@@ -107,6 +106,8 @@ const struct tree_view *tree_views_put(struct worker *w, uint32_t partition, con
 
 /* ---- small helpers ------------------------------------------------------------------------- */
 
+_Static_assert(ANTIENTROPY_COMPARISONS <= 256, "an index fits into eight bits of a cookie");
+
 /* Generation (28 bits), number (24), index of the comparison (8). */
 uint64_t comparison_cookie(const struct worker *w, const struct comparison *s, uint32_t number)
 {
@@ -131,6 +132,8 @@ bool comparison_holds(const struct worker *w, const struct comparison *s)
 {
     struct ring_entry e;
 
+    if (s->is_lane && !s->parent)
+        return false;
     if (s->partition >= ring_wire(w->ring)->n_partitions ||
         ring_home(w->ring, s->partition, w->node).incarnation != s->own_incarnation)
         return false;
@@ -141,11 +144,19 @@ bool comparison_holds(const struct worker *w, const struct comparison *s)
 }
 
 /* The entry stays taken (DRAIN) until the store has finished all its merges, because a purge floor
- * may wait for them. */
+ * may wait for them. Lanes and further copies also keep their blobs there, until comparison_drain
+ * has room: one event may end more of them than a step can bury. */
 static void comparison_free(struct worker *w, struct comparison *s)
 {
+    struct antientropy *a = w->antientropy;
     uint32_t n_merging = s->pull.n_merging;
 
+    lanes_abandon(a, s);
+    if (s->stage != COMPARISON_DRAIN &&
+        (s->is_lane || s >= a->comparisons + ANTIENTROPY_NEAR_COMPARISONS)) {
+        comparison_move(s, COMPARISON_DRAIN);
+        return;
+    }
     pull_free(w, s);
     worker_bury(w, s->leaves);
     worker_bury(w, s->arcs_blob);
@@ -158,7 +169,10 @@ static void comparison_free(struct worker *w, struct comparison *s)
     }
     comparison_move(s, COMPARISON_FREE);
     s->generation++;
-    w->antientropy->n_comparisons--;
+    a->n_comparisons--;
+    a->are_lanes_due |= s->is_lane;
+    while (a->n_entries > 0 && a->comparisons[a->n_entries - 1].stage == COMPARISON_FREE)
+        a->n_entries--;
 }
 
 void comparison_drained(struct worker *w, struct comparison *s)
@@ -172,6 +186,13 @@ void comparison_end(struct worker *w, struct comparison *s, enum comparison_end 
 {
     struct antientropy *a = w->antientropy;
 
+    if (s->is_lane) {
+        comparison_free(w, s);
+        s = lane_ended(s);
+        if (!s)
+            return;
+        end = COMPARISON_FAILED;
+    }
     w->stats.n_compared++;
     w->stats.n_equal += end == COMPARISON_EQUAL;
     w->stats.n_compare_failed += end == COMPARISON_FAILED;
@@ -222,6 +243,7 @@ void comparison_ask_parts(struct worker *w, struct comparison *s, struct effects
     msg.u.compare.salt = s->salt;
     s->n_asked = left < LIMIT_COMPARE_ARCS ? left : LIMIT_COMPARE_ARCS;
     if (s->n_arcs > 0 && s->row) {
+        msg.u.compare.bounds_only = s->cuts;
         msg.u.compare.low = row_interval(s).low;
         msg.u.compare.high = row_interval(s).high;
     } else if (s->n_arcs > 0) {
@@ -233,10 +255,15 @@ void comparison_ask_parts(struct worker *w, struct comparison *s, struct effects
     comparison_ask(w, s, &msg, out);
 }
 
+static bool waits_for_lanes(const struct comparison *s, enum comparison_stage next)
+{
+    return next == COMPARISON_FREE && s->n_lanes > 0;
+}
+
 void comparison_gate(struct worker *w, struct comparison *s, enum comparison_stage stage,
                      struct effects *out)
 {
-    if (s->lsn > w->durable_lsn) {
+    if (s->lsn > w->durable_lsn || waits_for_lanes(s, stage)) {
         comparison_move(s, COMPARISON_GATE);
         s->gate_stage = (uint8_t)stage;
         return;
@@ -251,13 +278,22 @@ void comparison_gate(struct worker *w, struct comparison *s, enum comparison_sta
     }
 }
 
+void comparison_open(struct worker *w, struct comparison *s)
+{
+    struct antientropy *a = w->antientropy;
+
+    comparison_move(s, COMPARISON_LEAVES);
+    s->begun_ms = w->now_ms;
+    a->n_comparisons++;
+    if (s >= a->comparisons + a->n_entries)
+        a->n_entries = (uint32_t)(s - a->comparisons) + 1;
+}
+
 static void start(struct worker *w, struct comparison *s, struct effects *out)
 {
     struct effect *e;
 
-    comparison_move(s, COMPARISON_LEAVES);
-    s->begun_ms = w->now_ms;
-    w->antientropy->n_comparisons++;
+    comparison_open(w, s);
     if (ring_row(w->ring, s->partition)) {
         row_start(w, s, out);
         return;
@@ -309,7 +345,7 @@ void antientropy_recv_leaves(struct worker *w, const struct event *in, struct ef
     struct comparison *s = comparison_of_cookie(w, in->u.leaves.cookie, &number);
     const struct tree_view *v;
 
-    if (!s)
+    if (!s || !comparison_lives(s))
         return;
     assert(s->stage == COMPARISON_LEAVES);
     if (in->u.leaves.error || !comparison_holds(w, s)) {
@@ -441,7 +477,7 @@ static struct comparison *comparison_of_question(struct worker *w, const struct 
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; i < a->n_entries; i++) {
         struct comparison *s = &a->comparisons[i];
         enum comparison_stage stage =
             msg->type == PEER_COMPARE_REPLY ? COMPARISON_COMPARE : COMPARISON_PULL;
@@ -460,6 +496,10 @@ void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struc
 
     if (!s)
         return;
+    if (s->filling && !msg->error) {
+        fill_note_reply(w, s->node, w->now_ms - (s->until_ms - ANTIENTROPY_ANSWER_MS));
+        w->antientropy->are_lanes_due |= s->row != NULL;
+    }
     s->damaged |= msg->error == ERR_CORRUPT;
     if (msg->error || !comparison_holds(w, s))
         comparison_end(w, s, COMPARISON_FAILED);
@@ -469,17 +509,12 @@ void antientropy_recv_reply(struct worker *w, const struct wire_peer *msg, struc
         pull_recv(w, s, msg, out);
 }
 
-static bool comparison_lives(const struct comparison *s)
-{
-    return s->stage != COMPARISON_FREE && s->stage != COMPARISON_DRAIN;
-}
-
 void antientropy_node_gone(struct worker *w, uint32_t node)
 {
     struct antientropy *a = w->antientropy;
 
     missed_look_who_is_gone(w);
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (a->comparisons[i].node == node && comparison_lives(&a->comparisons[i]))
             comparison_end(w, &a->comparisons[i], COMPARISON_FAILED);
 }
@@ -488,7 +523,7 @@ void antientropy_freeze(struct worker *w, uint32_t partition)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (a->comparisons[i].partition == partition && comparison_lives(&a->comparisons[i]))
             comparison_end(w, &a->comparisons[i], COMPARISON_FAILED);
 }
@@ -497,7 +532,7 @@ bool antientropy_is_merging(const struct worker *w, uint32_t partition)
 {
     const struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (a->comparisons[i].stage != COMPARISON_FREE &&
             a->comparisons[i].partition == partition && a->comparisons[i].pull.n_merging > 0)
             return true;
@@ -508,7 +543,7 @@ uint64_t antientropy_bands_landing(const struct worker *w)
 {
     uint64_t bands = 0;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; i < w->antientropy->n_entries; i++) {
         const struct comparison *s = &w->antientropy->comparisons[i];
 
         if (s->stage != COMPARISON_FREE && s->pull.n_merging > s->n_settling)
@@ -526,10 +561,16 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
     case COMPARISON_FREE:
     case COMPARISON_LEAVES:
     case COMPARISON_SCAN:
+        return true;
     case COMPARISON_DRAIN:
+        if (s->pull.n_merging > 0)
+            return true;
+        if (!worker_room(w, out))
+            return false;
+        comparison_free(w, s);
         return true;
     case COMPARISON_GATE:
-        if (s->lsn > w->durable_lsn)
+        if (s->lsn > w->durable_lsn || waits_for_lanes(s, (enum comparison_stage)s->gate_stage))
             return true;
         if (!worker_room(w, out))
             return false;
@@ -553,6 +594,7 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
         if (!worker_room(w, out)) /* ending it buries its blobs */
             return false;
         w->nodes[s->node].mute_ms = w->now_ms + ANTIENTROPY_MUTE_MS;
+        fill_note_timeout(w, s->node);
         comparison_end(w, s, COMPARISON_FAILED);
         return true;
     case COMPARISON_MERGE:
@@ -561,7 +603,7 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
     return true;
 }
 
-static struct comparison *free_comparison(struct antientropy *a)
+struct comparison *comparison_unused(struct antientropy *a)
 {
     for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
         if (a->comparisons[i].stage == COMPARISON_FREE)
@@ -574,7 +616,7 @@ static bool begin_due(struct worker *w, struct effects *out)
     struct antientropy *a = w->antientropy;
     struct comparison *s;
 
-    while (a->look_ms <= w->now_ms && (s = free_comparison(a)) != NULL) {
+    while (a->look_ms <= w->now_ms && (s = comparison_unused(a)) != NULL) {
         uint32_t generation = s->generation;
 
         if (!worker_room(w, out))
@@ -590,7 +632,7 @@ static void end_all(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (comparison_lives(&a->comparisons[i]))
             comparison_free(w, &a->comparisons[i]);
 }
@@ -614,7 +656,7 @@ bool antientropy_drain(struct worker *w, struct effects *out)
 
     if (!a->pairs)
         return true;
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && w->stopping; i++) {
+    for (uint32_t i = 0; i < a->n_entries && w->stopping; i++) {
         if (!comparison_lives(&a->comparisons[i]))
             continue;
         if (!worker_room(w, out))
@@ -623,10 +665,10 @@ bool antientropy_drain(struct worker *w, struct effects *out)
     }
     if (w->stopping)
         return true;
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && a->n_comparisons > 0; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (!comparison_drain(w, &a->comparisons[i], out))
             return false;
-    return begin_due(w, out);
+    return begin_due(w, out) && lanes_begin(w, out);
 }
 
 uint64_t antientropy_deadline_ms(const struct worker *w)
@@ -638,11 +680,13 @@ uint64_t antientropy_deadline_ms(const struct worker *w)
         return at_ms;
     if (a->n_comparisons < ANTIENTROPY_COMPARISONS)
         at_ms = a->look_ms;
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS && a->n_comparisons > 0; i++) {
+    for (uint32_t i = 0; i < a->n_entries; i++) {
         const struct comparison *s = &a->comparisons[i];
         bool waits = s->stage == COMPARISON_REST || s->stage == COMPARISON_COMPARE ||
                      s->stage == COMPARISON_PULL || s->stage == COMPARISON_SUM;
 
+        if (s->stage == COMPARISON_DRAIN && s->pull.n_merging == 0)
+            return w->now_ms;
         if (waits && s->until_ms < at_ms)
             at_ms = s->until_ms;
     }
@@ -666,7 +710,7 @@ void antientropy_deinit(struct worker *w)
 {
     struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; a && i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; a && i < a->n_entries; i++) {
         struct comparison *s = &a->comparisons[i];
 
         if (s->stage == COMPARISON_FREE)

@@ -10,6 +10,7 @@
  *   antientropy_missed.c   the order of pairs after a node's return
  *   antientropy_pull.c     the part of a comparison that fetches records
  *   antientropy_range.c      the descent in a row, which has intervals in place of a tree
+ *   antientropy_lanes.c    parts of that descent in parallel, for a fill from a distant source
  *   replica_compare.c      the other side: replies to COMPARE
  *   replica_pull.c         the other side: replies to PULL
  *
@@ -37,8 +38,12 @@
 #define ANTIENTROPY_REPAIRS 8u
 #define ANTIENTROPY_COPIES 40u
 #define ANTIENTROPY_FINALS 8u
-#define ANTIENTROPY_COMPARISONS                                                                    \
+#define ANTIENTROPY_NEAR_COMPARISONS                                                               \
     (ANTIENTROPY_LOOKS + ANTIENTROPY_REPAIRS + ANTIENTROPY_COPIES + ANTIENTROPY_FINALS)
+/* Further COPIES from distant sources (fill_window.c): 20 MiB in flight, which is the highest rate
+ * of fills at 80 ms. */
+#define ANTIENTROPY_FAR_COPIES 160u
+#define ANTIENTROPY_COMPARISONS (ANTIENTROPY_NEAR_COMPARISONS + ANTIENTROPY_FAR_COPIES)
 /* Limits of the same kinds with any one node. */
 #define ANTIENTROPY_NODE_LOOKS 24u
 #define ANTIENTROPY_NODE_REPAIRS 6u
@@ -257,8 +262,17 @@ struct comparison {
     uint64_t n_looked; /* own records that were read */
     uint64_t n_pulled;
     uint32_t n_settling; /* of pull.n_merging: records that wait for their leader, not the store */
+    bool is_lane;        /* these four: antientropy_lanes.c */
+    bool cuts;           /* COMPARE: has asked only for bounds, to divide a pull */
+    uint32_t n_lanes;    /* that have not ended */
+    struct comparison *parent; /* of a lane; NULL once either has ended */
     struct pull pull;
 };
+
+static inline bool comparison_lives(const struct comparison *s)
+{
+    return s->stage != COMPARISON_FREE && s->stage != COMPARISON_DRAIN;
+}
 
 struct antientropy {
     uint64_t round_ms; /* 0: off */
@@ -274,8 +288,10 @@ struct antientropy {
     uint64_t full_until_ms; /* the store is full: only deletions are fetched until then */
     uint32_t full_pause_ms; /* length of the last such pause; 0: no refusal since */
     uint64_t n_questions;
-    bool more_due; /* due pairs may be left: search again when a comparison ends */
+    bool more_due;      /* due pairs may be left: search again when a comparison ends */
+    bool are_lanes_due; /* a lane may be able to begin */
     uint32_t n_comparisons;
+    uint32_t n_entries; /* comparisons from this index on are free */
     struct comparison comparisons[ANTIENTROPY_COMPARISONS];
     struct tree_views views;
     struct hint hints[ANTIENTROPY_HINTS];
@@ -328,6 +344,8 @@ bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t sl
 bool antientropy_has_comparison(const struct worker *w, uint32_t partition);
 /* True if a fill may begin a comparison with the node. sealed: its source is sealed. */
 bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool sealed);
+/* Number of lanes that the window for this source has room for. */
+uint32_t antientropy_lane_room(const struct worker *w, uint32_t node);
 /* True if fills have run ahead of their rate, and must rest. */
 bool antientropy_fills_rest(const struct worker *w);
 /* has_copies: a comparison of kind COPIES exists. is_copying: one is reading, pulling or storing
@@ -376,6 +394,9 @@ bool missed_next(struct antientropy *a, uint32_t *at, uint64_t now_ms, uint32_t 
 void missed_forget(struct antientropy *a);
 
 /* antientropy.c */
+/* A free entry, or NULL. comparison_open takes it, once it is filled in. */
+struct comparison *comparison_unused(struct antientropy *a);
+void comparison_open(struct worker *w, struct comparison *s);
 /* Changes the stage. Asserts that the table in antientropy.c allows the move. */
 void comparison_move(struct comparison *s, enum comparison_stage to);
 /* True if both slots, the fence version and our closed floor are unchanged since the comparison
@@ -407,6 +428,24 @@ void row_recv_parts(struct worker *w, struct comparison *s, const struct wire_pe
                     struct effects *out);
 /* The present part needs nothing more: goes on with the next, or ends. */
 void row_part_done(struct worker *w, struct comparison *s, struct effects *out);
+/* Between two requests of a pull: asks the source to cut the rest, if lanes could take it. */
+bool row_cuts_rest(struct worker *w, struct comparison *s, struct effects *out);
+/* Once a pull was cut: a store key up to which the row has been pulled without a gap. Else NULL. */
+const struct place *row_cut_progress(const struct comparison *s);
+/* Parts that wait behind the present one. row_take_part starts a lane with the highest of them. */
+uint32_t row_n_waiting(const struct comparison *s);
+void row_take_part(struct worker *w, struct comparison *lane, struct comparison *from,
+                   struct effects *out);
+
+/* antientropy_lanes.c */
+/* True if more lanes could begin than there are parts for. */
+bool lanes_want_parts(struct worker *w, struct comparison *s);
+/* False: the effect list is full. */
+bool lanes_begin(struct worker *w, struct effects *out);
+/* Adds the lane's result to its parent. Returns the parent if that has to fail, else NULL. */
+struct comparison *lane_ended(struct comparison *lane);
+/* The parent has ended: its lanes no longer hold. */
+void lanes_abandon(struct antientropy *a, const struct comparison *parent);
 
 /* antientropy_pull.c. Begins to pull; s->arcs holds the leaves that differ. */
 void pull_start(struct worker *w, struct comparison *s, struct effects *out);

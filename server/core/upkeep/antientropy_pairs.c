@@ -19,6 +19,7 @@
  * a lap that finds nothing notes the next due time. A partition has one comparison at a time, so
  * that a record which two other slots have is not fetched twice.
  */
+#include "proto/base/number.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -387,7 +388,7 @@ bool antientropy_is_busy(const struct worker *w, uint32_t partition, uint32_t sl
 {
     const struct antientropy *a = w->antientropy;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (a->comparisons[i].stage != COMPARISON_FREE &&
             a->comparisons[i].partition == partition && a->comparisons[i].slot != slot)
             return true;
@@ -494,7 +495,7 @@ void pair_ended(struct worker *w, struct comparison *s, enum comparison_end end)
 
 static bool has_comparison(const struct antientropy *a, uint32_t partition)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < a->n_entries; i++)
         if (a->comparisons[i].stage != COMPARISON_FREE && a->comparisons[i].partition == partition)
             return true;
     return false;
@@ -510,7 +511,7 @@ enum comparison_kind {
 static enum comparison_kind kind_of(const struct comparison *s)
 {
     if (s->filling)
-        return s->sealed ? KIND_FINAL : KIND_COPY;
+        return s->sealed && !s->is_lane ? KIND_FINAL : KIND_COPY;
     return s->looks ? KIND_LOOK : KIND_REPAIR;
 }
 
@@ -520,7 +521,7 @@ static uint32_t count_comparisons(const struct antientropy *a, enum comparison_k
 {
     uint32_t n = 0;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; i < a->n_entries; i++) {
         const struct comparison *s = &a->comparisons[i];
 
         n += s->stage != COMPARISON_FREE && kind_of(s) == kind &&
@@ -640,6 +641,21 @@ bool antientropy_has_comparison(const struct worker *w, uint32_t partition)
     return has_comparison(w->antientropy, partition);
 }
 
+/* Number of further COPIES that may begin, if the node may have n_max. */
+static uint32_t copy_room(const struct worker *w, uint32_t node, uint32_t n_max)
+{
+    const struct antientropy *a = w->antientropy;
+    uint32_t n_all = ANTIENTROPY_COPIES + min_u32(w->fills->windows.sum, ANTIENTROPY_FAR_COPIES);
+
+    return (uint32_t)min_u64(minus_u64(n_all, count_comparisons(a, KIND_COPY, UINT32_MAX)),
+                             minus_u64(n_max, count_comparisons(a, KIND_COPY, node)));
+}
+
+uint32_t antientropy_lane_room(const struct worker *w, uint32_t node)
+{
+    return copy_room(w, node, 1 + fill_window(w, node));
+}
+
 bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool sealed)
 {
     const struct antientropy *a = w->antientropy;
@@ -647,8 +663,7 @@ bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool seale
     if (sealed) /* a sealed slot serves nobody: ignore earlier time-outs and a full store */
         return count_comparisons(a, KIND_FINAL, UINT32_MAX) < ANTIENTROPY_FINALS;
     return w->nodes[node].mute_ms <= w->now_ms && !antientropy_is_full(w) &&
-           count_comparisons(a, KIND_COPY, UINT32_MAX) < ANTIENTROPY_COPIES &&
-           count_comparisons(a, KIND_COPY, node) < ANTIENTROPY_NODE_COPIES;
+           copy_room(w, node, ANTIENTROPY_NODE_COPIES + fill_window(w, node)) > 0;
 }
 
 void antientropy_look(struct worker *w)

@@ -161,7 +161,7 @@ static void wake_fills(struct worker *w)
     struct antientropy *a = w->antientropy;
     uint64_t until_ms = (a->fill_us + 999) / 1000;
 
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; i < a->n_entries; i++) {
         struct comparison *s = &a->comparisons[i];
 
         if (s->stage == COMPARISON_REST && s->filling && s->until_ms > until_ms)
@@ -181,7 +181,7 @@ static bool is_copy(const struct comparison *s)
 
 bool antientropy_has_copies(const struct worker *w)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++)
+    for (uint32_t i = 0; i < w->antientropy->n_entries; i++)
         if (is_copy(&w->antientropy->comparisons[i]))
             return true;
     return false;
@@ -190,7 +190,7 @@ bool antientropy_has_copies(const struct worker *w)
 /* Descending the tree does not count as copying: it costs next to nothing. */
 bool antientropy_is_copying(const struct worker *w)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; i < w->antientropy->n_entries; i++) {
         const struct comparison *s = &w->antientropy->comparisons[i];
 
         if (is_copy(s) && (s->stage == COMPARISON_GATE
@@ -203,7 +203,7 @@ bool antientropy_is_copying(const struct worker *w)
 
 void antientropy_copy_on(struct worker *w, uint64_t ms)
 {
-    for (uint32_t i = 0; i < ANTIENTROPY_COMPARISONS; i++) {
+    for (uint32_t i = 0; i < w->antientropy->n_entries; i++) {
         struct comparison *s = &w->antientropy->comparisons[i];
 
         if (is_copy(s)) /* the hush does not count towards FILL_QUICK_MS */
@@ -265,6 +265,8 @@ void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
         s->until_ms = (spent_us + 999) / 1000;
         return;
     }
+    if (s->row && row_cuts_rest(w, s, out))
+        return;
     pay_ahead(w, s);
     begin_question(w, s, out);
 }

@@ -21,6 +21,8 @@ struct row_descent {
     struct descent descent;
     struct sums ours;
     uint64_t theirs[LIMIT_COMPARE_SUMS];
+    bool is_small;         /* the source could not cut the present part */
+    struct place progress; /* row_cut_progress */
 };
 
 static struct row_descent *row_of(const struct comparison *s)
@@ -48,13 +50,23 @@ static void pull_part(struct worker *w, struct comparison *s, struct effects *ou
     pull_start(w, s, out);
 }
 
-void row_start(struct worker *w, struct comparison *s, struct effects *out)
+/* False: there is no memory, and the comparison has ended. */
+static bool row_new(struct worker *w, struct comparison *s)
 {
     s->row = blob_new(sizeof(struct row_descent));
     if (!s->row) {
         comparison_end(w, s, COMPARISON_FAILED);
-        return;
+        return false;
     }
+    row_of(s)->is_small = false;
+    row_of(s)->progress.len = 0;
+    return true;
+}
+
+void row_start(struct worker *w, struct comparison *s, struct effects *out)
+{
+    if (!row_new(w, s))
+        return;
     descent_init(&row_of(s)->descent, ring_range(w->ring, s->partition));
     if (s->reads) {
         pull_part(w, s, out);
@@ -66,6 +78,8 @@ void row_start(struct worker *w, struct comparison *s, struct effects *out)
 
 static void go_on(struct worker *w, struct comparison *s, struct effects *out)
 {
+    row_of(s)->is_small = false;
+    w->antientropy->are_lanes_due |= s->filling != 0;
     switch (descent_next(&row_of(s)->descent)) {
     case PART_NOTHING:
         comparison_gate(w, s, COMPARISON_FREE, out);
@@ -85,6 +99,62 @@ void row_part_done(struct worker *w, struct comparison *s, struct effects *out)
     go_on(w, s, out);
 }
 
+/* ---- parts for lanes ----------------------------------------------------------------------- */
+
+uint32_t row_n_waiting(const struct comparison *s)
+{
+    return descent_n_waiting(&row_of(s)->descent);
+}
+
+void row_take_part(struct worker *w, struct comparison *lane, struct comparison *from,
+                   struct effects *out)
+{
+    if (!row_new(w, lane))
+        return;
+    descent_give_last(&row_of(from)->descent, &row_of(lane)->descent);
+    lane->n_arcs = 1; /* past the first request */
+    go_on(w, lane, out);
+}
+
+/* Lanes take the highest parts, so all that lies below a comparison's own position is done. */
+const struct place *row_cut_progress(const struct comparison *s)
+{
+    return s->row && row_of(s)->progress.len > 0 ? &row_of(s)->progress : NULL;
+}
+
+bool row_cuts_rest(struct worker *w, struct comparison *s, struct effects *out)
+{
+    struct row_descent *row = row_of(s);
+
+    if (s->pull.after.len == 0)
+        return false;
+    s->cuts = !row->is_small && lanes_want_parts(w, s);
+    if (s->cuts || row->progress.len > 0)
+        row->progress = s->pull.after;
+    if (!s->cuts)
+        return false;
+    store_bound_set(&row->descent.low, place_slice(&s->pull.after));
+    comparison_ask_parts(w, s, out);
+    return true;
+}
+
+/* All parts are pulled, whatever their digests: those would not show a damaged record. */
+static void pull_parts(struct worker *w, struct comparison *s, struct effects *out)
+{
+    struct row_descent *row = row_of(s);
+    enum part_need needs[LIMIT_COMPARE_SUMS];
+
+    for (uint32_t i = 0; i < LIMIT_COMPARE_SUMS; i++)
+        needs[i] = PART_PULL;
+    s->cuts = false;
+    row->is_small = !descent_split(&row->descent, &row->ours, needs);
+    if (!row->is_small)
+        s->pull.after.len = 0; /* so that a request comes before the next cut */
+    pull_part(w, s, out);
+}
+
+/* ---- digests of parts ---------------------------------------------------------------------- */
+
 void row_recv_parts(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                     struct effects *out)
 {
@@ -98,7 +168,9 @@ void row_recv_parts(struct worker *w, struct comparison *s, const struct wire_pe
         row->theirs[i] = sums[i].digest;
     }
     s->n_arcs = 1; /* past the first request */
-    if (is_sound)
+    if (is_sound && s->cuts)
+        pull_parts(w, s, out);
+    else if (is_sound)
         row_sum(w, s, out);
     else
         comparison_end(w, s, COMPARISON_FAILED);
@@ -134,7 +206,7 @@ void antientropy_recv_summed(struct worker *w, const struct event *in, struct ef
     struct sums *ours;
     enum sums_next next;
 
-    if (!s)
+    if (!s || !comparison_lives(s))
         return;
     assert(s->stage == COMPARISON_SUM);
     if (in->u.summed.error || !comparison_holds(w, s)) {

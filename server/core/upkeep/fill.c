@@ -100,6 +100,8 @@ static int add(struct worker *w, uint32_t partition, const struct ring_home *hom
     if (!f)
         return -ERR_NO_MEMORY;
     fs->list = f;
+    if (fs->n == 0) /* the links may have changed since the last job */
+        fs->windows = (struct fill_windows){0};
     f = &fs->list[fs->n++];
     *f = (struct fill){.partition = partition,
                        .stage = FILL_STAGE_NEW,
@@ -256,21 +258,37 @@ static bool may_ask(const struct worker *w, const struct ring_entry *e, uint32_t
     return s->state == SLOT_READY && s->node != w->node && worker_node_up(w, s->node);
 }
 
-/* A MOVE has one source. A joining slot takes the first source that it has not copied completely.
- * The search starts at a slot that depends on the partition, to spread the many concurrent fills
+/* A source in our zone comes first, even if others are as near: traffic between zones is billed. */
+static bool is_nearer(const struct worker *w, uint32_t node, uint32_t other)
+{
+    if (w->nodes[node].slow != w->nodes[other].slow)
+        return w->nodes[other].slow;
+    if (w->nodes[node].near != w->nodes[other].near)
+        return w->nodes[node].near;
+    return distance_is_nearer(worker_distance_ms(w, node), worker_distance_ms(w, other));
+}
+
+/* A MOVE has one source. A joining slot takes the nearest source that it has not copied completely,
+ * so that the others have little left to send. The search starts at a slot that depends on the partition, to spread the many concurrent fills
  * over the sources. */
 static bool choose_source(const struct worker *w, const struct fill *f, const struct ring_entry *e,
                           uint32_t *ret_slot)
 {
+    bool is_found = false;
+
     *ret_slot = f->slot;
     if (f->moves)
         return may_ask(w, e, f->slot);
     for (uint32_t i = 0; i < e->n_slots; i++) {
-        *ret_slot = (f->partition + i) % e->n_slots;
-        if (f->n_whole[*ret_slot] < FILL_WHOLE && may_ask(w, e, *ret_slot))
-            return true;
+        uint32_t slot = (f->partition + i) % e->n_slots;
+
+        if (f->n_whole[slot] >= FILL_WHOLE || !may_ask(w, e, slot))
+            continue;
+        if (!is_found || is_nearer(w, e->slots[slot].node, e->slots[*ret_slot].node))
+            *ret_slot = slot;
+        is_found = true;
     }
-    return false;
+    return is_found;
 }
 
 static void ask(struct worker *w, struct fill *f, enum wire_fill_step step, struct effects *out)
@@ -516,9 +534,11 @@ static bool is_proof(const struct fill *f, const struct comparison *s)
  * bring no closer is sealed too: the alternative is a MOVE without end. */
 static bool has_caught_up(const struct worker *w, const struct fill *f, const struct comparison *s)
 {
+    uint64_t quick_ms = FILL_QUICK_MS + (uint64_t)FILL_QUICK_TRIPS * worker_distance_ms(w, s->node);
+
     if (s->row && s->reads) /* the first sums of a row are slow: not in the pause */
         return false;
-    return s->n_pulled <= FILL_FEW_RECORDS || w->now_ms - s->begun_ms <= FILL_QUICK_MS ||
+    return s->n_pulled <= FILL_FEW_RECORDS || w->now_ms - s->begun_ms <= quick_ms ||
            (s->row && f->n_whole[s->slot] >= FILL_WHOLE);
 }
 
@@ -539,6 +559,10 @@ void fill_compared(struct worker *w, const struct comparison *s, bool equal, boo
     if (s->reads && !s->young && s->row) {
         f->read_slot = s->slot;
         f->read_up_to = s->pull.after;
+    }
+    if (s->reads && !s->young && row_cut_progress(s)) { /* s->pull is about one part only */
+        f->n_read[s->slot] = s->whole;
+        f->read_up_to = *row_cut_progress(s);
     }
     if (equal || (whole && is_proof(f, s)))
         f->n_whole[s->slot] = FILL_WHOLE;

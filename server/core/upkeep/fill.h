@@ -62,8 +62,15 @@ struct comparison;
 /* A MOVE has caught up if its last comparison fetched at most this many records: the changes since
  * then can be fetched within milliseconds. */
 #define FILL_FEW_RECORDS 256u
-/* A MOVE has also caught up if its last comparison took at most this long. */
+/* A MOVE has also caught up if its last comparison took at most this long, plus the round
+ * trips that the shortest comparison with a difference needs. */
 #define FILL_QUICK_MS 100u
+#define FILL_QUICK_TRIPS 4u
+/* Below this round trip, one request at a time reaches FILL_BYTES_PER_S_BESIDE. */
+#define FILL_FAR_MS 4u
+/* Parts of a row that are fetched in parallel: 4 MiB in flight, a socket's largest send buffer by
+ * Linux's default. */
+#define FILL_LANES_MAX 32u
 /* Complete comparisons (each fetched all that it saw) after which a source counts as copied. One
  * comparison overlooks a difference with a chance of at most 2^-15 (tree.h), so this many
  * practically never do. One comparison that ends in equality is enough too. */
@@ -156,7 +163,13 @@ struct fill {
     uint64_t pause_us;
 };
 
+/* fill_window.c */
+struct fill_windows {
+    uint32_t of[WORKER_NODES_MAX], sum;
+};
+
 struct fills {
+    struct fill_windows windows;
     struct fill *list;
     uint32_t n;
     size_t cap;
@@ -218,6 +231,12 @@ void fill_heard_clients(struct worker *w, uint32_t p95_ms);
 uint64_t fill_bytes_per_s(struct worker *w);
 /* True if an operator has limited that rate. */
 bool fill_is_limited(const struct worker *w);
+
+/* fill_window.c. Requests that may be in flight to a source beyond the usual limits; 0 below
+ * FILL_FAR_MS. The other two adjust that after a request of a comparison. */
+uint32_t fill_window(const struct worker *w, uint32_t node);
+void fill_note_reply(struct worker *w, uint32_t node, uint64_t took_ms);
+void fill_note_timeout(struct worker *w, uint32_t node);
 
 /* True if a MOVE of the partition is filling that incarnation here, and is not complete. */
 bool fill_takes_passed(const struct worker *w, uint32_t partition, uint64_t incarnation);

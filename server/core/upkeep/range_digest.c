@@ -143,3 +143,25 @@ enum part_need descent_next(struct descent *d)
         d->low = d->parts[--d->n].high;
     return d->n > 0 ? d->parts[d->n - 1].need : PART_NOTHING;
 }
+
+uint32_t descent_n_waiting(const struct descent *d)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i + 1 < d->n; i++)
+        n += d->parts[i].need != PART_NOTHING;
+    return n;
+}
+
+void descent_give_last(struct descent *d, struct descent *ret)
+{
+    uint32_t i = 0;
+
+    while (d->parts[i].need == PART_NOTHING)
+        i++;
+    assert(i + 1 < d->n);
+    ret->n = 1;
+    ret->low = d->parts[i + 1].high;
+    ret->parts[0] = d->parts[i];
+    d->parts[i].need = PART_NOTHING;
+}

@@ -87,5 +87,9 @@ bool descent_split(struct descent *d, const struct sums *s, const enum part_need
 void descent_done(struct descent *d);
 /* Goes on to the first part that needs something, and returns that; PART_NOTHING: none is left. */
 enum part_need descent_next(struct descent *d);
+/* Number of parts behind the present one that need something. */
+uint32_t descent_n_waiting(const struct descent *d);
+/* Moves the highest of them, which must exist, into a new descent. */
+void descent_give_last(struct descent *d, struct descent *ret);
 
 #endif

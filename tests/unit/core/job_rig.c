@@ -180,6 +180,7 @@ void feed(struct rig *rig, uint32_t n, struct rebalancer_event event)
 
     event.now_ms = rig->now_ms;
     event.wall_ms = rig_wall_ms(rig);
+    event.rtt_ms = rig->rtt_ms;
     known_level = rig->nodes[n].knows;
     rebalancer_step(rig->nodes[n].r, &event, &fx);
     known_level = LEVEL_HEALING;

@@ -57,6 +57,7 @@ struct rig {
     bool slow;       /* the register answers when the test says so */
     bool slow_marks; /* marks are written when the test says so */
     uint64_t n_reads, n_changes;
+    uint32_t rtt_ms;
     uint64_t ahead_ms; /* of all wall clocks */
     /* What the members tell the steward, once a test has given it rounds. */
     void (*report)(struct steward_report *ret);

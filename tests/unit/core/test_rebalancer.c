@@ -3,6 +3,7 @@
 #include "job_rig.h"
 
 #include "proto/level.h"
+#include "server/core/placement/move_time.h"
 #include "server/core/register/register_recover.h"
 
 static struct rig rig;
@@ -1260,6 +1261,54 @@ static void what_was_computed_from_other_bytes_is_void(void **state)
     rig_deinit(&rig);
 }
 
+/* ---- distance ---------------------------------------------------------------------------- */
+
+/* A third node gets new slots, and a fourth gets slots that move. */
+static uint32_t n_begun_for_node(uint32_t node, uint32_t rtt_ms)
+{
+    uint32_t n;
+
+    rig_init(&rig, node - 1, 3);
+    rig.rtt_ms = rtt_ms;
+    commit_change(1, add(&rig, node));
+    n = n_begun(&rig);
+    finish_job(&rig);
+    rig_deinit(&rig);
+    return n;
+}
+
+static void more_small_slots_join_at_a_time_over_long_links(void **state)
+{
+    assert_int_equal(n_begun_for_node(3, 1), MOVE_BEGUN_NEAR);
+    assert_int_equal(n_begun_for_node(3, 80), Q);
+    assert_int_equal(n_begun_for_node(4, 80), MOVE_BEGUN_NEAR);
+    assert_int_equal(move_begun_factor(80, 100u << 20), 1);
+}
+
+static uint32_t same_rtt_ms(void *ctx, const struct wire_member *a, const struct wire_member *b)
+{
+    return rig.rtt_ms;
+}
+
+static void a_plan_counts_round_trips_and_bytes_between_zones(void **state)
+{
+    struct plan plan;
+    uint64_t empty_ms;
+
+    rig_init(&rig, 3, 3);
+    plan_one(add(&rig, 4), &plan);
+    assert_int_equal(move_latency_ms(&plan, same_rtt_ms, NULL), 0);
+    rig.rtt_ms = 80;
+    empty_ms = move_latency_ms(&plan, same_rtt_ms, NULL);
+    assert_in_range(empty_ms, 20 * 80, 40 * 80); /* three batches of seals */
+    plan.steps[0].bytes = 100 * (128u << 10);
+    assert_in_range(move_latency_ms(&plan, same_rtt_ms, NULL), 100 * 80, 100 * 80 + empty_ms);
+    assert_int_equal(move_cross_zone_bytes(&plan), 0);
+    plan.members[plan.steps[0].source].zone = slice_str("other");
+    assert_int_equal(move_cross_zone_bytes(&plan), plan.steps[0].bytes);
+    rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1311,6 +1360,8 @@ int main(void)
         cmocka_unit_test(a_member_that_has_moved_lets_the_ring_say_so),
         cmocka_unit_test(the_driver_goes_on_after_whatever_it_is_told),
         cmocka_unit_test(what_was_computed_from_other_bytes_is_void),
+        cmocka_unit_test(more_small_slots_join_at_a_time_over_long_links),
+        cmocka_unit_test(a_plan_counts_round_trips_and_bytes_between_zones),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

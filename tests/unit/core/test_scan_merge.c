@@ -1,5 +1,6 @@
 /* How the pages of slots that differ become one page, and what happens to a scan meanwhile
  * (scan_scene.h). */
+#include "proto/level.h"
 #include "tests/unit/core/scan_scene.h"
 
 static const char *pages_in_reverse(struct scene *s)
@@ -259,6 +260,59 @@ static void a_cursor_stays_good_when_the_nodes_restart(void **state)
     assert_string_equal(scene_pages(s), "b=b | a=a");
 }
 
+/* ---- across zones -------------------------------------------------------------------------- */
+
+static struct scene *in_zones(void **state, uint32_t level)
+{
+    struct scene *s = *state;
+
+    cluster_set_level(s->c, level);
+    cluster_publish_zones(s->c, "abc");
+    scene_write_each(s, EVERY, "abc", 1, false);
+    return s;
+}
+
+static void equal_slots_in_other_zones_send_no_records(void **state)
+{
+    struct scene *s = in_zones(state, LEVEL_SCAN_DIGESTS);
+
+    s->scan->limit = 2;
+    assert_string_equal(scene_pages(s), "a=a b=b | c=c");
+    s->request.level = LEVEL_QUORUM;
+    assert_string_equal(pages_in_reverse(s), "c=c b=b | a=a");
+    assert_int_equal(s->c->n_sent[PEER_SCAN_REPLY], 2 * 2 + 2);
+    assert_int_equal(s->n_sent, 0);
+}
+
+static void a_slot_that_differs_sends_its_page_across_zones(void **state)
+{
+    struct scene *s = in_zones(state, LEVEL_SCAN_DIGESTS);
+
+    scene_write(s, N2, "b", 2, "x");
+    assert_string_equal(scene_pages(s), "a=a b=x c=c");
+    assert_int_equal(s->n_sent, 3);
+    scene_write(s, N1, "c", 2, NULL);
+    assert_string_equal(scene_pages(s), "a=a b=x");
+}
+
+static void a_slot_that_confirms_keeps_its_own_horizon(void **state)
+{
+    struct scene *s = in_zones(state, LEVEL_SCAN_DIGESTS);
+
+    scene_write(s, N2, "d", 1, "d");
+    s->scan->limit = 3;
+    assert_string_equal(scene_pages(s), "a=a b=b c=c | d=d");
+    assert_int_equal(s->n_sent, 1);
+}
+
+static void no_digest_is_sent_while_nodes_may_not_know_it(void **state)
+{
+    struct scene *s = in_zones(state, LEVEL_SCAN_DIGESTS - 1);
+
+    assert_string_equal(scene_pages(s), "a=a b=b c=c");
+    assert_int_equal(s->n_sent, 2 * 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +331,10 @@ int main(void)
         scene_test(a_page_of_a_range_waits_until_what_it_shows_is_durable),
         scene_test(a_new_fence_version_drops_the_pages_that_have_come),
         scene_test(a_cursor_stays_good_when_the_nodes_restart),
+        scene_test(equal_slots_in_other_zones_send_no_records),
+        scene_test(a_slot_that_differs_sends_its_page_across_zones),
+        scene_test(a_slot_that_confirms_keeps_its_own_horizon),
+        scene_test(no_digest_is_sent_while_nodes_may_not_know_it),
     };
 
     return cmocka_run_group_tests_name("scan_merge", tests, NULL, NULL);

@@ -18,10 +18,12 @@
 #include "proto/base/err.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "proto/region.h"
 #include "proto/wire/wire_copy.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/key_bounds.h"
+#include "server/core/placement/move_time.h"
 #include "server/core/placement/refusal.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/ring.h"
@@ -580,13 +582,27 @@ static void tell_replaced(struct work *w)
     struct wire_plan_result *told = &w->out->told;
     size_t n_dropped = wire_of(w)->n_steps - plan->n_kept;
 
-    told->rate = PLANNER_RATE;
+    told->rate = MOVE_BYTES_PER_S;
     if (!job || plan->at_once)
         return;
     told->replaces = job;
     told->replaces_moved = job->n_steps > n_dropped ? job->n_steps - (uint32_t)n_dropped : 0;
     if (job->bounds.limit && job->bounds.limit * 1000000ull < told->rate)
         told->rate = job->bounds.limit * 1000000ull;
+}
+
+/* Only our own distance to a candidate is known. The distance of others is guessed from it. */
+static uint32_t rtt_ms(void *ctx, const struct wire_member *a, const struct wire_member *b)
+{
+    const struct cluster *c = ctx;
+    const struct membership *m = c->membership.core;
+    uint32_t from = directory_find(c->node->directory, &a->id);
+    uint32_t to = directory_find(c->node->directory, &b->id);
+    uint32_t us = membership_round_trip_us(m, from, to);
+
+    if (us == 0 && !slice_equal(region_of_zone(a->zone), region_of_zone(b->zone)))
+        us = max_u32(membership_round_trip_us(m, 0, from), membership_round_trip_us(m, 0, to));
+    return us / 1000;
 }
 
 static int tell(struct work *w)
@@ -596,6 +612,8 @@ static int tell(struct work *w)
     int rc = tell_refusals(w);
 
     told->n_bytes = plan->bytes;
+    told->cross_zone_bytes = move_cross_zone_bytes(plan);
+    told->latency_ms = w->c->membership.core ? move_latency_ms(plan, rtt_ms, w->c) : 0;
     told->lower_bound = plan->lower_bound;
     told->n_replicas_before = n_replicas(w->out->ring);
     told->n_replicas_after = n_replicas_after(w);

@@ -9,9 +9,6 @@ struct sizes;
 
 /* Room for a plan of the largest ring, and for its description to the client. */
 #define PLANNER_ARENA_BYTES (64u << 20)
-/* Bytes a second that a node is assumed to take in while it serves clients, for the estimate of a
- * job's duration. It is the rate of one worker (fill.h); nodes with more workers are faster. */
-#define PLANNER_RATE (32u << 20)
 
 /* A plan. All its pointers lead into the arena or the ring. */
 struct planned {

@@ -104,10 +104,26 @@ static void on_rebalancer_timer(uv_timer_t *timer)
     feed(timer->data, &event);
 }
 
+static uint32_t farthest_ms(const struct rebalancer_driver *j)
+{
+    const struct membership *m = j->cluster->membership.core;
+    const struct ring *ring = j->cluster->decided;
+    uint32_t most_us = 0;
+
+    for (uint32_t i = 0; m && ring && i < ring_wire(ring)->n_members; i++) {
+        uint32_t node = ring_member_node(ring, i), us = membership_round_trip_us(m, 0, node);
+
+        if (us > most_us && j->seen[node] == SEEN_UP)
+            most_us = us;
+    }
+    return most_us / 1000;
+}
+
 static void step(struct rebalancer_driver *j, struct rebalancer_event *event)
 {
     event->now_ms = loop_now_ms(j->cluster->loop);
     event->wall_ms = loop_wall_ms(j->cluster->loop);
+    event->rtt_ms = farthest_ms(j);
     j->stepping = true;
     rebalancer_step(j->core, event, &j->effects);
     carry_out(j);
