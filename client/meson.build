@@ -21,6 +21,8 @@ libquoit_sources = files(
   'library/session/session_strong_retry.c', 'library/session/session_cutover.c',
   'library/session/buffer_pool.c', 'library/session/txn_id_text.c',
   'library/session/session_workers.c',
+  'library/session/session_nearest.c', 'library/session/session_ping.c',
+  'library/session/session_late.c', 'library/session/recent_writes.c',
   'library/net/client_dial.c', 'library/net/client_link.c', 'library/net/client_tls.c',
   'library/net/client_uv.c',
   'library/scan/failed_partitions.c', 'library/scan/page_buffer.c', 'library/scan/page_token.c',

@@ -125,6 +125,19 @@ int cli_setup_record(struct cli *cli)
     return r == CLI_OK && of[OPT_SORT] ? set_sort(cli, of[OPT_SORT]) : r;
 }
 
+static int set_zone(struct cli *cli, const char *zone)
+{
+    size_t n = 0;
+
+    while (zone[n] >= ' ' && zone[n] <= '~')
+        n++;
+    if (zone[n] || n > LIMIT_NAME_BYTES)
+        return report_usage(cli, "%s: a zone has at most 64 characters of printable ASCII",
+                            cli->opt.from_env[OPT_ZONE] ? "QUOIT_ZONE" : "--zone");
+    quoit_config_set_zone(&cli->config, zone);
+    return CLI_OK;
+}
+
 int cli_setup(struct cli *cli)
 {
     const char *const *of = cli->opt.of;
@@ -144,6 +157,8 @@ int cli_setup(struct cli *cli)
         r = set_output(cli, of[OPT_OUTPUT]);
     if (r == CLI_OK && of[OPT_CONSISTENCY])
         r = set_level(cli);
+    if (r == CLI_OK && of[OPT_ZONE])
+        r = set_zone(cli, of[OPT_ZONE]);
     if (r == CLI_OK)
         r = cli_setup_record(cli);
     /* TRACEPARENT is meant for many programs, and none may fail because of it. */

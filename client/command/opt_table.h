@@ -18,6 +18,7 @@
       "replicas that must answer [quorum]")                                                        \
     X(OPT_OUTPUT, 'o', "output", "FORMAT", "QUOIT_OUTPUT", "output format")                        \
     X(OPT_DIRECT, 0, "direct", NULL, "QUOIT_DIRECT", "connect only to the given endpoints")        \
+    X(OPT_ZONE, 0, "zone", "ZONE", "QUOIT_ZONE", "zone to ask first, or any [the nearest]")        \
     X(OPT_TLS, 0, "tls", "DIR", "QUOIT_TLS", "use TLS with the certificates in DIR")               \
     X(OPT_USER, 0, "user", "NAME", "QUOIT_USER", "log in as NAME; prompts for a password")         \
     X(OPT_PASSWORD_FILE, 0, "password-file", "FILE", "QUOIT_PASSWORD_FILE",                        \
@@ -146,7 +147,6 @@
     X(OPT_SPARE, 0, "spare", NULL, NULL, "add as a spare, which stores no data yet")               \
     X(OPT_AFTER, 0, "after", "TIME", NULL, "rebuild a node that is down this long")                \
     X(OPT_FOR, 0, "for", "TIME", NULL, "duration of the maintenance")                              \
-    X(OPT_ZONE, 0, "zone", "ZONE", NULL, "all nodes of this zone")                                 \
     X(OPT_CHECK, 0, "check", NULL, NULL, "exit 11 unless HEALTHY, for monitoring")                 \
     X(OPT_INTERVAL, 0, "interval", "TIME", NULL, "refresh interval [1s]")                          \
     X(OPT_RECORD, 0, "record", "FILE", NULL, "write a sample of the requests to FILE")             \

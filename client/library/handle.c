@@ -45,6 +45,11 @@ void quoit_config_set_zone(struct quoit_config *config, const char *zone)
     config->reserved[1] = (void *)zone;
 }
 
+static const char *zone_of(const struct quoit_config *config)
+{
+    return config->reserved[1] ? config->reserved[1] : "";
+}
+
 static uint32_t lanes_of(const struct quoit_config *config)
 {
     return config->connections == 1 && !config->reserved[0] ? POOL_AUTO : config->connections;
@@ -64,7 +69,8 @@ static bool config_valid(const struct quoit_config *c)
            (int)c->level >= 0 && c->level <= QUOIT_ALL && c->connections >= 1 &&
            c->connections <= QUOIT_CONNECTIONS_MAX && c->max_requests >= 1 &&
            c->max_requests <= QUOIT_REQUESTS_MAX && c->client &&
-           strlen(c->client) <= LIMIT_NAME_BYTES && is_printable(c->client);
+           strlen(c->client) <= LIMIT_NAME_BYTES && is_printable(c->client) &&
+           strlen(zone_of(c)) <= LIMIT_NAME_BYTES && is_printable(zone_of(c));
 }
 
 static int add_endpoints(struct quoit *q, const char *list)
@@ -103,6 +109,8 @@ static int handle_open(struct quoit *q, const struct quoit_config *config)
     if (!q->client)
         return -ERR_NO_MEMORY;
     sc.client = q->client;
+    chars_copy(q->zone, sizeof(q->zone), slice_str(zone_of(config)));
+    sc.zone = strcmp(q->zone, "any") != 0 ? q->zone : NULL;
     r = session_init(&q->session, &sc);
     q->session_ready = true;
     if (r == 0)
@@ -155,6 +163,7 @@ int quoit_new(const struct quoit_config *config, struct quoit **ret)
     q->pid = getpid();
     q->config = *config;
     q->config.endpoints = q->config.client = NULL;
+    quoit_config_set_zone(&q->config, NULL);
     ignore_sigpipe();
     r = handle_open(q, config);
     if (r < 0) {

@@ -45,6 +45,7 @@ struct quoit {
     struct session session;
     struct client_uv *edge;
     struct quoit_config config;
+    char zone[LIMIT_NAME_BYTES + 1];
     char *client;
     /* A forked child shares the sockets and would steal replies. `is_parent` lies in a page that
      * the kernel zeroes in a child; where it cannot, it is NULL, and each call asks for the pid. */

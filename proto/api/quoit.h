@@ -28,7 +28,8 @@
  *
  * Within the timeout of a call, the library:
  *   - connects when needed, and reconnects after a loss with jittered exponential back-off;
- *   - learns the cluster's ring and sends a request to the primary owner of its key, else to
+ *   - learns the cluster's ring and sends a request to the nearest owner of its key that answers in
+ *     time (quoit_config_set_zone), or a strong write to the primary owner; if that is down, to
  *     another owner, else to any endpoint; the owners of a key that is read very often take turns,
  *     and gets that are started together may go to one of their owners (`direct` turns this off);
  *   - retries a get, scan, ping or ring on another node when the connection is lost or the node is

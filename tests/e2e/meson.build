@@ -141,6 +141,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       python_folder = meson.project_build_root() / 'client/python'
       e2e_tests += {
         'bucket_copy': [4, [quoitd, quoit_exe, python_folder, proto_dir]],
+        'nearest': [1, [quoitd, quoit_exe, python_folder]],
         'python': [1, [quoitd, quoit_exe, python_folder]],
         'python_examples': [1, [quoitd, quoit_exe, python_folder]],
         'python_locks': [1, [quoitd, quoit_exe, python_folder]],
@@ -165,6 +166,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'cold 1', 'feed_outage', 'region_outage',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
+    'nearest',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions',

@@ -270,6 +270,7 @@ unit_tests = {
     'client_stop': client_dep,
     'client_strong': client_dep,
     'client_workers': client_dep,
+    'client_nearest': client_dep,
     'client_del_range_rules': client_dep,
     'client_cutover': client_dep,
     'client_text': import_dep,

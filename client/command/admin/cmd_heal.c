@@ -142,7 +142,7 @@ static int cmd_admin_maintenance(struct cli *cli)
     struct quoit_heal_request request = {
         .size = sizeof(request),
         .nodes = {.names = &o->args[1], .n = (size_t)(o->n_args - 1 - is_off)},
-        .zone = o->of[OPT_ZONE],
+        .zone = opt_is_typed(o, OPT_ZONE) ? o->of[OPT_ZONE] : NULL, /* not the client's own */
         .all = o->of[OPT_ALL] != NULL};
     int n_subjects = (request.nodes.n > 0) + (request.zone != NULL) + request.all;
     bool is_change = is_off || o->of[OPT_FOR];
@@ -214,7 +214,8 @@ const struct verb verb_admin_maintenance = {
                 "  quoit admin maintenance n3 off\n"
                 "  quoit admin maintenance --all off\n",
     .options = OPTIONS(OPT_FOR, OPT_ZONE, OPT_ALL),
-    .wordings = WORDINGS({OPT_ALL, NULL, "all nodes"}),
+    .wordings =
+        WORDINGS({OPT_ZONE, "ZONE", "all nodes of this zone"}, {OPT_ALL, NULL, "all nodes"}),
     HEAL_TAKES,
     .see_also = "quoit admin heal, quoit admin status",
     .max_args = NODES_MAX + 1,

@@ -329,7 +329,7 @@ const struct verb verb_query = {
     .outputs = "table|tsv|csv|json|jsonl|raw",
     .options = OPTIONS(OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
                        OPT_NO_HEADER),
-    .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_QUIET),
+    .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_QUIET),
     .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only show the query plan"},
                          {OPT_NO_HEADER, NULL, "omit the header row of a table or CSV"}),
     .exits = "0 done, even with no rows; 2 invalid query; 9 refused;\n"

@@ -93,8 +93,9 @@ static void inherit(struct line *l, const struct opt_values *start)
         if (id == OPT_BUCKET && l->verb && !opt_is_listed(l->verb->common, id))
             continue;
         l->opt.of[id] = start->of[id];
-        /* A verb ignores a format that it lacks if the format comes from the environment. */
-        l->opt.from_env[id] = id == OPT_OUTPUT;
+        /* A verb ignores a format that it lacks if the format comes from the environment.
+         * Likewise, `admin maintenance` does not take the shell's zone for its subject. */
+        l->opt.from_env[id] = id == OPT_OUTPUT || id == OPT_ZONE;
     }
 }
 

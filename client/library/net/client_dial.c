@@ -101,6 +101,7 @@ static const char *greet(struct link *l)
     l->edge->unseen = true;
     tune(l);
     r = client_link_read(l);
+    l->timed_ns = uv_hrtime();
     if (r == 0 && session_hello(l->edge->session, l->conn, l->tls || is_loopback(l), &l->out) < 0)
         r = UV_ENOMEM;
     return r < 0 ? uv_strerror(r) : NULL;

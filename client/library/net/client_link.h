@@ -33,6 +33,7 @@ struct link {
     struct lookup *lookup;                      /* NULL: the address is numeric */
     const struct addrinfo *addresses, *address; /* of the lookup; NULL: not answered yet */
     uint64_t next_ms;                           /* when to try the next address; 0: never */
+    uint64_t timed_ns;                          /* when its Hello or its last ping was queued */
     uint32_t patience_ms;
     bool silent;             /* an address of this round was left because it was silent */
     bool has_password;       /* `out` or `sent` may hold one */

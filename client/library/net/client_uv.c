@@ -61,6 +61,9 @@ static int answer(struct link *l, struct slice body)
         align_value(l, &res.u.get.value);
     if (r == 0 && res.error.code == 0 && res.type == RESULT_UPDATE)
         align_value(l, &res.u.update.value);
+    if (r == 0 && res.id >= SESSION_PING_ID)
+        session_timed(e->session, uv_now(&e->loop), l->conn, &res,
+                      (e->looked_ns - l->timed_ns) / 1000);
     if (r == 0)
         r = session_answer(e->session, uv_now(&e->loop), l->conn, &res, &done);
     if (r == 1) {
@@ -126,6 +129,13 @@ static void send_one(struct client_uv *e, const struct session_action *a)
         client_link_note_room(l);
 }
 
+static void ping(struct link *l)
+{
+    l->timed_ns = uv_hrtime();
+    if (session_ping(l->edge->session, uv_now(&l->edge->loop), l->conn, &l->out) == 0)
+        client_link_mark_dirty(l);
+}
+
 static void log_in(struct link *l)
 {
     l->has_password = true;
@@ -156,6 +166,9 @@ static void act(struct client_uv *e)
         case SESSION_PROBE:
             if (session_probe(&e->links[a.conn]->out) == 0)
                 client_link_mark_dirty(e->links[a.conn]);
+            break;
+        case SESSION_PING:
+            ping(e->links[a.conn]);
             break;
         case SESSION_LOGIN:
             log_in(e->links[a.conn]);

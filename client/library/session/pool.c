@@ -140,7 +140,7 @@ bool pool_start(struct pool *p, uint32_t conn, uint64_t now_ms)
     c->step = POOL_STEP_HELLO;
     c->is_private = false;
     c->blocked = false;
-    c->suspect = c->is_probed = false;
+    c->suspect = c->is_probed = c->is_pinged = false;
     c->now = c->answer_ms = 0;
     c->flight_bytes_max = POOL_FLIGHT_BYTES_FIRST;
     c->eased_ms = 0;
@@ -230,7 +230,7 @@ static void conn_end(struct pool *p, struct pool_conn *c, enum pool_state state)
 {
     if (c->state == POOL_CONNECTING)
         p->n_connecting--;
-    c->suspect = c->want_probe = c->want_login = false;
+    c->suspect = c->want_probe = c->want_ping = c->want_login = false;
     c->state = (uint8_t)state;
 }
 

@@ -40,6 +40,7 @@
 #ifndef QUOIT_CLIENT_POOL_H
 #define QUOIT_CLIENT_POOL_H
 
+#include "client/library/session/node_timing.h"
 #include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
@@ -108,6 +109,7 @@ struct pool_conn {
     bool is_private; /* it has TLS, or leads to a loopback address */
     bool suspect;
     bool is_probed, want_probe; /* nothing has arrived since the ping of probed_ms; it is unsent */
+    bool is_pinged, want_ping;  /* a ping of session_ping.c is under way; one is to be sent */
     bool served;                /* has answered a request since it came up */
     bool blocked;               /* the edge's write buffer is full */
     bool want_connect, want_login, want_close,
@@ -128,6 +130,7 @@ struct pool_conn {
     uint64_t credentials;    /* the session's number of them when it was connected */
     uint64_t wanted_ms;      /* optional: n_wanted requests have lacked it since this time */
     uint32_t n_wanted;
+    uint32_t zone_changes; /* the ranking's, when it was last told the zone */
     /* The user of the certificate that it has shown; empty without one. The edge sets it. */
     char certified[LIMIT_NAME_BYTES + 1];
 };
@@ -156,6 +159,7 @@ struct pool_target {
     uint32_t n_wrong;            /* logins in a row whose password it has refused */
     uint64_t shut_ms;            /* when it last refused a request with LOGIN on a new connection */
     char reason[POOL_REASON_BYTES]; /* of the last failure, for people */
+    struct node_timing timing;
 };
 
 struct pool {

@@ -103,6 +103,7 @@ int session_init(struct session *s, const struct session_config *config)
                           .repeat_credit = SESSION_REPEAT_BURST * SESSION_REPEAT_PER_SUCCESSES,
                           .wake_ms = SESSION_WAIT_FOREVER};
     pool_init(&s->pool, config->lanes, config->seed);
+    nearest_init(s);
     /* one more than the caller may use: the fetch of the ring is never refused */
     s->slots = calloc((size_t)config->requests_max + 1, sizeof(*s->slots));
     if (!s->slots)
@@ -120,6 +121,7 @@ void session_deinit(struct session *s)
     buffer_pool_free_all(&s->buffer_pool);
     free(s->slots);
     free(s->by_key);
+    recent_writes_deinit(&s->ranking.writes);
     free(s->member_target);
     route_free(s->route);
     map_cache_deinit(&s->maps);
@@ -559,6 +561,7 @@ static bool next_of_conn(struct session *s, uint32_t conn, uint64_t now_ms,
     }
     if (c->want_connect) {
         c->want_connect = false;
+        ping_note_dial(s, now_ms);
         ret->type = SESSION_CONNECT;
         ret->address = pool_target_of(&s->pool, conn)->address;
         return true;
@@ -571,6 +574,11 @@ static bool next_of_conn(struct session *s, uint32_t conn, uint64_t now_ms,
     if (c->want_probe) {
         c->want_probe = false;
         ret->type = SESSION_PROBE;
+        return true;
+    }
+    if (c->want_ping) {
+        c->want_ping = false;
+        ret->type = SESSION_PING;
         return true;
     }
     drop_in_vain(s, c, now_ms);
@@ -675,6 +683,8 @@ static void tick_flight(struct session *s, uint64_t now_ms, struct session_slot 
     other = session_has_other(s, r, now_ms);
     if (silent)
         suspect(s, r, now_ms);
+    else
+        late_note_unanswered(s, r, now_ms);
     if (silent && other)
         session_route_queued(s, now_ms, c);
     if (slot_may_move(r) && other)
@@ -739,6 +749,8 @@ void session_tick(struct session *s, uint64_t now_ms)
     buffer_pool_free_all(
         &s->buffer_pool); /* or a handle that is never idle would keep them for good */
     tick_connecting(s, now_ms);
+    ping_tick(s, now_ms);
+    late_tick(s, now_ms);
     for (i = 0; i < s->n_used; i++)
         tick_slot(s, now_ms, &s->slots[i]);
     if (s->ring_wanted)

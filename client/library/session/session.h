@@ -33,6 +33,8 @@
  *
  * A connection for each worker of a node: session_workers.c.
  *
+ * Near and late nodes: session_nearest.c, session_ping.c and session_late.c.
+ *
  * Logins, and nodes that refuse a certificate or password: session_login.c.
  *
  * A request's id on the wire is generation << 32 | slot. Each attempt raises the generation, so a
@@ -150,6 +152,7 @@
 #define SESSION_HELLO_ID UINT64_MAX       /* no slot has it */
 #define SESSION_PROBE_ID (UINT64_MAX - 1) /* nor this */
 #define SESSION_LOGIN_ID (UINT64_MAX - 2) /* nor this */
+#define SESSION_PING_ID (UINT64_MAX - 3)  /* nor this, the lowest of them */
 
 struct session_config {
     uint32_t requests_max, lanes;
@@ -158,6 +161,7 @@ struct session_config {
     uint64_t seed;      /* random: the ids of strong writes come from it */
     uint64_t txn_seed;  /* random too: the id of a transaction has 128 bits */
     const char *client; /* name sent in Hello; must outlive the session */
+    const char *zone;   /* likewise. "": the nearest; NULL: distance and lateness do not count */
 };
 
 enum session_flag {
@@ -221,6 +225,7 @@ enum session_action_type {
     SESSION_CLOSE,   /* conn: close it and report nothing; the session has forgotten it */
     SESSION_SEND,    /* conn, slot: call session_pack at once */
     SESSION_PROBE,   /* conn: call session_probe at once */
+    SESSION_PING,    /* conn: call session_ping at once */
     SESSION_LOGIN,   /* conn: call session_login at once */
     SESSION_DONE     /* done */
 };
@@ -263,6 +268,7 @@ struct session {
     uint64_t ring_next_ms; /* the ring is not fetched before this time */
     bool ring_fetching, ring_wanted, closed;
     uint32_t rotor;
+    struct ranking ranking;
     struct hot_keys hot;
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
@@ -310,6 +316,10 @@ void session_use_password(struct session *s, uint64_t now_ms, struct slice passw
 void session_lost(struct session *s, uint64_t now_ms, uint32_t conn, const char *reason);
 /* Bytes arrived. */
 void session_received(struct session *s, uint64_t now_ms, uint32_t conn);
+/* Call before session_answer for a reply whose id is SESSION_PING_ID or higher, with the time since
+ * the connection's last session_hello or session_ping. */
+void session_timed(struct session *s, uint64_t now_ms, uint32_t conn,
+                   const struct wire_response *res, uint64_t round_trip_us);
 /* Handles one reply. 1: *ret is a finished request (its callback may submit); 0: no request to hand
  * out; negative: protocol error, the caller must call session_lost. */
 int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
@@ -326,6 +336,8 @@ bool session_next(struct session *s, uint64_t now_ms, struct session_action *ret
 int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *out);
 /* Appends the ping of a PROBE. 0 or -ERR_NO_MEMORY. */
 int session_probe(struct buf *out);
+/* Appends the frame of a PING. 0 or -ERR_NO_MEMORY. */
+int session_ping(struct session *s, uint64_t now_ms, uint32_t conn, struct buf *out);
 /* Appends the frame of a LOGIN, which the caller wipes after use. 0 or -ERR_NO_MEMORY. */
 int session_login(const struct session *s, struct buf *out);
 /* A random number, never 0. */

@@ -140,15 +140,17 @@ static int hello_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     bool other = t->known && !wire_id_equal(&t->node_id, &res->u.hello.node_id);
     pool_note_hello(&s->pool, conn, &res->u.hello);
     workers_note_hello(s, conn, &res->u.hello);
-    if (other && s->route) /* one name for several nodes: the previous node needs a new target */
+    if (other && s->route) { /* one name for several nodes: the previous node needs a new target */
         map_members(s, route_ring(s->route), s->member_target);
+        nearest_note_ring(s, now_ms);
+    }
     entry_greeted(s, now_ms, conn);
     return 0;
 }
 
 /* ---- answers ----------------------------------------------------------------------------- */
 
-static int ring_set(struct session *s, const struct wire_ring *ring)
+static int ring_set(struct session *s, uint64_t now_ms, const struct wire_ring *ring)
 {
     struct route *route;
     uint32_t *map;
@@ -169,6 +171,7 @@ static int ring_set(struct session *s, const struct wire_ring *ring)
     free(s->member_target);
     s->route = route;
     s->member_target = map;
+    nearest_note_ring(s, now_ms);
     map_cache_follow(&s->maps, ring);
     bucket_cache_note_ring(&s->bucket_cache, ring);
     strong_note_buckets(s);
@@ -472,7 +475,7 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
                      const struct wire_response *res, struct session_done *ret)
 {
     bool internal = r->flags & SESSION_INTERNAL;
-    int e = r->wire.op == OP_RING ? ring_set(s, res->u.ring) : 0;
+    int e = r->wire.op == OP_RING ? ring_set(s, now_ms, res->u.ring) : 0;
 
     if (e < 0) {
         slot_fail(s, r, -e, e == -ERR_NO_MEMORY ? "" : "the node sent an invalid ring");
@@ -507,8 +510,11 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     repeat_earn(s);
     if (r->flags & (SESSION_BULK | SESSION_PAGE) && op_touches_records(r->wire.op))
         s->bulk_ms = now_ms;
-    if (slot_is_write(r) && now_ms < r->sent_ms + (r->until_ms - r->sent_ms) / 2)
-        pool_unease(&s->pool, r->conn, r->size);
+    if (slot_is_write(r)) {
+        if (now_ms < r->sent_ms + (r->until_ms - r->sent_ms) / 2)
+            pool_unease(&s->pool, r->conn, r->size);
+        nearest_note_write(s, r, now_ms);
+    }
     slot_finish(s, r, ret);
     ret->response = res;
     return 1;
@@ -549,6 +555,8 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     if (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32))
         return 0; /* reply to an abandoned attempt */
     c->answer_ms = now_ms - r->sent_ms;
+    if (c->answer_ms >= s->ranking.note_ms)
+        late_note_reply(s, r, now_ms);
     if (res->error.code == ERR_SWITCHED) {
         cutover_refused(s, now_ms, r, res);
         return 0;

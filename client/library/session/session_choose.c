@@ -5,6 +5,9 @@
  * not suspect wins. Connections to the nodes before it are started for later requests; a request
  * never waits for a better connection while a usable one is up.
  *
+ * Where nodes differ in distance or lateness, session_nearest.c orders the owners instead, and the
+ * next two rules choose only among the best.
+ *
  * The first attempt of a hot key's get goes to the owner whose turn it is (hot_keys.h), if that is
  * up. Another get that needs several replicas goes to any owner for which gets are queued already,
  * so that gets which a program starts together take one write and one wake-up of a node.
@@ -73,13 +76,33 @@ static uint32_t owners_of(const struct session *s, uint32_t partition,
     return map_owners(map, &map->intervals[partition & ((1u << OWN_BITS) - 1)], ret);
 }
 
-static uint32_t primary_of(const struct session *s, uint32_t partition)
+/* Sorts the owners by preference. Returns how many are equally best. */
+static uint32_t order_owners(const struct session *s, const struct session_slot *r,
+                             uint32_t partition, struct route_owner *owners, uint32_t n,
+                             uint64_t now_ms)
+{
+    if (now_ms >= s->ranking.until_ms)
+        return n;
+    return nearest_order(s, r,
+                         partition < OWN_PARTITION ? route_ring(s->route)->primary[partition] : 0,
+                         owners, n, now_ms);
+}
+
+static uint32_t best_owners(const struct session *s, const struct session_slot *r,
+                            uint32_t partition, uint64_t now_ms,
+                            struct route_owner ret[LIMIT_SLOTS_MAX])
+{
+    return order_owners(s, r, partition, ret, owners_of(s, partition, ret), now_ms);
+}
+
+static uint32_t first_owner(const struct session *s, const struct session_slot *r,
+                            uint32_t partition, uint64_t now_ms)
 {
     struct route_owner owners[LIMIT_SLOTS_MAX];
 
-    if (partition < OWN_PARTITION)
+    if (partition < OWN_PARTITION && now_ms >= s->ranking.until_ms)
         return route_primary(s->route, partition);
-    return owners_of(s, partition, owners) > 0 ? owners[0].member : UINT32_MAX;
+    return best_owners(s, r, partition, now_ms, owners) > 0 ? owners[0].member : UINT32_MAX;
 }
 
 /* That of the first span. Its token leads to the worker that has the journal. */
@@ -127,6 +150,14 @@ static uint32_t partition_of(const struct session *s, struct session_slot *r)
     return route_partition(s->route, r->token);
 }
 
+uint32_t session_owners(const struct session *s, struct session_slot *r,
+                        struct route_owner ret[LIMIT_SLOTS_MAX])
+{
+    uint32_t partition = partition_of(s, r);
+
+    return partition == UINT32_MAX ? 0 : owners_of(s, partition, ret);
+}
+
 static void candidate_add(struct candidates *c, uint32_t target)
 {
     uint32_t i;
@@ -140,14 +171,17 @@ static void candidate_add(struct candidates *c, uint32_t target)
     c->targets[c->n++] = target;
 }
 
-static void candidates_fill(struct session *s, uint32_t partition, struct candidates *c)
+static void candidates_fill(struct session *s, const struct session_slot *r, uint32_t partition,
+                            uint64_t now_ms, struct candidates *c)
 {
     struct route_owner owners[LIMIT_SLOTS_MAX];
     uint32_t i, n = 0;
 
     c->n = 0;
-    if (partition != UINT32_MAX)
+    if (partition != UINT32_MAX) {
         n = owners_of(s, partition, owners);
+        order_owners(s, r, partition, owners, n, now_ms);
+    }
     for (i = 0; i < n; i++)
         candidate_add(c, s->member_target[owners[i].member]);
     for (i = 0; i < s->pool.n_configured; i++)
@@ -409,7 +443,7 @@ static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, 
         (r->wire.level == LEVEL_ONE ||
          bucket_cache_find(&s->bucket_cache, r->wire.key.bucket) == BUCKET_CACHE_STRONG))
         return POOL_NONE;
-    n = owners_of(s, partition, owners);
+    n = best_owners(s, r, partition, now_ms, owners);
     if (n < 2)
         return POOL_NONE;
     target = s->member_target[owners[hot_keys_turn(&s->hot, r->token, s->config.seed, n)].member];
@@ -442,7 +476,7 @@ static uint32_t choose_in_company(struct session *s, const struct session_slot *
         r->wire.level == LEVEL_ONE ||
         bucket_cache_find(&s->bucket_cache, r->wire.key.bucket) != BUCKET_CACHE_OTHER)
         return primary;
-    n = owners_of(s, partition, owners);
+    n = best_owners(s, r, partition, now_ms, owners);
     for (uint32_t i = 0; n > 1 && i < n; i++) {
         uint32_t target = s->member_target[owners[i].member];
         uint32_t conn = target == POOL_NONE ? POOL_NONE : conn_for(s, r, target);
@@ -491,18 +525,20 @@ uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_
             return conn;
     }
     if (partition != UINT32_MAX) {
+        if (now_ms >= s->ranking.ping_ms)
+            ping_nodes(s, now_ms);
         conn = choose_in_turn(s, r, partition, now_ms);
         if (conn != POOL_NONE)
             return conn;
         /* the usual case, without a list */
-        member = primary_of(s, partition);
+        member = first_owner(s, r, partition, now_ms);
         if (member != UINT32_MAX && s->member_target[member] != POOL_NONE) {
             conn = conn_for(s, r, s->member_target[member]);
             if (conn_good(s, r, conn, now_ms))
                 return choose_in_company(s, r, partition, conn, now_ms);
         }
     }
-    candidates_fill(s, partition, &c);
+    candidates_fill(s, r, partition, now_ms, &c);
     conn = choose_good(s, r, &c, now_ms);
     if (conn == POOL_NONE)
         conn = choose_any(s, r, &c, now_ms);
@@ -530,7 +566,8 @@ uint32_t session_choose_free(struct session *s, struct session_slot *r, uint64_t
     uint32_t i, conn, lanes = s->pool.lanes, n_lanes = s->pool.is_auto ? 1 : lanes;
     struct candidates c;
 
-    candidates_fill(s, s->route && !s->config.direct ? partition_of(s, r) : UINT32_MAX, &c);
+    candidates_fill(s, r, s->route && !s->config.direct ? partition_of(s, r) : UINT32_MAX, now_ms,
+                    &c);
     for (i = 0; i < c.n * n_lanes; i++) {
         conn = c.targets[i / n_lanes] * lanes + i % n_lanes;
         /* on its own node it would overtake its key's earlier requests */
@@ -550,7 +587,8 @@ bool session_start_others(struct session *s, struct session_slot *r, uint64_t no
     struct candidates c;
     bool any = false;
 
-    candidates_fill(s, s->route && !s->config.direct ? partition_of(s, r) : UINT32_MAX, &c);
+    candidates_fill(s, r, s->route && !s->config.direct ? partition_of(s, r) : UINT32_MAX, now_ms,
+                    &c);
     for (i = 0; i < c.n; i++) {
         if (c.targets[i] == own)
             continue;

@@ -11,6 +11,8 @@ int session_hello(struct session *s, uint32_t conn, bool is_private, struct buf 
     pool_target_of(&s->pool, conn)->has_accepted = true;
     pool_conn(&s->pool, conn)->is_private = is_private;
     pool_conn(&s->pool, conn)->credentials = s->credentials;
+    pool_conn(&s->pool, conn)->zone_changes = s->ranking.zone_changes;
+    req.u.hello.zone = slice_str(s->ranking.zone);
     req.u.hello.protocol = WIRE_PROTOCOL;
     req.u.hello.client = slice_str(s->config.client);
     req.u.hello.is_optional = pool_is_optional(&s->pool, conn);

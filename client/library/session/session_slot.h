@@ -171,6 +171,9 @@ uint32_t slot_pause_ms(struct session *s, const struct session_slot *r);
  * POOL_NONE, *ret_wake is the time to choose again, or 0 if every node has failed already. */
 uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_ms,
                         uint64_t *ret_wake);
+/* The owners of the request's partition by the route, which must exist. Returns how many. */
+uint32_t session_owners(const struct session *s, struct session_slot *r,
+                        struct route_owner ret[LIMIT_SLOTS_MAX]);
 /* A request has found no connection: keeps a node's refusal of one as its own, if there is any. */
 void session_blame(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* True if another node than the request's has a usable connection. Starts no connection. */
@@ -200,6 +203,47 @@ void workers_note_queued(struct session *s, struct session_slot *r, uint64_t now
 void workers_forget(struct session_slot *r);
 /* The node has ended an optional connection with a goodbye. Its requests move, in order. */
 void workers_goodbye(struct session *s, uint64_t now_ms, uint32_t conn);
+
+/* ---- session_nearest.c: the order of a key's owners ---- */
+
+/* NULL if the member has no target. */
+static inline struct node_timing *timing_of_member(const struct session *s, uint32_t member)
+{
+    uint32_t target = s->member_target[member];
+
+    return target == POOL_NONE ? NULL : &s->pool.targets[target]->timing;
+}
+
+void nearest_init(struct session *s);
+/* The members or their targets have changed. */
+void nearest_note_ring(struct session *s, uint64_t now_ms);
+/* A node's distance, lateness or slow flag has changed. Needs a route. */
+void nearest_rank(struct session *s, uint64_t now_ms);
+/* The write has been acknowledged. */
+void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* Sorts the owners by preference, and returns how many are equally best. primary: its slot. */
+uint32_t nearest_order(const struct session *s, const struct session_slot *r, uint32_t primary,
+                       struct route_owner *owners, uint32_t n_owners, uint64_t now_ms);
+
+/* ---- session_ping.c: distances ---- */
+
+/* A CONNECT is handed out. If it is the first and takes long, ping_tick dials all endpoints. */
+void ping_note_dial(struct session *s, uint64_t now_ms);
+void ping_tick(struct session *s, uint64_t now_ms);
+/* Sends the pings that are due. Call from ranking.ping_ms on, with a route. */
+void ping_nodes(struct session *s, uint64_t now_ms);
+void ping_at(struct session *s, struct node_timing *n, uint64_t at_ms);
+
+/* ---- session_late.c: late nodes ---- */
+
+/* The request in flight has got a reply, after ranking.note_ms or more. */
+void late_note_reply(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* It has got none within its share, although its node is not silent. */
+void late_note_unanswered(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* A ping is sent; its reply has come after `us`, which is not in the node's distance yet. */
+void late_note_ping(struct session *s, struct node_timing *n, uint64_t now_ms);
+void late_note_pong(struct session *s, struct node_timing *n, uint64_t now_ms, uint32_t us);
+void late_tick(struct session *s, uint64_t now_ms);
 
 /* ---- session_copy.c ---- */
 

@@ -80,6 +80,8 @@ void strong_tick(struct session *s, struct session_slot *r, uint64_t now_ms)
     if ((is_silent || is_slow) && session_has_other(s, r, now_ms)) {
         if (is_silent)
             session_route_queued(s, now_ms, c);
+        else
+            late_note_unanswered(s, r, now_ms);
         slot_lose(s, r, now_ms);
     } else if (is_silent) {
         r->attempt_ms =

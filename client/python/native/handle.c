@@ -53,18 +53,21 @@ PyObject *native_open(PyObject *self, PyObject *args)
     struct quoit_security security = {.size = sizeof(security)};
     struct quoit_config config;
     char why[QUOIT_WHY_BYTES];
+    const char *zone;
     PyObject *tls;
     int direct, r;
 
     quoit_config_init(&config);
     config.client = "quoit-python " QUOIT_VERSION;
-    if (!PyArg_ParseTuple(args, "sIipOzz:connect", &config.endpoints, &config.timeout_ms,
-                          &config.level, &direct, &tls, &security.user, &security.password) ||
+    if (!PyArg_ParseTuple(args, "sIipOzzz:connect", &config.endpoints, &config.timeout_ms,
+                          &config.level, &direct, &tls, &security.user, &security.password,
+                          &zone) ||
         (tls != Py_None && !PyArg_Parse(tls, "y", &security.tls_dir)))
         return NULL;
     if (h->answers)
         return PyErr_Format(PyExc_RuntimeError, "a handle of libquoit is opened only once");
     config.direct = direct;
+    quoit_config_set_zone(&config, zone);
     h->told.size = sizeof(h->told);
     h->txn.size = sizeof(h->txn);
     h->activity.size = sizeof(h->activity);

@@ -65,6 +65,7 @@ class Config(NamedTuple):
     tls: bytes | None
     user: str | None
     password: str | None
+    zone: str | None
 
     def __repr__(self) -> str:  # without the password: error reports show local variables
         return f"Config({self.endpoints!r})"
@@ -72,7 +73,7 @@ class Config(NamedTuple):
 
 def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
            password: str | None, consistency: Consistency, timeout: Seconds,
-           direct: bool) -> Config:
+           direct: bool, zone: str | None) -> Config:
     level = options(consistency, None)[0]
     timeout_ms = to_ms(timeout, "timeout", _native.TIMEOUT_MS_MAX)
     parts: list[Any] = list(endpoints) if isinstance(endpoints, Iterable) else [endpoints]
@@ -82,12 +83,16 @@ def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
         raise TypeError("tls must be the folder of the certificates, or None, not bool")
     if not isinstance(user, str | None) or not isinstance(password, str | None):
         raise TypeError("user and password must be str or None")
+    if not isinstance(zone, str | None):
+        raise TypeError("zone must be str or None")
+    if zone and not (len(zone) <= 64 and zone.isascii() and zone.isprintable()):
+        raise invalid("a zone has at most 64 characters of printable ASCII")
     if tls == "":
         raise invalid("tls is empty: give the folder of the certificates, or None")
     # Handles are opened later too, when the process may have another working directory.
     folder = None if tls is None else os.fsencode(os.path.abspath(tls))
     return Config(endpoints if isinstance(endpoints, str) else ",".join(parts), timeout_ms,
-                  level, direct, folder, user, password)
+                  level, direct, folder, user, password, zone)
 
 
 def to_bytes(data: Any, what: str) -> bytes:

@@ -148,7 +148,8 @@ class Handle:
     second; an exception of it, or of a signal handler, stops the call and is raised by it."""
 
     def open(self, endpoints: str, timeout_ms: int, level: int, direct: bool, tls: bytes | None,
-             user: str | None, password: str | None, /) -> tuple[int, str]: ...
+             user: str | None, password: str | None, zone: str | None,
+             /) -> tuple[int, str]: ...
 
     def close(self) -> None:
         """Ends the pending requests; poll then gives their answers."""

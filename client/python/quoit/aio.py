@@ -547,8 +547,8 @@ class Client(Bucket[bytes, Data]):
 def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | None = None,
             user: str | None = None, password: str | None = None,
             consistency: Consistency = "quorum", timeout: Seconds = 5, direct: bool = False,
-            pool_size: int = SIZE_DEFAULT) -> Client:
-    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct)
+            zone: str | None = None, pool_size: int = SIZE_DEFAULT) -> Client:
+    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct, zone)
     return Client(Drivers(Pool(config, pool_size)), _handle.DEFAULT, None)
 
 

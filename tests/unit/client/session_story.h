@@ -43,6 +43,7 @@ struct story {
     struct sent sent[SENT_MAX];
     int n_sent;
     char b_at;           /* the ring has node b at this address; 0: at its own */
+    const char *zones;   /* a letter for each member of the ring; NULL: none */
     bool has_buckets;    /* the ring has story_buckets */
     uint32_t own_bucket; /* instead it has this bucket and the default one; 0: no */
     struct arena arena;
@@ -181,6 +182,9 @@ static inline void run(struct story *t)
             break;
         case SESSION_PROBE:
             note(t, "probe %c", letter(t, a.conn));
+            break;
+        case SESSION_PING:
+            note(t, "ping %c", letter(t, a.conn));
             break;
         case SESSION_LOGIN:
             note_login(t, a.conn);
@@ -388,6 +392,8 @@ static inline void give_ring(struct story *t, uint64_t epoch)
         members[i].name = slice_of(&names[i], 1);
         members[i].client_address = slice_str(addresses[i]);
         members[i].peer_address = slice_str(addresses[i]);
+        if (t->zones)
+            members[i].zone = slice_of(&t->zones[i], 1);
         members[i].weight = 1;
     }
     for (i = 0; i < Q * 3; i++) {

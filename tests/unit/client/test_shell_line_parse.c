@@ -97,6 +97,8 @@ static void the_line_wins_over_the_start_and_that_over_the_environment(void **st
     expect(&start, "get k", "get k bucket=b ~output=table");
     expect(&start, "-b c get k -ojson", "get k bucket=c output=json");
     expect(&start, "admin jobs", "admin jobs ~output=table");
+    expect(&(struct opt_values){.of[OPT_ZONE] = "eu"}, "admin maintenance",
+           "admin maintenance ~zone=eu");
     setenv("QUOIT_BUCKET", "e", 1);
     expect(&start, "get k", "get k bucket=b ~output=table");
     expect(&no_options, "get k", "get k ~bucket=e");
