@@ -188,7 +188,7 @@ struct quoit_job_step {
 struct quoit_deed {
     uint64_t number;    /* from 1 */
     uint64_t at_ms;     /* since 1970 */
-    const char *verb;   /* "split", "merge", "move", "open", "pin", "drop", "balance" or "heal" */
+    const char *verb;   /* split, merge, move, open, pin, drop, lead, balance or heal */
     const char *bucket; /* empty for the last two */
     const char *what, *why; /* "g .. n at k", "it has 530 MiB, more than 512 MiB" */
 };
