@@ -210,7 +210,9 @@ static void take_page(const struct session_done *done)
     }
     if (r->on_page && !r->walk.stop_code)
         r->on_page(r->ctx, done, lane->request.sent_ms);
-    walk_answer(&r->walk, lane, done->response);
+    if (done->attempts > 1 && !done->is_simplified)
+        scan_window_back_off(&r->walk.window, &lane->share);
+    walk_answer(&r->walk, client_uv_clock(), lane, done->response);
 }
 
 int reader_submit(struct reader *r, struct session_request *req)

@@ -63,6 +63,8 @@ static void take_answer(const struct session_done *done)
         f->watch->limit = done->limit;
         f->watch->actual = done->actual;
     }
+    if (done->attempts > 1)
+        watcher_note_retried(f->watch->watcher, f->id);
     if (done->code < 0)
         watcher_failed(f->watch->watcher, client_uv_clock(), f->id, done->code, done->text);
     else
@@ -119,10 +121,15 @@ static void sweep(struct quoit_watch *w)
 
 static void submit_all(struct quoit_watch *w)
 {
+    const struct session *s = &w->q->session;
     struct watcher_ask ask;
 
-    while (session_has_room(&w->q->session, 0) && watcher_ask(w->watcher, w->now_ms, &ask))
+    while (session_has_room(s, 0)) {
+        watcher_set_crowded(w->watcher, s->n_pending >= s->config.requests_max / 2);
+        if (!watcher_ask(w->watcher, w->now_ms, &ask))
+            break;
         submit(w, &ask);
+    }
     sweep(w);
 }
 

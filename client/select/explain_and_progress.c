@@ -92,9 +92,9 @@ static void say_reach(struct quoit_select *s, const struct quoit_select_plan *to
         SAY(s, "Asks %u of %u partitions", n, told->n_partitions);
     else
         SAY(s, "Asks %u %s", n, n == 1 ? "partition" : "partitions");
-    if (n > s->parallel)
-        SAY(s, ", %u at a time", s->parallel);
-    SAY(s, "%s at %s.", n > s->parallel ? "," : "", levels[told->level]);
+    if (n > told->parallel)
+        SAY(s, ", %u%s at a time", told->parallel, s->parallel ? "" : " or more");
+    SAY(s, "%s at %s.", n > told->parallel ? "," : "", levels[told->level]);
 }
 
 /* What becomes of the matches, as a verb; NULL: they are rows. */
@@ -133,7 +133,7 @@ void select_explain(struct quoit_select *s)
 
     *told = (struct quoit_select_plan){.text = s->explanation,
                                        .bucket = s->statement.bucket,
-                                       .parallel = s->parallel,
+                                       .parallel = s->parallel ? s->parallel : SCAN_WINDOW_MIN,
                                        .level = s->options.level,
                                        .index = s->plan.index,
                                        .is_global = s->plan.match.question.entries != 0,

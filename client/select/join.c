@@ -5,6 +5,9 @@
  * row that was not returned. When the next row's key is not cached, one batch fetches it along with
  * the missing keys of the following rows. A prefetch that fails, or does not fit, is retried when
  * its row comes up. A full cache is cleared, and the batches shrink to what fits.
+ *
+ * A batch takes its keys from all pages that have arrived. While values are small, the next batch
+ * begins when the rows reach the latest one, so two are in flight and none runs further ahead.
  */
 #include <stdio.h>
 
@@ -15,10 +18,13 @@
 /* The first batch may meet values of any size. */
 #define BATCH_FIRST 16u
 #define BATCH_MAX 256u
+/* Two batches of values up to this size fit the cache. */
+#define SMALL_VALUE_BYTES (SELECT_CACHE_BYTES_MAX / 2 / BATCH_MAX)
 
 struct batch {
     struct quoit_select *s;
     uint64_t n_rows_left; /* that the limit lets the program have */
+    uint32_t n_asked;
     int code;
 };
 
@@ -55,6 +61,7 @@ static int keep(struct quoit_select *s, struct key_entry *entry, struct slice va
     struct key key = {.partition = entry->key};
     int e;
 
+    j->is_serial |= value.len > SMALL_VALUE_BYTES;
     j->row.len = 0;
     e = program_project(&s->statement.joined, &key, value, &j->row);
     if (e < 0)
@@ -80,6 +87,8 @@ static void take_get(const struct session_done *done)
     entry->is_asked = false;
     entry->is_known = e == 0;
     s->join.n_asked--;
+    s->join.has_answer = true;
+    s->join.is_serial |= done->code < 0;
     s->join.n_kept += e == 0;
     if (e < 0 && entry == s->join.wanted)
         fail(s, entry->key, e, done->text);
@@ -101,6 +110,8 @@ static struct key_entry *ask(struct batch *b, const struct key *key)
     if (!entry || b->code < 0)
         return NULL;
     entry->is_asked = true;
+    entry->batch = j->n_batches;
+    b->n_asked++;
     j->n_asked++;
     return entry;
 }
@@ -114,7 +125,7 @@ static bool ask_ahead(struct batch *b, struct slice row)
     char digits[DECIMAL_TEXT_BYTES];
     struct key key;
 
-    if (b->n_rows_left-- == 0 || b->s->join.n_asked >= b->s->join.batch ||
+    if (b->n_rows_left-- == 0 || b->n_asked >= b->s->join.batch ||
         session->n_pending >= session->config.requests_max / 2 ||
         !row_unpack(row, st->program.n_items, data))
         return false;
@@ -126,6 +137,11 @@ static bool see_record(void *ctx, const struct quoit_record *record)
     return ask_ahead(ctx, slice_of(record->value, record->value_len));
 }
 
+static bool needs_clearing(const struct select_join *j)
+{
+    return j->is_full || j->cache.bytes + j->row_bytes > SELECT_CACHE_BYTES_MAX;
+}
+
 static void size_batch(struct select_join *j)
 {
     if (j->is_full)
@@ -134,23 +150,32 @@ static void size_batch(struct select_join *j)
         j->batch = j->batch == 0              ? BATCH_FIRST
                    : j->batch < BATCH_MAX / 2 ? 2 * j->batch
                                               : BATCH_MAX;
-    if (j->is_full || j->cache.bytes + j->row_bytes > SELECT_CACHE_BYTES_MAX) {
+    if (needs_clearing(j)) {
         key_set_clear(&j->cache);
         j->row_bytes = 0;
     }
     j->is_full = false;
     j->n_kept = 0;
+    j->n_batches++;
 }
 
-static int begin_batch(struct quoit_select *s, const struct key *key)
+static uint64_t n_arrived(const struct quoit_select *s)
+{
+    return s->reader ? s->reader->walk.n_arrived : 0;
+}
+
+/* wanted: the key of the next row; NULL if that is known or asked for. A failure sets join.code. */
+static void begin_batch(struct quoit_select *s, const struct key *wanted)
 {
     struct batch b = {.s = s, .n_rows_left = s->statement.limit - s->n_rows};
 
     size_batch(&s->join);
-    s->join.wanted = ask(&b, key);
-    if (!s->join.wanted && b.code != -ERR_FULL) {
-        fail(s, key->partition, b.code, (struct slice){0});
-        return b.code;
+    if (wanted) {
+        s->join.wanted = ask(&b, wanted);
+        if (!s->join.wanted && b.code != -ERR_FULL) {
+            fail(s, wanted->partition, b.code, (struct slice){0});
+            return;
+        }
     }
     if (s->phase == SELECT_READING)
         walk_look_ahead(&s->reader->walk, see_record, &b);
@@ -158,7 +183,25 @@ static int begin_batch(struct quoit_select *s, const struct key *key)
         if (!ask_ahead(&b, fold_row(s->fold, i)))
             break;
     }
-    return SELECT_WAIT;
+    s->join.has_more = b.n_asked >= s->join.batch;
+    s->join.n_arrived = n_arrived(s);
+}
+
+/* True if a batch may begin beside another, whose gets point into the cache. */
+static bool may_overlap(const struct select_join *j)
+{
+    return j->has_answer && !j->is_serial && j->n_asked <= j->batch && !needs_clearing(j);
+}
+
+/* entry: of the next row, known or asked for. */
+static void read_ahead(struct quoit_select *s, const struct key_entry *entry)
+{
+    const struct select_join *j = &s->join;
+    bool has_keys = j->has_more || (entry->is_asked && n_arrived(s) > j->n_arrived);
+
+    if (entry->batch == j->n_batches && has_keys && j->code == 0 && may_overlap(j) &&
+        client_uv_clock() < s->deadline_ms)
+        begin_batch(s, NULL);
 }
 
 int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret)
@@ -174,6 +217,7 @@ int select_join(struct quoit_select *s, const struct datum *by, struct datum *re
         return 0;
     entry = key_set_find(&j->cache, key.partition);
     if (entry && entry->is_known) {
+        read_ahead(s, entry);
         if (entry->row)
             row_unpack(blob_slice(entry->row), n_items, ret);
         return 0;
@@ -182,5 +226,9 @@ int select_join(struct quoit_select *s, const struct datum *by, struct datum *re
         fail(s, key.partition, -ERR_DEADLINE, slice_str(WALK_TOO_LATE));
     if (j->code < 0)
         return j->code;
-    return j->n_asked > 0 ? SELECT_WAIT : begin_batch(s, &key);
+    if (entry && entry->is_asked)
+        read_ahead(s, entry);
+    else if (j->n_asked == 0 || may_overlap(j))
+        begin_batch(s, &key);
+    return j->code < 0 ? j->code : SELECT_WAIT;
 }

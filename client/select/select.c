@@ -46,7 +46,7 @@ static int fill(struct quoit_select *s, const char *text, const struct quoit_sel
     s->options.timeout_ms = s->options.timeout_ms ? s->options.timeout_ms : q->config.timeout_ms;
     s->trace_id = q->trace_id;
     s->deadline_ms = ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER;
-    s->parallel = how->parallel ? how->parallel : WALK_WINDOW;
+    s->parallel = how->parallel;
     s->max_partitions = how->max_partitions;
     return 0;
 }

@@ -49,10 +49,16 @@ struct select_join {
     struct key_set cache;
     size_t row_bytes;         /* of the cache's rows */
     struct key_entry *wanted; /* the next row waits for it; the others are fetched ahead */
-    uint32_t n_asked, n_kept; /* of the present batch */
-    uint32_t batch;           /* the most gets of the next one */
-    bool is_full;             /* an answer has not fitted */
-    int code;                 /* of the wanted one */
+    uint32_t n_asked;         /* gets in flight */
+    uint32_t n_kept;          /* answers since the latest batch began */
+    uint32_t n_batches;       /* also the number of the latest one */
+    uint32_t batch;           /* the most gets of the latest one */
+    uint64_t n_arrived;       /* the walk's, when the latest one began */
+    bool has_more;            /* the latest one had no room for more keys */
+    bool has_answer;
+    bool is_serial; /* one batch at a time, since a value was large or a get has failed */
+    bool is_full;   /* an answer has not fitted */
+    int code;       /* of the wanted one */
     char text[WALK_TEXT_BYTES];
     struct buf row;
 };
@@ -62,9 +68,9 @@ struct quoit_select {
     struct quoit_options options; /* with the handle's defaults filled in */
     struct wire_id trace_id;      /* the handle's, when the select was opened */
     struct statement statement;
-    char *page;           /* the program's token, or NULL */
-    uint64_t deadline_ms; /* a time, or WALK_NEVER */
-    uint32_t parallel, max_partitions;
+    char *page;                        /* the program's token, or NULL */
+    uint64_t deadline_ms;              /* a time, or WALK_NEVER */
+    uint32_t parallel, max_partitions; /* as the program has set them, or 0 */
     enum select_phase phase;
     bool has_failed; /* as a whole, so it has no gaps */
     int code;        /* why the result is not complete, or 0 */

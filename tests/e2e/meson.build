@@ -59,6 +59,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'quota': [2, [quoitd, quoit_exe, proto_dir]],
     'alerts': [1, []],
     'region_outage': [1, [quoitd, quoit_exe]],
+    'distant_scans': [1, [quoitd, quoit_exe]],
     'residency': [1, [quoitd, quoit_exe]],
     'sweeper': [1, [quoitd, quoit_exe, proto_dir]],
     'install': [1, [quoitd, quoit_exe]],
@@ -180,7 +181,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'early_warnings',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
-    'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
+    'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}

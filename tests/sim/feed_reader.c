@@ -66,6 +66,7 @@ void feed_reader_init(struct world *w, struct reader *r, uint32_t key)
 
     r->config = (struct watcher_config){.cluster = ring_wire(w->rings[0])->cluster_id,
                                         .bucket = k.bucket,
+                                        .window = 16, /* kept seeds depend on it */
                                         .n_partitions = SIM_PARTITIONS};
     draw_range(w, r, k);
     r->config.level = may_ask_all && sim_chance(w, 100) ? LEVEL_ALL : LEVEL_QUORUM;

@@ -4,6 +4,7 @@
  * every release can. A window of partitions is read ahead so that round trips overlap. Only the
  * first of them prints; each of the others buffers at most EXPORT_AHEAD_BYTES plus one page until
  * its turn. So memory is bounded, and two exports of the same data are equal byte for byte.
+ * scan_window.h sizes the window. Partitions beyond its initial size read only their first page.
  *
  * All other exports are a query, which is printed as that of `ls` is.
  */
@@ -16,22 +17,25 @@
 #include "client/command/progress.h"
 #include "client/command/range/explain_partitions.h"
 #include "client/command/range/stream.h"
+#include "proto/base/limits.h"
+#include "proto/scan_window.h"
 #include "proto/text/text.h"
 
-#define EXPORT_WINDOW 16u
 #define EXPORT_AHEAD_BYTES (1u << 20)
 #define EXPORT_ERRORS_SHOWN 3u
 #define EXPORT_NAMES_BYTES 240u /* of the list of other buckets: three lines */
 /* The export gives up after this many partitions fail in a row, rather than wait for the time-out
  * of each remaining one. */
-#define EXPORT_FAILURES_MAX (2 * EXPORT_WINDOW)
+#define EXPORT_FAILURES_MAX (2 * SCAN_WINDOW_MIN)
 
 struct export;
 
 struct reader {
     struct export *export;
     uint32_t partition;
-    bool active, asking, done;
+    bool asking, done;
+    bool is_complete; /* it is done, and has not failed */
+    struct scan_window_request share;
     struct buf cursor, ahead;
 };
 
@@ -41,7 +45,8 @@ struct export
     struct rows *rows;
     uint32_t n_partitions, next; /* next partition without a reader */
     uint32_t first;              /* the partition that is being printed */
-    struct reader readers[EXPORT_WINDOW];
+    struct reader readers[SCAN_WINDOW_MAX];
+    struct scan_window window;
     uint64_t records, failed, failed_in_row;
     bool has_begun;  /* something was printed */
     bool broken;     /* stdout does not take more */
@@ -53,7 +58,7 @@ struct export
 
 static struct reader *reader_of(struct export *ex, uint32_t partition)
 {
-    return &ex->readers[partition % EXPORT_WINDOW];
+    return &ex->readers[partition % SCAN_WINDOW_MAX];
 }
 
 static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx);
@@ -62,10 +67,12 @@ static void ask(struct reader *rd)
 {
     struct export *ex = rd->export;
     struct quoit_options options = {.flags = QUOIT_BULK, .bucket = ex->cli->bucket};
-    int r = quoit_scan_async(ex->cli->q, rd->partition, rd->cursor.data, rd->cursor.len, 0,
-                             &options, on_page, rd);
+    int r = quoit_scan_async(ex->cli->q, rd->partition, rd->cursor.data, rd->cursor.len,
+                             scan_window_scale(&rd->share, LIMIT_SCAN_PAGE_BYTES), &options,
+                             on_page, rd);
 
     if (r == 0) {
+        scan_window_sent(&ex->window, &rd->share);
         rd->asking = true;
         return;
     }
@@ -106,6 +113,25 @@ static void page_failed(struct reader *rd, const struct quoit_result *r)
         ex->code = exit_of_code(r->code);
 }
 
+/* False: the page is to be asked for again. Any failure in a wide window is, since many that come
+ * together would look like failures in a row. */
+static bool tell_window(struct reader *rd, const struct quoit_result *r)
+{
+    struct scan_window *window = &rd->export->window;
+    size_t bytes = 0;
+
+    if (r->code < 0) {
+        scan_window_failed(window, &rd->share, r->code);
+        return rd->share.size == SCAN_WINDOW_MIN;
+    }
+    for (size_t i = 0; i < r->n_records; i++)
+        bytes += SCAN_WINDOW_RECORD_BYTES + r->records[i].key_len + r->records[i].value_len;
+    if (r->attempts > 1)
+        scan_window_back_off(window, &rd->share);
+    scan_window_answered(window, &rd->share, clock_ms(), bytes, r->cursor_len > 0);
+    return true;
+}
+
 static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
 {
     struct reader *rd = ctx;
@@ -118,6 +144,8 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
     rd->asking = false;
     if (r->code == -QUOIT_ERR_CLOSED)
         return; /* we are leaving */
+    if (!tell_window(rd, r))
+        return;
     if (r->code < 0) {
         page_failed(rd, r);
         return;
@@ -141,32 +169,42 @@ static void on_page(struct quoit *q, const struct quoit_result *r, void *ctx)
     rd->export->failed_in_row = 0;
     rd->cursor.len = 0;
     buf_append(&rd->cursor, r->cursor, r->cursor_len);
-    rd->done = r->cursor_len == 0;
+    rd->done = rd->is_complete = r->cursor_len == 0;
 }
 
-/* Starts readers, prints what is first, asks for more. */
+static void reader_deinit(struct reader *rd)
+{
+    buf_deinit(&rd->cursor);
+    buf_deinit(&rd->ahead);
+}
+
+/* Prints what is first, starts readers, asks for more. */
 static void step(struct export *ex)
 {
-    struct reader *rd;
-    uint32_t p;
+    uint64_t now_ms;
 
-    while (ex->next < ex->n_partitions && ex->next - ex->first < EXPORT_WINDOW) {
-        rd = reader_of(ex, ex->next);
-        rd->partition = ex->next++;
-        rd->done = rd->asking = false;
-        rd->cursor.len = rd->ahead.len = 0;
-    }
-    while (ex->first < ex->next) {
-        rd = reader_of(ex, ex->first);
+    for (; ex->first < ex->next; ex->first++) {
+        struct reader *rd = reader_of(ex, ex->first);
+
         write_out(ex, &rd->ahead);
         if (!rd->done)
             break;
-        ex->first++;
+        if (rd->is_complete && rd->share.size > SCAN_WINDOW_MIN)
+            ex->failed_in_row = 0; /* its answer came long before its neighbours' failures */
+        reader_deinit(rd);
     }
-    for (p = ex->first; p < ex->next; p++) {
-        rd = reader_of(ex, p);
-        if (!rd->asking && !rd->done && rd->ahead.len < EXPORT_AHEAD_BYTES)
-            ask(rd);
+    now_ms = clock_ms();
+    for (uint32_t p = ex->first; p < ex->n_partitions && p - ex->first < ex->window.size; p++) {
+        struct reader *rd = reader_of(ex, p);
+
+        if (p == ex->next)
+            *rd = (struct reader){.export = ex, .partition = ex->next++};
+        if (rd->asking || rd->done || rd->ahead.len >= EXPORT_AHEAD_BYTES ||
+            (rd->cursor.len > 0 && p - ex->first >= SCAN_WINDOW_MIN))
+            continue;
+        if (!scan_window_ask(&ex->window, now_ms, rd->cursor.len > 0, &rd->share))
+            break;
+        ask(rd);
     }
 }
 
@@ -230,18 +268,15 @@ static int export_partitions(struct cli *cli, struct rows *rows, uint32_t n_part
     struct export ex = {.cli = cli, .rows = rows, .n_partitions = n_partitions};
     int code;
 
-    for (uint32_t i = 0; i < EXPORT_WINDOW; i++)
-        ex.readers[i].export = &ex;
+    scan_window_init(&ex.window, 0, LIMIT_SCAN_PAGE_BYTES, cli->config.timeout_ms);
     interrupt_catch();
     progress_init(&ex.progress, cli, "export");
     ex.progress.shown &= !cli->out_tty; /* no progress line between records on a terminal */
     code = export_all(&ex);
     if (quoit_pending(cli->q) > 0)
         cli_disconnect(cli); /* runs their callbacks */
-    for (uint32_t i = 0; i < EXPORT_WINDOW; i++) {
-        buf_deinit(&ex.readers[i].cursor);
-        buf_deinit(&ex.readers[i].ahead);
-    }
+    for (uint32_t p = ex.first; p < ex.next; p++)
+        reader_deinit(reader_of(&ex, p));
     return code;
 }
 

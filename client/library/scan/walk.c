@@ -9,10 +9,12 @@ void walk_init(struct walk *w, const struct walk_config *config)
 {
     *w = (struct walk){.config = *config,
                        .retry.timeout_ms = config->timeout_ms,
-                       .lanes_max = config->window ? config->window : WALK_WINDOW,
                        .expected_bytes = LIMIT_SCAN_PAGE_BYTES};
     if (w->config.bytes_max > WALK_BYTES_MAX)
         w->config.bytes_max = WALK_BYTES_MAX;
+    scan_window_init(&w->window, w->config.window, walk_full_page_bytes(w->config.bytes_max),
+                     w->config.timeout_ms);
+    w->lanes_max = w->window.size_max;
 }
 
 static void free_first_page(struct walk *w, struct lane *lane)
@@ -66,7 +68,7 @@ static void open_lane(struct walk *w)
 
 static void fill_window(struct walk *w)
 {
-    while (w->n_lanes < w->window && w->todo_at < w->todo.n)
+    while (w->n_lanes < w->lanes_allowed && w->n_lanes < w->window.size && w->todo_at < w->todo.n)
         open_lane(w);
 }
 
@@ -79,7 +81,7 @@ int walk_begin(struct walk *w, uint32_t n_partitions, struct spans *todo)
     w->lanes = malloc(w->lanes_max * sizeof(*w->lanes));
     if (!w->lanes)
         return -ERR_NO_MEMORY;
-    w->window = walk_limit_is_small(w->config.limit) ? 1 : w->lanes_max;
+    w->lanes_allowed = walk_limit_is_small(w->config.limit) ? 1 : w->lanes_max;
     w->todo = *todo;
     *todo = (struct spans){0};
     w->todo_partition = w->todo.list[0].first;
@@ -96,6 +98,9 @@ static void close_head(struct walk *w)
 
     if (head->state == LANE_DONE) {
         w->n_done++;
+        /* Its answer came long before its neighbours' failures, which are thus not in a row. */
+        if (head->share.size > w->window.size_min)
+            page_retry_answered(&w->retry, false);
     } else if (gaps_add(&w->gaps, head->partition, &head->given, head->code, head->text) < 0) {
         w->lacks_memory = true;
         walk_stop(w, -ERR_NO_MEMORY, (struct slice){0});
@@ -103,8 +108,8 @@ static void close_head(struct walk *w)
     }
     w->head = (w->head + 1) % w->lanes_max;
     w->n_lanes--;
-    if (w->window < w->lanes_max)
-        w->window++;
+    if (w->lanes_allowed < w->lanes_max)
+        w->lanes_allowed++;
     fill_window(w);
 }
 

@@ -19,6 +19,8 @@
  * In a bucket with its own partitions, the walk's partitions are subranges (unread_key_ranges.h). A
  * select that lists keys, or values of a global index, has one partition for each.
  *
+ * scan_window.h sizes the window and its pages. When it shrinks, the lanes beyond it wait.
+ *
  * Memory: pages take at most bytes_max, plus the head's current and next page. A page's size is
  * unknown until it arrives, so one that does not fit is dropped and requested again later.
  */
@@ -30,8 +32,8 @@
 #include "client/library/scan/page_retry.h"
 #include "client/library/scan/query_args.h"
 #include "client/library/scan/unread_key_ranges.h"
+#include "proto/scan_window.h"
 
-#define WALK_WINDOW 16u                    /* partitions that are read at a time, by default */
 #define WALK_BYTES_MAX ((size_t)16 << 20)  /* of pages that were read ahead */
 #define WALK_PAGE_BYTES_MIN ((size_t)4096) /* page that is asked for with the least bytes_max */
 #define WALK_TEXT_BYTES 320u               /* fits the longest sentence about a rate */
@@ -53,7 +55,7 @@ struct walk_config {
     uint32_t timeout_ms;   /* of one page */
     size_t bytes_max;
     const struct gaps *lost; /* partitions that are gaps without being asked; borrowed, or NULL */
-    uint32_t window;         /* partitions that are read at a time; 0: WALK_WINDOW */
+    uint32_t window;         /* partitions that are read at a time; 0: it adapts */
     const struct query_match *match; /* borrowed; NULL: it is a scan */
     /* Sees each page exactly once, when the walk has passed its records for good; may be NULL. It
      * may call walk_stop. */
@@ -81,6 +83,7 @@ struct lane {
     size_t dropped_bytes; /* size of its next page, if that came and did not fit */
     uint64_t again_ms;    /* IDLE: no request before this time */
     struct page_retry_request request;
+    struct scan_window_request share;
     int code; /* FAILED: why; else the refusal that is being retried, or 0 */
     char text[WALK_TEXT_BYTES];
 };
@@ -93,7 +96,10 @@ struct walk {
     size_t todo_at;          /* span of the next partition to open */
     uint32_t todo_partition; /* that partition */
     struct lane *lanes;      /* a ring of lanes_max; NULL before walk_begin */
-    uint32_t lanes_max, head, n_lanes, window, n_asked;
+    uint32_t lanes_max, head, n_lanes, n_asked;
+    uint32_t lanes_allowed; /* with a small limit: one, and one more for each finished partition */
+    struct scan_window window;
+    uint64_t n_arrived;           /* records in all pages that were kept */
     size_t bytes, expected_bytes; /* of all pages; of the next one: the largest of late */
     uint64_t n_records;           /* taken or counted */
     struct quoit_record taken;    /* the last record of the head's first page; key_len 0: none */
@@ -111,6 +117,7 @@ struct walk_ask {
     struct wire_selection select;
     struct wire_question question;
     struct page_retry_request request;
+    struct scan_window_request share;
 };
 
 enum walk_step {
@@ -129,7 +136,8 @@ int walk_begin(struct walk *w, uint32_t n_partitions, struct spans *todo);
 bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret);
 void walk_sent(struct walk *w, const struct walk_ask *ask);
 /* Both ignore what comes after walk_stop. */
-void walk_answer(struct walk *w, struct lane *lane, const struct wire_response *res);
+void walk_answer(struct walk *w, uint64_t now_ms, struct lane *lane,
+                 const struct wire_response *res);
 void walk_failed(struct walk *w, uint64_t now_ms, struct lane *lane, int code, struct slice text);
 /* The next time after now_ms at which something is due without an answer, or WALK_NEVER. */
 uint64_t walk_wake_ms(const struct walk *w, uint64_t now_ms);
@@ -156,6 +164,11 @@ void walk_abandon(struct walk *w, int code, struct slice text);
 int walk_outcome(const struct walk *w);
 /* Appends all that has not been taken to an empty list. 0 or -ERR_NO_MEMORY. */
 int walk_left(const struct walk *w, struct spans *ret);
+
+/* Size of a page for a reader that holds up to bytes_max, before the window scales it. */
+uint32_t walk_full_page_bytes(size_t bytes_max);
+/* The page_bytes of a request. */
+uint32_t walk_page_bytes(const struct scan_window *window, const struct scan_window_request *share);
 
 /* A small limit may be met by the first partition. */
 static inline bool walk_limit_is_small(uint64_t limit)

@@ -30,19 +30,21 @@ static bool has_room(const struct walk *w, const struct lane *lane)
            w->bytes + w->n_asked * w->expected_bytes + own <= w->config.bytes_max;
 }
 
-static uint32_t page_bytes_to_ask(const struct walk *w)
+uint32_t walk_full_page_bytes(size_t bytes_max)
 {
-    size_t half = w->config.bytes_max / 2;
+    return (uint32_t)min_u64(max_u64(bytes_max / 2, WALK_PAGE_BYTES_MIN), LIMIT_SCAN_PAGE_BYTES);
+}
 
-    if (w->config.probes)
-        return 1;
-    if (half >= LIMIT_SCAN_PAGE_BYTES)
-        return 0;
-    return (uint32_t)(half > WALK_PAGE_BYTES_MIN ? half : WALK_PAGE_BYTES_MIN);
+uint32_t walk_page_bytes(const struct scan_window *window, const struct scan_window_request *share)
+{
+    uint32_t bytes = scan_window_scale(share, window->page_bytes);
+
+    return bytes < LIMIT_SCAN_PAGE_BYTES ? bytes : 0;
 }
 
 /* n_wanted: records that the query can still use. */
 static struct wire_scan_request request_of(const struct walk *w, const struct lane *lane,
+                                           const struct scan_window_request *share,
                                            uint64_t n_wanted)
 {
     const struct position *at = &lane->next;
@@ -52,12 +54,12 @@ static struct wire_scan_request request_of(const struct walk *w, const struct la
                                      .range = w->config.range,
                                      .gives = w->config.gives,
                                      .every_replica = w->config.every_replica,
-                                     .page_bytes = page_bytes_to_ask(w),
+                                     .page_bytes = walk_page_bytes(&w->window, share),
                                      .limit =
                                          limit < LIMIT_SCAN_PAGE_RECORDS ? (uint32_t)limit : 0};
 
     if (w->config.probes)
-        scan.limit = 1;
+        scan.limit = scan.page_bytes = 1;
     if (w->config.range.key.len == 0 && !w->config.subranges) {
         scan.partition = lane->partition;
         scan.n_partitions = w->n_partitions;
@@ -111,17 +113,22 @@ bool walk_ask(struct walk *w, uint64_t now_ms, bool ahead, struct walk_ask *ret)
 {
     uint64_t limit = w->config.limit ? w->config.limit : UINT64_MAX, n_had = w->n_records;
 
-    for (uint32_t i = 0; i < w->n_lanes; i++) {
+    for (uint32_t i = 0; i < w->n_lanes && i < w->window.size; i++) {
         struct lane *lane = walk_lane(w, i);
         bool is_ahead = i > 0 || lane->first;
+        struct scan_window_request share;
 
         n_had += lane->n_records;
         if (n_had >= limit || (is_ahead && !ahead))
             return false;
         if (lane->state != LANE_IDLE || now_ms < lane->again_ms || !has_room(w, lane))
             continue;
+        /* The page that the program waits for does not queue behind those that are read ahead. */
+        if (!scan_window_ask(&w->window, now_ms, lane->next.len > 0, &share) && is_ahead)
+            return false;
         *ret = (struct walk_ask){.lane = lane,
-                                 .scan = request_of(w, lane, limit - n_had),
+                                 .share = share,
+                                 .scan = request_of(w, lane, &share, limit - n_had),
                                  .request = page_retry_request(&w->retry, now_ms, is_ahead)};
         add_selection(w, ret);
         if (w->config.match)
@@ -136,6 +143,8 @@ void walk_sent(struct walk *w, const struct walk_ask *ask)
     ask->lane->state = LANE_ASKED;
     ask->lane->request = ask->request;
     ask->lane->limit = ask->scan.limit;
+    ask->lane->share = ask->share;
+    scan_window_sent(&w->window, &ask->share);
     w->n_asked++;
 }
 
@@ -187,6 +196,12 @@ static bool ends_partition(const struct page *page)
     return cursor_read(page->cursor, &cursor) && cursor.kind == CURSOR_BOUND;
 }
 
+/* A subrange may hold several partitions, and the cursor of a probe leads to the next. */
+static bool ends_lane(const struct walk *w, struct slice cursor)
+{
+    return cursor.len == 0 || (w->config.probes && !w->config.subranges);
+}
+
 static void keep_page(struct walk *w, struct lane *lane, struct page *page)
 {
     if (lane->first)
@@ -197,12 +212,12 @@ static void keep_page(struct walk *w, struct lane *lane, struct page *page)
     lane->n_pages++;
     lane->n_records += page->n_left;
     lane->dropped_bytes = 0;
+    w->n_arrived += page->n_left;
     w->bytes += page->bytes;
     if (page->n_left < lane->limit && !ends_partition(page))
         lane->limit_least = SHORT_PAGE_FACTOR * lane->limit;
     position_at_cursor(&lane->next, page->cursor);
-    /* a subrange may hold several partitions, and the cursor of a probe leads to the next */
-    if (page->cursor.len == 0 || (w->config.probes && !w->config.subranges))
+    if (ends_lane(w, page->cursor))
         lane->state = LANE_DONE;
 }
 
@@ -212,7 +227,16 @@ static bool stands_still(const struct lane *lane, struct slice cursor)
            slice_equal(cursor, slice_of(lane->next.bytes, lane->next.len));
 }
 
-void walk_answer(struct walk *w, struct lane *lane, const struct wire_response *res)
+/* A count or a filter returns less than its node has read. */
+static size_t bytes_read(const struct wire_scan_result *page, size_t bytes_kept)
+{
+    uint64_t n = max_u64(page->count, page->tally ? page->tally->n_read : 0);
+
+    return max_u64(bytes_kept + page->folded.len, n * SCAN_WINDOW_RECORD_BYTES);
+}
+
+void walk_answer(struct walk *w, uint64_t now_ms, struct lane *lane,
+                 const struct wire_response *res)
 {
     size_t bytes = page_bytes(&res->u.scan);
     struct page *page;
@@ -220,6 +244,8 @@ void walk_answer(struct walk *w, struct lane *lane, const struct wire_response *
     if (w->stop_code)
         return;
     w->n_asked--;
+    scan_window_answered(&w->window, &lane->share, now_ms, bytes_read(&res->u.scan, bytes),
+                         !ends_lane(w, res->u.scan.cursor));
     page_retry_answered(&w->retry, lane->code != 0);
     lane->state = LANE_IDLE;
     lane->code = 0;
@@ -252,7 +278,10 @@ void walk_failed(struct walk *w, uint64_t now_ms, struct lane *lane, int code, s
     if (w->stop_code)
         return;
     w->n_asked--;
-    verdict = page_retry_failed(&w->retry, now_ms, &lane->request, code);
+    if (scan_window_failed(&w->window, &lane->share, code))
+        verdict = PAGE_RETRY_AGAIN;
+    else
+        verdict = page_retry_failed(&w->retry, now_ms, &lane->request, code);
     if (w->config.match && code == -ERR_REFUSED) /* an index that is not built serves no value */
         verdict = PAGE_RETRY_GIVE_UP;
     lane->state = verdict == PAGE_RETRY_GAP ? LANE_FAILED : LANE_IDLE;

@@ -79,6 +79,7 @@ void watcher_free(struct watcher *w)
         batch_free(b);
     }
     batch_free(w->gone);
+    free(w->flights);
     following_deinit(w);
     watch_spans_deinit(&w->watch_spans);
     dedup_deinit(&w->dedup);
@@ -214,20 +215,16 @@ int watcher_failure(struct watcher *w, const char **ret_text)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-static uint32_t n_in_flight(const struct watcher *w)
+void watcher_set_crowded(struct watcher *w, bool is_crowded)
 {
-    uint32_t n = w->n_following;
-
-    for (size_t i = 0; i < WATCHER_N_LANES; i++)
-        n += w->windows[i].n_flights;
-    return n;
+    w->is_crowded = is_crowded;
 }
 
 bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
 {
     bool follows_first = w->last_id % 2 == 0; /* with few requests to spare, both get some */
 
-    if (w->code || n_in_flight(w) >= w->config.requests_max)
+    if (w->code || w->n_following + w->n_flights >= w->config.requests_max)
         return false;
     catching_check_closed(w, now_ms);
     if (!(follows_first && following_ask(w, now_ms, ret)) && !catching_ask(w, now_ms, ret) &&
@@ -240,22 +237,22 @@ bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
 
 bool watcher_awaits(const struct watcher *w, uint64_t id)
 {
-    if (w->code)
-        return false;
-    if (following_find(w, id))
-        return true;
-    for (size_t i = 0; i < (size_t)WATCHER_N_LANES * WATCHER_WINDOW; i++) {
-        if (w->windows[i / WATCHER_WINDOW].flights[i % WATCHER_WINDOW].id == id)
-            return true;
-    }
-    return false;
+    return !w->code && (following_find(w, id) || catching_find(w, id));
+}
+
+void watcher_note_retried(struct watcher *w, uint64_t id)
+{
+    const struct watcher_flight *flight = catching_find(w, id);
+
+    if (flight)
+        scan_window_back_off(&w->windows[flight->lane].pace, &flight->share);
 }
 
 static void check_opening(struct watcher *w)
 {
     const struct watcher_window *probes = &w->windows[WATCHER_PROBES];
 
-    if (!probes->line.first && probes->n_flights == 0)
+    if (!probes->line.first && probes->pace.n_asked == 0)
         w->is_probing = false;
     if (w->is_quiet && w->n_behind == 0) {
         w->is_quiet = false;
@@ -299,7 +296,7 @@ void watcher_failed(struct watcher *w, uint64_t now_ms, uint64_t id, int code, s
     else if (j)
         following_failed(w, now_ms, j, code, text);
     else if (catching_land(w, id, &flight))
-        watcher_retry(w, flight.watch_span, now_ms, code, text);
+        catching_failed(w, now_ms, &flight, code, text);
     if (!w->code)
         check_opening(w);
 }

@@ -44,6 +44,7 @@ struct watcher_config {
     uint32_t n_remembered; /* 0: WATCHER_REMEMBERED */
     uint32_t replica;      /* as in struct quoit_watch_how */
     uint32_t requests_max; /* in flight; 0: no limit */
+    uint32_t window;       /* spans that are read at a time; 0: it adapts (scan_window.h) */
     uint32_t page_records; /* most records in a page; 0: as many as a node gives */
     uint32_t timeout_ms;   /* of a request, beyond the time for which it waits for news */
     size_t bytes_max;      /* of answers that are read ahead */
@@ -79,8 +80,12 @@ void watcher_free(struct watcher *w); /* accepts NULL */
 /* Gives the next request, which counts as sent: each must get an answer or a failure, unless it is
  * withdrawn. Call it until it returns false, after each of the other calls and at the wake time. */
 bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
+/* While its handle is crowded, a watcher has no more requests in flight than at its start. */
+void watcher_set_crowded(struct watcher *w, bool is_crowded);
 /* False: the request has been withdrawn, and its end would be ignored. */
 bool watcher_awaits(const struct watcher *w, uint64_t id);
+/* The request has needed several attempts. Call before watcher_answer. */
+void watcher_note_retried(struct watcher *w, uint64_t id);
 /* `res` is a success. */
 void watcher_answer(struct watcher *w, uint64_t now_ms, uint64_t id,
                     const struct wire_response *res);

@@ -8,8 +8,11 @@
  * a replica is down, the response also has a later watermark on which a majority has agreed, with
  * its timeline. The range keeps both, and sends both with its next catch-up.
  */
+#include <stdlib.h>
+
 #include "client/library/scan/walk.h"
 #include "client/library/watch/watcher_state.h"
+#include "proto/base/array.h"
 #include "proto/base/number.h"
 
 /* Failures in a row after which a span no longer asks for the replica that it has followed. */
@@ -19,7 +22,15 @@
 
 void catching_line_up(struct watcher *w)
 {
-    memset(w->windows, 0, sizeof(w->windows));
+    const struct watcher_config *c = &w->config;
+
+    w->n_flights = 0;
+    for (enum watcher_lane lane = 0; lane < WATCHER_N_LANES; lane++) {
+        w->windows[lane].line = (struct watch_span_queue){0};
+        scan_window_init(&w->windows[lane].pace,
+                         lane == WATCHER_RETRIES ? SCAN_WINDOW_MIN : c->window,
+                         walk_full_page_bytes(c->bytes_max), c->timeout_ms);
+    }
     for (size_t i = 0; i < w->watch_spans.n; i++) {
         struct watch_span *s = w->watch_spans.list[i];
         enum watcher_lane lane = s->step == WATCH_SPAN_PROBE ? WATCHER_PROBES : WATCHER_PAGES;
@@ -56,7 +67,7 @@ void catching_check_closed(struct watcher *w, uint64_t now_ms)
 
 static bool has_room_for_page(const struct watcher *w)
 {
-    size_t n_asked = w->windows[WATCHER_PAGES].n_flights;
+    size_t n_asked = w->windows[WATCHER_PAGES].pace.n_asked;
 
     if (w->is_probing || w->has_dropped)
         return false;
@@ -64,11 +75,14 @@ static bool has_room_for_page(const struct watcher *w)
            w->bytes + (n_asked + 1) * w->expected_bytes <= w->config.bytes_max;
 }
 
-static bool is_due(const struct watcher *w, enum watcher_lane lane, uint64_t now_ms)
+static bool is_due(const struct watcher *w, enum watcher_lane lane, uint64_t now_ms,
+                   struct scan_window_request *ret)
 {
     const struct watch_span *s = w->windows[lane].line.first;
+    const struct scan_window *pace = &w->windows[lane].pace;
 
-    if (!s || w->windows[lane].n_flights == WATCHER_WINDOW)
+    if (!s || (w->is_crowded && pace->n_asked >= pace->size_min) ||
+        !scan_window_ask(pace, now_ms, s->cursor.len > 0, ret))
         return false;
     if (lane == WATCHER_PAGES)
         return has_room_for_page(w);
@@ -95,8 +109,9 @@ static struct wire_since since_of(const struct watcher *w, const struct watch_sp
     return since;
 }
 
-static struct wire_scan_request request_of(struct watcher *w, const struct watch_span *s)
+static struct wire_scan_request request_of(struct watcher *w, const struct watcher_flight *flight)
 {
+    const struct watch_span *s = flight->watch_span;
     const struct watcher_config *c = &w->config;
     struct wire_scan_request scan = {.is_range = true,
                                      .range = c->range,
@@ -106,8 +121,7 @@ static struct wire_scan_request request_of(struct watcher *w, const struct watch
                                      .cursor = buf_slice(&s->cursor),
                                      .since = &w->since};
 
-    if (c->bytes_max / 2 < LIMIT_SCAN_PAGE_BYTES)
-        scan.page_bytes = (uint32_t)max_u64(c->bytes_max / 2, WALK_PAGE_BYTES_MIN);
+    scan.page_bytes = walk_page_bytes(&w->windows[flight->lane].pace, &flight->share);
     w->since = since_of(w, s);
     if (c->range.key.len > 0)
         return scan;
@@ -138,39 +152,67 @@ bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
     wake_pages(w, now_ms);
     for (enum watcher_lane lane = 0; lane < WATCHER_N_LANES; lane++) {
         struct watcher_window *window = &w->windows[lane];
-        struct watcher_flight *flight = window->flights;
+        struct scan_window_request share;
+        struct watcher_flight *grown, *flight;
 
-        if (!is_due(w, lane, now_ms))
+        if (!is_due(w, lane, now_ms, &share))
             continue;
-        while (flight->id)
-            flight++;
+        grown = array_grow(w->flights, &w->flights_cap, w->n_flights + 1, sizeof(*grown));
+        if (!grown) {
+            watcher_fail(w, -ERR_NO_MEMORY, (struct slice){0});
+            return false;
+        }
+        w->flights = grown;
+        flight = &grown[w->n_flights++];
         *flight = (struct watcher_flight){.id = ++w->last_id,
                                           .watch_span = watch_span_queue_take(&window->line),
-                                          .epoch = w->epoch};
-        window->n_flights++;
-        *ret = (struct watcher_ask){
-            .id = flight->id,
-            .request = {.op = OP_SCAN, .u.scan = request_of(w, flight->watch_span)},
-            .timeout_ms = w->config.timeout_ms};
+                                          .epoch = w->epoch,
+                                          .lane = lane,
+                                          .share = share};
+        scan_window_sent(&window->pace, &share);
+        *ret = (struct watcher_ask){.id = flight->id,
+                                    .request = {.op = OP_SCAN, .u.scan = request_of(w, flight)},
+                                    .timeout_ms = w->config.timeout_ms};
         return true;
     }
     return false;
 }
 
+static int compare_id(const void *key, const void *flight)
+{
+    uint64_t a = *(const uint64_t *)key, b = ((const struct watcher_flight *)flight)->id;
+
+    return (a > b) - (a < b);
+}
+
+struct watcher_flight *catching_find(const struct watcher *w, uint64_t id)
+{
+    if (w->n_flights == 0)
+        return NULL;
+    return bsearch(&id, w->flights, w->n_flights, sizeof(*w->flights), compare_id);
+}
+
 bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret)
 {
-    for (size_t i = 0; i < (size_t)WATCHER_N_LANES * WATCHER_WINDOW; i++) {
-        struct watcher_window *window = &w->windows[i / WATCHER_WINDOW];
-        struct watcher_flight *flight = &window->flights[i % WATCHER_WINDOW];
+    struct watcher_flight *flight = catching_find(w, id);
 
-        if (flight->id != id)
-            continue;
-        *ret = *flight;
-        flight->id = 0;
-        window->n_flights--;
-        return true;
-    }
-    return false;
+    if (!flight)
+        return false;
+    *ret = *flight;
+    w->n_flights--;
+    memmove(flight, flight + 1, (size_t)(w->flights + w->n_flights - flight) * sizeof(*flight));
+    return true;
+}
+
+void catching_failed(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+                     int code, struct slice text)
+{
+    struct watcher_window *window = &w->windows[flight->lane];
+
+    if (scan_window_failed(&window->pace, &flight->share, code))
+        watch_span_queue_prepend(&window->line, flight->watch_span);
+    else
+        watcher_retry(w, flight->watch_span, now_ms, code, text);
 }
 
 void catching_abandon(struct watch_span *s)
@@ -403,7 +445,11 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct watch_span *s,
 void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res)
 {
-    if (flight->watch_span->step == WATCH_SPAN_PROBE)
+    bool is_probe = flight->watch_span->step == WATCH_SPAN_PROBE;
+
+    scan_window_answered(&w->windows[flight->lane].pace, &flight->share, now_ms,
+                         page_bytes(&res->u.scan), !is_probe && res->u.scan.cursor.len > 0);
+    if (is_probe)
         take_probe(w, now_ms, flight, res->u.scan.source);
     else
         take_page(w, now_ms, flight->watch_span, &res->u.scan);

@@ -115,7 +115,7 @@ static int compare_partitions(const void *a, const void *b)
 static bool is_stirring(const struct watcher *w)
 {
     for (enum watcher_lane lane = WATCHER_PROBES; lane <= WATCHER_PAGES; lane++) {
-        if (w->windows[lane].line.first || w->windows[lane].n_flights > 0)
+        if (w->windows[lane].line.first || w->windows[lane].pace.n_asked > 0)
             return true;
     }
     return w->n_journals >= w->config.requests_max;

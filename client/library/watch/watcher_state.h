@@ -7,10 +7,8 @@
 #include "client/library/watch/dedup.h"
 #include "client/library/watch/watch_span.h"
 #include "client/library/watch/watcher.h"
+#include "proto/scan_window.h"
 
-/* Probes, pages and retries that are in flight at a time, of each kind. So retries that take a
- * whole time-out leave room for the others. */
-#define WATCHER_WINDOW 16u
 #define WATCHER_PAUSE_FIRST_MS 20u /* after a failure; doubles with each one in a row */
 #define WATCHER_PAUSE_MAX_MS 1000u
 #define WATCHER_WAIT_MS 5000u /* of a `changes`, for news */
@@ -20,6 +18,7 @@
 #define WATCHER_CLOSED_MS 1000u /* between probes of closed spans, if no `changes` waits */
 #define WATCHER_TEXT_BYTES 640u
 
+/* Each has its own window, so retries that take a whole time-out leave room for the others. */
 enum watcher_lane {
     WATCHER_PROBES,
     WATCHER_PAGES,
@@ -29,15 +28,16 @@ enum watcher_lane {
 
 /* A probe or a page in flight. */
 struct watcher_flight {
-    uint64_t id; /* 0: the place is free */
+    uint64_t id;
     struct watch_span *watch_span;
     uint64_t epoch; /* that it has named */
+    enum watcher_lane lane;
+    struct scan_window_request share;
 };
 
 struct watcher_window {
     struct watch_span_queue line;
-    struct watcher_flight flights[WATCHER_WINDOW];
-    uint32_t n_flights;
+    struct scan_window pace;
 };
 
 /* The spans that follow one journal. */
@@ -77,6 +77,9 @@ struct watcher {
     uint64_t epoch; /* the highest that it or its token has seen */
     uint64_t last_id;
     struct watcher_window windows[WATCHER_N_LANES];
+    struct watcher_flight *flights; /* of all windows, by ascending id */
+    size_t n_flights, flights_cap;
+    bool is_crowded;
     struct watcher_journal *journals;
     size_t n_journals, journals_cap, journal_turn;
     uint32_t n_following;                      /* `changes` in flight */
@@ -136,10 +139,14 @@ void watcher_note_caught_up(struct watcher *w, struct watch_span *s);
 
 /* ---- watcher_catch_up.c: probes and pages ---- */
 bool catching_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
-/* Takes the request out of its window. False: it is in none. */
+/* The probe or page in flight with this id, or NULL. */
+struct watcher_flight *catching_find(const struct watcher *w, uint64_t id);
+/* Removes it, for catching_answer or catching_failed. False: there is none. */
 bool catching_land(struct watcher *w, uint64_t id, struct watcher_flight *ret);
 void catching_answer(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                      const struct wire_response *res);
+void catching_failed(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
+                     int code, struct slice text);
 /* The program has taken the span's last page. */
 void catching_end(struct watcher *w, struct watch_span *s, uint64_t now_ms);
 /* Gives up the catch-up or the following of a span: its step is PROBE then, in no queue. */

@@ -137,7 +137,7 @@ class Client(Bucket[bytes, Data]):
         cluster, and reads the whole bucket unless keys or an index narrow it.
 
         page, deadline: as in `scan`. Only plain rows without ORDER BY have tokens.
-        parallel: partitions that are read at a time, 16 by default.
+        parallel: partitions that are read at a time; by default 16 to 512.
         max_partitions: raise Invalid if it would read more.
 
         Raises Invalid for a mistake in the text, and Incomplete if partitions could not be read:

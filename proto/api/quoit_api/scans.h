@@ -100,7 +100,8 @@ QUOIT_API const char *quoit_query_fault(const struct quoit_query *query, uint32_
  * Requests for pages count in quoit_pending. Reading ahead leaves half of max_requests free, and
  * holds up to 16 MiB, or max_bytes if that is less, besides the present page and the next.
  *
- * A scan across keys reads 16 partitions at a time, and normally fetches the bucket's map first.
+ * A scan across keys reads 16 partitions at a time, and up to 512 in smaller pages while they are
+ * small and round trips are long. It normally fetches the bucket's map first.
  * In a range bucket, an iterator with a limit of up to 4096 needs neither the ring nor the map,
  * and takes one round trip per partition; if one of those fails, all the rest is a gap.
  *
@@ -109,7 +110,8 @@ QUOIT_API const char *quoit_query_fault(const struct quoit_query *query, uint32_
  * Otherwise the partition becomes a gap at once. All remaining partitions become a gap after
  * UNREACHABLE that is not retried, UNKNOWN_BUCKET or UNSUPPORTED, after 16 consecutive pages
  * have timed out, or when all pages have timed out for three timeouts. A prefetched page that
- * times out while the program is not calling the library is requested again. */
+ * times out while the program is not calling the library is requested again, and so is one that
+ * times out or is OVERLOADED while more than 16 partitions are read at a time. */
 QUOIT_API int quoit_iter_next(struct quoit_iter *it, struct quoit_record *ret);
 
 /* Tells the expiry time of the record that was given last; 0: it never expires. */

@@ -49,7 +49,7 @@ struct quoit_select_how {
     /* Go on from this token of quoit_select_progress; NULL: from the start. Text and parameters
      * must be the same, except for LIMIT, which counts anew. */
     const char *page;
-    uint32_t parallel;       /* partitions that are read at a time; 0: 16 */
+    uint32_t parallel;       /* partitions that are read at a time; 0: 16 to 512, as in a scan */
     uint32_t max_partitions; /* refuse a select that would read more; 0: no bound */
 };
 

@@ -10,7 +10,7 @@
  * version. No change is lost, and the events of one key never go back. Keys have no order among
  * each other. Expiry makes no event by itself.
  *
- * A watch reads 16 partitions at a time, and about 16 MiB ahead (max_bytes if that is less).
+ * A watch reads 16 to 512 partitions at a time, and about 16 MiB ahead (max_bytes if that is less).
  * Once it has caught up, it keeps one request waiting at each worker of each node. Other calls
  * and watches can share its handle. It leaves a node that is silent for 0.9 s, and retries a
  * failing partition at least once a second. Each event remembered for n_remembered takes 36

@@ -1,7 +1,9 @@
 /* scan_query: see scan_query.h. */
 #include "server/core/request/scan_query.h"
 
+#include "proto/base/number.h"
 #include "proto/query/partial_result.h"
+#include "proto/scan_window.h"
 #include "server/core/request/scan_global_index.h"
 #include "server/core/request/scan_merge.h"
 #include "server/core/request/scan_route.h"
@@ -9,6 +11,9 @@
 /* Rows, or a fold, of this size end the page. One more of the largest value still fits a frame. */
 #define SHAPED_BYTES (2 * LIMIT_SCAN_PAGE_BYTES)
 #define FOLD_BYTES_MAX (LIMIT_VALUE_BYTES + 3 * LIMIT_SCAN_PAGE_BYTES)
+/* The client does not receive the records of a fold, so tiny pages would save it nothing. But the
+ * coordinator holds them, for all pages of the client's window. */
+#define FOLD_PAGE_BYTES_MIN (LIMIT_SCAN_PAGE_BYTES / SCAN_WINDOW_SHARES)
 
 #define TEXT_ROW_TOO_LARGE "a row of this query would have more than 8 MiB: select fewer fields"
 
@@ -34,7 +39,7 @@ void scan_query_take(struct op *op, const struct wire_scan_request *scan, uint8_
     if (m->gives_nothing || !program_needs_values(&m->program))
         op->scan.gives = GIVES_KEYS;
     if (!m->gives_nothing && program_folds(&m->program))
-        op->scan.page_bytes = LIMIT_SCAN_PAGE_BYTES;
+        op->scan.page_bytes = (uint32_t)max_u64(op->scan.page_bytes, FOLD_PAGE_BYTES_MIN);
 }
 
 /* ---- the slots' pages ---------------------------------------------------------------------- */

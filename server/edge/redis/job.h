@@ -32,6 +32,7 @@ struct redis_job {
     /* Frees `state` when the reply leaves or the connection closes. NULL: free() does. */
     void (*release)(void *state);
     bool has_failed;
+    bool was_overloaded; /* a request has got OVERLOADED since the command last cleared this */
 
     /* The rest is the queue's. */
     bool is_refused; /* it has its error from the start, and no words */

@@ -1,7 +1,8 @@
 /* keyspace: see keyspace.h.
  *
  * A *lane* reads one partition page by page, and then takes the next one that no lane has started.
- * Lanes run concurrently, because most partitions of a small bucket are empty.
+ * Lanes run concurrently, because most partitions of a small bucket are empty. scan_window.h
+ * decides how many may have a page in flight; the others wait.
  *
  * The store is sorted by hash token, on every node and in every ring. So a SCAN needs no state: it
  * continues from a *position*, the upper bits of a hash token. Once it has seen enough, each lane
@@ -17,7 +18,9 @@
  */
 #include "server/edge/redis/keyspace.h"
 
+#include "proto/base/array.h"
 #include "proto/base/err.h"
+#include "proto/scan_window.h"
 #include "server/core/redis/glob.h"
 #include "server/core/redis/scan_args.h"
 #include "server/edge/front/cursor_encrypt.h"
@@ -28,14 +31,14 @@
 #include <stdlib.h>
 
 /* All lanes together read 1 MiB at a time, which keeps a worker for a few milliseconds. */
-#define LANES 16u
 #define PAGE_BYTES (64u << 10)
 /* The first page of a SCAN, for each key of its COUNT. Each further page is twice as large. */
 #define PAGE_BYTES_PER_KEY 256u
 /* Steps of a pattern on one page; a usual one takes one or two for each byte. */
 #define PAGE_STEPS (32u * PAGE_BYTES)
-/* Deletes in flight of one lane: enough for all lanes to share few syncs. */
+/* Deletes in flight for a page of full size: enough for all lanes to share few syncs. */
 #define LANE_DELETES 32u
+_Static_assert(LANE_DELETES >= SCAN_WINDOW_SHARES, "the smallest page has a delete in flight");
 
 /* A larger COUNT is taken as this, so that the reply stays near 4 MiB with the longest keys. */
 #define COUNT_MAX 10000u
@@ -53,6 +56,10 @@
 _Static_assert(POSITION_BITS + MARK_BITS <= 53, "a number of JavaScript holds any cursor");
 
 struct lane {
+    struct list link; /* in `idle` or `waiting`, unless it has a place in the window */
+    size_t index;
+    struct scan_window_request share; /* FLUSHDB keeps it until the page's keys are deleted */
+    size_t page_bytes;                /* of its last page, estimated */
     uint32_t partition;
     uint64_t reached; /* position: it has seen all keys of its partition below */
     bool from_token;  /* the cursor is a token */
@@ -70,11 +77,14 @@ struct walk {
     uint64_t from, end; /* positions */
     uint32_t page_bytes;
     uint32_t next, n_partitions; /* no lane has begun the partitions from `next` on */
-    uint32_t n_lanes, n_busy;
+    uint32_t n_busy, busy_max;   /* lanes that have a partition */
+    struct scan_window window;
     bool is_switched; /* the lanes end, and the walk begins anew */
     uint64_t n_seen, n_deleted;
-    struct buf found; /* a list of proto/scan_bounds.h */
-    struct lane lanes[LANES];
+    struct buf found;    /* a list of proto/scan_bounds.h */
+    struct lane **lanes; /* requests point into them, so they never move */
+    size_t n_lanes, lanes_cap;
+    struct list idle, waiting; /* lanes without a partition; those that need another page */
 };
 
 static void begin(struct redis_job *job, uint64_t from);
@@ -194,7 +204,7 @@ static bool has_enough(const struct redis_job *job, const struct walk *w)
     return w->count && (w->n_seen > w->count || loop_now_ms(&loop_of(job)->loop) >= w->until_ms);
 }
 
-static void ask_page(struct redis_job *job, const struct walk *w, const struct lane *lane)
+static void ask_page(struct redis_job *job, struct walk *w, const struct lane *lane)
 {
     static const uint8_t least_sort_key[1];
     struct wire_request req = {
@@ -204,17 +214,47 @@ static void ask_page(struct redis_job *job, const struct walk *w, const struct l
                    .n_partitions = w->n_partitions,
                    .cursor = slice_of(lane->cursor, lane->cursor_len),
                    .from_token = lane->from_token,
-                   .page_bytes = w->page_bytes,
+                   .page_bytes =
+                       min_u32(w->page_bytes, scan_window_scale(&lane->share, PAGE_BYTES)),
                    /* The last key of a full page waits for the next call. */
                    .limit = w->count ? (uint32_t)min_u64(w->count + 1, LIMIT_SCAN_PAGE_RECORDS) : 0,
                    .gives = job->call.command->id == REDIS_DBSIZE ? GIVES_COUNT : GIVES_KEYS,
                    .is_range = true,
                    .range.to = slice_of(least_sort_key, sizeof(least_sort_key))}};
 
-    redis_job_ask(job, &req, take_page, (size_t)(lane - w->lanes));
+    scan_window_sent(&w->window, &lane->share);
+    redis_job_ask(job, &req, take_page, lane->index);
 }
 
-static void take_partition(struct redis_job *job, struct walk *w, struct lane *lane)
+static struct lane *take_first(struct list *lanes)
+{
+    struct lane *lane = list_entry(lanes->next, struct lane, link);
+
+    list_remove(&lane->link);
+    return lane;
+}
+
+/* NULL: no memory. */
+static struct lane *take_idle_lane(struct walk *w)
+{
+    struct lane **grown, *lane;
+
+    if (!list_empty(&w->idle))
+        return take_first(&w->idle);
+    grown = array_grow(w->lanes, &w->lanes_cap, w->n_lanes + 1, sizeof(struct lane *));
+    if (!grown)
+        return NULL;
+    w->lanes = grown;
+    lane = calloc(1, sizeof(*lane));
+    if (!lane)
+        return NULL;
+    list_init(&lane->link);
+    lane->index = w->n_lanes;
+    grown[w->n_lanes++] = lane;
+    return lane;
+}
+
+static void take_partition(struct walk *w, struct lane *lane)
 {
     uint64_t first = position_of_partition(w, w->next);
 
@@ -224,30 +264,63 @@ static void take_partition(struct redis_job *job, struct walk *w, struct lane *l
     lane->cursor_len = lane->from_token ? sizeof(uint64_t) : 0;
     bytes_put_be(lane->cursor, lane->reached << (64 - POSITION_BITS), sizeof(uint64_t));
     w->n_busy++;
-    ask_page(job, w, lane);
 }
 
 static bool wants_partition(const struct redis_job *job, const struct walk *w)
 {
-    return w->next < w->n_partitions && !w->is_switched && !has_enough(job, w);
+    return w->next < w->n_partitions && w->n_busy < w->busy_max && !w->is_switched &&
+           !has_enough(job, w);
 }
 
-/* The lane is done with a page. One that has found too little in a whole partition gets company. */
+/* Asks for as many pages as the window has room for, first for the partitions that are begun. */
+static void fill_window(struct redis_job *job, struct walk *w)
+{
+    while (!job->has_failed && (!list_empty(&w->waiting) || wants_partition(job, w))) {
+        bool continues = !list_empty(&w->waiting);
+        struct scan_window_request share;
+        struct lane *lane;
+
+        if (!scan_window_ask(&w->window, loop_now_ms(&loop_of(job)->loop), continues, &share))
+            return;
+        lane = continues ? take_first(&w->waiting) : take_idle_lane(w);
+        if (!lane) {
+            redis_job_refuse(job, NO_MEMORY);
+            return;
+        }
+        if (!continues)
+            take_partition(w, lane);
+        lane->share = share;
+        ask_page(job, w, lane);
+    }
+}
+
+/* A lane that has found too little in a whole partition gets company: one more lane, or the whole
+ * window if the bucket looks empty and round trips are long. */
+static void leave_partition(struct walk *w, struct lane *lane)
+{
+    list_append(&w->idle, &lane->link);
+    w->n_busy--;
+    w->busy_max += w->n_seen == 0 && scan_window_is_far(&w->window) ? SCAN_WINDOW_MIN : 1;
+}
+
+/* The lane is done with a page. */
 static void go_on(struct redis_job *job, struct walk *w, struct lane *lane)
 {
     bool has_more = lane->cursor_len > 0 && !w->is_switched;
 
+    if (job->was_overloaded)
+        scan_window_back_off(&w->window, &lane->share);
+    job->was_overloaded = false;
+    scan_window_answered(&w->window, &lane->share, loop_now_ms(&loop_of(job)->loop),
+                         lane->page_bytes, has_more);
     if (has_more && !(has_enough(job, w) && lane->reached > w->from)) {
-        ask_page(job, w, lane);
-        return;
+        list_append(&w->waiting, &lane->link);
+    } else {
+        if (has_more)
+            w->end = min_u64(w->end, lane->reached);
+        leave_partition(w, lane);
     }
-    if (has_more)
-        w->end = min_u64(w->end, lane->reached);
-    w->n_busy--;
-    if (wants_partition(job, w))
-        take_partition(job, w, lane);
-    if (w->n_lanes < LANES && wants_partition(job, w))
-        take_partition(job, w, &w->lanes[w->n_lanes++]);
+    fill_window(job, w);
     if (w->n_busy == 0 && w->is_switched)
         follow_switch(job);
     else if (w->n_busy == 0)
@@ -268,10 +341,10 @@ static void delete_more(struct redis_job *job, struct walk *w, struct lane *lane
 {
     struct wire_request req = {.op = OP_DELETE, .level = LEVEL_QUORUM};
 
-    while (lane->n_deleting < LANE_DELETES && !w->is_switched &&
+    while (lane->n_deleting < scan_window_scale(&lane->share, LANE_DELETES) && !w->is_switched &&
            prefixes_next(&lane->undeleted, &req.key.partition)) {
         lane->n_deleting++;
-        redis_job_ask(job, &req, take_deleted, (size_t)(lane - w->lanes));
+        redis_job_ask(job, &req, take_deleted, lane->index);
     }
     if (lane->n_deleting == 0)
         go_on(job, w, lane);
@@ -284,8 +357,8 @@ static void take_deleted(struct redis_job *job, size_t tag, const struct wire_re
     if (!bears(job, w, &res->error))
         return;
     w->n_deleted += !res->error.code;
-    w->lanes[tag].n_deleting--;
-    delete_more(job, w, &w->lanes[tag]);
+    w->lanes[tag]->n_deleting--;
+    delete_more(job, w, w->lanes[tag]);
 }
 
 /* False: the job has failed. */
@@ -322,6 +395,7 @@ static void move_lane(const struct redis_job *job, struct lane *lane,
     slice_put(lane->cursor, cursor);
     lane->cursor_len = cursor.len;
     lane->from_token = false;
+    lane->page_bytes = (n + res->u.scan.count) * SCAN_WINDOW_RECORD_BYTES;
     if (cursor.len > 0 && !cursor_is_sealed(cursor))
         lane->reached = position_of(store_cursor_token(cursor));
     else if (n > 0)
@@ -332,8 +406,14 @@ static void take_page(struct redis_job *job, size_t tag, const struct wire_respo
 {
     static const struct wire_response nothing;
     struct walk *w = job->state;
-    struct lane *lane = &w->lanes[tag];
+    struct lane *lane = w->lanes[tag];
 
+    if (res->error.code && res->error.code != ERR_SWITCHED &&
+        scan_window_failed(&w->window, &lane->share, -res->error.code)) {
+        list_append(&w->waiting, &lane->link);
+        fill_window(job, w);
+        return;
+    }
     if (!bears(job, w, &res->error))
         return;
     if (res->error.code)
@@ -366,12 +446,10 @@ static void begin(struct redis_job *job, uint64_t from)
     w->next = token_partition(from << (64 - POSITION_BITS), w->n_partitions);
     w->is_switched = false;
     w->n_seen = w->found.len = 0;
-    w->n_lanes = w->count ? 1 : LANES;
-    for (uint32_t i = 0; i < w->n_lanes; i++)
-        take_partition(job, w, &w->lanes[i]);
+    w->busy_max = w->count ? 1 : SCAN_WINDOW_MAX;
+    scan_window_init(&w->window, 0, PAGE_BYTES, LIMIT_DEADLINE_DEFAULT_MS);
+    fill_window(job, w);
 }
-
-_Static_assert(LANES <= LIMIT_PARTITIONS_MIN, "each lane has a partition to begin with");
 
 /* ---- the command --------------------------------------------------------------------------- */
 
@@ -379,8 +457,11 @@ static void release(void *state)
 {
     struct walk *w = state;
 
-    for (uint32_t i = 0; i < LANES; i++)
-        buf_deinit(&w->lanes[i].keys);
+    for (size_t i = 0; i < w->n_lanes; i++) {
+        buf_deinit(&w->lanes[i]->keys);
+        free(w->lanes[i]);
+    }
+    free(w->lanes);
     buf_deinit(&w->found);
     free(w);
 }
@@ -415,6 +496,8 @@ void redis_walk_run(struct redis_job *job)
         redis_job_refuse(job, NO_MEMORY);
         return;
     }
+    list_init(&w->idle);
+    list_init(&w->waiting);
     job->state = w;
     job->release = release;
     if (read_words(job, w, &cursor))

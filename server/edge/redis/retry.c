@@ -158,6 +158,7 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
     enum attempt_verdict verdict =
         attempt_answered(&r->wire.attempt, r->wire.op, writes(&r->wire), e);
 
+    r->job->was_overloaded |= e->code == ERR_OVERLOADED;
     if (verdict == ATTEMPT_NEW_MARK)
         r->named = e->limit;
     if (verdict != ATTEMPT_UNKNOWN && may_pass(r, e) && !rc->client.wl->stopping &&

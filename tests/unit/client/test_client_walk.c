@@ -12,6 +12,7 @@
 #define N_PARTITIONS 64u
 #define PLACES_MAX 200u
 #define TIMEOUT_MS 1000u
+#define FAR_MS 30u
 
 static unsigned left = UINT32_MAX; /* allocations until one fails */
 
@@ -46,8 +47,9 @@ struct rig {
     int refusal[N_PARTITIONS]; /* what a partition answers until mended_ms */
     uint64_t now_ms, mended_ms;
     uint32_t refusal_ms; /* time that a refusal takes */
-    struct walk_ask flight[WALK_WINDOW];
+    struct walk_ask flight[N_PARTITIONS];
     uint32_t n_flight, n_sent, n_hasty, n_given;
+    bool is_far; /* a page takes FAR_MS */
     int last_given;
     size_t bytes_most;
     char limits[256]; /* of the first requests */
@@ -106,7 +108,7 @@ static void send_all(void)
     struct walk_ask ask;
 
     while (walk_ask(&rig.w, rig.now_ms, true, &ask)) {
-        assert_true(rig.n_flight < WALK_WINDOW);
+        assert_true(rig.n_flight < (rig.is_far ? N_PARTITIONS : SCAN_WINDOW_MIN));
         rig.flight[rig.n_flight++] = ask;
         rig.n_hasty += ask.request.is_hasty;
         if (rig.n_sent++ < 8)
@@ -140,7 +142,7 @@ static void answer_page(const struct walk_ask *ask)
         res.u.scan.n_records = n;
     if (at < rig.n_places)
         res.u.scan.cursor = slice_of(&numbers[at - 1], 1);
-    walk_answer(&rig.w, ask->lane, &res);
+    walk_answer(&rig.w, rig.now_ms, ask->lane, &res);
     if (rig.w.bytes > rig.bytes_most)
         rig.bytes_most = rig.w.bytes;
 }
@@ -151,6 +153,8 @@ static void answer(uint32_t i)
     int code = rig.now_ms < rig.mended_ms ? rig.refusal[ask.scan.partition] : 0;
 
     rig.flight[i] = rig.flight[--rig.n_flight];
+    if (rig.is_far && rig.now_ms < ask.request.sent_ms + FAR_MS)
+        rig.now_ms = ask.request.sent_ms + FAR_MS;
     if (code == 0) {
         answer_page(&ask);
         return;
@@ -251,9 +255,47 @@ static void a_bucket_is_read_a_window_at_a_time(void **state)
     begin();
     assert_true(walk_ask(&rig.w, 0, false, &ask) && !ask.request.is_ahead);
     send_all();
-    assert_int_equal(rig.n_sent, WALK_WINDOW);
+    assert_int_equal(rig.n_sent, SCAN_WINDOW_MIN);
     assert_int_equal(take_all(), 0);
     assert_true(rig.w.n_records == 7 * N_PARTITIONS && rig.n_sent == 3 * N_PARTITIONS);
+}
+
+/* Counts from afar, and stops when the second round is in flight. */
+static void count_one_round(uint32_t window, uint32_t n_places)
+{
+    prepare(N_PARTITIONS, n_places, 3);
+    rig.is_far = true;
+    rig.config.gives = GIVES_COUNT;
+    rig.config.window = window;
+    begin();
+    send_all();
+    while (rig.n_flight > 0)
+        answer(0);
+    walk_advance(&rig.w, rig.now_ms);
+    send_all();
+}
+
+static void only_small_partitions_widen_a_window_that_is_not_fixed(void **state)
+{
+    count_one_round(0, 2);
+    assert_true(rig.n_flight == 32 && rig.flight[0].scan.page_bytes == LIMIT_SCAN_PAGE_BYTES / 2);
+    count_one_round(0, 4);
+    assert_true(rig.n_flight == 16 && rig.flight[0].scan.page_bytes == 0);
+    count_one_round(20, 2);
+    assert_true(rig.n_flight == 20 && rig.flight[0].scan.page_bytes == 0);
+}
+
+static void overload_by_a_wide_window_leaves_no_gap(void **state)
+{
+    count_one_round(0, 2);
+    refuse(0, N_PARTITIONS - 1, -ERR_OVERLOADED);
+    while (rig.n_flight > 0)
+        answer(0);
+    rig.mended_ms = 0;
+    send_all();
+    assert_int_equal(rig.n_flight, SCAN_WINDOW_MIN);
+    assert_int_equal(take_all(), 0);
+    assert_int_equal(rig.w.n_records, 2 * N_PARTITIONS);
 }
 
 static void a_small_limit_costs_one_request(void **state)
@@ -289,16 +331,17 @@ static void large_values_stay_within_the_bound(void **state)
     assert_int_equal(take_all(), 0);
     assert_complete();
     assert_true(rig.bytes_most <= WALK_BYTES_MAX + 2 * (LIMIT_VALUE_BYTES + 1024));
-    assert_true(rig.n_sent <= 40 + WALK_WINDOW); /* only the first window is asked in vain */
+    assert_true(rig.n_sent <= 40 + SCAN_WINDOW_MIN); /* only the first window is asked in vain */
 }
 
 static void tokens_after_any_record_lose_and_repeat_none(void **state)
 {
-    for (uint64_t seed = 0; seed < 100; seed++) {
+    for (uint64_t seed = 0; seed < 200; seed++) {
         struct test_random r = {seed};
 
         prepare(seed % 4 ? N_PARTITIONS : 1, 9, 1 + (uint32_t)test_random_below(&r, 10));
         rig.random.s = seed;
+        rig.is_far = seed >= 100;
         for (uint32_t i = 0; i < N_PARTITIONS * 9; i++)
             rig.is_deleted[i / 9][i % 9] = test_random_below(&r, 3) == 0;
         rig.config.bytes_max = seed % 3 ? SIZE_MAX : 1;
@@ -342,7 +385,7 @@ static void an_outage_shorter_than_the_timeout_leaves_no_gap(void **state)
         prepare(N_PARTITIONS, 4, 2);
         begin();
         for (int n = 0; n < 3; n++) { /* one node after the other */
-            for (uint32_t k = 0; k < 4 * WALK_WINDOW + 4; k++) {
+            for (uint32_t k = 0; k < 4 * SCAN_WINDOW_MIN + 4; k++) {
                 assert_true(take());
                 refuse(0, N_PARTITIONS - 1, codes[i]);
                 if (k == 0)
@@ -380,7 +423,7 @@ static void a_query_without_any_answer_does_not_wait(void **state)
         refuse(0, N_PARTITIONS - 1, codes[i]);
         begin();
         assert_int_equal(take_all(), codes[i]);
-        assert_int_equal(rig.n_sent, codes[i] == -ERR_NO_QUORUM ? N_PARTITIONS : WALK_WINDOW);
+        assert_int_equal(rig.n_sent, codes[i] == -ERR_NO_QUORUM ? N_PARTITIONS : SCAN_WINDOW_MIN);
         assert_true(rig.now_ms == 0 && rig.w.gaps.n == 1 && rig.w.gaps.list[0].last == 63);
     }
 }
@@ -424,7 +467,7 @@ static void at_the_deadline_what_is_there_is_given(void **state)
     assert_int_equal(walk_wake_ms(&rig.w, 0), 500);
     rig.now_ms = 500;
     assert_int_equal(take_all(), -ERR_DEADLINE);
-    assert_true(rig.n_given == 2 && rig.was_given[5][1] && rig.n_sent == WALK_WINDOW);
+    assert_true(rig.n_given == 2 && rig.was_given[5][1] && rig.n_sent == SCAN_WINDOW_MIN);
     assert_token_gives_the_rest();
 }
 
@@ -436,7 +479,7 @@ static void a_cursor_that_stands_still_is_a_gap(void **state)
     begin();
     for (int i = 0; i < 2; i++) {
         send_all();
-        walk_answer(&rig.w, rig.flight[--rig.n_flight].lane, &res);
+        walk_answer(&rig.w, rig.now_ms, rig.flight[--rig.n_flight].lane, &res);
     }
     assert_int_equal(take_all(), -ERR_INTERNAL);
 }
@@ -465,6 +508,8 @@ int main(void)
         cmocka_unit_test(an_empty_page_is_not_the_end),
         cmocka_unit_test(a_key_is_read_one_page_ahead),
         cmocka_unit_test(a_bucket_is_read_a_window_at_a_time),
+        cmocka_unit_test(only_small_partitions_widen_a_window_that_is_not_fixed),
+        cmocka_unit_test(overload_by_a_wide_window_leaves_no_gap),
         cmocka_unit_test(a_small_limit_costs_one_request),
         cmocka_unit_test(short_pages_raise_the_limit_and_the_rest_is_cut),
         cmocka_unit_test(large_values_stay_within_the_bound),

@@ -177,12 +177,54 @@ static void a_sync_is_ready_after_all_that_was_stored(void **state)
     EXPECT("ready");
 }
 
+/* Round trips of 80 ms, for probes and pages. */
+static void far_rounds(uint32_t n_rounds)
+{
+    for (send_all(); n_rounds > 0; n_rounds--) {
+        t.now_ms += 80;
+        for (uint32_t n = t.n_flights; n > 0; n--, send_all())
+            assert_true(serve(0));
+    }
+}
+
+static void a_distant_watch_opens_in_few_round_trips(void **state)
+{
+    begin_story(SCHEME_SHARED, N_ROWS);
+    t.config.initial = false;
+    begin_watch();
+    far_rounds(14);
+    assert_true(watcher_is_open(t.w));
+    assert_int_equal(t.n_flights_most, SCAN_WINDOW_MAX);
+    put("a:1");
+    EXPECT("ready +a:1");
+}
+
+static void refusals_and_a_crowded_handle_narrow_a_distant_watch(void **state)
+{
+    const char *why;
+
+    begin_story(SCHEME_SHARED, N_ROWS);
+    put("a:1");
+    begin_watch();
+    far_rounds(3);
+    watcher_note_retried(t.w, t.flights[127].id);
+    far_rounds(1);
+    assert_int_equal(t.n_flights, 64);
+    watcher_set_crowded(t.w, true);
+    far_rounds(1);
+    assert_int_equal(t.n_flights, SCAN_WINDOW_MIN);
+    for (; t.n_flights > 0; land(0))
+        refuse(t.flights[0].id, -ERR_OVERLOADED);
+    assert_int_equal(watcher_failure(t.w, &why), 0);
+    EXPECT("+a:1 ready");
+}
+
 static void a_program_that_takes_nothing_stops_the_requests(void **state)
 {
     begin_story(SCHEME_SHARED, N_ROWS);
     begin_watch();
     serve_all();
-    assert_int_equal(t.n_flights_most, WATCHER_WINDOW);
+    assert_int_equal(t.n_flights_most, SCAN_WINDOW_MIN);
     EXPECT("ready");
     assert_true(t.n_changes <= 3 * N_NODES);
     t.config.bytes_max = 1000;
@@ -607,6 +649,8 @@ int main(void)
         cmocka_unit_test(failing_partitions_pause_and_hold_up_no_other),
         cmocka_unit_test(some_refusals_end_it),
         cmocka_unit_test(a_sync_is_ready_after_all_that_was_stored),
+        cmocka_unit_test(a_distant_watch_opens_in_few_round_trips),
+        cmocka_unit_test(refusals_and_a_crowded_handle_narrow_a_distant_watch),
         cmocka_unit_test(a_program_that_takes_nothing_stops_the_requests),
         cmocka_unit_test(one_request_at_a_time_serves_all_journals),
         cmocka_unit_test(a_split_and_a_merge_make_no_event),

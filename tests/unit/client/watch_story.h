@@ -16,7 +16,7 @@
 #define N_KEYS 48u
 #define N_ROWS 1024u
 #define N_NODES 3u
-#define FLIGHTS_MAX 64u
+#define FLIGHTS_MAX (SCAN_WINDOW_MAX + 64u)
 #define TIMEOUT_MS 1000u
 #define FEED 77u
 #define CLOSED UINT32_MAX
