@@ -359,6 +359,23 @@ static json_t *vnode_json(uint32_t number, const struct quoit_partition *p)
     });
 }
 
+static json_t *round_trips_json(const struct quoit_status *s)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < s->n_round_trips; i++) {
+        const struct quoit_round_trip *t = s->round_trips[i];
+        json_t *entry = FIELDS({
+            field_text("zone", t->zone),
+            field_text("other_zone", t->other_zone),
+            field_int("us", t->us),
+        });
+
+        json_array_append_new(list, entry);
+    }
+    return list;
+}
+
 static json_t *vnodes_json(const struct quoit_status *s)
 {
     json_t *list = json_array();
@@ -415,6 +432,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         field_int("partitions_no_write", s->n_no_write),
         field_int("level", s->level),
         field_int("level_possible", s->level_possible),
+        field_json("round_trips", round_trips_json(s)),
         field_json("nodes", members_json(s, s->members, s->n_members, only)),
         field_json("candidates", members_json(s, s->candidates, s->n_candidates, only)),
         field_json("problems", problems),

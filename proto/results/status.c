@@ -308,6 +308,25 @@ static int fill_runs(const struct wire_status_result *from, struct arena *arena,
     return list && all ? 0 : -ERR_NO_MEMORY;
 }
 
+static int fill_round_trips(const struct wire_status_result *from, struct arena *arena,
+                            struct quoit_status *to)
+{
+    size_t n = from->n_round_trips;
+    const struct quoit_round_trip **list = arena_alloc(arena, (n + 1) * sizeof(*list));
+    struct quoit_round_trip *all = arena_alloc(arena, (n + 1) * sizeof(*all));
+    bool ok = list && all;
+
+    for (size_t i = 0; ok && i < n; i++) {
+        all[i].zone = status_text(arena, from->round_trips[i].zone, &ok);
+        all[i].other_zone = status_text(arena, from->round_trips[i].other_zone, &ok);
+        all[i].us = from->round_trips[i].us;
+        list[i] = &all[i];
+    }
+    to->round_trips = list;
+    to->n_round_trips = n;
+    return ok ? 0 : -ERR_NO_MEMORY;
+}
+
 static int fill_healing(const struct wire_status_result *from, struct arena *arena,
                         struct quoit_status *to)
 {
@@ -409,7 +428,8 @@ int status_fill(const struct wire_status_result *from, struct arena *arena,
     to->candidates = candidates;
     if (!ok || fill_buckets(from, arena, to) < 0 || fill_strong(from, arena, to) < 0 ||
         fill_tags(from, arena, to) < 0 || fill_healing(from, arena, to) < 0 ||
-        fill_runs(from, arena, to) < 0 || (from->ring && fill_partitions(from, arena, to) < 0))
+        fill_runs(from, arena, to) < 0 || fill_round_trips(from, arena, to) < 0 ||
+        (from->ring && fill_partitions(from, arena, to) < 0))
         return -ERR_NO_MEMORY;
     *ret = to;
     return 0;

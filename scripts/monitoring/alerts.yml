@@ -39,6 +39,13 @@ groups:
         annotations:
           summary: The clock of {{ $labels.instance }} is out of sync, so it refuses client writes
           description: Correct its clock (NTP).
+      - alert: QuoitNodeSlow
+        expr: quoit_node_slow == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is much slower than the others, so requests avoid it"
+          description: "`quoit admin status` says whether its CPU, disk or network is the cause."
       - alert: QuoitJobStuck
         expr: >-
           max by (job) (quoit_job_steps_left > 0 and changes(quoit_job_steps_left[30m]) == 0)

@@ -65,7 +65,7 @@ edge_lib = static_library('edge', [
   'worker/usage_walk.c', 'worker/client_frames.c',
   'worker/client_optional.c',
   'front/auth_quota.c',
-  'monitor/metrics_limits.c',
+  'monitor/metrics_limits.c', 'monitor/metrics_zones.c',
   ],
   dependencies: [core_dep, storage_dep, uv_dep, yaml_dep, json_dep, microhttpd_dep,
     zstd_dep, tls_dep, threads_dep],

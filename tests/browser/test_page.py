@@ -302,6 +302,25 @@ def a_hundred_nodes_and_16384_partitions(b, c):
         equal(s.asked.count("ring"), 1, "requests for a ring that has not changed")
 
 
+def regions_come_with_their_round_trips_and_a_slow_node_is_marked(b, c):
+    b.open(c.page(0))
+    b.shows("#nodes", "n0")
+    check(b.run("return document.getElementById('regions').hidden"), "a card without zones")
+    with stand_in(c) as s:
+        status = s.answers["status"]["status"]
+        for node in status["nodes"]:
+            node["zone"] = {"a": "eu/a", "b": "eu/b", "c": "<b>us/a"}[node["zone"]]
+        status["round_trips"] = [
+            {"zone": zone, "other_zone": other, "us": us} for zone, other, us in
+            [("<b>us/a", "eu/a", 30100), ("<b>us/a", "eu/b", 31200), ("eu/a", "eu/b", 1100)]]
+        status["problems"].append({**status["problems"][0], "kind": "slow", "node": "n7"})
+        b.open(s.page)
+        b.shows("#regions", "Regions", "eu/a, eu/b", "within 1.1 ms, <b>us 31.2 ms", "eu 31.2 ms",
+                "32 of 33")
+        b.shows("#nodes tbody tr:nth-child(2)", "n7", "slow")
+        is_sound(b)
+
+
 def it_asks_nothing_while_paused_hidden_or_waiting(b, c):
     def falls_silent(what):
         def is_silent():
@@ -501,6 +520,7 @@ TESTS = [
     limits_come_with_their_use_and_go,
     a_slow_request_names_the_replica_that_it_waited_for,
     a_hundred_nodes_and_16384_partitions,
+    regions_come_with_their_round_trips_and_a_slow_node_is_marked,
     it_asks_nothing_while_paused_hidden_or_waiting,
     over_https_figures_need_monitor_and_keys_need_read,
     with_tls_keys_need_a_login_on_loopback_too,

@@ -286,6 +286,7 @@ static uint32_t begin(struct world *w, enum fault fault)
         if (n->alive)
             tell_seen(w, n, (uint32_t)sim_below(w, w->n_nodes),
                       MEMBER_ALIVE + (enum wire_member_state)sim_below(w, MEMBER_STOPPED));
+        regions_mislead(w, n);
         break;
     case FAULT_LOST:
         begin_lost(w, n);
@@ -417,6 +418,7 @@ void fault_heal(struct world *w)
             restart_later(w, n);
         for (uint32_t k = 0; n->alive && k < w->n_nodes; k++)
             tell_seen(w, n, k, MEMBER_ALIVE);
+        regions_tell_truth(w, n);
         if (w->strong) /* leaders go by what they have heard of disks and clocks */
             tell_full(w, i, false);
     }

@@ -6,6 +6,7 @@
  *   gossip --nodes 100 --rings 15 [--seed N]     that many new rings only
  *   gossip --nodes 100 --partitions 10000        their cost when nothing changes (quiet.h)
  *   gossip --check [--seed N]                    small clusters, against the goals; exit 1
+ *   gossip --regions [--seed N]                  distances and slow nodes (gossip_regions.c)
  *
  * One heap of events, one generator: the seed is the run. Messages cross packed by proto/wire. They
  * take 0.1 to 1.1 ms; some are lost where a line says so (which TCP would not do to them: it would
@@ -24,19 +25,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/base/prng.h"
-#include "server/core/membership/membership.h"
 #include "server/core/steward/steward.h"
-#include "tests/sim/heap.h"
+#include "tests/sim/gossip.h"
 #include "tests/sim/quiet.h"
 
-#define NODES_MAX 1024u
 #define PARTITIONS_MAX 15000u /* beside those of the shared ring */
 #define ROUNDS 15u
 #define ROUNDS_LARGE 5u
 #define LARGE 300u
 #define SETTLE_MS 20000u
-#define GIVE_UP_MS 60000u
+#define QUOTA_PERIOD_US 100000u
 #define NONE UINT32_MAX
 
 /* a: the other node. b: MESSAGE, LINK_DOWN: its life then; TICK: its number, only the last one
@@ -47,34 +45,6 @@ enum item_type {
     ITEM_MESSAGE,
     ITEM_LINK_DOWN,
     ITEM_SYNCED
-};
-
-struct sim_node {
-    struct world *world;
-    uint32_t index;
-    struct membership *m;
-    uint64_t boot;
-    uint32_t life;    /* grows with each start and end */
-    uint64_t tick_us; /* the earliest tick in the heap */
-    uint32_t tick;
-    struct ring *ring, *taken; /* served; being synced */
-    uint8_t *linked; /* [NODES_MAX]: the boot of the other that it knows a link with, or 0 */
-    bool alive, slow;
-};
-
-struct world {
-    uint32_t n;
-    struct sim_node nodes[NODES_MAX];
-    struct heap heap;
-    uint64_t now_us;
-    struct prng prng;
-    uint32_t lost_percent;
-    uint64_t n_messages, n_bytes, n_false;
-    uint32_t false_about_slow;
-    struct arena arena, ring_arena;
-    struct wire_ring wire; /* the ring of every epoch, but for the epoch */
-    struct ring *newest;
-    uint64_t n_rings; /* told */
 };
 
 /* ---- nodes --------------------------------------------------------------------------------- */
@@ -119,6 +89,12 @@ static uint64_t slowness_us(struct world *w, const struct sim_node *n)
     return n->slow ? delay_us(w, 150000, 450000) : 0;
 }
 
+static uint64_t one_way_us(const struct world *w, const struct sim_node *a,
+                           const struct sim_node *b)
+{
+    return w->zones ? (w->round_trip_ms[a->index][b->index] + a->link_ms + b->link_ms) * 500ull : 0;
+}
+
 static void send(struct world *w, const struct sim_node *from, uint32_t handle,
                  struct wire_peer *msg)
 {
@@ -135,14 +111,14 @@ static void send(struct world *w, const struct sim_node *from, uint32_t handle,
         struct slice body =
             slice_of(bytes.data + LIMIT_FRAME_HEADER_BYTES, bytes.len - LIMIT_FRAME_HEADER_BYTES);
 
-        heap_push(&w->heap,
-                  (struct item){.at_us = w->now_us + delay_us(w, 100, 1100) + slowness_us(w, to),
-                                .type = ITEM_MESSAGE,
-                                .node = (uint16_t)to->index,
-                                .generation = to->life,
-                                .a = from->index,
-                                .b = from->life,
-                                .bytes = blob_copy(body)});
+        heap_push(&w->heap, (struct item){.at_us = w->now_us + delay_us(w, 100, 1100) +
+                                                   slowness_us(w, to) + one_way_us(w, from, to),
+                                          .type = ITEM_MESSAGE,
+                                          .node = (uint16_t)to->index,
+                                          .generation = to->life,
+                                          .a = from->index,
+                                          .b = from->life,
+                                          .bytes = blob_copy(body)});
     }
     buf_deinit(&bytes);
 }
@@ -216,14 +192,16 @@ static void carry_out(struct world *w, struct sim_node *n, const struct membersh
     case MEMBERSHIP_RING_REFUSED:
         printf("FAILED: a ring is refused: %s\n", e->why);
         exit(1);
-    case MEMBERSHIP_OUTDATED:
     case MEMBERSHIP_PACE:
+        n->paces[index_of_handle(n->index, e->node)] = e->pace;
+        break;
+    case MEMBERSHIP_OUTDATED:
     case MEMBERSHIP_CLOCK:
         break;
     }
 }
 
-static void feed(struct world *w, struct sim_node *n, struct membership_event *event)
+void feed(struct world *w, struct sim_node *n, struct membership_event *event)
 {
     const struct wire_ring *told =
         event->type == MEMBERSHIP_RING_REPLY ? event->u.reply.ring : NULL;
@@ -231,6 +209,7 @@ static void feed(struct world *w, struct sim_node *n, struct membership_event *e
     int r;
 
     event->now_ms = w->now_us / 1000;
+    event->now_us = w->now_us;
     do {
         r = membership_step(n->m, event, &effects);
         for (uint32_t i = 0; i < effects.n; i++)
@@ -263,7 +242,7 @@ static void link_up(struct world *w, struct sim_node *n, const struct sim_node *
 }
 
 /* From now on; takes the reference over. */
-static void serve(struct world *w, struct sim_node *n, struct ring *ring)
+void serve(struct world *w, struct sim_node *n, struct ring *ring)
 {
     struct membership_event event = {.type = MEMBERSHIP_RING, .u.ring = ring};
 
@@ -289,6 +268,7 @@ static void start(struct world *w, uint32_t index, const struct wire_member *mem
         .boot = ++n->boot,
         .seed = prng_next(&w->prng),
         .now_ms = w->now_us / 1000,
+        .measures = w->zones != NULL,
         .intern = intern,
         .ctx = n,
     };
@@ -299,6 +279,7 @@ static void start(struct world *w, uint32_t index, const struct wire_member *mem
     n->life++;
     n->tick_us = UINT64_MAX;
     memset(n->linked, 0, NODES_MAX);
+    memset(n->paces, 0, sizeof(n->paces));
     n->m = membership_new(&config);
     if (!n->m)
         abort();
@@ -309,7 +290,7 @@ static void start(struct world *w, uint32_t index, const struct wire_member *mem
 }
 
 /* reset: its machine lives and says that nobody listens there any more. */
-static void end(struct world *w, uint32_t index, bool reset)
+void end_node(struct world *w, uint32_t index, bool reset)
 {
     struct sim_node *n = &w->nodes[index];
 
@@ -388,10 +369,7 @@ static void handle(struct world *w, const struct item *item)
     }
 }
 
-typedef bool until_fn(const struct world *w, uint32_t about);
-
-/* Returns after how many ms `until` held, or GIVE_UP_MS. Looked at every 10 ms. */
-static uint64_t run(struct world *w, uint64_t ms, until_fn *until, uint32_t about)
+uint64_t run(struct world *w, uint64_t ms, until_fn *until, uint32_t about)
 {
     uint64_t began_us = w->now_us, end_us = began_us + ms * 1000, look_us = began_us;
 
@@ -399,6 +377,12 @@ static uint64_t run(struct world *w, uint64_t ms, until_fn *until, uint32_t abou
         struct item item = heap_pop(&w->heap);
 
         w->now_us = item.at_us;
+        if (w->nodes[item.node].is_starved &&
+            item.at_us % QUOTA_PERIOD_US >= QUOTA_PERIOD_US / 10) {
+            item.at_us += QUOTA_PERIOD_US - item.at_us % QUOTA_PERIOD_US;
+            heap_push(&w->heap, item);
+            continue;
+        }
         handle(w, &item);
         blob_unref(item.bytes);
         if (until && w->now_us >= look_us) {
@@ -425,7 +409,7 @@ static bool all_see(const struct world *w, uint32_t about, enum wire_member_stat
     return true;
 }
 
-static bool all_see_it_down(const struct world *w, uint32_t about)
+bool all_see_it_down(const struct world *w, uint32_t about)
 {
     return all_see(w, about, MEMBER_DOWN);
 }
@@ -454,7 +438,7 @@ static void settle(struct world *w)
 }
 
 /* A ring of the next epoch; the first is that of a cluster that has just been formed. */
-static void decide_ring(struct world *w)
+void decide_ring(struct world *w)
 {
     ring_unref(w->newest);
     if (ring_new(&w->wire, NULL, NULL, &w->newest) < 0)
@@ -473,7 +457,7 @@ static void form_ring(struct world *w, const struct wire_member *members)
     decide_ring(w);
 }
 
-static struct world *world_new(uint32_t n, uint64_t seed)
+struct world *world_new(uint32_t n, uint64_t seed, const char *const *zones)
 {
     struct world *w = calloc(1, sizeof(*w));
     struct wire_member *members = calloc(n, sizeof(*members));
@@ -482,6 +466,7 @@ static struct world *world_new(uint32_t n, uint64_t seed)
     if (!w || !members)
         abort();
     w->n = n;
+    w->zones = zones;
     w->now_us = 1000000;
     prng_init(&w->prng, seed);
     arena_init(&w->arena, WIRE_ARENA_BUDGET(0));
@@ -491,6 +476,7 @@ static struct world *world_new(uint32_t n, uint64_t seed)
                                           .name = slice_str(names[i]),
                                           .client_address = slice_str("10.20.30.40:7400"),
                                           .peer_address = slice_str("10.20.30.40:7401"),
+                                          .zone = slice_str(zones ? zones[i] : ""),
                                           .weight = 1};
         w->nodes[i].linked = calloc(NODES_MAX, 1);
         if (!w->nodes[i].linked)
@@ -504,7 +490,7 @@ static struct world *world_new(uint32_t n, uint64_t seed)
     return w;
 }
 
-static void world_free(struct world *w)
+void world_free(struct world *w)
 {
     for (uint32_t i = 0; i < w->n; i++) {
         membership_free(w->nodes[i].m);
@@ -551,7 +537,7 @@ static uint64_t worst(const struct times *t)
 }
 
 /* A member comes back knowing the ring, as it does after a restart. */
-static void restart(struct world *w, uint32_t index)
+void restart(struct world *w, uint32_t index)
 {
     struct wire_member *members = calloc(w->n, sizeof(*members));
 
@@ -570,7 +556,7 @@ static void measure_deaths(struct world *w, bool reset, struct times *deaths, st
     for (uint32_t i = 0; i < rounds; i++) {
         uint32_t victim = (uint32_t)prng_below(&w->prng, w->n);
 
-        end(w, victim, reset);
+        end_node(w, victim, reset);
         deaths->ms[deaths->n++] = run(w, GIVE_UP_MS, all_see_it_down, victim);
         run(w, SETTLE_MS, NULL, 0);
         restart(w, victim);
@@ -641,7 +627,7 @@ static void print_line(uint32_t n, struct line *l, uint64_t minutes)
 static void measure(uint32_t n, uint64_t seed, uint64_t minutes, struct line *ret)
 {
     struct times more_joins = {0};
-    struct world *w = world_new(n, seed);
+    struct world *w = world_new(n, seed, NULL);
 
     *ret = (struct line){0};
     measure_cost(w, &ret->messages, &ret->bytes);
@@ -655,7 +641,7 @@ static void measure(uint32_t n, uint64_t seed, uint64_t minutes, struct line *re
 /* Gossip must cost the same as without partitions, but for the longer epoch. */
 static int measure_quiet(uint32_t n, uint32_t n_partitions, uint64_t seed)
 {
-    struct world *w = world_new(n, seed);
+    struct world *w = world_new(n, seed, NULL);
     double messages, bytes_before, bytes;
     struct quiet q;
     bool is_quiet = quiet_run(&w->wire, n_partitions, &w->prng, &q);
@@ -724,17 +710,19 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "--check") == 0)
         return check(seed);
+    if (argc > 1 && strcmp(argv[1], "--regions") == 0)
+        return check_regions(seed);
     if (nodes < 2 || nodes > NODES_MAX - 1 || rings > ROUNDS || partitions > PARTITIONS_MAX) {
         fprintf(stderr,
                 "usage: gossip --nodes 2..%u [--minutes M | --rings 1..%u | --partitions 1..%u] "
-                "[--seed N] | --check\n",
+                "[--seed N] | --check | --regions\n",
                 NODES_MAX - 1, ROUNDS, PARTITIONS_MAX);
         return 2;
     }
     if (partitions)
         return measure_quiet(nodes, partitions, seed);
     if (rings) {
-        struct world *w = world_new(nodes, seed);
+        struct world *w = world_new(nodes, seed, NULL);
 
         measure_rings(w, rings, &line.ring, &line.told);
         world_free(w);
@@ -743,7 +731,7 @@ int main(int argc, char **argv)
         return worst(&line.ring) >= GIVE_UP_MS;
     }
     if (minutes) {
-        struct world *w = world_new(nodes, seed);
+        struct world *w = world_new(nodes, seed, NULL);
 
         measure_false(w, minutes, &line);
         world_free(w);

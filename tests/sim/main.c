@@ -16,6 +16,7 @@
  *   --queries                     with any of these too: queries, and indexes
  *   --timelines                   with --feed or --queries: they advance while nodes are down
  *   --balance                     with any of these too: balances change primaries and move slots
+ *   --regions                     with any of these too: delays between three regions
  *   --busy                        with any of these too: clients leave no spare time
  *   --skew                        alone: one balance must even out twelve nodes
  *   --healing                     alone: two of five nodes die an hour apart
@@ -430,7 +431,7 @@ static int usage(void)
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
           "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
-          "           [--majority] [--week] [--busy]\n",
+          "           [--majority] [--week] [--busy] [--regions]\n",
           stderr);
     return 2;
 }
@@ -462,6 +463,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.feed = true;
     if (strcmp(argv[0], "--queries") == 0)
         return r->options.queries = true;
+    if (strcmp(argv[0], "--regions") == 0)
+        return r->options.regions = true;
     if (strcmp(argv[0], "--busy") == 0)
         return r->options.busy = true;
     if (strcmp(argv[0], "--timelines") == 0)

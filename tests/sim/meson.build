@@ -8,7 +8,7 @@ sim_sources = files('ambush.c', 'balance.c', 'check.c', 'client.c', 'copies.c', 
   'strong_commands.c',
   'strong_terms.c', 'txn.c', 'txn_check.c', 'txn_client.c', 'verdict.c', 'world.c',
   'feed.c', 'feed_check.c', 'feed_outage.c', 'feed_pause.c', 'feed_reader.c', 'rests.c',
-  'timelines.c', 'background.c',
+  'timelines.c', 'background.c', 'regions.c',
   'healing.c',
   'queries.c', 'queries_check.c', 'queries_draw.c', 'queries_end.c', 'queries_index.c',
   'queries_plan.c', 'queries_values.c')
@@ -23,8 +23,8 @@ search_link = custom_target(input: exe, kwargs: as_link)
 test('sim search', env_exe, args: search_link[0], suite: 'unit', protocol: 'tap', env: unit_env)
 
 # Who is there: clusters of membership alone. See gossip.c.
-exe = executable('gossip', ['gossip.c', 'heap.c', 'quiet.c'], dependencies: core_dep,
-  kwargs: for_tests)
+exe = executable('gossip', ['gossip.c', 'gossip_regions.c', 'heap.c', 'quiet.c'],
+  dependencies: core_dep, kwargs: for_tests)
 gossip_link = custom_target(input: exe, kwargs: as_link)
 
 # What decides about rings: registers alone. See registers.c.
@@ -85,6 +85,9 @@ sim_runs = {
     ['1..10']],
   'busy seeds': [[sim_command, '--busy', '--moves'], '1..2', ['3..40']],
   'busy queries': [[sim_command, '--busy', '--queries', '--partitions'], '2', ['3..8']],
+  'regions seeds': [[sim_command, '--regions'], '1..4', ['5..60']],
+  'regions strong': [[sim_command, '--regions', '--strong'], '1..2', ['3..20']],
+  'regions txn': [[sim_command, '--regions', '--txn'], '1', ['2..8']],
   'balance skew': [[sim_command, '--skew'], '2', ['1..5']],
   'balance seeds': [[sim_command, '--balance'], '2', ['1..40']],
   'balance strong': [[sim_command, '--balance', '--strong', '--partitions'], '2', ['1..15']],
@@ -120,6 +123,10 @@ foreach seed : sim_plain ? ['3', '4', '5'] : []
 endforeach
 test('sim gossip', env_exe, args: [gossip_link[0], '--check'], suite: ['sim', 'long'],
   kwargs: sim_test)
+foreach seed : ['1', '2', '3']
+  test('sim gossip regions ' + seed, env_exe, args: [gossip_link[0], '--regions', '--seed', seed],
+    suite: seed == '1' ? 'sim' : ['sim', 'long'], kwargs: sim_test)
+endforeach
 test('sim many partitions stay quiet', env_exe, suite: 'sim', kwargs: sim_test,
   args: [gossip_link[0], '--nodes', sim_plain ? '100' : '30',
     '--partitions', sim_plain ? '10000' : '1000'])

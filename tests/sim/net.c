@@ -48,8 +48,8 @@ static void fly(struct world *w, struct link *l, bool answer, uint32_t from_work
                 struct item item, uint32_t from, uint32_t to)
 {
     uint64_t *last = &l->arrival_us[answer][from_worker][item.worker];
-    uint64_t delay =
-        l->latency_us + sim_delay(w, 2 * MS) + w->nodes[from].slow_us + w->nodes[to].slow_us;
+    uint64_t delay = l->latency_us + sim_delay(w, 2 * MS) + w->nodes[from].slow_us +
+                     w->nodes[to].slow_us + regions_round_trip_ms(w, from, to) * MS / 2;
 
     if (w->blocked[from][to]) {
         hold(l, answer, item);

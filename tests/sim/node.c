@@ -430,6 +430,13 @@ void node_item(struct world *w, struct node *n, struct item *item)
         node_step(w, n, item->worker, &in);
         return;
     case ITEM_NODE_SEEN:
+        if (item->b & SEEN_PACE) {
+            in = (struct event){
+                .type = EVENT_NODE_PACE,
+                .u.node_pace = {(uint32_t)item->a, (uint32_t)item->b >> 1, item->b & 1}};
+            node_step(w, n, item->worker, &in);
+            return;
+        }
         sim_trace(w, "%s.%u hears that n%llu is in state %llu", n->name, item->worker,
                   (unsigned long long)item->a, (unsigned long long)item->b);
         in.type = EVENT_NODE_SEEN;
@@ -548,6 +555,7 @@ void node_start(struct world *w, struct node *n)
     }
     verdict_start(w, n);
     copies_start(w, n);
+    regions_tell_truth(w, n);
     node_publish(w, n, n->ring);
     net_node_up(w, n->index);
 }

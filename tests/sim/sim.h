@@ -541,6 +541,7 @@ struct sim_options {
     bool healing;    /* the run is the story of two nodes that die */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
     bool majority;   /* as partitions, at level 6 */
+    bool regions;    /* nodes lie in three distant regions */
     bool busy;       /* clients leave no time for background work */
     bool week;       /* as majority and feed: the story of a node that is dead for a week */
 };
@@ -1107,6 +1108,14 @@ void ambush_item(struct world *w, const struct item *item);
 /* background.c. These draw nothing from the run's generator. */
 void background_before_step(struct world *w, struct node *n, uint32_t worker);
 void background_after_step(struct world *w, struct node *n, uint32_t worker);
+
+/* ---- regions.c */
+/* In b of ITEM_NODE_SEEN: the rest is a distance in ms << 1 | whether the node is slow. A type of
+ * its own would renumber the items, which enter the run's hash. */
+#define SEEN_PACE (1ull << 32)
+uint32_t regions_round_trip_ms(const struct world *w, uint32_t node, uint32_t other);
+void regions_tell_truth(struct world *w, struct node *n);
+void regions_mislead(struct world *w, struct node *n);
 
 /* timelines.c. These do nothing, and draw nothing, in runs without --timelines. */
 void timelines_draw_cluster(struct world *w);

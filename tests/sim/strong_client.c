@@ -432,6 +432,10 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
         end_task(w, t, "answered");
         return;
     }
+    /* A queue for a lock may outlast a deadline if each holder needs several long round trips. */
+    if (w->options.regions && w->options.txn && !w->demanding &&
+        (code == ERR_DEADLINE || code == ERR_UNKNOWN_OUTCOME))
+        t->must_succeed = false;
     if (res && is_outrun(w, t, &res->error))
         t->must_succeed = false;
     if (res && code == ERR_UNKNOWN_OUTCOME && !w->demanding &&

@@ -70,6 +70,19 @@ static PyObject *region_loss_list(const struct quoit_status *s)
     return list;
 }
 
+static PyObject *round_trip_list(const struct quoit_status *s)
+{
+    PyObject *list = PyList_New(0);
+
+    for (size_t i = 0; list && i < s->n_round_trips; i++) {
+        const struct quoit_round_trip *t = s->round_trips[i];
+
+        list = native_append(
+            list, Py_BuildValue("ssK", t->zone, t->other_zone, (unsigned long long)t->us));
+    }
+    return list;
+}
+
 static PyObject *status_tuple(const struct quoit_status *s)
 {
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
@@ -92,11 +105,12 @@ static PyObject *status_tuple(const struct quoit_status *s)
             native_append(problems, Py_BuildValue("zNN", p->member ? p->member->name : NULL,
                                                   native_text(p->text), native_text(p->advice)));
     }
-    return Py_BuildValue("ssIINNNKsN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas,
-                         nodes, problems,
+    return Py_BuildValue("ssIINNNKsNN", WORD(verdicts, s->verdict), s->text, s->level,
+                         s->n_replicas, nodes, problems,
                          nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
                          (unsigned long long)s->heal_after_ms, s->lead,
-                         nodes && problems ? region_loss_list(s) : NULL);
+                         nodes && problems ? region_loss_list(s) : NULL,
+                         nodes && problems ? round_trip_list(s) : NULL);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

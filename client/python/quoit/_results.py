@@ -212,6 +212,7 @@ class Status:
     heal_after: the delay of self-healing; None if it is off.
     lead: the tag or region of the shared ring's primaries, or None.
     region_losses: one for each region, if zones like "eu/a" name at least two.
+    round_trips: (zone, other zone, time) for each pair of zones that has been measured.
     """
 
     verdict: str
@@ -224,6 +225,7 @@ class Status:
     heal_after: timedelta | None = None
     lead: str | None = None
     region_losses: tuple[RegionLoss, ...] = ()
+    round_trips: tuple[tuple[str, str, timedelta], ...] = ()
 
 
 def version(hlc: int, actor: int) -> str:
@@ -282,8 +284,9 @@ def _node(told: tuple[str, str, str, str, str, str | None, Any]) -> Node:
     return Node(*told[:6], _healing(*told[6]) if told[6] else None)
 
 
-def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int, str, list[Any]]
-           ) -> Status:
+def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int, str, list[Any],
+                       list[Any]]) -> Status:
     return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
                   tuple(told[6]), told[7] * _MS or None, told[8] or None,
-                  tuple(RegionLoss(*loss) for loss in told[9]))
+                  tuple(RegionLoss(*loss) for loss in told[9]),
+                  tuple((a, b, timedelta(microseconds=us)) for a, b, us in told[10]))

@@ -363,7 +363,7 @@ struct membership *membership_new(const struct membership_config *config)
     m->clock.stepped_ms = m->now_ms;
     m->measures = config->measures;
     m->slow.check_ms = m->measures ? m->now_ms : UINT64_MAX;
-    m->slow.well_ms = m->now_ms;
+    m->slow.judged_ms = m->now_ms;
     prng_init(&m->prng, config->seed);
     m->probe_ms = m->now_ms + prng_below(&m->prng, MEMBERSHIP_PROBE_MS);
     m->sync_ms = m->now_ms + prng_below(&m->prng, MEMBERSHIP_SYNC_MS);

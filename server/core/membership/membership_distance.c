@@ -8,7 +8,8 @@
  * Each ACK carries the sender's distance to every zone: that of the nearest other member there that
  * is up. Zones are numbered by the ring, so the list counts only between nodes with equal epochs.
  *
- * In a large cluster it takes minutes to probe all nodes. Until then a node has its zone's distance.
+ * In a large cluster it takes minutes to probe all nodes. Until then a node has its zone's
+ * distance.
  */
 #include "proto/base/number.h"
 #include "server/core/membership/membership_impl.h"
@@ -17,8 +18,9 @@
 
 /* A timed ping is given up after this time. */
 #define PING_LOST_US 2000000u
-/* A round trip within this time and a quarter of the distance confirms the distance. */
-#define JITTER_US 1000u
+/* A round trip within this time and a quarter of the distance is not measured again at once. Four
+ * shorter ones in a row could all fall into one burst of load. */
+#define JITTER_US 10000u
 /* Round trips of the first ping to a node: TCP, TLS, the hello, and the ping. */
 #define FIRST_PING_TRIPS 4u
 

@@ -134,7 +134,8 @@ struct membership {
         uint64_t check_ms; /* when the next check is due */
         uint32_t n_checks;
         uint32_t stalls_ms[STALL_SAMPLES]; /* how late the last checks were */
-        uint64_t well_ms, unwell_ms;       /* the last checks with these results */
+        uint64_t judged_ms, unwell_ms;     /* the last check; the last with a finding */
+        uint64_t score_ms;                 /* time spent unwell, less time spent well */
     } slow;
     uint64_t next_number;
     struct probe probes[PROBES_MAX];

@@ -25,6 +25,8 @@
 #define CHECK_MS 200u
 #define CHECK_SPREAD_MS 100u
 #define CHECK_STEP_MS 61u
+/* Most time for which one check counts, so that a single long pause makes no node slow. */
+#define CHECK_WEIGHT_MAX_MS 1000u
 /* Longest round trip between zones of one region; clouds promise about 2 ms. */
 #define REGION_US 5000u
 
@@ -166,15 +168,19 @@ static void judge(struct membership *m)
     struct wire_load *own = &m->nodes[0]->load;
     uint32_t ms = own->slow_ms;
     enum wire_slowness was = own->slow, cause = diagnose(m, &ms);
+    uint64_t passed_ms = min_u64(m->now_ms - m->slow.judged_ms, CHECK_WEIGHT_MAX_MS);
 
-    if (cause)
+    m->slow.judged_ms = m->now_ms;
+    if (cause) {
         m->slow.unwell_ms = m->now_ms;
-    else
-        m->slow.well_ms = m->now_ms;
+        m->slow.score_ms = min_u64(m->slow.score_ms + passed_ms, MEMBERSHIP_SLOW_AFTER_MS);
+    } else { /* one noisy measurement must not restart the count */
+        m->slow.score_ms = minus_u64(m->slow.score_ms, passed_ms);
+    }
     if (!may_be_slow(m) || m->now_ms - m->slow.unwell_ms >= MEMBERSHIP_WELL_AFTER_MS) {
         own->slow = SLOWNESS_NONE;
         own->slow_ms = 0;
-    } else if (m->now_ms - m->slow.well_ms >= MEMBERSHIP_SLOW_AFTER_MS) {
+    } else if (m->slow.score_ms == MEMBERSHIP_SLOW_AFTER_MS) {
         own->slow = cause;
         own->slow_ms = ms;
     }

@@ -279,6 +279,26 @@ static void tell_compaction(const struct subject *s, char *text, char *advice)
              s->name_len, s->name);
 }
 
+static bool is_slow(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && m->load.slow;
+}
+
+static void tell_slow(const struct subject *s, char *text, char *advice)
+{
+    static const char *const causes[][2] = {
+        [SLOWNESS_NONE] = {"its answers took", "the machine"}, /* a cause of a later version */
+        [SLOWNESS_PROCESS] = {"its process had to wait for", "the CPU limit, load and swap"},
+        [SLOWNESS_DISK] = {"a sync of its disk took", "the disk"},
+        [SLOWNESS_LINK] = {"a round trip to the nearest node took", "the network"}};
+    const char *const *cause = causes[s->m->load.slow <= SLOWNESS_LINK ? s->m->load.slow : 0];
+
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "%.*s is slow: %s %u ms. Requests avoid it until it has been well for a minute",
+             s->name_len, s->name, cause[0], s->m->load.slow_ms);
+    snprintf(advice, TROUBLE_TEXT_BYTES, "check %s of %.*s", cause[1], s->name_len, s->name);
+}
+
 static bool has_bad_clock(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && (m->load.flags & LOAD_CLOCK);
@@ -463,6 +483,7 @@ static const struct {
     {PROBLEM_STANDBY, is_on_standby, tell_healing},
     {PROBLEM_COMPACTION, compacts_late, tell_compaction},
     {PROBLEM_DISK_FORECAST, will_be_full, tell_forecast},
+    {PROBLEM_SLOW, is_slow, tell_slow},
 };
 #define N_KINDS (sizeof(kinds) / sizeof(kinds[0]))
 

@@ -131,13 +131,18 @@ static void get_new_round(struct op *op, enum op_stage stage)
             op->slots[i].phase = PHASE_IDLE;
 }
 
+static uint32_t fetch_hedge_ms(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    return COORDINATOR_FETCH_HEDGE_MS + worker_distance_ms(w, op->entry.slots[slot].node);
+}
+
 /* Asks for the value of a slot that has sent only its version. */
 static void get_fetch(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     get_new_round(op, STAGE_FETCH);
     op->slots[slot].tries = 0;
     get_ask(w, op, slot, out);
-    op_arm(w, op, w->now_ms + COORDINATOR_FETCH_HEDGE_MS);
+    op_arm(w, op, w->now_ms + fetch_hedge_ms(w, op, slot));
 }
 
 static void get_back_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
@@ -565,13 +570,13 @@ static void get_review_fetch(struct worker *w, struct op *op, struct effects *ou
             continue;
         if (read_silent_ms(w, op, i) <= w->now_ms)
             read_ask_instead(w, op, i, get_ask, out);
-        else if (s->tries == 1 && s->asked_ms + COORDINATOR_FETCH_HEDGE_MS <= w->now_ms &&
+        else if (s->tries == 1 && s->asked_ms + fetch_hedge_ms(w, op, i) <= w->now_ms &&
                  (other = read_pick(w, op)) >= 0 && hedge_take(w))
             get_ask(w, op, (uint32_t)other, out);
     }
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         const struct op_slot *s = &op->slots[i];
-        uint64_t hedge = s->asked_ms + COORDINATOR_FETCH_HEDGE_MS;
+        uint64_t hedge = s->asked_ms + fetch_hedge_ms(w, op, i);
         uint64_t due = read_silent_ms(w, op, i);
 
         if (s->phase != PHASE_ASKED)

@@ -1,9 +1,10 @@
 /* hedge: which slots a read asks first, and when it asks one more (a hedged request).
  *
  * Order: first nodes that reply in time, then nodes that were late recently, then suspects. Among
- * equals: this node's own slot, then the same zone, then the primary, then by random lot. A node's
- * lot holds for one millisecond, so the reads of one wake-up go to one node in one write and their
- * replies come back together. Over time reads spread evenly.
+ * equals: this node's own slot, then the same zone, then the nearer node, then the primary, then by
+ * random lot. A node that the cluster counts as slow is taken to be in another zone, and a little
+ * farther away. A node's lot holds for one millisecond, so the reads of one wake-up go to one node
+ * in one write and their replies come back together. Over time reads spread evenly.
  *
  * Preferring the primary keeps a key in few nodes' memory. A hot key prefers none, so that its
  * replicas take turns. Nor does a get whose coordinator is a replica: that would divide a client's
@@ -23,6 +24,10 @@
  * Only first tries are timed: a reply after a resend may belong to either try (Karn's rule).
  */
 #include "server/core/request/hedge.h"
+
+/* The lowest bits of a rank. Distance counts between the two. */
+#define RANK_PRIMARY 1u
+#define RANK_SAME_ZONE 2u
 
 void hedge_init(struct worker *w)
 {
@@ -48,8 +53,16 @@ static inline uint32_t rank_of(const struct worker *w, const struct op *op, uint
     const struct node_state *n = &w->nodes[op->entry.slots[slot].node];
     uint32_t trust = n->suspect ? 0 : hedge_is_slow(n, w->now_ms) ? 1 : 2;
 
-    return 8 * trust + 4 * (op->entry.slots[slot].node == w->node) + 2 * n->near +
-           (slot == op->entry.primary && !op->spreads);
+    return 8 * trust + 4 * (op->entry.slots[slot].node == w->node) +
+           RANK_SAME_ZONE * (n->near & !n->slow) +
+           RANK_PRIMARY * (slot == op->entry.primary && !op->spreads);
+}
+
+static uint32_t remoteness_ms(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    const struct node_state *n = &w->nodes[op->entry.slots[slot].node];
+
+    return n->distance_ms + (n->slow ? HEDGE_LATE_MS : 0);
 }
 
 static uint64_t lot_of(struct worker *w, const struct op *op, uint32_t slot)
@@ -68,6 +81,13 @@ bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_
     uint32_t rank = rank_of(w, op, slot), other_rank = rank_of(w, op, other);
     uint64_t lot;
 
+    if (!(rank & RANK_SAME_ZONE) && (rank | RANK_PRIMARY) == (other_rank | RANK_PRIMARY)) {
+        uint32_t ms = remoteness_ms(w, op, slot), other_ms = remoteness_ms(w, op, other);
+
+        if (ms != other_ms &&
+            (distance_is_nearer(ms, other_ms) || distance_is_nearer(other_ms, ms)))
+            return ms < other_ms;
+    }
     if (rank != other_rank)
         return rank > other_rank;
     lot = lot_of(w, op, slot);
@@ -85,13 +105,17 @@ uint32_t hedge_delay_ms(const struct worker *w, const struct op *op)
         if (op->entry.slots[i].state != SLOT_READY || op->slots[i].phase != PHASE_IDLE ||
             !op_slot_reachable(w, op, i))
             continue;
-        ms = latency_p95_ms(&w->nodes[op->entry.slots[i].node].reads.latency);
+        const struct node_state *n = &w->nodes[op->entry.slots[i].node];
+        /* The slot that was asked may be a quarter farther away, and still count as equal. */
+        uint32_t trip_ms = n->distance_ms + n->distance_ms / 4;
+
+        ms = latency_p95_ms(&n->reads.latency);
         if (!known || ms == LATENCY_UNKNOWN)
-            ms = HEDGE_UNKNOWN_MS;
-        else if (ms < HEDGE_MIN_MS)
-            ms = HEDGE_MIN_MS;
-        else if (ms > HEDGE_MAX_MS)
-            ms = HEDGE_MAX_MS;
+            ms = trip_ms + HEDGE_UNKNOWN_MS;
+        else if (ms < trip_ms + HEDGE_MIN_MS)
+            ms = trip_ms + HEDGE_MIN_MS;
+        else if (ms > trip_ms + HEDGE_MAX_MS)
+            ms = trip_ms + HEDGE_MAX_MS;
         best = ms < best ? ms : best;
     }
     return best;

@@ -7,7 +7,7 @@
 
 /* Bounds of the hedge delay, which is the recent p95. A shorter delay would hedge against single
  * wake-ups of a busy node; a longer one exceeds any client's patience. HEDGE_UNKNOWN_MS is used
- * while no p95 is known. */
+ * while no p95 is known. The node's distance is added to all three. */
 #define HEDGE_MIN_MS 4u
 #define HEDGE_MAX_MS 100u
 #define HEDGE_UNKNOWN_MS 50u

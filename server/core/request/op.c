@@ -396,7 +396,8 @@ uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t sl
 {
     uint32_t node = op->entry.slots[slot].node, p95 = LATENCY_UNKNOWN;
     bool writes = op->stage == STAGE_WRITE || op->stage == STAGE_BACK || op->stage == STAGE_ACCEPT;
-    uint64_t ms = COORDINATOR_RESEND_MS;
+    /* Twice, since a leader needs a round trip of its own. */
+    uint64_t ms = COORDINATOR_RESEND_MS + 2 * worker_distance_ms(w, node);
 
     if (node < WORKER_NODES_MAX) /* else the node got no handle */
         p95 = latency_p95_ms(writes ? &w->nodes[node].writes : &w->nodes[node].reads.latency);

@@ -1,9 +1,9 @@
 /* route: forwards an operation to the worker that should lead its partition.
  *
- * That is the worker of the first READY slot, starting at the primary, whose node is up and
- * healthy. Nodes with the same view of the cluster therefore choose the same leader, which is also
- * the one that clients try first. Whoever receives a request starts a term if it has none. If nodes
- * choose differently, their leaders alternate, which is slow but safe.
+ * That is the worker of the first READY slot, starting at the primary, whose node is up, healthy
+ * and not slow. Nodes with the same view of the cluster therefore choose the same leader, which is
+ * also the one that clients try first. Whoever receives a request starts a term if it has none. If
+ * nodes choose differently, their leaders alternate, which is slow but safe.
  *
  * A write is forwarded once. It goes to another node only after a refusal that says "not begun";
  * without a reply its outcome is unknown. A read, or a transaction step, may be sent any number of
@@ -18,6 +18,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "proto/base/number.h"
 #include "server/core/record/txn_items.h"
 #include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
@@ -29,7 +30,7 @@
 #define ROUTE_WAITS_MS 127u
 _Static_assert(ROUTE_WAITS_MS + COORDINATOR_RETRY_MAX_MS <= UINT8_MAX, "fits op_strong.waited_ms");
 /* A leader's deadline is earlier than the front's by 1/ROUTE_MARGIN_PARTS of the time left, at most
- * by ROUTE_MARGIN_MS, so that its "nothing was written" still arrives. */
+ * by ROUTE_MARGIN_MS and their distance, so that its "nothing was written" still arrives. */
 #define ROUTE_MARGIN_PARTS 8u
 #define ROUTE_MARGIN_MS 100u
 
@@ -42,10 +43,10 @@ static bool is_unwell(const struct worker *w, uint32_t node)
     return node < WORKER_NODES_MAX && (w->nodes[node].suspect || w->nodes[node].clock_off);
 }
 
-/* The slot whose node is to lead, or -1. */
+/* The slot whose node is to lead, or -1. A slow node comes before one that may not answer. */
 static int choose_slot(const struct worker *w, const struct op *op)
 {
-    int unwell = -1;
+    int slow = -1, unwell = -1;
 
     for (uint32_t i = 0; i < op->entry.n_slots; i++) {
         uint32_t slot = (op->entry.primary + i) % op->entry.n_slots;
@@ -53,11 +54,14 @@ static int choose_slot(const struct worker *w, const struct op *op)
         if (op->entry.slots[slot].state != SLOT_READY || op->strong.passed >> slot & 1 ||
             !op_slot_reachable(w, op, slot))
             continue;
-        if (!is_unwell(w, op->entry.slots[slot].node))
+        if (is_unwell(w, op->entry.slots[slot].node))
+            unwell = unwell < 0 ? (int)slot : unwell;
+        else if (w->nodes[op->entry.slots[slot].node].slow)
+            slow = slow < 0 ? (int)slot : slow;
+        else
             return (int)slot;
-        unwell = unwell < 0 ? (int)slot : unwell;
     }
-    return unwell;
+    return slow < 0 ? unwell : slow;
 }
 
 /* A second copy of a step that waits its turn would take the key again when the first is over. */
@@ -294,31 +298,30 @@ void route_pass(struct worker *w, struct op *op, int err, struct effects *out)
 }
 
 static struct wire_request request_of(const struct worker *w, const struct wire_peer *msg,
-                                      uint64_t until_ms)
+                                      uint64_t until_ms, uint32_t distance_ms)
 {
     const struct wire_lead *lead = &msg->u.lead;
     uint32_t ms = until_ms ? (uint32_t)(until_ms - w->now_ms) : LIMIT_DEADLINE_DEFAULT_MS;
-    uint32_t margin_ms = ms / ROUTE_MARGIN_PARTS;
+    uint32_t margin_ms = min_u32(ms / ROUTE_MARGIN_PARTS, ROUTE_MARGIN_MS + distance_ms);
 
-    return (struct wire_request){
-        .id = msg->id,
-        .deadline_ms = ms - (margin_ms < ROUTE_MARGIN_MS ? margin_ms : ROUTE_MARGIN_MS),
-        .ring_epoch = msg->ring_epoch,
-        .until = lead->until,
-        .attempt = lead->attempt,
-        .op = update_kind_writes(lead->update.kind) ? OP_UPDATE : OP_GET,
-        .level = lead->level,
-        .key = lead->key,
-        .value = lead->value,
-        .u.update = lead->update,
-        .is_handed = true,
-        .is_needed = strong_frees(&lead->update)};
+    return (struct wire_request){.id = msg->id,
+                                 .deadline_ms = ms - margin_ms,
+                                 .ring_epoch = msg->ring_epoch,
+                                 .until = lead->until,
+                                 .attempt = lead->attempt,
+                                 .op = update_kind_writes(lead->update.kind) ? OP_UPDATE : OP_GET,
+                                 .level = lead->level,
+                                 .key = lead->key,
+                                 .value = lead->value,
+                                 .u.update = lead->update,
+                                 .is_handed = true,
+                                 .is_needed = strong_frees(&lead->update)};
 }
 
 void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer *msg,
                       uint64_t until_ms, struct effects *out)
 {
-    struct wire_request req = request_of(w, msg, until_ms);
+    struct wire_request req = request_of(w, msg, until_ms, worker_distance_ms(w, from.node));
     struct op *op = NULL;
     int err = coordinator_admit(w, &req, 0, &op, out);
 

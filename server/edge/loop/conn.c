@@ -544,6 +544,7 @@ void conn_write(struct conn *c, struct buf *wire)
 
     if (has_failed && conn_fails(c, n))
         return;
+    conn_count_sent(c, wire->len);
     c->progress_ms = loop_now_ms(c->loop);
     if (has_failed || (n >= 0 && (size_t)n == wire->len))
         wire->len = 0;

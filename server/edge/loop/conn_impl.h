@@ -3,6 +3,7 @@
 #define QUOIT_EDGE_CONN_IMPL_H
 
 #include "server/edge/loop/conn.h"
+#include <stdatomic.h>
 
 /* A TLS record goes on with the major version. No frame's length begins with these two bytes. */
 #define TLS_SECOND_BYTE 3u
@@ -144,5 +145,11 @@ void conn_handshake_leave(struct conn *c);
 void conn_handshake_refuse(struct conn *c, const char *why);
 /* Ends an open connection whose time for the handshake, or for plain text, is over. True if so. */
 bool conn_handshake_sweep(struct conn *c, uint64_t now_ms);
+
+static inline void conn_count_sent(struct conn *c, size_t n)
+{
+    if (c->sent_bytes)
+        atomic_fetch_add_explicit(c->sent_bytes, n, memory_order_relaxed);
+}
 
 #endif

@@ -48,8 +48,10 @@ static void write_plain(struct conn *c, struct slice parts[N_PARTS])
     for (size_t i = 0; i < N_PARTS; i++)
         bufs[i] = (uv_buf_t){.base = (char *)parts[i].data, .len = parts[i].len};
     int n = uv_try_write(&c->stream, bufs, N_PARTS);
-    if (n > 0)
-        parts_drop(parts, (size_t)n);
+    if (n <= 0)
+        return;
+    conn_count_sent(c, (size_t)n);
+    parts_drop(parts, (size_t)n);
 }
 
 static void write_sealed(struct conn *c, struct slice parts[N_PARTS])

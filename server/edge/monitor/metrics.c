@@ -24,6 +24,7 @@
 #include "server/edge/monitor/metrics_indexes.h"
 #include "server/edge/monitor/metrics_limits.h"
 #include "server/edge/monitor/metrics_trends.h"
+#include "server/edge/monitor/metrics_zones.h"
 #include "server/edge/monitor/prometheus.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
@@ -563,6 +564,7 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     has_status = status_look(&c->admin, &arena, &status) == 0;
     write_status(&p, has_status ? &status : NULL);
     write_healing(&p, has_status ? &status : NULL);
+    metrics_write_zones(&p, &c->cluster, has_status ? &status : NULL);
     arena_deinit(&arena);
     write_gossip(&p, c);
     return p.rc;

@@ -82,10 +82,12 @@ static void write_pair(struct resp *out, const char *name, const char *value)
 
 static void take_hello(struct redis_conn *rc, struct resp *out)
 {
+    const char *zone = rc->client.wl->node->config.zone;
+
     rc->resp = out->version = rc->login.resp;
     if (rc->login.name)
         set_name(rc, REDIS_NAME, blob_slice(rc->login.name));
-    resp_map(out, 7);
+    resp_map(out, *zone ? 8 : 7);
     write_pair(out, "server", "redis");
     write_pair(out, "version", REDIS_VERSION);
     resp_bulk(out, slice_str("proto"));
@@ -96,6 +98,8 @@ static void take_hello(struct redis_conn *rc, struct resp *out)
     write_pair(out, "role", "master");
     resp_bulk(out, slice_str("modules"));
     resp_array(out, 0);
+    if (*zone) /* as in Valkey */
+        write_pair(out, "availability_zone", zone);
 }
 
 void conn_commands_logged_in(struct redis_conn *rc, const struct wire_error *error)

@@ -189,7 +189,7 @@ static bool wants_section(const struct redis_call *call, const char *name)
     return call->n_args == 1;
 }
 
-static void run_info(const struct redis_call *call, struct resp *out)
+static void run_info(const char *zone, const struct redis_call *call, struct resp *out)
 {
     static const char *const sections[][2] = {
         {"server", "# Server\r\nredis_version:" REDIS_VERSION "\r\nquoit_version:" QUOIT_VERSION
@@ -200,9 +200,13 @@ static void run_info(const struct redis_call *call, struct resp *out)
         {"cluster", "# Cluster\r\ncluster_enabled:0\r\n"}};
     char text[512] = ""; /* all sections fit */
 
-    for (size_t i = 0; i < N_OF(sections); i++)
-        if (wants_section(call, sections[i][0]))
-            chars_append(text, sizeof(text), "%s%s", text[0] ? "\r\n" : "", sections[i][1]);
+    for (size_t i = 0; i < N_OF(sections); i++) {
+        if (!wants_section(call, sections[i][0]))
+            continue;
+        chars_append(text, sizeof(text), "%s%s", text[0] ? "\r\n" : "", sections[i][1]);
+        if (i == 0 && *zone)
+            chars_append(text, sizeof(text), "availability_zone:%s\r\n", zone);
+    }
     resp_text(out, slice_str(text));
 }
 
@@ -268,7 +272,7 @@ void conn_commands_about_node(struct redis_conn *rc, const struct redis_call *ca
         conn_commands_subcommand(rc, call, of_config, out);
         break;
     case REDIS_INFO:
-        run_info(call, out);
+        run_info(rc->client.wl->node->config.zone, call, out);
         break;
     case REDIS_ROLE:
         resp_raw(out, slice_str("*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"));

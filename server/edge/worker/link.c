@@ -57,6 +57,8 @@ static void send_hello(struct link *link, enum wire_peer_type type, uint32_t wor
     struct worker_loop *wl = link->wl;
     struct wire_peer msg = {.type = type};
 
+    if (link->node < DIRECTORY_NODES_MAX)
+        link->conn.sent_bytes = &wl->peers.sent_bytes[link->node];
     node_hello(wl->node, wl->ring ? ring_wire(wl->ring) : NULL, &msg.u.hello);
     directory_say_rollback(wl->node->directory, link->node, &msg.u.hello);
     msg.u.hello.link = LINK_WORKER;

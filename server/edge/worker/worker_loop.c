@@ -183,6 +183,10 @@ static void reap(struct worker_loop *wl)
     uint64_t durable = s->ops->durable(s);
     if (durable != wl->durable) {
         struct event event = {.type = EVENT_DURABLE, .u.durable.lsn = durable};
+        if (wl->given > wl->durable) {
+            meter_add(&wl->meters.sync_wait_ms, loop_now_ms(&wl->loop) - wl->moved_ms);
+            meter_add(&wl->meters.sync_waits, 1);
+        }
         wl->durable = durable;
         wl->moved_ms = loop_now_ms(&wl->loop);
         worker_loop_feed(wl, &event);

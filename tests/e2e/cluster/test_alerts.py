@@ -98,6 +98,7 @@ SCENES = {
                         [{"up": stays(1), "quoit_info": stays(1)}, {"up": stays(0)}]),
     "QuoitNodeNotReady": lasts("quoit_ready", 5, value=0, fine=1),
     "QuoitClockOff": lasts("quoit_clock_off", 1),
+    "QuoitNodeSlow": lasts("quoit_node_slow", 5),
     "QuoitJobStuck": ([{"quoit_job_steps_left": becomes(0, 7, 62)}],
                       [{"quoit_job_steps_left": values}
                        for values in (stays(0), becomes(0, 7, 50), f"500-1x{MINUTES}")]),

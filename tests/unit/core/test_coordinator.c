@@ -1154,6 +1154,74 @@ static void teach(struct story *s, uint32_t answers)
     s->n_sent = s->n_gets = 0;
 }
 
+static void tell_pace(struct story *s, uint32_t node, uint32_t distance_ms, bool is_slow)
+{
+    story_step(
+        s, &(struct event){.type = EVENT_NODE_PACE, .u.node_pace = {node, distance_ms, is_slow}});
+}
+
+/* A bit for each node that some of many gets ask. */
+static uint32_t nodes_asked(struct story *s)
+{
+    uint32_t asked = 0;
+
+    for (int i = 0; i < 20; i++) {
+        story_pass(s, 1); /* for new lots */
+        story_get(s, 7, LEVEL_QUORUM);
+        asked |= 1u << s->sent[s->n_sent - 1].node;
+    }
+    return asked;
+}
+
+static void test_the_nearer_node_is_asked_unless_it_is_slow(void **state)
+{
+    static const struct {
+        const char *zones[2];
+        uint32_t ms[2];
+        bool is_first_slow;
+        uint32_t asked;
+    } cases[] = {
+        {{"b", "c"}, {30, 80}, false, 2}, {{"b", "c"}, {80, 30}, false, 4},
+        {{"b", "c"}, {30, 36}, false, 6}, {{"b", "c"}, {0, 1}, false, 6},
+        {{"a", "a"}, {0, 9}, false, 6},   {{"a", "c"}, {9, 1}, false, 2},
+        {{"a", "c"}, {0, 1}, true, 4},    {{"a", "a"}, {0, 0}, true, 4},
+        {{"a", "c"}, {0, 80}, true, 2},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct story_options o = {.zones = {"a", cases[i].zones[0], cases[i].zones[1]}};
+        struct story *s = begin(&o);
+
+        tell_pace(s, 1, cases[i].ms[0], cases[i].is_first_slow);
+        tell_pace(s, 2, cases[i].ms[1], false);
+        assert_int_equal(nodes_asked(s), cases[i].asked);
+        story_end(s);
+    }
+}
+
+/* The p95 is from before the distance, and below it. */
+static void test_a_far_slot_is_not_hedged_or_asked_again_within_its_round_trip(void **state)
+{
+    struct story *s = warm();
+    struct state older = story_state(5, "old"), newer = story_state(6, "new");
+    uint32_t asked;
+
+    teach(s, LATENCY_COUNT_MIN);
+    tell_pace(s, 1, 280, false);
+    tell_pace(s, 2, 280, false);
+    asked = get_at_quorum(s);
+    story_got(s, 1, 0, &older, 0);
+    s->lines[0] = '\0';
+    story_pass(s, 300);
+    story_expect(s, "");
+    story_answer_get(s, asked, 0, &newer);
+    story_pass(s, 300);
+    story_expect(s, asked == 1 ? "send n1 get full\n" : "send n2 get full\n");
+    story_pass(s, 40);
+    story_expect(s, asked == 1 ? "send n2 get full\n" : "send n1 get full\n");
+    story_end(s);
+}
+
 static void test_get_hedges_after_the_recent_p95(void **state)
 {
     struct story *s = warm();
@@ -1680,6 +1748,8 @@ int main(void)
         cmocka_unit_test(test_the_same_zone_is_asked_before_another),
         cmocka_unit_test(test_reads_of_a_millisecond_ask_one_node_and_later_ones_spread),
         cmocka_unit_test(test_get_hedges_a_slow_slot),
+        cmocka_unit_test(test_the_nearer_node_is_asked_unless_it_is_slow),
+        cmocka_unit_test(test_a_far_slot_is_not_hedged_or_asked_again_within_its_round_trip),
         cmocka_unit_test(test_get_hedges_after_the_recent_p95),
         cmocka_unit_test(test_a_slow_whole_answer_is_asked_whole_elsewhere),
         cmocka_unit_test(test_hedges_are_a_small_share_of_the_reads),

@@ -54,6 +54,22 @@ static void a_suspect_node_is_not_asked_to_lead(void **state)
     assert_int_equal(strong_stats_of(s, s->b).n_terms, 1);
 }
 
+static void a_slow_node_leads_only_if_the_others_are_suspect(void **state)
+{
+    struct strong_scene *s = *state;
+
+    cluster_step(
+        s->c, s->a,
+        &(struct event){.type = EVENT_NODE_PACE, .u.node_pace = {.node = s->a, .is_slow = true}});
+    strong_do(s, s->a, strong_add(s, 0, 1));
+    assert_int_equal(strong_stats_of(s, s->a).n_terms, 0);
+    assert_int_equal(strong_stats_of(s, s->b).n_terms, 1);
+    cluster_tell_seen(s->c, s->a, s->b, MEMBER_SUSPECT);
+    cluster_tell_seen(s->c, s->a, s->z, MEMBER_SUSPECT);
+    assert_string_equal(strong_do(s, s->a, strong_add(s, 0, 1)).value, "2");
+    assert_int_equal(strong_stats_of(s, s->a).n_led, 1);
+}
+
 static void a_node_whose_clock_is_wrong_passes_the_request_on(void **state)
 {
     struct strong_scene *s = *state;
@@ -368,6 +384,7 @@ int main(void)
         STRONG_TEST(every_front_hands_a_write_to_the_primary),
         STRONG_TEST(the_next_slot_leads_while_the_primary_is_down),
         STRONG_TEST(a_suspect_node_is_not_asked_to_lead),
+        STRONG_TEST(a_slow_node_leads_only_if_the_others_are_suspect),
         STRONG_TEST(a_node_whose_clock_is_wrong_passes_the_request_on),
         STRONG_TEST(a_node_that_reaches_no_majority_refuses_and_the_next_leads),
         STRONG_TEST(a_node_whose_disk_hangs_passes_the_request_on),

@@ -104,7 +104,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 10);
+    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 11);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__bucket__descriptor), 2);
@@ -116,7 +116,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__peer__message__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__form__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__hello__descriptor), 0);
-    assert_int_equal(count_repeated(&quoit__peer__gossip__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__peer__gossip__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__peer__rumour__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__profile__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__peer__compare__descriptor), 1);
@@ -323,7 +323,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__replica__descriptor, {"partition", 1}, {"slot", 2},
                    {"incarnation", 3}, {"fence", 4});
     ASSERT_NUMBERS(quoit__peer__gossip__descriptor, {"kind", 1}, {"number", 2}, {"target", 3},
-                   {"digest", 4}, {"load", 5}, {"rumours", 6}, {"wall_ms", 7});
+                   {"digest", 4}, {"load", 5}, {"rumours", 6}, {"wall_ms", 7}, {"zone_us", 8});
     ASSERT_NUMBERS(quoit__peer__rumour__descriptor, {"id", 1}, {"boot", 2}, {"refutation", 3},
                    {"state", 4}, {"by", 5}, {"profile", 6}, {"load", 7});
     ASSERT_NUMBERS(quoit__peer__profile__descriptor, {"number", 1}, {"member", 2}, {"software", 3},
@@ -336,7 +336,8 @@ static void field_numbers_never_change(void **state)
         {"n_plain", 18}, {"user_left_s", 19}, {"user", 20}, {"hot_partition", 21},
         {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25},
         {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28}, {"runs", 29},
-        {"disk_full_hours", 40}, {"large_partition", 41}, {"large_percent", 42});
+        {"stall_ms", 30}, {"sync_ms", 31}, {"slow", 32}, {"slow_ms", 33}, {"disk_full_hours", 40},
+        {"large_partition", 41}, {"large_percent", 42});
     ASSERT_NUMBERS(quoit__runs_load__descriptor, {"n_runs", 1}, {"logical_bytes", 2},
                    {"physical_bytes", 3}, {"debt_bytes", 4});
     ASSERT_NUMBERS(quoit__compact_request__descriptor, {"epoch", 1});
@@ -350,7 +351,9 @@ static void field_numbers_never_change(void **state)
                    {"vnode_tombstones", 16}, {"vnode_digests", 17}, {"candidates", 18},
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
-                   {"pending", 25}, {"has_live_bytes", 27}, {"region_losses", 40}, {"lead", 41});
+                   {"pending", 25}, {"has_live_bytes", 27}, {"round_trips", 28},
+                   {"region_losses", 40}, {"lead", 41});
+    ASSERT_NUMBERS(quoit__round_trip__descriptor, {"zone", 1}, {"other_zone", 2}, {"us", 3});
     ASSERT_NUMBERS(quoit__region_loss__descriptor, {"region", 1}, {"n_no_quorum", 2},
                    {"n_no_replica", 3}, {"n_pinned", 4}, {"stops_voters", 5});
     ASSERT_NUMBERS(quoit__member_status__descriptor, {"member", 1}, {"state", 2}, {"state_ms", 3},

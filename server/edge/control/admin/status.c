@@ -225,6 +225,8 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
     if (regions_list_losses(wire, arena, &ret->region_losses, &ret->n_region_losses) < 0)
         return -ERR_NO_MEMORY;
     n = judge(admin->cluster, arena, members, ret);
+    if (n == 0 && admin->cluster->membership.core)
+        n = membership_list_round_trips(admin->cluster->membership.core, arena, ret);
     if (n == 0 && admin->rebalancer.core)
         n = rebalancer_describe_healing(admin->rebalancer.core, loop_now_ms(admin->loop),
                                         loop_wall_ms(admin->loop), arena, members, wire->n_members);

@@ -183,6 +183,7 @@ static void recv_hello_reply(struct control_link *link, const struct wire_peer *
     }
     close_earlier_start(p, msg->u.hello.boot);
     link->up = true;
+    link->conn.sent_bytes = &p->sent_bytes;
     link->conn.must_ms = 0;
     p->backoff.ms = 0;
     p->tls_told = 0;
@@ -340,6 +341,7 @@ void control_links_accepted(struct control_links *l, struct conn *conn, uint32_t
         return;
     close_earlier_start(p, hello->boot);
     p->accepted = conn;
+    conn->sent_bytes = &p->sent_bytes;
     p->backoff = (struct backoff){0};
     report_up(l, p, hello);
 }

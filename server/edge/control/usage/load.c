@@ -21,6 +21,9 @@
 /* The log tells of a user's expiring certificate once a day. */
 #define USER_TELL_MS (24ull * 3600 * 1000)
 
+/* The mean time of syncs is reported for this long after the last one. */
+#define SYNC_VALID_MS 5000u
+
 static void ask_workers(struct usage_tracker *u, bool ends_second)
 {
     for (uint32_t i = 0; i < u->node->n_workers; i++) {
@@ -192,6 +195,28 @@ static void look_at_work(struct load *l, const struct node *n, uint64_t now_ms)
 
         if (load_worker_hangs(m, now_ms) || load_disk_hangs(m, now_ms))
             l->now.flags |= LOAD_HANGS;
+    }
+}
+
+static void look_at_syncs(struct load *l, const struct node *n, uint64_t now_ms)
+{
+    uint64_t n_syncs = WORKERS_SUM(n, sync_waits), wait_ms = WORKERS_SUM(n, sync_wait_ms);
+
+    if (n_syncs > l->n_syncs) {
+        l->now.sync_ms = 1 + (uint32_t)((wait_ms - l->sync_wait_ms) / (n_syncs - l->n_syncs));
+        l->n_syncs = n_syncs;
+        l->sync_wait_ms = wait_ms;
+        l->synced_ms = now_ms;
+    } else if (now_ms - l->synced_ms > SYNC_VALID_MS) {
+        l->now.sync_ms = 0;
+    }
+    for (uint32_t i = 0; i < n->n_workers; i++) { /* a sync that has not ended counts too */
+        const struct meters *m = &n->workers[i]->meters;
+        uint64_t since_ms = meter_get(&m->unsynced_ms);
+        uint64_t ms = since_ms ? minus_u64(meter_get(&m->looked_ms), since_ms) : 0;
+
+        if (ms > LOAD_TICK_MS)
+            l->now.sync_ms = 1 + (uint32_t)ms;
     }
 }
 
@@ -418,6 +443,7 @@ static void measure(struct load *l, bool ends_second)
     if (u->node->was_suspect && (!u->cluster->ring || ring_has_strong_bucket(u->cluster->ring)))
         l->now.flags |= LOAD_WAS_SUSPECT;
     look_at_work(l, u->node, loop_now_ms(u->loop));
+    look_at_syncs(l, u->node, loop_now_ms(u->loop));
     look_at_strong(l, u->node);
     look_at_tls(l, u->node);
     look_at_users(l, u->node);

@@ -8,6 +8,7 @@ import { showJob } from './job.js';
 import { showLimits } from './limits.js';
 import { showNodes } from './nodes.js';
 import { DARK } from './paint.js';
+import { showRegions } from './regions.js';
 import { showRing } from './ring.js';
 import { showSession } from './session.js';
 import { showSlow } from './slow.js';
@@ -16,8 +17,8 @@ import { showTodo } from './todo.js';
 import { showVerdict } from './verdict.js';
 
 const CARDS = [
-  showTodo, showJob, showNodes, showStrips, showRing, showHeat, showCharts, showHot, showLimits,
-  showSlow];
+  showTodo, showJob, showNodes, showRegions, showStrips, showRing, showHeat, showCharts, showHot,
+  showLimits, showSlow];
 
 const state = {
   told: null, // the last answer of api/status

@@ -9,7 +9,7 @@ const TONES = ['bad', 'warn', 'busy', 'good', 'plain']; // in the order of the r
 const FULL_PERCENT = 85;
 
 // [tone, word]
-function stateOf(node, filling) {
+function stateOf(node, filling, slow) {
   const since = duration(node.state_ms).split(' ', 2).join(' ');
 
   if (node.state === 'down' || node.state === 'stopped') return ['bad', `${node.state} ${since}`];
@@ -19,6 +19,7 @@ function stateOf(node, filling) {
   if (node.load?.no_space) return ['bad', 'full'];
   if (node.load?.clock_off) return ['warn', 'clock off'];
   if (node.load?.behind) return ['warn', 'behind'];
+  if (slow.has(node.node)) return ['warn', 'slow'];
   if (node.standby) return ['plain', node.standby];
   return node.slots_joining || filling.has(node.node) ? ['busy', 'filling'] : ['good', 'up'];
 }
@@ -65,10 +66,11 @@ function columns(view, most, hasZones) {
 export function showNodes({ told: { status }, activity, rings, view }) {
   const { moves = [], nodes } = rings.get(0) ?? {};
   const filling = new Set(moves.map(([, , to]) => nodes[to]));
+  const slow = new Set(status.problems.filter((p) => p.kind === 'slow').map((p) => p.node));
   const heard = new Map(activity?.nodes.filter((n) => n.heard).map((n) => [n.node, n]));
   const all = [...status.nodes, ...status.candidates.map((n) => ({ ...n, isCandidate: true }))]
     .map((node) => {
-      const [tone, word] = stateOf(node, filling);
+      const [tone, word] = stateOf(node, filling, slow);
       const load = node.state === 'up' ? node.load : null;
       return { ...node, tone, word, load, now: heard.get(node.node) };
     });
