@@ -8,6 +8,7 @@ Most partitions are empty, and a few outgrow their first page.
 import json
 import sys
 
+import rig  # noqa: F401
 from harness import chosen, equal, run_all, wait_until
 from rig.regions import DistantCluster
 
