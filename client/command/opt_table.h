@@ -18,7 +18,7 @@
       "replicas that must answer [quorum]")                                                        \
     X(OPT_OUTPUT, 'o', "output", "FORMAT", "QUOIT_OUTPUT", "output format")                        \
     X(OPT_DIRECT, 0, "direct", NULL, "QUOIT_DIRECT", "connect only to the given endpoints")        \
-    X(OPT_ZONE, 0, "zone", "ZONE", "QUOIT_ZONE", "zone to ask first, or any [the nearest]")        \
+    X(OPT_ZONE, 0, "zone", "ZONE", "QUOIT_ZONE", "zone to ask first, or any [nearest]")            \
     X(OPT_TLS, 0, "tls", "DIR", "QUOIT_TLS", "use TLS with the certificates in DIR")               \
     X(OPT_USER, 0, "user", "NAME", "QUOIT_USER", "log in as NAME; prompts for a password")         \
     X(OPT_PASSWORD_FILE, 0, "password-file", "FILE", "QUOIT_PASSWORD_FILE",                        \

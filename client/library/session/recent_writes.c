@@ -35,7 +35,7 @@ static struct recent_write *cell_of(const struct recent_writes *w, uint64_t hash
 
 static bool grow(struct recent_writes *w, uint64_t now_ms)
 {
-    struct recent_writes grown = {.n_cells = w->cells ? 2 * w->n_cells : SET_CELLS};
+    struct recent_writes grown = {.n_cells = max_u32(2 * w->n_cells, SET_CELLS)};
 
     if (grown.n_cells > CELLS_MAX || !(grown.cells = calloc(grown.n_cells, sizeof(*grown.cells))))
         return false;

@@ -10,7 +10,7 @@
 struct node {
     uint32_t distance_us;
     uint32_t work_ms;  /* added to the replies to gets and puts */
-    bool is_throttled; /* it runs for 10 ms in each 100 */
+    bool is_throttled; /* it runs for 10 ms in each 97 */
     bool is_slow, is_down;
     uint32_t n_requests, n_pings;
     char zone[8]; /* as told last */
@@ -51,8 +51,8 @@ static void transmit(uint32_t conn, struct buf *frame)
         n->n_requests++;
         due_ms += n->work_ms;
     }
-    if (n->is_throttled && due_ms % 100 >= 10)
-        due_ms += 100 - due_ms % 100;
+    if (n->is_throttled && due_ms % 97 >= 10)
+        due_ms += 97 - due_ms % 97;
     assert_true(n_replies < REPLIES_MAX);
     replies[n_replies++] = (struct reply){req.id, t.now, due_ms, conn, req.op};
     buf_deinit(frame);
