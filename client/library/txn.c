@@ -200,6 +200,7 @@ int quoit_txn_outcome_async(struct quoit *q, const char *ticket,
                       "this is not a transaction id, or it has a typo: copy all 64 characters");
     req.sender = asked.sender;
     req.wire.u.txn.id = asked.id;
+    req.wire.u.txn.home = asked.home;
     req.wire.attempt.doubt_first = asked.doubt_first;
     req.wire.attempt.doubt_last = asked.doubt_last;
     return submit(q, &req, options, callback, ctx);
@@ -298,6 +299,7 @@ static void write_ticket(const struct session_done *done, char ret[QUOIT_TICKET_
 
     attempt_unanswered(&a);
     txn_id_write(&(struct txn_id){.id = done->asked->u.txn.id,
+                                  .home = done->asked->u.txn.home,
                                   .sender = done->sender,
                                   .doubt_first = a.doubt_first,
                                   .doubt_last = a.doubt_last},

@@ -44,3 +44,20 @@ bool attempt_needs_txn_id(const struct wire_attempt *a, uint64_t new_mark)
 {
     return !attempt_is_in_doubt(a) && !new_mark;
 }
+
+uint32_t attempt_home_advice(const struct wire_error *e)
+{
+    return e->code == ERR_TERM && !e->limit && e->actual <= UINT8_MAX + 1 ? (uint32_t)e->actual : 0;
+}
+
+/* Advice is not checked again, so nodes that disagree cannot pass a transaction back and forth. */
+void attempt_set_home(struct wire_request *req, uint64_t new_mark, uint32_t guess, uint32_t *advice)
+{
+    struct wire_txn_request *txn = &req->u.txn;
+    bool is_new = attempt_needs_txn_id(&req->attempt, new_mark) && !wire_txn_reserves(txn);
+
+    if (is_new)
+        txn->home = *advice ? *advice - 1 : guess;
+    txn->checks_home = is_new && !*advice;
+    *advice = 0;
+}

@@ -35,4 +35,11 @@ enum attempt_verdict attempt_answered(struct wire_attempt *a, enum wire_op op, b
  * of an ATTEMPT_NEW_MARK that no attempt has used yet, or 0. */
 bool attempt_needs_txn_id(const struct wire_attempt *a, uint64_t new_mark);
 
+/* 1 + the home that this answer recommends for a transaction's next attempt; 0: none. */
+uint32_t attempt_home_advice(const struct wire_error *e);
+/* Sets the home of a transaction's next attempt, and clears *advice. Only a new id gets a new home:
+ * the recommended one, or else `guess`, which the node is asked to check. */
+void attempt_set_home(struct wire_request *req, uint64_t new_mark, uint32_t guess,
+                      uint32_t *advice);
+
 #endif

@@ -86,6 +86,7 @@ core_lib = static_library('core', [
   'ring/store_indexes.c',
   'value/disk_watch.c', 'ring/floor_facts.c', 'value/latency.c', 'value/quorum.c',
   'record/records.c', 'ring/ring.c', 'ring/ring_next.c', 'ring/partition_map.c', 'value/tree.c',
+  'ring/txn_homes.c', 'placement/txn_home_edit.c', 'placement/plan_txn_homes.c',
   'ring/action_log.c', 'ring/drop_fence.c',
   'ring/policies.c', 'ring/tenant_limits.c', 'ring/ring_check.c', 'ring/voters.c',
   'record/txn_decision.c', 'record/intent.c', 'record/update_rule.c',

@@ -13,6 +13,7 @@
 #include "server/core/register/register_facts.h"
 #include "server/core/register/register_recover.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/edge/process/config.h"
 #include "server/edge/process/disk.h"
 #include "server/edge/process/file_owner.h"
@@ -131,6 +132,9 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
     if (r->before.n_rows > 0)
         printf("  Tags and pins that they changed are as before, and so are partitions that they\n"
                "  dropped or opened: check them afterwards with `quoit admin partitions`.\n");
+    if (txn_homes_last(&r->before) > 0)
+        printf("  If most nodes of a tag are lost, so are the commit records of its transactions:\n"
+               "  after their removal, one that was under way may stay half applied.\n");
     if (has_feed(&r->before))
         printf("  All feeds get new ids: watches start over, and the next backup is a full one.\n");
     if (indexes_count(&r->before) > 0)

@@ -62,6 +62,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'region_outage': [1, [quoitd, quoit_exe]],
     'distant_scans': [1, [quoitd, quoit_exe]],
     'residency': [1, [quoitd, quoit_exe]],
+    'region_txn': [1, [quoitd, quoit_exe]],
     'sweeper': [1, [quoitd, quoit_exe, proto_dir]],
     'install': [1, [quoitd, quoit_exe]],
     'monitors': [1, [quoitd, quoit_exe, proto_dir]],
@@ -177,7 +178,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
-    'sorted_runs 6', 'sorted_runs 7', 'distances 2',
+    'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'early_warnings',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',

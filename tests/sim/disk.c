@@ -8,6 +8,7 @@
  *
  * The shadow follows versions only: of each key the newest submitted and the newest durable one. It
  * shares no code with the stores' merge, so that acknowledgements can be checked against it. */
+#include "server/core/ring/txn_homes.h"
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 
@@ -191,7 +192,7 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
     int key = client_key_index(w, &op->key);
     bool room = !d->full || op->state.deleted || op->state.hollow || op->needed;
 
-    if (op->key.bucket == BUCKET_DECISIONS) {
+    if (bucket_holds_decisions(op->key.bucket)) {
         txn_note_decision(w, op);
         return true;
     }

@@ -21,6 +21,7 @@
 #include "proto/level.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/txn_homes.h"
 #include "tests/sim/edits.h"
 
 /* A node's strong stamps lie ahead of its clock by a multiple of this. */
@@ -61,9 +62,10 @@ struct wire_change parts_wish(struct world *w, const struct sim_node *n)
     static const enum wire_change_kind kinds[] = {CHANGE_DROP,  CHANGE_PIN,   CHANGE_PIN,
                                                   CHANGE_SPLIT, CHANGE_MERGE, CHANGE_MERGE};
     const struct wire_ring *ring = ring_wire(n->ring);
-    size_t bound = ring->n_bounds ? draw(w, 0, ring->n_bounds - 1) : 0;
+    size_t first = txn_homes_n_bounds(ring);
+    size_t bound = ring->n_bounds > first ? draw(w, first, ring->n_bounds - 1) : 0;
 
-    if (ring->n_bounds == 0 || chance(w, 35))
+    if (ring->n_bounds == first || chance(w, 35))
         return edits_of_member(&w->prng, ring);
     if (ring->bounds[bound].partition == 0)
         return edits_of_bound(&w->prng, ring, CHANGE_OPEN, bound);

@@ -24,6 +24,7 @@
 #include "server/core/placement/balance_overrides.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/ring/txn_homes.h"
 
 #define BEGIN_MS 1700000000000u
 #define HOUR_MS 3600000ull
@@ -354,7 +355,7 @@ void stewards_check_ring(struct world *w, const struct wire_ring *next)
         const struct wire_policy *p = key_bounds_policy(before, b->bucket);
         uint32_t last = dropped;
 
-        if (!row)
+        if (!row || b->bucket == BUCKET_HOMES) /* which follow pins */
             continue;
         if (!now->partition || wire_ring_row(next, now->partition)->area != row->area)
             dropped = check_age(w, b, p->keep_ms, "drops");

@@ -21,6 +21,7 @@
  *   --skew                        alone: one balance must even out twelve nodes
  *   --healing                     alone: two of five nodes die an hour apart
  *   --majority                    as --partitions, at level 6: drops and opens wait for majorities
+ *   --homes                       as --majority --txn: decisions follow pins and leads
  *   --week                        alone: one node is dead for a week, while periods open and drop
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
@@ -190,6 +191,7 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "primaries changed by a balance",
                                                     "moves of a balance",
                                                     "drops that did not wait for all",
+                                                    "decisions stored in homes",
                                                     "cutovers that did not wait for all",
                                                     "quorum watermarks from journals",
                                                     "pages that start from such a watermark",
@@ -356,6 +358,8 @@ static int count_unseen(const struct report *r)
             zeros += is_of_timelines(i) && covers[i] == 0;
         return r->n_seeds >= COVERS_FEED && !r->is_fresh ? zeros : 0;
     }
+    if (r->options.homes)
+        return r->n_seeds >= COVERS_MAJORITY && !covers[COVER_HOME];
     if (r->options.majority)
         return r->n_seeds >= COVERS_MAJORITY && !covers[COVER_DROP_EARLY];
     if (r->options.cutover)
@@ -400,6 +404,7 @@ static int summary(const struct report *r)
             (is_of_partitions(i) && !r->options.partitions) ||
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
             (i >= COVER_BALANCE_PRIMARY && i < COVER_DROP_EARLY && !r->options.balance) ||
+            (i == COVER_HOME && !r->options.homes) ||
             (i == COVER_DROP_EARLY && !r->options.majority) ||
             (i == COVER_CUTOVER_EARLY && !r->options.cutover) ||
             (is_of_timelines(i) && !(r->options.timelines && r->options.feed)) ||
@@ -431,7 +436,7 @@ static int usage(void)
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
           "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
-          "           [--majority] [--week] [--busy] [--regions]\n",
+          "           [--majority] [--week] [--busy] [--regions] [--homes]\n",
           stderr);
     return 2;
 }
@@ -475,6 +480,9 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.skew = true;
     if (strcmp(argv[0], "--healing") == 0)
         return r->options.healing = true;
+    if (strcmp(argv[0], "--homes") == 0)
+        return r->options.homes = r->options.majority = r->options.partitions = r->options.txn =
+                   r->options.strong = true;
     if (strcmp(argv[0], "--majority") == 0)
         return r->options.majority = r->options.partitions = true;
     if (strcmp(argv[0], "--week") == 0)

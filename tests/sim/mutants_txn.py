@@ -30,10 +30,43 @@ FLOOR_ANSWERS = """
             s->result.value = slice_of(told, (size_t)(decision_write(&d, told) - told));
             return 0;
         }"""
+RESOLVER_KEY = "    bar.key = decision_key("
+BY_PIN = """
+    uint32_t txn_homes_choose(const struct ring *, const struct wire_txn_request *);
+    intent.home = txn_homes_choose(w->ring, &(struct wire_txn_request){
+        .items = &(struct wire_txn_item){.key = *key}, .n_items = 1});""" + RESOLVER_KEY
+RELEASED = "        if (assign(e, home, &released) < 0)"
+EMPTIED = """
+        assign(e, home, &released);
+        for (size_t i = txn_homes_bound(e->ring, home); i < txn_homes_bound(e->ring, home + 1); i++)
+            if (!is_plan)
+                table_renew_rows(e, &e->ring->bounds[i].partition, 1, 0);"""
+AS_SHARED = """
+    if (w->ring && req->u.txn.home > txn_homes_last(ring_wire(w->ring)))
+        ((struct wire_request *)req)->u.txn.home = 0;"""
 
 # By the command that catches them: (name, folder, text, replacement, seed). The seed catches the
 # mistake. If the code changes the runs, the search goes on from there.
 TXN_MUTANTS = {
+    "sim --homes": [
+        # D1: an id keeps its home
+        ("a retry chooses its home again", "proto/wire",
+         "    if (is_new)\n        txn->home =", "    txn->home =", 1),
+        ("a resolver goes by the key's present pin", TXN, RESOLVER_KEY, BY_PIN, 1),
+        ("a transaction id forgets its home", "client/library", "txn_id->home != 0)", "false)", 1),
+        # D2: a home is never dropped
+        ("a home's records go with its pin", CORE, RELEASED, EMPTIED + RELEASED, 1),
+        ("the sweeper skips a released home", TXN, "partition && is_ours(w, partition)",
+         "partition && is_ours(w, partition) && "
+         "txn_homes_find(ring, ring_row(w->ring, partition))", 1),
+        # D3: a node that does not know a home answers NOT_YET
+        ("a coordinator takes the shared ring for a home that it lacks", TXN,
+         "    head.key = decision_key(", AS_SHARED + "    head.key = decision_key(", 1),
+        ("a home that the ring lacks reads as not committed", CORE,
+         ("is_closed && op->key.bucket == BUCKET_HOMES",
+          "reply->error.code || decision.kind == DECISION_NONE"),
+         ("false", "reply->error.code"), 1),
+    ],
     "sim --txn": [
         # X1: every key is looked at again after all were taken
         ("round 2 leaves out the written keys", TXN,
@@ -152,6 +185,10 @@ TXN_STORY_MUTANTS = {
          "if (intent.changes)"),
         ("the decision lists the intent from before its amendment", TXN,
          "        sight->intent = shown->intent;", "        return;"),
+    ],
+    "unit/test_txn_homes": [
+        ("a replica stores an intent whose home it lacks", CORE,
+         "if (lacks_home(w, state))", "if (false)"),
     ],
     "unit/test_txn_outcomes": [
         ("an intent that was marked by clocks far ahead is never barred", CORE,

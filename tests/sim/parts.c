@@ -75,6 +75,7 @@ void parts_init(struct world *w)
     if (w->options.week) /* its steward is the real one, and it has no operator */
         return;
     all->pause_us = (sim_chance(w, 500) ? 1 : 4) * SECOND;
+    all->pause_us /= w->options.homes ? 2 : 1;
     all->dropping = w->is_calm || sim_chance(w, 250) ? 0 : 100 + (uint32_t)sim_below(w, 400);
     all->leaves_closed = sim_chance(w, 400);
     sim_push(w, SECOND + sim_below(w, SECOND), (struct item){.type = ITEM_OPERATOR});

@@ -76,7 +76,7 @@ void parts_create(struct world *w)
     arena_init(&arena, JOB_ARENA_BUDGET);
     for (size_t i = 0; i < ring.n_members; i++) {
         members[i] = ring.members[i];
-        members[i].tags = edits_tags(&w->prng);
+        members[i].tags = w->options.homes ? homes_tags(i) : edits_tags(&w->prng);
     }
     ring.members = members;
     ring.level = LEVEL_PARTITIONS;
@@ -84,6 +84,7 @@ void parts_create(struct world *w)
         w->parts->buckets[SIM_BUCKET_PLAIN] = week_create(w, &ring, &arena);
     else
         create_buckets(w, &ring, &arena);
+    homes_form(w, &ring, &arena);
     if (sim_chance(w, 600))
         crowd(w, &ring, rows);
     if (ring_new(&ring, members_intern, w, &w->rings[0]) < 0)
@@ -225,7 +226,12 @@ static void give_order(struct world *w)
     const struct wire_ring *ring = ring_wire(rings_newest(w));
     uint32_t key = parts_some_key(w);
     enum wire_change_kind kind = draw_kind(w);
+    struct wire_change pin;
 
+    if (homes_draw_order(w, &pin)) {
+        order(w, pin);
+        return;
+    }
     if (parts_bound_of(w, key) < 0 || sim_chance(w, 200)) {
         order(w, edits_of_member(&w->prng, ring));
         return;

@@ -101,7 +101,7 @@ void rings_init(struct world *w)
     struct wire_ring wire;
     struct arena arena;
 
-    if (w->moves && !w->options.skew && !w->options.healing &&
+    if (w->moves && !w->options.skew && !w->options.healing && !w->options.homes &&
         sim_chance(w, 300)) /* there are to be more */
         in.replicas = 1 + (uint32_t)sim_below(w, w->replicas);
     qsort(w->nodes, w->n_nodes, sizeof(w->nodes[0]), compare_nodes);
@@ -425,7 +425,10 @@ void rings_open_edit(struct world *w, struct job_edit *e, struct arena *arena)
 void rings_close_edit(struct world *w, struct job_edit *e, struct arena *arena)
 {
     if (e->is_edited && !w->failed) {
-        add_ring(w, job_close(e));
+        struct wire_ring next = *job_close(e);
+
+        homes_follow(w, &next, arena);
+        add_ring(w, &next);
         check_owners(w);
         rings_publish(w, spreads_fast(w) ? SIM_SPREAD_US : SECOND);
     }

@@ -253,6 +253,7 @@ enum cover {
     COVER_BALANCE_PRIMARY, /* these two only in runs with --balance */
     COVER_BALANCE_MOVE,
     COVER_DROP_EARLY,       /* only in runs with --majority */
+    COVER_HOME,             /* only in runs with --homes */
     COVER_CUTOVER_EARLY,    /* only in runs with --cutover */
     COVER_TIMELINE_ADVANCE, /* these four only in runs with --timelines and --feed */
     COVER_TIMELINE_USED,
@@ -540,6 +541,7 @@ struct sim_options {
     bool skew;       /* the run begins with the story of a skewed cluster */
     bool healing;    /* the run is the story of two nodes that die */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
+    bool homes;      /* as majority and txn: transactions are decided in homes */
     bool majority;   /* as partitions, at level 6 */
     bool regions;    /* nodes lie in three distant regions */
     bool busy;       /* clients leave no time for background work */
@@ -878,7 +880,7 @@ uint64_t txn_delays(struct world *w, const struct node *sender, const struct wir
 bool txn_jams(const struct world *w, const struct store_op *ops, size_t n_ops);
 /* The node's disk is asked to keep a record of a strong key. */
 void txn_note_stored(struct world *w, uint32_t node, uint32_t key, const struct state *state);
-/* A disk is asked to keep a record of BUCKET_DECISIONS. */
+/* A disk is asked to keep a decision. */
 void txn_note_decision(struct world *w, const struct store_op *op);
 
 /* These do nothing, and draw nothing, in runs without --copies. */
@@ -907,6 +909,16 @@ void cutover_check_reply(struct world *w, const struct node *n, uint64_t id,
                          const struct wire_response *res);
 /* When all is healed: waits until the bucket is back in its place. */
 void cutover_finish(struct world *w);
+
+/* homes.c. These do nothing, and draw nothing, without --homes. */
+void homes_draw_cluster(struct world *w);
+struct slice homes_tags(size_t member);
+void homes_form(struct world *w, struct wire_ring *first, struct arena *arena);
+bool homes_delay_ring(struct world *w, const struct item *item);
+uint64_t homes_delay_apply(struct world *w);
+void homes_follow(const struct world *w, struct wire_ring *next, struct arena *arena);
+/* False: the operator gives one of its usual orders. */
+bool homes_draw_order(struct world *w, struct wire_change *ret);
 
 /* majority.c. These do nothing, and draw nothing, below level 6 or without partitions. */
 void majority_init(struct world *w);

@@ -6,6 +6,7 @@
  */
 #include "tests/sim/strong.h"
 
+#include "server/core/ring/txn_homes.h"
 #include "server/core/strong/group_commit.h"
 #include "server/core/strong/strong_impl.h"
 
@@ -24,7 +25,7 @@ struct blob *__wrap_batch_fill(struct worker *worker, struct op *first)
     struct blob *record = __real_batch_fill(worker, first);
     const struct list *queue = &first->strong.key->queue;
 
-    if (first->key.bucket == BUCKET_DECISIONS)
+    if (bucket_holds_decisions(first->key.bucket))
         return record;
     if (record &&
         first->token != check_token(world, (uint32_t)strong_key_index(world, &first->key)))

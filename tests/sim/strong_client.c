@@ -416,6 +416,8 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
     else if (code)
         verdict = attempt_answered(&t->attempt, t->op, sends_write(t), &res->error);
     is_result = code == 0 || (verdict == ATTEMPT_REFUSED && code != ERR_NOT_STRONG);
+    if (t->txn && res)
+        t->txn->home_advice = attempt_home_advice(&res->error);
     if (t->txn && is_result)
         txn_check_outcome(w, t, res);
     if (code == 0 && t->attempt.id && !t->must_succeed && parts_strike(w, t->key)) {

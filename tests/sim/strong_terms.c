@@ -15,6 +15,7 @@
  */
 #include "tests/sim/strong.h"
 
+#include "server/core/ring/txn_homes.h"
 #include "server/core/seam/reply_id.h"
 
 #include <inttypes.h>
@@ -203,7 +204,8 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
     uint32_t key, partition;
 
     if (op->type != STORE_OP_MERGE || op->state.kind != STATE_STRONG ||
-        op->key.bucket == BUCKET_DECISIONS || (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
+        bucket_holds_decisions(op->key.bucket) ||
+        (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
         return;
     key = (uint32_t)strong_key_index(w, &op->key);
     if (op->token != check_token(w, key) || parts_is_closed(w, key))

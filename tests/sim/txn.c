@@ -20,6 +20,7 @@
 #include "tests/sim/txn.h"
 
 #include "server/core/record/txn_decision.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/strong/key_table.h"
 #include "server/core/txn/step.h"
 #include "server/core/txn/txn.h"
@@ -115,6 +116,8 @@ void txn_init(struct world *w)
     x->late_us = (sim_chance(w, 500) ? 150 : 2500) * MS;
     if (w->is_duel)
         init_duel(w);
+    if (w->options.homes) /* so that many outcomes are looked up */
+        x->unheard = 400;
     if (!w->options.expiry && sim_chance(w, 250))
         sim_push(w, 2 * SECOND + sim_below(w, 3 * SECOND), (struct item){.type = ITEM_DROP});
 }
@@ -175,6 +178,8 @@ uint64_t txn_delays(struct world *w, const struct node *sender, const struct wir
         return w->txn->muted_us - w->now_us;
     if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->late ? 100 : 0))
         return sim_below(w, COMMIT_LATE_US);
+    if (kind == UPDATE_APPLY && w->options.homes)
+        return homes_delay_apply(w);
     if (kind == UPDATE_UNDO && w->is_duel)
         return sim_below(w, UNDO_LATE_US);
     if (kind < UPDATE_LOOK && (msg->type != PEER_GET || msg->term) &&
@@ -208,8 +213,8 @@ static bool has_decision(const struct world *w, const struct node *n, uint32_t p
 
     while (!has && page.more && s->ops->scan(s, 0, &what, &page) == 0) {
         for (size_t i = 0; i < page.n; i++)
-            has |=
-                items[i].key.bucket == BUCKET_DECISIONS && must_go(w, partition, &items[i].state);
+            has |= bucket_holds_decisions(items[i].key.bucket) &&
+                   must_go(w, partition, &items[i].state);
         store_bound_set(&cursor, slice_of(page.cursor, page.cursor_len));
         what.cursor = store_bound_slice(&cursor);
     }
@@ -238,6 +243,22 @@ static const char *leftover(const struct world *w, uint32_t key)
     return n_intents > n_allowed ? "an intent" : n_decisions > 0 ? "a decision" : NULL;
 }
 
+static bool homes_have_decision(const struct world *w)
+{
+    const struct wire_ring *ring = ring_wire(rings_newest(w));
+    struct ring_entry e;
+
+    for (size_t i = 1; w->txn->outcome_ms && w->compare_ms && i + 1 < txn_homes_n_bounds(ring);
+         i++) {
+        ring_lookup(rings_newest(w), ring->bounds[i].partition, &e);
+        for (uint32_t s = 0; s < e.n_slots; s++)
+            if (e.slots[s].state == SLOT_READY &&
+                has_decision(w, &w->nodes[e.slots[s].node], ring->bounds[i].partition))
+                return true;
+    }
+    return false;
+}
+
 void txn_await_tidy(struct world *w)
 {
     uint64_t limit_us = w->now_us + TIDY_US;
@@ -248,5 +269,9 @@ void txn_await_tidy(struct world *w)
         if (leftover(w, key))
             sim_fail(w, "%s is left in the partition of key %u", leftover(w, key), key);
     }
+    while (!w->failed && homes_have_decision(w) && w->now_us < limit_us)
+        sim_run_for(w, 500 * MS);
+    if (homes_have_decision(w))
+        sim_fail(w, "a decision is left in a home");
     w->stats.covers[COVER_TXN_TIDY] += w->purge_age_ms && w->txn->outcome_ms;
 }

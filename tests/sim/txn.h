@@ -20,7 +20,9 @@
 struct txn {
     struct task items[TXN_ITEMS_MAX]; /* of each only key, what and gives_old */
     uint32_t n_items;
-    struct wire_id id;     /* of the latest attempt */
+    struct wire_id id;          /* of the latest attempt */
+    uint32_t home, home_advice; /* see attempt_set_home */
+    bool checks_home;
     bool asks;             /* its attempts have no items: they ask for the outcome */
     uint64_t reservation;  /* 0: none */
     uint32_t lease_ms;     /* asked for by its next attempt */
@@ -75,6 +77,9 @@ void txn_fill_request(const struct world *w, const struct task *t, struct wire_r
 void txn_answer_reservation(struct world *w, struct task *t, const struct wire_response *res);
 /* The task whose transaction has this id, or NULL. */
 struct task *txn_task_of(const struct world *w, const struct wire_id *id);
+
+/* homes.c: chooses the home of the attempt that is about to be sent. */
+void homes_prepare(struct world *w, struct task *t);
 
 /* ---- txn_check.c ---- */
 

@@ -142,6 +142,7 @@ void txn_note_decision(struct world *w, const struct store_op *op)
     }
     sim_trace(w, "  decision %d of task %" PRIu64 " under %" PRIx64 ".%" PRIx64, decision.kind,
               t->what.name, op->state.version.hlc, op->state.version.actor);
+    w->stats.covers[COVER_HOME] += op->key.bucket != BUCKET_DECISIONS;
     w->stats.covers[COVER_TXN_BARRED] += decision.kind == DECISION_BARRED;
     if (memcmp(&id, &t->txn->id, sizeof(id)) != 0)
         return; /* of an attempt that has had no effect */

@@ -15,6 +15,7 @@
  */
 #include "tests/sim/txn.h"
 
+#include "client/library/session/txn_id_text.h"
 #include "proto/base/bytes.h"
 #include "proto/level.h"
 #include "proto/wire/write_retry_rule.h"
@@ -176,7 +177,7 @@ void txn_draw(struct world *w, struct task *t)
 static bool lies_beside_key(const struct world *w, const struct wire_id *id)
 {
     uint8_t bytes[DECISION_KEY_BYTES];
-    struct key decision = decision_key(id, bytes);
+    struct key decision = decision_key(id, 0, bytes);
     uint32_t partition = ring_locate(w->rings[0], &decision).partition;
 
     for (uint32_t key = 0; key < w->n_keys; key++)
@@ -191,6 +192,7 @@ void txn_prepare(struct world *w, struct task *t)
 
     if (t->is_in_doubt)
         t->txn->asks |= sim_chance(w, 200);
+    homes_prepare(w, t);
     if (!attempt_needs_txn_id(&t->attempt, t->next_mark))
         return;
     t->txn->was_barred = false;
@@ -199,11 +201,13 @@ void txn_prepare(struct world *w, struct task *t)
     do
         bytes_put_le(id->b, prng_next(&w->prng), 8);
     while (!lies_beside_key(w, id));
+    *id = txn_id_in_home(*id, t->txn->home);
 }
 
 struct task *txn_task_of(const struct world *w, const struct wire_id *id)
 {
-    uint64_t name = bytes_get_le(id->b + WIRE_ID_BYTES - NAME_BYTES, NAME_BYTES);
+    uint64_t name =
+        bytes_get_le(id->b + WIRE_ID_BYTES - NAME_BYTES, NAME_BYTES - 1); /* without the home */
 
     return name < w->strong->n_tasks && w->strong->tasks[name].txn ? &w->strong->tasks[name] : NULL;
 }
@@ -219,6 +223,8 @@ void txn_fill_request(const struct world *w, const struct task *t, struct wire_r
         items[i].value = strong_fill_update(&x->items[i], &texts[i], &items[i].update);
     }
     req->u.txn = (struct wire_txn_request){.id = x->id,
+                                           .home = x->home,
+                                           .checks_home = x->checks_home,
                                            .items = items,
                                            .n_items = x->asks ? 0 : x->n_items,
                                            .reservation = x->reservation,

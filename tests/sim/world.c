@@ -135,7 +135,7 @@ static void dispatch_world(struct world *w, struct item *item)
         return;
     case ITEM_PUBLISH:
         if (!cutover_delays_ring(w, item) && !majority_delays_ring(w, item) &&
-            !week_withholds_ring(w, &w->nodes[item->node]))
+            !homes_delay_ring(w, item) && !week_withholds_ring(w, &w->nodes[item->node]))
             node_publish(w, &w->nodes[item->node], (uint32_t)item->a);
         return;
     case ITEM_DRIVE:
@@ -299,6 +299,7 @@ static void build(struct world *w)
         w->n_clients = SIM_CLIENTS_MAX;
     }
     strong_draw_cluster(w);
+    homes_draw_cluster(w);
     balance_draw_cluster(w);
     week_draw_cluster(w);
     healing_draw_cluster(w);

@@ -58,7 +58,7 @@ ROOMS = {
 
     "server/core/redis": (),
     "server/core/value": (),
-    "server/core/record": ("storage/merge.h",),
+    "server/core/record": ("storage/merge.h", "server/core/ring/txn_homes.h"),
     "server/core/ring": ("server/core/value", "storage/store.h"),
     "server/core/access": (),
     "server/core/seam": (*VALUES, "storage/store.h"),

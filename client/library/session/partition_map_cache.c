@@ -118,6 +118,7 @@ static struct map_interval *intervals_copy(const struct wire_interval *from, siz
         to[i] = (struct map_interval){.partition = from[i].partition,
                                       .band = from[i].band,
                                       .area = from[i].area,
+                                      .home = from[i].home,
                                       .n_holders = (uint32_t)from[i].n_holders};
         to[i].span.low = slice_keep(&at, from[i].low);
         to[i].span.high = slice_keep(&at, from[i].high);

@@ -16,6 +16,7 @@ struct map_interval {
     struct order_span span;
     uint32_t partition; /* 0: closed */
     uint32_t band, area;
+    uint32_t home; /* of transactions on its keys */
     uint32_t n_holders;
     uint16_t holders[LIMIT_SLOTS_MAX]; /* indices into the map's members, the primary first */
 };

@@ -261,7 +261,8 @@ struct session {
     /* For each item of the transaction that was answered last: it is a put that does not look at
      * its key. The items themselves are gone when the answer is handed out. */
     bool is_blind[LIMIT_TXN_ITEMS];
-    uint64_t id_state; /* of the generator of ids */
+    uint32_t last_home; /* that a node has recommended for a transaction */
+    uint64_t id_state;  /* of the generator of ids */
     uint64_t n_submitted;
     uint32_t repeat_credit; /* retry budget after OVERLOADED, counted in successes */
     uint64_t bulk_ms; /* of the last success with SESSION_BULK; 0: none since such a call began */

@@ -44,6 +44,7 @@ void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout_ms)
     r->is_strong = r->is_anew = false;
     r->attempts = r->no_quorum = r->n_terms = r->n_unknown = r->n_limited = r->n_overdue = 0;
     r->named.hlc = 0;
+    r->home_advice = 0;
     r->conn = r->avoid = POOL_NONE;
     r->code = 0;
     r->item = 0;

@@ -50,6 +50,7 @@ struct session_slot {
      * id 0: it has none. */
     struct wire_request wire;
     struct txn_id_sender sender; /* TXN */
+    uint32_t home_advice;        /* TXN: see attempt_home_advice */
     struct buf bytes;
     size_t size;               /* bytes that `wire` points to */
     struct pool_reading named; /* the mark that a leader has named for the next attempt */

@@ -116,6 +116,40 @@ static struct wire_id next_txn_id(struct session *s)
     return id;
 }
 
+/* The home that the written keys share, or all keys if none is written. A wrong guess costs a round
+ * trip. Without a map, a handle's transactions are taken to be alike. */
+static uint32_t guess_home(const struct session *s, const struct wire_txn_request *txn)
+{
+    bool writes = wire_txn_writes(txn);
+    uint32_t shared = 0;
+
+    for (size_t i = 0; i < txn->n_items; i++) {
+        const struct key *key = &txn->items[i].key;
+        const struct map *map = s->route ? map_cache_find(&s->maps, key->bucket) : NULL;
+        uint64_t token;
+        const struct map_interval *in = map ? map_locate(map, s->route, key, &token) : NULL;
+        uint32_t home = in ? in->home : s->last_home;
+
+        if (writes && !update_kind_writes(txn->items[i].update.kind))
+            continue;
+        if (!bucket_is_own(key->bucket) || !home || (shared && home != shared))
+            return 0;
+        shared = home;
+    }
+    return shared;
+}
+
+static void prepare_txn(struct session *s, struct session_slot *r)
+{
+    struct wire_txn_request *txn = &r->wire.u.txn;
+
+    if (r->home_advice)
+        s->last_home = r->home_advice - 1;
+    attempt_set_home(&r->wire, r->named.hlc, guess_home(s, txn), &r->home_advice);
+    if (attempt_needs_txn_id(&r->wire.attempt, r->named.hlc))
+        txn->id = txn_id_in_home(next_txn_id(s), txn->home);
+}
+
 /* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */
 static bool classify(const struct session *s, struct session_slot *r)
 {
@@ -147,8 +181,8 @@ void strong_prepare(struct session *s, struct session_slot *r, uint64_t now_ms)
     }
     if (!r->wire.attempt.id)
         r->wire.attempt.id = session_next_id(s);
-    if (r->wire.op == OP_TXN && attempt_needs_txn_id(&r->wire.attempt, r->named.hlc))
-        r->wire.u.txn.id = next_txn_id(s);
+    if (r->wire.op == OP_TXN)
+        prepare_txn(s, r);
     mark = r->named.hlc ? hlc_estimate_retry_mark(&s->hlc_estimate, &s->pool, target_of(s, r),
                                                   now_ms, r->named)
                         : hlc_estimate_mark(&s->hlc_estimate, &s->pool, target_of(s, r), now_ms);
@@ -223,6 +257,7 @@ static uint32_t pause_ms(struct session *s, const struct session_slot *r, uint32
 static void recv_term(struct session *s, uint64_t now_ms, struct session_slot *r,
                       const struct wire_error *e)
 {
+    r->home_advice = attempt_home_advice(e);
     if (r->wire.attempt.id && e->limit) {
         r->is_strong = true; /* no other bucket answers this */
         r->named = (struct pool_reading){.hlc = e->limit, .at_ms = now_ms};

@@ -6,6 +6,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/fnv.h"
 
+#define HOME_AT (WIRE_ID_BYTES - 1u)
 #define FIRST_AT WIRE_ID_BYTES
 #define LAST_AT (FIRST_AT + 8u)
 #define USER_AT (LAST_AT + 8u)
@@ -27,6 +28,20 @@ static uint32_t hash_of(struct slice bytes, unsigned n)
     return 1 + fnv_hash(FNV_BASIS, bytes) % ((1u << 8 * n) - 1);
 }
 
+static uint32_t checksum_of(const uint8_t *bytes, bool has_home)
+{
+    uint32_t hash = hash_of(slice_of(bytes, HASH_AT), HASH_BYTES);
+
+    return has_home ? hash ^ ((1u << 8 * HASH_BYTES) - 1) : hash;
+}
+
+struct wire_id txn_id_in_home(struct wire_id id, uint32_t home)
+{
+    if (home)
+        id.b[HOME_AT] = (uint8_t)home;
+    return id;
+}
+
 struct txn_id_sender txn_id_sender_of(struct slice user, const struct wire_id *cluster)
 {
     struct txn_id_sender sender = {.user = hash_of(user, USER_BYTES)};
@@ -46,7 +61,7 @@ void txn_id_write(const struct txn_id *txn_id, char ret[TXN_ID_CHARS + 1])
     bytes_put_be(bytes + LAST_AT, txn_id->doubt_last, 8);
     bytes_put_be(bytes + USER_AT, txn_id->sender.user, USER_BYTES);
     bytes_put_be(bytes + CLUSTER_AT, txn_id->sender.cluster, CLUSTER_BYTES);
-    bytes_put_be(bytes + HASH_AT, hash_of(slice_of(bytes, HASH_AT), HASH_BYTES), HASH_BYTES);
+    bytes_put_be(bytes + HASH_AT, checksum_of(bytes, txn_id->home != 0), HASH_BYTES);
     for (size_t i = 0; i < TXN_ID_BYTES; i++) {
         bits = (bits & 0xffu) << 8 | bytes[i];
         for (n_bits += 8; n_bits >= CHAR_BITS; n_bits -= CHAR_BITS)
@@ -59,6 +74,7 @@ bool txn_id_read(const char *text, struct txn_id *ret)
 {
     uint8_t bytes[TXN_ID_BYTES] = {0}, *to = bytes;
     uint32_t bits = 0, n_bits = 0;
+    uint64_t checksum;
     struct txn_id t;
 
     if (!text || strnlen(text, TXN_ID_CHARS + 1) != TXN_ID_CHARS)
@@ -80,9 +96,10 @@ bool txn_id_read(const char *text, struct txn_id *ret)
     t.doubt_last = bytes_get_be(bytes + LAST_AT, 8);
     t.sender.user = (uint32_t)bytes_get_be(bytes + USER_AT, USER_BYTES);
     t.sender.cluster = (uint32_t)bytes_get_be(bytes + CLUSTER_AT, CLUSTER_BYTES);
-    if (bytes_get_be(bytes + HASH_AT, HASH_BYTES) !=
-            hash_of(slice_of(bytes, HASH_AT), HASH_BYTES) ||
-        wire_id_is_zero(&t.id) || t.doubt_first == 0 || t.doubt_first > t.doubt_last)
+    checksum = bytes_get_be(bytes + HASH_AT, HASH_BYTES);
+    t.home = checksum == checksum_of(bytes, true) ? bytes[HOME_AT] : 0;
+    if (checksum != checksum_of(bytes, t.home != 0) || wire_id_is_zero(&t.id) ||
+        t.doubt_first == 0 || t.doubt_first > t.doubt_last)
         return false;
     *ret = t;
     return true;

@@ -8,6 +8,9 @@
  *      2  hash of the cluster id
  *      3  hash of these bytes, to detect typos
  *
+ * If the transaction has a home other than 0, that is the id's last byte, and the last hash is
+ * inverted. So a release that knows no homes rejects the text, and never asks the wrong record.
+ *
  * A node looks the transaction up among those of the requesting user in its own cluster, and would
  * tell anyone else that it was not committed. So the library lets only the original sender query
  * it.
@@ -32,7 +35,11 @@ struct txn_id {
     struct wire_id id;
     uint64_t doubt_first, doubt_last;
     struct txn_id_sender sender;
+    uint32_t home; /* `id` comes from txn_id_in_home */
 };
+
+/* Makes a random id into one for a transaction with this home. */
+struct wire_id txn_id_in_home(struct wire_id id, uint32_t home);
 
 /* `user` is empty where nobody logs in; `cluster` is zero if it is not known. */
 struct txn_id_sender txn_id_sender_of(struct slice user, const struct wire_id *cluster);

@@ -7,6 +7,7 @@
 #include "server/core/activity/imbalance_diagnosis.h"
 #include "server/core/activity/request_sampler.h"
 #include "server/core/placement/key_bounds.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -235,7 +236,7 @@ static void describe_partition(struct sum *s, struct wire_hot_partition *p)
     const struct wire_bound *bound = ring_bound(s->ring, p->partition);
     uint32_t *holders = sum_alloc(s, ring->n_slots, sizeof(*holders));
 
-    if (bound) {
+    if (bound && bound->bucket != BUCKET_HOMES) {
         p->bucket = bound->bucket;
         p->low = bound->low;
         p->high = key_bounds_at(ring, (size_t)(bound - ring->bounds)).high;

@@ -5,6 +5,7 @@
 #include "proto/wire/steward_policy.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -48,7 +49,7 @@ static uint64_t n_siblings(const struct ring *ring, uint32_t partition, struct s
     if (partition < wire_ring_n_shared(wire))
         return wire_ring_n_shared(wire);
     bound = partition < wire->n_partitions ? ring_bound(ring, partition) : NULL;
-    if (!bound)
+    if (!bound || bound->bucket == BUCKET_HOMES)
         return 0;
     bucket = wire_ring_bucket(wire, (size_t)buckets_find(wire, bound->bucket));
     *ret_bucket = bucket.name;
@@ -174,7 +175,8 @@ static bool is_worker_hot(const struct scene *s, const struct skew_member *m, st
 
     if (m->worker_partition >= wire_ring_n_shared(wire) && m->worker_partition < wire->n_partitions)
         bound = ring_bound(s->ring, m->worker_partition);
-    if (!bound || m->n_workers < 2 || ring_hides(s->ring, bound->bucket) ||
+    if (!bound || bound->bucket == BUCKET_HOMES || m->n_workers < 2 ||
+        ring_hides(s->ring, bound->bucket) ||
         ring_row(s->ring, m->worker_partition)->obstacle != OBSTACLE_NONE ||
         m->hot_key_permille >= m->worker_permille / 2)
         return false;

@@ -6,6 +6,7 @@
 #include "server/core/membership/verdict.h"
 #include "server/core/placement/key_bounds.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +34,7 @@ struct size_skew size_skew_find(const struct wire_hot_partition *partitions, siz
     if (!all)
         return worst;
     for (size_t i = 0; i < n; i++)
-        if (partitions[i].n_bytes > 0)
+        if (partitions[i].n_bytes > 0 && partitions[i].bucket != BUCKET_HOMES)
             all[n_all++] = (struct sized){partitions[i].bucket, partitions[i].partition,
                                           partitions[i].n_bytes};
     qsort(all, n_all, sizeof(*all), by_bucket_and_size);
@@ -59,9 +60,9 @@ static bool tell(const struct ring *ring, const struct wire_load *load, struct a
     char text[TROUBLE_TEXT_BYTES];
     char advice[TROUBLE_TEXT_BYTES] = "if disks fill unevenly: quoit admin balance --by size";
 
-    if (bound)
+    if (bound && bound->bucket != BUCKET_HOMES)
         name = key_bounds_show(w->definitions[buckets_find(w, bound->bucket)].name);
-    else if (load->large_partition >= wire_ring_n_shared(w)) /* dropped since */
+    else if (load->large_partition >= wire_ring_n_shared(w)) /* hidden, or dropped since */
         return false;
     snprintf(text, sizeof(text), "partition %u of %s has %.1f x the bytes of its median partition",
              load->large_partition, name.s, load->large_percent / 100.0);

@@ -14,6 +14,7 @@
 #include "server/core/placement/partitions.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -67,9 +68,11 @@ static uint32_t n_needed(const struct wire_ring *ring, uint32_t partition)
     return spread_n_needed(ring->members, ring->n_members, wire_ring_replicas(ring, partition));
 }
 
+/* A released home of transactions may wait for the next plan. */
 static bool is_unmet(const struct wire_ring *ring, uint32_t partition)
 {
-    return find_misfit(ring, partition) && !partitions_pin_is_short(ring, partition);
+    return find_misfit(ring, partition) && !partitions_pin_is_short(ring, partition) &&
+           (tag_of(ring, partition).len > 0 || !txn_homes_have(ring, partition));
 }
 
 static bool waits(const struct wire_ring *ring, uint32_t partition)

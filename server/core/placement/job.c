@@ -20,6 +20,7 @@
 #include "server/core/placement/claim.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <assert.h>
 
@@ -275,6 +276,8 @@ static void share_roles(struct job_edit *e, bool only_new_leads)
     for (size_t i = 0; i < e->next.n_buckets; i++)
         if (bucket_is_own(e->next.buckets[i]))
             spread_primaries(&own, e->next.buckets[i], 0, roles);
+    if (txn_homes_last(&e->next) > 0)
+        spread_primaries(&own, BUCKET_HOMES, 0, roles);
     for (uint32_t p = 0; p < q; p++)
         if (!balance_marks_has(&e->next, p) && (!only_new_leads || has_new_lead(e, p)))
             e->primary[p] = roles[p];
@@ -320,7 +323,8 @@ int job_commit(struct job_edit *e, const struct plan *plan, struct slice text, s
     assert(plan->epoch == ring_epoch(e->ring));
     if (plan->at_once)
         return commit_at_once(e, plan);
-    if ((plan->is_named || plan->edited.n_placed > 0) && job_reopen(e, &plan->edited) < 0)
+    if ((plan->is_named || plan->edits_homes || plan->edited.n_placed > 0) &&
+        job_reopen(e, &plan->edited) < 0)
         return -ERR_NO_MEMORY;
     e->next.has_regions = plan->edited.has_regions;
     before = replace_job(e, plan, wall_ms);
@@ -348,7 +352,7 @@ int job_replan(struct job_edit *e, const struct plan *plan)
     struct wire_job *job;
 
     assert(plan->epoch == ring_epoch(e->ring) && !plan->at_once && e->n_left == 0);
-    if ((plan->edited.n_placed > 0 && job_reopen(e, &plan->edited) < 0) ||
+    if (((plan->edits_homes || plan->edited.n_placed > 0) && job_reopen(e, &plan->edited) < 0) ||
         take_members(e, plan, number) < 0 || take_slots(e, plan->n_slots, number) < 0 ||
         take_steps(e, plan, number) < 0)
         return -ERR_NO_MEMORY;

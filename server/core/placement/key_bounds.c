@@ -8,6 +8,7 @@
 #include "server/core/placement/periods.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -50,6 +51,8 @@ struct key_bounds_text key_bounds_show(struct slice bytes)
 
 static struct key_bounds_text name_of(const struct wire_ring *ring, uint32_t bucket)
 {
+    if (bucket == BUCKET_HOMES)
+        return key_bounds_show(slice_str("a partition of transaction records"));
     return key_bounds_show(wire_ring_bucket(ring, (size_t)buckets_find(ring, bucket)).name);
 }
 
@@ -65,6 +68,8 @@ struct key_bounds_text key_bounds_show_cut(const struct wire_ring *ring, struct 
     struct key_bounds_text t = name_of(ring, cut.bucket);
     uint8_t words[ORDER_SPAN_TEXT_BYTES];
 
+    if (cut.bucket == BUCKET_HOMES)
+        return t;
     show(&t, slice_str(" "));
     show(&t, order_span_text(bucket_scheme(cut.bucket), cut.low, cut.high, words));
     return t;
@@ -425,6 +430,8 @@ size_t key_bounds_holders(const struct wire_ring *ring, uint32_t partition, uint
 
 const struct wire_policy *key_bounds_policy(const struct wire_ring *ring, uint32_t bucket)
 {
+    if (bucket == BUCKET_HOMES)
+        return &txn_homes_policy;
     return policy_of(&ring->definitions[buckets_find(ring, bucket)]);
 }
 

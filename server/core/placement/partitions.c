@@ -14,6 +14,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <stdio.h>
 
@@ -204,7 +205,8 @@ static void take_rows(struct wire_ring *w, struct table *t, struct key_bounds ma
         n_free -= beside && i < n_rows;
         like.area = beside ? wire_own_row(w, b[-1].partition)->area : w->next_area++;
         like.open_epoch = like.cut_epoch = w->epoch;
-        skip_wait(w, map, b, &like);
+        if (b->bucket != BUCKET_HOMES)
+            skip_wait(w, map, b, &like);
         table_set_row(&t->rows[i], like);
         n_in_band[t->rows[i].band]++;
         b->partition = wire_ring_n_shared(w) + (uint32_t)i;
@@ -275,6 +277,32 @@ static int take_map(struct partitions_edit *e, struct key_bounds map, struct lik
     e->ring->bounds = map.bounds;
     e->ring->n_bounds = map.n;
     return seat_rows(e, &t, first_area);
+}
+
+int table_take_map(struct partitions_edit *e, struct key_bounds map, const struct wire_row *like)
+{
+    return take_map(e, map, (struct likes){like, 1});
+}
+
+int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size_t n,
+                     uint64_t born_hlc)
+{
+    struct wire_ring *w = e->ring;
+    uint32_t first_area = w->next_area;
+    struct table t;
+
+    if (table_own(e, 0, 0, &t) < 0)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < n; i++) {
+        struct wire_row row = *wire_own_row(w, partitions[i]);
+
+        table_free_row(w, &t, partitions[i]);
+        row.area = w->next_area++;
+        row.open_epoch = row.cut_epoch = w->epoch;
+        row.born_hlc = max_u64(row.born_hlc, born_hlc);
+        t.rows[partitions[i] - wire_ring_n_shared(w)] = row;
+    }
+    return seat_rows(e, &t, first_area) < 0 ? -ERR_NO_MEMORY : table_end_steps(e);
 }
 
 /* What is to be opened. */
@@ -746,7 +774,9 @@ bool partitions_pin_is_short(const struct wire_ring *ring, uint32_t partition)
 
     return row && row->tag.len &&
            spread_n_fit(ring->members, ring->n_members, row->tag) <
-               spread_n_needed(ring->members, ring->n_members, wire_ring_replicas(ring, partition));
+               spread_n_needed(ring->members, ring->n_members,
+                               wire_ring_replicas(ring, partition)) &&
+           !txn_homes_have(ring, partition);
 }
 
 void partitions_warn_of_pins(const struct wire_ring *ring, char ret[CUTS_WHY_BYTES])

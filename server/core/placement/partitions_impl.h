@@ -35,4 +35,12 @@ int table_end_steps(struct partitions_edit *e);
 /* Refuses a map that is too large, or n_new rows more. */
 int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t n_new);
 
+/* ---- partitions.c ---- */
+
+/* Makes this the ring's map. Each KEY_BOUNDS_NEW in it gets a row like this one, with slots. */
+int table_take_map(struct partitions_edit *e, struct key_bounds map, const struct wire_row *like);
+/* Gives these partitions new areas and slots, so that they are empty. Members must fit them. */
+int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size_t n,
+                     uint64_t born_hlc);
+
 #endif

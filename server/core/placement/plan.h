@@ -175,6 +175,7 @@ struct plan {
     struct wire_ring
         shown;            /* the same, but it still has the partitions that are dropped or merged */
     const bool *is_named; /* per partition of `shown`: an edit names it; NULL: there is no edit */
+    bool edits_homes;     /* `edited` has changes to the homes of transactions */
     const char *why, *warning; /* sentences about the edits; NULL: none */
     const char *undoes;        /* says that it moves what balances have placed; NULL: it does not */
     const char *short_pins;    /* says that pinned keys will lack replicas; NULL: none will */

@@ -100,6 +100,11 @@ int plan_shared_lead(struct plan_work *w, struct partitions_edit *e, struct slic
 /* Sets plan.region_losses, and warns of a lead that lacks replicas. 0 or -ERR_NO_MEMORY. */
 int plan_regions_describe(struct plan_work *w);
 
+/* ---- plan_txn_homes.c: the homes of transactions ------------------------------------------- */
+
+/* Edits those in plan.edited that would block the plan. 0 or -ERR_NO_MEMORY. */
+int plan_txn_homes(struct plan_work *w);
+
 /* ---- plan_settle.c: the job under way ------------------------------------------------------ */
 
 /* Decides which steps of the job under way are kept, and makes the plan start after them. The

@@ -17,6 +17,7 @@
  */
 #include "proto/base/number.h"
 #include "server/core/placement/plan_impl.h"
+#include "server/core/ring/txn_homes.h"
 
 struct rows {
     struct plan_work *w;
@@ -33,6 +34,14 @@ static bool is_named(const struct plan_work *w, uint32_t partition)
 static bool may_involve(const struct rows *r, uint32_t member)
 {
     return r->up[member] || (r->w->may_wait && ring_job(r->w->in->ring));
+}
+
+static bool may_involve_all(const struct rows *r, const uint32_t *row)
+{
+    for (uint32_t slot = 0; slot < r->w->plan.n_slots; slot++)
+        if (row[slot] != PLAN_NONE && !may_involve(r, row[slot]))
+            return false;
+    return true;
 }
 
 static uint32_t n_fit(const struct plan_work *w, uint32_t partition)
@@ -81,6 +90,9 @@ static enum urge urge_of(const struct rows *r, uint32_t partition, uint32_t slot
     if (w->dead[member] || (w->plan.members[member].weight == 0 && (w->balances || is_hollow)))
         return URGE_MUST_LEAVE;
     if (!spread_fits(&w->plan.members[member], plan_tag(w, partition))) {
+        if (!is_hollow && txn_homes_have(w->ring, partition)) /* it holds no pinned keys */
+            return may_involve_all(r, plan_row(w, w->before, partition)) ? URGE_SHOULD_LEAVE
+                                                                         : URGE_STAYS;
         if (is_hollow || is_named(w, partition) || has_fitted(w, partition, member))
             return URGE_MUST_LEAVE;
         return may_involve(r, member) ? URGE_SHOULD_LEAVE : URGE_STAYS;
@@ -129,14 +141,6 @@ static bool vacate(struct rows *r, const struct wire_bound *b)
 }
 
 /* ---- growing ------------------------------------------------------------------------------- */
-
-static bool may_involve_all(const struct rows *r, const uint32_t *row)
-{
-    for (uint32_t slot = 0; slot < r->w->plan.n_slots; slot++)
-        if (row[slot] != PLAN_NONE && !may_involve(r, row[slot]))
-            return false;
-    return true;
-}
 
 /* Unless the request names the partition, a node that is down makes it wait for a later plan. */
 static void grow(struct rows *r, const struct wire_bound *b)

@@ -17,6 +17,7 @@
 #include "server/core/placement/job.h"
 #include "server/core/placement/plan_impl.h"
 #include "server/core/ring/standby.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -382,7 +383,8 @@ static bool edits_claim(const struct plan_work *w, const uint32_t *table)
     for (size_t i = 0; w->in->n_changes == 0 && i < ring->n_steps; i++) {
         const struct wire_row *row = wire_ring_row(ring, ring->steps[i].partition);
 
-        if (!row || (row->tag.len == 0 && ring->steps[i].kind != STEP_GROW))
+        if (!row || (row->tag.len == 0 && ring->steps[i].kind != STEP_GROW &&
+                     !txn_homes_have(ring, ring->steps[i].partition)))
             return true;
     }
     return w->in->n_changes == 0 && job_still_balances(w);
@@ -615,5 +617,5 @@ int plan_target(struct plan_work *w)
         return r;
     if (w->plan.balance.table)
         return take_balance(w);
-    return plan_settle(w) < 0 ? -ERR_NO_MEMORY : make_tables(w);
+    return plan_txn_homes(w) < 0 || plan_settle(w) < 0 ? -ERR_NO_MEMORY : make_tables(w);
 }

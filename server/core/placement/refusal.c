@@ -3,6 +3,7 @@
 #include "server/core/placement/refusal.h"
 
 #include "server/core/placement/key_bounds.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -170,6 +171,11 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
     while (ring->bounds[at].partition != r->partition)
         at++;
     cut = key_bounds_show_cut(ring, key_bounds_at(ring, at));
+    if (r->reason == PLAN_ROW_LOST && ring->bounds[at].bucket == BUCKET_HOMES)
+        return snprintf(ret, size,
+                        "%s is down, and %s has no majority of replicas without it: start it, or "
+                        "remove all nodes that are permanently lost in one command",
+                        key_bounds_show(name).s, cut.s);
     if (r->reason == PLAN_ROW_LOST)
         return snprintf(ret, size,
                         "%s is down, and %s has no majority of replicas without it: start it. If "

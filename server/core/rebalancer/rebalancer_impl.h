@@ -302,6 +302,8 @@ bool put_ring(struct rebalancer *r, enum put_kind kind, const struct wire_ring *
               uint64_t until_ms);
 void put_packed(struct rebalancer *r, enum put_kind kind, struct slice ring, uint64_t epoch,
                 uint64_t until_ms);
+/* Packs a ring to be proposed, in which the homes of transactions follow its pins and leads. */
+int put_pack(const struct rebalancer *r, const struct wire_ring *ring, struct buf *out);
 void put_read(struct rebalancer *r);
 void put_rest(struct rebalancer *r, uint64_t ms);
 void put_changed(struct rebalancer *r, enum register_outcome outcome, uint64_t epoch,

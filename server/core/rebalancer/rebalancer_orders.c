@@ -128,7 +128,7 @@ static int pack_commit(struct rebalancer *r, const struct rebalancer_event *in, 
     o->epoch = next->epoch;
     o->drops = drop_fence_awaited(next) == next->epoch;
     return buf_append_slice(&o->text, in->u.order.text) < 0 ? -ERR_NO_MEMORY
-                                                            : wire_ring_pack(next, &o->ring);
+                                                            : put_pack(r, next, &o->ring);
 }
 
 /* Returns 0, or the negative error with which the order fails. */

@@ -10,6 +10,8 @@
  */
 #include "server/core/rebalancer/rebalancer_impl.h"
 
+#include "server/core/placement/txn_home_edit.h"
+
 #include <assert.h>
 
 #define VOTE_DOUBLINGS_MAX 3u /* up to 40 s: the member may have recovered by then */
@@ -45,11 +47,30 @@ void put_packed(struct rebalancer *r, enum put_kind kind, struct slice ring, uin
     e->until_ms = until_ms;
 }
 
+int put_pack(const struct rebalancer *r, const struct wire_ring *ring, struct buf *out)
+{
+    struct wire_ring next = *ring;
+    bool up[LIMIT_MEMBERS_MAX];
+    struct arena arena;
+    int rc;
+
+    for (size_t i = 0; i < next.n_members; i++) {
+        int member = ring_member_of(r->ring, &next.members[i].id);
+
+        up[i] = member < 0 || r->up[member];
+    }
+    arena_init(&arena, JOB_ARENA_BUDGET);
+    txn_home_edit_follow(&(struct partitions_edit){.ring = &next, .arena = &arena, .up = up});
+    rc = wire_ring_pack(&next, out);
+    arena_deinit(&arena);
+    return rc;
+}
+
 bool put_ring(struct rebalancer *r, enum put_kind kind, const struct wire_ring *ring,
               uint64_t until_ms)
 {
     r->put.ring.len = 0;
-    if (wire_ring_pack(ring, &r->put.ring) < 0)
+    if (put_pack(r, ring, &r->put.ring) < 0)
         return false;
     put_packed(r, kind, buf_slice(&r->put.ring), ring->epoch, until_ms);
     return true;

@@ -14,6 +14,8 @@
 #define TYPE_AFTER_SHIFT 6u
 #define TYPE_MASK 3u
 
+static_assert(LIMIT_VALUE_BYTES < 1u << 24, "a length has three bytes");
+
 static bool keeps_value(const struct intent *intent)
 {
     return !intent->changes || slice_equal(intent->before.value, intent->after.value);
@@ -38,7 +40,8 @@ void intent_write(const struct intent *intent, uint8_t *to)
     bytes_put_le(to + 48, before->request_id, 8);
     bytes_put_le(to + 56, before->expires_ms, 8);
     bytes_put_le(to + 64, after->expires_ms, 8);
-    bytes_put_le(to + 72, before->value.len, 4);
+    bytes_put_le(to + 72, before->value.len, 3);
+    to[75] = (uint8_t)intent->home;
     to[76] = (uint8_t)intent->place;
     to[77] = (uint8_t)((before->deleted ? 0 : HAD_VALUE) | (intent->changes ? CHANGES : 0) |
                        (after->deleted ? DELETES : 0) | (keeps ? KEEPS_VALUE : 0) |
@@ -69,11 +72,12 @@ struct intent intent_read(const struct state *record)
 
     assert(record->intent && record->value.len >= STATE_INTENT_BYTES);
     values = slice_from(record->value, STATE_INTENT_BYTES);
-    old = slice_of(values.data, (size_t)min_u64(bytes_get_le(head + 72, 4), values.len));
+    old = slice_of(values.data, (size_t)min_u64(bytes_get_le(head + 72, 3), values.len));
     intent = (struct intent){
         .mark = bytes_get_le(head + 16, 8),
         .time_ms = bytes_get_le(head + 24, 8),
         .place = head[76],
+        .home = head[75],
         .changes = head[77] & CHANGES,
         .before = state_of(head[77] & HAD_VALUE, head[77] >> TYPE_BEFORE_SHIFT, old, head + 56),
         .after = state_of(!(head[77] & DELETES), head[77] >> TYPE_AFTER_SHIFT,

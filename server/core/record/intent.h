@@ -6,7 +6,7 @@
  *
  *      0  16   the transaction id            56  u64  expiry time before
  *     16  u64  the attempt's mark            64  u64  expiry time after
- *     24  u64  time_ms                       72  u32  length of the value before
+ *     24  u64  time_ms                       72  u24  length of the value before; u8 home
  *     32  u64  origin before: hlc, actor     76  u8   place
  *     48  u64  request id before             77  u8   1 had a value, 2 changes, 4 deletes,
  *     78       value before; value after              8 keeps the value, which is stored once;
@@ -24,6 +24,7 @@ struct intent {
     uint64_t mark;
     uint64_t time_ms; /* by which the items were judged */
     uint32_t place;   /* of the key among the transaction's keys */
+    uint32_t home;    /* of its decision (../ring/txn_homes.h) */
     bool changes;     /* false: the key is only held, and `after` means nothing */
     /* An absent key is a tombstone. Neither has a version, and `after` has no origin. */
     struct state before, after;

@@ -2,6 +2,7 @@
 #include "server/core/record/txn_decision.h"
 
 #include "proto/base/bytes.h"
+#include "server/core/ring/txn_homes.h"
 
 #define COMMITTED_HEAD_BYTES 9u
 #define INTENT_HEAD_BYTES 25u
@@ -14,12 +15,14 @@ struct slice decision_list(uint32_t number, uint8_t bytes[DECISION_LIST_BYTES])
     return slice_of(bytes, DECISION_LIST_BYTES);
 }
 
-struct key decision_key(const struct wire_id *id, uint8_t bytes[DECISION_KEY_BYTES])
+struct key decision_key(const struct wire_id *id, uint32_t home, uint8_t bytes[DECISION_KEY_BYTES])
 {
     uint32_t list = (uint32_t)bytes_get_be(id->b, DECISION_LIST_BYTES) % DECISION_LISTS;
 
     memcpy(bytes + DECISION_LIST_BYTES, id->b, WIRE_ID_BYTES);
-    return (struct key){BUCKET_DECISIONS, decision_list(list, bytes),
+    if (home) /* a key of a range bucket has no zero byte */
+        list = home << 8 | (1 + list % UINT8_MAX);
+    return (struct key){home ? BUCKET_HOMES : BUCKET_DECISIONS, decision_list(list, bytes),
                         slice_of(bytes + DECISION_LIST_BYTES, WIRE_ID_BYTES)};
 }
 

@@ -2,8 +2,8 @@
  * (../txn/README.md). Pure.
  *
  * It is stored in BUCKET_DECISIONS. Its partition key is 12 bits of the transaction id, so that
- * decisions can be listed without reading other data. Its sort key is the id. Its value, where
- * BARRED means aborted:
+ * decisions can be listed without reading other data. Its sort key is the id. In a home other than
+ * 0, bucket and partition key are those of ../ring/txn_homes.h. Its value, where BARRED means aborted:
  *
  *     BARRED      u8 1, u64 bar, u64 forgotten
  *     COMMITTED   u8 2, u64 epoch, and for each intent:
@@ -50,7 +50,7 @@ struct decision_intent {
 
 /* The partition key with this number, below DECISION_LISTS. */
 struct slice decision_list(uint32_t number, uint8_t bytes[DECISION_LIST_BYTES]);
-struct key decision_key(const struct wire_id *id, uint8_t bytes[DECISION_KEY_BYTES]);
+struct key decision_key(const struct wire_id *id, uint32_t home, uint8_t bytes[DECISION_KEY_BYTES]);
 
 /* The kind is NONE if the value is no decision. */
 struct decision decision_read(struct slice value);

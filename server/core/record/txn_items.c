@@ -11,19 +11,23 @@
 #define ANY_TYPE 8u
 #define TYPE_SHIFT 4u
 
+_Static_assert(LIMIT_TTL_MS < 1ull << 56, "a time to live has seven bytes");
+
 /* ---- bytes --------------------------------------------------------------------------------- */
 
 uint8_t *txn_items_write_head(const struct txn_items_head *head, uint8_t *to)
 {
     memcpy(to, head->id.b, WIRE_ID_BYTES);
-    bytes_put_le(to + 16, head->bucket_ttl_ms, 8);
+    bytes_put_le(to + 16, head->bucket_ttl_ms, 7);
+    to[23] = (uint8_t)head->home;
     to[24] = (uint8_t)head->place;
     return to + TXN_ITEMS_HEAD_BYTES;
 }
 
 static struct txn_items_head read_head(struct slice items)
 {
-    struct txn_items_head head = {.bucket_ttl_ms = bytes_get_le(items.data + 16, 8),
+    struct txn_items_head head = {.bucket_ttl_ms = bytes_get_le(items.data + 16, 7),
+                                  .home = items.data[23],
                                   .place = items.data[24]};
 
     memcpy(head.id.b, items.data, WIRE_ID_BYTES);

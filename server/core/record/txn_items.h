@@ -4,7 +4,7 @@
  * evaluates the same bytes from the same state and time, and so gets each item's result without
  * another message.
  *
- *     head   id (16), u64 the bucket's time to live, u8 place
+ *     head   id (16), u56 the bucket's time to live, u8 home, u8 place
  *     item   u8 index, kind, condition, flags; u64 amount, at_least, if_version's hlc and actor,
  *            ttl_ms, expires_ms; u32 lengths of if_value and value; if_value; value
  *     flags  1 gives_old, 2 keeps_life, 4 forever, 8 any_type; bits 4 and up the type
@@ -19,7 +19,7 @@
 struct txn_items_head {
     struct wire_id id;
     uint64_t bucket_ttl_ms;
-    uint32_t place;
+    uint32_t place, home;
 };
 
 /* Each returns the end of what it has written. index: of the item in its transaction. */

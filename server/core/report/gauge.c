@@ -4,6 +4,7 @@
 #include "proto/base/number.h"
 #include "proto/wire/steward_policy.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <stdlib.h>
 
@@ -101,9 +102,8 @@ const struct wire_policy *gauge_policy(const struct worker *w, uint32_t partitio
 {
     const struct wire_ring *ring = ring_wire(w->ring);
     int index = buckets_find(ring, ring_bound(w->ring, partition)->bucket);
-    struct bucket bucket = wire_ring_bucket(ring, (size_t)index);
 
-    return policy_of(&bucket);
+    return index < 0 ? &txn_homes_policy : policy_of(&ring->definitions[index]);
 }
 
 /* ---- requests ------------------------------------------------------------------------------ */

@@ -28,6 +28,7 @@
 #include "server/core/request/partition_state.h"
 #include "server/core/request/scan_global_index.h"
 #include "server/core/request/slow_trace.h"
+#include "server/core/ring/txn_homes.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
@@ -71,7 +72,7 @@ static inline int ring_refusal(const struct worker *w, const struct wire_request
     bool is_behind = req->ring_epoch > ring_epoch(w->ring);
 
     if (!ring_has_bucket(w->ring, req->key.bucket) &&
-        !(req->is_handed && req->key.bucket == BUCKET_DECISIONS))
+        !(req->is_handed && bucket_holds_decisions(req->key.bucket)))
         return is_behind && !ring_has_dropped(w->ring, req->key.bucket) ? ERR_NOT_YET
                                                                         : ERR_UNKNOWN_BUCKET;
     if (worker_lacks_level(w->ring, req))

@@ -2,6 +2,7 @@
 #include "server/core/ring/partition_map.h"
 
 #include "proto/level.h"
+#include "server/core/ring/txn_homes.h"
 
 static bool tags_are_sound(const struct wire_ring *ring, const struct wire_member *member)
 {
@@ -44,6 +45,9 @@ static bool maps_are_sound(const struct wire_ring *ring)
 {
     size_t at = 0, n_bytes = 0;
 
+    for (; at < ring->n_bounds && ring->bounds[at].bucket == BUCKET_HOMES; at++)
+        if (!bound_is_sound(&ring->bounds[at], at ? &ring->bounds[at - 1] : NULL))
+            return false;
     for (size_t i = 0; i < ring->n_buckets; i++) {
         uint32_t id = ring->buckets[i];
         size_t first = at;
@@ -109,5 +113,5 @@ bool partition_map_are_sound(const struct wire_ring *ring)
         return maps_are_sound(ring);
     return ring->level >= LEVEL_PARTITIONS && ring->n_bounds <= LIMIT_BOUNDS_MAX &&
            ring->next_area <= 1u << ORDER_AREA_BITS && maps_are_sound(ring) &&
-           partition_map_match_bounds(ring) && facts_are_sound(ring);
+           partition_map_match_bounds(ring) && facts_are_sound(ring) && txn_homes_are_sound(ring);
 }

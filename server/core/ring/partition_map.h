@@ -4,7 +4,7 @@
  * first is empty, so a map has no gaps or overlaps. A valid ring has:
  *
  *   - rows, bounds and tags only from LEVEL_PARTITIONS on, and within their limits;
- *   - a map for each bucket whose id names a scheme, and for no other;
+ *   - a map for each bucket whose id names a scheme, perhaps one of txn_homes.h, and no other;
  *   - no zero byte in a bound of a range bucket;
  *   - one bound for each row that has an area, none for a free row, and areas below next_area;
  *   - valid tags, each member's in ascending order.

@@ -19,6 +19,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring_check.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/value/tree.h"
 
 #include <assert.h>
@@ -664,7 +665,8 @@ bool ring_bucket_is_strong(const struct ring *ring, uint32_t bucket)
 {
     int at = ring->wire.definitions ? buckets_find(&ring->wire, bucket) : -1;
 
-    return at >= 0 ? ring->wire.definitions[at].kind == BUCKET_STRONG : bucket == BUCKET_DECISIONS;
+    return at >= 0 ? ring->wire.definitions[at].kind == BUCKET_STRONG
+                   : bucket_holds_decisions(bucket);
 }
 
 bool ring_has_strong_bucket(const struct ring *ring)

@@ -26,6 +26,7 @@
 #include "server/core/ring/ring.h"
 
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/txn_homes.h"
 
 static bool same_space(const struct wire_ring *a, const struct wire_ring *b)
 {
@@ -207,6 +208,8 @@ static const char *table_fault(const struct ring *held, const struct ring *next)
         return "it gives other numbers to the partitions of buckets";
     if (b->last_fact < a->last_fact)
         return "it lacks facts of partitions: was it recovered from an older ring?";
+    if (txn_homes_last(b) < txn_homes_last(a))
+        return "it lacks records of transactions: was it recovered from an older ring?";
     if (b->next_area < a->next_area)
         return "its next area goes backward";
     for (uint32_t p = 0; !fault && p < b->n_partitions; p++)

@@ -14,6 +14,7 @@
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/ring/action_log.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/value/format_units.h"
 
 #include <stdarg.h>
@@ -200,7 +201,8 @@ static enum wire_replan aim_of(const struct ring *ring, const struct wire_job *j
     for (size_t i = 0; !job->is_balance && i < w->n_steps; i++) {
         const struct wire_row *row = wire_ring_row(w, w->steps[i].partition);
 
-        if (w->steps[i].kind != STEP_REPLACE && (!row || row->tag.len == 0))
+        if (w->steps[i].kind != STEP_REPLACE && (!row || row->tag.len == 0) &&
+            !txn_homes_have(w, w->steps[i].partition))
             return REPLAN_SHARES;
     }
     return REPLAN_PINS;

@@ -23,6 +23,7 @@
 #include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/partition_state.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/seam/strong_repair_queue.h"
 
 /* A node that refuses for a temporary reason is asked again until the pauses add up to this time,
@@ -133,6 +134,10 @@ static bool finds_row(struct worker *w, struct op *op, struct effects *out)
     bool has_moved = follow_key(w, op) == PARTITION_STATE_MOVED,
          is_closed = op->partition == RING_CLOSED;
 
+    if (is_closed && op->key.bucket == BUCKET_HOMES) { /* our ring lacks the home (D3) */
+        answer_error(w, op, ERR_NOT_YET, out);
+        return false;
+    }
     if (op->strong.asker == ASKER_INTERNAL && (has_moved || is_closed)) {
         answer_error(w, op, ERR_NOT_YET, out);
         return false;

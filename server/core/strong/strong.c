@@ -11,6 +11,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/partition_state.h"
 #include "server/core/request/slow_trace.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/strong/evaluate.h"
 
 #include <stdlib.h>
@@ -163,9 +164,11 @@ static uint32_t missing_decider(const struct worker *w, const struct strong_key 
 {
     struct intent intent = intent_read(copy_state(held->known));
     uint8_t bytes[DECISION_KEY_BYTES];
-    struct key key = decision_key(&intent.id, bytes);
+    struct key key = decision_key(&intent.id, intent.home, bytes);
     struct ring_entry entry;
 
+    if (intent.home > txn_homes_last(ring_wire(w->ring)))
+        return UINT32_MAX;
     ring_lookup(w->ring, ring_locate(w->ring, &key).partition, &entry);
     for (uint32_t i = 0; i < entry.n_slots; i++)
         if (entry.slots[i].state == SLOT_READY && !worker_node_up(w, entry.slots[i].node))

@@ -84,6 +84,7 @@ static int take(struct op *op, const struct state *before, uint64_t time_ms,
                              .mark = op->strong.attempt.mark,
                              .time_ms = time_ms,
                              .place = walk.head.place,
+                             .home = walk.head.home,
                              .changes = walk.changes,
                              .before = *before,
                              .after = walk.state};

@@ -5,10 +5,12 @@
 #include "proto/order_key.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/cutover_pause.h"
+#include "server/core/ring/txn_homes.h"
 
 #define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
 #define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"
 #define TEXT_NO_RESERVATIONS "reservations need cluster level 6: run `quoit admin upgrade 6`"
+#define TEXT_NO_HOME "this node does not know yet where the transaction is recorded: try again"
 #define TEXT_TOO_LARGE                                                                             \
     "the values of a transaction have more than 4 MiB together: store large ones under keys of "   \
     "their own first, and let the transaction write their names"
@@ -59,6 +61,41 @@ static bool reaches_decision(const struct worker *w, const struct key *key)
     return worker_reaches_majority(w, ring_locate(w->ring, key).partition);
 }
 
+static bool reaches_home(const struct worker *w, const struct wire_id *id, uint32_t home)
+{
+    uint8_t bytes[DECISION_KEY_BYTES];
+    struct key key = decision_key(id, home, bytes);
+
+    return reaches_decision(w, &key);
+}
+
+/* The keys may have their majorities although their home has none. */
+static uint32_t best_home(const struct worker *w, const struct wire_txn_request *asked)
+{
+    uint32_t home = txn_homes_choose(w->ring, asked);
+
+    return home && !reaches_home(w, &asked->id, home) && reaches_home(w, &asked->id, 0) ? 0 : home;
+}
+
+/* A better home is only named: the client must know where to ask if our answer is lost (D1). */
+static struct wire_error check_home(const struct worker *w, const struct wire_request *req)
+{
+    const struct wire_txn_request *asked = &req->u.txn;
+    bool is_known = asked->home <= txn_homes_last(ring_wire(w->ring));
+    bool advises = asked->checks_home && !req->attempt.doubt_last &&
+                   (is_known || req->ring_epoch <= ring_epoch(w->ring));
+    uint32_t best = advises ? best_home(w, asked) : asked->home;
+    struct wire_error error = {0};
+
+    if (best != asked->home) {
+        error = error_of(ERR_TERM, NULL);
+        error.actual = 1 + best;
+    } else if (!is_known) {
+        error = error_of(ERR_NOT_YET, TEXT_NO_HOME);
+    }
+    return error;
+}
+
 static bool has_reservations(const struct worker *w)
 {
     return ring_wire(w->ring)->level >= LEVEL_RESERVATIONS;
@@ -85,6 +122,8 @@ static struct wire_error check(const struct worker *w, const struct wire_request
     if (w->has_switch && (error = pause_error(w, req)).code)
         return error;
     error = check_items(w, req);
+    if (!error.code)
+        error = check_home(w, req);
     if (error.code || asked->n_items == 0)
         return error;
     if (wire_txn_writes(asked) && !reaches_decision(w, decision))
@@ -144,8 +183,8 @@ static uint8_t *add_key(const struct worker *w, struct txn *txn,
 {
     const struct key *from = &asked->items[item].key;
     const struct wire_update *update = &asked->items[item].update;
-    struct txn_items_head head = {asked->id, ring_bucket_ttl_ms(w->ring, from->bucket),
-                                  txn->n_keys};
+    struct txn_items_head head = {asked->id, ring_bucket_ttl_ms(w->ring, from->bucket), txn->n_keys,
+                                  asked->home};
     struct txn_key *key = &txn->keys[txn->n_keys++];
 
     *key = (struct txn_key){.key.bucket = from->bucket, .first_item = item};
@@ -220,7 +259,7 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
                         .reserve_ms = asked->reserve_ms,
                         .writes = wire_txn_writes(asked),
                         .n_items = (uint32_t)asked->n_items};
-    txn->decision_key = decision_key(&asked->id, txn->decision_key_bytes);
+    txn->decision_key = decision_key(&asked->id, asked->home, txn->decision_key_bytes);
     lay_out(w, txn, asked);
     txn->asker.items = &txn->shown;
     txn->asker.home = op->value;
@@ -238,7 +277,7 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
     struct op *op;
     int err;
 
-    head.key = decision_key(&req->u.txn.id, bytes);
+    head.key = decision_key(&req->u.txn.id, req->u.txn.home, bytes);
     head.is_handed = true;
     err = coordinator_refusal(w, &head);
     res.error = err ? error_of(err, NULL) : check(w, req, &head.key);

@@ -48,7 +48,7 @@ void txn_resolve(struct worker *w, const struct key *key, const struct state *re
     to = r->bytes;
     r->key.partition = slice_keep(&to, key->partition);
     r->key.sort = slice_keep(&to, key->sort);
-    bar.key = decision_key(&intent.id, r->decision_key);
+    bar.key = decision_key(&intent.id, intent.home, r->decision_key);
     (void)step_begin(w, &bar, blob, w->now_ms + STEP_MS, &r->asker, 0);
     blob_unref(blob);
 }

@@ -3,6 +3,9 @@
  * Lists are read in the order of their tokens. The first read of a list asks for one record, and
  * does not stop at the list's end. So it also shows which of the next lists are empty.
  *
+ * After its lists, each turn reads its share of the partitions of the other homes, released or not
+ * (D2). They hold nothing but decisions.
+ *
  * Answers only note their result, and set the time of the next unit of work.
  */
 #include "server/core/txn/sweeper.h"
@@ -10,6 +13,7 @@
 #include "proto/base/number.h"
 #include "server/core/record/txn_decision.h"
 #include "server/core/request/coordinator.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/txn/step.h"
 
 #include <stdlib.h>
@@ -36,6 +40,7 @@ struct sweeper_list {
 
 /* A decision, in a blob. */
 struct held {
+    uint32_t bucket;
     uint8_t key[DECISION_KEY_BYTES];
     bool is_stuck;                /* one of its intents may be left */
     bool is_tried[UINT8_MAX + 1]; /* by place: the intent's APPLY or SCAN has ended */
@@ -55,9 +60,11 @@ struct sweeper {
 
     struct sweeper_list *lists; /* [DECISION_LISTS] by token; made in the first turn */
     uint32_t at, end;           /* indexes of `lists`: the one being read, and the turn's end */
-    bool is_within;             /* `after` lies in that list */
+    size_t bound;   /* behind the turn's lists: the index of the home's bound being read */
+    bool is_within; /* `after` lies in that list or partition */
     uint8_t after[DECISION_KEY_BYTES]; /* the last decision that was read */
     uint8_t low[STORE_CURSOR_BYTES_MAX], high[STORE_CURSOR_BYTES_MAX]; /* of the store's read */
+    struct store_bound row_low, row_high; /* its range in a home; the ring may end before it */
 
     struct blob *held[SWEEPER_HELD_MAX]; /* FINISH works on the last */
     uint32_t n_held;
@@ -75,21 +82,27 @@ static struct held *held_of(struct blob *blob)
     return (struct held *)(void *)blob->data;
 }
 
-static struct blob *held_new(const uint8_t *key, struct slice value)
+static struct blob *held_new(uint32_t bucket, const uint8_t *key, struct slice value)
 {
     struct blob *blob = blob_new(sizeof(struct held) + value.len);
 
     if (!blob)
         return NULL;
-    *held_of(blob) = (struct held){.len = value.len};
+    *held_of(blob) = (struct held){.bucket = bucket, .len = value.len};
     memcpy(held_of(blob)->key, key, DECISION_KEY_BYTES);
     slice_put(held_of(blob)->value, value);
     return blob;
 }
 
-static struct key key_of(const uint8_t *bytes)
+/* The bucket that is being read. */
+static uint32_t bucket_of(const struct sweeper *s)
 {
-    return (struct key){BUCKET_DECISIONS, slice_of(bytes, DECISION_LIST_BYTES),
+    return s->at < s->end ? BUCKET_DECISIONS : BUCKET_HOMES;
+}
+
+static struct key key_of(uint32_t bucket, const uint8_t *bytes)
+{
+    return (struct key){bucket, slice_of(bytes, DECISION_LIST_BYTES),
                         slice_of(bytes + DECISION_LIST_BYTES, WIRE_ID_BYTES)};
 }
 
@@ -220,7 +233,8 @@ static void finish_next(struct worker *w, struct effects *out)
         if (held->is_stuck)
             s->due_ms = w->now_ms;
         else
-            ask(w, key_of(held->key), (struct wire_update){.kind = UPDATE_CLOSE}, blob, out);
+            ask(w, key_of(held->bucket, held->key), (struct wire_update){.kind = UPDATE_CLOSE},
+                blob, out);
         worker_bury(w, blob);
     } else if (bucket_is_own(s->intent.bucket)) {
         ask_page(w, out);
@@ -245,7 +259,7 @@ static void recv_checked(struct worker *w, struct op_internal *asker, const stru
     (void)asker, (void)op, (void)out;
     if (!reply->error.code && decision.kind == DECISION_COMMITTED &&
         decision.epoch <= ring_epoch(w->ring))
-        blob = held_new(s->after, reply->result.value);
+        blob = held_new(bucket_of(s), s->after, reply->result.value);
     if (blob) {
         s->held[s->n_held++] = blob;
         s->held_bytes += blob->len;
@@ -266,7 +280,7 @@ static void check(struct worker *w, struct effects *out)
         return;
     }
     s->asker.recv = recv_checked;
-    ask(w, key_of(key->data), (struct wire_update){.kind = UPDATE_BAR}, key, out);
+    ask(w, key_of(bucket_of(s), key->data), (struct wire_update){.kind = UPDATE_BAR}, key, out);
     worker_bury(w, key);
 }
 
@@ -311,14 +325,25 @@ static bool may_be_committed(const struct worker *w, const struct state *state)
            age_ms >= min_u64(SWEEPER_GRACE_MS, w->sweeper->turn_ms);
 }
 
-void sweeper_recv_scanned(struct worker *w, const struct event *in)
+/* True if the record has to be checked before the reading goes on. */
+static bool note_read(struct worker *w, const struct wire_record *r)
+{
+    struct sweeper *s = w->sweeper;
+
+    slice_put(slice_put(s->after, r->key.partition), r->key.sort);
+    s->is_within = true;
+    if (may_be_committed(w, &r->state))
+        s->stage = SWEEPER_CHECK;
+    return s->stage == SWEEPER_CHECK;
+}
+
+static void recv_list(struct worker *w, const struct event *in)
 {
     const struct store_page *page = in->u.scanned.page;
     struct sweeper *s = w->sweeper;
     uint8_t bytes[DECISION_LIST_BYTES];
     struct slice list = decision_list(s->lists[s->at].number, bytes);
 
-    s->due_ms = worker_next_turn_ms(w, WORK_CLEANUP);
     if (in->u.scanned.error || page->n == 0) {
         leave_list(s, in->u.scanned.error || s->is_within ? 0 : range_of_list(w).last);
         return;
@@ -329,12 +354,8 @@ void sweeper_recv_scanned(struct worker *w, const struct event *in)
             leave_list(s, store_cursor_token(slice_of(page->cursor, page->cursor_len)));
             return;
         }
-        slice_put(slice_put(s->after, list), r->key.sort);
-        s->is_within = true;
-        if (may_be_committed(w, &r->state)) {
-            s->stage = SWEEPER_CHECK;
+        if (note_read(w, r))
             return;
-        }
     }
     if (!page->more)
         leave_list(s, 0);
@@ -346,7 +367,7 @@ static void read_list(struct worker *w, struct effects *out)
     uint64_t token = s->lists[s->at].token;
     uint8_t bytes[DECISION_LIST_BYTES];
     struct key list = {BUCKET_DECISIONS, decision_list(s->lists[s->at].number, bytes), {0}};
-    struct key after = key_of(s->after);
+    struct key after = key_of(BUCKET_DECISIONS, s->after);
     struct slice first = slice_of(s->high, store_cursor_encode(token, &list, s->high));
     struct effect *e = worker_emit_scan(out, id_make(OWNER_SWEEPER, 0), (struct slice){0});
 
@@ -361,14 +382,82 @@ static void read_list(struct worker *w, struct effects *out)
     }
 }
 
+static void leave_home(struct sweeper *s)
+{
+    s->is_within = false;
+    s->bound += SWEEPER_TURNS;
+}
+
+static void recv_home(struct worker *w, const struct event *in)
+{
+    const struct store_page *page = in->u.scanned.page;
+    bool goes_on = false;
+
+    for (size_t i = 0; !in->u.scanned.error && i < page->n; i++) {
+        const struct wire_record *r = &page->items[i];
+
+        if (r->key.partition.len != DECISION_LIST_BYTES || r->key.sort.len != WIRE_ID_BYTES)
+            continue;
+        if (note_read(w, r))
+            return;
+        goes_on = page->more;
+    }
+    if (!goes_on)
+        leave_home(w->sweeper);
+}
+
+static void read_home(struct worker *w, uint32_t partition, struct effects *out)
+{
+    struct sweeper *s = w->sweeper;
+    struct key after = key_of(BUCKET_HOMES, s->after);
+    struct store_range range = ring_range(w->ring, partition);
+    struct effect *e = worker_emit_scan(out, id_make(OWNER_SWEEPER, 0), (struct slice){0});
+
+    store_bound_set(&s->row_low, range.low);
+    store_bound_set(&s->row_high, range.high);
+    range.low = store_bound_slice(&s->row_low);
+    range.high = store_bound_slice(&s->row_high);
+    e->u.scan.what.range = range;
+    e->u.scan.n_max = SWEEPER_PAGE_RECORDS;
+    if (s->is_within)
+        e->u.scan.what.cursor =
+            slice_of(s->low, store_cursor_encode(ring_token(w->ring, &after), &after, s->low));
+}
+
+/* The turn's next partition of a home that is ours to read, or 0. */
+static uint32_t next_home(const struct worker *w)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+
+    for (struct sweeper *s = w->sweeper; s->bound < txn_homes_n_bounds(ring); leave_home(s)) {
+        uint32_t partition = ring->bounds[s->bound].partition;
+
+        if (partition && is_ours(w, partition))
+            return partition;
+    }
+    return 0;
+}
+
+void sweeper_recv_scanned(struct worker *w, const struct event *in)
+{
+    w->sweeper->due_ms = worker_next_turn_ms(w, WORK_CLEANUP);
+    if (bucket_of(w->sweeper) == BUCKET_HOMES)
+        recv_home(w, in);
+    else
+        recv_list(w, in);
+}
+
 static void list_next(struct worker *w, struct effects *out)
 {
     struct sweeper *s = w->sweeper;
+    uint32_t partition;
 
     while (s->at < s->end && !is_ours(w, ring_partition(w->ring, s->lists[s->at].token)))
         leave_list(s, range_of_list(w).last);
     if (s->at < s->end) {
         read_list(w, out);
+    } else if ((partition = next_home(w)) != 0) {
+        read_home(w, partition, out);
     } else if (s->end == DECISION_LISTS && s->n_held > 0) {
         s->stage = SWEEPER_FINISH;
         s->due_ms = w->now_ms;
@@ -414,6 +503,7 @@ static void begin_turn(struct worker *w)
         return;
     if (s->end == DECISION_LISTS)
         s->at = s->end = 0;
+    s->bound = s->end / TURN_LISTS;
     s->end += TURN_LISTS;
     s->stage = SWEEPER_LIST;
     s->due_ms = w->now_ms;

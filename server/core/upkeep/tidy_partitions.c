@@ -7,6 +7,8 @@
  */
 #include "server/core/upkeep/tidy.h"
 
+#include "server/core/ring/txn_homes.h"
+
 static uint64_t bit_of(uint32_t band)
 {
     return (uint64_t)1 << band;
@@ -22,7 +24,7 @@ static void note_pieces(struct worker *w, const struct ring *held, uint32_t part
     const struct wire_bound *bound = ring_bound(held, partition);
     const struct wire_row *row = ring_row(held, partition);
     struct slice high = wire_bounds_high(old->bounds, old->n_bounds, (size_t)(bound - old->bounds));
-    bool is_dropped = !ring_has_bucket(w->ring, bound->bucket);
+    bool is_dropped = bound->bucket != BUCKET_HOMES && !ring_has_bucket(w->ring, bound->bucket);
     struct tidy *t = w->tidy;
 
     for (size_t i = is_dropped

@@ -17,6 +17,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/http.h"
@@ -428,7 +429,7 @@ static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
 
     prom_head(p, METRIC_GAUGE, "quoit_bucket_partitions",
               "Partitions of each bucket that is not on the shared ring.");
-    for (size_t i = 0; ring && i < ring->n_bounds; i++) {
+    for (size_t i = ring ? txn_homes_n_bounds(ring) : 0; ring && i < ring->n_bounds; i++) {
         const struct wire_bound *b = &ring->bounds[i];
 
         n += b->partition != 0;

@@ -340,6 +340,14 @@ def after_a_signal_the_ticket_tells_that_it_was_done(c):
     has(quoit(c, *ask, port=free_port(), code=UNKNOWN)[1], "still UNKNOWN")
 
 
+def the_ticket_finds_a_decision_that_is_not_on_the_shared_ring(_):
+    with rig.cluster(4, monitors=True) as c:
+        c.run("admin tag n0 eu tag n1 eu tag n2 eu --yes")
+        c.create("bank --kind strong --by range --on eu")
+        after_a_signal_the_ticket_tells_that_it_was_done(c)
+        equal(c.total("quoit_bucket_partitions", [0]), 1, "partitions that users see")
+
+
 def after_a_signal_the_ticket_tells_that_it_was_not_done(c):
     told = json.loads(interrupted(c, "request", b"put first 1", signal.SIGTERM, UNKNOWN,
                                   "-o", "json")[0])
@@ -472,6 +480,7 @@ TESTS = [each_verb_does_what_its_command_does,
          the_json_is_what_the_page_says_and_has_versions_for_a_check,
          single_writes_take_if_at_least, after_a_signal_the_ticket_tells_that_it_was_done,
          after_a_signal_the_ticket_tells_that_it_was_not_done, an_interrupted_read_has_no_ticket,
+         the_ticket_finds_a_decision_that_is_not_on_the_shared_ring,
          a_lost_answer_is_done_once_and_loses_only_the_values,
          a_timeout_that_leaves_no_doubt_is_no_unknown_outcome,
          the_shell_collects_lines_until_commit, a_paste_with_a_mistake_commits_nothing,

@@ -147,6 +147,49 @@ static void without_a_doubt_a_repeat_has_a_new_id_unless_a_mark_is_named(void **
     end(&t);
 }
 
+static void advise(struct story *t, uint32_t home)
+{
+    struct wire_error e = {.code = ERR_TERM, .retryable = true, .actual = 1 + home};
+
+    reply_to(t, sent_of(t, "txn"), (struct wire_response){.error = e});
+}
+
+static void a_recommended_home_comes_with_a_new_id_and_stays_in_doubt(void **state)
+{
+    struct wire_id first;
+    struct story t;
+
+    begin_sent(&t, UPDATE_PUT, 0);
+    first = t.request.u.txn.id;
+    assert_true(t.request.u.txn.home == 0 && t.request.u.txn.checks_home);
+    advise(&t, 3);
+    EXPECT(&t, "send a txn");
+    assert_true(t.request.u.txn.home == 3 && !t.request.u.txn.checks_home);
+    assert_false(wire_id_equal(&first, &t.request.u.txn.id));
+    down(&t, 'a');
+    EXPECT(&t, "send b txn");
+    assert_true(t.request.u.txn.home == 3 && !t.request.u.txn.checks_home);
+    advise(&t, 1);
+    EXPECT(&t, "send b txn");
+    assert_int_equal(t.request.u.txn.home, 3);
+    commit(&t);
+    EXPECT(&t, "txn=OK");
+    end(&t);
+}
+
+static void a_ticket_names_a_home_only_by_its_checksum(void **state)
+{
+    struct txn_id written = a_ticket, read;
+    char text[TXN_ID_CHARS + 1];
+
+    written.id = txn_id_in_home(written.id, 7);
+    for (written.home = 0; written.home <= 7; written.home += 7) {
+        txn_id_write(&written, text);
+        assert_true(txn_id_read(text, &read) && wire_id_equal(&read.id, &written.id));
+        assert_int_equal(read.home, written.home);
+    }
+}
+
 static void a_doubt_keeps_the_id_and_stays_through_other_refusals(void **state)
 {
     static const int refusals[] = {ERR_TERM, ERR_OVERLOADED, ERR_NO_QUORUM};
@@ -435,7 +478,7 @@ static void a_ticket_has_a_fixed_form_and_is_read_in_either_case(void **state)
     for (char *c = text; *c; c++)
         *c = (char)(*c >= 'a' ? *c - 'a' + 'A' : *c);
     assert_true(txn_id_read(text, &read));
-    assert_memory_equal(&read, &a_ticket, sizeof(read));
+    assert_memory_equal(&read, &a_ticket, offsetof(struct txn_id, home) + sizeof(read.home));
 }
 
 static void no_ticket_with_one_mistake_is_read(void **state)
@@ -463,6 +506,8 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_goes_to_the_leader_of_its_key_also_after_the_callers_bytes_are_gone),
         cmocka_unit_test(without_a_doubt_a_repeat_has_a_new_id_unless_a_mark_is_named),
+        cmocka_unit_test(a_recommended_home_comes_with_a_new_id_and_stays_in_doubt),
+        cmocka_unit_test(a_ticket_names_a_home_only_by_its_checksum),
         cmocka_unit_test(a_doubt_keeps_the_id_and_stays_through_other_refusals),
         cmocka_unit_test(handles_with_one_seed_in_common_have_other_ids),
         cmocka_unit_test(a_lost_conflict_is_repeated_after_pauses_that_vary),

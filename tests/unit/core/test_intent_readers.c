@@ -166,7 +166,7 @@ static struct key decision_in_scene(struct strong_scene *s, uint8_t bytes[DECISI
 {
     for (uint32_t list = 0;; list++) {
         struct wire_id id = {{(uint8_t)(list >> 8), (uint8_t)list}};
-        struct key key = decision_key(&id, bytes);
+        struct key key = decision_key(&id, 0, bytes);
 
         if (ring_locate(s->c->ring, &key).partition == 0)
             return key;

@@ -22,7 +22,7 @@ static struct key decision_of(const struct txn_scene *s)
 {
     static uint8_t bytes[DECISION_KEY_BYTES];
 
-    return decision_key(&s->clients[0].id, bytes);
+    return decision_key(&s->clients[0].id, 0, bytes);
 }
 
 /* ---- a dead coordinator -------------------------------------------------------------------- */

@@ -224,7 +224,7 @@ static void the_key_of_a_decision_is_a_list_and_the_id(void **state)
 {
     const struct wire_id id = {.b = {0xab, 0xcd, [WIRE_ID_BYTES - 1] = 1}};
     uint8_t bytes[DECISION_KEY_BYTES], list[DECISION_LIST_BYTES];
-    struct key key = decision_key(&id, bytes);
+    struct key key = decision_key(&id, 0, bytes);
 
     assert_int_equal(key.bucket, BUCKET_DECISIONS);
     assert_true(slice_equal(key.partition, TEXT("\x0b\xcd")));

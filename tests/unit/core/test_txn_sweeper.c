@@ -93,7 +93,7 @@ static void write_decision(struct txn_scene *s, uint32_t list, uint32_t number,
     uint8_t key[DECISION_KEY_BYTES], value[DECISION_HEAD_BYTES];
     uint8_t *end = decision_write(&(struct decision){.kind = kind}, value);
 
-    write_all(s, decision_key(&id, key),
+    write_all(s, decision_key(&id, 0, key),
               old_state(s, slice_of(value, (size_t)(end - value)), expires_ms));
 }
 
@@ -271,7 +271,7 @@ static void a_commit_that_only_our_slot_has_applies_nothing(void **state)
     txn_lose(s, PEER_LEAD, UPDATE_COMMIT, NULL);
     txn_begin(s, 0, C, "put a 1; put b 2");
     stop_coordinator(s);
-    key = decision_key(&s->clients[0].id, bytes);
+    key = decision_key(&s->clients[0].id, 0, bytes);
     end = decision_write(&(struct decision){.kind = DECISION_COMMITTED}, value);
     end = decision_write_intent(&(struct decision_intent){.bucket = a.bucket,
                                                           .origin = txn_record(s, A, a).origin,

@@ -4,6 +4,7 @@
 #include "proto/base/c_string.h"
 #include "server/core/record/intent.h"
 #include "server/core/redis/run.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/upkeep/purge.h"
 
 #define ANSWER_MS 70000u /* longer than any deadline */
@@ -204,7 +205,7 @@ void txn_renew(struct txn_scene *s, uint32_t client)
     do {
         for (size_t i = 0; i < WIRE_ID_BYTES; i++)
             t->id.b[i] = (uint8_t)test_random_u64(&s->random);
-        key = decision_key(&t->id, bytes);
+        key = decision_key(&t->id, s->home, bytes);
     } while (leader_of(s, &key) != s->decider);
 }
 
@@ -222,6 +223,8 @@ void txn_send(struct txn_scene *s, uint32_t client, uint32_t node, const char *i
     assert_non_null(list);
     assert_non_null(words);
     r.u.txn.reservation = s->reservation;
+    r.u.txn.home = s->home;
+    r.u.txn.checks_home = s->checks_home;
     r.u.txn.reserve_ms = s->reserve_ms;
     bar = strchr(words, '|');
     if (bar) {
@@ -344,7 +347,7 @@ static struct txn_step *step_of(struct txn_scene *s, uint32_t from, uint32_t to,
         return NULL;
     step = &s->steps[s->n_steps++];
     *step = (struct txn_step){.id = msg->id, .from = from, .kind = msg->u.lead.update.kind};
-    if (key->bucket != BUCKET_DECISIONS)
+    if (!bucket_holds_decisions(key->bucket))
         chars_copy(step->key, sizeof step->key, key->sort.len ? key->sort : key->partition);
     return step;
 }
@@ -499,7 +502,7 @@ static void note_record(char *text, size_t size, uint32_t bucket, const struct s
 
     if (state->kind == STATE_NONE || state_is_gone(state)) {
         test_note(text, size, "%s", state->kind == STATE_NONE ? "-" : "x");
-    } else if (bucket == BUCKET_DECISIONS) {
+    } else if (bucket_holds_decisions(bucket)) {
         test_note(text, size, "%s", kinds[decision_read(state->value).kind]);
     } else if (!state->intent) {
         note_value(text, size, true, state->value);
@@ -538,7 +541,7 @@ const char *txn_decision(struct txn_scene *s, uint32_t client)
 {
     uint8_t bytes[DECISION_KEY_BYTES];
 
-    return held(s, decision_key(&s->clients[client].id, bytes));
+    return held(s, decision_key(&s->clients[client].id, s->home, bytes));
 }
 
 struct state txn_record(struct txn_scene *s, uint32_t node, struct key key)

@@ -78,6 +78,8 @@ struct txn_scene {
     struct version version; /* for the option `@` */
     uint64_t reservation;   /* these two of new requests */
     uint32_t reserve_ms;
+    uint32_t home; /* these two of all requests */
+    bool checks_home;
     struct txn_client clients[CLUSTER_BESIDE_MAX];
     struct txn_fault faults[TXN_FAULTS_MAX];
     struct txn_step steps[TXN_STEPS_MAX];

@@ -40,6 +40,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/change_audit.h"
@@ -103,12 +104,13 @@ static struct slice holder_of(const struct wire_ring *ring, const struct wire_st
     return ring->members[ring->slot_member[at]].name;
 }
 
-/* NULL on the shared ring, or without memory. */
+/* NULL on the shared ring, in a home of transactions, or without memory. */
 static const struct wire_interval *interval_of(const struct ring *ring, uint32_t partition,
                                                struct arena *arena)
 {
     const struct wire_bound *bound = ring_bound(ring, partition);
-    struct wire_interval *interval = bound ? arena_alloc(arena, sizeof(*interval)) : NULL;
+    struct wire_interval *interval =
+        bound && bound->bucket != BUCKET_HOMES ? arena_alloc(arena, sizeof(*interval)) : NULL;
 
     if (interval)
         *interval = partition_list_interval(ring_wire(ring),

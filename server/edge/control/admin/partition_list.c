@@ -7,6 +7,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
 
@@ -94,6 +95,7 @@ static struct wire_interval interval_at(const struct wire_ring *ring, size_t ind
                                   .partition = b->partition,
                                   .band = row ? row->band : 0,
                                   .area = row ? row->area : 0,
+                                  .home = txn_homes_find(ring, row),
                                   .waits = row && row->waits_for};
 }
 

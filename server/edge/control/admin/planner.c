@@ -27,6 +27,7 @@
 #include "server/core/placement/refusal.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/partition_list.h"
 
@@ -541,7 +542,7 @@ static int tell_intervals(struct work *w)
     w->out->told.intervals = list;
     for (size_t i = 0; i < plan->n_steps; i++)
         is_moved[plan->steps[i].partition] = true;
-    for (size_t i = 0; i < ring->n_bounds && !plan->why; i++) {
+    for (size_t i = txn_homes_n_bounds(ring); i < ring->n_bounds && !plan->why; i++) {
         uint32_t p = ring->bounds[i].partition;
 
         if (p && (is_moved[p] || (plan->is_named && plan->is_named[p])))
