@@ -210,7 +210,7 @@ static void a_bad_link_is_slow(uint64_t seed)
 
         spread(w, 30, 80, 60);
         w->nodes[0].link_ms = 150;
-        pass(w, 15, NOBODY);
+        pass(w, 12 + w->n, NOBODY); /* it must first have probed all others */
         EXPECT(slow_nodes(w) == NODE(0) && cause_of_first(w) == SLOWNESS_LINK);
         world_free(w);
     }

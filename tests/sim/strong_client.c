@@ -435,7 +435,7 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
         return;
     }
     /* A queue for a lock may outlast a deadline if each holder needs several long round trips. */
-    if (w->options.regions && w->options.txn && !w->demanding &&
+    if (w->options.regions && w->options.txn && w->strong->n_open > 1 &&
         (code == ERR_DEADLINE || code == ERR_UNKNOWN_OUTCOME))
         t->must_succeed = false;
     if (res && is_outrun(w, t, &res->error))
