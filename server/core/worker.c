@@ -464,6 +464,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     split_handoff_recv_ring(w, held);
     sweeper_recv_ring(w);
     index_recv_ring(w);
+    strong_recv_ring(w, held);
     ring_unref(held);
     start_sweep(w);
 }

@@ -168,6 +168,7 @@ void term_take(struct worker *w, struct op *op, struct effects *out)
         t->n_duels = 0;
         t->rest_ms = 0;
     }
+    t->rest_ms = max_u64(t->rest_ms, t->handover_ms);
     if (err) {
         route_pass(w, op, err, out);
     } else if (t->is_electing) {

@@ -350,6 +350,8 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
                                                  .if_version = req.u.update.if_version};
         op->strong.attempt = (struct wire_attempt){.id = req.attempt.id, .mark = req.attempt.mark};
     }
+    if (msg->ring_epoch > ring_epoch(w->ring))
+        handover_expect(w, op->partition);
     op->strong.asker = ASKER_PEER;
     op->strong.from = from;
     op->strong.replica = msg->replica;

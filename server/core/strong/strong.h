@@ -13,6 +13,8 @@ void strong_deinit(struct worker *w);
 /* Takes a request that another worker has handed to this one. until_ms: its deadline. */
 void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer *msg,
                       uint64_t until_ms, struct effects *out);
+/* The worker has a new ring. held: the one before, or NULL. */
+void strong_recv_ring(struct worker *w, const struct ring *held);
 /* Notes a slot's reply with ERR_TERM, whether an operation still waits for it or not. */
 void strong_recv_refusal(struct worker *w, const struct wire_peer *msg);
 

@@ -11,19 +11,21 @@
 
 /* This worker's leadership of one partition. */
 struct term {
-    uint64_t number;      /* the term that it has won; 0: none, or it has ended */
-    uint32_t fence;       /* the term holds only under this fence version */
-    uint64_t incarnation; /* and only for this incarnation of our slot */
-    uint64_t stamp;       /* the highest stamp that it has made, or heard of */
-    uint64_t heard;       /* the next term must lie above this */
-    bool is_forced;       /* a client's repeat needs the next term: it is not dated back */
-    bool is_electing;     /* an operation is in ELECT */
-    bool is_stalled;      /* our own disk did not answer in the last election */
-    uint32_t n_duels;     /* terms and elections in a row that were lost within moments */
-    uint32_t n_silences;  /* elections in a row that timed out */
-    uint64_t elected_ms;  /* when the last election began */
-    uint64_t rest_ms;     /* no election begins before this time */
-    struct list waiting;  /* operations in TERM; `next` is NULL before the first use */
+    uint64_t number;         /* the term that it has won; 0: none, or it has ended */
+    uint32_t fence;          /* the term holds only under this fence version */
+    uint64_t incarnation;    /* and only for this incarnation of our slot */
+    uint64_t stamp;          /* the highest stamp that it has made, or heard of */
+    uint64_t heard;          /* the next term must lie above this */
+    bool is_forced;          /* a client's repeat needs the next term: it is not dated back */
+    bool is_electing;        /* an operation is in ELECT */
+    bool is_stalled;         /* our own disk did not answer in the last election */
+    uint32_t n_duels;        /* terms and elections in a row that were lost within moments */
+    uint32_t n_silences;     /* elections in a row that timed out */
+    uint64_t elected_ms;     /* when the last election began */
+    uint64_t rest_ms;        /* no election begins before this time */
+    uint64_t handover_ms;    /* nor before this one: handover.c */
+    uint64_t handover_epoch; /* of the ring that has caused that delay */
+    struct list waiting;     /* operations in TERM; `next` is NULL before the first use */
 };
 
 struct strong {
@@ -252,5 +254,10 @@ void leader_review(struct worker *w, struct op *op, struct effects *out);
 void leader_abandon(struct worker *w, struct op *op);
 /* Ends or passes on an operation whose round was lost because of `err`. */
 void leader_give_up(struct worker *w, struct op *op, int err, struct effects *out);
+
+/* ---- handover.c ---------------------------------------------------------------------------- */
+
+/* A node with a newer ring has asked us to lead the partition, perhaps because of a new lead. */
+void handover_expect(struct worker *w, uint32_t partition);
 
 #endif

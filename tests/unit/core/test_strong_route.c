@@ -3,6 +3,8 @@
  */
 #include "tests/unit/core/strong_scene.h"
 
+#include "proto/level.h"
+
 static struct wire_request hurried(struct wire_request r)
 {
     r.deadline_ms = 400;
@@ -42,6 +44,53 @@ static void the_next_slot_leads_while_the_primary_is_down(void **state)
     strong_do(s, s->z, strong_put(s, 1, "back"));
     assert_int_equal(strong_stats_of(s, s->a).n_led, 1);
     assert_int_equal(strong_stats_of(s, s->b).n_led, 0);
+}
+
+/* The next ring, in which a new lead has made this node the primary. */
+static void set_lead(struct strong_scene *s, uint32_t node, const char *lead)
+{
+    struct wire_ring next = *ring_wire(s->c->ring);
+    uint32_t primary[LIMIT_PARTITIONS_MAX] = {strong_slot(s, node)};
+
+    next.epoch++;
+    next.level = LEVEL_REGIONS;
+    next.lead = slice_str(lead);
+    next.primary = primary;
+    cluster_set_ring(s->c, &next);
+}
+
+static void hand_over(struct strong_scene *s, bool has_ring)
+{
+    struct wire_request in_flight = strong_add(s, 0, 1);
+
+    set_lead(s, s->a, "eu");
+    cluster_publish_all(s->c);
+    strong_do(s, s->a, strong_add(s, 0, 1));
+    strong_hold(s, PEER_PUT, s->a, ANY);
+    cluster_request_beside(s->c, s->a, 0, &in_flight);
+    cluster_settle(s->c);
+    set_lead(s, s->b, "us");
+    cluster_publish(s->c, s->z);
+    if (has_ring)
+        cluster_publish(s->c, s->b);
+    strong_begin(s, s->z, strong_add(s, 0, 1));
+    assert_false(s->c->answer.done || s->c->beside[0].done);
+    strong_mend(s);
+    cluster_release(s->c);
+    cluster_await_answer(s->c);
+    assert_string_equal(s->c->beside[0].value, "2");
+    assert_string_equal(s->c->answer.value, "3");
+    assert_int_equal(strong_stats_of(s, s->b).n_led, 1);
+}
+
+static void after_a_new_lead_the_old_leader_finishes_its_write(void **state)
+{
+    hand_over(*state, true);
+}
+
+static void it_does_so_too_if_a_request_overtakes_the_ring(void **state)
+{
+    hand_over(*state, false);
 }
 
 static void a_suspect_node_is_not_asked_to_lead(void **state)
@@ -383,6 +432,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STRONG_TEST(every_front_hands_a_write_to_the_primary),
         STRONG_TEST(the_next_slot_leads_while_the_primary_is_down),
+        STRONG_TEST(after_a_new_lead_the_old_leader_finishes_its_write),
+        STRONG_TEST(it_does_so_too_if_a_request_overtakes_the_ring),
         STRONG_TEST(a_suspect_node_is_not_asked_to_lead),
         STRONG_TEST(a_slow_node_leads_only_if_the_others_are_suspect),
         STRONG_TEST(a_node_whose_clock_is_wrong_passes_the_request_on),
