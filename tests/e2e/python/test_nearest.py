@@ -10,7 +10,7 @@ import unittest.mock
 import rig.nodes
 from harness import equal, has, main, wait_until
 from python_clients import load, raises
-from rig.regions import DistantCluster
+from rig.regions import OBSERVER, DistantCluster
 
 load(sys.argv[3])
 import quoit  # noqa: E402
@@ -23,7 +23,9 @@ KEYS = [f"k{i}" for i in range(100)]
 def asked(c, op, call):
     """The nodes whose clients have had an answer to `op` during the call."""
     def counts():
-        return [c.total(f'quoit_requests_total{{verb="{op}",outcome="ok"}}', [i]) for i in range(3)]
+        with c.network.inside(OBSERVER):
+            return [c.total(f'quoit_requests_total{{verb="{op}",outcome="ok"}}', [i])
+                    for i in range(3)]
     before = counts()
     call()
     return [i for i, n in enumerate(counts()) if n > before[i]]
