@@ -176,6 +176,7 @@ static int make_watcher(struct quoit_watch *w, const struct quoit_watch_how *how
                                     .feed = bucket.feed,
                                     .epoch = ring->epoch,
                                     .n_partitions = ring->n_partitions,
+                                    .maps = &w->q->session.maps,
                                     .range = w->query.range,
                                     .keys = w->query.keys,
                                     .level =

@@ -29,13 +29,16 @@
 #define WATCHER_NEVER UINT64_MAX
 #define WATCHER_REMEMBERED 65536u /* events whose repeats are dropped, unless the program says */
 
+struct map_cache;
+
 struct watcher_config {
     /* What the ring says. */
     struct wire_id cluster;
     uint32_t bucket;
     uint64_t feed;
     uint64_t epoch;
-    uint32_t n_partitions; /* of the shared ring */
+    uint32_t n_partitions;        /* of the shared ring */
+    const struct map_cache *maps; /* borrowed, or NULL; the bucket's map may come later */
     /* What the program wants. Both are borrowed for the watcher's life. */
     struct range range;
     struct order_span keys; /* start and end */

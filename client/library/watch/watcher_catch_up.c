@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "client/library/scan/walk.h"
+#include "client/library/session/partition_map_cache.h"
 #include "client/library/watch/watcher_state.h"
 #include "proto/base/array.h"
 #include "proto/base/number.h"
@@ -316,6 +317,35 @@ static bool cut(struct watcher *w, struct watch_span *s, struct slice bound,
     return true;
 }
 
+/* True if a partition ends where the map's i-th interval begins. A map that is cut to a user's
+ * prefixes has other bounds too. A span between those could look dropped. */
+static bool follows_partition(const struct map *map, size_t i)
+{
+    const struct map_interval *before = &map->intervals[i - 1], *in = &map->intervals[i];
+
+    return before->partition && before->partition != in->partition &&
+           slice_equal(before->span.high, in->span.low);
+}
+
+/* Queues the keys behind a probed partition. A probe finds only one partition, so an opening watch
+ * cuts them where its map says that the next probes would, and sends those together. */
+static void probe_rest(struct watcher *w, struct watch_span *s)
+{
+    const struct watcher_config *c = &w->config;
+    const struct map *map = c->maps && w->is_probing ? map_cache_find(c->maps, c->bucket) : NULL;
+
+    watch_span_queue_append(&w->windows[WATCHER_PROBES].line, s);
+    for (size_t i = 1; map && map->epoch >= c->epoch && i < map->n_intervals; i++) {
+        struct slice bound = map->intervals[i].span.low;
+
+        if (!watch_span_is_cut_by(s, bound) || !follows_partition(map, i))
+            continue;
+        if (!cut(w, s, bound, &s) || !s)
+            return;
+        watch_span_queue_append(&w->windows[WATCHER_PROBES].line, s);
+    }
+}
+
 static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_flight *flight,
                        const struct wire_source *source)
 {
@@ -341,7 +371,7 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
         if (!cut(w, s, told.high, &rest))
             return;
         if (rest)
-            watch_span_queue_append(&w->windows[WATCHER_PROBES].line, rest);
+            probe_rest(w, rest);
     }
     if (source->journal)
         note_open(w, s, source);

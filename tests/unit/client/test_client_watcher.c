@@ -1,6 +1,8 @@
 /* A watcher and its token, as stories; watch_story.h has the cluster and the vocabulary. */
 #include "tests/unit/client/watch_story.h"
 
+#include "client/library/session/partition_map_cache.h"
+
 #include "client/library/scan/page_token.h"
 
 #define Q LIMIT_PARTITIONS_MIN
@@ -197,6 +199,49 @@ static void a_distant_watch_opens_in_few_round_trips(void **state)
     assert_int_equal(t.n_flights_most, SCAN_WINDOW_MAX);
     put("a:1");
     EXPECT("ready +a:1");
+}
+
+/* A map with the partitions of begin_story, each in two intervals. */
+static void give_map(void)
+{
+    static struct map_interval intervals[N_KEYS / 2];
+    static struct map map = {.intervals = intervals, .n_intervals = N_KEYS / 2};
+    static const struct map_cache maps = {.list = &map, .n = 1};
+
+    for (uint32_t i = 0; i < N_KEYS; i += 2)
+        intervals[i / 2] = (struct map_interval){.span = {t.bounds[i], t.bounds[i + 2]},
+                                                 .partition = 1 + t.row_of[i]};
+    map.bucket = t.config.bucket;
+    map.epoch = t.epoch;
+    t.config.maps = &maps;
+}
+
+static void a_map_lets_a_watch_probe_all_partitions_together(void **state)
+{
+    begin_story(SCHEME_LIST, 0);
+    give_map();
+    put("c:1");
+    begin_watch();
+    far_rounds(2);
+    assert_true(watcher_is_open(t.w));
+    assert_int_equal(t.n_probes, t.n_rows);
+    EXPECT("+c:1 ready");
+}
+
+static void a_map_that_is_outdated_meanwhile_loses_no_key(void **state)
+{
+    begin_story(SCHEME_RANGE, 0);
+    give_map();
+    begin_watch();
+    assign(6, 18, ++t.n_areas);
+    assign(22, 30, 0);
+    for (uint32_t round = 0; round < 2; round++) { /* by pages, then from the journals */
+        for (uint32_t i = 0; i < N_KEYS; i++)
+            write_key(i, false);
+        pass(500);
+        assert_copy_is_equal();
+    }
+    assert_null(strstr(t.told, "drop"));
 }
 
 static void refusals_and_a_crowded_handle_narrow_a_distant_watch(void **state)
@@ -650,6 +695,8 @@ int main(void)
         cmocka_unit_test(some_refusals_end_it),
         cmocka_unit_test(a_sync_is_ready_after_all_that_was_stored),
         cmocka_unit_test(a_distant_watch_opens_in_few_round_trips),
+        cmocka_unit_test(a_map_lets_a_watch_probe_all_partitions_together),
+        cmocka_unit_test(a_map_that_is_outdated_meanwhile_loses_no_key),
         cmocka_unit_test(refusals_and_a_crowded_handle_narrow_a_distant_watch),
         cmocka_unit_test(a_program_that_takes_nothing_stops_the_requests),
         cmocka_unit_test(one_request_at_a_time_serves_all_journals),
