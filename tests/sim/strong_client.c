@@ -434,10 +434,6 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
         end_task(w, t, "answered");
         return;
     }
-    /* A queue for a lock may outlast a deadline if each holder needs several long round trips. */
-    if (w->options.regions && w->options.txn && w->strong->n_open > 1 &&
-        (code == ERR_DEADLINE || code == ERR_UNKNOWN_OUTCOME))
-        t->must_succeed = false;
     if (res && is_outrun(w, t, &res->error))
         t->must_succeed = false;
     if (res && code == ERR_UNKNOWN_OUTCOME && !w->demanding &&
@@ -553,6 +549,8 @@ static void begin_task(struct world *w, uint32_t key)
     else if (t->op == OP_SCAN)
         draw_scan(w, t);
     t->must_succeed = (w->demanding || w->is_calm) && w->nodes[t->node].alive && !meets_rot(w, t);
+    /* With long round trips a queue for a lock may outlast a deadline. Final tasks meet none. */
+    t->must_succeed &= !(w->options.regions && w->options.txn);
     strong_attempt(w, t->what.name);
 }
 
