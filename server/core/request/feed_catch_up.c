@@ -115,6 +115,17 @@ static uint64_t nth_ready(const struct ring_entry *entry, uint32_t n)
     return 0;
 }
 
+/* A consumer asks its nearest replica, so that is a better source than a primary in another zone. */
+static int default_source(const struct worker *w, const struct op *op)
+{
+    uint32_t primary = op->entry.slots[op->entry.primary].node;
+    int own = ring_entry_slot(&op->entry, w->node);
+
+    if (primary < WORKER_NODES_MAX && !w->nodes[primary].near && may_be_source(w, op, own))
+        return own;
+    return (int)op->entry.primary;
+}
+
 void catch_up_choose(const struct worker *w, struct op *op)
 {
     uint32_t replica = op->scan.catch_up->since.replica;
@@ -123,7 +134,7 @@ void catch_up_choose(const struct worker *w, struct op *op)
         member < 0 ? -1 : ring_entry_slot(&op->entry, ring_member_node(w->ring, (uint32_t)member));
 
     if (!may_be_source(w, op, slot))
-        slot = (int)op->entry.primary;
+        slot = default_source(w, op);
     for (uint32_t i = 0; i < op->entry.n_slots && is_full(w, op, (uint32_t)slot); i++)
         if (may_be_source(w, op, (int)i) && !is_full(w, op, i))
             slot = (int)i;

@@ -50,6 +50,24 @@ def check_own_writes(c):
             equal(db.get(key), b"new", key)
 
 
+def check_a_watch(c):
+    """A watch keeps the replicas that it has begun with, so each try is a new one. The metric lags,
+    so eu needs a clear lead."""
+    def eu_leads():
+        with bucket.watch() as watch:
+            next(event for event in watch if event == quoit.Ready())
+            bucket.put_many(dict.fromkeys(KEYS, "new"))
+            unseen = {key.encode() for key in KEYS}
+            while unseen:
+                unseen.discard(getattr(next(watch), "key", None))
+        with c.network.inside(OBSERVER):
+            near, far = (c.total("quoit_feed_events_total", nodes) for nodes in ([EU], [US, AP]))
+        return near >= far + 2 * len(KEYS)
+    with c.network.inside("eu"), quoit.connect(c.address(EU), timeout=30) as db:
+        bucket = db.create_bucket("fed", feed=3600)
+        wait_until("a watch follows eu", eu_leads)
+
+
 def check_the_command(c):
     def bench():
         c.run("bench --no-load --clients 1 --reads 0 -c one --warmup 0s --duration 300ms")
@@ -67,6 +85,7 @@ def requests_go_to_the_nearest_zone_or_the_named_one():
         check_the_package(c)
         check_own_writes(c)
         check_the_command(c)
+        check_a_watch(c)
 
 
 if __name__ == "__main__":
