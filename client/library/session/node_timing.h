@@ -44,6 +44,14 @@ struct node_timing {
     uint32_t n_relapses;
 };
 
+/* The best owners of a partition of the shared ring, for a get. */
+struct best_owners {
+    uint16_t member; /* the first of them */
+    uint16_t slots;  /* a bit for each; 0: not computed yet, or there is no owner */
+};
+
+_Static_assert(LIMIT_MEMBERS_MAX <= UINT16_MAX && LIMIT_SLOTS_MAX <= 16, "both fit");
+
 /* Of a handle. The first three fields are all that a request tests while all nodes are equal. */
 struct ranking {
     uint64_t ping_ms;  /* the earliest ping_ms of a node */
@@ -56,6 +64,8 @@ struct ranking {
     char zone[LIMIT_NAME_BYTES + 1]; /* the one that nodes are told: configured, or the nearest */
     uint32_t zone_changes;
     struct recent_writes writes;
+    struct best_owners *best; /* a cache by partition while ranks differ, else NULL */
+    uint64_t best_ms; /* it is used from then on: all recent writes lie on their first owner */
 };
 
 static inline uint32_t timing_distance_us(const struct node_timing *n)

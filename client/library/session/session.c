@@ -121,7 +121,7 @@ void session_deinit(struct session *s)
     buffer_pool_free_all(&s->buffer_pool);
     free(s->slots);
     free(s->by_key);
-    recent_writes_deinit(&s->ranking.writes);
+    nearest_deinit(s);
     free(s->member_target);
     route_free(s->route);
     map_cache_deinit(&s->maps);

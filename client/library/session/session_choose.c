@@ -88,11 +88,27 @@ static uint32_t order_owners(const struct session *s, const struct session_slot 
                          owners, n, now_ms);
 }
 
+/* True if ranking.best has what order_owners would find. */
+static inline bool is_best_cached(const struct session *s, const struct session_slot *r,
+                                  uint32_t partition, uint64_t now_ms)
+{
+    return now_ms >= s->ranking.best_ms && r->wire.op == OP_GET && partition < OWN_PARTITION &&
+           (s->ranking.best[partition].slots || nearest_find_best(s, partition));
+}
+
 static uint32_t best_owners(const struct session *s, const struct session_slot *r,
                             uint32_t partition, uint64_t now_ms,
                             struct route_owner ret[LIMIT_SLOTS_MAX])
 {
-    return order_owners(s, r, partition, ret, owners_of(s, partition, ret), now_ms);
+    uint32_t n = owners_of(s, partition, ret), n_best = 0;
+
+    if (!is_best_cached(s, r, partition, now_ms))
+        return order_owners(s, r, partition, ret, n, now_ms);
+    for (uint32_t i = 0; i < n; i++) {
+        if (s->ranking.best[partition].slots >> ret[i].slot & 1)
+            ret[n_best++] = ret[i];
+    }
+    return n_best;
 }
 
 static uint32_t first_owner(const struct session *s, const struct session_slot *r,
@@ -102,6 +118,8 @@ static uint32_t first_owner(const struct session *s, const struct session_slot *
 
     if (partition < OWN_PARTITION && now_ms >= s->ranking.until_ms)
         return route_primary(s->route, partition);
+    if (is_best_cached(s, r, partition, now_ms))
+        return s->ranking.best[partition].member;
     return best_owners(s, r, partition, now_ms, owners) > 0 ? owners[0].member : UINT32_MAX;
 }
 

@@ -11,6 +11,8 @@
  *
  * The order is only a preference, since any node coordinates any request.
  */
+#include <stdlib.h>
+
 #include "client/library/session/session_slot.h"
 #include "proto/base/c_string.h"
 #include "proto/base/fnv.h"
@@ -26,9 +28,16 @@ void nearest_init(struct session *s)
 {
     s->ranking = (struct ranking){.ping_ms = SESSION_WAIT_FOREVER,
                                   .note_ms = SESSION_WAIT_FOREVER,
+                                  .best_ms = SESSION_WAIT_FOREVER,
                                   .is_on = s->config.zone && !s->config.direct};
     if (s->config.zone)
         chars_copy(s->ranking.zone, sizeof(s->ranking.zone), slice_str(s->config.zone));
+}
+
+void nearest_deinit(struct session *s)
+{
+    recent_writes_deinit(&s->ranking.writes);
+    free(s->ranking.best);
 }
 
 /* ---- tiers --------------------------------------------------------------------------------- */
@@ -116,11 +125,17 @@ void nearest_rank(struct session *s, uint64_t now_ms)
     measure_zones(s, ring->n_members);
     assign_tiers(s, ring);
     name_zone(s, ring);
+    free(s->ranking.best);
+    s->ranking.best = NULL;
+    s->ranking.best_ms = SESSION_WAIT_FOREVER;
     for (uint32_t i = 0; i < ring->n_members; i++) {
         const struct node_timing *n = timing_of_member(s, i);
 
         if (n && (n->tier > 0 || n->is_late || n->is_slow)) {
             s->ranking.until_ms = SESSION_WAIT_FOREVER;
+            s->ranking.best = calloc(ring->n_partitions, sizeof(*s->ranking.best));
+            if (s->ranking.best)
+                s->ranking.best_ms = now_ms + HOT_KEYS_WRITTEN_MS;
             return;
         }
     }
@@ -161,6 +176,42 @@ static uint64_t record_hash(const struct session_slot *r)
     return r->token ^ fnv_hash(FNV_BASIS, r->wire.key.sort);
 }
 
+static uint32_t rank_of(const struct node_timing *n)
+{
+    return n ? (n->is_late ? RANK_LATE : 0) + n->tier : UINT32_MAX;
+}
+
+bool nearest_find_best(const struct session *s, uint32_t partition)
+{
+    struct best_owners *best = &s->ranking.best[partition];
+    struct route_owner owners[LIMIT_SLOTS_MAX];
+    uint32_t n = route_owners(s->route, partition, owners), least = 0;
+
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t rank = rank_of(timing_of_member(s, owners[i].member));
+
+        if (i == 0 || rank < least) {
+            *best = (struct best_owners){.member = (uint16_t)owners[i].member};
+            least = rank;
+        }
+        if (rank == least)
+            best->slots |= (uint16_t)(1u << owners[i].slot);
+    }
+    return n > 0;
+}
+
+/* True if ranking.best would send a get of this write's key to another node. */
+static bool has_passed_best(const struct session *s, const struct session_slot *r)
+{
+    uint32_t partition;
+
+    if (!s->ranking.best || bucket_is_own(r->wire.key.bucket))
+        return false;
+    partition = route_partition(s->route, r->token);
+    return (s->ranking.best[partition].slots || nearest_find_best(s, partition)) &&
+           s->member_target[s->ranking.best[partition].member] != r->conn / s->pool.lanes;
+}
+
 void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     struct route_owner owners[LIMIT_SLOTS_MAX];
@@ -170,6 +221,8 @@ void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_
     if (!r->has_token && session_owners(s, r, owners) == 0) /* the ring may have come since */
         return;
     recent_writes_note(&s->ranking.writes, record_hash(r), r->conn / s->pool.lanes, now_ms);
+    if (has_passed_best(s, r))
+        s->ranking.best_ms = now_ms + HOT_KEYS_WRITTEN_MS;
     if (r->deadline_ms - r->timeout_ms <= s->ranking.even_ms) /* it was routed by rank */
         s->ranking.until_ms = max_u64(s->ranking.until_ms, now_ms + HOT_KEYS_WRITTEN_MS);
 }
@@ -205,13 +258,11 @@ uint32_t nearest_order(const struct session *s, const struct session_slot *r, ui
     for (uint32_t i = 0; i < n_owners; i++) {
         const struct node_timing *n = timing_of_member(s, owners[i].member);
 
-        if (!n)
-            ranks[i] = UINT32_MAX;
-        else if (needs_leader)
+        if (n && needs_leader)
             ranks[i] = (n->is_slow ? RANK_LATE : 0) +
                        (owners[i].slot + LIMIT_SLOTS_MAX - primary) % LIMIT_SLOTS_MAX;
         else
-            ranks[i] = (n->is_late ? RANK_LATE : 0) + n->tier;
+            ranks[i] = rank_of(n);
     }
     n_first = sort_owners(owners, ranks, n_owners);
     if (r->wire.op != OP_GET)

@@ -216,10 +216,13 @@ static inline struct node_timing *timing_of_member(const struct session *s, uint
 }
 
 void nearest_init(struct session *s);
+void nearest_deinit(struct session *s);
 /* The members or their targets have changed. */
 void nearest_note_ring(struct session *s, uint64_t now_ms);
 /* A node's distance, lateness or slow flag has changed. Needs a route. */
 void nearest_rank(struct session *s, uint64_t now_ms);
+/* Fills the partition's entry of ranking.best. False if it has no owner. */
+bool nearest_find_best(const struct session *s, uint32_t partition);
 /* The write has been acknowledged. */
 void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* Sorts the owners by preference, and returns how many are equally best. primary: its slot. */

@@ -222,6 +222,7 @@ static void zones_decide_which_nodes_are_equal(void **state)
         place(cases[i].us[0], cases[i].us[1], cases[i].us[2]);
         warm_up(cases[i].zones, cases[i].own);
         assert_string_equal(load(OP_PUT, LWW, 2000), cases[i].wanted);
+        assert_string_equal(load(OP_GET, LWW, 20000), cases[i].wanted); /* until keys are hot */
         assert_int_equal(a->n_pings > 0, cases[i].zones && cases[i].own);
         end(&t);
     }
@@ -397,6 +398,23 @@ static void a_read_follows_its_write_when_a_nearer_node_is_found(void **state)
     end(&t);
 }
 
+static void a_read_follows_a_write_that_preceded_a_change_of_ranks(void **state)
+{
+    place(5000, 1000, 9000);
+    warm_up("xyz", "");
+    a->distance_us = 100;
+    for (a->n_pings = 0; a->n_pings == 0 && t.now < 10000; pass(5))
+        assert_int_equal(ask(OP_PUT, LWW, 1), 'b');
+    assert_int_equal(ask(OP_GET, LWW, 2), 'a');
+    assert_int_equal(ask(OP_GET, LWW, 1), 'b');
+    pass(200);
+    assert_int_equal(ask(OP_GET, LWW, 1), 'a');
+    assert_int_equal(ask(OP_PUT, STRONG, 2), 'c');
+    pass(10);
+    assert_int_equal(ask(OP_GET, STRONG, 2), 'c');
+    end(&t);
+}
+
 static void a_read_follows_its_write_when_the_primary_returns(void **state)
 {
     place(100, 100, 100);
@@ -448,6 +466,7 @@ int main(void)
         cmocka_unit_test(a_delay_that_all_nodes_have_keeps_requests_near),
         cmocka_unit_test(a_read_follows_its_write_when_a_nearer_node_is_found),
         cmocka_unit_test(a_read_follows_its_write_when_the_primary_returns),
+        cmocka_unit_test(a_read_follows_a_write_that_preceded_a_change_of_ranks),
         cmocka_unit_test(no_recent_write_displaces_another),
     };
 
