@@ -89,7 +89,7 @@
     X(OPT_COUNT_ONLY, 0, "count", NULL, NULL, "print only the number of records")                  \
     X(OPT_PAGE, 0, "page", "TOKEN", NULL, "continue from this page token")                         \
     X(OPT_DEADLINE, 0, "deadline", "TIME", NULL, "stop after TIME; report what is missing")        \
-    X(OPT_PARALLEL, 0, "parallel", "N", NULL, "partitions to read concurrently [16 to 512]")       \
+    X(OPT_PARALLEL, 0, "parallel", "N", NULL, "partitions at once [16]; grows if unset")           \
     X(OPT_MAX_PARTITIONS, 0, "max-partitions", "N", NULL, "exit 9 if it would read more than N")   \
     X(OPT_INITIAL, 0, "initial", NULL, NULL, "print all existing records first")                   \
     X(OPT_STATE, 0, "state", "FILE", NULL, "keep the resume token in FILE")                        \
