@@ -346,6 +346,13 @@ static void print_zones(const struct quoit_plan *p)
                      named.s, cost.s);
 }
 
+static void print_regions(const struct quoit_plan *p)
+{
+    for (size_t i = 0; i < p->n_region_losses; i++)
+        screen_words(i ? "" : "Regions", LABEL_COLUMNS, "%s",
+                     region_loss_text(p->region_losses[i]).s);
+}
+
 /* "Plan: add n4. Nothing has been changed yet.          made at epoch 41" */
 static void print_head(const struct quoit_plan *p, const char *asked)
 {
@@ -396,6 +403,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     }
     if (p->is_at_once) {
         screen_words("Moves", LABEL_COLUMNS, "none: it takes effect at once");
+        print_regions(p);
         return code;
     }
     if (p->replaces)
@@ -405,9 +413,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     print_time(p);
     print_replicas(p);
     print_zones(p);
-    for (size_t i = 0; i < p->n_region_losses; i++)
-        screen_words(i ? "" : "Regions", LABEL_COLUMNS, "%s",
-                     region_loss_text(p->region_losses[i]).s);
+    print_regions(p);
     if (p->n_steps > 0)
         screen_words("Serving", LABEL_COLUMNS,
                      "no interruption; each slot pauses briefly during its handover");

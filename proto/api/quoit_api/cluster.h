@@ -120,7 +120,7 @@ struct quoit_plan {
      * that member is back, or is replaced. */
     uint32_t n_pending;
     const enum quoit_standby *standby; /* [n_shares], after this plan. Since 0.4.0 */
-    /* Since 0.4.0: after this plan, as in struct quoit_status. None with is_at_once. */
+    /* Since 0.4.0: after this plan, as in struct quoit_status. */
     const struct quoit_region_loss *const *region_losses;
     size_t n_region_losses;
     /* Since 0.4.0, both estimated, and 0 from an older node: the bytes that are copied from one
@@ -186,10 +186,10 @@ struct quoit_job_step {
 
 /* One thing that the steward has done with partitions. */
 struct quoit_deed {
-    uint64_t number;    /* from 1 */
-    uint64_t at_ms;     /* since 1970 */
-    const char *verb;   /* split, merge, move, open, pin, drop, lead, balance or heal */
-    const char *bucket; /* empty for the last two */
+    uint64_t number;        /* from 1 */
+    uint64_t at_ms;         /* since 1970 */
+    const char *verb;       /* split, merge, move, open, pin, drop, lead, balance or heal */
+    const char *bucket;     /* empty for the last two */
     const char *what, *why; /* "g .. n at k", "it has 530 MiB, more than 512 MiB" */
 };
 

@@ -589,10 +589,13 @@ static uint32_t count_usable(const struct wire_status_result *status)
 
 /* 0 if there are enough voters. Otherwise the number that there should be: a job that was to choose
  * them has been cancelled. */
-static uint32_t missing_voters(const struct wire_status_result *status, uint32_t n_voters)
+static uint32_t missing_voters(const struct wire_status_result *status,
+                               const struct wire_ring *ring, uint32_t n_voters)
 {
     uint32_t n_wanted = voters_count(count_usable(status));
 
+    if (ring)
+        n_wanted = voters_fit_regions(ring, n_wanted);
     return n_voters > 0 && n_voters < n_wanted ? n_wanted : 0;
 }
 
@@ -741,7 +744,7 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
 
     if (trouble_lacks_voters(status, &n_voters, &n_up))
         r = tell_voters(n_voters, n_up, has_foreign(status), arena, &out[n++]);
-    else if (idle && (n_voters_wanted = missing_voters(status, n_voters)) > 0)
+    else if (idle && (n_voters_wanted = missing_voters(status, ring, n_voters)) > 0)
         r = tell_few_voters(n_voters, n_voters_wanted, arena, &out[n++]);
     if (r == 0 && idle && lacks_replicas(status, ring, &n_replicas, &n_wanted))
         r = tell_few_replicas(n_replicas, n_wanted, arena, &out[n++]);

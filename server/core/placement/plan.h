@@ -182,7 +182,7 @@ struct plan {
     const char *pending;       /* says that steps wait for a member that is down; NULL: none does */
     uint32_t n_pending;        /* those steps */
     const char *regions;       /* a sentence about regions or a lead; NULL: none */
-    const struct wire_region_loss *region_losses; /* at the end; none if it is at once */
+    const struct wire_region_loss *region_losses; /* at the end */
     size_t n_region_losses;
     bool at_once;
     bool is_early; /* it is refused only because the loads are not known yet */

@@ -144,9 +144,8 @@ int plan_regions_describe(struct plan_work *w)
     struct plan *plan = &w->plan;
     struct wire_ring ring = plan->edited;
 
-    if (!plan->at_once &&
-        (finish_job(w, &ring) < 0 ||
-         regions_list_losses(&ring, w->arena, &plan->region_losses, &plan->n_region_losses) < 0))
+    if ((!plan->at_once && finish_job(w, &ring) < 0) ||
+        regions_list_losses(&ring, w->arena, &plan->region_losses, &plan->n_region_losses) < 0)
         return -ERR_NO_MEMORY;
     return warn_of_lead(w, &ring);
 }

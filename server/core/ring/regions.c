@@ -3,6 +3,7 @@
 
 #include "proto/base/array.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <stdlib.h>
 
@@ -130,8 +131,11 @@ int regions_list_losses(const struct wire_ring *ring, struct arena *arena,
         if (!l.list)
             return -ERR_NO_MEMORY;
         name_regions(ring, &l);
-        for (uint32_t p = 0; p < ring->n_partitions; p++)
+        for (uint32_t p = 0; p < wire_ring_n_shared(ring); p++)
             count_partition(ring, p, &l);
+        for (size_t i = txn_homes_n_bounds(ring); i < ring->n_bounds; i++)
+            if (ring->bounds[i].partition)
+                count_partition(ring, ring->bounds[i].partition, &l);
         for (size_t i = 0; i < ring->n_voters; i++)
             of_voters[i] = l.region[ring->voters[i]];
         for (uint32_t r = 0; r < l.n; r++)

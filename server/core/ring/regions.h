@@ -39,7 +39,8 @@ const struct wire_member *regions_of_lead(const struct wire_ring *ring,
 const struct wire_member *regions_of_majority(const struct wire_ring *ring);
 
 /* Lists the regions by name; none unless regions_are_several. The names are borrowed from the ring.
- * Returns 0 or -ERR_NO_MEMORY. */
+ * The homes of transactions are not counted, as users do not see them. Returns 0 or
+ * -ERR_NO_MEMORY. */
 int regions_list_losses(const struct wire_ring *ring, struct arena *arena,
                         const struct wire_region_loss **ret, size_t *ret_n);
 

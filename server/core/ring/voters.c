@@ -1,12 +1,12 @@
 /* voters: which members vote on rings.
  *
  * A member is usable if its weight is above 0: the cluster must not depend on a member that is
- * being drained. voters_count gives the number of voters. They are taken from the regions in turn,
- * and from the zones within them, so that none holds a majority where that can be avoided. If one
- * region holds most of the shared ring, it gets the odd voter, so that only its loss is fatal.
- * Within a zone, current voters come
- * first, then the lowest ids. The set therefore changes only for a reason, and every node computes
- * the same set, whatever the order of the members.
+ * being drained. voters_count and voters_fit_regions give the number of voters. They are taken from
+ * the regions in turn, and from the zones within them, so that none holds a majority where that can
+ * be avoided. If one region holds most of the shared ring, it gets the odd voter, so that only its
+ * loss is fatal. Within a zone, current voters come first, then the lowest ids. The set therefore
+ * changes only for a reason, and every node computes the same set, whatever the order of the
+ * members.
  *
  * One ring adds or removes at most one voter (register.h says why), so a change passes through even
  * numbers of voters. A voter is added before another is removed, as long as there is room: on the
@@ -48,6 +48,25 @@ static uint32_t n_in_region(const struct wire_ring *ring, const uint32_t *chosen
     for (uint32_t i = 0; i < n; i++)
         in_region += regions_same(ring, &ring->members[chosen[i]], &ring->members[member]);
     return in_region;
+}
+
+/* True if n voters can be chosen so that no region has a majority. */
+static bool can_spread(const struct wire_ring *ring, uint32_t n)
+{
+    uint32_t chosen[LIMIT_VOTERS_MAX] = {0}, k = 0;
+
+    for (uint32_t i = 0; i < ring->n_members && k < n; i++)
+        if (ring->members[i].weight > 0 && n_in_region(ring, chosen, k, i) < n / 2)
+            chosen[k++] = i;
+    return k == n;
+}
+
+uint32_t voters_fit_regions(const struct wire_ring *ring, uint32_t n)
+{
+    for (uint32_t fewer = n; ring->has_regions && fewer > 1; fewer -= 2)
+        if (can_spread(ring, fewer))
+            return fewer;
+    return n;
 }
 
 /* major: a member of the region that gets the odd voter, or NULL. */
@@ -93,7 +112,7 @@ uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_M
             insert(out, i, ring->voters[i]);
         return (uint32_t)ring->n_voters;
     }
-    n = voters_count(n_usable);
+    n = voters_fit_regions(ring, voters_count(n_usable));
     for (uint32_t k = 0; k < n; k++) {
         uint32_t best = UINT32_MAX;
 

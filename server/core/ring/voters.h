@@ -1,5 +1,5 @@
-/* voters: which members vote on rings (register.h). Pure functions that read only the members and
- * the voters of a ring. voters.c explains the choice. */
+/* voters: which members vote on rings (register.h). Pure functions of a ring. voters.c explains
+ * the choice. */
 #ifndef QUOIT_CORE_VOTERS_H
 #define QUOIT_CORE_VOTERS_H
 
@@ -26,6 +26,8 @@ struct voters_step {
 
 /* The number of voters for n_usable members with a weight above 0. */
 uint32_t voters_count(size_t n_usable);
+/* Lowers n, a result of voters_count, if only fewer voters would survive the loss of any region. */
+uint32_t voters_fit_regions(const struct wire_ring *ring, uint32_t n);
 /* Writes the member indices of the wanted voters to out, ascending. Returns their number. */
 uint32_t voters_wanted(const struct wire_ring *ring, uint32_t out[LIMIT_VOTERS_MAX]);
 /* The next single change towards the wanted voters. Members that can vote now are added first and

@@ -52,7 +52,7 @@ void strong_recv_ring(struct worker *w, const struct ring *held)
     }
 }
 
-/* It counts once for each ring that we hold, so a node that gets no rings is not kept from leading. */
+/* It counts once for each ring that we hold, so a node that gets no rings can still lead. */
 void handover_expect(struct worker *w, uint32_t partition)
 {
     const struct wire_ring *ring = ring_wire(w->ring);

@@ -82,6 +82,24 @@ def of_two_regions_one_is_fatal():
         equal((c.fatal(), c.fatal("admin balance --dry-run")), (["eu"], ["us"]))
 
 
+def plans_and_status_agree_that_a_large_region_stops_only_its_pins():
+    with Cluster("eu/a eu/b eu/c us/a ap/a") as c:
+        c.settle()
+        equal((c.fatal(), c.problems("voters")), ([], []))
+        for node in "n0", "n1", "n2":
+            c.run(f"admin tag {node} eu --yes")
+        c.create("users --kind strong --by list --listed de --only-listed")
+        for change, stopped in (("pin users de", "1 pinned partition;"),
+                                ("open users fr", "2 pinned partitions;")):
+            for line in f"admin partitions {change} --on eu --yes", "admin status":
+                has(c.says(line), "losing eu stops " + stopped)
+                c.settle()
+        has(c.says("admin status"), "buckets have 2 partitions of their own")
+        c.stop([0, 1, 2], signal.SIGKILL)
+        c.asked = 3
+        c.run("admin bucket create needs-voters")
+
+
 def a_change_of_the_lead_under_load_fails_no_request_and_copies_nothing():
     stop, n_rounds = threading.Event(), {"shared": 0, "own": 0}
 
@@ -140,5 +158,6 @@ def new_periods_get_the_lead_and_wrong_leads_are_refused():
 if __name__ == "__main__":
     main([released_zones_with_slashes_move_nothing_until_a_plan_is_accepted,
           of_two_regions_one_is_fatal,
+          plans_and_status_agree_that_a_large_region_stops_only_its_pins,
           a_change_of_the_lead_under_load_fails_no_request_and_copies_nothing,
           new_periods_get_the_lead_and_wrong_leads_are_refused], sys.argv[4:])

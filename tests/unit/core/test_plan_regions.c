@@ -213,6 +213,22 @@ static void of_two_regions_one_is_fatal_and_the_lead_chooses_which(void **state)
     assert_null(lead(0, "us").regions);
 }
 
+static void there_are_fewer_voters_if_more_would_depend_on_one_region(void **state)
+{
+    static const char *const zones[N] = {"eu/a", "eu/b", "eu/c", "us/a",
+                                         "ap/a", "us/b", "us/c", "us/d"};
+
+    rig_init_zones(&rig, 5, 3, zones);
+    raise_level(&rig, LEVEL_REGIONS);
+    assert_int_equal(wire()->n_voters, 5);
+    carry_out_as_told(balance(), "ap 0 0, eu 0 0, us 0 0");
+    assert_int_equal(wire()->n_voters, 3);
+    carry_out_as_told(plan_for(add(&rig, 6)), "ap 0 0, eu 0 0, us 0 0");
+    assert_int_equal(wire()->n_voters, 5);
+    carry_out(plan_for(about(PLAN_CHANGE_DRAIN, 5))); /* with two regions, fewer would not help */
+    assert_int_equal(wire()->n_voters, 5);
+}
+
 static void pinned_partitions_are_lost_with_their_region(void **state)
 {
     begin_regions(7, three);
@@ -308,6 +324,7 @@ int main(void)
         cmocka_unit_test(claims_spread_over_regions_then_zones_and_are_stable),
         cmocka_unit_test_teardown(released_zones_become_regions_only_by_an_operators_balance, end),
         cmocka_unit_test_teardown(of_two_regions_one_is_fatal_and_the_lead_chooses_which, end),
+        cmocka_unit_test_teardown(there_are_fewer_voters_if_more_would_depend_on_one_region, end),
         cmocka_unit_test_teardown(pinned_partitions_are_lost_with_their_region, end),
         cmocka_unit_test_teardown(a_replacement_from_another_region_is_refused, end),
         cmocka_unit_test_teardown(a_lead_is_one_ring_and_primaries_are_even_with_and_without_it,

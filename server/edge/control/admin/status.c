@@ -12,6 +12,7 @@
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/regions.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/levels_survey.h"
@@ -157,6 +158,16 @@ int status_judge(const struct cluster *c, struct slice tag, struct verdict *ret)
     return rc;
 }
 
+/* The homes of transactions belong to no bucket that users see. */
+static uint32_t count_own_partitions(const struct wire_ring *ring)
+{
+    uint32_t n = 0;
+
+    for (size_t i = txn_homes_n_bounds(ring); i < ring->n_bounds; i++)
+        n += ring->bounds[i].partition != 0;
+    return n;
+}
+
 static int judge(const struct cluster *c, struct arena *arena,
                  const struct wire_member_status *members, struct wire_status_result *ret)
 {
@@ -168,7 +179,7 @@ static int judge(const struct cluster *c, struct arena *arena,
     ret->verdict = v.state;
     ret->text = slice_of(text, verdict_text(&v, text, LIMIT_ERROR_TEXT_BYTES));
     ret->n_partitions = wire_ring_n_shared(ring_wire(c->ring));
-    ret->n_own_partitions = v.n_partitions - ret->n_partitions;
+    ret->n_own_partitions = count_own_partitions(ring_wire(c->ring));
     ret->auto_balance.by = ring_wire(c->ring)->auto_balance.by;
     ret->auto_balance.budget_bytes = ring_wire(c->ring)->auto_balance.budget_bytes;
     ret->n_replicas = v.n_replicas;
