@@ -21,8 +21,10 @@
 /* The log tells of a user's expiring certificate once a day. */
 #define USER_TELL_MS (24ull * 3600 * 1000)
 
-/* The mean time of syncs is reported for this long after the last one. */
-#define SYNC_VALID_MS 5000u
+/* The mean time of syncs is reported until the second tick without one. */
+#define SYNC_VALID_MS (LOAD_TICK_MS * 3 / 2)
+_Static_assert(4 * (SYNC_VALID_MS + LOAD_TICK_MS) <= MEMBERSHIP_SLOW_AFTER_MS,
+               "a few late syncs must not make an almost idle node count as slow");
 
 static void ask_workers(struct usage_tracker *u, bool ends_second)
 {
