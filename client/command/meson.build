@@ -66,6 +66,7 @@ quoit_sources = files(
   'admin/change.c', 'admin/cluster_mismatch.c', 'admin/job.c', 'admin/partition_options.c',
   'admin/plan_view.c',
   'admin/balance_view.c',
+  'admin/round_trip_view.c',
   'admin/member_view.c', 'admin/bucket_policy.c',
   'backup/inspect.c', 'backup/compressor.c', 'backup/dump.c', 'backup/bucket_backup.c',
   'backup/staging.c',

@@ -13,6 +13,7 @@
 #include "client/command/admin/cluster_mismatch.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/member_view.h"
+#include "client/command/admin/round_trip_view.h"
 #include "client/command/cli.h"
 #include "client/command/text/shell_quote.h"
 #include "proto/json/region_json.h"
@@ -120,26 +121,6 @@ static void print_tags(const struct quoit_status *s, const struct quoit_member *
         }
         if (*names.s)
             screen_words(n_lines++ ? "" : "\nTAGS    ", LABEL_COLUMNS, "%s:%s", tags.s, names.s);
-    }
-}
-
-/* "eu/a to eu/b 1.1, us/a 30.2": each pair of zones once. */
-static void print_round_trips(const struct quoit_status *s)
-{
-    const char *label = "\nRTT ms  ";
-
-    for (size_t i = 0; i < s->n_round_trips; label = "") {
-        const char *zone = s->round_trips[i]->zone;
-        struct text line = {""};
-
-        do {
-            const struct quoit_round_trip *t = s->round_trips[i++];
-
-            text_append(&line, "%s %s %.1f", *line.s ? "," : "",
-                        *t->other_zone ? t->other_zone : "-", (double)t->us / 1e3);
-        } while (i < s->n_round_trips && !strcmp(s->round_trips[i]->zone, zone) &&
-                 strlen(line.s) < sizeof(line.s) / 2);
-        screen_words(label, LABEL_COLUMNS, "%s to%s", *zone ? zone : "-", line.s);
     }
 }
 
@@ -310,7 +291,7 @@ static int print_members(const struct quoit_status *s, const struct job_view *jo
     putchar('\n');
     table_print(&t);
     print_tags(s, sorted);
-    print_round_trips(s);
+    round_trip_view_print(s, LABEL_COLUMNS);
     if (has_strong_bucket(s))
         print_strong(s, sorted, t.columns[0].width);
     print_runs(s, sorted, s->n_members, t.columns[0].width);

@@ -17,7 +17,8 @@ SYNC_MS = 800  # eight times as long as on a busy machine
 
 
 def round_trips_and_bytes_are_reported_by_zone():
-    least_ms = {("ap", "eu/a"): 80, ("ap", "us/a"): 60, ("eu/a", "us/a"): 30}
+    least_ms = {("ap", "eu/a"): 80, ("ap", "eu/b"): 80, ("ap", "us/a"): 60,
+                ("eu/a", "eu/b"): 0, ("eu/a", "us/a"): 30, ("eu/b", "us/a"): 30}
 
     def round_trips():
         return {(t["zone"], t["other_zone"]): t["us"] for t in c.status(0)["round_trips"]}
@@ -25,13 +26,13 @@ def round_trips_and_bytes_are_reported_by_zone():
     def sent(node, zone):
         return c.total(f'quoit_zone_sent_bytes_total{{peer_zone="{zone}"}}', [node])
 
-    with DistantCluster(["eu/a", "us/a", "ap"], monitors=True, redis=True) as c:
+    with DistantCluster(["eu/a", "us/a", "ap", "eu/b"], monitors=True, redis=True) as c:
         c.settle()
         wait_until("all pairs are measured", lambda: list(round_trips()) == list(least_ms))
         for pair, us in round_trips().items():
             check(us >= 1000 * least_ms[pair], f"{pair}: {us} us")
-        text = c.run("admin status")
-        check(re.search(r"^RTT ms  ap to eu/a [\d.]+, us/a [\d.]+\n +eu/a to us/a", text, re.M),
+        text = re.sub(r"\d+\.\d", "#", c.run("admin status"))
+        check("\nRTT ms  ap to eu #, us #\n        eu to us #\n        eu/a to eu/b #\n\n" in text,
               text)
         check(c.total('quoit_zone_round_trip_seconds{peer_zone="ap"}', [0]) >= 0.08, "the metric")
         with c.resp(0) as r:
