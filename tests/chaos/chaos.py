@@ -24,6 +24,7 @@ import kills
 import moves
 import network
 import partitions
+import regions
 import rights
 import schemes
 import splits
@@ -43,7 +44,8 @@ PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
 # In `bank`, decisions are also swept, and expire, while the faults go on.
 OUTCOMES = ["--outcome-age", "10s"]
 PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes",
-         "splits", "bank", "watch"]
+         "splits", "bank", "watch", "regions"]
+WITH_NAMESPACES = {"partition", "strong", "rights", "schemes", "splits", "bank", "regions"}
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -84,6 +86,8 @@ balance negative, and no ticket's outcome wrong.
                                         while partitions are split and merged
                              watch      `quoit watch` is killed and resumed,
                                         while nodes are killed and replaced
+                             regions    banks in three distant regions with TLS,
+                                        each of which is cut off in turn (*)
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
@@ -300,6 +304,13 @@ class Chaos:
                            options=PURGES) as t:
             self._run(watch.Watches(), t, lambda t, part, rng, until: part.run(t, rng, until))
 
+    def regions(self):
+        with regions.DistantTrial(self.tools, DIRECTORY / "regions", f"{self.options.seed}/regions",
+                                  bank_rate=self.options.rate / 100, rate=self.options.rate / 30,
+                                  keys=300, clients=18, tell=self.tell,
+                                  options=[*PURGES, *OUTCOMES]) as t:
+            self._run(regions.RegionCuts(), t, lambda t, part, rng, until: part.run(t, rng, until))
+
     # ---- all of it
 
     def run(self):
@@ -381,7 +392,7 @@ def main():
     options = parse(arguments)
     harness.SEED = str(options.seed)
     options.no_namespace = None
-    if {"partition", "strong", "rights", "schemes", "splits", "bank"} & set(options.only):
+    if WITH_NAMESPACES & set(options.only):
         again = [sys.executable, "-B", __file__, *programs, *arguments]
         if "--seed" not in arguments:
             again += ["--seed", str(options.seed)]

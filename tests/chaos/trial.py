@@ -99,7 +99,7 @@ class Trial:
         """Forms the cluster, fills every key, and lets the clients in."""
         self.cluster.start()
         self.load = Load(self.tools.pb, self.cluster.names, self.cluster.addresses, self.history,
-                         self.seed, **self.load_options)
+                         self.seed, tls=self.cluster.tls, **self.load_options)
         wait_until("the clients reach every node", self.load.engine.reaches_all)
         self.load.start()
         self.run_for(1.0)

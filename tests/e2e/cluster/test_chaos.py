@@ -24,6 +24,7 @@ import kills  # noqa: E402
 import moves  # noqa: E402
 import network  # noqa: E402
 import partitions  # noqa: E402
+import regions  # noqa: E402
 import rights  # noqa: E402
 import schemes  # noqa: E402
 import splits  # noqa: E402
@@ -244,6 +245,15 @@ def a_bank_keeps_its_money_while_nodes_are_killed():
         t.end()
 
 
+def a_region_that_is_cut_off_keeps_its_bank():
+    with regions.DistantTrial(TOOLS, SCRATCH / "regions", f"{SEED}/regions",
+                              bank_rate=MOVE_RATE / 30, rate=20, keys=20, clients=9, tell=say) as t:
+        t.begin()
+        say(f"{t.cut_off('us', random.Random(SEED), GONE_S)} transfers inside")
+        t.close_banks()
+        t.end()
+
+
 def killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced():
     """At the end the watchers stay dead, and the check must say what they lack."""
     rng = random.Random(SEED)
@@ -303,7 +313,8 @@ TESTS = [killed_nodes_lose_nothing, a_killed_node_is_not_noticed_and_loses_nothi
          partitions_of_buckets_are_pinned_replaced_and_reopened,
          partitions_are_split_merged_and_listed_while_nodes_are_killed,
          a_bank_keeps_its_money_while_nodes_are_killed,
-         killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced]
+         killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced,
+         a_region_that_is_cut_off_keeps_its_bank]
 
 
 if QUICK:  # the case before it moves slots as well
