@@ -136,7 +136,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     }
     page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
       'hot_spots_page', 'partitioning_page', 'query_page', 'redis_page', 'security_page',
-      'time_series_page', 'transactions_page', 'tutorial_page']
+      'regions_page', 'time_series_page', 'transactions_page', 'tutorial_page']
     page_tests += python_dep.found() ? ['python_pages'] : []
     foreach name : page_tests
       e2e_tests += {name: [1, [quoitd, quoit_exe, meson.project_source_root()]]}
