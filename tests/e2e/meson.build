@@ -60,6 +60,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'quota': [2, [quoitd, quoit_exe, proto_dir]],
     'alerts': [1, []],
     'region_outage': [1, [quoitd, quoit_exe]],
+    'distant_move': [1, [quoitd, quoit_exe]],
     'distant_scans': [1, [quoitd, quoit_exe]],
     'residency': [1, [quoitd, quoit_exe]],
     'region_txn': [1, [quoitd, quoit_exe]],
@@ -180,7 +181,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
-    'early_warnings',
+    'early_warnings', 'distant_move',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']

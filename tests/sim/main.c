@@ -196,7 +196,10 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "quorum watermarks from journals",
                                                     "pages that start from such a watermark",
                                                     "pages that could not",
-                                                    "outages in which tokens advanced"};
+                                                    "outages in which tokens advanced",
+                                                    "requests for a root in purge rounds",
+                                                    "pages confirmed by their digest",
+                                                    "pulls that asked to be cut for lanes"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -358,6 +361,9 @@ static int count_unseen(const struct report *r)
             zeros += is_of_timelines(i) && covers[i] == 0;
         return r->n_seeds >= COVERS_FEED && !r->is_fresh ? zeros : 0;
     }
+    if (r->options.regions && r->options.majority && r->options.scans)
+        return r->n_seeds >= COVERS_MAJORITY &&
+               !(covers[COVER_FAR_ROOT] && covers[COVER_FAR_PAGE] && covers[COVER_FAR_CUT]);
     if (r->options.homes)
         return r->n_seeds >= COVERS_MAJORITY && !covers[COVER_HOME];
     if (r->options.majority)
@@ -404,6 +410,7 @@ static int summary(const struct report *r)
             (is_of_partitions(i) && !r->options.partitions) ||
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
             (i >= COVER_BALANCE_PRIMARY && i < COVER_DROP_EARLY && !r->options.balance) ||
+            (i >= COVER_FAR_ROOT && i <= COVER_FAR_CUT && !r->options.regions) ||
             (i == COVER_HOME && !r->options.homes) ||
             (i == COVER_DROP_EARLY && !r->options.majority) ||
             (i == COVER_CUTOVER_EARLY && !r->options.cutover) ||

@@ -37,10 +37,11 @@ bool members_has(const struct world *w, uint32_t ring, const struct node *n)
     return ring_member_of(w->rings[ring], &n->id) >= 0;
 }
 
-static struct wire_member record(const struct node *n)
+static struct wire_member record(const struct world *w, const struct node *n)
 {
     return (struct wire_member){.id = n->id,
                                 .name = slice_str(n->name),
+                                .zone = regions_zone(w, n),
                                 .client_address = slice_str("c"),
                                 .peer_address = slice_str("p"),
                                 .weight = 1};
@@ -56,7 +57,7 @@ uint32_t members_first(struct world *w, uint32_t least, struct wire_member *out)
 
     for (uint32_t i = 0; i < w->n_nodes; i++)
         if (!some_wait || n + w->n_nodes - i <= least || !sim_chance(w, 400))
-            out[n++] = record(&w->nodes[i]);
+            out[n++] = record(w, &w->nodes[i]);
     return n;
 }
 
@@ -94,7 +95,7 @@ void members_change(struct world *w, struct plan *plan, struct wire_member *memb
         return;
     for (uint32_t i = 0; i < w->n_nodes; i++)
         if (is_new(w, &w->nodes[i]) && sim_chance(w, 600)) {
-            members[plan->n_members++] = record(&w->nodes[i]);
+            members[plan->n_members++] = record(w, &w->nodes[i]);
             w->stats.covers[COVER_JOINED]++;
             sim_trace(w, "%s is to join", w->nodes[i].name);
         }

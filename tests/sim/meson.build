@@ -88,6 +88,7 @@ sim_runs = {
   'busy queries': [[sim_command, '--busy', '--queries', '--partitions'], '2', ['3..8']],
   'regions seeds': [[sim_command, '--regions'], '1..4', ['5..60']],
   'regions strong': [[sim_command, '--regions', '--strong'], '1..2', ['3..20']],
+  'regions scans': [[sim_command, '--regions', '--majority', '--scans'], '1', ['1..20']],
   'regions txn': [[sim_command, '--regions', '--txn'], '1', ['2..8']],
   'balance skew': [[sim_command, '--skew'], '2', ['1..5']],
   'balance seeds': [[sim_command, '--balance'], '2', ['1..40']],

@@ -202,7 +202,8 @@ static void describe(struct world *w, const struct node *n, uint32_t worker, con
 void net_send(struct world *w, struct node *n, uint32_t worker, const struct addr *to,
               const struct wire_peer *msg)
 {
-    struct blob *bytes = pack(w, msg);
+    struct wire_peer copy;
+    struct blob *bytes = pack(w, regions_send(w, msg, &copy));
 
     if (msg->error == ERR_DEADLINE && (to->kind != ADDR_WORKER || id_owner(msg->id) != OWNER_RELAY))
         sim_fail(w, "%s tells more than a relaying worker that it dropped a message", n->name);

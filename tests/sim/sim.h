@@ -259,6 +259,9 @@ enum cover {
     COVER_TIMELINE_USED,
     COVER_TIMELINE_FALLBACK,
     COVER_TIMELINE_OUTAGE,
+    COVER_FAR_ROOT, /* these three only in runs with --regions */
+    COVER_FAR_PAGE,
+    COVER_FAR_CUT,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -1126,6 +1129,10 @@ void background_after_step(struct world *w, struct node *n, uint32_t worker);
  * its own would renumber the items, which enter the run's hash. */
 #define SEEN_PACE (1ull << 32)
 uint32_t regions_round_trip_ms(const struct world *w, uint32_t node, uint32_t other);
+struct slice regions_zone(const struct world *w, const struct node *n);
+/* Counts a message, and returns it as it is to be sent: itself, or *copy. */
+const struct wire_peer *regions_send(struct world *w, const struct wire_peer *msg,
+                                     struct wire_peer *copy);
 void regions_tell_truth(struct world *w, struct node *n);
 void regions_mislead(struct world *w, struct node *n);
 
