@@ -442,8 +442,9 @@ const struct verb verb_admin_job = {
              "A job throttles itself when client requests start to queue. To tune it:\n"
              "  limit N   maximum MB/s into each node; overrides everything else\n"
              "  least N   minimum MB/s into each node, even under load, so the job finishes\n"
-             "  slots N   slots that each node receives concurrently, at most 32\n"
-             "A value of 0 restores the default.",
+             "  slots N   slots that each node receives concurrently; N is at most 32\n"
+             "A value of 0 restores the default. Without `limit` and `slots`, a node may\n"
+             "receive up to 256 small slots at a time if the cluster has long links.",
     .examples = "  quoit admin job                     progress, rate, and what is blocked\n"
                 "  quoit admin job watch               follow it until it finishes\n"
                 "  quoit admin job limit 50            50 MB/s into each node at most\n"

@@ -22,6 +22,7 @@
 #define FACTOR_RTT_MS 10u
 /* More steps than this factor allows would wait for a comparison on a node with one worker. */
 #define FACTOR_MAX 8u
+_Static_assert(FACTOR_MAX <= LIMIT_FILLINGS_MAX / MOVE_BEGUN_NEAR, "one report holds all steps");
 /* Most bytes in begun steps that the factor may lead to. A pause waits some seconds for them. */
 #define BEGUN_BYTES_MAX (8 * (uint64_t)MOVE_BYTES_PER_S)
 

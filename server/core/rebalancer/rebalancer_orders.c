@@ -509,7 +509,8 @@ static void change_access(struct rebalancer *r)
 
 static int refuse_slots(struct rebalancer_order_held *o)
 {
-    snprintf(o->why, sizeof(o->why), "one node fills at most %u slots at a time", MOVE_BEGUN_NEAR);
+    snprintf(o->why, sizeof(o->why), "the limit can be at most %u slots at a time",
+             MOVE_BEGUN_NEAR);
     return -ERR_REFUSED;
 }
 

@@ -266,7 +266,7 @@ def how_hard_a_job_works_is_in_the_ring():
             c.ask(1, "job", "SLOTS", value=33)
             check(False, "it is refused")
         except QuoitError as e:
-            equal((e.code, e.text), (REFUSED, "one node fills at most 32 slots at a time"))
+            equal((e.code, e.text), (REFUSED, "the limit can be at most 32 slots at a time"))
         c.ask(1, "job", "SLOTS", value=0)
         c.wait_job(0, number)
 

@@ -87,7 +87,7 @@ class Cluster:
             if not job or job.state > 2 or request.number not in (0, job.number):
                 return error(NO_JOB, b"there is no such job under way")
             if request.order == 6 and request.value > 32:
-                return error(REFUSED, b"one node fills at most 32 slots at a time")
+                return error(REFUSED, b"the limit can be at most 32 slots at a time")
             if request.order >= 4:
                 setattr(job, {4: "limit", 5: "least", 6: "slots"}[request.order], request.value)
             else:

@@ -1074,7 +1074,7 @@ static void no_more_slots_are_filled_at_a_time_than_an_operator_wants(void **sta
     assert_int_equal(n_begun(&rig), Q * 3 / 4 - 31);
     set_bound(2, ORDER_SLOTS, 33);
     ASSERT_DONE(2, -ERR_REFUSED);
-    assert_string_equal(rig.nodes[2].why, "one node fills at most 32 slots at a time");
+    assert_string_equal(rig.nodes[2].why, "the limit can be at most 32 slots at a time");
     rig_deinit(&rig);
 }
 
