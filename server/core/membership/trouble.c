@@ -667,6 +667,10 @@ static int tell(size_t kind, const struct wire_status_result *status, size_t ind
     if (kinds[kind].of_absence)
         add_healing(m, text, advice);
     *ret = (struct wire_problem){.kind = kinds[kind].kind, .member = (uint32_t)index + 1};
+    /* Released commands take an unknown kind for a fault: their `status NODE --check` would fail
+     * for two weeks on a healthy node. */
+    if (ret->kind == PROBLEM_DISK_FORECAST)
+        ret->member = 0;
     return keep(arena, text, &ret->text) < 0 || keep(arena, advice, &ret->advice) < 0
                ? -ERR_NO_MEMORY
                : 0;

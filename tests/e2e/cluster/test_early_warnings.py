@@ -38,7 +38,7 @@ def samples_outlive_a_restart_and_give_forecasts():
             SERIES.pack(*series[:4], *(per_day * hour // 24 for hour in range(168, 0, -1)))
             for series, per_day in ((disk, room // 9), (quota, 10 * MIB))))
         c.start([1])
-        c.problem("disk_forecast", "n1 will be full in about 9 days")
+        equal(c.problem("disk_forecast", "n1 will be full in about 9 days")["node"], None)
         c.wait_healthy()
         has(c.run("admin status"), "NOTE    n1 will be full")
         c.asked = 1
