@@ -263,6 +263,10 @@ void lock_wait_wait(struct worker *w, struct op *op, struct blob *known, struct 
             overtake(w, behind);
         return;
     }
+    if (route_has_lost_lead(w, op)) { /* the step that frees the key goes to the new leader */
+        route_pass(w, op, ERR_NOT_YET, out);
+        return;
+    }
     op_move(op, STAGE_HELD);
     op_arm(w, op,
            min_u64(intent ? key->resolve_ms : key->reserved_ms, w->now_ms + LOCK_WAIT_LOOK_MS));

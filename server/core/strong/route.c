@@ -23,6 +23,7 @@
 #include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/partition_state.h"
+#include "server/core/ring/lead.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/seam/strong_repair_queue.h"
 
@@ -283,6 +284,16 @@ bool route_stays(struct worker *w, struct op *op)
         return false;
     op->holder = (uint32_t)slot;
     return choose_slot(w, op) == slot || needs_this_leader(op);
+}
+
+bool route_has_lost_lead(const struct worker *w, const struct op *op)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    int ours = ring_entry_slot(&op->entry, w->node), best = choose_slot(w, op);
+
+    return lead_of(ring, op->partition).len > 0 && ours >= 0 && best >= 0 && !strong_is_open(op) &&
+           lead_allows(ring, op->partition, (uint32_t)best) &&
+           !lead_allows(ring, op->partition, (uint32_t)ours);
 }
 
 void route_pass(struct worker *w, struct op *op, int err, struct effects *out)

@@ -144,6 +144,8 @@ void route_review(struct worker *w, struct op *op, struct effects *out);
 /* For a queued operation with op_is_own: true if this worker goes on leading it, in the row that
  * its key has now. */
 bool route_stays(struct worker *w, struct op *op);
+/* True if `--lead` prefers another node that is up, and the request can still go there. */
+bool route_has_lost_lead(const struct worker *w, const struct op *op);
 /* This node cannot lead the queued operation, because of `err`: another may. */
 void route_pass(struct worker *w, struct op *op, int err, struct effects *out);
 /* Begins an operation for the oldest wish in worker.settles. */
