@@ -1,11 +1,12 @@
 /* homes: the mode `sim --homes`, which includes --txn and --majority. Transactions are decided in
  * homes (server/core/ring/txn_homes.h), and what must hold is the same as without.
  *
- * The strong bucket's pin and lead change often, and the homes follow in each ring as on a node. So
+ * The strong buckets' pins and leads change often, and the homes follow in each ring as on a node. So
  * they are created, released, moved and taken over under running transactions, and nodes learn of
  * that late. Any home must be safe: clients often name an arbitrary one of the newest ring.
  */
 #include "client/library/session/txn_id_text.h"
+#include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/wire/write_retry_rule.h"
 #include "server/core/placement/txn_home_edit.h"
@@ -21,6 +22,8 @@ void homes_draw_cluster(struct world *w)
     if (!w->options.homes || w->options.n_nodes)
         return;
     w->replicas = 3;
+    if (!w->compare_ms && sim_chance(w, 500)) /* only with repair must all decisions be swept */
+        w->compare_ms = 2000;
     w->n_nodes = 4 + (uint32_t)sim_below(w, 2);
 }
 
@@ -39,7 +42,8 @@ void homes_form(struct world *w, struct wire_ring *first, struct arena *arena)
                        (struct cut){.bucket = w->parts->buckets[SIM_BUCKET_STRONG]},
                        &(struct wire_change){.lead = slice_str("eu")}) < 0)
         sim_fail(w, "the strong bucket gets no lead");
-    homes_follow(w, first, arena);
+    if (sim_chance(w, 300)) /* else the home comes with the second ring */
+        homes_follow(w, first, arena);
 }
 
 void homes_follow(const struct world *w, struct wire_ring *next, struct arena *arena)
@@ -52,10 +56,12 @@ bool homes_draw_order(struct world *w, struct wire_change *ret)
 {
     static const char *const places[] = {"eu", "ssd", "any"};
 
-    if (!w->options.homes || sim_chance(w, 300))
+    if (!w->options.homes || (!w->is_duel && sim_chance(w, 300)))
         return false;
-    *ret = (struct wire_change){.kind = CHANGE_PIN,
-                                .keys.bucket = w->parts->buckets[SIM_BUCKET_STRONG]};
+    *ret = (struct wire_change){
+        .kind = CHANGE_PIN,
+        .keys.bucket =
+            w->parts->buckets[sim_chance(w, 750) ? SIM_BUCKET_STRONG : SIM_BUCKET_DOOMED]};
     if (w->moves && sim_chance(w, 400))
         ret->tag = slice_str(places[sim_below(w, 3)]);
     else
@@ -68,22 +74,38 @@ static bool has_ambushes(const struct world *w)
     return w->options.homes && !w->is_calm && !w->lurks && !w->healed;
 }
 
-/* One node learns of new homes only when the faults end. */
+static bool is_straggler(const struct world *w, const struct ring *held, uint32_t node)
+{
+    struct key key = strong_key(w, w->n_keys - 1);
+    uint32_t partition = ring_locate(held, &key).partition;
+    struct ring_entry e;
+
+    if (partition == RING_CLOSED)
+        return false;
+    ring_lookup(held, partition, &e);
+    return e.slots[e.primary].node == node;
+}
+
+/* The leader of one key learns of new homes only when the faults end. */
 bool homes_delay_ring(struct world *w, const struct item *item)
 {
     const struct ring *held = w->rings[w->nodes[item->node].ring];
 
-    if (!has_ambushes(w) || item->node != w->options.seed % w->n_nodes ||
+    if (!has_ambushes(w) || !is_straggler(w, held, item->node) ||
         txn_homes_last(ring_wire(w->rings[item->a])) <= txn_homes_last(ring_wire(held)))
         return false;
     sim_push(w, w->now_us + 100 * MS, *item);
     return true;
 }
 
-/* Committed intents stay until others have asked for their decision. */
-uint64_t homes_delay_apply(struct world *w)
+/* Committed intents and their decisions stay until others have to ask for them. */
+bool homes_hold_step(const struct world *w, const struct wire_lead *step)
 {
-    return has_ambushes(w) && sim_chance(w, 150) ? SECOND + sim_below(w, 2 * SECOND) : 0;
+    if (!has_ambushes(w) || w->n_rings == 1)
+        return false;
+    return step->update.kind == UPDATE_CLOSE ||
+           (step->update.kind == UPDATE_APPLY &&
+            mix_u64(step->update.if_version.actor) % (w->is_duel ? 2 : 6) == 0);
 }
 
 /* Who asks for an outcome has only the transaction id as text. */

@@ -51,11 +51,11 @@ TXN_MUTANTS = {
     "sim --homes": [
         # D1: an id keeps its home
         ("a retry chooses its home again", "proto/wire",
-         "    if (is_new)\n        txn->home =", "    txn->home =", 1),
-        ("a resolver goes by the key's present pin", TXN, RESOLVER_KEY, BY_PIN, 1),
-        ("a transaction id forgets its home", "client/library", "txn_id->home != 0)", "false)", 1),
+         "    if (is_new)\n        txn->home =", "    txn->home =", 8),
+        ("a resolver goes by the key's present pin", TXN, RESOLVER_KEY, BY_PIN, 51),
+        ("a transaction id forgets its home", "client/library", "txn_id->home != 0)", "false)", 3),
         # D2: a home is never dropped
-        ("a home's records go with its pin", CORE, RELEASED, EMPTIED + RELEASED, 1),
+        ("a home's records go with its pin", CORE, RELEASED, EMPTIED + RELEASED, 51),
         ("the sweeper skips a released home", TXN, "partition && is_ours(w, partition)",
          "partition && is_ours(w, partition) && "
          "txn_homes_find(ring, ring_row(w->ring, partition))", 1),
@@ -65,7 +65,9 @@ TXN_MUTANTS = {
         ("a home that the ring lacks reads as not committed", CORE,
          ("is_closed && op->key.bucket == BUCKET_HOMES",
           "reply->error.code || decision.kind == DECISION_NONE"),
-         ("false", "reply->error.code"), 1),
+         ("false", "reply->error.code"), 51),
+        ("a request waits for a lock at the former lead", CORE,  # found by the simulator
+         "if (route_has_lost_lead(w, op))", "if (false)", 65),
     ],
     "sim --txn": [
         # X1: every key is looked at again after all were taken

@@ -80,7 +80,8 @@ void parts_init(struct world *w)
     all->leaves_closed = sim_chance(w, 400);
     sim_push(w, SECOND + sim_below(w, SECOND), (struct item){.type = ITEM_OPERATOR});
     sim_push(w, SECOND, (struct item){.type = ITEM_REACH});
-    parts_cuts_init(w);
+    if (!(w->options.homes && w->is_duel)) /* there a node with an old ring is to go on leading */
+        parts_cuts_init(w);
 }
 
 /* ---- keys -------------------------------------------------------------------------------- */

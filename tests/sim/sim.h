@@ -918,7 +918,7 @@ void homes_draw_cluster(struct world *w);
 struct slice homes_tags(size_t member);
 void homes_form(struct world *w, struct wire_ring *first, struct arena *arena);
 bool homes_delay_ring(struct world *w, const struct item *item);
-uint64_t homes_delay_apply(struct world *w);
+bool homes_hold_step(const struct world *w, const struct wire_lead *step);
 void homes_follow(const struct world *w, struct wire_ring *next, struct arena *arena);
 /* False: the operator gives one of its usual orders. */
 bool homes_draw_order(struct world *w, struct wire_change *ret);

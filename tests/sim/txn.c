@@ -116,8 +116,11 @@ void txn_init(struct world *w)
     x->late_us = (sim_chance(w, 500) ? 150 : 2500) * MS;
     if (w->is_duel)
         init_duel(w);
-    if (w->options.homes) /* so that many outcomes are looked up */
+    if (w->options.homes) { /* so that many commit, and their outcomes are looked up */
+        x->share = 800;
         x->unheard = 400;
+        x->muting = 0;
+    }
     if (!w->options.expiry && sim_chance(w, 250))
         sim_push(w, 2 * SECOND + sim_below(w, 3 * SECOND), (struct item){.type = ITEM_DROP});
 }
@@ -178,8 +181,8 @@ uint64_t txn_delays(struct world *w, const struct node *sender, const struct wir
         return w->txn->muted_us - w->now_us;
     if (kind == UPDATE_COMMIT && sim_chance(w, w->txn->late ? 100 : 0))
         return sim_below(w, COMMIT_LATE_US);
-    if (kind == UPDATE_APPLY && w->options.homes)
-        return homes_delay_apply(w);
+    if (msg->type == PEER_LEAD && homes_hold_step(w, &msg->u.lead))
+        return 2 * STEP_MS * MS;
     if (kind == UPDATE_UNDO && w->is_duel)
         return sim_below(w, UNDO_LATE_US);
     if (kind < UPDATE_LOOK && (msg->type != PEER_GET || msg->term) &&

@@ -199,7 +199,7 @@ static int create(struct partitions_edit *e, uint32_t home, const struct wire_ro
         bool is_end = i == n_parts;
 
         lows[i][0] = (uint8_t)(home + is_end);
-        lows[i][1] = (uint8_t)(1 + i * UINT8_MAX / n_parts);
+        lows[i][1] = (uint8_t)(is_end ? 0 : 1 + i * UINT8_MAX / n_parts);
         key_bounds_add(&map, (struct wire_bound){.bucket = BUCKET_HOMES,
                                                  .low = slice_of(lows[i], i == 0 || is_end ? 1 : 2),
                                                  .partition = is_end ? 0 : KEY_BOUNDS_NEW});
