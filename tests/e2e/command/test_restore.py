@@ -234,6 +234,12 @@ def there_must_be_room_and_the_right_time(c, _):
                       "locks has record versions dated 2096-10-02", "fencing tokens would decrease",
                       "hashed has more than 20,000 open and closed intervals",
                       folder=folder)
+    c.run("admin tag n0 near tag n1 near tag n2 near --yes")
+    c.create("pinned --kind strong --by range --on near")  # and 6 hidden partitions, its home
+    c.refuses_restore("", REFUSED, "the cluster has room for 16,313", folder=folder)
+    c.run("admin bucket drop pinned --yes")
+    c.run("admin untag n0 near untag n1 near untag n2 near --yes")
+    c.settle()
 
 
 def a_damaged_or_missing_file_is_found_before_anything_is_stored(c, _):
