@@ -5,8 +5,9 @@
 #include "server/core/ring/txn_homes.h"
 
 #define TEXT_ABANDONED                                                                             \
-    "the commit records of some transactions are lost with these nodes, so one that was under "    \
-    "way may stay half applied: start the nodes if you can, or make sure that they are off"
+    "commit records are lost with these nodes, so their last transactions, even acknowledged "     \
+    "ones, may be undone or half applied: start the nodes if you can, or make sure that they "     \
+    "are off"
 
 /* Only the members that this request removes count: one that is merely down or out may return. */
 static bool find_lost(const struct plan_work *w, bool ret[LIMIT_MEMBERS_MAX])

@@ -134,6 +134,39 @@ static void a_leader_that_lacks_the_home_keeps_the_intent(void **state)
     assert_string_equal(txn_read(s, A, "o p"), "1 2");
 }
 
+/* Empties home 1, as the removal of its lost majority does. */
+static void lose_home(struct txn_scene *s)
+{
+    struct wire_ring next = *ring_wire(s->c->ring);
+    const bool is_lost[CLUSTER_NODES] = {[B] = true, [C] = true};
+    struct arena arena;
+    struct partitions_edit e = {.ring = &next, .arena = &arena, .wall_ms = s->c->wall_ms};
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    next.epoch++;
+    assert_true(txn_home_edit_abandon(&e, is_lost) > 0);
+    cluster_set_ring(s->c, &next);
+    arena_deinit(&arena);
+}
+
+static void a_commit_that_was_lost_with_its_home_is_not_run_again(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_publish(s);
+    s->deadline_ms = LIMIT_DEADLINE_MAX_MS;
+    txn_lose(s, PEER_LEAD_REPLY, UPDATE_COMMIT, NULL);
+    txn_begin(s, 0, C, "add o 1; add p 1");
+    txn_silence(s);
+    assert_string_equal(txn_read(s, A, "o"), "1");
+    lose_home(s);
+    txn_mend(s);
+    txn_publish(s);
+    assert_string_equal(txn_await(s, 0), "UNKNOWN_OUTCOME");
+    assert_string_equal(txn_repeat(s, 0, A, "add o 1; add p 1"), "UNKNOWN_OUTCOME");
+    assert_string_equal(txn_read(s, A, "o"), "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +183,8 @@ int main(void)
             txn_scene_teardown),
         cmocka_unit_test_setup_teardown(a_leader_that_lacks_the_home_keeps_the_intent, setup,
                                         txn_scene_teardown),
+        cmocka_unit_test_setup_teardown(a_commit_that_was_lost_with_its_home_is_not_run_again,
+                                        setup, txn_scene_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
