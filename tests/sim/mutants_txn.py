@@ -58,10 +58,10 @@ TXN_MUTANTS = {
         ("a home's records go with its pin", CORE, RELEASED, EMPTIED + RELEASED, 51),
         ("the sweeper skips a released home", TXN, "partition && is_ours(w, partition)",
          "partition && is_ours(w, partition) && "
-         "txn_homes_find(ring, ring_row(w->ring, partition))", 1),
+         "txn_homes_find(ring, ring_row(w->ring, partition))", 21),
         # D3: a node that does not know a home answers NOT_YET
         ("a coordinator takes the shared ring for a home that it lacks", TXN,
-         "    head.key = decision_key(", AS_SHARED + "    head.key = decision_key(", 1),
+         "    head.key = decision_key(", AS_SHARED + "    head.key = decision_key(", 7),
         ("a home that the ring lacks reads as not committed", CORE,
          ("is_closed && op->key.bucket == BUCKET_HOMES",
           "reply->error.code || decision.kind == DECISION_NONE"),
