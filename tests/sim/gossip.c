@@ -321,7 +321,7 @@ static void deliver(struct world *w, struct sim_node *n, const struct item *item
 
     if (from->life == item->b && n->linked[from->index] != (uint8_t)from->boot)
         link_up(w, n, from);
-    arena_reset(&w->arena, WIRE_ARENA_BUDGET(item->bytes->len));
+    arena_reset(&w->arena, WIRE_ARENA_BUDGET_ANY(item->bytes->len));
     if (wire_peer_unpack(blob_slice(item->bytes), &w->arena, &msg) < 0)
         abort();
     if (msg.type == PEER_GOSSIP)
