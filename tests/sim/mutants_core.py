@@ -361,10 +361,7 @@ JOB_MUTANTS = [
     ("one copy more counts under the old fence", "server/core",
      "e->fence[s->partition] += s->kind == STEP_GROW;", ""),
     ("a slot that is to be filled does not come with a new fence", "server/core",
-     "put_slot(e, s, s->kind == STEP_REPLACE ? SLOT_REPLACING : SLOT_JOINING);\n"
-     "    e->fence[s->partition]++;\n}\n\nvoid job_finish",
-     "put_slot(e, s, s->kind == STEP_REPLACE ? SLOT_REPLACING : SLOT_JOINING);\n"
-     "}\n\nvoid job_finish"),
+     "    e->fence[s->partition]++;\n}\n\nvoid job_finish", "}\n\nvoid job_finish"),
     ("who has caught up has all", "server/core",
      "if (begun->phase == FILL_READY) {", "if (begun->phase >= FILL_CAUGHT_UP) {"),
     ("two slots of a partition change hands at a time", "server/core",
