@@ -50,7 +50,8 @@
     X(GETRANGE, "getrange", 4, ONE, REDIS_READS, RUN, strings_getrange, "")                        \
     X(GETSET, "getset", 3, ONE, REDIS_STORES, RUN, setting_set, "")                                \
     X(HDEL, "hdel", -3, ONE, REDIS_WRITES, RUN, hashes_remove, "")                                 \
-    X(HELLO, "hello", -1, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, NULL, "")          \
+    X(HELLO, "hello", -1, NONE, REDIS_BEFORE_AUTH | REDIS_NO_MULTI, CONNECTION, NULL,              \
+      "`availability_zone` is the node's `--zone`, if any. `INFO` has it too.")                    \
     X(HEXISTS, "hexists", 3, ONE, REDIS_READS, RUN, hashes_get, "")                                \
     X(HGET, "hget", 3, ONE, REDIS_READS, RUN, hashes_get, "")                                      \
     X(HGETALL, "hgetall", 2, ONE, REDIS_READS, RUN, hashes_list, "")                               \
