@@ -1,9 +1,9 @@
 /* homes: the mode `sim --homes`, which includes --txn and --majority. Transactions are decided in
  * homes (server/core/ring/txn_homes.h), and what must hold is the same as without.
  *
- * The strong buckets' pins and leads change often, and the homes follow in each ring as on a node. So
- * they are created, released, moved and taken over under running transactions, and nodes learn of
- * that late. Any home must be safe: clients often name an arbitrary one of the newest ring.
+ * The strong buckets' pins and leads change often, and the homes follow in each ring as on a node.
+ * So they are created, released, moved and taken over under running transactions, and nodes learn
+ * of that late. Any home must be safe: clients often name an arbitrary one of the newest ring.
  */
 #include "client/library/session/txn_id_text.h"
 #include "proto/base/number.h"

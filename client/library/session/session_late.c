@@ -8,7 +8,8 @@
  * A *streak* is a series of delayed replies, each to a request that was sent after the previous
  * reply, so one stall counts once. Its quickest reply is the node's usual delay. That is compared
  * with the usual delay of the other owners or, if they have had none lately, with their distance.
- * If the cause is not the node (a far quorum, large values), the next owner's first streak shows it.
+ * If the cause is not the node (a far quorum, large values), the next owner's first streak shows
+ * it.
  *
  * A node with a slow disk answers pings at once, and is late again as soon as it returns. So each
  * relapse keeps it out four times as long. Lateness never makes a request be sent again.

@@ -41,8 +41,8 @@ struct verdict {
 /* members: one for each member of the ring, in its order. */
 void verdict_of(const struct ring *ring, const struct verdict_member *members, struct verdict *ret);
 
-/* The verdict on the partitions that are pinned to a tag. Sets only lacks_most, which is about them,
- * and the counts of partitions. False: there is no such partition. */
+/* The verdict on the partitions that are pinned to a tag. Sets only lacks_most, which is about
+ * them, and the counts of partitions. False: there is no such partition. */
 bool verdict_of_tag(const struct ring *ring, const struct verdict_member *members, struct slice tag,
                     struct verdict *ret);
 

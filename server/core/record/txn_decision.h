@@ -3,7 +3,8 @@
  *
  * It is stored in BUCKET_DECISIONS. Its partition key is 12 bits of the transaction id, so that
  * decisions can be listed without reading other data. Its sort key is the id. In a home other than
- * 0, bucket and partition key are those of ../ring/txn_homes.h. Its value, where BARRED means aborted:
+ * 0, bucket and partition key are those of ../ring/txn_homes.h. Its value, where BARRED means
+ * aborted:
  *
  *     BARRED      u8 1, u64 bar, u64 forgotten
  *     COMMITTED   u8 2, u64 epoch, and for each intent:

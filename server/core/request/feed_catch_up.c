@@ -115,7 +115,8 @@ static uint64_t nth_ready(const struct ring_entry *entry, uint32_t n)
     return 0;
 }
 
-/* A consumer asks its nearest replica, so that is a better source than a primary in another zone. */
+/* A consumer asks its nearest replica, so that is a better source than a primary in another
+ * zone. */
 static int default_source(const struct worker *w, const struct op *op)
 {
     uint32_t primary = op->entry.slots[op->entry.primary].node;

@@ -1,8 +1,9 @@
 /* scan_confirm: keeps the records of a scan from crossing zones. Private to server/core.
  *
  * A slot in the coordinator's zone is asked first. The others get the same request, with the digest
- * of that page. One whose page has this digest only says so; any other sends its page. Cursors, floors
- * and feed positions are always a slot's own. So the merge gets the same input as without digests.
+ * of that page. One whose page has this digest only says so; any other sends its page. Cursors,
+ * floors and feed positions are always a slot's own. So the merge gets the same input as without
+ * digests.
  *
  * Without a slot in this zone, all are asked at once: asking in turn would double the latency.
  */

@@ -269,8 +269,8 @@ static bool is_nearer(const struct worker *w, uint32_t node, uint32_t other)
 }
 
 /* A MOVE has one source. A joining slot takes the nearest source that it has not copied completely,
- * so that the others have little left to send. The search starts at a slot that depends on the partition, to spread the many concurrent fills
- * over the sources. */
+ * so that the others have little left to send. The search starts at a slot that depends on the
+ * partition, to spread the many concurrent fills over the sources. */
 static bool choose_source(const struct worker *w, const struct fill *f, const struct ring_entry *e,
                           uint32_t *ret_slot)
 {
