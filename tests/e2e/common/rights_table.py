@@ -223,6 +223,7 @@ TRANSACTIONS = [
     Row("txn, put, and put elsewhere", EVERYWHERE, txn(PUT, {**PUT, "key": KEY_ELSEWHERE})),
     Row("txn, put with a reservation", WRITERS, txn(PUT, reservation=7)),
     # For those who may only read, it is an ordinary read.
+    Row("txn, with a home", READERS, txn(GET, home=0, checks_home=True)),
     Row("txn, reserve", READERS | WRITERS, txn(GET, reservation=7, reserve_ms=1)),
     Row("txn, its outcome", LOGGED_IN, outcome),
 ]
@@ -331,7 +332,9 @@ def wait_switched(root):
 CLUSTER = [
     Row("hello", ANYBODY, {"hello": {"protocol": 1, "client": b"table", "worker": 1}}),
     Row("hello, optional", ANYBODY, {"hello": {"protocol": 1, "is_optional": True}}),
+    Row("hello, with a zone", ANYBODY, {"hello": {"protocol": 1, "zone": b"eu/a"}}),
     Row("ping", ANYBODY, {"ping": {}}),
+    Row("ping, with a zone", ANYBODY, {"ping": {"zone": b"eu/a"}}),
     Row("ping, with a trace id", ANYBODY, {"ping": {}, "trace_id": b"t" * 16}),
     Row("ring", LOGGED_IN, {"ring": {}}),
     Row("status", MONITORS, {"status": {}}),

@@ -441,7 +441,7 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"n_bytes", 14}, {"targets", 15}, {"requests", 16}, {"is_auto", 17},
                    {"obstacle", 18}, {"is_part", 19}, {"has_own_replicas", 20},
                    {"has_shared_replicas", 21}, {"has_live_bytes", 22}, {"live_bytes", 23},
-                   {"lead", 31});
+                   {"home", 30}, {"lead", 31});
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},
@@ -513,7 +513,7 @@ static void field_numbers_of_transactions_never_change(void **state)
                    {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11}, {"forever", 12},
                    {"keeps_life", 13}, {"at_least", 14}, {"any_type", 15}, {"type", 16});
     ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2}, {"reservation", 3},
-                   {"reserve_ms", 4});
+                   {"reserve_ms", 4}, {"home", 5}, {"checks_home", 6});
     ASSERT_NUMBERS(quoit__txn_result__descriptor, {"outcome", 1}, {"results", 2}, {"refused", 3});
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_GET, 4);
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_CHECK, 6);
