@@ -93,7 +93,7 @@ static void say_reach(struct quoit_select *s, const struct quoit_select_plan *to
     else
         SAY(s, "Asks %u %s", n, n == 1 ? "partition" : "partitions");
     if (n > told->parallel)
-        SAY(s, ", %u%s at a time", told->parallel, s->parallel ? "" : " or more");
+        SAY(s, ", %u at a time", told->parallel);
     SAY(s, "%s at %s.", n > told->parallel ? "," : "", levels[told->level]);
 }
 

@@ -104,7 +104,7 @@ def a_plan_is_explained_and_may_be_too_wide(_, h):
     def plan(rest, **order):
         return h.ends("END", f"SELECT count(*) FROM {rest}", explain=True, **order)["plan"]["text"]
 
-    equal(plan("default"), "Asks 64 partitions, 16 or more at a time, at quorum. Nodes count.")
+    equal(plan("default"), "Asks 64 partitions, 16 at a time, at quorum. Nodes count.")
     equal(plan("people WHERE _key >= 'n'", parallel=1, level=ALL),
           "Asks 2 of 3 partitions, 1 at a time, at all. Nodes filter and count.")
     has(plan("people WHERE _key IN ('a00', 'z02', '')"), "Reads 2 keys at quorum.")
