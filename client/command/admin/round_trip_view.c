@@ -63,7 +63,7 @@ static struct text show_name(struct slice name)
 
 void round_trip_view_print(const struct quoit_status *s, int indent)
 {
-    struct pair pairs[LIMIT_ROUND_TRIPS_MAX];
+    struct pair pairs[LIMIT_ROUND_TRIPS_MAX] = {0};
     size_t n = list_pairs(s, pairs);
     const char *label = "\nRTT ms  ";
 

@@ -158,7 +158,7 @@ static void count_bucket(struct spread *s, uint32_t bucket)
 static void note_lead(struct spread *s, const struct wire_bound *bound)
 {
     const struct wire_row *row = wire_own_row(s->ring, bound->partition);
-    struct slice lead = row->is_auto_lead ? (struct slice){0} : row->lead;
+    struct slice lead = !row->is_auto_lead ? row->lead : (struct slice){0};
     const struct wire_member *leader;
 
     if (slice_equal(s->lead, lead))

@@ -263,7 +263,7 @@ int txn_home_edit_abandon(struct partitions_edit *e, const bool *is_lost)
     if (!left || !lost)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < w->n_members; i++)
-        left[i] = is_lost[i] ? (struct wire_member){.id = members[i].id} : members[i];
+        left[i] = !is_lost[i] ? members[i] : (struct wire_member){.id = members[i].id};
     if (spread_n_fit(left, w->n_members, released.tag) == 0)
         return 0; /* the shared ring is lost too, for which the plan is refused */
     for (size_t i = 1; i + 1 < txn_homes_n_bounds(w) && r == 0; i++) {

@@ -24,7 +24,7 @@ void lead_set(struct wire_row *row, struct slice setting)
         return;
     row->is_auto_lead = slice_equal(setting, slice_str(LEAD_AUTO));
     if (!row->is_auto_lead)
-        row->lead = slice_equal(setting, slice_str(LEAD_ANY)) ? (struct slice){0} : setting;
+        row->lead = !slice_equal(setting, slice_str(LEAD_ANY)) ? setting : (struct slice){0};
 }
 
 bool lead_matches(const struct wire_member *member, struct slice lead)
