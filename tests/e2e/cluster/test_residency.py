@@ -38,9 +38,10 @@ class Five(rig.Cluster):
             self.run(i, f"import -b {bucket} -c all --direct -", "".join(lines[i::2]))
 
     def transact(self):
-        """Most of the decisions lie on an untagged node too, and name both keys' partitions."""
-        for n in range(10):
-            self.run(UNTAGGED[n % 2], "txn -b locks --direct", "".join(
+        """Half of them also write a key that is not pinned. Most of their decisions are stored on
+        an untagged node too, and name the pinned keys' partitions."""
+        for n in range(20):
+            self.run(UNTAGGED[n % 2], "txn -b locks --direct", "put us:k v\n" * (n < 10) + "".join(
                 f"put eu:key-in-locks-eu-txn-{n}-{k} value-in-locks-eu-txn-{n}\n" for k in "ab"))
 
     def in_files(self, i, text):
@@ -64,7 +65,8 @@ def pinned_records_are_on_no_other_node():
         for i in TAGGED:
             c.order(f"tag n{i} eu --yes")
         c.order("bucket create users --by list --listed ch,eu,us --parts 4")
-        c.order("bucket create locks --by range --kind strong --on eu")
+        c.order("bucket create locks --by range --kind strong --on eu --at us")
+        c.order("partitions pin locks --start us --on any --yes")
         c.order("partitions pin users eu --on eu --yes")
         for bucket, first in ("users", "eu"), ("users", "ch"), ("users", "us"), ("locks", "eu"):
             c.fill(bucket, first)
