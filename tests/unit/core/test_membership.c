@@ -379,7 +379,8 @@ static void the_more_suspect_the_sooner(void **state)
     uint64_t alone = time_to_death(0), two = time_to_death(1), three = time_to_death(2);
 
     assert_true(alone > two && two > three);
-    assert_in_range(alone / three, MEMBERSHIP_SUSPECT_ALONE - 1, MEMBERSHIP_SUSPECT_ALONE);
+    assert_in_range(three ? alone / three : 0, MEMBERSHIP_SUSPECT_ALONE - 1,
+                    MEMBERSHIP_SUSPECT_ALONE);
     assert_in_range(time_to_death(4), three, three);
 }
 
