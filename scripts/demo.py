@@ -401,7 +401,7 @@ class Demo:
             node.start(self.keep, self.nodes[0])
         names = {node.name for node in nodes}
         wait_until(self.nodes + nodes, f"{', '.join(names)} join",
-                   lambda: names <= candidates(self.nodes[0]))
+                   lambda: all(names <= candidates(node) for node in self.nodes))
 
     def under_load(self, *change):
         """The same while clients write."""
