@@ -38,6 +38,9 @@ uv_dep = dependency(for_wheel ? 'libuv-static' : 'libuv', version: '>= 1.44')
 murmur_dep = dependency('libmurmurhash', static: for_wheel)
 pbc_dep = dependency('libprotobuf-c', version: '>= 1.4.1', static: for_wheel)
 openssl_dep = dependency('openssl', version: '>= 3.0')
+# Only its header: client/sql/sqlite.c loads the library when a statement needs it.
+sqlite_dep = [dependency('sqlite3', version: '>= 3.40').partial_dependency(compile_args: true),
+  dependency('dl')]
 
 subdir('proto')
 if for_wheel

@@ -37,11 +37,12 @@ libquoit_sources = files(
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
   'select/key_ranges.c', 'select/unsupported.c')
+libquoit_sources += files('sql/sandbox.c', 'sql/sqlite.c', 'sql/temp_vfs.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
-  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep], include_directories: root_inc)
+  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep, sqlite_dep], include_directories: root_inc)
 client_dep = declare_dependency(link_with: client_lib,
-  dependencies: [proto_dep, tls_dep, uv_dep], include_directories: root_inc)
+  dependencies: [proto_dep, tls_dep, uv_dep, sqlite_dep], include_directories: root_inc)
 if for_wheel
   subdir_done()
 endif

@@ -52,7 +52,8 @@ struct quoit {
     bool *is_parent;
     pid_t pid;
     bool session_ready, in_turn;
-    bool is_lent; /* to the thread of a lease, which alone may use it */
+    bool has_work; /* a select can go on without an answer; until the next turn */
+    bool is_lent;  /* to the thread of a lease, which alone may use it */
     pthread_t borrower;
     struct handle_stop stop;
     struct wire_id trace_id; /* of the next requests; zero: none */

@@ -14,7 +14,12 @@
  *
  * Besides an iterator's pages, a select holds up to 64 MiB of groups or sorted rows, and 16 MiB
  * of a join's columns. An IN on a global index also remembers up to 64 MiB of returned keys, so
- * that a record whose value changes during the select is returned only once. */
+ * that a record whose value changes during the select is returned only once.
+ *
+ * A statement that the nodes cannot run alone, or whose groups or sorted rows pass that limit, runs
+ * on the system's SQLite, which is loaded then. It has no page tokens and no partial result: a
+ * partition that cannot be read, its deadline or a stop fails it. It has a thread of its own, which
+ * works only during calls with the select, and runs no callback. */
 enum quoit_value_kind {
     QUOIT_VALUE_NULL = 0, /* also a field that is missing */
     QUOIT_VALUE_BOOL = 1, /* `integer` is 0 or 1 */
@@ -40,6 +45,8 @@ struct quoit_value {
 };
 
 #define QUOIT_SELECT_PARALLEL_MAX 64u
+#define QUOIT_SELECT_TEMP_BYTES (UINT64_C(4) << 30)
+#define QUOIT_SELECT_NO_TEMP 1u /* as max_temp_bytes: nothing is written to the local disk */
 
 struct quoit_select_how {
     size_t size;                          /* sizeof(struct quoit_select_how), set by the program */
@@ -51,6 +58,11 @@ struct quoit_select_how {
     const char *page;
     uint32_t parallel;       /* partitions that are read at a time; 0: 16 to 512, as in a scan */
     uint32_t max_partitions; /* refuse a select that would read more; 0: no bound */
+    /* Since 0.4. Of SQLite's temporary files, in $TMPDIR or /var/tmp; 0: QUOIT_SELECT_TEMP_BYTES */
+    uint64_t max_temp_bytes;
+    /* If the statement runs on SQLite, sets its hard heap limit. That limit stays, and is shared by
+     * all that use SQLite in the process. 0: it is left as it is. */
+    uint64_t process_heap_bytes;
 };
 
 /* Why a select was not opened. */
@@ -66,7 +78,8 @@ struct quoit_select;
 
 /* Parses the text, copies it and `how`, and sends nothing yet. The text names the bucket, so that
  * of the options is not used; their timeout is that of one page. `how` and `mistake` may be NULL.
- * Returns 0, -QUOIT_ERR_NO_MEMORY or -QUOIT_ERR_BAD_REQUEST. */
+ * Returns 0, -QUOIT_ERR_NO_MEMORY or -QUOIT_ERR_BAD_REQUEST, also if SQLite is needed and missing.
+ */
 QUOIT_API int quoit_select_open(struct quoit *q, const char *text,
                                 const struct quoit_select_how *how,
                                 const struct quoit_options *options, struct quoit_select **ret,
@@ -80,7 +93,8 @@ QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
 
 /* Gives the next row: one value for each column, valid until the next call with this select. Waits
  * for it for up to wait_ms; -1: without end. With 0 it polls the handle once, for a program that
- * waits on quoit_fd, which calls again within 100 ms. Is refused inside a callback. Returns 0,
+ * waits on quoit_fd for quoit_wait_ms, and calls again within 100 ms; SQLite then computes for
+ * about 10 ms a call. Is refused inside a callback. Returns 0,
  * QUOIT_NOT_FOUND if no row has come in that time, QUOIT_END, or -QUOIT_ERR_x with a text in *ret,
  * which may be NULL. After the end, each call returns the same again.
  *
@@ -91,9 +105,10 @@ QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
  * been read, a failure has no rows.
  *
  * -QUOIT_ERR_UNKNOWN_BUCKET: of the bucket after FROM or JOIN.
- * -QUOIT_ERR_REFUSED: more than max_partitions; more than 64 MiB of groups or sorted rows; the
+ * -QUOIT_ERR_REFUSED: more than max_partitions, max_temp_bytes or process_heap_bytes; the
  * index that is named does not exist, does not serve the condition, or is not built yet.
- * -QUOIT_ERR_BAD_REQUEST: the token is of another select or cluster.
+ * -QUOIT_ERR_BAD_REQUEST: the token is of another select or cluster; an SQL function has failed.
+ * -QUOIT_ERR_IO: a temporary file has failed.
  * -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: the cluster or a node is too old. */
 QUOIT_API int quoit_select_next(struct quoit_select *select, int wait_ms,
                                 const struct quoit_value **ret_row, struct quoit_result *ret);
@@ -145,6 +160,9 @@ struct quoit_select_plan {
     bool streams;             /* rows come as they are read, and there are page tokens */
     uint64_t limit;           /* its LIMIT; UINT64_MAX: none */
     const char *joined;       /* name of the bucket after JOIN; "": none. Since 0.4 */
+    /* Since 0.4. If true, `text` has a line for each bucket, and the partitions are their sums;
+     * `bucket` and the index are those of the first, `streams` is false, and there is no `limit`. */
+    bool uses_sqlite;
 };
 
 /* Tells the plan, and reads no record. Call it before the first quoit_select_next, which may
