@@ -1,0 +1,31 @@
+/* functions: the SQL functions that give a statement in SQLite the meaning that it has on nodes.
+ *
+ * Users call like, substr, substring, sum and avg, which replace SQLite's, and date_trunc. The
+ * binder emits the others:
+ *
+ *     x REGEXP pattern       ILIKE
+ *     quoit_test(n, x)       bound_test
+ *     quoit_key(x)           a string itself, the digits of an integer, else NULL
+ *     quoit_contains(a, x)   x IN a; NULL if x is, or if a is no array
+ *     quoit_to_json(x)       x as an argument of a JSON function. These reject a BLOB, or from
+ *                            SQLite 3.45 on may take it for JSONB
+ *     quoit_from_json(x)     their result, with booleans, arrays and objects as in value.h
+ *     quoit_rank(x, is_max)  a BLOB that sorts as x does in datum.h, for SQLite's min and max
+ *     quoit_unrank(x)        its inverse
+ */
+#ifndef QUOIT_CLIENT_SQL_FUNCTIONS_H
+#define QUOIT_CLIENT_SQL_FUNCTIONS_H
+
+#include "client/sql/binder/binder.h"
+#include "client/sql/run.h"
+
+/* It must outlive the connection. The statement need not be bound yet. */
+struct sql_functions {
+    struct sql_run *run;
+    const struct bound_statement *bound;
+};
+
+/* Returns SQLite's result code. */
+int sql_functions_register(sqlite3 *db, struct sql_functions *f);
+
+#endif

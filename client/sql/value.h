@@ -1,0 +1,32 @@
+/* value: converts between the values of records, of SQLite, and of the public API.
+ *
+ *     record                  SQLite
+ *     null, missing           NULL
+ *     integer, real, string   INTEGER, REAL, TEXT; a string keeps its bytes, UTF-8 or not
+ *     integer beyond int64_t  the nearest REAL
+ *     true, false             the BLOBs '1' and '0'
+ *     array, object           a BLOB of its JSON, without white space
+ *
+ * So booleans, arrays and objects equal no number or string, `WHERE active` works, and results get
+ * their types back. Any other BLOB is one that the statement has made, and is read as a string.
+ */
+#ifndef QUOIT_CLIENT_SQL_VALUE_H
+#define QUOIT_CLIENT_SQL_VALUE_H
+
+#include "client/sql/sqlite.h"
+#include "proto/api/quoit.h"
+#include "proto/query/number_text.h"
+
+/* *ret borrows from `v`. 0 or -ERR_NO_MEMORY. */
+int sql_value_read(sqlite3_value *v, struct datum *ret);
+/* Makes a copy of `d`, which is not raw, the result of a function or a column. */
+void sql_value_return(sqlite3_context *ctx, const struct datum *d);
+
+/* A cell of the statement's result, which borrows from `v` or `digits`. is_stored: as in struct
+ * bound_statement. 0 or -ERR_NO_MEMORY. */
+int sql_value_export(sqlite3_value *v, bool is_stored, char digits[DECIMAL_TEXT_BYTES],
+                     struct quoit_value *ret);
+/* A cell of a native select's row, other than the _value of `*`. Borrows its text. */
+struct datum sql_value_import(const struct quoit_value *v);
+
+#endif
