@@ -28,7 +28,7 @@
  * budget is -ERR_NO_MEMORY. An arena allocates only what it hands out. */
 #define WIRE_ARENA_BUDGET(n) (2 * (size_t)(n) + (4u << 20))
 /* A ring of 16384 partitions x 8 slots unpacks into 4 MiB; with a step for each slot, 11 MiB; with
- * rows and bounds for all, 19 MiB. */
+ * rows and bounds for all, and the longest tags and leads, 21 MiB. */
 #define WIRE_ARENA_BUDGET_RING (24u << 20)
 /* For a frame that may hold a ring: on a control link, and to a client. */
 #define WIRE_ARENA_BUDGET_ANY(n) (WIRE_ARENA_BUDGET(n) + WIRE_ARENA_BUDGET_RING)

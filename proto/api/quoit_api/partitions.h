@@ -225,6 +225,9 @@ struct quoit_edit {
     uint32_t shown_steps;
     uint64_t shown_bytes;
     bool is_spare; /* ADD: the candidate becomes a spare. Needs level 6. Since 0.4.0 */
+    /* REMOVE, REPLACE: go on even if the nodes with this flag held most replicas of some commit
+     * records. Unfinished transactions may then be undone or half applied. Since 0.4.0. */
+    bool accepts_loss;
     /* PIN, OPEN, LEAD: as in struct quoit_layout; "any": none; NULL: as it is. A PIN with nothing
      * else copies no data. Since 0.4.0. */
     const char *lead;

@@ -10,6 +10,9 @@
  *   HEALTHY       every partition has all its replicas, and no member has a problem
  *   DEGRADED      something is wrong, but every partition can be read and written at quorum
  *   UNAVAILABLE   some partitions cannot be read, or cannot be written, at quorum
+ *
+ * A home of transactions (../ring/txn_homes.h) without a majority only degrades the cluster. It has
+ * no keys, and new transactions avoid it.
  */
 #ifndef QUOIT_CORE_VERDICT_H
 #define QUOIT_CORE_VERDICT_H
@@ -32,7 +35,8 @@ struct verdict {
     uint32_t n_awaited;  /* members that this node, just started, has not heard of yet */
     uint32_t n_full;     /* partitions all of whose replicas are live */
     uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* [i]: partitions with i live replicas */
-    uint32_t n_no_quorum, n_no_write;        /* partitions */
+    uint32_t n_no_quorum, n_no_write;        /* partitions with keys */
+    uint32_t n_homes_stopped;                /* partitions of homes that take no write */
     bool lacks_most;                         /* most of the shared ring has no quorum */
     uint32_t n_joining;                      /* slots that a job fills */
     uint32_t n_behind;                       /* members that are back and may lack writes */

@@ -61,6 +61,7 @@ struct plan_change {
     const struct wire_member *member; /* ADD, REPLACE: the newcomer, with zone and weight */
     uint32_t weight;                  /* WEIGHT: > 0 */
     bool is_spare;                    /* ADD: it joins as a spare, which moves nothing */
+    bool accepts_loss;                /* REMOVE, REPLACE: of a home's majority (txn_home_edit.h) */
 };
 
 /* The state of a member or newcomer. A node without an entry counts as down. */

@@ -348,7 +348,8 @@ CLUSTER = [
         {"kind": "CHANGE_WEIGHT", "node": b"n0", "weight": 2}], "by": b"me"}}),
     *(Row(f"plan, {kind}", MONITORS,
           {"plan": {"changes": [{"kind": "CHANGE_" + kind, "node": b"n0", **more}]}})
-      for kind, more in (("ADD", {}), ("ADD_SPARE", {}), ("DRAIN", {}), ("REMOVE", {}),
+      for kind, more in (("ADD", {}), ("ADD_SPARE", {}), ("DRAIN", {}),
+                         ("REMOVE", {"accepts_loss": True}),
                          ("REPLACE", {"by": b"n1"}))),
     Row("plan, commit", ADMINS, commit),
     *(Row(f"plan, {name}{', commit' * commits}", ADMINS if commits else MONITORS,

@@ -160,7 +160,7 @@ Bucket.base_bucket Index.id Limit.id Limit.bucket Limit.user Grant.bucket Bound.
 Bound.is_leaving Row.band Row.area Row.waits_for Row.born_hlc Row.open_epoch Row.cut_epoch
 Row.obstacle Row.is_warm Row.fact Row.first_band Policy.on_demand Bucket.dropped_hlc
 Drop.epoch Drop.bucket Drop.low Drop.high Drop.name Drop.nodes Drop.quorums Drop.is_stalled
-Row.lead_moved_ms
+Row.lead_moved_ms Row.loss_epoch
 """
 
 

@@ -198,7 +198,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21},
-                   {"lead_moved_ms", 30}, {"lead", 22}, {"is_auto_lead", 23});
+                   {"lead_moved_ms", 30}, {"lead", 22}, {"is_auto_lead", 23}, {"loss_epoch", 31});
     ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
                    {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
@@ -207,7 +207,8 @@ static void field_numbers_never_change(void **state)
                    {"weights", 14}, {"is_balance", 15}, {"is_healing", 16}, {"replan", 17});
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
-                   {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13}, {"lead", 14});
+                   {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13}, {"lead", 14},
+                   {"accepts_loss", 15});
     ASSERT_NUMBERS(quoit__balance__descriptor, {"by", 1}, {"budget_bytes", 2}, {"has_shown", 3},
                    {"shown_steps", 4}, {"shown_bytes", 5});
     ASSERT_NUMBERS(quoit__balance_result__descriptor, {"by", 1}, {"permille_before", 2},
