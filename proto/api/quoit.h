@@ -104,6 +104,7 @@ extern "C" {
 #include "quoit_api/spread.h"
 #include "quoit_api/select.h"
 #include "quoit_api/execute.h"
+#include "quoit_api/patches.h"
 #include "quoit_api/watch.h"
 #include "quoit_api/status.h"
 #include "quoit_api/cluster.h"

@@ -177,23 +177,25 @@ enum quoit_update_kind {
     QUOIT_UPDATE_ADD = 2,    /* the value is decimal text of 64 bits; a missing key counts as 0 */
     QUOIT_UPDATE_EXPIRE = 3, /* gives the value that is there a new life */
     QUOIT_UPDATE_GET = 4,    /* only in a transaction */
-    QUOIT_UPDATE_CHECK = 6   /* only in a transaction: a condition alone */
+    QUOIT_UPDATE_CHECK = 6,  /* only in a transaction: a condition alone */
+    QUOIT_UPDATE_PATCH = 16  /* changes fields of a JSON value: see "field updates". Level 6 */
 };
 
 enum quoit_condition {
     QUOIT_IF_ANY = 0,
     QUOIT_IF_ABSENT = 1,
     QUOIT_IF_PRESENT = 2,
-    QUOIT_IF_VERSION = 3, /* the key has a value, and that has if_version */
-    QUOIT_IF_VALUE = 4,   /* the key has the value if_value */
-    QUOIT_IF_AT_LEAST = 6 /* its number is at_least or more; a missing key counts as 0. Level 5 */
+    QUOIT_IF_VERSION = 3,  /* the key has a value, and that has if_version */
+    QUOIT_IF_VALUE = 4,    /* the key has the value if_value */
+    QUOIT_IF_AT_LEAST = 6, /* its number is at_least or more; a missing key counts as 0. Level 5 */
+    QUOIT_IF_MATCHES = 8   /* the key has a value, of which `where` is true. Level 6 */
 };
 
 struct quoit_update {
     size_t size; /* sizeof(struct quoit_update), set by the program */
     enum quoit_update_kind kind;
     enum quoit_condition condition;
-    const void *value; /* PUT; together with if_value at most QUOIT_VALUE_BYTES_MAX */
+    const void *value; /* PUT, PATCH; together with if_value at most QUOIT_VALUE_BYTES_MAX */
     size_t value_len;
     int64_t amount;                  /* ADD */
     struct quoit_version if_version; /* if its actor is 0, only the hlc is compared */
@@ -204,6 +206,14 @@ struct quoit_update {
     bool keeps_life;  /* PUT, ADD: a key that exists keeps its expiry; `life` is for a new one */
     bool gives_old;   /* PUT, DEL: the result has the value that was replaced (get-and-set) */
     int64_t at_least; /* since 0.3.0 */
+    /* Since 0.4.0: */
+    bool upsert;    /* PATCH: a missing key counts as {}, also for `where` */
+    bool gives_new; /* PATCH: the result has the new document */
+    const struct quoit_increment *increments; /* PATCH */
+    size_t n_increments;
+    const char *where; /* what follows WHERE in a select: paths compared with constants */
+    const struct quoit_value *parameters; /* one for each `?` of `where` */
+    size_t n_parameters;
 };
 
 /* Looks at the key and writes it, in one step. quoit_expiry tells when the key expires after that.
@@ -211,7 +221,7 @@ struct quoit_update {
  * 0: done. The result has the new version, and as its value the sum or the old value.
  * QUOIT_CONFLICT: the condition does not hold. The result has the present value and version, and
  * quoit_existed tells whether there is a value. That of a hash or set is left out: see quoit_types.
- * QUOIT_NOT_FOUND: EXPIRE without a condition found no key.
+ * QUOIT_NOT_FOUND: EXPIRE or PATCH without a condition found no key.
  * -QUOIT_ERR_NOT_STRONG, -QUOIT_ERR_NOT_NUMBER, -QUOIT_ERR_OVERFLOW, -QUOIT_ERR_WRONG_TYPE: nothing
  * was written.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: as above; also if it was done, but the old value was lost on its way.

@@ -37,7 +37,7 @@ struct quoit_item {
 
 /* What quoit_update, or quoit_get, would have told about the item. Its size is fixed too. */
 struct quoit_item_result {
-    const void *value; /* GET: the value; ADD: the sum; with gives_old: the old value */
+    const void *value; /* GET: the value; ADD: the sum; or as gives_old or gives_new asks */
     size_t value_len;
     struct quoit_version version;
     uint64_t expires_ms, ttl_ms; /* as in struct quoit_expiry */
@@ -64,7 +64,7 @@ struct quoit_txn {
  *
  * 0: done.
  * QUOIT_DONE_BEFORE: done too, but the answer was lost, and with it the results.
- * QUOIT_CONFLICT: the condition of told->item does not hold, or it is an EXPIRE of a missing key.
+ * QUOIT_CONFLICT: the condition of told->item does not hold, or its EXPIRE or PATCH finds no key.
  * Nothing was written.
  * -QUOIT_ERR_UNKNOWN_OUTCOME: it was sent, and no node has told its fate before the timeout or a
  * stop. All of it or nothing is written: ask with told->ticket. One that only reads never ends so.
@@ -133,8 +133,8 @@ typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
  * nothing, or that aborts, are checked in the same way. The timeout is for all runs together, but a
  * commit that begins late still gets a second. Keys read and updates together are at most
  * QUOIT_TXN_ITEMS_MAX; a key that is read and written counts once, unless its first update is an
- * EXPIRE or has a condition. Blocks. `told` gets no results; its `item` counts the updates of the
- * last run.
+ * EXPIRE or PATCH or has a condition. Blocks. `told` gets no results; its `item` counts the updates
+ * of the last run.
  *
  * 0: the last run has taken effect, at one instant.
  * What the body has returned: it has aborted, on reads that fit together. Nothing was written.
@@ -153,9 +153,9 @@ QUOIT_API int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, str
  * a failure of either, the run ends with that failure, whatever the body returns.
  *
  * quoit_tx_get returns 0, QUOIT_NOT_FOUND or a failure. A key is read once in a run, at quorum; the
- * result shows it after the run's own puts, deletes and adds so far, and then has no version and no
- * expiry. Its bytes are valid until the body returns. quoit_tx_update copies its arguments and
- * sends nothing. */
+ * result shows it after the run's own puts, deletes, adds and patches so far, and then has no
+ * version and no expiry. Its bytes are valid until the body returns. quoit_tx_update copies its
+ * arguments and sends nothing. */
 QUOIT_API int quoit_tx_get(struct quoit_tx *tx, const void *key, size_t key_len,
                            const struct quoit_options *options, struct quoit_result *ret);
 QUOIT_API int quoit_tx_update(struct quoit_tx *tx, const void *key, size_t key_len,
