@@ -52,9 +52,9 @@ struct quoit {
     bool *is_parent;
     pid_t pid;
     bool session_ready, in_turn;
-    bool has_work; /* a select can go on without an answer; until the next turn */
     bool is_lent;  /* to the thread of a lease, which alone may use it */
     pthread_t borrower;
+    uint32_t n_runnable; /* selects that had no row yet, and wait only to be called again */
     struct handle_stop stop;
     struct wire_id trace_id; /* of the next requests; zero: none */
     const char *wrong;       /* why the library itself refused the last request */

@@ -39,9 +39,10 @@ int sql_run_spill(struct sql_run *run, sqlite3 **ret);
 /* False in tests that compare results with and without pushdown. */
 bool sql_run_pushes_down(const struct sql_run *run);
 
-/* Both keep only the first failure, and return its code. */
+/* These keep only the first failure, and return its code. */
 __attribute__((format(printf, 3, 4))) int sql_run_fail(struct sql_run *run, int code,
                                                        const char *format, ...);
+int sql_run_fail_memory(struct sql_run *run);
 int sql_run_fail_sqlite(struct sql_run *run, sqlite3 *db, int rc);
 /* Adds a remark to the statement's progress, unless it is there already. */
 __attribute__((format(printf, 2, 3))) void sql_run_warn(struct sql_run *run, const char *format,

@@ -139,6 +139,9 @@ struct quoit_select_progress {
      * type, a path that no record has. They are set after the last page. */
     const char *const *remarks;
     size_t n_remarks;
+    /* Since 0.4. Also if the groups or sorted rows have outgrown the plan. The partitions are then
+     * those of all reads so far, and max_partitions bounds each read. */
+    bool uses_sqlite;
 };
 
 /* Sends no request. Returns 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_BAD_REQUEST if the size was not
