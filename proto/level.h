@@ -53,6 +53,8 @@
 #define LEVEL_SLOW_MEMBERS LEVEL_HEALING
 /* And placement by region, and lead tags. */
 #define LEVEL_REGIONS LEVEL_HEALING
+/* And UPDATE_PATCH and IF_MATCHES. */
+#define LEVEL_PATCHES LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -65,7 +65,8 @@
     X(TOO_OLD, 45, false,                                                                          \
       "the resume token is too old, or belongs to another change feed: start over")                \
     X(SWITCHED, 46, false, "the bucket was cut over to its copy: look the name up again")          \
-    X(WRONG_TYPE, 47, false, "the key holds a hash or set: use a Redis client, or scan the key")
+    X(WRONG_TYPE, 47, false, "the key holds a hash or set: use a Redis client, or scan the key")   \
+    X(NOT_JSON, 48, false, "the stored value is not JSON; nothing was written")
 
 enum err {
     ERR_OK = 0,

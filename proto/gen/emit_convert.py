@@ -54,9 +54,11 @@ def read_number(f: Field, source: str, target: str) -> list[str]:
     lines, value = [], source
     if f.enum and f.marks.get("unknown") != "kept":
         numbers = [v.number for v in f.enum.values]
-        if numbers != list(range(len(numbers))):
-            raise f.wrong("the enum's numbers have gaps, so the field needs @unknown(kept)")
-        known = f"(unsigned){source} <= {numbers[-1]}"
+        sparse = [n for i, n in enumerate(numbers) if n != i]
+        if sparse and "unknown" not in f.marks:
+            raise f.wrong("the enum's numbers have gaps, so the field needs @unknown")
+        known = f"(unsigned){source} <= {len(numbers) - len(sparse) - 1}"
+        known += "".join(f" || {source} == {n}" for n in sparse)
         other = "UINT_MAX" if f.marks.get("unknown") == "highest" else "0"
         value = f"({known} ? (unsigned){source} : {other})"
         if f.marks.get("unknown") == "unsupported":

@@ -85,22 +85,28 @@ struct wire_update {
     uint8_t kind;      /* enum wire_update_kind */
     uint8_t condition; /* enum wire_condition */
     bool gives_old;    /* PUT, DELETE: answer with the value that was replaced */
-    bool keeps_life;   /* PUT, ADD: a key that exists keeps its moment; `life` is for a new one */
+    bool keeps_life;   /* a key that exists keeps its moment; `life` is for a new one */
     bool waits;        /* LOOK, TAKE: for the end of another transaction that holds the key */
     bool is_vouched;   /* a step: its mark stands in a record already, however far ahead it is */
     uint8_t type;      /* PUT: enum value_type of its value */
     bool any_type;     /* the result may show a hash or set */
-    int64_t amount;    /* ADD */
+    int64_t amount;    /* ADD. PATCH, set by nodes: a full quota, which forbids growth */
     int64_t at_least;
     struct version if_version;
-    struct slice if_value;
-    struct wire_life life; /* PUT, ADD, EXPIRE */
+    struct slice if_value; /* IF_MATCHES: a program */
+    struct wire_life life; /* PUT, ADD, EXPIRE, PATCH */
 };
 
 /* False for a get, a check, and the requests of upkeep and of transactions. */
 static inline bool update_kind_writes(unsigned kind)
 {
-    return kind < UPDATE_GET || kind == UPDATE_COMMANDS;
+    return kind < UPDATE_GET || kind == UPDATE_COMMANDS || kind == UPDATE_PATCH;
+}
+
+/* True if the update parses the key's value as JSON. That needs LEVEL_PATCHES. */
+static inline bool update_reads_fields(const struct wire_update *update)
+{
+    return update->kind == UPDATE_PATCH || update->condition == IF_MATCHES;
 }
 
 /* Longest decimal text of 64 bits with a sign. */

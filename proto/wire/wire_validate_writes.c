@@ -54,7 +54,7 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
 {
     int n_lives = count_lives(&u->life);
 
-    if (value.len && u->kind != UPDATE_PUT)
+    if (value.len && u->kind != UPDATE_PUT && u->kind != UPDATE_PATCH)
         return WIRE_MALFORMED "value is only for UPDATE_PUT";
     if (u->type && u->kind != UPDATE_PUT)
         return WIRE_MALFORMED "type is only for UPDATE_PUT";

@@ -28,9 +28,10 @@ enum attempt_verdict attempt_answered(struct wire_attempt *a, enum wire_op op, b
             return ATTEMPT_NO_EFFECT;
         add_doubt(a, e->retryable && e->limit && op != OP_TXN ? e->limit : a->mark);
         return e->retryable && e->code != ERR_INTERNAL ? ATTEMPT_IN_DOUBT : ATTEMPT_UNKNOWN;
-    case ERR_NOT_NUMBER: /* these three come from a leader that has ruled out earlier attempts */
+    case ERR_NOT_NUMBER: /* these four come from a leader that has ruled out earlier attempts */
     case ERR_OVERFLOW:
     case ERR_WRONG_TYPE:
+    case ERR_NOT_JSON:
     case ERR_NOT_STRONG: /* a bucket's kind never changes */
         return op == OP_UPDATE || op == OP_TXN ? ATTEMPT_REFUSED : ATTEMPT_NO_EFFECT;
     default:

@@ -57,15 +57,16 @@ enum quoit_error {
     QUOIT_ERR_LEVEL = 36,      /* the node, or some member, does not know the cluster level */
     QUOIT_ERR_LEVEL_LOW = 37,  /* the request needs a higher cluster level: see quoit_upgrade */
     QUOIT_ERR_NOT_STRONG = 38, /* the request needs a strong bucket */
-    QUOIT_ERR_NOT_NUMBER = 39, /* add: the value is no whole number of 64 bits */
-    QUOIT_ERR_OVERFLOW = 40,   /* add: the sum does not fit 64 bits */
+    QUOIT_ERR_NOT_NUMBER = 39, /* add: the value is no 64-bit integer; patch: no number */
+    QUOIT_ERR_OVERFLOW = 40,   /* add, patch: the sum does not fit */
     QUOIT_ERR_TERM = 41,       /* the library asks again by itself; no call returns it */
     QUOIT_ERR_LOGIN = 42,      /* nobody is logged in, or certificate or password were refused */
     QUOIT_ERR_DENIED = 43,     /* the user lacks a right; nothing was done */
     QUOIT_ERR_TLS = 44,        /* one side has no TLS, or refuses the other's certificate */
     QUOIT_ERR_TOO_OLD = 45,    /* watch: the token is too old, or of another feed or cluster */
     QUOIT_ERR_SWITCHED = 46,   /* the bucket's name has passed to a copy: look it up again */
-    QUOIT_ERR_WRONG_TYPE = 47  /* the key holds a hash or set, and the call needs a string */
+    QUOIT_ERR_WRONG_TYPE = 47, /* the key holds a hash or set, and the call needs a string */
+    QUOIT_ERR_NOT_JSON = 48    /* patch: the stored value is not JSON */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive

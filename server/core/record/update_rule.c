@@ -81,6 +81,8 @@ static bool holds(const struct update_rule_input *in)
         return shown.hlc <= update->if_version.hlc;
     case IF_UNCHANGED:
         return is_unchanged(in, update->if_version);
+    case IF_MATCHES:
+        break;
     }
     return false;
 }

@@ -113,6 +113,8 @@
       "Requests that this node, as leader, batched with an earlier write to the same key.")        \
     X(n_conflicts, counter, "quoit_strong_conflicts_total",                                        \
       "Conditions that failed on this node as leader.")                                            \
+    X(n_patches, counter, "quoit_strong_patches_total",                                            \
+      "Patches that this node applied as leader, outside transactions.")                           \
     X(n_repeats, counter, "quoit_strong_repeated_writes_total",                                    \
       "Writes that a client retried after an unknown outcome.")                                    \
     X(n_handed, counter, "quoit_strong_handed_requests_total",                                     \

@@ -177,6 +177,8 @@ static inline bool worker_lacks_level(const struct ring *ring, const struct wire
         return req->type ? ring_wire(ring)->level < LEVEL_TYPES
                          : (req->u.life.ttl_ms || req->u.life.expires_ms) &&
                                ring_wire(ring)->level < LEVEL_BUCKETS;
+    if (req->op == OP_UPDATE && update_reads_fields(&req->u.update))
+        return ring_wire(ring)->level < LEVEL_PATCHES;
     if (req->is_watch || (req->op == OP_UPDATE && update_needs_types(&req->u.update)))
         return ring_wire(ring)->level < LEVEL_TYPES;
     if (req->op == OP_SCAN)

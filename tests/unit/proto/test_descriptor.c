@@ -519,6 +519,8 @@ static void field_numbers_of_transactions_never_change(void **state)
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_GET, 4);
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_CHECK, 6);
     assert_int_equal(QUOIT__CONDITION__IF_AT_LEAST, 6);
+    assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_PATCH, 16);
+    assert_int_equal(QUOIT__CONDITION__IF_MATCHES, 8);
     assert_int_equal(QUOIT__TXN_OUTCOME__TXN_DONE, 1);
     assert_int_equal(QUOIT__TXN_OUTCOME__TXN_REFUSED, 2);
     assert_int_equal(QUOIT__TXN_OUTCOME__TXN_DONE_BEFORE, 3);

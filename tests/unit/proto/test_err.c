@@ -62,6 +62,7 @@ static const struct {
     {"TOO_OLD", 45, false},
     {"SWITCHED", 46, false},
     {"WRONG_TYPE", 47, false},
+    {"NOT_JSON", 48, false},
 };
 
 static void golden_list_holds(void **state)
