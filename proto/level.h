@@ -47,6 +47,8 @@
 #define LEVEL_RESERVATIONS LEVEL_HEALING
 /* And replicas that confirm the page of a scan by its digest. */
 #define LEVEL_SCAN_DIGESTS LEVEL_HEALING
+/* And queries that group by date_trunc or substr. */
+#define LEVEL_GROUP_FUNCTIONS LEVEL_HEALING
 /* And sorted runs in the store. */
 #define LEVEL_RUNS LEVEL_HEALING
 /* And slow members: all nodes must pass over the same leaders. */

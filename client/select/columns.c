@@ -3,8 +3,14 @@
 #include "client/select/unsupported.h"
 #include "proto/base/c_string.h"
 #include "proto/query/number_text.h"
+#include "proto/query/scalar.h"
 
 #define TOO_MANY_COLUMNS "a query has at most %u columns: select _value, or an object as a whole"
+/* Beside these words, two names in a row are other SQL than an item and its alias. */
+#define NO_ITEMS "ALL DISTINCT NOT CASE SELECT"
+#define NO_ALIASES                                                                                 \
+    "FROM ISNULL NOTNULL NULL NOT AND OR IS IN BETWEEN LIKE ILIKE GLOB REGEXP MATCH COLLATE OVER " \
+    "FILTER"
 
 static const struct {
     const char *name;
@@ -45,7 +51,56 @@ static bool take_argument(struct parser *p, struct parser_item *item)
     return lexer_need(l, ")");
 }
 
-/* A path or an aggregate. */
+static bool take_unit(struct parser *p, uint8_t *ret)
+{
+    struct slice place = p->lexer.now.text;
+    struct datum name;
+
+    if (!parser_take_constant(p, &name, NULL))
+        return false;
+    *ret = name.type == DATUM_STRING ? (uint8_t)scalar_unit(name.bytes) : SCALAR_NONE;
+    return *ret || lexer_fail(&p->lexer, place, "the unit of date_trunc is " SCALAR_UNITS);
+}
+
+/* What follows the path of substr. */
+static bool take_prefix_length(struct parser *p, uint8_t *ret)
+{
+    struct lexer *l = &p->lexer;
+    struct slice first = l->now.text;
+    struct datum from, n;
+
+    if (!parser_take_constant(p, &from, NULL) || !lexer_need(l, ",") ||
+        !parser_take_constant(p, &n, NULL))
+        return false;
+    if (from.type != DATUM_INTEGER || from.integer != 1 || n.type != DATUM_INTEGER ||
+        n.integer < 1 || n.integer > SCALAR_PREFIX_MAX)
+        return lexer_fail(l, lexer_since(l, first),
+                          "nodes group only by the first 1 to %u characters", SCALAR_PREFIX_MAX);
+    *ret = (uint8_t)(SCALAR_PREFIX + n.integer);
+    return true;
+}
+
+/* A path, or a function of one. */
+static bool take_scalar(struct parser *p, struct parser_item *item)
+{
+    struct lexer *l = &p->lexer;
+    bool is_time = lexeme_is(l->now, "DATE_TRUNC");
+
+    if ((!is_time && !lexeme_is_among(l->now, "SUBSTR SUBSTRING")) ||
+        !lexeme_is(lexer_peek(l), "("))
+        return parser_take_path(p, &item->path);
+    lexer_step(l);
+    lexer_step(l);
+    if (is_time && (!take_unit(p, &item->function) || !lexer_need(l, ",")))
+        return false;
+    if (lexeme_is_among(l->now, LEXER_CLOCK_WORDS))
+        return lexer_fail(l, l->now.text, "nodes group only by a function of a field");
+    return parser_take_path(p, &item->path) &&
+           (is_time || (lexer_need(l, ",") && take_prefix_length(p, &item->function))) &&
+           lexer_need(l, ")");
+}
+
+/* A path, a function or an aggregate. */
 static bool take_term(struct parser *p, struct parser_item *ret)
 {
     struct lexer *l = &p->lexer;
@@ -56,16 +111,23 @@ static bool take_term(struct parser *p, struct parser_item *ret)
         if (lexeme_is(l->now, aggregates[i].name) && lexeme_is(lexer_peek(l), "("))
             ret->kind = aggregates[i].kind;
     }
-    if (ret->kind == ITEM_PATH ? !parser_take_path(p, &ret->path) : !take_argument(p, ret))
+    if (ret->kind == ITEM_PATH ? !take_scalar(p, ret) : !take_argument(p, ret))
         return false;
     ret->text = lexer_since(l, first);
     return true;
+}
+
+static bool is_at_bare_alias(const struct lexer *l)
+{
+    return l->now.kind == LEXEME_PATH && !lexeme_is_among(l->now, NO_ALIASES) &&
+           lexeme_is_among(lexer_peek(l), ", FROM");
 }
 
 static bool take_item(struct parser *p, struct parser_item *ret)
 {
     struct lexer *l = &p->lexer;
     struct slice first = l->now.text;
+    bool needs_as = lexeme_is_among(l->now, NO_ITEMS);
 
     *ret = (struct parser_item){.kind = ITEM_STORED};
     if (l->now.kind == LEXEME_PATH && lexeme_is(lexer_peek(l), ".*")) {
@@ -87,7 +149,11 @@ static bool take_item(struct parser *p, struct parser_item *ret)
         lexer_expect(l, "a field");
         return lexer_fail_here(l);
     }
-    return take_term(p, ret) && (!lexer_take(l, "AS") || parser_take_alias(p, &ret->alias));
+    if (!take_term(p, ret))
+        return false;
+    if (lexer_take(l, "AS") || (!needs_as && is_at_bare_alias(l)))
+        return parser_take_alias(p, &ret->alias);
+    return true;
 }
 
 bool parser_take_items(struct parser *p)
@@ -109,7 +175,10 @@ bool parser_take_items(struct parser *p)
 
 static bool read_output(struct parser *p, const struct parser_item *item, struct parser_output *ret)
 {
-    *ret = (struct parser_output){.kind = item->kind, .text = item->text, .alias = item->alias};
+    *ret = (struct parser_output){.kind = item->kind,
+                                  .text = item->text,
+                                  .alias = item->alias,
+                                  .field.function = item->function};
     if (item->path.len > 0 && !parser_read_field(p, item->path, &ret->field))
         return false;
     return !ret->field.is_joined || item->kind == ITEM_PATH ||
@@ -179,6 +248,7 @@ size_t parser_find_output(struct parser *p, const struct parser_output *output)
         const struct parser_output *o = &p->outputs[i];
 
         if (o->kind == output->kind && o->field.is_joined == output->field.is_joined &&
+            o->field.function == output->field.function &&
             slice_equal(path_slice(&o->field.path), path_slice(&output->field.path)))
             return i;
     }
@@ -230,6 +300,8 @@ static bool take_reference(struct parser *p, const char *clause, struct parser_o
     } else if (!take_term(p, &item)) {
         return false;
     } else if (item.kind == ITEM_PATH && (aliased = find_alias(p, item.path))) {
+        if (item.function)
+            return lexer_fail(l, item.path, "nodes group only by a function of a field");
         *ret = *aliased;
     } else if (!read_output(p, &item, ret)) {
         return false;
@@ -253,7 +325,7 @@ bool parser_take_groups(struct parser *p)
         if (p->n_groups == LIMIT_PROGRAM_PATHS)
             return lexer_fail(l, group.text, "GROUP BY takes at most %u fields",
                               LIMIT_PROGRAM_PATHS);
-        p->groups[p->n_groups++] = group.field.path;
+        p->groups[p->n_groups++] = group.field;
     } while (lexer_take(l, ","));
     return true;
 }

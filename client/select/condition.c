@@ -5,9 +5,13 @@
  */
 #include "client/select/parser.h"
 #include "client/select/unsupported.h"
+#include "proto/base/array.h"
+#include "proto/query/row_codec.h"
 
 /* Each NOT, AND and OR becomes an instruction; the rest is for parentheses. */
 #define WAITING_MAX (2 * PROGRAM_INSTRUCTIONS_MAX)
+/* A list of this size stays in a program that has no room for all. It has 32 tests at most. */
+#define SHORT_LIST_BYTES (PROGRAM_CONSTANT_BYTES_MAX / 32)
 #define COMPARISONS "= == != <> < <= > >="
 
 /* By how closely they bind. */
@@ -68,6 +72,17 @@ static void prefer_typed(const struct parser *p, const struct test *t, struct sl
         *constant = datum_string(typed);
 }
 
+static bool take_constant(struct parser *p, struct test *t, struct slice *ret_typed)
+{
+    struct datum *grown =
+        array_grow(p->constants, &p->constants_cap, t->n_constants + 1, sizeof(*grown));
+
+    if (!grown)
+        return parser_fail_memory(p);
+    p->constants = grown;
+    return parser_take_constant(p, &p->constants[t->n_constants++], ret_typed);
+}
+
 static bool take_value(struct parser *p, struct test *t)
 {
     struct lexer *l = &p->lexer;
@@ -83,12 +98,39 @@ static bool take_value(struct parser *p, struct test *t)
                           "goes in single quotes",
                           LEXER_SHOW(text));
     }
-    if (t->n_constants == PROGRAM_CONSTANTS_MAX)
+    if (t->n_constants == STATEMENT_LIST_MAX)
         return lexer_fail(l, l->now.text, "IN takes at most %u values: run several queries",
-                          PROGRAM_CONSTANTS_MAX);
-    if (!parser_take_constant(p, &p->constants[t->n_constants], &typed))
+                          STATEMENT_LIST_MAX);
+    if (!take_constant(p, t, &typed))
         return false;
-    prefer_typed(p, t, typed, &p->constants[t->n_constants++]);
+    prefer_typed(p, t, typed, &p->constants[t->n_constants - 1]);
+    return true;
+}
+
+/* Moves a long list to p->lists. An empty string stays in its place. */
+static bool detach_list(struct parser *p, struct test *t)
+{
+    size_t n = t->n_constants = program_sort_list(p->constants, t->n_constants), bytes = 0;
+    struct datum *values;
+    uint8_t *to;
+
+    for (size_t i = 0; i < n; i++)
+        bytes += row_datum_bytes(&p->constants[i]);
+    if (n == 1 || bytes <= SHORT_LIST_BYTES ||
+        p->builder.n_instructions == PROGRAM_INSTRUCTIONS_MAX)
+        return true;
+    values = arena_alloc(&p->statement->arena, n * sizeof(*values) + bytes);
+    if (!values)
+        return parser_fail_memory(p);
+    to = (uint8_t *)(values + n);
+    for (size_t i = 0; i < n; i++) {
+        values[i] = p->constants[i];
+        if (values[i].type == DATUM_STRING) /* a parameter's text is only borrowed */
+            values[i].bytes = slice_keep(&to, values[i].bytes);
+    }
+    p->lists[p->builder.n_instructions] = (struct program_list){values, (uint16_t)n};
+    p->constants[0] = datum_string(slice_str(""));
+    t->n_constants = 1;
     return true;
 }
 
@@ -100,7 +142,7 @@ static bool take_list(struct parser *p, struct test *t)
         if (!take_value(p, t))
             return false;
     } while (lexer_take(&p->lexer, ","));
-    return lexer_need(&p->lexer, ")");
+    return lexer_need(&p->lexer, ")") && (!p->lists || detach_list(p, t));
 }
 
 /* Makes the pattern a prefix, or the one string that it matches. escape: a byte, or -1. */
@@ -196,7 +238,7 @@ static bool take_mirrored(struct parser *p, struct test *t)
     const struct comparison *comparison;
     struct slice typed = {0};
 
-    if (!parser_take_constant(p, &p->constants[t->n_constants++], &typed))
+    if (!take_constant(p, t, &typed))
         return false;
     comparison = take_comparison(l);
     if (comparison ? parser_is_at_constant(p) : lexeme_is_among(l->now, "IS NOT IN BETWEEN LIKE"))

@@ -224,15 +224,38 @@ static struct slice name_of(const struct key *key, uint8_t room[2 + 2 * LIMIT_KE
                     (size_t)(slice_put(slice_put(room + 2, key->partition), key->sort) - room));
 }
 
+/* Does the work that the nodes have left. Returns 0 with the row in *value, or as use_record. */
+static int finish_record(struct quoit_select *s, const struct key *key, struct slice *value)
+{
+    struct datum data[LIMIT_PROGRAM_PATHS];
+    int e = pushdown_read(&s->plan.pushdown, key, *value, &s->diagnostics.tally, data);
+
+    if (e <= 0 || s->fold) {
+        check_folded(s, e > 0 ? fold_add_data(s->fold, key, data, *value) : e);
+        return QUOIT_END;
+    }
+    if (s->plan.program.n_items == 0)
+        return 0;
+    s->projected.len = 0;
+    e = program_project_data(&s->plan.program, data, *value, &s->projected);
+    check_folded(s, e);
+    *value = buf_slice(&s->projected);
+    return e;
+}
+
 /* Returns 0 with a row, SELECT_WAIT, or QUOIT_END if it has given no row. */
 static int use_record(struct quoit_select *s, const struct key *key, struct slice value)
 {
     const struct program *p = &s->plan.program;
     struct datum own[PROGRAM_ITEMS_MAX];
+    int e = s->plan.pushdown.output == PUSHDOWN_RESULT ? 0 : finish_record(s, key, &value);
 
-    if (s->fold) {
-        diagnostics_add_match(&s->diagnostics, p, key, value);
-        check_folded(s, s->plan.may_repeat ? fold_add(s->fold, key, value) : -ERR_BAD_REQUEST);
+    if (e != 0)
+        return e;
+    if (s->fold)
+        return select_fail(s, -ERR_INTERNAL, SELECT_UNREADABLE);
+    if (s->n_to_skip > 0) {
+        s->n_to_skip--;
         return QUOIT_END;
     }
     if (p->n_items == 0) {
@@ -263,6 +286,8 @@ static int take_record(struct quoit_select *s)
     if (e < 0 || e == SELECT_WAIT)
         return e;
     walk_take(w, &record);
+    if (e == 0 && s->n_rows + 1 == s->statement.limit) /* it has no limit if the client filters */
+        w->config.limit = w->n_records;
     if (is_repeat)
         walk_discount(w);
     else if (s->plan.may_repeat && s->seen.bytes < SELECT_SEEN_BYTES_MAX)
@@ -280,26 +305,32 @@ static int read_on(struct quoit_select *s)
         end_reading(s);
         return QUOIT_END;
     }
-    if (s->reader->walk.taken.key_len == 0) /* the nodes work while the program does */
+    /* The nodes work while the program does. One poll for each call, which so ends even if all
+     * records are dropped. */
+    if (s->reader->walk.taken.key_len == 0 && !s->has_polled) {
+        s->has_polled = true;
         reader_poll(s->reader, 0);
+    }
     return s->phase == SELECT_READING ? take_record(s) : QUOIT_END;
 }
 
 static int give_folded(struct quoit_select *s)
 {
     struct datum own[PROGRAM_ITEMS_MAX];
+    uint64_t at = s->statement.offset + s->n_rows;
 
-    if (s->n_rows >= s->n_folded_rows || s->n_rows >= s->statement.limit) {
+    if (at >= s->n_folded_rows || s->n_rows >= s->statement.limit) {
         s->phase = SELECT_ENDED;
         return QUOIT_END;
     }
-    if (!row_unpack(fold_row(s->fold, s->n_rows), s->statement.program.n_items, own))
+    if (!row_unpack(fold_row(s->fold, at), s->statement.program.n_items, own))
         return select_fail(s, -ERR_INTERNAL, SELECT_UNREADABLE);
     return make_row(s, own);
 }
 
 int select_next_row(struct quoit_select *s)
 {
+    s->has_polled = false;
     while (s->phase != SELECT_ENDED) {
         int e = select_prepare(s);
 

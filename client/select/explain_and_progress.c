@@ -1,4 +1,5 @@
 /* explain_and_progress: reports a query's plan (EXPLAIN), its progress and its gaps. */
+#include "client/select/offset_token.h"
 #include "client/select/select_state.h"
 #include "proto/base/c_string.h"
 #include "proto/results/sized.h"
@@ -11,8 +12,7 @@
 
 static void name_point(struct quoit_select *s, uint32_t point, bool is_first)
 {
-    struct datum d =
-        program_constant(&s->statement.program, s->plan.named_by, s->plan.constants[point]);
+    struct datum d = program_constant(&s->plan.program, s->plan.named_by, s->plan.constants[point]);
     struct buf name = {0};
 
     if (datum_print(&d, &name) == 0)
@@ -56,7 +56,8 @@ int quoit_select_progress(struct quoit_select *select, struct quoit_select_progr
         reader_progress(s->reader, &walked);
         if (s->phase == SELECT_READING && walked.n_gaps > 0)
             select_describe_gaps(s);
-        if (!s->fold && reader_token(s->reader, &walked) < 0)
+        if (!s->fold && (reader_token(s->reader, &walked) < 0 ||
+                         offset_token_write(&walked.page, s->n_to_skip, &s->token) < 0))
             return -ERR_NO_MEMORY;
     }
     diagnostics_summarize(&s->diagnostics, &s->statement, s->plan.index);
@@ -116,7 +117,10 @@ static void say_work(struct quoit_select *s)
     const struct program *p = &s->statement.program;
     const char *verb = folding_verb(p);
 
-    if (verb && s->plan.may_repeat)
+    if (s->plan.pushdown.filters)
+        SAY(s, " Nodes send the candidates, and the client checks the long IN list%s%s%s.",
+            verb ? " and " : "", verb ? verb : "", verb ? "s" : "");
+    else if (verb && s->plan.pushdown.output != PUSHDOWN_RESULT)
         SAY(s, " Nodes filter, and the client %ss.", verb);
     else
         SAY(s, " Nodes %s%s.", p->n_instructions > 0 ? "filter and " : "",

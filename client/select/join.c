@@ -20,6 +20,8 @@
 #define BATCH_MAX 256u
 /* Two batches of values up to this size fit the cache. */
 #define SMALL_VALUE_BYTES (SELECT_CACHE_BYTES_MAX / 2 / BATCH_MAX)
+/* Missing keys that are probed for sort keys. Each costs a round trip. */
+#define PROBES_MAX 4u
 
 struct batch {
     struct quoit_select *s;
@@ -61,6 +63,7 @@ static int keep(struct quoit_select *s, struct key_entry *entry, struct slice va
     struct key key = {.partition = entry->key};
     int e;
 
+    j->has_found = true;
     j->is_serial |= value.len > SMALL_VALUE_BYTES;
     j->row.len = 0;
     e = program_project(&s->statement.joined, &key, value, &j->row);
@@ -117,24 +120,40 @@ static struct key_entry *ask(struct batch *b, const struct key *key)
 }
 
 /* False: the batch is complete. As for pages, half of the handle's requests stay free. */
-static bool ask_ahead(struct batch *b, struct slice row)
+static bool ask_ahead(struct batch *b, const struct datum *by)
 {
     const struct session *session = &b->s->q->session;
-    const struct statement *st = &b->s->statement;
-    struct datum data[PROGRAM_ITEMS_MAX];
     char digits[DECIMAL_TEXT_BYTES];
     struct key key;
 
     if (b->n_rows_left-- == 0 || b->n_asked >= b->s->join.batch ||
-        session->n_pending >= session->config.requests_max / 2 ||
-        !row_unpack(row, st->program.n_items, data))
+        session->n_pending >= session->config.requests_max / 2)
         return false;
-    return !key_of(&b->s->join, &data[st->join_item], digits, &key) || ask(b, &key);
+    return !key_of(&b->s->join, by, digits, &key) || ask(b, &key);
+}
+
+static bool see_row(struct batch *b, struct slice row)
+{
+    const struct statement *st = &b->s->statement;
+    struct datum data[PROGRAM_ITEMS_MAX];
+
+    return row_unpack(row, st->program.n_items, data) && ask_ahead(b, &data[st->join_item]);
 }
 
 static bool see_record(void *ctx, const struct quoit_record *record)
 {
-    return ask_ahead(ctx, slice_of(record->value, record->value_len));
+    struct batch *b = ctx;
+    const struct statement *st = &b->s->statement;
+    const struct pushdown *pushdown = &b->s->plan.pushdown;
+    struct key key = {.partition = slice_of(record->key, record->key_len),
+                      .sort = slice_of(record->sort_key, record->sort_key_len)};
+    struct slice sent = slice_of(record->value, record->value_len);
+    struct datum data[LIMIT_PROGRAM_PATHS];
+
+    if (pushdown->output == PUSHDOWN_RESULT)
+        return see_row(b, sent);
+    return pushdown_read(pushdown, &key, sent, NULL, data) <= 0 ||
+           ask_ahead(b, &data[st->program.items[st->join_item].path]);
 }
 
 static bool needs_clearing(const struct select_join *j)
@@ -179,8 +198,9 @@ static void begin_batch(struct quoit_select *s, const struct key *wanted)
     }
     if (s->phase == SELECT_READING)
         walk_look_ahead(&s->reader->walk, see_record, &b);
-    for (size_t i = s->n_rows; s->phase == SELECT_GIVING && i < s->n_folded_rows; i++) {
-        if (!ask_ahead(&b, fold_row(s->fold, i)))
+    for (size_t i = s->statement.offset + s->n_rows;
+         s->phase == SELECT_GIVING && i < s->n_folded_rows; i++) {
+        if (!see_row(&b, fold_row(s->fold, i)))
             break;
     }
     s->join.has_more = b.n_asked >= s->join.batch;
@@ -204,11 +224,52 @@ static void read_ahead(struct quoit_select *s, const struct key_entry *entry)
         begin_batch(s, NULL);
 }
 
+/* A probe that fails only costs the warning. */
+static void take_probe(const struct session_done *done)
+{
+    struct quoit_select *s = done->told;
+
+    s->join.n_asked--;
+    s->join.is_probing = false;
+    if (done->code < 0 || done->response->u.scan.n_records == 0 ||
+        done->response->u.scan.records[0].key.sort.len == 0)
+        return;
+    s->join.has_found = s->diagnostics.misses_sort_keys = true;
+    if (s->phase == SELECT_GIVING)
+        diagnostics_warn(&s->diagnostics, &s->statement);
+}
+
+/* While no lookup has found a record, checks whether the missing keys have sort keys, which SQL
+ * would have joined. True: the row waits for the answer. */
+static bool awaits_probe(struct quoit_select *s, struct key_entry *entry)
+{
+    struct select_join *j = &s->join;
+
+    if (j->has_found || j->code < 0 || (j->n_probes == PROBES_MAX && !j->is_probing) ||
+        client_uv_clock() >= s->deadline_ms)
+        return false;
+    if (!entry->is_probed && j->n_asked == 0) {
+        struct session_request req = {.wire = {.op = OP_SCAN,
+                                               .key.bucket = j->bucket,
+                                               .u.scan = {.is_range = true,
+                                                          .range.key = entry->key,
+                                                          .gives = GIVES_KEYS,
+                                                          .limit = BATCH_FIRST}},
+                                      .take = take_probe};
+
+        entry->is_probed = true;
+        j->n_probes++;
+        j->is_probing = select_submit(s, &req) == 0;
+        j->n_asked += j->is_probing;
+    }
+    return j->is_probing || !entry->is_probed;
+}
+
 int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret)
 {
     struct select_join *j = &s->join;
     size_t n_items = s->statement.joined.n_items;
-    const struct key_entry *entry;
+    struct key_entry *entry;
     char digits[DECIMAL_TEXT_BYTES];
     struct key key;
 
@@ -217,6 +278,8 @@ int select_join(struct quoit_select *s, const struct datum *by, struct datum *re
         return 0;
     entry = key_set_find(&j->cache, key.partition);
     if (entry && entry->is_known) {
+        if (awaits_probe(s, entry))
+            return SELECT_WAIT;
         read_ahead(s, entry);
         if (entry->row)
             row_unpack(blob_slice(entry->row), n_items, ret);

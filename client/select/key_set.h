@@ -13,7 +13,7 @@ struct key_entry {
     struct slice key;
     struct blob *row; /* the entry has one reference; NULL: none */
     uint32_t batch;   /* number of the batch that has asked for it last */
-    bool is_asked, is_known;
+    bool is_asked, is_known, is_probed;
 };
 
 /* Zeroed: empty. */

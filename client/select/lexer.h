@@ -16,6 +16,7 @@
 
 #define LEXER_EXPECTED_MAX 16u /* more than the grammar has at any place */
 #define LEXER_SHOWN_BYTES 40   /* of a token that a sentence quotes */
+#define LEXER_CLOCK_WORDS "CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP"
 
 enum lexeme_kind {
     LEXEME_END,

@@ -9,15 +9,17 @@
 /* A path, with the bucket that it belongs to. */
 struct parser_field {
     bool is_joined;
+    uint8_t function; /* of scalar.h, applied to it */
     struct path path;
 };
 
 /* An item as it is written. Its path is read later: FROM tells which names stand for buckets. */
 struct parser_item {
     enum program_item_kind kind; /* ITEM_STORED stands for `*` */
-    struct slice text;           /* all of it but the alias */
-    struct slice path;           /* its text; for `b.*` the b; empty: there is none */
-    struct slice alias;          /* without quotes; empty: there is none */
+    uint8_t function;
+    struct slice text;  /* all of it but the alias */
+    struct slice path;  /* its text; for `b.*` the b; empty: there is none */
+    struct slice alias; /* without quotes; empty: there is none */
 };
 
 /* A column, or what is sorted or joined by. */
@@ -27,10 +29,20 @@ struct parser_output {
     struct slice text, alias;
 };
 
+enum parser_form {
+    PARSER_SELECT,
+    PARSER_CONDITION,     /* only what follows WHERE */
+    PARSER_SENT_CONDITION /* the same, without long lists */
+};
+
 struct parser {
     struct lexer lexer;
     struct statement *statement;
     bool lacks_memory;
+    enum parser_form form;
+    struct program_list *lists; /* by instruction; NULL: long lists are not kept apart */
+    struct datum *constants;    /* of the test that is being read; allocated */
+    size_t constants_cap;
     const struct quoit_value *parameters;
     size_t n_parameters;
     /* A second pass begins with all from here on zeroed. */
@@ -45,9 +57,9 @@ struct parser {
     size_t n_outputs;
     struct program_order orders[PROGRAM_ORDERS_MAX]; /* by the index of an output */
     size_t n_orders, join_output;
-    struct path groups[LIMIT_PROGRAM_PATHS], quoted[LIMIT_PROGRAM_PATHS];
+    struct parser_field groups[LIMIT_PROGRAM_PATHS];
+    struct path quoted[LIMIT_PROGRAM_PATHS];
     size_t n_groups, n_quoted;
-    struct datum constants[PROGRAM_CONSTANTS_MAX]; /* of the test that is being read */
     struct program_builder builder;
 };
 

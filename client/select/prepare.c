@@ -4,6 +4,7 @@
  * fetched, and for a bucket a node is asked to look it up, since it may just have been created
  * through another node. A plan based on a stale ring fails on its first pages, and is then rebuilt.
  */
+#include "client/select/offset_token.h"
 #include "client/select/select_state.h"
 #include "proto/level.h"
 #include "proto/results/status.h"
@@ -20,6 +21,8 @@ void select_forget_plan(struct quoit_select *s)
     key_set_clear(&s->seen);
     key_set_clear(&s->join.cache);
     buf_deinit(&s->join.row);
+    buf_deinit(&s->projected);
+    buf_deinit(&s->token);
     s->join = (struct select_join){0};
     s->reader = NULL;
     s->fold = NULL;
@@ -51,7 +54,8 @@ static int make_reader(struct quoit_select *s, const char **ret_why)
     if (s->plan.is_empty) /* a select that no record can meet gives no token */
         return s->page && s->statement.limit > 0 ? -ERR_BAD_REQUEST : 0;
     options.bucket = s->bucket;
-    query.page = s->page;
+    query.page = offset_token_read(s->page, s->statement.offset, &s->n_to_skip);
+    query.limit += query.limit ? s->n_to_skip : 0;
     e = reader_new_match(s->q, &query, &s->plan.match, &options, &reader, ret_why);
     if (e < 0)
         return e;
@@ -66,7 +70,7 @@ static int make_plan(struct quoit_select *s, const struct bucket *bucket, bool i
     int e;
 
     select_forget_plan(s);
-    e = select_plan_make(&s->plan, &s->statement, bucket, is_served);
+    e = select_plan_make(&s->plan, &s->statement, bucket, is_served, s->level);
     *ret_why = e == -ERR_REFUSED ? s->plan.why : err_text(-ERR_NO_MEMORY);
     return e < 0 ? e : make_reader(s, ret_why);
 }
@@ -171,6 +175,7 @@ static int plan_by_ring(struct quoit_select *s)
         return SELECT_ASKS_RING;
     if (ring->level < LEVEL_QUERIES)
         return select_fail(s, -ERR_LEVEL_LOW, SESSION_NO_MATCHES);
+    s->level = ring->level;
     /* The ring came from a node that is behind, and may lack an index that this handle has made.
      * A node that is asked for a bucket answers only when it has caught up. */
     if (ring->epoch < s->q->session.epoch_seen && !(s->asked & SELECT_ASKS_BUCKET))

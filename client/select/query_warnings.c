@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "client/select/lexer.h"
 #include "proto/base/c_string.h"
 
 #define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
@@ -33,15 +34,6 @@ void diagnostics_add(struct diagnostics *f, const struct wire_scan_result *page)
     }
     program_add_skipped(&f->tally, t);
     f->has_old_page |= t->n_skipped < t->n_lacking;
-}
-
-void diagnostics_add_match(struct diagnostics *f, const struct program *p, const struct key *key,
-                           struct slice value)
-{
-    struct wire_tally tally = {0};
-
-    if (p->summed_paths && program_matches(p, key, value, &tally))
-        program_add_skipped(&f->tally, &tally);
 }
 
 static const char *count_text(uint64_t n, char ret[COUNT_BYTES])
@@ -127,6 +119,7 @@ static const char *warn_about(const struct diagnostics *f, const struct statemen
     /* Unless the condition needs the value, only matches are looked at. */
     uint64_t n_seen = p->tested_paths & p->value_paths ? t->n_read : f->n_matches;
     uint64_t n_absent = t->lacking[i] + t->n_not_json;
+    struct lexeme first_name = {.kind = LEXEME_PATH, .text = path_first_name(p->paths[i])};
     bool is_text = t->texts[i] > 0 && t->numbers[i] == 0;
     bool is_unknown = p->paths[i].len > 1 && n_absent >= n_seen && t->texts[i] + t->numbers[i] == 0;
 
@@ -145,6 +138,9 @@ static const char *warn_about(const struct diagnostics *f, const struct statemen
         slice_equal(path_first_name(p->paths[i]), slice_str(s->bucket)))
         return "is a field that none of the records read has. Case counts in its name. If its "
                "first name is meant as the bucket, leave that out";
+    if (is_unknown && lexeme_is_among(first_name, LEXER_CLOCK_WORDS))
+        return "is a field here, which none of the records read has. For the clock, write "
+               "date('now'), time('now') or datetime('now')";
     if (is_unknown)
         return s->quoted_paths >> i & 1
                    ? "is a field that none of the records read has. Double quotes name a field; a "
@@ -221,6 +217,8 @@ void diagnostics_warn(struct diagnostics *f, const struct statement *s)
     f->n_remarks = 0;
     for (size_t i = 0; i < s->program.n_paths; i++)
         warn_about_path(f, s, i);
+    if (f->misses_sort_keys)
+        add_warning(f, DIAGNOSTICS_SORT_KEYS, s->other);
     if (s->has_inexact_integer)
         add_warning(f, "an integer was rounded to a double, so other numbers may equal it. If it "
                        "has more than 38 digits, store such values as strings; otherwise shorten "

@@ -10,23 +10,25 @@
 #include "proto/wire/wire.h"
 
 #define DIAGNOSTICS_SUMMARY_BYTES 512u
+/* Takes the name of the joined bucket. */
+#define DIAGNOSTICS_SORT_KEYS                                                                      \
+    "LEFT JOIN on _key alone finds only the record without a sort key, but keys of %s have only "  \
+    "records with one. To join those, use JOIN, or name _sort after ON"
 
 /* Zeroed at first. The owner deinits the arena. */
 struct diagnostics {
     struct wire_tally tally; /* the sum of all pages */
     uint64_t n_matches;
-    uint64_t n_typed;  /* rows that are made of a hash or set */
-    bool has_old_page; /* records were judged by the rules of 0.3 */
+    uint64_t n_typed;      /* rows that are made of a hash or set */
+    bool has_old_page;     /* records were judged by the rules of 0.3 */
+    bool misses_sort_keys; /* the join has met a key that has only records with sort keys */
     char summary[DIAGNOSTICS_SUMMARY_BYTES];
-    const char *remarks[2 * LIMIT_PROGRAM_PATHS + 2]; /* two for a path, two for the constants */
+    const char *remarks[2 * LIMIT_PROGRAM_PATHS + 3]; /* two for a path, three for the rest */
     size_t n_remarks;
     struct arena arena;
 };
 
 void diagnostics_add(struct diagnostics *f, const struct wire_scan_result *page);
-/* For a match that the client folds itself: counts what its aggregates skip. */
-void diagnostics_add_match(struct diagnostics *f, const struct program *p, const struct key *key,
-                           struct slice value);
 /* Writes `summary`. index: the name of the one in use, or "". */
 void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index);
 /* Sets `remarks`, after the last page. Without memory, one is left out. */

@@ -3,7 +3,9 @@
 
 #include "client/select/key_ranges.h"
 #include "proto/base/c_string.h"
+#include "proto/base/fnv.h"
 #include "proto/query/program_terms.h"
+#include "proto/query/row_codec.h"
 
 #define SAY(plan, ...) chars_append((plan)->why, sizeof((plan)->why), __VA_ARGS__)
 
@@ -148,6 +150,17 @@ static void prune_sort_keys(struct select_plan *plan, const struct program *p)
     plan->query.to_len = longest + b.span.high.len <= LIMIT_KEY_BYTES ? b.span.high.len : 0;
 }
 
+/* By the nodes' condition, since a long list would give thousands. False: no memory. */
+static bool find_ranges(struct select_plan *plan)
+{
+    const struct wire_question *question = &plan->match.question;
+    struct program sent;
+
+    if (program_read_question(question->program, question->exact, question->qualified, &sent))
+        plan->match.ranges = key_ranges_find(&sent, &plan->arena, &plan->match.n_ranges);
+    return plan->match.ranges != NULL;
+}
+
 static int prune(struct select_plan *plan, const struct program *p, uint32_t bucket)
 {
     const struct program_instruction *list = find_list(p, path_of_root(PATH_KEY));
@@ -161,8 +174,7 @@ static int prune(struct select_plan *plan, const struct program *p, uint32_t buc
         plan->query.prefix = b.prefix.data;
         plan->query.prefix_len = b.prefix.len;
     }
-    if (!list && (scheme == SCHEME_RANGE || scheme == SCHEME_LIST) &&
-        !(plan->match.ranges = key_ranges_find(p, &plan->arena, &plan->match.n_ranges)))
+    if (!list && (scheme == SCHEME_RANGE || scheme == SCHEME_LIST) && !find_ranges(plan))
         return -ERR_NO_MEMORY;
     /* The ranges are as narrow, but released page tokens have these bounds in their hash. */
     if (!list && scheme == SCHEME_RANGE) {
@@ -293,15 +305,53 @@ static bool indexes_own_name(const struct bucket *bucket, const char *name)
     return false;
 }
 
-static void set_program(struct select_plan *plan, struct slice exact, struct slice rounded)
+/* Of the long lists and OFFSET; 0 without them, as in released page tokens. */
+static uint32_t hash_beyond_bytes(const struct statement *s)
 {
-    plan->match.question.program = rounded.len > 0 ? rounded : exact;
-    plan->match.question.exact = rounded.len > 0 ? exact : (struct slice){0};
-    plan->match.question.qualified = plan->program.qualified_paths;
+    const struct program *p = &s->program;
+    uint32_t hash = (uint32_t)(s->offset ^ s->offset >> 32);
+    uint8_t head[ROW_HEAD_BYTES_MAX];
+
+    for (size_t i = 0; p->lists && i < p->n_instructions; i++) {
+        for (size_t k = 0; k < p->lists[i].n; k++) {
+            struct datum d = p->lists[i].values[k];
+
+            if (d.type == DATUM_STRING) {
+                hash = fnv_hash(hash, d.bytes);
+                d = datum_integer(d.bytes.len);
+            }
+            hash = fnv_hash(hash ^ (uint32_t)i, slice_of(head, (size_t)(row_put(head, &d) - head)));
+        }
+    }
+    return hash;
+}
+
+/* keys: the term whose keys are read, or NULL. */
+static int push_down(struct select_plan *plan, const struct statement *s,
+                     const struct program_instruction *keys, uint32_t level)
+{
+    struct wire_question *question = &plan->match.question;
+    struct pushdown *d = &plan->pushdown;
+    bool rounds = s->rounded_program.len > 0;
+    int e;
+
+    *d = pushdown_choose(&plan->program, keys, plan->may_repeat, level);
+    /* With a small limit, a client that filters would ask for a few records at a time. */
+    if (!program_folds(&s->program) && s->limit != PROGRAM_NO_LIMIT && !d->filters)
+        plan->query.limit = s->limit;
+    question->qualified = plan->program.qualified_paths;
+    question->program = plan->match.identity = rounds ? s->rounded_program : s->program.bytes;
+    if (rounds)
+        question->exact = s->program.bytes;
+    plan->match.identity_hash = hash_beyond_bytes(s);
+    if (d->output == PUSHDOWN_RESULT && !d->keys && !s->program.lists)
+        return 0;
+    e = pushdown_write(d, rounds, &plan->arena, &question->program);
+    return e == 0 && rounds ? pushdown_write(d, false, &plan->arena, &question->exact) : e;
 }
 
 int select_plan_make(struct select_plan *plan, const struct statement *s,
-                     const struct bucket *bucket, bool is_served)
+                     const struct bucket *bucket, bool is_served, uint32_t level)
 {
     const struct program *p = &plan->program;
     const struct bucket_index *index = NULL;
@@ -312,9 +362,6 @@ int select_plan_make(struct select_plan *plan, const struct statement *s,
     arena_init(&plan->arena, SIZE_MAX);
     if (indexes_own_name(bucket, s->bucket))
         plan->program.qualified_paths = 0;
-    set_program(plan, p->bytes, s->rounded_program);
-    if (!program_folds(p) && s->limit != PROGRAM_NO_LIMIT)
-        plan->query.limit = s->limit;
     if (s->index[0] && !(index = find_named(plan, s, bucket)))
         return -ERR_REFUSED;
     if (!index && bucket->n_indexes > 0 && s->names_index)
@@ -329,14 +376,13 @@ int select_plan_make(struct select_plan *plan, const struct statement *s,
         chars_copy(plan->index, sizeof(plan->index), index->name);
     if (!index || !index->entries) {
         plan->match.question.index = index ? index->id : 0;
-        return prune(plan, p, bucket->id);
+        e = push_down(plan, s, find_list(p, path_of_root(PATH_KEY)), level);
+        return e < 0 ? e : prune(plan, p, bucket->id);
     }
     plan->match.question.entries = index->entries;
     e = name_points(plan, p, bucket->id, find_list(p, index->path));
     plan->may_repeat = plan->match.n_points > 1;
-    if (plan->may_repeat && program_folds(p))
-        set_program(plan, s->condition, s->rounded_condition);
-    return e;
+    return e < 0 ? e : push_down(plan, s, NULL, level);
 }
 
 void select_plan_deinit(struct select_plan *plan)

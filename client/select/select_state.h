@@ -56,6 +56,9 @@ struct select_join {
     uint64_t n_arrived;       /* the walk's, when the latest one began */
     bool has_more;            /* the latest one had no room for more keys */
     bool has_answer;
+    bool has_found;  /* a record, or sort keys under a key that has none */
+    bool is_probing; /* for such sort keys; this counts in n_asked */
+    uint32_t n_probes;
     bool is_serial; /* one batch at a time, since a value was large or a get has failed */
     bool is_full;   /* an answer has not fitted */
     int code;       /* of the wanted one */
@@ -80,6 +83,7 @@ struct quoit_select {
     bool is_asking, is_explaining, has_plan;
     bool is_denied; /* indexes do not serve this user */
     uint64_t epoch; /* of the definitions that the plan is made of */
+    uint32_t level; /* of the cluster */
     uint32_t bucket, n_replans;
     struct select_plan plan;
     struct reader *reader; /* NULL: there is no plan, or an empty one */
@@ -88,6 +92,10 @@ struct quoit_select {
     struct diagnostics diagnostics;
     struct fold *fold;
     size_t n_folded_rows;
+    uint64_t n_to_skip;   /* plain rows that OFFSET has still to skip */
+    bool has_polled;      /* in this call of select_next_row */
+    struct buf projected; /* a row that the client has made of a record */
+    struct buf token;     /* for offset_token_write */
     struct key_set seen;
     struct select_join join;
 

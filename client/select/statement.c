@@ -130,18 +130,29 @@ static bool take_from(struct parser *p)
     return true;
 }
 
-static bool take_limit(struct parser *p)
+static bool take_count(struct parser *p, const char *clause, uint64_t *ret)
 {
-    struct lexer *l = &p->lexer;
-    struct slice place = l->now.text;
+    struct slice place = p->lexer.now.text;
     struct datum n = {0};
 
     if (parser_is_at_constant(p) && !parser_take_constant(p, &n, NULL))
         return false;
     if (n.type != DATUM_INTEGER || n.integer < 0)
-        return lexer_fail(l, place, "LIMIT takes a whole number from 0 to 2^63 - 1");
-    p->statement->limit = (uint64_t)n.integer;
-    return !lexeme_is(l->now, ",") || lexer_fail(l, l->now.text, UNSUPPORTED_OFFSET);
+        return lexer_fail(&p->lexer, place, "%s takes a whole number from 0 to 2^63 - 1", clause);
+    *ret = (uint64_t)n.integer;
+    return true;
+}
+
+static bool take_limit(struct parser *p)
+{
+    struct statement *s = p->statement;
+
+    if (!take_count(p, "LIMIT", &s->limit))
+        return false;
+    if (!lexer_skip(&p->lexer, ","))
+        return !lexer_take(&p->lexer, "OFFSET") || take_count(p, "OFFSET", &s->offset);
+    s->offset = s->limit;
+    return take_count(p, "LIMIT", &s->limit);
 }
 
 static bool take_end(struct parser *p)
@@ -190,20 +201,23 @@ static struct slice unqualified(const struct parser *p, const struct path *path,
 }
 
 /* Whether a column is among the groups. Of `city` and `users.city` it takes the group's form. */
-static bool find_group(const struct parser *p, struct path *column)
+static bool find_group(const struct parser *p, struct parser_field *column)
 {
+    const struct parser_field *alike = NULL;
     struct path rooms[2];
 
-    if (is_among(p->groups, p->n_groups, path_slice(column)))
-        return true;
-    for (size_t i = 0; i < p->n_groups; i++) {
-        if (slice_equal(unqualified(p, &p->groups[i], &rooms[0]),
-                        unqualified(p, column, &rooms[1]))) {
-            *column = p->groups[i];
+    for (const struct parser_field *group = p->groups; group < p->groups + p->n_groups; group++) {
+        if (group->function != column->function)
+            continue;
+        if (slice_equal(path_slice(&group->path), path_slice(&column->path)))
             return true;
-        }
+        if (!alike && slice_equal(unqualified(p, &group->path, &rooms[0]),
+                                  unqualified(p, &column->path, &rooms[1])))
+            alike = group;
     }
-    return false;
+    if (alike)
+        column->path = alike->path;
+    return alike != NULL;
 }
 
 static bool check_groups(struct parser *p)
@@ -212,11 +226,13 @@ static bool check_groups(struct parser *p)
 
     for (size_t i = 0; i < p->n_outputs; i++)
         is_grouped |= p->outputs[i].kind >= ITEM_COUNT_ALL;
-    for (size_t i = 0; is_grouped && i < p->n_outputs; i++) {
+    for (size_t i = 0; i < p->n_outputs; i++) {
         struct parser_output *o = &p->outputs[i];
 
-        if (o->kind < ITEM_COUNT_ALL && !o->field.is_joined &&
-            (o->kind == ITEM_STORED || !find_group(p, &o->field.path)))
+        if (o->field.function && (!is_grouped || o->field.is_joined))
+            return lexer_fail(&p->lexer, o->text, "nodes compute a function only to group by it");
+        if (is_grouped && o->kind < ITEM_COUNT_ALL && !o->field.is_joined &&
+            (o->kind == ITEM_STORED || !find_group(p, &o->field)))
             return lexer_fail(&p->lexer, o->text,
                               "%.*s has many values in a group: name %s after GROUP BY, or take "
                               "an aggregate such as min",
@@ -226,28 +242,21 @@ static bool check_groups(struct parser *p)
     return true;
 }
 
-/* Keeps what the builder has so far. */
-static bool write_program(struct parser *p, struct slice *ret)
-{
-    struct buf bytes = {0};
-    int e = program_build_finish(&p->builder, &bytes);
-    uint8_t *to = e < 0 ? NULL : arena_alloc(&p->statement->arena, bytes.len);
-
-    if (to)
-        *ret = slice_keep(&to, buf_slice(&bytes));
-    buf_deinit(&bytes);
-    if (e == -ERR_BAD_REQUEST)
-        return parser_check_built(p, false, (struct slice){0});
-    return to || parser_fail_memory(p);
-}
-
-static bool finish(struct parser *p, struct program *ret)
+/* lists: the parser's, or NULL. */
+static bool finish(struct parser *p, const struct program_list *lists, struct program *ret)
 {
     struct slice bytes = {0};
+    int e = program_build_keep(&p->builder, &p->statement->arena, &bytes);
 
-    return write_program(p, &bytes) &&
-           (program_read(bytes, ret) ||
-            lexer_fail(&p->lexer, (struct slice){0}, "%s", err_text(-ERR_INTERNAL)));
+    if (e == -ERR_NO_MEMORY)
+        return parser_fail_memory(p);
+    if (e < 0)
+        return parser_check_built(p, false, (struct slice){0});
+    if (!program_read(bytes, ret))
+        return lexer_fail(&p->lexer, (struct slice){0}, "%s", err_text(-ERR_INTERNAL));
+    if (lists)
+        program_attach_lists(ret, lists);
+    return true;
 }
 
 /* Adds the outputs of one bucket as items, and notes the item of each in items[]. */
@@ -255,12 +264,15 @@ static bool add_items(struct parser *p, bool is_joined, uint8_t *items)
 {
     for (size_t i = 0; i < p->n_outputs; i++) {
         const struct parser_output *o = &p->outputs[i];
+        struct slice path = path_slice(&o->field.path);
+        bool is_built;
 
         if (o->field.is_joined != is_joined)
             continue;
         items[i] = p->builder.n_items;
-        if (!parser_check_built(
-                p, program_build_item(&p->builder, o->kind, path_slice(&o->field.path)), o->text))
+        is_built = o->field.function ? program_build_item_of(&p->builder, o->field.function, path)
+                                     : program_build_item(&p->builder, o->kind, path);
+        if (!parser_check_built(p, is_built, o->text))
             return false;
     }
     return true;
@@ -274,21 +286,19 @@ static bool write_programs(struct parser *p)
         p->n_items == 1 && p->items[0].kind == ITEM_STORED && !s->other[0] && p->n_orders == 0;
     uint8_t items[sizeof(p->outputs) / sizeof(p->outputs[0])] = {0, 1, 2};
 
-    if (!write_program(p, &s->condition) || (!is_star && !add_items(p, false, items)))
+    if (!is_star && !add_items(p, false, items))
         return false;
-    for (size_t i = 0; i < p->n_groups; i++) {
-        if (!is_among(p->groups, i, path_slice(&p->groups[i])))
-            program_build_group(&p->builder, path_slice(&p->groups[i]));
-    }
+    for (size_t i = 0; i < p->n_groups; i++)
+        program_build_group_of(&p->builder, p->groups[i].function, path_slice(&p->groups[i].path));
     for (size_t i = 0; i < p->n_orders; i++)
         program_build_order(&p->builder, items[p->orders[i].item], p->orders[i].is_descending);
     /* The limit of plain rows is the walk's. It stays out of the program, and so out of tokens. */
     if (p->n_groups > 0 || p->n_orders > 0)
-        p->builder.limit = s->limit;
-    if (!finish(p, &s->program))
+        p->builder.limit = s->limit + s->offset;
+    if (!finish(p, p->lists, &s->program))
         return false;
     program_build_init(&p->builder);
-    if (s->other[0] && (!add_items(p, true, items) || !finish(p, &s->joined)))
+    if (s->other[0] && (!add_items(p, true, items) || !finish(p, NULL, &s->joined)))
         return false;
     s->join_item = items[p->join_output];
     for (size_t i = 0; i < s->n_columns; i++) {
@@ -307,6 +317,11 @@ static bool parse(struct parser *p, struct slice text, struct quoit_mistake *mis
 {
     lexer_init(&p->lexer, text, mistake);
     program_build_init(&p->builder);
+    if (p->lists)
+        memset(p->lists, 0, PROGRAM_INSTRUCTIONS_MAX * sizeof(*p->lists));
+    if (p->form != PARSER_SELECT)
+        return parser_take_condition(p) && take_end(p) &&
+               finish(p, p->lists, &p->statement->program);
     return take_statement(p) && check_groups(p) && write_programs(p);
 }
 
@@ -319,17 +334,16 @@ static bool parse_again(struct parser *p, struct slice text, bool rounds,
     return parse(p, text, mistake);
 }
 
-/* After a pass that has rounded long integers: keeps its programs, and makes the exact ones. Their
+/* After a pass that has rounded long integers: keeps its program, and makes the exact one. Its
  * constants take more room. If they do not fit, the query runs rounded, as it did in 0.3. */
 static bool parse_exactly(struct parser *p, struct slice text, struct quoit_mistake *mistake)
 {
     struct statement *s = p->statement;
-    struct slice program = s->program.bytes, condition = s->condition;
+    struct slice program = s->program.bytes;
     struct quoit_mistake before = *mistake;
 
     if (parse_again(p, text, false, mistake)) {
         s->rounded_program = program;
-        s->rounded_condition = condition;
         return true;
     }
     if (p->lacks_memory)
@@ -339,26 +353,74 @@ static bool parse_exactly(struct parser *p, struct slice text, struct quoit_mist
     return parse_again(p, text, true, mistake);
 }
 
-int statement_parse(struct statement *s, struct slice text, const struct quoit_value *parameters,
-                    size_t n_parameters, struct quoit_mistake *mistake)
+/* If the constants do not fit a request, a second pass keeps the long lists apart. */
+static bool parse_any_size(struct parser *p, struct slice text, struct quoit_mistake *mistake)
+{
+    struct quoit_mistake before = *mistake;
+
+    if (parse(p, text, mistake))
+        return true;
+    if (!p->builder.is_full || p->form == PARSER_SENT_CONDITION)
+        return false;
+    *mistake = before;
+    p->lists = arena_alloc(&p->statement->arena, PROGRAM_INSTRUCTIONS_MAX * sizeof(*p->lists));
+    p->lacks_memory = !p->lists;
+    return p->lists && parse_again(p, text, p->rounds, mistake);
+}
+
+static int fail_memory(struct quoit_mistake *mistake)
+{
+    *mistake = (struct quoit_mistake){.size = mistake->size};
+    chars_append(mistake->text, sizeof(mistake->text), "%s", err_text(-ERR_NO_MEMORY));
+    return -ERR_NO_MEMORY;
+}
+
+static int parse_form(struct statement *s, enum parser_form form, struct slice text,
+                      const struct quoit_value *parameters, size_t n_parameters,
+                      struct quoit_mistake *mistake)
 {
     struct parser *p = calloc(1, sizeof(*p));
     int e = 0;
 
     *s = (struct statement){.limit = PROGRAM_NO_LIMIT};
     arena_init(&s->arena, SIZE_MAX);
-    if (!p) {
-        *mistake = (struct quoit_mistake){.size = mistake->size};
-        chars_append(mistake->text, sizeof(mistake->text), "%s", err_text(-ERR_NO_MEMORY));
-        return -ERR_NO_MEMORY;
-    }
+    if (!p)
+        return fail_memory(mistake);
     p->statement = s;
+    p->form = form;
     p->parameters = parameters;
     p->n_parameters = n_parameters;
-    p->rounds = true;
-    if (!parse(p, text, mistake) || (p->has_long && !parse_exactly(p, text, mistake)))
-        e = p->lacks_memory ? -ERR_NO_MEMORY : -ERR_BAD_REQUEST;
+    p->rounds = form == PARSER_SELECT;
+    if (!parse_any_size(p, text, mistake) ||
+        (p->rounds && p->has_long && !parse_exactly(p, text, mistake)))
+        e = p->lacks_memory ? fail_memory(mistake) : -ERR_BAD_REQUEST;
+    free(p->constants);
     free(p);
+    return e;
+}
+
+int statement_parse(struct statement *s, struct slice text, const struct quoit_value *parameters,
+                    size_t n_parameters, struct quoit_mistake *mistake)
+{
+    return parse_form(s, PARSER_SELECT, text, parameters, n_parameters, mistake);
+}
+
+int statement_parse_condition(struct statement *s, struct slice text,
+                              const struct quoit_value *parameters, size_t n_parameters,
+                              struct quoit_mistake *mistake)
+{
+    return parse_form(s, PARSER_CONDITION, text, parameters, n_parameters, mistake);
+}
+
+int statement_compile_condition(struct slice text, const struct quoit_value *parameters,
+                                size_t n_parameters, struct buf *out, struct quoit_mistake *mistake)
+{
+    struct statement s;
+    int e = parse_form(&s, PARSER_SENT_CONDITION, text, parameters, n_parameters, mistake);
+
+    if (e == 0 && buf_append_slice(out, s.program.bytes) < 0)
+        e = fail_memory(mistake);
+    statement_deinit(&s);
     return e;
 }
 

@@ -2,7 +2,10 @@
  *
  *     SELECT items FROM bucket [[AS] a] [USE INDEX ([name])]
  *       [LEFT [OUTER] JOIN bucket [[AS] b] ON b._key = path]
- *       [WHERE condition] [GROUP BY paths] [ORDER BY item [ASC | DESC], ...] [LIMIT n] [;]
+ *       [WHERE condition] [GROUP BY paths] [ORDER BY item [ASC | DESC], ...]
+ *       [LIMIT n [OFFSET m]] [;]
+ *
+ * A group may also be date_trunc(unit, path) or substr(path, 1, n).
  *
  * Everything that nodes execute is in `program`. Its items are the columns from the bucket's own
  * records, plus those used only for sorting or joining.
@@ -14,6 +17,8 @@
 #include "proto/query/program.h"
 
 #define STATEMENT_COLUMNS_MAX PROGRAM_ITEMS_MAX
+/* Values of one IN. In a page token, each key counts as a partition. */
+#define STATEMENT_LIST_MAX LIMIT_PARTITIONS_MAX
 
 struct statement_column {
     bool is_joined;
@@ -27,10 +32,10 @@ struct statement {
     char index[LIMIT_NAME_BYTES + 1]; /* "": none is named */
     bool names_index;                 /* it has USE INDEX, with a name or without */
     uint64_t limit;                   /* or PROGRAM_NO_LIMIT */
-    struct program program;
-    struct slice condition; /* a program of the condition alone */
-    /* With long integers: these two programs for nodes of 0.3, which need them rounded. */
-    struct slice rounded_program, rounded_condition;
+    uint64_t offset;
+    struct program program; /* its bytes lack long lists: see pushdown.h */
+    /* With long integers: the program for nodes of 0.3, which need them rounded. */
+    struct slice rounded_program;
     bool has_inexact_integer; /* an integer among the constants had to be rounded */
     struct program joined;    /* its items are the columns of the other bucket; may be none */
     uint8_t join_item;        /* the item of `program` that has the other bucket's key */
@@ -46,5 +51,14 @@ struct statement {
 int statement_parse(struct statement *s, struct slice text, const struct quoit_value *parameters,
                     size_t n_parameters, struct quoit_mistake *mistake);
 void statement_deinit(struct statement *s);
+
+/* The same for what follows WHERE. Sets only `program`, which has no items. */
+int statement_parse_condition(struct statement *s, struct slice text,
+                              const struct quoit_value *parameters, size_t n_parameters,
+                              struct quoit_mistake *mistake);
+/* Appends the bytes of that program, for a request. So all its constants must fit one. */
+int statement_compile_condition(struct slice text, const struct quoit_value *parameters,
+                                size_t n_parameters, struct buf *out,
+                                struct quoit_mistake *mistake);
 
 #endif

@@ -269,3 +269,24 @@ size_t decimal_print(const struct datum *number, char ret[DECIMAL_TEXT_BYTES])
     *end = 0;
     return (size_t)(end - ret);
 }
+
+size_t decimal_print_as_sqlite(const struct datum *number, char ret[DECIMAL_TEXT_BYTES])
+{
+    char digits[DECIMAL_TEXT_BYTES], *to = ret;
+    double real = datum_double(number);
+    int power;
+
+    if (number->type == DATUM_INTEGER)
+        return decimal_print(number, ret);
+    if (real < 0)
+        *to++ = '-';
+    if (__builtin_isinf(real))
+        return (size_t)(stpcpy(to, "Inf") - ret);
+    power = round_digits(__builtin_fabs(real), 15, digits);
+    if (power < -4 || power > 14)
+        to += sprintf(to, "%c.%.14se%+03d", digits[0], digits[1] ? digits + 1 : "0", power);
+    else
+        to = print_digits(to, digits, power);
+    *to = 0;
+    return (size_t)(to - ret);
+}

@@ -16,5 +16,8 @@ size_t decimal_read(struct slice text, struct datum *ret);
  * digits or fewer if that is enough, and a point or an exponent: 47.1, 3.0, 1e+21. Infinity is
  * 1e999. */
 size_t decimal_print(const struct datum *number, char ret[DECIMAL_TEXT_BYTES]);
+/* The same as SQLite casts a number to text. All but an int64_t is a real, rounded to 15 digits:
+ * 47.1, 1.0e+21, Inf. */
+size_t decimal_print_as_sqlite(const struct datum *number, char ret[DECIMAL_TEXT_BYTES]);
 
 #endif

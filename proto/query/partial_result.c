@@ -10,6 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/query/groups.h"
 #include "proto/query/row_codec.h"
+#include "proto/query/scalar.h"
 #include "proto/query/top_n.h"
 
 #include <stdlib.h>
@@ -23,7 +24,8 @@ struct fold {
     struct top_n top_n;
     size_t extremes_bytes; /* what the aggregates have allocated */
     size_t bytes_max;
-    struct buf scratch; /* the values of one group, or one entry */
+    struct buf scratch;  /* the values of one group, or one entry */
+    struct buf computed; /* the result of a group's function */
 };
 
 struct fold *fold_new(const struct program *p, uint64_t seed, size_t bytes_max)
@@ -58,6 +60,7 @@ void fold_free(struct fold *f)
         group_free(f, group);
     top_n_deinit(&f->top_n);
     buf_deinit(&f->scratch);
+    buf_deinit(&f->computed);
     free(f);
 }
 
@@ -105,7 +108,8 @@ static int add_to_group(struct fold *f, const struct datum *data, struct slice *
     return r;
 }
 
-static int add_row(struct fold *f, const struct key *key, struct slice value)
+static int add_row(struct fold *f, const struct key *key, const struct datum *data,
+                   struct slice value)
 {
     const struct datum ties[KEY_TIES] = {datum_string(key->partition), datum_string(key->sort)};
     int r = 0;
@@ -113,22 +117,33 @@ static int add_row(struct fold *f, const struct key *key, struct slice value)
     for (size_t i = 0; r == 0 && i < KEY_TIES; i++)
         r = row_append(&f->scratch, &ties[i]);
     if (r == 0)
-        r = program_project(&f->program, key, value, &f->scratch);
+        r = program_project_data(&f->program, data, value, &f->scratch);
     return r < 0 ? r : bounded(f, top_n_add(&f->top_n, buf_slice(&f->scratch)));
 }
 
 int fold_add(struct fold *f, const struct key *key, struct slice value)
 {
-    const struct program *p = &f->program;
     struct datum data[LIMIT_PROGRAM_PATHS];
+
+    program_find(&f->program, f->program.shown_paths, key, value, data);
+    return fold_add_data(f, key, data, value);
+}
+
+int fold_add_data(struct fold *f, const struct key *key, const struct datum *data,
+                  struct slice value)
+{
+    const struct program *p = &f->program;
+    struct datum d;
     int r = 0;
 
     f->scratch.len = 0;
     if (!p->is_grouped)
-        return add_row(f, key, value);
-    program_find(p, p->shown_paths, key, value, data);
-    for (size_t i = 0; r == 0 && i < p->n_groups; i++)
-        r = add_value(f, &data[p->groups[i]]);
+        return add_row(f, key, data, value);
+    for (size_t i = 0; r == 0 && i < p->n_groups; i++) {
+        r = scalar_apply(p->group_functions[i], &data[p->groups[i]], &f->computed, &d);
+        if (r == 0)
+            r = add_value(f, &d);
+    }
     return r < 0 ? r : add_to_group(f, data, NULL);
 }
 
@@ -191,12 +206,12 @@ static int rank_group(struct fold *f, const struct group *group)
     f->scratch.len = 0;
     r = buf_append_slice(&f->scratch, values);
     for (size_t i = 0; i < p->n_groups; i++)
-        row_take(&values, &data[p->groups[i]]);
+        row_take(&values, &data[i]);
     for (size_t i = 0; r == 0 && i < p->n_items; i++) {
-        struct datum d = data[p->items[i].path];
+        const struct program_item *item = &p->items[i];
+        struct datum d = item->kind == ITEM_PATH ? data[program_group_of(p, item)]
+                                                 : aggregate_result(a++, item->kind);
 
-        if (p->items[i].kind != ITEM_PATH)
-            d = aggregate_result(a++, p->items[i].kind);
         r = row_append(&f->scratch, &d);
     }
     return r < 0 ? r : top_n_add(&f->top_n, buf_slice(&f->scratch));

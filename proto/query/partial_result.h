@@ -30,6 +30,9 @@ void fold_free(struct fold *f);
 /* Adds a record that matches. 0, -ERR_FULL if fold_bytes would pass bytes_max, or an error of
  * program_project. */
 int fold_add(struct fold *f, const struct key *key, struct slice value);
+/* The same, given the values of the shown paths. */
+int fold_add_data(struct fold *f, const struct key *key, const struct datum *data,
+                  struct slice value);
 /* The memory of the groups or rows. The packed fold is never longer. */
 size_t fold_bytes(const struct fold *f);
 /* Appends the packed fold, which is empty if nothing was added. 0 or -ERR_NO_MEMORY. */

@@ -9,15 +9,9 @@
 #include "proto/query/row_codec.h"
 #include "proto/wire/wire.h"
 
-enum truth {
-    IS_FALSE,
-    IS_UNKNOWN,
-    IS_TRUE
-};
-
 static enum truth truth_of(bool is_true)
 {
-    return is_true ? IS_TRUE : IS_FALSE;
+    return is_true ? TRUTH_TRUE : TRUTH_FALSE;
 }
 
 static enum truth min_truth(enum truth a, enum truth b)
@@ -33,9 +27,12 @@ static enum truth max_truth(enum truth a, enum truth b)
 struct datum program_constant(const struct program *p, const struct program_instruction *test,
                               size_t i)
 {
-    struct slice rest = slice_from(p->bytes, p->constants[test->first_constant + i]);
     struct datum constant = {0};
+    struct slice rest;
 
+    if (p->lists && p->lists[test - p->instructions].n > 0)
+        return p->lists[test - p->instructions].values[i];
+    rest = slice_from(p->bytes, p->constants[test->first_constant + i]);
     row_take(&rest, &constant);
     return constant;
 }
@@ -60,9 +57,9 @@ static enum truth compare(enum program_op op, const struct datum *d, struct datu
                                        [PROGRAM_LE] = 3, [PROGRAM_GT] = 4, [PROGRAM_GE] = 6};
 
     if (datum_class(d) != datum_class(&constant))
-        return IS_UNKNOWN;
+        return TRUTH_UNKNOWN;
     if (op == PROGRAM_PREFIX)
-        return d->type == DATUM_STRING ? truth_of(datum_begins(d, constant.bytes)) : IS_UNKNOWN;
+        return d->type == DATUM_STRING ? truth_of(datum_begins(d, constant.bytes)) : TRUTH_UNKNOWN;
     return truth_of(outcomes[op] >> (order_of(d, &constant) + 1) & 1);
 }
 
@@ -77,7 +74,7 @@ static enum truth test_in(const struct program *p, const struct program_instruct
         int order = order_of(d, &constant);
 
         if (order == 0)
-            return IS_TRUE;
+            return TRUTH_TRUE;
         if (order < 0)
             high = middle;
         else
@@ -94,7 +91,7 @@ static enum truth run_test(const struct program *p, const struct program_instruc
     if (test->op == PROGRAM_IS_NULL)
         return truth_of(d->type == DATUM_NULL);
     if (d->type == DATUM_NULL)
-        return IS_UNKNOWN;
+        return TRUTH_UNKNOWN;
     if (test->op == PROGRAM_IN)
         return test_in(p, test, d);
     if (test->op == PROGRAM_BETWEEN)
@@ -108,7 +105,7 @@ static enum truth run_test(const struct program *p, const struct program_instruc
 static enum truth judge(const struct program *p, const struct datum *data, uint32_t unread)
 {
     _Static_assert(PROGRAM_INSTRUCTIONS_MAX <= 64, "the stack");
-    uint64_t stack = IS_TRUE;
+    uint64_t stack = TRUTH_TRUE;
 
     for (size_t i = 0; i < p->n_instructions; i++) {
         const struct program_instruction *in = &p->instructions[i];
@@ -116,9 +113,9 @@ static enum truth judge(const struct program *p, const struct datum *data, uint3
 
         if (in->op < PROGRAM_AND)
             stack = stack << 2 |
-                    (unread >> in->path & 1 ? IS_UNKNOWN : run_test(p, in, &data[in->path]));
+                    (unread >> in->path & 1 ? TRUTH_UNKNOWN : run_test(p, in, &data[in->path]));
         else if (in->op == PROGRAM_NOT)
-            stack = stack - top + (IS_TRUE - top);
+            stack = stack - top + (TRUTH_TRUE - top);
         else
             stack = stack >> 4 << 2 |
                     (in->op == PROGRAM_AND ? min_truth(top, second) : max_truth(top, second));
@@ -211,13 +208,13 @@ static uint32_t skipping_paths(const struct program *p, const struct datum *data
         if (in->op < PROGRAM_AND) {
             *++top = part_of_test(p, in, &data[in->path]);
         } else if (in->op == PROGRAM_NOT) {
-            top->truth = IS_TRUE - top->truth;
+            top->truth = TRUTH_TRUE - top->truth;
             top->skipping = top->clashing;
         } else {
             top--;
             *top = join_parts(in->op == PROGRAM_AND, top[0], top[1]);
         }
-        if (top->truth != IS_UNKNOWN)
+        if (top->truth != TRUTH_UNKNOWN)
             top->clashing = top->skipping = 0;
     }
     return top->skipping;
@@ -293,14 +290,26 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
         tally->n_lacking = tally->n_numbers = tally->n_texts = p->n_paths;
         tally->n_skipped = tally->n_skipped_types = tally->n_unsummed = p->n_paths;
         count(tally, first, data, is_json);
-        if (truth == IS_UNKNOWN)
+        if (truth == TRUTH_UNKNOWN)
             count_skipped(tally, p, data);
-        if (truth == IS_TRUE && later)
+        if (truth == TRUTH_TRUE && later)
             count(tally, later, data, program_find(p, later, key, value, data));
-        if (truth == IS_TRUE)
+        if (truth == TRUTH_TRUE)
             count_unsummed(tally, p->summed_paths, data);
     }
-    return truth == IS_TRUE;
+    return truth == TRUTH_TRUE;
+}
+
+enum truth program_truth(const struct program *p, const struct datum *data,
+                         struct wire_tally *tally)
+{
+    enum truth truth = judge(p, data, 0);
+
+    if (tally && truth == TRUTH_UNKNOWN)
+        count_skipped(tally, p, data);
+    if (tally && truth == TRUTH_TRUE)
+        count_unsummed(tally, p->summed_paths, data);
+    return truth;
 }
 
 /* A condition that is false while some tests are unknown is false whatever those tests yield. */
@@ -313,7 +322,7 @@ bool program_may_match(const struct program *p, struct slice key)
         data[i] = datum_string(key);
         unread |= (uint32_t)(path_root(p->paths[i]) != PATH_KEY) << i;
     }
-    return judge(p, data, unread) != IS_FALSE;
+    return judge(p, data, unread) != TRUTH_FALSE;
 }
 
 bool program_needs_values(const struct program *p)
@@ -327,11 +336,19 @@ bool program_needs_values(const struct program *p)
 int program_project(const struct program *p, const struct key *key, struct slice value,
                     struct buf *out)
 {
-    struct datum data[LIMIT_PROGRAM_PATHS], stored = datum_string(value);
+    struct datum data[LIMIT_PROGRAM_PATHS];
+
+    program_find(p, p->shown_paths, key, value, data);
+    return program_project_data(p, data, value, out);
+}
+
+int program_project_data(const struct program *p, const struct datum *data, struct slice value,
+                         struct buf *out)
+{
+    struct datum stored = datum_string(value);
     size_t began = out->len;
     int r = 0;
 
-    program_find(p, p->shown_paths, key, value, data);
     for (size_t i = 0; r == 0 && i < p->n_items; i++) {
         r = row_append(out, p->items[i].kind == ITEM_STORED ? &stored : &data[p->items[i].path]);
         if (out->len - began >

@@ -12,6 +12,7 @@
 #define QUOIT_PROTO_QUERY_PROGRAM_H
 
 #include "proto/query/json_parser.h"
+#include "proto/query/program_format.h"
 #include "proto/state.h"
 
 /* These bound the work for one record. */
@@ -23,8 +24,13 @@
 /* A row that is to be sorted: the largest value, with its keys and what it is sorted by. */
 #define PROGRAM_FOLDED_ROW_BYTES_MAX (LIMIT_VALUE_BYTES + (64u << 10))
 
-#define PROGRAM_FORMAT 1u
 #define PROGRAM_NO_LIMIT UINT64_MAX
+
+enum truth {
+    TRUTH_FALSE,
+    TRUTH_UNKNOWN,
+    TRUTH_TRUE
+};
 
 enum program_op {
     /* Tests of a path, which push a truth. These six have one constant: */
@@ -69,8 +75,15 @@ struct program_instruction {
 };
 
 struct program_item {
-    uint8_t kind; /* enum program_item_kind */
-    uint8_t path; /* an index into `paths`; 0 if it has none */
+    uint8_t kind;     /* enum program_item_kind */
+    uint8_t path;     /* an index into `paths`; 0 if it has none */
+    uint8_t function; /* of scalar.h; only the ITEM_PATH of a group has one */
+};
+
+/* The constants of an IN that are too many for a request: two or more, ascending and distinct. */
+struct program_list {
+    const struct datum *values;
+    uint16_t n;
 };
 
 struct program_order {
@@ -94,8 +107,11 @@ struct program {
     struct program_instruction instructions[PROGRAM_INSTRUCTIONS_MAX]; /* none: all match */
     struct program_item items[PROGRAM_ITEMS_MAX];                      /* none: SELECT * */
     uint8_t groups[LIMIT_PROGRAM_PATHS];                               /* indexes into `paths` */
+    uint8_t group_functions[LIMIT_PROGRAM_PATHS];
     struct program_order orders[PROGRAM_ORDERS_MAX];
     uint16_t constants[PROGRAM_CONSTANTS_MAX]; /* offsets into `bytes` */
+    /* Only in a client, else NULL: by instruction, a list that replaces the one in `bytes`. */
+    const struct program_list *lists;
 };
 
 struct wire_tally;
@@ -105,6 +121,10 @@ bool program_read(struct slice bytes, struct program *ret);
 /* The same for the three fields of a question. Bits of paths that it does not have are ignored. */
 bool program_read_question(struct slice bytes, struct slice exact, uint32_t qualified,
                            struct program *ret);
+/* Borrows one list for each instruction; an empty one changes nothing. */
+void program_attach_lists(struct program *p, const struct program_list *lists);
+/* The index of the group that an ITEM_PATH shows; n_groups if there is none. */
+size_t program_group_of(const struct program *p, const struct program_item *item);
 
 /* False: all functions here and in partial_result.h may be given empty values. */
 bool program_needs_values(const struct program *p);
@@ -122,6 +142,10 @@ static inline bool program_folds(const struct program *p)
  * if it matches and the tally is to count the paths of items. */
 bool program_matches(const struct program *p, const struct key *key, struct slice value,
                      struct wire_tally *tally);
+/* The condition's value, given that of each path. A tally (may be NULL) counts only what is skipped
+ * for its type, for which `data` must also have the summed paths. */
+enum truth program_truth(const struct program *p, const struct datum *data,
+                         struct wire_tally *tally);
 /* False if no record with this key matches, whatever its sort key and value. */
 bool program_may_match(const struct program *p, struct slice key);
 /* Adds what a tally has of skipped records to another one. */
@@ -132,6 +156,9 @@ void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more);
  * program that folds PROGRAM_FOLDED_ROW_BYTES_MAX. */
 int program_project(const struct program *p, const struct key *key, struct slice value,
                     struct buf *out);
+/* The same, given the values of the shown paths. */
+int program_project_data(const struct program *p, const struct datum *data, struct slice value,
+                         struct buf *out);
 
 /* Sets ret[i] for each bit i of `wanted`. Returns false if the value was read and is not JSON. */
 bool program_find(const struct program *p, uint32_t wanted, const struct key *key,

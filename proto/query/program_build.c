@@ -8,6 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/query/row_codec.h"
+#include "proto/query/scalar.h"
 
 #include <stdlib.h>
 
@@ -46,6 +47,25 @@ static bool add_path(struct program_builder *b, struct slice path, uint8_t *ret)
     return true;
 }
 
+void program_build_like(struct program_builder *b, const struct program *p, bool with_output)
+{
+    uint8_t index;
+
+    program_build_init(b);
+    for (size_t i = 0; i < p->n_paths; i++)
+        add_path(b, p->paths[i], &index);
+    if (!with_output)
+        return;
+    b->n_items = p->n_items;
+    b->n_groups = p->n_groups;
+    b->n_orders = p->n_orders;
+    b->limit = p->limit;
+    memcpy(b->items, p->items, sizeof(b->items));
+    memcpy(b->groups, p->groups, sizeof(b->groups));
+    memcpy(b->group_functions, p->group_functions, sizeof(b->group_functions));
+    memcpy(b->orders, p->orders, sizeof(b->orders));
+}
+
 bool program_build_logic(struct program_builder *b, enum program_op op)
 {
     if (!require(b, b->n_instructions < PROGRAM_INSTRUCTIONS_MAX,
@@ -62,15 +82,30 @@ static int by_order(const void *a, const void *b)
     return datum_compare(a, b);
 }
 
+size_t program_sort_list(struct datum *constants, size_t n)
+{
+    size_t n_distinct = n > 0;
+
+    if (n > 1)
+        qsort(constants, n, sizeof(*constants), by_order);
+    for (size_t i = 1; i < n; i++)
+        if (datum_compare(&constants[n_distinct - 1], &constants[i]) != 0)
+            constants[n_distinct++] = constants[i];
+    return n_distinct;
+}
+
 static bool add_constant(struct program_builder *b, const struct datum *constant)
 {
     size_t len = row_datum_bytes(constant);
 
-    if (!require(b, constant->type <= DATUM_STRING, "an array or object cannot be a constant") ||
+    if (!require(b, constant->type <= DATUM_STRING, "an array or object cannot be a constant"))
+        return false;
+    b->is_full =
         !require(b, b->n_constants < PROGRAM_CONSTANTS_MAX,
                  "a query can have at most 1024 constants: divide it into several") ||
         !require(b, len <= PROGRAM_CONSTANT_BYTES_MAX - b->constant_bytes,
-                 "the constants of a query can take at most 4 KiB: divide it into several"))
+                 "the constants of a query can take at most 4 KiB: divide it into several");
+    if (b->is_full)
         return false;
     row_put(b->code + b->code_bytes, constant);
     b->n_constants++;
@@ -89,11 +124,9 @@ bool program_build_test(struct program_builder *b, enum program_op op, struct sl
         return false;
     head = b->code + b->code_bytes;
     b->code_bytes += 3;
-    if (op == PROGRAM_IN && n_constants > 1)
-        qsort(constants, n_constants, sizeof(*constants), by_order);
+    if (op == PROGRAM_IN)
+        n_constants = program_sort_list(constants, n_constants);
     for (size_t i = 0; i < n_constants; i++) {
-        if (op == PROGRAM_IN && i > 0 && datum_compare(&constants[i - 1], &constants[i]) == 0)
-            continue;
         if (!add_constant(b, &constants[i]))
             return false;
     }
@@ -113,14 +146,32 @@ bool program_build_item(struct program_builder *b, enum program_item_kind kind, 
     return true;
 }
 
+bool program_build_item_of(struct program_builder *b, uint8_t function, struct slice path)
+{
+    if (!program_build_item(b, ITEM_PATH, path))
+        return false;
+    b->items[b->n_items - 1].function = function;
+    return true;
+}
+
 bool program_build_group(struct program_builder *b, struct slice path)
+{
+    return program_build_group_of(b, SCALAR_NONE, path);
+}
+
+bool program_build_group_of(struct program_builder *b, uint8_t function, struct slice path)
 {
     uint8_t index;
 
     if (!add_path(b, path, &index))
         return false;
-    if (!memchr(b->groups, index, b->n_groups))
-        b->groups[b->n_groups++] = index;
+    for (size_t i = 0; i < b->n_groups; i++)
+        if (b->groups[i] == index && b->group_functions[i] == function)
+            return true;
+    if (!require(b, b->n_groups < LIMIT_PROGRAM_PATHS, "GROUP BY takes at most 16 fields"))
+        return false;
+    b->groups[b->n_groups] = index;
+    b->group_functions[b->n_groups++] = function;
     return true;
 }
 
@@ -151,7 +202,13 @@ static bool check_groups(struct program_builder *b)
 
 static uint8_t *put_program(const struct program_builder *b, uint8_t *to)
 {
-    *to++ = PROGRAM_FORMAT;
+    bool has_functions = false;
+
+    for (size_t i = 0; i < b->n_items; i++)
+        has_functions |= b->items[i].function != SCALAR_NONE;
+    for (size_t i = 0; i < b->n_groups; i++)
+        has_functions |= b->group_functions[i] != SCALAR_NONE;
+    *to++ = has_functions ? PROGRAM_FORMAT_FUNCTIONS : PROGRAM_FORMAT;
     *to++ = b->n_paths;
     for (size_t i = 0; i < b->n_paths; i++) {
         bytes_put_be(to, b->paths[i].len, 2);
@@ -163,9 +220,15 @@ static uint8_t *put_program(const struct program_builder *b, uint8_t *to)
     for (size_t i = 0; i < b->n_items; i++) {
         *to++ = b->items[i].kind;
         *to++ = b->items[i].path;
+        if (has_functions)
+            *to++ = b->items[i].function;
     }
     *to++ = b->n_groups;
-    to = slice_put(to, slice_of(b->groups, b->n_groups));
+    for (size_t i = 0; i < b->n_groups; i++) {
+        *to++ = b->groups[i];
+        if (has_functions)
+            *to++ = b->group_functions[i];
+    }
     *to++ = b->n_orders;
     for (size_t i = 0; i < b->n_orders; i++) {
         *to++ = b->orders[i].item;
@@ -187,4 +250,16 @@ int program_build_finish(struct program_builder *b, struct buf *out)
     if (!require(b, program_read(program, &checked), "the parts of the query do not fit together"))
         return -ERR_BAD_REQUEST;
     return buf_append_slice(out, program);
+}
+
+int program_build_keep(struct program_builder *b, struct arena *arena, struct slice *ret)
+{
+    struct buf bytes = {0};
+    int e = program_build_finish(b, &bytes);
+    uint8_t *to = e < 0 ? NULL : arena_alloc(arena, bytes.len);
+
+    if (to)
+        *ret = slice_keep(&to, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return e < 0 || to ? e : -ERR_NO_MEMORY;
 }

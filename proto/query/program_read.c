@@ -7,10 +7,11 @@
 #include "proto/base/bytes.h"
 #include "proto/query/program.h"
 #include "proto/query/row_codec.h"
+#include "proto/query/scalar.h"
 
-_Static_assert(14 + LIMIT_PROGRAM_PATHS * (3 + LIMIT_PATH_BYTES) + 4 * PROGRAM_INSTRUCTIONS_MAX +
-                           PROGRAM_CONSTANT_BYTES_MAX +
-                           2 * (PROGRAM_ITEMS_MAX + PROGRAM_ORDERS_MAX) <=
+_Static_assert(14 + LIMIT_PROGRAM_PATHS * (4 + LIMIT_PATH_BYTES) + 4 * PROGRAM_INSTRUCTIONS_MAX +
+                           PROGRAM_CONSTANT_BYTES_MAX + 3 * PROGRAM_ITEMS_MAX +
+                           2 * PROGRAM_ORDERS_MAX <=
                        LIMIT_PROGRAM_BYTES &&
                    LIMIT_PROGRAM_BYTES <= UINT16_MAX,
                "a request holds the longest program, and 16 bits an offset into it");
@@ -114,12 +115,38 @@ static bool read_condition(struct reader *r)
     return depth <= 1;
 }
 
+static bool take_function(struct reader *r, uint8_t *ret)
+{
+    *ret = SCALAR_NONE;
+    return r->p->bytes.data[0] == PROGRAM_FORMAT ||
+           (take_below(r, UINT8_MAX + 1, ret) && scalar_is_known(*ret));
+}
+
+size_t program_group_of(const struct program *p, const struct program_item *item)
+{
+    size_t i = 0;
+
+    while (i < p->n_groups &&
+           (p->groups[i] != item->path || p->group_functions[i] != item->function))
+        i++;
+    return i;
+}
+
+static bool items_fit_groups(const struct program *p)
+{
+    for (const struct program_item *item = p->items; item < p->items + p->n_items; item++) {
+        bool must_be_group = item->function || (p->is_grouped && item->kind < ITEM_COUNT_ALL);
+
+        if (must_be_group && (item->kind != ITEM_PATH || program_group_of(p, item) == p->n_groups))
+            return false;
+    }
+    return !p->is_grouped || p->n_items > 0;
+}
+
 /* With the groups, on which it depends what an item may be. */
 static bool read_items(struct reader *r)
 {
     struct program *p = r->p;
-    uint32_t plain = 0, grouped = 0;
-    bool has_stored = false;
 
     if (!take_below(r, PROGRAM_ITEMS_MAX + 1, &p->n_items))
         return false;
@@ -127,25 +154,23 @@ static bool read_items(struct reader *r)
         struct program_item *item = &p->items[i];
 
         if (!take_below(r, ITEM_MAX + 1, &item->kind) || item->kind < ITEM_PATH ||
-            !take_below(r, program_item_has_path(item->kind) ? p->n_paths : 1, &item->path))
+            !take_below(r, program_item_has_path(item->kind) ? p->n_paths : 1, &item->path) ||
+            !take_function(r, &item->function))
             return false;
         p->shown_paths |= (uint32_t)program_item_has_path(item->kind) << item->path;
-        plain |= (uint32_t)(item->kind == ITEM_PATH) << item->path;
         p->summed_paths |= (uint32_t)(item->kind == ITEM_SUM || item->kind == ITEM_AVG)
                            << item->path;
-        has_stored |= item->kind == ITEM_STORED;
         p->is_grouped |= item->kind >= ITEM_COUNT_ALL;
     }
     if (!take_below(r, LIMIT_PROGRAM_PATHS + 1, &p->n_groups))
         return false;
     for (size_t i = 0; i < p->n_groups; i++) {
-        if (!take_below(r, p->n_paths, &p->groups[i]))
+        if (!take_below(r, p->n_paths, &p->groups[i]) || !take_function(r, &p->group_functions[i]))
             return false;
-        grouped |= 1u << p->groups[i];
+        p->shown_paths |= 1u << p->groups[i];
         p->is_grouped = true;
     }
-    p->shown_paths |= grouped;
-    return !p->is_grouped || (p->n_items > 0 && !has_stored && (plain & ~grouped) == 0);
+    return items_fit_groups(p);
 }
 
 static bool read_orders(struct reader *r)
@@ -169,13 +194,32 @@ bool program_read(struct slice bytes, struct program *ret)
     uint64_t format;
 
     ret->bytes = bytes;
+    ret->lists = NULL;
     ret->is_grouped = false;
     ret->value_paths = ret->tested_paths = ret->shown_paths = ret->summed_paths = 0;
     ret->qualified_paths = 0;
     memset(ret->classes, 0, sizeof(ret->classes));
     return bytes.len <= LIMIT_PROGRAM_BYTES && take_number(&r, 1, &format) &&
-           format == PROGRAM_FORMAT && read_paths(&r) && read_condition(&r) && read_items(&r) &&
-           read_orders(&r) && take_number(&r, 8, &ret->limit) && r.rest.len == 0;
+           (format == PROGRAM_FORMAT || format == PROGRAM_FORMAT_FUNCTIONS) && read_paths(&r) &&
+           read_condition(&r) && read_items(&r) && read_orders(&r) &&
+           take_number(&r, 8, &ret->limit) && r.rest.len == 0;
+}
+
+void program_attach_lists(struct program *p, const struct program_list *lists)
+{
+    p->lists = lists;
+    memset(p->classes, 0, sizeof(p->classes));
+    for (size_t i = 0; i < p->n_instructions; i++) {
+        struct program_instruction *in = &p->instructions[i];
+
+        if (lists[i].n > 0) {
+            in->n_constants = lists[i].n;
+            in->classes = 0;
+        }
+        for (size_t k = 0; k < lists[i].n; k++)
+            in->classes |= (uint8_t)(1u << datum_class(&lists[i].values[k]));
+        p->classes[in->path] |= in->classes;
+    }
 }
 
 bool program_read_question(struct slice bytes, struct slice exact, uint32_t qualified,

@@ -13,12 +13,16 @@ static void check_plan(const struct statement *s, enum scheme scheme)
         {.id = 2, .name = slice_str("g"), .path = path, .entries = 3}};
     const struct bucket bucket = {.id = bucket_id(scheme, 2), .indexes = indexes, .n_indexes = 2};
     struct select_plan plan;
+    struct program sent;
     struct query query;
     const char *why;
-    int e = select_plan_make(&plan, s, &bucket, true);
+    int e = select_plan_make(&plan, s, &bucket, true, LEVEL_QUERIES);
 
     FUZZ_CHECK(e == 0 || (e == -ERR_REFUSED && plan.why[0]));
     if (e == 0 && !plan.is_empty) {
+        FUZZ_CHECK(program_read(plan.match.question.program, &sent) &&
+                   program_level(sent.bytes) == LEVEL_QUERIES &&
+                   sent.n_paths == s->program.n_paths);
         FUZZ_CHECK(query_init_match(&query, &plan.query, bucket.id, &plan.match, &why) == 0);
         for (uint32_t i = 0; i < plan.match.n_points; i++) {
             query.range.key = plan.match.points[i];
@@ -32,10 +36,8 @@ static void check_plan(const struct statement *s, enum scheme scheme)
 static void check_statement(const struct statement *s)
 {
     size_t n_items = s->program.n_items ? s->program.n_items : 3;
-    struct program condition;
 
     FUZZ_CHECK(s->n_columns > 0 && bucket_name_is_valid(slice_str(s->bucket)));
-    FUZZ_CHECK(program_read(s->condition, &condition) && condition.n_items == 0);
     FUZZ_CHECK(!s->other[0] || s->join_item < s->program.n_items);
     for (size_t i = 0; i < s->n_columns; i++)
         FUZZ_CHECK(s->columns[i].item < (s->columns[i].is_joined ? s->joined.n_items : n_items));

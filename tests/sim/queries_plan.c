@@ -55,7 +55,7 @@ bool queries_plan(struct world *w, struct querier *q)
     if (at < 0 || !parse(w, &q->inquiry, &p->statement))
         return false;
     bucket = wire_ring_bucket(ring, (size_t)at);
-    if (select_plan_make(&p->plan, &p->statement, &bucket, true) < 0)
+    if (select_plan_make(&p->plan, &p->statement, &bucket, true, LEVEL_QUERIES) < 0)
         return false;
     if (!p->plan.is_empty &&
         query_init_match(&p->query, &p->plan.query, bucket.id, &p->plan.match, &why) < 0)

@@ -151,7 +151,7 @@ static int begin_token(struct query *query)
 /* The points follow from the program. A local index changes no position, so it does not count. */
 static uint32_t hash_match(uint32_t hash, const struct query_match *match)
 {
-    return fnv_hash(hash ^ match->question.entries, match->question.program);
+    return fnv_hash(hash ^ match->question.entries ^ match->identity_hash, match->identity);
 }
 
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,

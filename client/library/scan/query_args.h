@@ -19,6 +19,9 @@
 /* What makes the pages of a query match pages. */
 struct query_match {
     struct wire_question question; /* without `sought` */
+    /* What binds page tokens to the select: its whole program, and a hash of what that lacks. */
+    struct slice identity;
+    uint32_t identity_hash;
     /* Keys, or the values to seek if the question has `entries`. Each counts as one partition.
      * None: the query reads the bucket's partitions. */
     const struct slice *points;

@@ -5,6 +5,7 @@
 #define QUOIT_CORE_WORKER_H
 
 #include "proto/base/scheduler.h"
+#include "proto/query/program_format.h"
 #include "server/core/ring/ring.h"
 #include "server/core/seam/event.h"
 #include "server/core/seam/metrics_table.h"
@@ -182,7 +183,8 @@ static inline bool worker_lacks_level(const struct ring *ring, const struct wire
     if (req->is_watch || (req->op == OP_UPDATE && update_needs_types(&req->u.update)))
         return ring_wire(ring)->level < LEVEL_TYPES;
     if (req->op == OP_SCAN)
-        return req->u.scan.question && ring_wire(ring)->level < LEVEL_QUERIES;
+        return req->u.scan.question &&
+               ring_wire(ring)->level < program_level(req->u.scan.question->program);
     return (req->op == OP_TXN ||
             (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST)) &&
            ring_wire(ring)->level < LEVEL_TXN;

@@ -91,7 +91,7 @@ static void a_time_bucket_is_not_asked_for_prefixes_that_are_no_periods(void **s
 static void a_page_token_without_pruning_is_accepted(void **state)
 {
     const struct order_span ranges[] = {{BYTES("a:"), BYTES("a;")}, {BYTES("x:"), BYTES("x;")}};
-    struct query_match match = {.question.program = BYTES("program")};
+    struct query_match match = {.identity = BYTES("program")};
     struct quoit_query asked = {.size = sizeof(asked)};
     struct buf text = {0};
     struct query query;

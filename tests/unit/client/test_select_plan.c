@@ -19,7 +19,7 @@ static int make(const char *rest, bool is_served)
     snprintf(text, sizeof(text), "SELECT count(*) FROM b %s", rest);
     if (statement_parse(&st, slice_str(text), NULL, 0, &mistake) < 0)
         fail_msg("%s: %s", text, mistake.text);
-    return select_plan_make(&plan, &st, &bucket, is_served);
+    return select_plan_make(&plan, &st, &bucket, is_served, LEVEL_QUERIES);
 }
 
 static void note(char *out, const char *name, const void *bytes, size_t len)
@@ -150,7 +150,7 @@ static void a_global_index_looks_up_each_value_once(void **state)
     assert_int_equal(
         make("USE INDEX (mail) WHERE mail IN (1, 1.0, NULL, '1') AND _key > 'a'", true), 0);
     assert_true(plan.match.question.entries == HIDDEN && plan.match.n_points == 2);
-    assert_true(plan.may_repeat && slice_equal(plan.match.question.program, st.condition));
+    assert_true(plan.may_repeat && plan.pushdown.output == PUSHDOWN_RECORDS);
     assert_int_equal(make("USE INDEX (mail) WHERE mail = 'm'", true), 0);
     assert_true(!plan.may_repeat && slice_equal(plan.match.question.program, st.program.bytes));
     assert_true(make("USE INDEX (mail) WHERE mail = NULL", true) == 0 && plan.is_empty);
