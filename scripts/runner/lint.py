@@ -11,6 +11,12 @@ from .inputs import files, tree
 from .task import PYTHON, ROOT, Task
 
 RELEASE = "d54b8488"  # `lint-new` reads what has changed since this commit
+# The analyzer's search of paths takes nine tenths of clang-tidy's time. In a file that has not
+# changed since it passed the full search at this commit, `lint-new` ends the search of a function
+# after 10,000 steps instead of 225,000. Advance this only to a commit that has passed .ci/run.
+ANALYZED = "e0fe2c17"
+SHORT_SEARCH = [f"--extra-arg={word}"
+                for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 PRODUCT = ("client/", "proto/", "server/", "storage/")
 # It knows no __VA_OPT__, and its idea of redundant conditions is not ours. Across calls it
 # takes outputs for inputs and misses that arguments are related, so that is left to clang-tidy.
@@ -68,11 +74,11 @@ def with_headers(sources: Iterable[Path]) -> Iterable[Path]:
     return [path for source in sources for path in compiled().get(source) or tree()]
 
 
-def changed_since_release() -> list[Path]:
+def changed_since(commit: str) -> list[Path]:
     """C files, tests too, that have changed by more than their place, includes and comments. For a
     header, one file that includes it. Without that part of the history: the whole product."""
     diff = subprocess.run(["git", "diff", "-M", "-z", "--numstat", "-I^ *#include", "-I^ */?[*]",
-                           RELEASE, "--", "*.c", "*.h"], cwd=ROOT, capture_output=True, text=True)
+                           commit, "--", "*.c", "*.h"], cwd=ROOT, capture_output=True, text=True)
     if diff.returncode != 0:
         return files(*PRODUCT, suffixes=(".c",))
     changed = []
@@ -86,11 +92,13 @@ def changed_since_release() -> list[Path]:
     return changed
 
 
-def tidy(source: Path) -> Task:
+def tidy(source: Path, is_full: bool) -> Task:
     """One file per process: in clang 14 the check of va_lists remembers the file before.
     The analyzer mostly searches large hash tables, which huge pages make a tenth faster."""
     name = str(source.relative_to(ROOT))
-    return Task(f"clang-tidy {name}", ["clang-tidy", "-p", "build", "--quiet", name],
+    note, options = ("", []) if is_full else (" (short search)", SHORT_SEARCH)
+    return Task(f"clang-tidy {name}{note}",
+                ["clang-tidy", "-p", "build", "--quiet", *options, name],
                 env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"},
                 inputs=lambda: [*with_headers([source]), *files(suffixes=(".clang-tidy",))],
                 definition=in_build()[source], needs=[PLAIN.name], targets=["all", "tests"])
@@ -105,7 +113,8 @@ def cppcheck(folder: Path, sources: Sequence[Path]) -> Task:
 
 def lint(only_new: bool) -> list[Task]:
     product = files(*PRODUCT, suffixes=(".c",))
-    sources = {*changed_since_release(), *([] if only_new else product)}
+    sources = {*changed_since(RELEASE), *([] if only_new else product)}
+    in_full = set(changed_since(ANALYZED)) if only_new else sources
     folders = {source.parent for source in sources.intersection(product)}
     return ([cppcheck(folder, product) for folder in sorted(folders)]
-            + [tidy(source) for source in sorted(sources) if source in in_build()])
+            + [tidy(source, source in in_full) for source in sorted(sources) if source in in_build()])
