@@ -101,6 +101,12 @@ static struct quoit_value stored_value(struct slice value)
     return text_value(QUOIT_VALUE_JSON, value);
 }
 
+struct quoit_value select_value(const struct datum *d, bool is_stored,
+                                char digits[DECIMAL_TEXT_BYTES])
+{
+    return is_stored && d->type == DATUM_STRING ? stored_value(d->bytes) : value_of(d, digits);
+}
+
 /* Fills the row from the items of a record or group. Returns as select_join. */
 static int make_row(struct quoit_select *s, const struct datum *own)
 {
@@ -114,8 +120,7 @@ static int make_row(struct quoit_select *s, const struct datum *own)
         const struct statement_column *column = &st->columns[i];
         const struct datum *d = column->is_joined ? &joined[column->item] : &own[column->item];
 
-        s->row[i] = column->is_stored && d->type == DATUM_STRING ? stored_value(d->bytes)
-                                                                 : value_of(d, s->numbers[i]);
+        s->row[i] = select_value(d, column->is_stored, s->numbers[i]);
     }
     return e;
 }

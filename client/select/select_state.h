@@ -120,6 +120,9 @@ __attribute__((format(printf, 3, 4))) int select_fail(struct quoit_select *s, in
 int select_submit(struct quoit_select *s, struct session_request *req);
 /* Asks for nothing more, for this reason. */
 void select_interrupt(struct quoit_select *s, int code, const char *text);
+/* A cell of a row, which borrows from `d` or `digits`. is_stored: it is the _value of `*`. */
+struct quoit_value select_value(const struct datum *d, bool is_stored,
+                                char digits[DECIMAL_TEXT_BYTES]);
 /* 0 with `row` filled, SELECT_WAIT, or QUOIT_END once the select has ENDED. */
 int select_next_row(struct quoit_select *s);
 

@@ -17,6 +17,11 @@
 #include "proto/api/quoit.h"
 #include "proto/query/number_text.h"
 
+/* The warning for such an integer, after what had it. */
+#define SQL_VALUE_ROUNDED                                                                          \
+    "an integer beyond 64 bits, which was rounded to a double: other numbers may equal it, and "   \
+    "no key does"
+
 /* *ret borrows from `v`. 0 or -ERR_NO_MEMORY. */
 int sql_value_read(sqlite3_value *v, struct datum *ret);
 /* Makes a copy of `d`, which is not raw, the result of a function or a column. */
@@ -26,7 +31,5 @@ void sql_value_return(sqlite3_context *ctx, const struct datum *d);
  * bound_statement. 0 or -ERR_NO_MEMORY. */
 int sql_value_export(sqlite3_value *v, bool is_stored, char digits[DECIMAL_TEXT_BYTES],
                      struct quoit_value *ret);
-/* A cell of a native select's row, other than the _value of `*`. Borrows its text. */
-struct datum sql_value_import(const struct quoit_value *v);
 
 #endif

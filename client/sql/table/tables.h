@@ -8,7 +8,7 @@
 
 struct sql_tables;
 
-/* Makes t0, t1 and so on known to a connection that is not sealed yet. Does not block. `bound` must
+/* Makes t0, t1 and so on known to a connection. Does not block. `bound` must
  * outlive the tables. seed: for hash tables. */
 int sql_tables_new(struct sql_run *run, sqlite3 *db, const struct bound_statement *bound,
                    uint64_t seed, struct sql_tables **ret);
