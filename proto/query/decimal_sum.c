@@ -100,5 +100,5 @@ bool decimal_sum_takes(struct slice number)
 {
     struct columns c = {.low = UNITS, .high = UNITS};
 
-    return add_digits(&c, number) == 0;
+    return number.len <= DECIMAL_SUM_BYTES && add_digits(&c, number) == 0;
 }

@@ -26,7 +26,7 @@ const char *patch_fault(const struct patch *patch)
 
         if (fault)
             return fault;
-        if (increment->amount.len > DECIMAL_SUM_BYTES || !decimal_sum_takes(increment->amount))
+        if (!decimal_sum_takes(increment->amount))
             return "an increment is a JSON number with at most 64 digits on each side of its point";
     }
     if (patch->merge.len > 0)
@@ -97,7 +97,7 @@ int patch_apply(struct slice bytes, struct slice document, struct blob **ret)
     struct patch patch;
     int r = 0;
 
-    if (!patch_unpack(bytes, &patch))
+    if (!patch_unpack(bytes, &patch) || patch.merge.len + patch.n_increments == 0)
         return -ERR_BAD_REQUEST;
     if (patch.merge.len > 0) {
         r = json_edit_merge(document, patch.merge, &drafts[1]);

@@ -55,22 +55,22 @@ static const char *update_wrong(const struct wire_update *u, struct slice value)
     int n_lives = count_lives(&u->life);
 
     if (value.len && u->kind != UPDATE_PUT && u->kind != UPDATE_PATCH)
-        return WIRE_MALFORMED "value is only for UPDATE_PUT";
+        return WIRE_MALFORMED "value is only for UPDATE_PUT and UPDATE_PATCH";
     if (u->type && u->kind != UPDATE_PUT)
         return WIRE_MALFORMED "type is only for UPDATE_PUT";
     if (u->amount && u->kind != UPDATE_ADD)
         return WIRE_MALFORMED "amount is only for UPDATE_ADD";
     if (u->gives_old && u->kind != UPDATE_PUT && u->kind != UPDATE_DELETE)
         return WIRE_MALFORMED "gives_old is only for UPDATE_PUT and UPDATE_DELETE";
-    if (u->keeps_life && u->kind != UPDATE_PUT && u->kind != UPDATE_ADD)
-        return WIRE_MALFORMED "keeps_life is only for UPDATE_PUT and UPDATE_ADD";
+    if (u->keeps_life && u->kind != UPDATE_PUT && u->kind != UPDATE_ADD && u->kind != UPDATE_PATCH)
+        return WIRE_MALFORMED "keeps_life is only for UPDATE_PUT, UPDATE_ADD and UPDATE_PATCH";
     if (!version_is_none(u->if_version) && u->condition != IF_VERSION)
         return WIRE_MALFORMED "if_version needs the condition IF_VERSION";
-    if (u->if_value.len && u->condition != IF_VALUE)
-        return WIRE_MALFORMED "if_value needs the condition IF_VALUE";
+    if (u->if_value.len && u->condition != IF_VALUE && u->condition != IF_MATCHES)
+        return WIRE_MALFORMED "if_value needs the condition IF_VALUE or IF_MATCHES";
     if (u->at_least && u->condition != IF_AT_LEAST)
         return WIRE_MALFORMED "at_least needs the condition IF_AT_LEAST";
-    if (n_lives > 0 && u->kind >= UPDATE_GET)
+    if (n_lives > 0 && !update_kind_writes(u->kind))
         return WIRE_MALFORMED
             "UPDATE_GET and UPDATE_CHECK take none of ttl_ms, expires_ms and forever";
     if (n_lives > 1)
@@ -86,7 +86,7 @@ static void check_update(const struct wire_update *u, struct slice value, struct
 {
     const char *wrong = update_wrong(u, value);
 
-    if (u->condition > IF_VALUE && u->condition != IF_AT_LEAST)
+    if (u->condition > IF_VALUE && u->condition != IF_AT_LEAST && u->condition != IF_MATCHES)
         pb_fail(r, -ERR_UNSUPPORTED);
     pb_fail(r, value.len + u->if_value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0);
     pb_need(r, !wrong, wrong);
@@ -97,7 +97,8 @@ static void check_update(const struct wire_update *u, struct slice value, struct
 void pb_rules_update(struct pb_reader *r, struct wire_request *ret)
 {
     pb_rules_key(r, ret);
-    pb_fail(r, ret->u.update.kind > UPDATE_EXPIRE ? -ERR_UNSUPPORTED : 0);
+    if (ret->u.update.kind > UPDATE_EXPIRE && ret->u.update.kind != UPDATE_PATCH)
+        pb_fail(r, -ERR_UNSUPPORTED);
     check_update(&ret->u.update, ret->value, r);
 }
 
@@ -107,7 +108,8 @@ void pb_rules_txn_item(struct pb_reader *r, struct wire_txn_item *ret)
 
     r->item++;
     pb_fail(r, key_check(&ret->key));
-    pb_fail(r, u->kind > UPDATE_GET && u->kind != UPDATE_CHECK ? -ERR_UNSUPPORTED : 0);
+    if (u->kind > UPDATE_GET && u->kind != UPDATE_CHECK && u->kind != UPDATE_PATCH)
+        pb_fail(r, -ERR_UNSUPPORTED);
     check_update(u, ret->value, r);
     pb_need(r, u->kind != UPDATE_CHECK || u->condition != IF_ANY,
             WIRE_MALFORMED "UPDATE_CHECK needs a condition");

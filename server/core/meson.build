@@ -89,7 +89,7 @@ core_lib = static_library('core', [
   'ring/txn_homes.c', 'placement/txn_home_edit.c', 'placement/plan_txn_homes.c',
   'ring/action_log.c', 'ring/drop_fence.c',
   'ring/policies.c', 'ring/tenant_limits.c', 'ring/ring_check.c', 'ring/voters.c',
-  'record/txn_decision.c', 'record/intent.c', 'record/update_rule.c',
+  'record/txn_decision.c', 'record/intent.c', 'record/update_rule.c', 'record/patch_rule.c',
   'limits/census.c', 'limits/usage_estimate.c', 'limits/quota.c', 'limits/quota_map.c',
   'limits/quota_message.c', 'limits/rate_message.c',
   'ring/bucket_cutover.c', 'request/cutover_pause.c', 'rebalancer/rebalancer_cutover.c',

@@ -69,13 +69,14 @@ static void look_at_items(struct slice items, const struct state *before)
 
     if (!txn_items_survey(items, &needs))
         return;
-    txn_items_begin(&walk, items, before, 1000);
+    txn_items_begin(&walk, &(struct key){.partition = slice_str("k")}, items, before, 1000);
     while (txn_items_next(&walk) && !txn_items_refuse(&walk)) {
         FUZZ_CHECK(needs.write || !walk.ruling.writes);
         FUZZ_CHECK(needs.value || walk.ruling.result.value.len == 0);
     }
     FUZZ_CHECK(walk.state.expires_ms <= LIMIT_EXPIRES_MS);
     FUZZ_CHECK(!walk.state.deleted || walk.state.value.len == 0);
+    txn_items_end(&walk);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,6 +2,7 @@
 #include "server/core/limits/quota.h"
 
 #include "proto/base/number.h"
+#include "proto/query/patch.h"
 #include "server/core/redis/run.h"
 
 /* The longest value that an add writes: "-9223372036854775808". */
@@ -16,6 +17,8 @@ uint64_t quota_cost(const struct key *key, struct slice value, const struct wire
         return redis_survey(value, &needs) && needs.space ? value.len + needs.gap_bytes : 0;
     if (update->kind == UPDATE_ADD)
         return key_bytes + SUM_BYTES;
+    if (update->kind == UPDATE_PATCH)
+        return update->amount ? 0 : key_bytes + patch_growth_max(value);
     if (update->kind != UPDATE_PUT)
         return 0;
     /* A program may renew its lock by writing the same value again. */

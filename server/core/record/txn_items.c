@@ -2,6 +2,8 @@
 #include "server/core/record/txn_items.h"
 
 #include "proto/base/bytes.h"
+#include "proto/base/err.h"
+#include "server/core/record/patch_rule.h"
 
 #define ITEM_BYTES 60u
 
@@ -11,6 +13,11 @@
 #define ANY_TYPE 8u
 #define TYPE_SHIFT 4u
 
+#define TEXT_TOO_MUCH_JSON                                                                         \
+    "a transaction's patches and conditions may read 16 MiB for each key; nothing was written. "   \
+    "Combine the patches of a large document"
+
+_Static_assert(TXN_ITEMS_JSON_BYTES == 16777216, "the sentence names the limit");
 _Static_assert(LIMIT_TTL_MS < 1ull << 56, "a time to live has seven bytes");
 
 /* ---- bytes --------------------------------------------------------------------------------- */
@@ -92,9 +99,12 @@ static bool take_item(struct slice *rest, struct wire_txn_item *ret, uint32_t *r
 
 /* ---- judging ------------------------------------------------------------------------------- */
 
-static bool gives_value(const struct wire_update *u)
+static bool gives_value(const struct wire_txn_item *item)
 {
-    return u->kind == UPDATE_GET || u->kind == UPDATE_ADD || u->gives_old;
+    const struct wire_update *u = &item->update;
+
+    return u->kind == UPDATE_GET || u->kind == UPDATE_ADD || u->gives_old ||
+           patch_rule_has(u, item->value, PATCH_GIVES_NEW);
 }
 
 bool txn_items_survey(struct slice items, struct txn_items_needs *ret)
@@ -112,19 +122,21 @@ bool txn_items_survey(struct slice items, struct txn_items_needs *ret)
         if (!take_item(&items, &item, &index) || u->life.ttl_ms > LIMIT_TTL_MS ||
             u->life.expires_ms > LIMIT_EXPIRES_MS || u->type > TYPE_SET)
             return false;
-        ret->value |= gives_value(u) || u->condition == IF_VALUE || u->condition == IF_AT_LEAST;
+        ret->value |= gives_value(&item) || update_reads_fields(u) || u->condition == IF_VALUE ||
+                      u->condition == IF_AT_LEAST;
         ret->time |= update_rule_needs_time(u, bucket_ttl_ms);
-        ret->write |= u->kind < UPDATE_GET;
-        ret->space |= u->kind < UPDATE_GET && update_rule_adds_data(u);
+        ret->write |= update_kind_writes(u->kind);
+        ret->space |= update_kind_writes(u->kind) && update_rule_adds_data(u);
     }
     return bucket_ttl_ms <= LIMIT_TTL_MS;
 }
 
-void txn_items_begin(struct txn_items_walk *walk, struct slice items, const struct state *before,
-                     uint64_t time_ms)
+void txn_items_begin(struct txn_items_walk *walk, const struct key *key, struct slice items,
+                     const struct state *before, uint64_t time_ms)
 {
     *walk = (struct txn_items_walk){.head = read_head(items),
                                     .state = *before,
+                                    .item.key = *key,
                                     .rest = slice_from(items, TXN_ITEMS_HEAD_BYTES),
                                     .time_ms = time_ms};
 }
@@ -138,6 +150,11 @@ static void adopt(struct txn_items_walk *walk)
     walk->state = walk->ruling.next;
     walk->changes = true;
     walk->ruling.writes = false;
+    if (walk->ruling.made) {
+        blob_unref(walk->made);
+        walk->made = walk->ruling.made;
+        walk->ruling.made = NULL;
+    }
     if (walk->state.value.data == (const uint8_t *)walk->ruling.sum)
         walk->state.value = slice_keep(&sum, walk->state.value);
 }
@@ -153,23 +170,48 @@ static bool has_value(const struct txn_items_walk *walk)
 
 bool txn_items_next(struct txn_items_walk *walk)
 {
-    struct wire_txn_item item;
-    struct update_rule_input in = {.update = &item.update,
+    struct wire_txn_item *item = &walk->item;
+    struct update_rule_input in = {.update = &item->update,
+                                   .key = &item->key,
                                    .time_ms = walk->time_ms,
                                    .bucket_ttl_ms = walk->head.bucket_ttl_ms};
 
     if (walk->ruling.writes)
         adopt(walk);
-    if (!take_item(&walk->rest, &item, &walk->index))
+    if (!take_item(&walk->rest, item, &walk->index))
         return false;
-    in.value = item.value;
+    in.value = item->value;
     in.record = walk->changes ? NULL : &walk->state;
-    in.present = has_value(walk) && update_rule_looks(&item.update) ? &walk->state : NULL;
+    in.present = has_value(walk) && update_rule_looks(&item->update) ? &walk->state : NULL;
+    if (in.present && update_reads_fields(&item->update) &&
+        (walk->n_json_bytes += in.present->value.len) > TXN_ITEMS_JSON_BYTES) {
+        walk->error = ERR_VALUE_TOO_LARGE;
+        walk->ruling = (struct ruling){0};
+        return true;
+    }
     walk->error = -update_rule_apply(&in, &walk->ruling);
-    if (item.update.kind == UPDATE_GET && walk->ruling.result.type && !item.update.any_type)
+    if (item->update.kind == UPDATE_GET && walk->ruling.result.type && !item->update.any_type)
         walk->error = ERR_WRONG_TYPE;
     walk->ruling.writes = walk->ruling.writes && !walk->error;
-    if (!gives_value(&item.update) || txn_items_refuse(walk))
+    walk->adds_data |=
+        walk->ruling.writes && !walk->ruling.shrinks && update_rule_adds_data(&item->update);
+    if (!gives_value(item) || txn_items_refuse(walk))
         walk->ruling.result.value = (struct slice){0};
     return true;
+}
+
+struct wire_error txn_items_error(const struct txn_items_walk *walk)
+{
+    struct wire_error error = patch_rule_error(&walk->item.update, walk->item.value, walk->error);
+
+    if (walk->n_json_bytes > TXN_ITEMS_JSON_BYTES)
+        error.text = slice_str(TEXT_TOO_MUCH_JSON);
+    error.item = walk->index + 1;
+    return error;
+}
+
+void txn_items_end(struct txn_items_walk *walk)
+{
+    blob_unref(walk->made);
+    blob_unref(walk->ruling.made);
 }

@@ -15,6 +15,9 @@
 #include "server/core/record/update_rule.h"
 
 #define TXN_ITEMS_HEAD_BYTES 25u
+/* Bytes of JSON that the items of one key may parse together. That is one unit of work, which other
+ * keys wait for. */
+#define TXN_ITEMS_JSON_BYTES (16u << 20)
 
 struct txn_items_head {
     struct wire_id id;
@@ -44,21 +47,30 @@ bool txn_items_survey(struct slice items, struct txn_items_needs *ret);
 /* Points into itself: do not copy it. */
 struct txn_items_walk {
     struct txn_items_head head;
-    struct state state;   /* of the key before the present item; at the end, after all */
-    bool changes;         /* an item has written that state, which then has no origin */
-    uint32_t index;       /* these three are of the present item */
+    struct state state; /* of the key before the present item; at the end, after all */
+    bool changes;       /* an item has written that state, which then has no origin */
+    bool adds_data;     /* full disks refuse what the items so far write */
+    uint32_t index;     /* these four are of the present item */
+    struct wire_txn_item item;
     struct ruling ruling; /* its result has a value only if the client is to get one */
     int error;            /* as of update_rule_apply, but positive */
     struct slice rest;
     uint64_t time_ms;
+    size_t n_json_bytes;
+    struct blob *made; /* the latest patched value */
     char sum[UPDATE_NUMBER_BYTES];
 };
 
 /* before: a tombstone if the key is absent or has expired. */
-void txn_items_begin(struct txn_items_walk *walk, struct slice items, const struct state *before,
-                     uint64_t time_ms);
+void txn_items_begin(struct txn_items_walk *walk, const struct key *key, struct slice items,
+                     const struct state *before, uint64_t time_ms);
 /* Judges the next item. False: there is none left. */
 bool txn_items_next(struct txn_items_walk *walk);
+/* The answer to the present item's `error`. Leader and coordinator find the same one, except for
+ * ERR_NO_MEMORY, which must therefore fail the transaction and is no refusal. */
+struct wire_error txn_items_error(const struct txn_items_walk *walk);
+/* Frees the values of the state and the ruling. */
+void txn_items_end(struct txn_items_walk *walk);
 
 /* True if the present item stops the transaction. */
 static inline bool txn_items_refuse(const struct txn_items_walk *walk)

@@ -4,9 +4,22 @@
 
 #include "proto/base/err.h"
 #include "server/base/decimal.h"
+#include "server/core/record/patch_rule.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+
+/* False for Redis commands, whose write is not made here. */
+static bool may_write(const struct wire_update *update)
+{
+    return update->kind < UPDATE_GET || update->kind == UPDATE_PATCH;
+}
+
+/* True if the new value is computed from the present one. */
+static bool edits(const struct wire_update *update)
+{
+    return update->kind == UPDATE_ADD || update->kind == UPDATE_PATCH;
+}
 
 bool update_rule_looks(const struct wire_update *update)
 {
@@ -21,7 +34,7 @@ bool update_rule_adds_data(const struct wire_update *update)
 
 bool update_rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms)
 {
-    if (update->kind == UPDATE_DELETE || update->kind >= UPDATE_GET)
+    if (update->kind == UPDATE_DELETE || !may_write(update))
         return false;
     return wire_life_is_set(&update->life) ? !update->life.forever : bucket_ttl_ms != 0;
 }
@@ -82,7 +95,7 @@ static bool holds(const struct update_rule_input *in)
     case IF_UNCHANGED:
         return is_unchanged(in, update->if_version);
     case IF_MATCHES:
-        break;
+        return patch_rule_matches(in);
     }
     return false;
 }
@@ -108,7 +121,7 @@ static uint64_t moment_of(const struct update_rule_input *in)
     bool is_set = wire_life_is_set(&u->life);
     uint64_t ttl_ms = is_set ? u->life.ttl_ms : in->bucket_ttl_ms;
 
-    if (in->present && (u->keeps_life || (u->kind == UPDATE_ADD && !is_set)))
+    if (in->present && (u->keeps_life || (edits(u) && !is_set)))
         return in->present->expires_ms;
     if (!ttl_ms)
         return u->life.expires_ms;
@@ -124,8 +137,8 @@ static void tell_moment(uint64_t expires_ms, uint64_t time_ms, struct wire_updat
 /* True if the update would take the text of a hash or set for a string. */
 static bool needs_string(const struct wire_update *u)
 {
-    return u->kind == UPDATE_ADD || u->condition == IF_VALUE || u->condition == IF_AT_LEAST ||
-           (u->gives_old && !u->any_type);
+    return edits(u) || u->condition == IF_VALUE || u->condition == IF_MATCHES ||
+           u->condition == IF_AT_LEAST || (u->gives_old && !u->any_type);
 }
 
 /* The text of a hash or set is left out for a client that would take it for a string. */
@@ -150,6 +163,11 @@ static void leave(const struct update_rule_input *in, bool done, struct wire_upd
     tell_moment(in->present->expires_ms, in->time_ms, result);
 }
 
+static bool creates(const struct wire_update *u, struct slice value)
+{
+    return u->kind == UPDATE_PUT || u->kind == UPDATE_ADD || patch_rule_has(u, value, PATCH_UPSERT);
+}
+
 int update_rule_apply(const struct update_rule_input *in, struct ruling *ret)
 {
     const struct wire_update *u = in->update;
@@ -157,14 +175,17 @@ int update_rule_apply(const struct update_rule_input *in, struct ruling *ret)
     int64_t n;
 
     ret->result = (struct wire_update_result){.done = true, .existed = in->present != NULL};
+    ret->made = NULL;
+    ret->shrinks = false;
     if (in->present && in->present->type && needs_string(u)) {
         ret->writes = false;
         return -ERR_WRONG_TYPE;
     }
-    ret->writes = is_met && (in->present ? u->kind < UPDATE_GET
-                                         : u->kind == UPDATE_PUT || u->kind == UPDATE_ADD);
+    ret->writes = is_met && (in->present ? may_write(u) : creates(u, in->value));
     if (!ret->writes) {
-        leave(in, is_met && u->kind != UPDATE_EXPIRE, &ret->result);
+        leave(in, is_met && u->kind != UPDATE_EXPIRE && u->kind != UPDATE_PATCH, &ret->result);
+        if (update_reads_fields(u) && patch_rule_fault(u, in->value))
+            return -ERR_BAD_REQUEST;
         return u->condition == IF_AT_LEAST && !number_of(in->present, &n) ? -ERR_NOT_NUMBER : 0;
     }
     ret->next = (struct state){.kind = STATE_STRONG, .deleted = u->kind == UPDATE_DELETE};
@@ -176,6 +197,8 @@ int update_rule_apply(const struct update_rule_input *in, struct ruling *ret)
     ret->next.type = in->present && u->kind == UPDATE_EXPIRE ? in->present->type : u->type;
     ret->next.expires_ms = moment_of(in);
     tell_moment(ret->next.expires_ms, in->time_ms, &ret->result);
+    if (u->kind == UPDATE_PATCH)
+        return patch_rule_edit(in, ret);
     return u->kind == UPDATE_ADD ? add(in, ret) : 0;
 }
 
@@ -184,19 +207,21 @@ bool update_rule_shows_old(const struct wire_update *update)
     return update->gives_old && update->condition != IF_VALUE && update->condition != IF_ABSENT;
 }
 
-bool update_rule_recall(const struct wire_update *update, const struct state *written,
-                        uint64_t time_ms, struct wire_update_result *ret)
+bool update_rule_recall(const struct wire_update *update, struct slice value,
+                        const struct state *written, uint64_t time_ms,
+                        struct wire_update_result *ret)
 {
     *ret = (struct wire_update_result){
         .done = true,
-        .existed = update->kind == UPDATE_DELETE || update->kind == UPDATE_EXPIRE ||
-                   (update->condition == IF_AT_LEAST ? update->at_least > 0
-                                                     : update->condition > IF_ABSENT),
+        .existed = !creates(update, value) ||
+                   (update->condition == IF_AT_LEAST  ? update->at_least > 0
+                    : update->condition == IF_MATCHES ? update->kind != UPDATE_PATCH
+                                                      : update->condition > IF_ABSENT),
         .version = state_shown_version(written)};
     /* The tombstone of an expired value has lost the moment, but 0 would say "never". */
     tell_moment(written->deleted && update->kind != UPDATE_DELETE ? time_ms : written->expires_ms,
                 time_ms, ret);
-    if (update->kind == UPDATE_ADD) {
+    if (update->kind == UPDATE_ADD || patch_rule_has(update, value, PATCH_GIVES_NEW)) {
         ret->value = written->value;
         return !state_is_gone(written);
     }

@@ -178,6 +178,8 @@ void slow_trace_tell(const struct worker *w, const struct op *op, const struct o
                        .n_bytes = value_bytes(res)};
     if (op_writes(s->op))
         s->n_bytes = op->is_strong ? op->strong.value.len : op->state.value.len;
+    if (op->is_strong && op->strong.update.kind == UPDATE_PATCH && op->strong.changes)
+        s->n_bytes = op->state.value.len; /* the leader knows what it has replicated */
     if (!asker->watch_ms) {
         d = asker->delay;
         book(&d, d.noted_ms);

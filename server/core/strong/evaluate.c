@@ -3,6 +3,7 @@
 #include "server/core/strong/evaluate.h"
 
 #include "proto/base/number.h"
+#include "server/core/record/patch_rule.h"
 #include "server/core/strong/redis_commands.h"
 #include "server/core/strong/strong_impl.h"
 #include "server/core/upkeep/floor.h"
@@ -17,6 +18,14 @@ bool evaluate_has_expired(const struct worker *w, const struct op *op, const str
                                  state->expires_ms <= floor_of(w, op->partition)->opened.expiry_ms);
 }
 
+static bool has_full_slot(const struct worker *w, const struct op *op)
+{
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (w->nodes[op->entry.slots[i].node].full)
+            return true;
+    return false;
+}
+
 bool evaluate_find(struct worker *w, const struct op *op, const struct blob *before,
                    struct evaluation *ret)
 {
@@ -25,6 +34,7 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     struct update_rule_input in = {.update = &s->update,
                                    .value = s->value,
                                    .record = old,
+                                   .key = &op->key,
                                    .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, op->key.bucket)};
     bool has_commands = s->update.kind == UPDATE_COMMANDS, needs_time;
 
@@ -43,6 +53,10 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
         return true;
     }
     ret->error = -update_rule_apply(&in, &ret->ruling);
+    ret->made = ret->ruling.made;
+    /* Only where it matters, since a write that adds no data takes few others into its batch. */
+    if (ret->ruling.shrinks)
+        ret->adds_data = !has_full_slot(w, op);
     if (has_commands && ret->ruling.result.done)
         ret->error = -commands_run(&in, &op->key, ret);
     ret->ruling.writes = ret->ruling.writes && !ret->error;
@@ -59,7 +73,7 @@ int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verd
     bool is_sum = ruling->writes && s->update.kind == UPDATE_ADD;
     uint64_t above = before ? copy_state(before)->version.actor : 0;
 
-    /* A short command may make a long value. */
+    /* A short command or patch may make a long value. */
     if (ruling->writes && verdict->made && !op_charge(w, op, verdict->made->len))
         return ERR_OVERLOADED;
     blob_unref(s->shown); /* an effect that points there has a holder of its own: op.value */
@@ -94,11 +108,19 @@ void evaluate_answer(struct worker *w, struct op *op, struct effects *out)
         answer_with(w, op, &reply, out);
         return;
     }
+    if (s->error && update_reads_fields(&s->update)) {
+        struct wire_lead_reply reply = {.error = patch_rule_error(&s->update, s->value, s->error)};
+
+        answer_with(w, op, &reply, out);
+        return;
+    }
     if (s->error) {
         answer_error(w, op, s->error, out);
         return;
     }
     w->stats.n_settled += s->update.kind == UPDATE_GET;
+    if (s->update.kind == UPDATE_PATCH)
+        w->stats.n_patches += s->result.done;
     w->stats.n_conflicts +=
         !s->result.done && s->update.condition != IF_ANY && s->update.condition != IF_NOT_AFTER;
     answer_result(w, op, &s->result, out);

@@ -88,6 +88,8 @@ struct blob *batch_fill(struct worker *w, struct op *first)
         bytes += op->strong.changes ? copy_state(after)->value.len : 0;
         if (op->strong.update.kind == UPDATE_COMMANDS) /* they have read the value, and replied */
             bytes += copy_state(record)->value.len + op->strong.result.value.len;
+        else if (!op->strong.changes && update_reads_fields(&op->strong.update)) /* parsed it */
+            bytes += copy_state(record)->value.len;
         blob_unref(record);
         record = after;
         op = behind(op);

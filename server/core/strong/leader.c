@@ -330,7 +330,8 @@ static bool answer_doubt(struct worker *w, struct op *op, const struct state *ch
         answer_recalled(w, op, chosen, out);
     } else if (is_earlier_attempt) {
         (void)clock_expiry_ms(&w->clock, w->now_ms, true, &time_ms);
-        if (update_rule_recall(&s->update, chosen, time_ms ? time_ms : w->wall_ms, &result))
+        if (update_rule_recall(&s->update, s->value, chosen, time_ms ? time_ms : w->wall_ms,
+                               &result))
             answer_known(w, op, &result, out);
         else
             answer_unknown(w, op, TEXT_VALUE_GONE, out);

@@ -75,11 +75,15 @@ static int take(struct op *op, const struct state *before, uint64_t time_ms,
 {
     struct txn_items_walk walk;
     struct intent intent;
+    int err;
 
-    txn_items_begin(&walk, op->strong.value, before, time_ms);
+    txn_items_begin(&walk, &op->key, op->strong.value, before, time_ms);
     while (txn_items_next(&walk))
-        if (txn_items_refuse(&walk))
-            return 0;
+        if (txn_items_refuse(&walk)) {
+            txn_items_end(&walk);
+            return walk.error == ERR_NO_MEMORY ? ERR_NO_MEMORY : 0;
+        }
+    op->strong.is_spared = !walk.adds_data;
     intent = (struct intent){.id = walk.head.id,
                              .mark = op->strong.attempt.mark,
                              .time_ms = time_ms,
@@ -88,7 +92,9 @@ static int take(struct op *op, const struct state *before, uint64_t time_ms,
                              .changes = walk.changes,
                              .before = *before,
                              .after = walk.state};
-    return hold_key(op, &intent, ret);
+    err = hold_key(op, &intent, ret);
+    txn_items_end(&walk);
+    return err;
 }
 
 /* A smaller hash or set has lost members. */
@@ -141,7 +147,6 @@ static int judge_key(struct worker *w, struct op *op, const struct state *record
     }
     if (takes && !txn_items_survey(op->strong.value, &needs))
         return ERR_BAD_REQUEST;
-    op->strong.is_spared = !needs.space;
     if (takes && lock_wait_is_forsaken(w, op))
         return ERR_DEADLINE;
     if ((record->expires_ms || needs.time) &&

@@ -10,6 +10,8 @@
 #define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
 #define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"
 #define TEXT_NO_RESERVATIONS "reservations need cluster level 6: run `quoit admin upgrade 6`"
+#define TEXT_NO_PATCHES                                                                            \
+    "patches and conditions on fields need cluster level 6: run `quoit admin upgrade 6`"
 #define TEXT_NO_HOME "this node does not know yet where the transaction is recorded: try again"
 #define TEXT_TOO_LARGE                                                                             \
     "the values of a transaction have more than 4 MiB together: store large ones under keys of "   \
@@ -43,7 +45,11 @@ static struct wire_error check_items(const struct worker *w, const struct wire_r
         int err;
 
         lone.key = req->u.txn.items[i].key;
+        lone.u.update.kind = req->u.txn.items[i].update.kind;
+        lone.u.update.condition = req->u.txn.items[i].update.condition;
         err = coordinator_refusal(w, &lone);
+        if (err == ERR_LEVEL_LOW) /* all else has the level of transactions */
+            text = TEXT_NO_PATCHES;
         if (!err && bucket_is_own(lone.key.bucket) && (text = order_key_fault(&lone.key)))
             err = ERR_BAD_REQUEST;
         if (!err)

@@ -45,12 +45,17 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
 
 static void keep_refusal(struct txn *txn, const struct txn_items_walk *walk)
 {
+    struct wire_error error = txn_items_error(walk);
+
+    if (error.code == ERR_NO_MEMORY) {
+        reply_keep_error(txn, &error, error.item);
+        return;
+    }
     if (txn->trouble == TROUBLE_REFUSED && txn->refused < walk->index)
         return;
     txn->trouble = TROUBLE_REFUSED;
     txn->refused = walk->index;
-    txn->error = (struct wire_error){
-        .code = walk->error, .text = slice_str(err_text(walk->error)), .item = walk->index + 1};
+    txn->error = error;
 }
 
 /* Makes room for `len` more bytes of values. 0, or why there is none. */
@@ -110,20 +115,21 @@ void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key 
 
     if (!txn->op)
         return;
-    txn_items_begin(&walk, key->items, &before, shown->time_ms);
+    txn_items_begin(&walk, &key->key, key->items, &before, shown->time_ms);
     while (txn_items_next(&walk)) {
         struct wire_update_result *result = &txn->results[walk.index];
 
         *result = walk.ruling.result;
         if (txn_items_refuse(&walk)) {
             keep_refusal(txn, &walk);
-            return;
+            break;
         }
         if (walk.changes || walk.ruling.writes)
             result->version = state_shown_version(&written);
         if (result->value.len > 0 && !txn->trouble)
             keep_value(w, txn, walk.index);
     }
+    txn_items_end(&walk);
 }
 
 /* ---- answering ----------------------------------------------------------------------------- */

@@ -36,6 +36,7 @@ struct auth_bill {
     uint64_t request; /* its id */
     uint64_t limit;   /* its id; 0: none is paid, because the request is a lock's */
     uint32_t index;   /* of the limit, in the table of limiters that admitted the request */
+    bool is_full;     /* its quota is, and leaders judge the patches */
     struct rate_cost cost;
     uint8_t items[(LIMIT_TXN_ITEMS + 7) / 8]; /* bits: those of a transaction under the limit */
 };
@@ -46,12 +47,12 @@ struct bills {
 };
 
 /* Needs way->limiters. 0: the request is within its limits, and has paid. Else as auth_enter. */
-int auth_limit(struct auth *d, const struct wire_request *req);
+int auth_limit(struct auth *d, struct wire_request *req);
 
 /* ---- auth_quota.c */
 
-/* 0: the request is within the quotas of its bills. Else as auth_enter. */
-int auth_check_quotas(struct auth *d, const struct wire_request *req, const struct bills *b);
+/* 0: the request is within the quotas of its bills, or its patches are now marked so that their leaders refuse growth. Else as auth_enter. */
+int auth_check_quotas(struct auth *d, struct wire_request *req, struct bills *b);
 /* For a write that has passed all limits: what is refused must not use up the room of others. */
 void auth_charge_quotas(const struct auth *d, const struct wire_request *req,
                         const struct bills *b);

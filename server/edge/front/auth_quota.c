@@ -38,6 +38,21 @@ static uint64_t cost_of(const struct auth *d, const struct wire_request *req,
     return sum;
 }
 
+/* Only the key's leader knows whether a patch makes its document longer. So at a full quota the
+ * patches are marked, and then cost nothing. */
+static void forbid_growth(struct wire_request *req, struct auth_bill *bill, uint64_t quota_bytes)
+{
+    bill->is_full = true;
+    if (req->op == OP_UPDATE && req->u.update.kind == UPDATE_PATCH)
+        req->u.update.amount = (int64_t)quota_bytes;
+    for (uint32_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++) {
+        struct wire_update *update = (struct wire_update *)(uintptr_t)&req->u.txn.items[i].update;
+
+        if (update->kind == UPDATE_PATCH && (bill->items[i / 8] >> i % 8 & 1))
+            update->amount = (int64_t)quota_bytes;
+    }
+}
+
 /* A user with a part of a bucket does not learn what the others store there. */
 static int refuse_full(struct auth *d, const struct wire_limit *limit, uint64_t used_bytes)
 {
@@ -63,7 +78,7 @@ static int refuse_early(struct auth *d, const struct wire_limit *limit)
 }
 
 /* A quota that is full is told before one that would have the write wait in vain. */
-int auth_check_quotas(struct auth *d, const struct wire_request *req, const struct bills *b)
+int auth_check_quotas(struct auth *d, struct wire_request *req, struct bills *b)
 {
     const struct limiters *g = d->way->limiters;
     int rc = 0;
@@ -79,6 +94,12 @@ int auth_check_quotas(struct auth *d, const struct wire_request *req, const stru
             continue;
         pthread_mutex_lock(&limiter->lock);
         verdict = quota_judge(&limiter->quota, limit->quota_bytes, req->attempt.doubt_last != 0);
+        if (verdict == QUOTA_FULL) {
+            forbid_growth(req, &b->list[i], limit->quota_bytes);
+            item = 0;
+            if (cost_of(d, req, &b->list[i], &item) == 0)
+                verdict = QUOTA_PASS;
+        }
         limiter->n_over_quota += verdict == QUOTA_FULL;
         used_bytes = limiter->quota.used_bytes;
         pthread_mutex_unlock(&limiter->lock);

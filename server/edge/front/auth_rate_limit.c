@@ -217,7 +217,7 @@ static bool keeps_lock(const struct wire_request *req)
            u->condition == IF_VALUE && !u->gives_old && lock_holder_is_valid(u->if_value);
 }
 
-int auth_limit(struct auth *d, const struct wire_request *req)
+int auth_limit(struct auth *d, struct wire_request *req)
 {
     bool is_lock = keeps_lock(req);
     struct rate_refusal refusal = {0};
@@ -276,6 +276,7 @@ static void settle(const struct auth *d, const struct auth_bill *bill,
                 bytes += res->u.txn.results[i].value.len;
     }
     pthread_mutex_lock(&limiter->lock);
+    limiter->n_over_quota += bill->is_full && res->error.code == ERR_NO_SPACE && res->error.limit;
     if (res->error.code == ERR_TERM)
         rate_give_back(&limiter->rate, bill->cost);
     else

@@ -332,7 +332,7 @@ static void assert_recalled(struct wire_update u, const struct state *present)
     if (!r.writes)
         return;
     r.next.origin = (struct version){TERM, STAMP + 1};
-    assert_int_equal(update_rule_recall(&u, &r.next, NOW_MS, &again), !needs_old);
+    assert_int_equal(update_rule_recall(&u, slice_str(""), &r.next, NOW_MS, &again), !needs_old);
     if (needs_old)
         return;
     assert_true(again.done && again.version.hlc == STAMP + 1 && again.version.actor == TERM);
@@ -370,8 +370,8 @@ static void a_sum_that_has_expired_is_not_recalled(void **state)
     struct wire_update_result result;
 
     hollow.hollow = deleted.deleted = true;
-    assert_false(update_rule_recall(&add, &hollow, NOW_MS, &result));
-    assert_false(update_rule_recall(&add, &deleted, NOW_MS, &result));
+    assert_false(update_rule_recall(&add, slice_str(""), &hollow, NOW_MS, &result));
+    assert_false(update_rule_recall(&add, slice_str(""), &deleted, NOW_MS, &result));
 }
 
 int main(void)

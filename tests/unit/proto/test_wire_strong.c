@@ -149,6 +149,8 @@ static void an_update_has_one_life_at_most(void **state)
     assert_wrong(send_update(.kind = UPDATE_EXPIRE), "UPDATE_EXPIRE");
     assert_wrong(send_update(.life.ttl_ms = LIMIT_TTL_MS + 1), "100 years");
     assert_wrong(send_update(.life.expires_ms = LIMIT_EXPIRES_MS + 1), "2^48");
+    assert_wrong(send_update(.kind = UPDATE_PATCH, .amount = 1), "amount");
+    assert_wrong(send_update(.kind = UPDATE_PATCH, .gives_old = true), "gives_old");
 }
 
 static void kinds_and_conditions_of_nodes_are_unsupported_from_clients(void **state)
@@ -260,8 +262,10 @@ static void a_get_or_check_has_only_a_key_and_a_condition(void **state)
 
 static void no_item_is_a_step_or_has_a_condition_of_nodes(void **state)
 {
-    for (unsigned kind = UPDATE_COMMANDS; kind <= UPDATE_CLOSE + 1; kind++)
+    for (unsigned kind = UPDATE_COMMANDS; kind <= UPDATE_CLOSE; kind++)
         assert_int_equal(send_item(.kind = (uint8_t)kind), -ERR_UNSUPPORTED);
+    assert_int_equal(send_item(.kind = UPDATE_PATCH + 1), -ERR_UNSUPPORTED);
+    assert_int_equal(send_item(.condition = IF_MATCHES + 1), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.kind = UPDATE_SETTLE), -ERR_UNSUPPORTED);
     assert_int_equal(send_item(.kind = UPDATE_COMMANDS), -ERR_UNSUPPORTED);
     assert_int_equal(send_update(.kind = UPDATE_COMMANDS), -ERR_UNSUPPORTED);
@@ -500,8 +504,8 @@ static void a_leader_names_its_term(void **state)
 static void a_request_for_a_leader_is_checked(void **state)
 {
     assert_int_equal(send_lead(.update.kind = UPDATE_CHECK), -ERR_BAD_REQUEST);
-    assert_int_equal(send_lead(.update.kind = UPDATE_CLOSE + 1), -ERR_BAD_REQUEST);
-    assert_int_equal(send_lead(.update.condition = IF_UNCHANGED + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.kind = UPDATE_PATCH + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.condition = IF_MATCHES + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.level = (enum wire_level)(LEVEL_ALL + 1)), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.ttl_ms = LIMIT_TTL_MS + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.expires_ms = LIMIT_EXPIRES_MS + 1), -ERR_BAD_REQUEST);

@@ -682,12 +682,16 @@ static void take_access(struct admin *a, const struct asked *asked)
 /* A write that the level of a worker's ring forbids. Our ring or the client's may be newer. */
 static void refuse_write(struct admin *a, const struct asked *asked)
 {
+    bool has_fields = asked->req.op == OP_UPDATE && update_reads_fields(&asked->req.u.update);
+
     if (asked->req.ring_epoch > ring_epoch(a->cluster->decided) ||
         !worker_lacks_level(a->cluster->decided, &asked->req))
         question_refuse(a->cluster, asked->letter, ERR_NOT_YET, (struct slice){0});
     else
         levels_refuse_low(a->cluster, asked->letter,
-                          asked->req.op == OP_PUT ? LEVEL_BUCKETS : LEVEL_TXN);
+                          asked->req.op == OP_PUT ? LEVEL_BUCKETS
+                          : has_fields            ? LEVEL_PATCHES
+                                                  : LEVEL_TXN);
 }
 
 /* Each operation with OP_BY_ADMIN has one. */
