@@ -9,8 +9,9 @@ Three nodes and three members of etcd, if that is installed, run side by side on
     pause    a node that leads a third of the partitions is killed or stopped: the slowest write
     txn      transactions of two keys, as in rates; for ten hot accounts, whether a client starves
     held     the coordinator of many transfers is killed: the time until all accounts are free
+    patch    patches of one document of 1 KB, beside adds to one key
 
-    tests/bench/strong.py [--build build] [--only rates|syncs|pause|txn|held] [--rounds 15]
+    tests/bench/strong.py [--build build] [--only rates|syncs|pause|txn|held|patch] [--rounds 15]
 """
 import argparse
 import json
@@ -61,6 +62,7 @@ GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
          ("two written keys", "etcd, two written keys", 1.5),
          ("two read keys", "etcd, two read keys", 3.0),
          *(("ten hot accounts", name, 2.0) for name in ETCD_HOT_LOADS)]
+PATCH_GOAL = 0.5
 HELD_GOAL_S = 2
 HELD_ACCOUNTS = 1000, 10  # most transfers hold their keys; most wait for them
 PAUSE_GOAL_S = 1.5
@@ -267,15 +269,29 @@ def run_held(options: argparse.Namespace, nodes: Nodes) -> None:
               f"{'met' if max(times_s) <= HELD_GOAL_S else 'NOT met'}")
 
 
+def run_patch(options: argparse.Namespace, nodes: Nodes) -> None:
+    rates: dict[str, list[float]] = {"add": [], "increment": [], "all": []}
+    for _ in range(options.rounds):
+        for load in random.sample(list(rates), len(rates)):
+            rates[load].append(float(servers.run([
+                str(options.build / "tests/bench/patch_bench"), nodes.endpoints, "strong", load,
+                str(options.clients), str(options.seconds)])))
+    print(f"adds to one key: {statistics.median(rates['add']):,.0f}/s")
+    for load, name in ("increment", "an increment"), ("all", "merge, increment and condition"):
+        ratio = statistics.median(a / b for a, b in zip(rates[load], rates["add"]))
+        print(f"patches with {name}: {statistics.median(rates[load]):,.0f}/s, {ratio:.2f} of adds; "
+              f"goal {PATCH_GOAL}: {'met' if ratio >= PATCH_GOAL else 'NOT met'}")
+
+
 def main() -> None:
     parts: dict[str, Callable[[argparse.Namespace, Nodes], None]] = {
         "rates": run_rates, "syncs": run_syncs, "pause": run_pause, "txn": run_txn,
-        "held": run_held}
+        "held": run_held, "patch": run_patch}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
     parser.add_argument("--only", choices=list(parts))
-    parser.add_argument("--rounds", type=int, default=15, help="rates, txn [15]")
+    parser.add_argument("--rounds", type=int, default=15, help="rates, txn, patch [15]")
     parser.add_argument("--seconds", type=int, default=1, help="of each load in a round [1]")
     parser.add_argument("--faults", type=int, default=5, help="pause, held: of each kind [5]")
     parser.add_argument("--clients", type=int, default=64, help="[64]")

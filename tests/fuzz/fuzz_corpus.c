@@ -257,6 +257,11 @@ static void write_queries(void)
     write_file("block", 0, 3, BYTES("\1\2k1v1\0\1\0k2\x17\2\3k33abc\4\0\1\6\0\2\x10\0\3\x20\0\4"));
     write_file("fold", 0, 16, BYTES("\x30\1k\x30\0\2\x40\3[1]\x30\1l\x30\0\0\x10\7"));
     write_file("fold", 1, 8 + 5, BYTES("\x30\1a\x10\2\x10\2\x10\5\x27\x3f\xf8\0\0\0\0\0\0\0"));
+    write_file("patch", 0, 'a',
+               BYTES(".b\n{\"a\":{\"b\":[1],\"c\":null},\"\\u0064\":{}}\n"
+                     "{\"a\":{\"b\":0}, \"d\":true, \"a\":{\"c\":\"x\",\"e\":null}}"));
+    write_file("patch", 1, 'a', BYTES("[1].n\n-1.5e2\n{\"a\":[0,{\"n\":99.95}]}"));
+    write_file("patch", 2, 'n', BYTES("\n\3\1\0\4\0\1\1n\0\2-1{\"m\":1}\n{\"n\":1}"));
     write_file("document", 0, 'b',
                BYTES(".\"c d\"[1]\n{\"a\":[true,-1.5e3,null],\"b\":{\"c d\":[18446744073709551615,"
                      "\"\\ud83d\\ude00\\n\xc3\xa9\"]}, \"\\u0061\":[{},false]}"));

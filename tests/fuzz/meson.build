@@ -3,7 +3,7 @@
 # scripts/fuzz makes that build and runs them.
 if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   foreach name : ['frame', 'request', 'response', 'peer', 'ring', 'access', 'document', 'program',
-                  'fold']
+                  'fold', 'patch']
     executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: proto_dep,
       include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   endforeach

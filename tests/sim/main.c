@@ -21,6 +21,7 @@
  *   --skew                        alone: one balance must even out twelve nodes
  *   --healing                     alone: two of five nodes die an hour apart
  *   --majority                    as --partitions, at level 6: drops and opens wait for majorities
+ *   --patches                     as --majority --strong, also with --txn: updates are patches
  *   --homes                       as --majority --txn: decisions follow pins and leads
  *   --week                        alone: one node is dead for a week, while periods open and drop
  *   --twice                       each seed twice; the event hashes must agree
@@ -443,7 +444,7 @@ static int usage(void)
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
           "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
-          "           [--majority] [--week] [--busy] [--regions] [--homes]\n",
+          "           [--majority] [--week] [--busy] [--regions] [--homes] [--patches]\n",
           stderr);
     return 2;
 }
@@ -489,6 +490,9 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.healing = true;
     if (strcmp(argv[0], "--homes") == 0)
         return r->options.homes = r->options.majority = r->options.partitions = r->options.txn =
+                   r->options.strong = true;
+    if (strcmp(argv[0], "--patches") == 0)
+        return r->options.patches = r->options.majority = r->options.partitions =
                    r->options.strong = true;
     if (strcmp(argv[0], "--majority") == 0)
         return r->options.majority = r->options.partitions = true;

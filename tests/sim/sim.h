@@ -546,6 +546,7 @@ struct sim_options {
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
     bool homes;      /* as majority and txn: transactions are decided in homes */
     bool majority;   /* as partitions, at level 6 */
+    bool patches;    /* as majority and strong: updates are patches of documents */
     bool regions;    /* nodes lie in three distant regions */
     bool busy;       /* clients leave no time for background work */
     bool week;       /* as majority and feed: the story of a node that is dead for a week */

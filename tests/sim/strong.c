@@ -185,6 +185,7 @@ void strong_draw_keys(struct world *w)
     s->is_crowded = w->options.seed % CROWDED_SEEDS == 2;
     strong_ambush_init(w);
     strong_batches_init(w);
+    strong_patches_init(w);
     if (w->txn)
         txn_init(w);
 }

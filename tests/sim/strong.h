@@ -136,6 +136,16 @@ const struct wire_response *strong_read_reply(struct world *w, const struct task
                                               const struct wire_response *res,
                                               struct wire_response *room);
 
+/* ---- strong_patches.c. These change nothing without --patches. ---- */
+
+void strong_patches_init(const struct world *w);
+/* Makes a document of a value, in place. */
+struct slice strong_patches_wrap(char text[SIM_VALUE_MAX], size_t len);
+struct slice strong_patches_skip_head(struct slice text);
+/* Rewrites the task's update, and returns its new value. */
+struct slice strong_patches_convert(const struct task *t, struct slice value,
+                                    struct strong_texts *texts, struct wire_update *u);
+
 /* ---- strong_check.c ---- */
 
 /* A task ends with this answer, which is a result, NOT_NUMBER or OVERFLOW. */

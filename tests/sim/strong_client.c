@@ -37,12 +37,13 @@ static struct slice write_value(struct search_value v, char out[SIM_VALUE_MAX])
     if (search_is_document(v))
         return values_write((uint64_t)v.number, out);
     memset(out + len, '.', n_dots);
-    return slice_of(out, (size_t)len + n_dots);
+    return strong_patches_wrap(out, (size_t)len + n_dots);
 }
 
 bool strong_read_value(struct slice text, struct search_value *ret)
 {
     char head[TEXT_BYTES + 1] = "", again[SIM_VALUE_MAX];
+    struct slice bare = strong_patches_skip_head(text);
     uint64_t document;
 
     if (values_read(text, &document)) {
@@ -51,7 +52,7 @@ bool strong_read_value(struct slice text, struct search_value *ret)
     }
     if (text.len == 0)
         return false;
-    memcpy(head, text.data, text.len < TEXT_BYTES ? text.len : TEXT_BYTES);
+    memcpy(head, bare.data, bare.len < TEXT_BYTES ? bare.len : TEXT_BYTES);
     ret->is_text = head[0] == 't';
     ret->number = strtoll(head + ret->is_text, NULL, 10);
     return (!ret->is_text || ret->number >= 0) &&
@@ -207,6 +208,7 @@ struct slice strong_fill_update(const struct task *t, struct strong_texts *texts
                                 struct wire_update *ret)
 {
     const struct search_op *op = &t->what;
+    struct slice value = {0};
 
     *ret = (struct wire_update){.kind = (uint8_t)op->kind,
                                 .condition = (uint8_t)op->condition,
@@ -218,7 +220,9 @@ struct slice strong_fill_update(const struct task *t, struct strong_texts *texts
                                 .life = op->life};
     if (op->condition == IF_VALUE)
         ret->if_value = write_value(op->if_value, texts->if_value);
-    return op->kind == UPDATE_PUT ? write_value(op->value, texts->value) : (struct slice){0};
+    if (op->kind == UPDATE_PUT)
+        value = write_value(op->value, texts->value);
+    return strong_patches_convert(t, value, texts, ret);
 }
 
 void strong_fill_request(const struct world *w, const struct call *c, struct wire_request *req)

@@ -9,8 +9,8 @@ static bool is_command(const struct world *w, const struct task *t)
 {
     const struct search_op *op = &t->what;
 
-    return w->txn && t->op == OP_UPDATE && op->kind == UPDATE_ADD && op->condition == IF_ANY &&
-           !wire_life_is_set(&op->life) && op->name % 2;
+    return w->txn && !w->options.patches && t->op == OP_UPDATE && op->kind == UPDATE_ADD &&
+           op->condition == IF_ANY && !wire_life_is_set(&op->life) && op->name % 2;
 }
 
 void strong_word_command(const struct world *w, uint64_t id, struct wire_request *req)

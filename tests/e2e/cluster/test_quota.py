@@ -152,6 +152,32 @@ def a_full_strong_bucket_takes_deletes_renewals_and_repeats(c):
         store(root, bucket, b"a", 10)
 
 
+def a_full_quota_takes_patches_that_do_not_lengthen_their_documents(c):
+    bucket = c.create("items --kind strong")
+    with c.client(0) as root:
+        def patch(key, merge):  # an upsert
+            return {"key": root.key(key, bucket=bucket), "kind": "UPDATE_PATCH",
+                    "value": b"\1\0" + merge}
+        keys = [b"%d" % n for n in range(8)]  # with several leaders
+        for key in keys:
+            done(root.call, update=patch(key, b'{"a":1,"b":2}'))
+        items = c.set_quota(10, bucket=bucket)
+        c.all_count(items, 14 * len(keys))
+        for key in keys:
+            done(root.call, update=patch(key, b'{"a":2}'))
+            error = full(root.call, update=patch(key, b'{"c":{"d":null}}'))
+            equal(error.limit, 10)
+            has(error.text, "quota is full")
+        full(root.call, update=patch(b"new", b"{}"))
+        shorter = patch(b"0", b'{"b":null}')
+        equal(full(root.txn, shorter, patch(b"1", b'{"a":10}')).item, 2)
+        equal(full(root.txn, shorter, {"key": shorter["key"]}).item, 2)
+        done(root.txn, shorter)
+        equal(root.call(get={"key": shorter["key"]}).value, b'{"a":2}')
+        wait_until("all refusals are shown",
+                   lambda: c.use(root, items).n_over_quota == len(keys) + 3)
+
+
 def first_parts_and_users_have_quotas_of_their_own(c):
     bucket = c.create("tenants --by list --listed eu --steward off")
     c.add_user("ann", grant(READ | WRITE, bucket, b"us:"), grant(WRITE, 1, b"ann-"))
@@ -266,6 +292,7 @@ TESTS = [  # scripts/test runs every other one
     splits_moves_and_restarts_do_not_open_a_quota,
     first_parts_and_users_have_quotas_of_their_own,
     a_replica_that_missed_writes_does_not_open_a_quota,
+    a_full_quota_takes_patches_that_do_not_lengthen_their_documents,
 ]
 
 if __name__ == "__main__":

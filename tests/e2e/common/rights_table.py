@@ -19,6 +19,8 @@ DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
 INSIDE, ELSEWHERE = b"in/", b"out/"  # prefixes
 PASSWORD = "correct horse"
 REFUSED, NO_JOB = 34, 35
+PATCH = {"kind": "UPDATE_PATCH", "value": b"\0\0" b"2"}
+MATCHES = {"condition": "IF_MATCHES", "if_value": b"\1" + bytes(13)}  # true of any value
 
 
 def on(rights, prefix):
@@ -148,6 +150,8 @@ RECORDS = [
                                            if_version={"hlc": 1, "actor": 1})),
     Row("update, if value", BOTH, update(value=b"2", condition="IF_VALUE", if_value=b"1")),
     Row("update, if at least", BOTH, update(value=b"2", condition="IF_AT_LEAST", at_least=1)),
+    Row("update, if matches", BOTH, update(value=b"2", **MATCHES)),
+    Row("update, patch", BOTH, update(**PATCH)),
     Row("update, delete", BOTH, update(kind="UPDATE_DELETE")),
     Row("update, add", BOTH, update(kind="UPDATE_ADD", amount=1)),
     Row("update, expire", BOTH, update(kind="UPDATE_EXPIRE", ttl_ms=600_000)),
@@ -205,6 +209,7 @@ TRANSACTIONS = [
     Row("txn, check", READERS, txn(
         {"kind": "UPDATE_CHECK", "condition": "IF_AT_LEAST", "at_least": 1},
         {"kind": "UPDATE_CHECK", "condition": "IF_VALUE", "if_value": b"1"},
+        {"kind": "UPDATE_CHECK", **MATCHES},
         {"kind": "UPDATE_CHECK", "condition": "IF_VERSION", "if_version": {"hlc": 1}})),
     Row("txn, put and del", WRITERS, txn(
         {**PUT, "ttl_ms": 600_000}, DELETE, {**PUT, "expires_ms": FAR_MS},
@@ -213,6 +218,7 @@ TRANSACTIONS = [
         ("get", GET), ("put, gives_old", {**PUT, "gives_old": True}),
         ("put, keeps_life", {**PUT, "keeps_life": True}),
         ("del, if at least", {**DELETE, "condition": "IF_AT_LEAST"}),
+        ("del, if matches", {**DELETE, **MATCHES}), ("patch", PATCH),
         ("add", {"kind": "UPDATE_ADD", "amount": 1}),
         ("expire", {"kind": "UPDATE_EXPIRE", "forever": True}))),
     Row("txn, put and get of a set", BOTH, txn(

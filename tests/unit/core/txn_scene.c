@@ -3,6 +3,7 @@
 
 #include "proto/base/c_string.h"
 #include "server/core/record/intent.h"
+#include "server/core/record/patch_rule.h"
 #include "server/core/redis/run.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/upkeep/purge.h"
@@ -73,6 +74,9 @@ static void read_option(const struct txn_scene *s, const char *word, struct wire
     } else if (strcmp(word, "watched") == 0) {
         u->condition = IF_UNCHANGED;
         u->if_version = s->version;
+    } else if (strcmp(word, "where") == 0) {
+        u->condition = IF_MATCHES;
+        u->if_value = s->program;
     } else if (strcmp(word, "old") == 0) {
         u->gives_old = true;
     } else if (strcmp(word, "hash") == 0 || strcmp(word, "set") == 0) {
@@ -93,7 +97,7 @@ static const char *const verbs[] = {
     [UPDATE_CHECK] = "check",   [UPDATE_LOOK] = "look",   [UPDATE_TAKE] = "take",
     [UPDATE_APPLY] = "apply",   [UPDATE_UNDO] = "undo",   [UPDATE_COMMIT] = "commit",
     [UPDATE_BAR] = "bar",       [UPDATE_CLOSE] = "close", [UPDATE_COMMANDS] = "run",
-    [UPDATE_AMEND] = "amend"};
+    [UPDATE_AMEND] = "amend",   [UPDATE_PATCH] = "patch"};
 
 static const char *next_word(char **rest)
 {
@@ -112,9 +116,11 @@ static struct wire_txn_item read_item(const struct txn_scene *s, char *text)
 
     u->life.forever = strcmp(verb, "persist") == 0;
     while (strcmp(verbs[u->kind], u->life.forever ? "expire" : verb) != 0)
-        assert_true(++u->kind <= UPDATE_COMMANDS);
+        assert_true(++u->kind <= UPDATE_PATCH);
     if (u->kind == UPDATE_PUT)
         item.value = value_of(next_word(&rest));
+    else if (u->kind == UPDATE_PATCH)
+        item.value = s->patch;
     else if (u->kind == UPDATE_ADD)
         u->amount = strtoll(next_word(&rest), NULL, 10);
     else if (u->kind == UPDATE_EXPIRE && !u->life.forever)
@@ -237,7 +243,8 @@ void txn_send(struct txn_scene *s, uint32_t client, uint32_t node, const char *i
         assert_true(i < LIMIT_TXN_ITEMS);
         list[i] = read_item(s, item);
         t->shows[i] = !bar && (list[i].update.kind == UPDATE_GET ||
-                               list[i].update.kind == UPDATE_ADD || list[i].update.gives_old);
+                               list[i].update.kind == UPDATE_ADD || list[i].update.gives_old ||
+                               patch_rule_has(&list[i].update, list[i].value, PATCH_GIVES_NEW));
     }
     t->text[0] = 0;
     cluster_request_beside(s->c, node, client, &r);

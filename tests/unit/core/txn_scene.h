@@ -5,7 +5,8 @@
  * An item is `get`, `check`, `del`, `persist` and a key, or `put`, `add`, `expire`, a key and an
  * argument. Its options are `absent`, `present`, `=VALUE`, `>=NUMBER`, `@` (if it has s->version),
  * `watched` (if a WATCH gave that version), `old`, `keep`, `ttl=MS`, `hash`, `set` and `any`
- * (type). The value `#N` stands for N bytes. A key's first letter places it:
+ * (type). The value `#N` stands for N bytes. The item `patch` sends s->patch, and the option
+ * `where` s->program. A key's first letter places it:
  *
  *     a, b, c   in the strong bucket, led by node A, B or C. The whole name is the sort key
  *     d         in the strong bucket "other", led by B
@@ -76,7 +77,8 @@ struct txn_scene {
     bool is_silent;         /* see txn_silence */
     bool is_by_hand;        /* txn_send delivers no message */
     struct version version; /* for the option `@` */
-    uint64_t reservation;   /* these two of new requests */
+    struct slice patch, program;
+    uint64_t reservation; /* these two of new requests */
     uint32_t reserve_ms;
     uint32_t home; /* these two of all requests */
     bool checks_home;
