@@ -42,6 +42,7 @@ struct bound_column {
     const char *text;  /* as an item of a native select: `address.city`, `_key`, `sum(total)` */
     struct slice path; /* packed; empty in a grouped table */
     bool is_stored;    /* the _value of `*`: its text is "*", and SQLite gets the bytes as TEXT */
+    bool is_key;       /* SQLite gets quoit_key() of the value, so that a join can look it up */
     bool is_guessed;   /* written without a qualifier where several tables could have it */
     bool is_compared;  /* SQLite compares it, or a value computed from it, by its own rules */
 };
@@ -67,7 +68,7 @@ struct bound_table {
 };
 
 struct bound_place;
-struct program;
+struct statement;
 
 struct bound_statement {
     const char *sql;
@@ -77,7 +78,7 @@ struct bound_statement {
     const char **names;
     bool *is_stored;
     size_t n_columns;
-    struct program **tests;
+    struct statement **tests;
     size_t n_tests;
     struct bound_place *places;
     size_t n_places;
