@@ -127,6 +127,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_tests += {'redis_walk': [4, [quoitd, quoit_exe, quoitd_4[0]]]}
   e2e_tests += {
     'heal_commands': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
+  e2e_tests += {
+    'pushdown': [1, [quoitd, quoit_exe, programs['library_sql'], proto_dir, quoitd_4[0]]]}
   e2e_tests += {'regions': [1, [quoitd, quoit_exe, quoitd_4[0]]]}
   e2e_tests += {'dead_node': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
   # Programs of users cannot load a library that a sanitizer has changed.
@@ -172,7 +174,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'cold 1', 'feed_outage', 'region_outage',
     'auto_lead',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
-    'nearest',
+    'nearest', 'pushdown',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',

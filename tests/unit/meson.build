@@ -52,6 +52,7 @@ unit_tests = {
     'scan_bounds': proto_dep,
     'scan_window': proto_dep,
     'scheduler': proto_dep,
+    'scalar': proto_dep,
     'select': proto_dep,
     'slice': [proto_dep, threads_dep],
     'spread_key': proto_dep,

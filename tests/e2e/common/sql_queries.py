@@ -27,6 +27,12 @@ FIELDS = {"code": NUMBER, "name": TEXT, "cat": TEXT, "combining": NUMBER, "mirro
           "case.upper": TEXT, "case.lower": TEXT, "parts[0]": NUMBER, "parts[1]": NUMBER,
           "order": TEXT, "nowhere": TEXT, "_key": TEXT, "_sort": TEXT}
 GROUPS = ["cat", "combining", "mirrored", "order", "numeric", "parts[1]", "_sort", "nowhere"]
+# Groups by a function: its path, SQLite's text, and its types.
+FUNCTIONS = {f"substr({path}, 1, {n})": (path, f"substr({{}}, 1, {n})", TEXT) for path, n in (
+    ("name", 3), ("char", 1), ("value", 5), ("numeric", 2), ("mirrored", 1), ("_key", 3))}
+FUNCTIONS["date_trunc('hour', code)"] = "code", "{} / 3600 * 3600", NUMBER
+FUNCTIONS["date_trunc('week', parts[0])"] = (
+    "parts[0]", "unixepoch({}, 'unixepoch', 'start of day', '-6 days', 'weekday 1')", NUMBER)
 LOCAL = {"by_code": "code", "by_name": "name", "by_numeric": "numeric", "by_mirrored": "mirrored",
          "by_part": "parts[0]"}
 GLOBAL = {"of_name": "name", "of_numeric": "numeric", "of_upper": "case.upper"}
@@ -81,6 +87,8 @@ def partners(records):
 
 
 def column(path, what="v"):
+    if path in FUNCTIONS:
+        return FUNCTIONS[path][1].format(column(FUNCTIONS[path][0]))
     return f"{what}{list(FIELDS).index(path)}"
 
 
@@ -130,11 +138,13 @@ class Query:
         self.rng, self.twin, self.parameters = rng, twin, []
         self.joined_by = rng.choice(JOINED_BY) if rng.random() < 0.2 else None
         self.groups = rng.sample(GROUPS, rng.choice([0, 1, 1, 2])) if rng.random() < 0.4 else None
+        if self.groups is not None and rng.random() < 0.3:
+            self.groups += rng.sample(list(FUNCTIONS), rng.choice([1, 1, 2]))
         if self.groups is not None and self.joined_by:
             self.groups = list(dict.fromkeys(self.groups + [self.joined_by]))
         self.items = self.choose_items()
         ours = f"{self.word('SELECT')} " + ", ".join(
-            f"{item[0]} AS c{i}" if item[0] != "*" and i % 2 else item[0]
+            f"{item[0]} {rng.choice(['AS ', ''])}c{i}" if item[0] != "*" and i % 2 else item[0]
             for i, item in enumerate(self.items)) + f" {self.word('FROM')} {bucket}"
         theirs = "SELECT " + ", ".join(item[1] for item in self.items) + " FROM t"
         if index is not None:
@@ -146,6 +156,7 @@ class Query:
         self.is_ordered = bool(clauses[-1][0])
         self.streams = self.groups is None and not self.is_ordered
         self.limit = rng.choice([0, 1, 3, 10, 10, 100]) if rng.random() < 0.35 else None
+        self.offset = rng.choice([0, 0, 1, 7]) if self.limit else 0
         self.sql, self.twin_sql = (" ".join(filter(None, side)) for side in zip(*clauses))
 
     def word(self, word):
@@ -172,7 +183,8 @@ class Query:
             return [("*", f"{column('_key')}, {column('_sort')}, stored", None)]
         else:
             paths = rng.choices(list(FIELDS), k=rng.randint(1, 4))
-        items = [("." + p if p[0] != "_" and rng.random() < 0.1 else p, column(p), FIELDS[p])
+        items = [(p, column(p), FUNCTIONS[p][2]) if p in FUNCTIONS else
+                 ("." + p if p[0] != "_" and rng.random() < 0.1 else p, column(p), FIELDS[p])
                  for p in paths]
         if self.groups is not None:
             items += [self.aggregate() for _ in range(rng.randint(0 if items else 1, 3))]
@@ -210,10 +222,16 @@ class Query:
 
     def among(self, path, word="IN"):
         values = [self.value(path) for _ in range(self.rng.choice([1, 2, 3, 8]))]
+        # Too many for a request. No record has them, so for SQLite one stands for all.
+        absent = []
+        if self.rng.random() < 0.25:
+            absent = ([f"{i}{'~' * 150}" for i in range(30)] if isinstance(values[0], str) else
+                      [-i - 1.5 for i in range(460)])
+            values.append(absent.pop())
         theirs = "(" + " OR ".join(self.compare(path, "=", v) for v in values) + ")"
         if all(types_of(v) == FIELDS[path] and not isinstance(v, float) for v in values):
             theirs = f"{column(path)} IN ({', '.join(map(literal, values))})"
-        return f"{path} {word} ({', '.join(map(self.constant, values))})", theirs
+        return f"{path} {word} ({', '.join(map(self.constant, values + absent))})", theirs
 
     def comparison(self, path, ops=("=", "=", "!=", "<>", "<", "<=", ">", ">=")):
         op, value = self.rng.choice(ops), self.value(path)
@@ -306,7 +324,7 @@ class Query:
         return [tuple(bool(v) if item[2] == BOOL and v is not None else v
                       for item, v in zip(self.items, row)) for row in rows]
 
-    def check(self, rows, limit):
+    def check(self, rows, limit, offset=0):
         """Returns the number of rows."""
         def rounded(row):
             return tuple((type(v), float(f"{v:.11g}") if isinstance(v, float) else v) for v in row)
@@ -318,9 +336,9 @@ class Query:
 
         got = [tuple(tuple(v) if isinstance(v, list) else v for v in row) for row in rows]
         expected = self.expected()
-        equal(len(got), len(expected[:limit]), "rows")
+        equal(len(got), len(expected[offset:][:limit]), "rows")
         if self.is_ordered:
-            for row, other in zip(got, expected):
+            for row, other in zip(got, expected[offset:]):
                 check(is_near(row, other), f"got {row}, expected {other}")
             return len(got)
         spare = Counter(map(rounded, got)) - Counter(map(rounded, expected))

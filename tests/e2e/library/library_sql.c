@@ -28,7 +28,7 @@
         }                                                                                          \
     } while (0)
 
-#define PARAMETERS_MAX 2048u
+#define PARAMETERS_MAX 16384u
 #define POLL_MS 100
 
 static struct quoit *q;

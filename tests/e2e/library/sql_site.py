@@ -15,6 +15,10 @@ LAYOUTS = {"shared": "", "range": "--by range --at L:2,M,N:8,S",
            "list": "--by list --listed L,N --parts 2", "hash": "--by hash --parts 3"}
 
 
+def limit_clause(limit, offset):
+    return f" LIMIT {limit}" + (f" OFFSET {offset}" if offset else "")
+
+
 class Handle:
     """library_sql.c, which says what an order and an answer have."""
 
@@ -47,11 +51,11 @@ class Handle:
     def rows(self, sql, *parameters, **order):
         return self.ends("END", sql, *parameters, **order)["rows"]
 
-    def pages(self, sql, limit, *parameters, page=None):
+    def pages(self, sql, limit, *parameters, page=None, offset=0):
         """All rows, by tokens."""
-        rows = []
+        rows, sql = [], sql + limit_clause(limit, offset)
         while True:
-            answer = self.ends("END", f"{sql} LIMIT {limit}", *parameters, page=page)
+            answer = self.ends("END", sql, *parameters, page=page)
             rows, page = rows + answer["rows"], answer["page"]
             if not page:
                 return rows
@@ -87,7 +91,7 @@ class Site(rig.Cluster):
 
 def fits(query, rows):
     try:
-        query.check(rows, query.limit)
+        query.check(rows, query.limit, query.offset)
     except AssertionError:
         return False
     return True
@@ -97,8 +101,9 @@ def compare_one(handle, query, rng, seen, is_lookup):
     limit = query.limit
     if query.streams and limit and len(query.expected()) < 8 * limit and rng.random() < 0.5:
         seen["paged"] += 1
-        return query.check(handle.pages(query.sql, limit, *query.parameters), None)
-    sql, answer = query.sql + ("" if limit is None else f" LIMIT {limit}"), {}
+        rows = handle.pages(query.sql, limit, *query.parameters, offset=query.offset)
+        return query.check(rows, None, query.offset)
+    sql, answer = query.sql + ("" if limit is None else limit_clause(limit, query.offset)), {}
     options = {"polls": rng.random() < 0.2, "explain": rng.random() < 0.2,
                "parallel": rng.choice([0, 0, 0, 2, 64]), "level": rng.choice([0, 0, ONE, 3])}
 
@@ -113,7 +118,7 @@ def compare_one(handle, query, rng, seen, is_lookup):
     else:
         ask()
     seen["sifted"] += answer["n_read"] > 0 and "through the index by_" in answer["summary"]
-    return query.check(answer["rows"], limit)
+    return query.check(answer["rows"], limit, query.offset)
 
 
 def compare(handle, twin, buckets, n, seed):

@@ -2,11 +2,13 @@
  *
  * A program is written as its condition in postfix, then `|`, its items, groups and orders.
  */
+#include "client/select/pushdown.h"
 #include "client/select/statement.h"
 #include "proto/base/err.h"
+#include "proto/query/scalar.h"
 #include "tests/unit/test.h"
 
-#define TEXT_BYTES 16384u
+#define TEXT_BYTES 40000u
 
 static struct statement st;
 static struct quoit_mistake mistake;
@@ -258,7 +260,7 @@ static void a_syntax_error_has_its_place_and_what_may_stand_there(void **state)
     static const char *const cases[][2] = {
         {"{}", "expected SELECT, but the query ends here"},
         {"SELECT {FROM} b", "expected `*`, an aggregate or a field, but found `FROM`"},
-        {"SELECT a {b} FROM t", "expected AS, `,` or FROM, but found `b`"},
+        {"SELECT a {b} t", "expected AS, `,` or FROM, but found `b`"},
         {"SELECT * FROM t {WHER} a = 1",
          "expected USE INDEX, LEFT JOIN, WHERE, GROUP BY, ORDER BY, LIMIT or the end, but"},
         {"SELECT * FROM t WHERE {}", "expected NOT, `(` or a field, but"},
@@ -295,8 +297,6 @@ static void sql_that_we_lack_is_named(void **state)
         {"SELECT a FROM t GROUP BY a {HAVING} count(*) > 1", "HAVING is not"},
         {"SELECT {DISTINCT} a FROM t", "DISTINCT is not"},
         {"SELECT count({distinct} a) FROM t", "DISTINCT is not"},
-        {"SELECT a FROM t LIMIT 1 {OFFSET} 2", "OFFSET is not"},
-        {"SELECT a FROM t LIMIT 1{,} 2", "OFFSET is not"},
         {"SELECT a FROM t x {JOIN} u ON a = b", "the only join"},
         {"SELECT a FROM t{,} u", "the only join"},
         {"SELECT a " JOIN "{LEFT} JOIN v", "the only join"},
@@ -364,7 +364,7 @@ static void each_limit_has_its_sentence(void **state)
         {"SELECT a", ", a", 31, " FROM t", "at most 32 columns"},
         {"SELECT a", ", a#", 15, " FROM t", "16"},
         {"SELECT a FROM t WHERE a = 1", " OR a = #", 31, "", "64"},
-        {"SELECT a FROM t WHERE a IN (1", ",1", 1023, ")", "at most 1024 values"},
+        {"SELECT a FROM t WHERE a IN (1", ",1", 16383, ")", "at most 16384 values"},
         {"SELECT a FROM t ORDER BY a", ", a#", 7, "", "at most 8 items"},
         {"SELECT a FROM t GROUP BY a", ", a", 15, "", "at most 16 fields"},
     };
@@ -392,9 +392,122 @@ static void long_integers_that_fit_only_as_doubles_are_rounded(void **state)
     assert_int_equal(st.program.instructions[0].n_constants, 451);
 }
 
+static void offset_keeps_the_top_n(void **state)
+{
+    means("SELECT a FROM t ORDER BY a LIMIT 3 OFFSET 20", "| a +0");
+    assert_true(st.limit == 3 && st.offset == 20 && st.program.limit == 23);
+    means("SELECT a FROM t LIMIT 20, 3", "| a");
+    assert_true(st.limit == 3 && st.offset == 20 && st.program.limit == PROGRAM_NO_LIMIT);
+    is_refused("SELECT a FROM t LIMIT 1 OFFSET {-1}", "OFFSET takes a whole number");
+}
+
+static void two_names_are_an_item_and_its_alias_unless_they_are_other_sql(void **state)
+{
+    static const char *const others[] = {"DISTINCT x", "all x",    "NOT x",
+                                         "a, not x",   "x ISNULL", "x notnull",
+                                         "x NOT NULL", "x'00'",    "date '2026-01-01'",
+                                         "a b.c",      "* a",      "count(*) OVER w"};
+
+    means("SELECT a b, count(*) \"n n\" FROM t GROUP BY b ORDER BY \"n n\"",
+          "| a count group:a +1");
+    assert_true(!strcmp(st.names[0], "b") && !strcmp(st.names[1], "n n"));
+    for (size_t i = 0; i < ARRAY_LEN(others); i++)
+        is_refused(repeated("SELECT ", others[i], 1, " FROM t"), "");
+}
+
+static void functions_are_taken_only_as_groups(void **state)
+{
+    uint8_t bytes[64];
+    struct program p;
+
+    means("SELECT date_trunc('Week', a) w, min(a) FROM t GROUP BY w, substr(a, 1, 128), 1 ORDER BY "
+          "substring(a, 1, 128)",
+          "| a min:a a group:a group:a +2");
+    assert_true(st.program.group_functions[0] == SCALAR_WEEK &&
+                st.program.group_functions[1] == SCALAR_PREFIX + 128);
+    assert_int_equal(program_group_of(&st.program, &st.program.items[2]), 1);
+    assert_int_equal(pushdown_choose(&st.program, NULL, false, 5).output, PUSHDOWN_FIELDS);
+    assert_int_equal(pushdown_choose(&st.program, NULL, false, 6).output, PUSHDOWN_RESULT);
+    means("SELECT count(*) FROM t GROUP BY date_trunc('year', a)", "| count group:a");
+    slice_put(bytes, st.program.bytes)[-10]++; /* its function is now unknown */
+    assert_false(program_read(slice_of(bytes, st.program.bytes.len), &p));
+    is_refused("SELECT {substr(a, 1, 2)} FROM t", "only to group");
+    is_refused("SELECT {a} FROM t GROUP BY substr(a, 1, 2)", "many values");
+    is_refused("SELECT {substr(a, 1, 3)} FROM t GROUP BY substr(a, 1, 2)", "many values");
+    is_refused("SELECT substr(a, {2, 2}) FROM t GROUP BY 1", "the first");
+    is_refused("SELECT substr(a, {1, 129}) FROM t GROUP BY 1", "the first");
+    is_refused("SELECT a b FROM t GROUP BY a, substr({b}, 1, 1)", "of a field");
+    is_refused("SELECT date_trunc('day', {current_date}) FROM t GROUP BY 1", "of a field");
+    is_refused("SELECT date_trunc({'days'}, a) FROM t GROUP BY 1", "quarter or year");
+}
+
+/* The program that nodes get for the parsed statement. */
+static const char *pushed(const struct program_instruction *keys)
+{
+    struct pushdown d = pushdown_choose(&st.program, keys, false, LEVEL_QUERIES);
+    struct program sent;
+    struct slice bytes;
+
+    assert_int_equal(pushdown_write(&d, false, &st.arena, &bytes), 0);
+    assert_true(program_read(bytes, &sent));
+    return written(&sent);
+}
+
+static void nodes_get_a_weaker_test_than_a_long_list(void **state)
+{
+    static const char *const cases[][3] = {
+        {"SELECT sum(b) FROM t WHERE a IN (NULL", ")", "a between 0 1099 | a b"},
+        {"SELECT * FROM t WHERE a IN ('x'", ") OR b IN (1, 2)", "a null not b in 1 2 or |"},
+        {"SELECT a FROM t WHERE NOT (b = 1 OR a IN (1", "))", "b = 1 a null or not | b a"},
+        {"SELECT _value FROM t WHERE NOT a NOT IN (1", ")", "a between 0 1099 not not |"},
+    };
+    char head[512];
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        assert_int_equal(parse(repeated(cases[i][0], ",#", 1100, cases[i][1]), NULL, 0), 0);
+        assert_string_equal(pushed(NULL), cases[i][2]);
+    }
+    assert_int_equal(
+        parse(repeated("SELECT sum(b) FROM t WHERE _key IN (1", ",'#'", 1100, ")"), NULL, 0), 0);
+    assert_string_equal(pushed(st.program.instructions), "_key >= \"\" | sum:b");
+    /* With 64 instructions, there is no room for IS NOT NULL. */
+    snprintf(head, sizeof(head), "%.500s",
+             repeated("SELECT b FROM t WHERE NOT", " b = # OR", 31, " a IN ('x'"));
+    assert_int_equal(parse(repeated(head, ",#", 1100, ")"), NULL, 0), 0);
+    assert_string_equal(pushed(NULL), "| b a");
+}
+
+static void a_bare_condition_compiles(void **state)
+{
+    const struct quoit_value one = {.kind = QUOIT_VALUE_INTEGER, .integer = 1};
+    const struct datum data[] = {datum_integer(1099), datum_string(slice_str("1")),
+                                 datum_real(0.5)};
+    struct slice list = slice_str(repeated("a NOT IN (1", ",#", 1100, ")"));
+    struct buf bytes = {0};
+    struct program p;
+
+    assert_int_equal(statement_compile_condition(slice_str("a >= ? OR b = 89000000001234567801"),
+                                                 &one, 1, &bytes, &mistake),
+                     0);
+    assert_true(program_read(buf_slice(&bytes), &p));
+    assert_string_equal(written(&p), "a >= 1 b = 89000000001234567801 or |");
+    assert_int_equal(
+        statement_compile_condition(slice_str("a = 1 LIMIT 1"), NULL, 0, &bytes, &mistake),
+        -ERR_BAD_REQUEST);
+    assert_int_equal(mistake.offset, 6);
+    assert_int_equal(statement_compile_condition(list, NULL, 0, &bytes, &mistake),
+                     -ERR_BAD_REQUEST);
+    buf_deinit(&bytes);
+    statement_deinit(&st);
+    assert_int_equal(statement_parse_condition(&st, list, NULL, 0, &mistake), 0);
+    for (int truth = TRUTH_FALSE; truth <= TRUTH_TRUE; truth++)
+        assert_int_equal(program_truth(&st.program, &data[truth], NULL), truth);
+}
+
 static void a_lack_of_memory_is_no_mistake_in_the_text(void **state)
 {
-    const char *text = "SELECT *, u.b AS \"c\" " JOIN "WHERE a LIKE 'x%'";
+    const char *text =
+        repeated("SELECT *, u.b AS \"c\" " JOIN "WHERE a LIKE 'x%' OR a IN (1", ",#", 1100, ")");
     long n = 0;
     int e;
 
@@ -424,6 +537,11 @@ int main(void)
         cmocka_unit_test(sql_that_we_lack_is_named),
         cmocka_unit_test(each_limit_has_its_sentence),
         cmocka_unit_test(long_integers_that_fit_only_as_doubles_are_rounded),
+        cmocka_unit_test(offset_keeps_the_top_n),
+        cmocka_unit_test(two_names_are_an_item_and_its_alias_unless_they_are_other_sql),
+        cmocka_unit_test(functions_are_taken_only_as_groups),
+        cmocka_unit_test(nodes_get_a_weaker_test_than_a_long_list),
+        cmocka_unit_test(a_bare_condition_compiles),
         cmocka_unit_test(a_lack_of_memory_is_no_mistake_in_the_text),
     };
     int n_failed = cmocka_run_group_tests_name("select_statement", tests, NULL, NULL);
