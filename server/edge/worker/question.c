@@ -36,6 +36,8 @@ bool question_is(const struct worker_loop *wl, const struct wire_request *req)
 {
     if (op_table[req->op].handler != OP_BY_WORKER)
         return true;
+    if (req->op == OP_SCAN) /* the core refuses a query that needs a higher level */
+        return false;
     return wl->ring ? worker_lacks_level(wl->ring, req) : req->op == OP_RING;
 }
 
