@@ -14,6 +14,7 @@
 #include "proto/query/row_codec.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define POINTS_PER_POLL (SCAN_WINDOW_MIN / 2) /* so that their requests share system calls */
 
 int select_fail(struct quoit_select *s, int code, const char *format, ...)
 {
@@ -300,6 +301,17 @@ static int take_record(struct quoit_select *s)
     return e;
 }
 
+/* At the start of a page, so that the nodes work while the program does. But once for each call,
+ * which thus ends even if all records are dropped. */
+static bool is_to_poll(const struct quoit_select *s)
+{
+    const struct lane *head = walk_lane(&s->reader->walk, 0);
+
+    return s->reader->walk.taken.key_len == 0 && !s->has_polled &&
+           (s->plan.match.n_points == 0 || head->state != LANE_DONE ||
+            head->partition % POINTS_PER_POLL == 0);
+}
+
 static int read_on(struct quoit_select *s)
 {
     enum walk_step step = reader_advance(s->reader);
@@ -310,9 +322,7 @@ static int read_on(struct quoit_select *s)
         end_reading(s);
         return QUOIT_END;
     }
-    /* The nodes work while the program does. One poll for each call, which so ends even if all
-     * records are dropped. */
-    if (s->reader->walk.taken.key_len == 0 && !s->has_polled) {
+    if (is_to_poll(s)) {
         s->has_polled = true;
         reader_poll(s->reader, 0);
     }

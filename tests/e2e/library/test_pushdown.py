@@ -12,12 +12,13 @@ import sys
 import uuid
 from pathlib import Path
 
-import rig
+import rig  # noqa: F401
 from client import QuoitError
 from harness import check, equal, has, run_all
 from sql_site import Handle, Site
 
 QUOITD, QUOIT, LIBRARY, _, QUOITD_4 = (Path(path).resolve() for path in sys.argv[1:6])
+LEVEL_LOW = 37
 RNG = random.Random(1)
 IDS = [str(uuid.UUID(int=RNG.getrandbits(128))) for _ in range(10100)]
 STORED, LISTED = IDS[:300], IDS[100:]
@@ -77,7 +78,7 @@ def nodes_group_by_functions_from_level_6_on(c, h):
 
     c.load("times", [(str(i), "", json.dumps({"t": t})) for i, t in enumerate(TIMES)], "--by range")
     check_groups(h, "the client groups")
-    equal(code(), rig.schemas().LEVEL_LOW)
+    equal(code(), LEVEL_LOW)
     c.run("admin upgrade 6 --yes")
     c.settle()
     check_groups(h, "Nodes group")
