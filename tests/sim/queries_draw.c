@@ -31,7 +31,7 @@ enum test {
 };
 
 /* For each key, the kinds of which a condition is true, and false. Of the others it is unknown. */
-struct truth {
+struct truths {
     uint64_t yes[SIM_KEYS_MAX], no[SIM_KEYS_MAX];
 };
 
@@ -96,7 +96,7 @@ static int judge(const struct atom *a, struct field x)
     return truth;
 }
 
-static void judge_all(const struct world *w, const struct atom *a, struct truth *ret)
+static void judge_all(const struct world *w, const struct atom *a, struct truths *ret)
 {
     uint64_t yes = 0, no = 0;
 
@@ -195,7 +195,7 @@ static struct field draw_constant(struct world *w, const struct atom *a)
 }
 
 static void add_atom(struct world *w, struct inquiry *s, uint32_t subject, enum test test,
-                     struct truth *ret)
+                     struct truths *ret)
 {
     struct atom a = {.subject = subject, .test = test};
 
@@ -208,7 +208,8 @@ static void add_atom(struct world *w, struct inquiry *s, uint32_t subject, enum 
     judge_all(w, &a, ret);
 }
 
-static void join(const struct world *w, bool is_and, struct truth *left, const struct truth *right)
+static void join(const struct world *w, bool is_and, struct truths *left,
+                 const struct truths *right)
 {
     for (uint32_t key = 0; key < w->n_keys; key++) {
         left->yes[key] =
@@ -217,13 +218,13 @@ static void join(const struct world *w, bool is_and, struct truth *left, const s
     }
 }
 
-static void add_condition(struct world *w, struct inquiry *s, uint32_t depth, struct truth *ret)
+static void add_condition(struct world *w, struct inquiry *s, uint32_t depth, struct truths *ret)
 {
     uint64_t r = depth < DEPTH_MAX ? sim_below(w, 100) : 0, of = sim_below(w, 100);
     uint32_t subject = of < 65                ? (uint32_t)(of % N_FIELDS)
                        : of < 95 || !w->scans ? SUBJECT_KEY
                                               : SUBJECT_SORT;
-    struct truth other;
+    struct truths other;
 
     if (r < 50) {
         add_atom(w, s, subject, (enum test)sim_below(w, subject < N_FIELDS ? N_TESTS : TEST_NULL),
@@ -258,7 +259,7 @@ static void begin(const struct world *w, struct inquiry *s, const char *index)
     say(s, " WHERE ");
 }
 
-static void end(const struct world *w, struct inquiry *s, const struct truth *truth)
+static void end(const struct world *w, struct inquiry *s, const struct truths *truth)
 {
     uint64_t kinds = s->form == FORM_TOP ? UINT64_MAX << 1 : UINT64_MAX; /* kind 0 has no id */
 
@@ -301,7 +302,7 @@ static const struct hidden *draw_index(struct world *w, uint32_t key)
 static void draw_any(struct world *w, uint32_t key, struct inquiry *ret)
 {
     const struct hidden *index = draw_index(w, key);
-    struct truth truth, more;
+    struct truths truth, more;
 
     *ret = (struct inquiry){.key = key, .level = client_draw_level(w)};
     ret->form = sim_chance(w, 200) ? FORM_RECORDS : (enum form)sim_below(w, N_FORMS);
@@ -345,7 +346,7 @@ void queries_state(struct world *w, uint32_t key, enum field_name field, uint32_
                    const char *index, struct inquiry *ret)
 {
     struct atom a = {field, TEST_EQ, {values_field(kind, field)}, 1};
-    struct truth truth;
+    struct truths truth;
 
     *ret = (struct inquiry){.key = key, .level = LEVEL_QUORUM, .is_lookup = index != NULL};
     begin(w, ret, index);
