@@ -1,6 +1,5 @@
 /* columns: parses the select list, GROUP BY and ORDER BY. See parser.h. */
 #include "client/select/parser.h"
-#include "client/select/unsupported.h"
 #include "proto/base/c_string.h"
 #include "proto/query/number_text.h"
 #include "proto/query/scalar.h"
@@ -23,23 +22,12 @@ static const struct {
 
 /* ---- as they are written ------------------------------------------------------------------- */
 
-/* False for a field that has this name. */
-static bool is_at_distinct(const struct lexer *l)
-{
-    struct lexeme next = lexer_peek(l);
-
-    return lexeme_is(l->now, "DISTINCT") && !lexeme_is_among(next, "FROM AS") &&
-           (next.kind == LEXEME_PATH || lexeme_is_among(next, "* ("));
-}
-
 static bool take_argument(struct parser *p, struct parser_item *item)
 {
     struct lexer *l = &p->lexer;
 
     lexer_step(l);
     lexer_step(l);
-    if (is_at_distinct(l))
-        return lexer_fail(l, l->now.text, UNSUPPORTED_DISTINCT);
     if (lexeme_is(l->now, "*") && item->kind != ITEM_COUNT)
         return lexer_fail(l, l->now.text, "only count takes *: name a field");
     if (item->kind == ITEM_COUNT && (l->now.kind == LEXEME_NUMBER || lexeme_is(l->now, "*"))) {
@@ -138,12 +126,6 @@ static bool take_item(struct parser *p, struct parser_item *ret)
         ret->text = lexer_since(l, first);
         return true;
     }
-    if (parser_is_at_constant(p))
-        return lexer_fail(l, first,
-                          "a constant as an item is not supported; a field has no quotes, or "
-                          "double ones");
-    if (lexeme_is(l->now, "TOP") && lexer_peek(l).kind == LEXEME_NUMBER)
-        return lexer_fail(l, first, "TOP is not supported: end the query with LIMIT");
     lexer_expect(l, "an aggregate");
     if (lexeme_is(l->now, "FROM") && !lexeme_is_among(lexer_peek(l), ", AS FROM")) {
         lexer_expect(l, "a field");
@@ -160,8 +142,6 @@ bool parser_take_items(struct parser *p)
 {
     struct lexer *l = &p->lexer;
 
-    if (is_at_distinct(l))
-        return lexer_fail(l, l->now.text, UNSUPPORTED_DISTINCT);
     do {
         if (p->n_items == STATEMENT_COLUMNS_MAX)
             return lexer_fail(l, l->now.text, TOO_MANY_COLUMNS, STATEMENT_COLUMNS_MAX);

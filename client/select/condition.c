@@ -4,7 +4,6 @@
  * there is no recursion.
  */
 #include "client/select/parser.h"
-#include "client/select/unsupported.h"
 #include "proto/base/array.h"
 #include "proto/query/row_codec.h"
 
@@ -89,9 +88,7 @@ static bool take_value(struct parser *p, struct test *t)
     struct slice typed = {0}, text = {0};
 
     if (l->now.kind == LEXEME_PATH && !parser_is_at_constant(p) &&
-        !lexeme_is_among(l->now, "AND OR GROUP ORDER LIMIT")) {
-        if (lexeme_is(l->now, "SELECT"))
-            return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
+        !lexeme_is_among(l->now, "AND OR GROUP ORDER LIMIT SELECT")) {
         return parser_take_path(p, &text) &&
                lexer_fail(l, text,
                           "%.*s is a field, and comparing two fields is not supported; a string "

@@ -2,7 +2,6 @@
 #include <math.h>
 
 #include "client/select/parser.h"
-#include "client/select/unsupported.h"
 #include "proto/base/err.h"
 #include "proto/query/number_text.h"
 
@@ -64,34 +63,16 @@ bool parser_name_path(struct parser *p, struct slice text, struct slice *ret)
     return text.data[0] != '"' || !is_one_name(text) || unquote(p, text, ret);
 }
 
-static bool fail_call(struct lexer *l)
-{
-    if (lexeme_is(l->now, "EXISTS"))
-        return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
-    if (lexeme_is_among(l->now, "COUNT SUM MIN MAX AVG"))
-        return lexer_fail(l, l->now.text,
-                          "an aggregate may appear only among the items and after ORDER BY");
-    return lexer_fail(l, l->now.text,
-                      "the function %.*s is not supported: there are count, sum, min, max and avg",
-                      LEXER_SHOW(l->now.text));
-}
-
 bool parser_take_path(struct parser *p, struct slice *ret_text)
 {
     struct lexer *l = &p->lexer;
-    struct lexeme next = lexer_peek(l);
 
     lexer_expect(l, "a field");
     if (l->now.kind != LEXEME_PATH || parser_is_at_constant(p))
         return lexer_fail_here(l);
-    if (lexeme_is(next, "("))
-        return fail_call(l);
-    if (lexeme_is(l->now, "CASE") && next.kind == LEXEME_PATH &&
-        !lexeme_is_among(next, "FROM AS IS IN NOT BETWEEN LIKE ASC DESC WHERE GROUP ORDER LIMIT"))
-        return lexer_fail(l, l->now.text, UNSUPPORTED_CASE);
-    if (lexeme_is(l->now, "SELECT") && (lexeme_is(next, "*") || next.kind == LEXEME_PATH) &&
-        !lexeme_is_among(next, "FROM AS IS IN NOT BETWEEN LIKE ASC DESC WHERE GROUP ORDER LIMIT"))
-        return lexer_fail(l, l->now.text, UNSUPPORTED_SUBQUERIES);
+    if (lexeme_is(lexer_peek(l), "("))
+        return lexer_fail(l, l->now.text, "expected a field, but found the function %.*s",
+                          LEXER_SHOW(l->now.text));
     *ret_text = l->now.text;
     lexer_step(l);
     return true;

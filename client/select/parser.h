@@ -67,7 +67,7 @@ struct parser {
 bool parser_fail_memory(struct parser *p);
 /* Fails with the builder's sentence unless is_built. */
 bool parser_check_built(struct parser *p, bool is_built, struct slice place);
-/* Takes the token of a path, and tells of the SQL that looks like one. */
+/* Takes the token of a path. */
 bool parser_take_path(struct parser *p, struct slice *ret_text);
 /* Reads the text of such a token. */
 bool parser_read_field(struct parser *p, struct slice text, struct parser_field *ret);

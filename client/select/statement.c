@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "client/select/parser.h"
-#include "client/select/unsupported.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/bucket_definition.h"
@@ -121,8 +120,6 @@ static bool take_from(struct parser *p)
     if (!lexer_need(l, "FROM") || !take_bucket(p, p->statement->bucket, &p->own) ||
         (take_clause(l, "USE", "USE INDEX") && !take_index(p)))
         return false;
-    if (lexeme_is(l->now, ","))
-        return lexer_fail(l, l->now.text, UNSUPPORTED_JOINS);
     if ((take_clause(l, "LEFT", "LEFT JOIN") && !take_join(p, &by)) || !parser_name_columns(p))
         return false;
     if (p->statement->other[0])
