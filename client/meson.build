@@ -1,6 +1,12 @@
 # libquoit, and the command `quoit` on top of its public header.
 
-libquoit_sources = files(
+binder_sources = files(
+  'sql/binder/binder.c', 'sql/binder/emit_expr.c', 'sql/binder/emit_query.c', 'sql/binder/expr.c',
+  'sql/binder/grouping.c', 'sql/binder/hints.c', 'sql/binder/names.c', 'sql/binder/native.c',
+  'sql/binder/parse_expr.c', 'sql/binder/parse_operand.c', 'sql/binder/parse_query.c',
+  'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
+  'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/support.c')
+libquoit_sources = binder_sources + files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',
   'library/del_range.c', 'library/explain_partitions.c', 'library/handle.c', 'library/indexes.c',
   'library/iter.c', 'library/lease.c', 'library/lease_keepalive.c', 'library/multi_key.c',

@@ -164,6 +164,7 @@ ROOMS = {
                    "client/sql/binder", "client/sql/table/tables.h"),
     "client/sql/table": ("proto/api", "client/select/query_warnings.h", "client/sql/run.h",
                          "client/sql/value.h", "client/sql/binder/binder.h"),
+    "client/sql/binder": ("proto/api", "client/select/lexer.h", "client/select/statement.h"),
     "client/python/backend": (),
     "client/python/native": ("proto/api",),
     "client/command/text": ("proto/api", "proto/text", "proto/tls/base64.h"),

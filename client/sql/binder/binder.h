@@ -8,7 +8,7 @@
  *     test 0    = 'Oslo'
  *
  * Each mention of a bucket is a table of its own: table i is called t<i>, and its column j c<j>.
- * No name of the user's reaches SQLite, except those of functions, types and collations. Parameters
+ * No name of the user's reaches SQLite, except those of functions and windows. Parameters
  * are written into the text.
  */
 #ifndef QUOIT_CLIENT_SQL_BINDER_BINDER_H
@@ -61,7 +61,7 @@ struct bound_table {
     /* A row is a group, and the native planner takes the select with all columns. Otherwise a row
      * is a record, and the first two columns are _key and _sort. */
     bool is_grouped;
-    const char *group_by; /* "": none */
+    const char *group_by; /* the numbers of the first columns, "1, 2"; "": none */
     bool skips_sort_keys; /* of `LEFT JOIN b ON b._key = path`: records with one are no rows */
     const struct bound_column *columns;
     size_t n_columns;

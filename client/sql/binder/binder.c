@@ -1,0 +1,111 @@
+/* binder: see binder.h. This file runs the passes. */
+#include <stdlib.h>
+
+#include "client/sql/binder/passes.h"
+#include "proto/base/c_string.h"
+
+#define TREE_BYTES_MAX (64u << 20) /* about 300,000 tokens */
+
+static void name_columns(struct binder *b, const struct arm *arm)
+{
+    struct bound_statement *s = b->bound;
+
+    s->names = binder_check(b, arena_alloc(&s->arena, arm->n_items * sizeof(*s->names)));
+    s->is_stored = binder_check(b, arena_alloc(&s->arena, arm->n_items * sizeof(*s->is_stored)));
+    for (const struct item *item = arm->items; item; item = item->next) {
+        s->names[s->n_columns] = binder_keep(b, item->name);
+        s->is_stored[s->n_columns++] = item->is_stored;
+    }
+}
+
+/* A query's filters may reach any table within it, so all of them come before the groups. */
+static void push_down(struct binder *b)
+{
+    for (const struct arm *arm = b->arms; arm; arm = arm->next_of_all)
+        push_filters(b, arm);
+    for (struct arm *arm = b->arms; arm; arm = arm->next_of_all) {
+        if (b->options->pushdown == BINDER_PUSH_ALL)
+            push_groups(b, arm);
+        for (const struct source *s = arm->sources; s; s = s->next)
+            native_finish_table(b, s);
+    }
+}
+
+static void run_passes(struct binder *b)
+{
+    struct slice text = b->lexer.text;
+
+    if (text.len > BINDER_TEXT_BYTES_MAX)
+        binder_fail(b, (struct slice){0}, "a statement has at most %u MiB",
+                    BINDER_TEXT_BYTES_MAX >> 20);
+    if (text.len > 0 && memchr(text.data, 0, text.len))
+        binder_fail(b, (struct slice){0}, "a statement cannot hold a zero byte: use a parameter");
+    b->is_native = native_parses(b, text, b->options->n_parameters);
+    b->top = parse_statement(b);
+    resolve_query(b, b->top);
+    if (b->options->pushdown != BINDER_PUSH_NOTHING)
+        push_down(b);
+    b->bound->n_places = 0; /* those of folded constants */
+    emit_query(b, b->top);
+    b->bound->sql = binder_keep(b, buf_slice(&b->out));
+    name_columns(b, b->top->arms);
+}
+
+static int try_passes(struct binder *b)
+{
+    if (setjmp(b->failure) == 0)
+        run_passes(b);
+    return b->code;
+}
+
+int binder_bind(struct bound_statement *s, struct slice text, const struct binder_options *options,
+                struct quoit_mistake *mistake)
+{
+    struct binder *b = calloc(1, sizeof(*b));
+    int e;
+
+    *s = (struct bound_statement){0};
+    arena_init(&s->arena, SIZE_MAX);
+    if (!b) {
+        *mistake = (struct quoit_mistake){.size = mistake->size};
+        chars_append(mistake->text, sizeof(mistake->text), "%s", err_text(-ERR_NO_MEMORY));
+        return -ERR_NO_MEMORY;
+    }
+    b->options = options;
+    b->bound = s;
+    arena_init(&b->arena, TREE_BYTES_MAX);
+    lexer_init(&b->lexer, text, mistake);
+    e = try_passes(b);
+    arena_deinit(&b->arena);
+    buf_deinit(&b->out);
+    free(b);
+    return e;
+}
+
+void bound_deinit(struct bound_statement *s)
+{
+    for (size_t i = 0; i < s->n_tests; i++)
+        statement_deinit(s->tests[i]);
+    free(s->tests);
+    free(s->places);
+    arena_deinit(&s->arena);
+    *s = (struct bound_statement){0};
+}
+
+int bound_test(const struct bound_statement *s, size_t test, const struct datum *value)
+{
+    enum truth truth = program_truth(&s->tests[test]->program, value, NULL);
+
+    return truth == TRUTH_UNKNOWN ? -1 : truth == TRUTH_TRUE;
+}
+
+void bound_locate(const struct bound_statement *s, size_t sql_offset, struct quoit_mistake *mistake)
+{
+    for (size_t i = 0; i < s->n_places; i++) {
+        if (s->places[i].sql_offset == sql_offset) {
+            mistake->has_place = true;
+            mistake->offset = s->places[i].offset;
+            mistake->len = s->places[i].len;
+        }
+    }
+}

@@ -1,0 +1,179 @@
+/* emit_expr: writes an expression for SQLite, with the functions of client/sql/functions.h. See
+ * passes.h. */
+#include <math.h>
+#include <stdio.h>
+
+#include "client/sql/binder/passes.h"
+#include "proto/base/array.h"
+#include "proto/base/c_string.h"
+
+#define JSON_RESULTS                                                                               \
+    "JSON JSON_ARRAY JSON_OBJECT JSON_EXTRACT JSON_SET JSON_INSERT JSON_REPLACE JSON_REMOVE "      \
+    "JSON_PATCH JSON_GROUP_ARRAY JSON_GROUP_OBJECT"
+
+/* With 18 digits, since SQLite may round the shortest form to a neighbour. */
+static void emit_real(struct binder *b, double real)
+{
+    char text[48];
+
+    snprintf(text, sizeof(text), "%+.17e", real);
+    binder_put_slice(b, slice_of(text, 2));
+    binder_put(b, "."); /* the locale may have another point */
+    binder_put(b, strrchr(text, 'e') - 17);
+}
+
+static void emit_literal(struct binder *b, const struct expr *e)
+{
+    const struct datum *d = &e->value;
+    char digits[3];
+
+    if (d->type == DATUM_BOOLEAN) {
+        binder_put(b, d->boolean ? "x'31'" : "x'30'");
+    } else if (d->type == DATUM_REAL && isfinite(d->real)) {
+        emit_real(b, d->real);
+    } else if (d->type == DATUM_STRING && d->bytes.len && memchr(d->bytes.data, 0, d->bytes.len)) {
+        binder_put(b, "(x'");
+        for (size_t i = 0; i < d->bytes.len; i++) {
+            chars_hex(d->bytes.data + i, 1, digits);
+            binder_put(b, digits);
+        }
+        binder_put(b, "' || '')");
+    } else {
+        native_put_literal(b, e);
+    }
+    binder_put(b, e->after);
+}
+
+static void emit_column(struct binder *b, const struct expr *e, bool is_key)
+{
+    binder_put_number(b, "s", e->source->id);
+    if (e->field) {
+        binder_put_number(b, ".c", native_column(b, e->source, e->field, is_key));
+    } else if (e->source->query) {
+        binder_put_number(b, is_key ? ".k" : ".c", e->item->index);
+    } else {
+        binder_put(b, ".");
+        binder_put_slice(b, e->item->name);
+    }
+}
+
+/* SQLite looks up and indexes only columns, not the results of functions. */
+static bool has_key_column(const struct expr *e)
+{
+    return e->kind == EXPR_COLUMN && (e->field ? !e->source->table->is_grouped
+                                               : e->source->query && !e->source->is_recursion);
+}
+
+/* SQLite's own errors are about calls. */
+static void note_place(struct binder *b, const struct expr *e)
+{
+    struct bound_statement *s = b->bound;
+
+    s->places =
+        binder_check(b, array_grow(s->places, &b->places_cap, s->n_places + 1, sizeof(*s->places)));
+    s->places[s->n_places++] = (struct bound_place){
+        b->out.len, (size_t)(e->place.data - b->lexer.text.data), e->place.len};
+}
+
+static bool has_collation(struct binder *b, struct expr *e)
+{
+    bool found;
+
+    e = expr_unaliased(e);
+    binder_enter(b, e->place);
+    found = e->kind == EXPR_COLLATE ||
+            (e->kind == EXPR_COLUMN && e->source->query && has_collation(b, e->item->expr));
+    for (struct expr *x = e->first; x && !found && e->kind < EXPR_AND; x = x->next)
+        found = has_collation(b, x);
+    binder_leave(b);
+    return found;
+}
+
+static void emit_call(struct binder *b, const struct expr *e)
+{
+    const char *around = expr_calls(e, JSON_RESULTS) ? "quoit_from_json(" : "";
+    const char *before = "", *after = "";
+
+    if (slice_begins(e->word, slice_str("json"))) {
+        before = "quoit_to_json(";
+        after = ")";
+    } else if (expr_calls(e, "MIN MAX") && expr_count(e) == 1 && !has_collation(b, e->first)) {
+        around = "quoit_unrank(";
+        before = "quoit_rank(";
+        after = expr_calls(e, "MIN") ? ", 0)" : ", 1)";
+    }
+    binder_put(b, around);
+    note_place(b, e);
+    binder_put_slice(b, e->word);
+    binder_put(b, e->is_distinct ? "(DISTINCT " : "(");
+    for (struct expr *x = e->first; x; x = x->next) {
+        binder_put(b, x->before);
+        emit_between(b, before, x, after);
+    }
+    binder_put(b, ")");
+    emit_between(b, "", e->suffix, "");
+    binder_put(b, around[0] ? ")" : "");
+}
+
+static void emit_arrow(struct binder *b, const struct expr *e)
+{
+    emit_between(
+        b, strstr(e->last->before, ">>") ? "(quoit_to_json(" : "quoit_from_json(quoit_to_json(",
+        e->first, ")");
+    emit_between(b, e->last->before, e->last, ")");
+}
+
+/* A plus keeps `(a, b) IN` from the virtual table, which would get it without its collations. */
+static void emit_operands(struct binder *b, const struct expr *e)
+{
+    bool is_row_in =
+        (e->kind == EXPR_IN_LIST || e->kind == EXPR_IN_QUERY) && e->first->kind == EXPR_OPAQUE;
+
+    binder_put(b, is_row_in ? "+(" : "");
+    for (struct expr *x = e->first; x; x = x->next)
+        emit_between(b, x->before, x, "");
+    binder_put(b, e->after);
+    binder_put(b, is_row_in ? ")" : "");
+}
+
+static void emit_bare(struct binder *b, struct expr *e)
+{
+    if (e->is_pushed) {
+        binder_put(b, "1");
+    } else if (e->field || e->kind == EXPR_COLUMN) {
+        emit_column(b, e, false);
+    } else if (e->kind == EXPR_KEY && has_key_column(e->first)) {
+        emit_column(b, e->first, true);
+    } else if (e->is_test && e->kind < EXPR_LIKE) {
+        binder_put_number(b, "quoit_test(", native_add_test(b, e));
+        emit_between(b, ", ", e->first, ")");
+    } else if (e->kind == EXPR_LITERAL) {
+        emit_literal(b, e);
+    } else if (e->kind == EXPR_ALIAS) {
+        emit_between(b, "(", e->item->expr, ")");
+    } else if (e->kind == EXPR_QUERY) {
+        emit_query(b, e->query);
+    } else if (e->kind == EXPR_CALL) {
+        emit_call(b, e);
+    } else if (e->kind == EXPR_ARROW) {
+        emit_arrow(b, e);
+    } else if (e->kind == EXPR_IN_ARRAY) {
+        emit_between(b, e->is_negated ? "(NOT quoit_contains(" : "(quoit_contains(", e->last, "");
+        emit_between(b, ", ", e->first, "))");
+    } else {
+        emit_operands(b, e);
+    }
+}
+
+void emit_between(struct binder *b, const char *before, struct expr *e, const char *after)
+{
+    if (!e)
+        return;
+    binder_enter(b, e->place);
+    binder_put(b, before);
+    binder_put(b, e->has_parentheses ? "(" : "");
+    emit_bare(b, e);
+    binder_put(b, e->has_parentheses ? ")" : "");
+    binder_put(b, after);
+    binder_leave(b);
+}

@@ -1,0 +1,161 @@
+/* emit_query: writes the clauses of a query for SQLite. See passes.h.
+ *
+ * A query that is too large for the native planner comes here, and must keep its answer. So this
+ * file also spells out the order and the group keys of proto/query/partial_result.h.
+ */
+#include "client/sql/binder/passes.h"
+
+static void emit_root(struct binder *b, const char *before, const struct source *s, size_t column)
+{
+    binder_put(b, before);
+    binder_put_number(b, "s", s->id);
+    binder_put_number(b, ".c", column);
+}
+
+static void emit_item(struct binder *b, const struct arm *arm, const struct item *item)
+{
+    const struct field stored = {.text = "*", .path = path_of_root(PATH_VALUE)};
+    struct expr *e = item->expr;
+
+    if (item->is_stored) {
+        emit_root(b, "", e->source, native_column(b, e->source, &stored, false));
+    } else if (e->field && !e->source->table->is_grouped && !expr_is_key(e) &&
+               (arm->query == b->top || !(e->field->uses & USE_COMPUTED)) &&
+               (arm->is_distinct || grouping_find(b, arm, e))) {
+        /* The group of 5 and 5.0 is shown as 5. */
+        emit_between(b, "CASE ", e, "");
+        emit_between(b, " WHEN ", e, " | 0");
+        emit_between(b, " THEN ", e, " | 0");
+        emit_between(b, " ELSE ", e, " END");
+    } else {
+        emit_between(b, "", e, "");
+    }
+    binder_put_number(b, " AS c", item->index);
+}
+
+/* OFFSET keeps SQLite from inlining the key columns, so that it can index them. */
+static void emit_derived(struct binder *b, const struct source *s)
+{
+    bool has_keys = false;
+
+    for (const struct item *item = s->items; item && !s->is_recursion; item = item->next) {
+        if (item->is_joined_as_key) {
+            binder_put_number(b, has_keys ? ", quoit_key(c" : "(SELECT *, quoit_key(c",
+                              item->index);
+            binder_put_number(b, ") AS k", item->index);
+            has_keys = true;
+        }
+    }
+    binder_put(b, has_keys ? " FROM " : "");
+    if (s->cte) {
+        binder_put_number(b, "w", s->cte->id);
+    } else {
+        binder_put(b, "(");
+        emit_query(b, s->query);
+        binder_put(b, ")");
+    }
+    binder_put(b, has_keys ? " LIMIT -1 OFFSET 0)" : "");
+}
+
+static void emit_source(struct binder *b, const struct source *s)
+{
+    static const char *const joins[] = {" JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN "};
+
+    binder_put(b, s == s->arm->sources ? " FROM " : s->is_cross ? " CROSS JOIN " : joins[s->join]);
+    if (s->table)
+        binder_put_number(b, "t", (size_t)(s->table - b->bound->tables));
+    else if (s->query)
+        emit_derived(b, s);
+    else
+        emit_between(b, "", s->function, "");
+    binder_put_number(b, " AS s", s->id);
+    emit_between(b, " ON ", s->on, "");
+}
+
+/* A computed item is named by its number, so that it is computed once. */
+static void emit_term(struct binder *b, const struct expr *term, bool is_compound)
+{
+    struct expr *whole = term->first, *e = whole->kind == EXPR_COLLATE ? whole->first : whole;
+
+    if (e->kind == EXPR_ALIAS && (is_compound || !expr_is_field(e))) {
+        binder_put_number(b, "", e->item->index + 1);
+        binder_put(b, whole->after);
+    } else {
+        emit_between(b, "", whole, "");
+    }
+    binder_put(b, term->after);
+}
+
+static void emit_arm(struct binder *b, const struct arm *arm)
+{
+    binder_put(b, arm->before);
+    binder_put(b, arm->is_distinct ? "SELECT DISTINCT " : "SELECT ");
+    for (const struct item *item = arm->items; item; item = item->next) {
+        emit_item(b, arm, item);
+        binder_put(b, item->next ? ", " : "");
+    }
+    emit_between(b, " FROM (VALUES ", arm->rows, ")");
+    for (const struct source *s = arm->sources; s; s = s->next)
+        emit_source(b, s);
+    if (arm->where && !arm->where->is_pushed)
+        emit_between(b, " WHERE ", arm->where, "");
+    for (const struct expr *term = arm->groups && !arm->is_pushed ? arm->groups->first : NULL; term;
+         term = term->next) {
+        binder_put(b, term->before[0] ? ", " : " GROUP BY ");
+        emit_term(b, term, false);
+    }
+    emit_between(b, arm->is_pushed ? " WHERE " : " HAVING ", arm->having, "");
+    emit_between(b, " WINDOW ", arm->windows, "");
+}
+
+/* Booleans are BLOBs, which SQLite sorts last. A term before each field's own moves them. */
+static void emit_sorted(struct binder *b, const struct expr *terms, bool is_compound,
+                        const char **before)
+{
+    for (const struct expr *term = terms ? terms->first : NULL; term; term = term->next) {
+        struct expr *e = expr_unaliased(term->first);
+        struct expr *of = e->is_aggregate && e->first && expr_calls(e, "MIN MAX") ? e->first : e;
+
+        binder_put(b, *before);
+        *before = ", ";
+        if (!is_compound && expr_is_field(of) && !expr_is_key(of)) {
+            emit_between(b, "", e, " NOT IN (x'30', x'31')");
+            binder_put(b, term->after);
+            binder_put(b, ", ");
+        }
+        emit_term(b, term, is_compound);
+    }
+}
+
+static void emit_order(struct binder *b, const struct subquery *q)
+{
+    const struct arm *arm = q->arms;
+    const char *before = " ORDER BY ";
+
+    emit_sorted(b, q->orders, arm->next, &before);
+    if (q != b->top || arm->next || arm->is_distinct)
+        return;
+    emit_sorted(b, arm->groups, false, &before);
+    if (q->orders && !arm->is_grouped && arm->sources && arm->sources->table) {
+        emit_root(b, ", ", arm->sources, 0);
+        emit_root(b, ", ", arm->sources, 1);
+    }
+}
+
+void emit_query(struct binder *b, const struct subquery *q)
+{
+    binder_enter(b, q->arms->place);
+    for (const struct cte *cte = q->ctes; cte; cte = cte->next) {
+        binder_put_number(b, cte == q->ctes ? "WITH w" : ", w", cte->id);
+        binder_put(b, " AS");
+        binder_put(b, cte->hint);
+        binder_put(b, " (");
+        emit_query(b, cte->query);
+        binder_put(b, ") ");
+    }
+    for (const struct arm *arm = q->arms; arm; arm = arm->next)
+        emit_arm(b, arm);
+    emit_order(b, q);
+    emit_between(b, "", q->limit, "");
+    binder_leave(b);
+}

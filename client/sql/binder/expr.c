@@ -1,0 +1,93 @@
+/* expr: builds expressions, and answers questions about them. See passes.h. */
+#include "client/sql/binder/passes.h"
+
+struct expr *expr_new(struct binder *b, enum expr_kind kind, struct slice place)
+{
+    struct expr *e = binder_alloc(b, sizeof(*e));
+
+    e->kind = kind;
+    e->place = place;
+    e->before = e->after = "";
+    return e;
+}
+
+struct expr *expr_add(struct expr *e, const char *before, struct expr *operand)
+{
+    operand->before = before;
+    operand->next = NULL;
+    *(e->last ? &e->last->next : &e->first) = operand;
+    e->last = operand;
+    return e;
+}
+
+size_t expr_count(const struct expr *e)
+{
+    size_t n = 0;
+
+    for (const struct expr *x = e->first; x; x = x->next)
+        n++;
+    return n;
+}
+
+struct expr *expr_unaliased(struct expr *e)
+{
+    return e->kind == EXPR_ALIAS ? e->item->expr : e;
+}
+
+bool word_is_among(struct slice word, const char *words)
+{
+    return lexeme_is_among((struct lexeme){.kind = LEXEME_PATH, .text = word}, words);
+}
+
+bool expr_calls(const struct expr *e, const char *names)
+{
+    return e->kind == EXPR_CALL && word_is_among(e->word, names);
+}
+
+bool expr_is_field(struct expr *e)
+{
+    e = expr_unaliased(e);
+    return e->kind == EXPR_COLUMN && (e->field || (e->item->is_field && !e->source->is_recursion));
+}
+
+bool expr_is_key(struct expr *e)
+{
+    e = expr_unaliased(e);
+    return e->kind == EXPR_COLUMN &&
+           (e->field ? slice_equal(e->field->path, path_of_root(PATH_KEY)) : e->item->is_key);
+}
+
+bool expr_equal(struct binder *b, struct expr *x, struct expr *y)
+{
+    if (!x || !y)
+        return x == y;
+    binder_step(b);
+    x = expr_unaliased(x);
+    y = expr_unaliased(y);
+    if (x->kind != y->kind || x->is_distinct != y->is_distinct || strcmp(x->after, y->after) != 0)
+        return false;
+    if (x->kind == EXPR_COLUMN)
+        return x->source == y->source && x->item == y->item &&
+               (x->item || slice_equal(x->field->path, y->field->path));
+    if (x->kind == EXPR_LITERAL)
+        return x->value.type == y->value.type && datum_compare(&x->value, &y->value) == 0;
+    if (x->query)
+        return slice_equal(x->place, y->place);
+    if (x->kind == EXPR_CALL &&
+        (!slice_equal(x->word, y->word) || !expr_equal(b, x->suffix, y->suffix)))
+        return false;
+    for (x = x->first, y = y->first; x && y; x = x->next, y = y->next) {
+        if (strcmp(x->before, y->before) != 0 || !expr_equal(b, x, y))
+            return false;
+    }
+    return x == y;
+}
+
+struct item *arm_item(const struct arm *arm, size_t index)
+{
+    struct item *item = arm->items;
+
+    while (item->index != index)
+        item = item->next;
+    return item;
+}

@@ -1,0 +1,158 @@
+/* passes: shared by the files of the binder.
+ *
+ * A failure jumps back to binder_bind, so no function here returns one, and no pass sees half a
+ * tree. For that, all memory belongs to the binder or to its statement, never to a local variable.
+ */
+#ifndef QUOIT_CLIENT_SQL_BINDER_PASSES_H
+#define QUOIT_CLIENT_SQL_BINDER_PASSES_H
+
+#include <setjmp.h>
+
+#include "client/select/lexer.h"
+#include "client/select/statement.h"
+#include "client/sql/binder/tree.h"
+#include "proto/base/err.h"
+
+#define BINDER_COMPARISONS "= == != <> < <= > >="
+/* Words that end an item or a table, and so are no alias without AS. */
+#define BINDER_CLAUSES "WHERE GROUP HAVING ORDER LIMIT OFFSET FETCH UNION INTERSECT EXCEPT"
+#define BINDER_JOINS "USE LEFT JOIN INNER RIGHT FULL CROSS NATURAL ON USING"
+
+struct bound_place {
+    size_t sql_offset, offset, len;
+};
+
+struct binder {
+    struct lexer lexer;
+    const struct binder_options *options;
+    struct bound_statement *bound;
+    jmp_buf failure;
+    int code;
+    struct arena arena; /* of the tree */
+    struct buf out;     /* texts that are being written, the innermost last */
+    size_t depth, n_steps, n_marks, n_ids, probed_bytes, tests_cap, places_cap;
+    bool is_native; /* the native parser takes the text, so its reading of a word holds */
+    bool is_in_where;
+    struct statement probe;
+    struct subquery *top;
+    struct arm *arms; /* all of them */
+};
+
+/* ---- support.c ---- */
+_Noreturn void binder_end(struct binder *b, int code);
+#define binder_fail(b, place, ...)                                                                 \
+    (lexer_fail(&(b)->lexer, place, __VA_ARGS__), binder_end(b, -ERR_BAD_REQUEST))
+/* Fails for NULL. */
+void *binder_check(struct binder *b, void *allocated);
+/* Zeroed, and freed with the tree. */
+void *binder_alloc(struct binder *b, size_t bytes);
+/* The copy has a NUL behind it. */
+struct slice binder_copy(struct binder *b, struct slice s);
+/* A copy that lives as long as the bound statement. */
+const char *binder_keep(struct binder *b, struct slice s);
+/* These bound the time and the stack: for each turn of a search, and around a recursion. */
+void binder_step(struct binder *b);
+void binder_enter(struct binder *b, struct slice place);
+void binder_leave(struct binder *b);
+/* Append to `out`. binder_cut takes away what was appended since it had this length. */
+void binder_put(struct binder *b, const char *text);
+void binder_put_slice(struct binder *b, struct slice text);
+void binder_put_number(struct binder *b, const char *before, size_t n);
+void binder_put_quoted(struct binder *b, struct slice text);
+struct slice binder_cut(struct binder *b, size_t start);
+
+/* ---- expr.c ---- */
+struct expr *expr_new(struct binder *b, enum expr_kind kind, struct slice place);
+/* Appends an operand, and returns `e`. */
+struct expr *expr_add(struct expr *e, const char *before, struct expr *operand);
+size_t expr_count(const struct expr *e);
+/* What an alias stands for; any other expression itself. */
+struct expr *expr_unaliased(struct expr *e);
+bool expr_calls(const struct expr *e, const char *names);
+/* Whether it is a field, or _key, of a bucket; also through aliases and subqueries. */
+bool expr_is_field(struct expr *e);
+bool expr_is_key(struct expr *e);
+bool expr_equal(struct binder *b, struct expr *x, struct expr *y);
+bool word_is_among(struct slice word, const char *words);
+struct item *arm_item(const struct arm *arm, size_t index);
+
+/* ---- parse_token.c, parse_operand.c, parse_expr.c, parse_query.c ---- */
+void parse_need(struct binder *b, const char *word);
+/* Takes a sequence of keywords with single spaces, or nothing. */
+bool parse_words(struct binder *b, const char *words);
+/* Takes the first of these sequences, which end with NULL, that is there. Returns it, or NULL. */
+const char *parse_choice(struct binder *b, const char *const *choices);
+/* The bytes of the name, bare or quoted, with which a token begins. */
+size_t parse_name_len(struct slice text);
+struct slice parse_unquoted(struct binder *b, struct slice name);
+struct slice parse_name(struct binder *b);
+/* NULL: none is here. */
+struct expr *parse_literal(struct binder *b);
+bool parse_is_at_query(const struct binder *b);
+/* Takes DISTINCT or ALL, and returns true for the first. */
+bool parse_distinct(struct binder *b);
+struct expr *parse_operand(struct binder *b);
+struct expr *parse_window(struct binder *b);
+struct expr *parse_expr(struct binder *b);
+/* Appends expressions with commas between them. */
+struct expr *parse_list(struct binder *b, struct expr *to, const char *before);
+struct expr *parse_terms(struct binder *b, bool has_directions);
+struct subquery *parse_query(struct binder *b);
+struct subquery *parse_statement(struct binder *b);
+
+/* ---- hints.c: refuses what SQLite would misread, or reject without advice ---- */
+_Noreturn void hints_fail_here(struct binder *b);
+void hints_check_operand(struct binder *b);
+void hints_check_condition(struct binder *b, const struct expr *e);
+/* For an expression whose operands are resolved. */
+void hints_check_expr(struct binder *b, const struct expr *e);
+
+/* ---- names.c, resolve.c, predicates.c, grouping.c ---- */
+/* Where an expression stands. */
+struct scope {
+    struct subquery *query;
+    struct arm *arm;   /* NULL in LIMIT */
+    struct item *item; /* of which it is a part, or NULL */
+    bool sees_aliases, takes_aggregates;
+    bool takes_path; /* the native grammar has a path here */
+};
+
+struct slice names_path_of(struct binder *b, struct slice name);
+struct source *names_find_source(struct binder *b, const struct arm *arm, struct slice name);
+struct item *names_find_alias(struct binder *b, const struct arm *arm, const struct expr *e);
+void names_add_item(struct binder *b, struct arm *arm, struct item *item);
+void names_expand_star(struct binder *b, struct arm *arm, const struct item *star);
+/* Returns the path without its qualifier, if the name is one. */
+struct slice names_resolve(struct binder *b, const struct scope *scope, struct expr *e);
+void resolve_query(struct binder *b, struct subquery *q);
+/* Gives a predicate whose operands are resolved its meaning. */
+void predicates_bind(struct binder *b, struct expr *e);
+/* Notes a use of the fields from which an expression is computed. */
+void predicates_mark(struct binder *b, struct expr *e, enum field_use use);
+/* What the source's ON sets equal to its _key, if it says nothing else; or NULL. */
+struct expr *predicates_key_partner(const struct source *s);
+/* The term of GROUP BY that is this expression, without its alias; or NULL. */
+struct expr *grouping_find(struct binder *b, const struct arm *arm, struct expr *e);
+void grouping_check(struct binder *b, const struct arm *arm);
+
+/* ---- native.c: text for the native planner; push_filters.c, push_groups.c ---- */
+void native_put_literal(struct binder *b, const struct expr *e);
+void native_put_test(struct binder *b, const struct expr *test, const char *subject);
+/* Whether the native parser takes a text. native_takes cuts it from `out`. */
+bool native_parses(struct binder *b, struct slice text, size_t n_parameters);
+bool native_may_probe(const struct binder *b);
+bool native_takes(struct binder *b, size_t start);
+/* Returns the number for quoit_test. */
+size_t native_add_test(struct binder *b, const struct expr *test);
+void native_add_table(struct binder *b, struct source *s);
+size_t native_column(struct binder *b, struct source *s, const struct field *f, bool is_key);
+void native_finish_table(struct binder *b, const struct source *s);
+void push_filters(struct binder *b, const struct arm *arm);
+void push_groups(struct binder *b, struct arm *arm);
+
+/* ---- emit_expr.c, emit_query.c: text for SQLite ---- */
+/* Writes nothing for NULL. */
+void emit_between(struct binder *b, const char *before, struct expr *e, const char *after);
+void emit_query(struct binder *b, const struct subquery *q);
+
+#endif
