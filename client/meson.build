@@ -43,7 +43,11 @@ libquoit_sources = binder_sources + files(
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
   'select/key_ranges.c', 'select/unsupported.c')
-libquoit_sources += files('sql/sandbox.c', 'sql/sqlite.c', 'sql/temp_vfs.c')
+libquoit_sources += files('sql/coroutine.c', 'sql/dispatch.c', 'sql/read.c', 'sql/run.c',
+  'sql/sandbox.c', 'sql/sqlite.c', 'sql/step.c', 'sql/temp_vfs.c')
+libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',
+  'sql/table/cursor.c', 'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',
+  'sql/table/row_map.c', 'sql/table/source.c', 'sql/table/tables.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
   dependencies: [proto_dep, tls_dep, uv_dep, threads_dep, sqlite_dep], include_directories: root_inc)

@@ -278,7 +278,7 @@ int quoit_wait_ms(struct quoit *q)
 {
     uint64_t deadline = client_uv_deadline(q->edge), now = client_uv_clock();
 
-    if (client_uv_pending(q->edge))
+    if (client_uv_pending(q->edge) || q->n_runnable > 0)
         return 0;
     if (deadline == SESSION_WAIT_FOREVER)
         return -1;

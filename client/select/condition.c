@@ -67,8 +67,10 @@ static void prefer_typed(const struct parser *p, const struct test *t, struct sl
 
     if (parser_is_qualified(p, path))
         path = path_unqualified(path, &room);
-    if (typed.len > 0 && (t->op == PROGRAM_PREFIX || path_root(path) != PATH_VALUE))
+    if (typed.len > 0 && (t->op == PROGRAM_PREFIX || path_root(path) != PATH_VALUE)) {
+        p->statement->uses_number_text |= constant->type != DATUM_STRING;
         *constant = datum_string(typed);
+    }
 }
 
 static bool take_constant(struct parser *p, struct test *t, struct slice *ret_typed)

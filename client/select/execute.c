@@ -121,7 +121,10 @@ static int make_row(struct quoit_select *s, const struct datum *own)
         const struct statement_column *column = &st->columns[i];
         const struct datum *d = column->is_joined ? &joined[column->item] : &own[column->item];
 
-        s->row[i] = select_value(d, column->is_stored, s->numbers[i]);
+        if (s->table_row)
+            s->table_row[i] = *d;
+        else
+            s->row[i] = select_value(d, column->is_stored, s->numbers[i]);
     }
     return e;
 }
@@ -130,6 +133,7 @@ static int make_row(struct quoit_select *s, const struct datum *own)
 
 static void check_folded(struct quoit_select *s, int e)
 {
+    s->is_too_big |= e == -ERR_FULL && s->code == 0;
     if (e == -ERR_FULL)
         select_fail(s, -ERR_REFUSED,
                     s->statement.program.is_grouped
@@ -324,7 +328,10 @@ static int read_on(struct quoit_select *s)
     }
     if (is_to_poll(s)) {
         s->has_polled = true;
-        reader_poll(s->reader, 0);
+        if (s->table_row)
+            reader_ask(s->reader, client_uv_clock());
+        else
+            reader_poll(s->reader, 0);
     }
     return s->phase == SELECT_READING ? take_record(s) : QUOIT_END;
 }

@@ -43,15 +43,12 @@ void select_describe_gaps(struct quoit_select *s)
                  w->gaps.list[0].text);
 }
 
-int quoit_select_progress(struct quoit_select *select, struct quoit_select_progress *ret)
+int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
 {
-    struct quoit_select *s = select;
     struct quoit_progress walked = {.page = s->page};
     bool has_walked = s->reader && s->phase != SELECT_PREPARING && !s->has_failed;
     struct quoit_select_progress ours;
 
-    if (!ret || !sized_valid(ret))
-        return -ERR_BAD_REQUEST;
     if (has_walked) {
         reader_progress(s->reader, &walked);
         if (s->phase == SELECT_READING && walked.n_gaps > 0)

@@ -36,6 +36,30 @@ void diagnostics_add(struct diagnostics *f, const struct wire_scan_result *page)
     f->has_old_page |= t->n_skipped < t->n_lacking;
 }
 
+void diagnostics_merge(struct diagnostics *f, const struct program *p,
+                       const struct diagnostics *more, const struct program *its)
+{
+    const struct wire_tally *t = &more->tally;
+
+    f->n_matches += more->n_matches;
+    f->has_old_page |= more->has_old_page;
+    f->tally.n_read += t->n_read;
+    f->tally.n_not_json += t->n_not_json;
+    f->tally.is_sifted |= t->is_sifted;
+    for (size_t i = 0; i < p->n_paths; i++) {
+        for (size_t k = 0; k < its->n_paths; k++) {
+            if (!slice_equal(p->paths[i], its->paths[k]))
+                continue;
+            f->tally.lacking[i] += t->lacking[k];
+            f->tally.numbers[i] += t->numbers[k];
+            f->tally.texts[i] += t->texts[k];
+            f->tally.skipped[i] += t->skipped[k];
+            f->tally.skipped_types[i] |= t->skipped_types[k];
+            f->tally.unsummed[i] += t->unsummed[k];
+        }
+    }
+}
+
 static const char *count_text(uint64_t n, char ret[COUNT_BYTES])
 {
     uint64_t unit = 1;

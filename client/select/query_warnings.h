@@ -29,6 +29,9 @@ struct diagnostics {
 };
 
 void diagnostics_add(struct diagnostics *f, const struct wire_scan_result *page);
+/* Adds the counters of a select that has the same paths, in any order. */
+void diagnostics_merge(struct diagnostics *f, const struct program *p,
+                       const struct diagnostics *more, const struct program *its);
 /* Writes `summary`. index: the name of the one in use, or "". */
 void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index);
 /* Sets `remarks`, after the last page. Without memory, one is left out. */

@@ -104,6 +104,13 @@ struct quoit_select {
     char numbers[STATEMENT_COLUMNS_MAX][DECIMAL_TEXT_BYTES];
     char explanation[SELECT_EXPLANATION_BYTES];
     struct quoit_select_plan explained; /* its text is NULL before that */
+
+    /* For client/sql. */
+    struct sql_source *source; /* NULL: SQLite will not be needed */
+    struct sql_run *sql;       /* runs in place of this select; or NULL */
+    bool is_too_big;           /* its only failure is that the fold has passed its limit */
+    /* If SQLite reads this select: takes the place of `row`, and no step polls the handle. */
+    struct datum *table_row;
 };
 
 /* Of a prepared select: its text alone shows that it reads no record. */
@@ -111,6 +118,17 @@ static inline bool select_is_empty(const struct quoit_select *s)
 {
     return !s->reader || s->reader->query.is_empty;
 }
+
+/* ---- select.c ---- */
+/* Sets the mistake's sentence. Returns `code`. */
+int select_refuse(struct quoit_mistake *mistake, int code, const char *why);
+void select_deinit(struct quoit_select *s);
+/* One turn of the handle, which waits for at most wait_ms. */
+void select_poll(struct quoit_select *s, uint64_t now_ms, uint64_t wait_ms);
+/* Submits requests for pages. False: the next step has work without an answer. */
+bool select_ask(struct quoit_select *s, uint64_t now_ms);
+/* Repeats a step while it returns SELECT_WAIT, for up to wait_ms. */
+int select_await(struct quoit_select *s, int wait_ms, int (*step)(struct quoit_select *s));
 
 /* ---- execute.c ---- */
 /* Ends the select without a result. Returns `code`. */
@@ -142,6 +160,8 @@ void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret
 int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret);
 
 /* ---- explain_and_progress.c ---- */
+/* As quoit_select_progress, with a valid size. */
+int select_progress(struct quoit_select *s, struct quoit_select_progress *ret);
 /* Writes `text` for a walk that has gaps. */
 void select_describe_gaps(struct quoit_select *s);
 /* Fills `explained`, once the select is prepared. */

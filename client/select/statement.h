@@ -40,6 +40,7 @@ struct statement {
     struct program joined;    /* its items are the columns of the other bucket; may be none */
     uint8_t join_item;        /* the item of `program` that has the other bucket's key */
     uint32_t quoted_paths;    /* bits of the program's paths that were one word in double quotes */
+    bool uses_number_text;    /* a parameter that is no string has stood for its text */
     size_t n_columns;
     const char *names[STATEMENT_COLUMNS_MAX];
     struct statement_column columns[STATEMENT_COLUMNS_MAX];

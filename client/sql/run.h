@@ -22,7 +22,7 @@ struct sql_read; /* a select of the native planner */
 #define SQL_READ_REFUSED 1
 
 /* Copies its arguments, and sends nothing. table: its number in the statement, by which warnings
- * are collected. 0, SQL_READ_REFUSED or a failure. */
+ * are collected; SIZE_MAX: it has none. 0, SQL_READ_REFUSED or a failure. */
 int sql_read_open(struct sql_run *run, size_t table, const char *text,
                   const struct quoit_value *parameters, size_t n_parameters, struct sql_read **ret);
 /* Blocks. Before the first row only. The plan lives as long as the read. 0 or a failure. */
@@ -36,8 +36,6 @@ void sql_read_close(struct sql_read *read); /* at any point; accepts NULL */
  * open. It is inside a transaction, spills to disk, and is closed after the tables. 0 or a failure.
  */
 int sql_run_spill(struct sql_run *run, sqlite3 **ret);
-/* False in tests that compare results with and without pushdown. */
-bool sql_run_pushes_down(const struct sql_run *run);
 
 /* These keep only the first failure, and return its code. */
 __attribute__((format(printf, 3, 4))) int sql_run_fail(struct sql_run *run, int code,

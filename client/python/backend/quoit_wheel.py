@@ -26,7 +26,8 @@ PROGRAMS = {shlex.split(os.environ.get("CC") or "cc")[0]: "build-essential", "me
             "protoc-gen-c": "protobuf-c-compiler"}
 LINKED_IN = {"libuv-static": "libuv1-dev", "libprotobuf-c": "libprotobuf-c-dev",
              "libmurmurhash": "libmurmurhash-dev"}
-LIBRARIES = {**LINKED_IN, "openssl": "libssl-dev", "python3": "python3-dev"}
+LIBRARIES = {**LINKED_IN, "openssl": "libssl-dev", "python3": "python3-dev",
+             "sqlite3": "libsqlite3-dev"}
 
 # Of each library in the extension: its project's name, its licence, and its home.
 UPSTREAM = {"libuv-static": ("libuv", "MIT", "https://github.com/libuv/libuv"),

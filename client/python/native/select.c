@@ -49,9 +49,10 @@ static PyObject *plan_tuple(struct native_handle *h)
         return NULL;
     if (code < 0)
         return Py_BuildValue("iN", code, native_sentence(h, &r));
-    return Py_BuildValue("i(NNsIIsiNiK)", 0, native_texts(names, n), native_text(p.text), p.bucket,
+    return Py_BuildValue("i(NNsIIsiNiiK)", 0, native_texts(names, n), native_text(p.text), p.bucket,
                          p.n_needed, p.n_partitions, p.index, p.is_global,
-                         native_text(p.why_no_index), p.streams, (unsigned long long)p.limit);
+                         native_text(p.why_no_index), p.streams, p.uses_sqlite,
+                         (unsigned long long)p.limit);
 }
 
 PyObject *native_select_begin(PyObject *self, PyObject *args)
@@ -65,9 +66,9 @@ PyObject *native_select_begin(PyObject *self, PyObject *args)
     const char *text;
     int r;
 
-    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "yO!IIKz", NATIVE_OPTIONS_INTO(self, o), &text,
+    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "yO!IIKKz", NATIVE_OPTIONS_INTO(self, o), &text,
                           &PyTuple_Type, &tuple, &how.parallel, &how.max_partitions,
-                          &how.deadline_ms, &how.page) ||
+                          &how.max_temp_bytes, &how.deadline_ms, &how.page) ||
         !native_is_ready(h))
         return NULL;
     how.n_parameters = (size_t)PyTuple_Size(tuple);
@@ -188,9 +189,9 @@ static PyObject *batch_tuple(const struct native_handle *h, const struct batch *
         *r = (struct quoit_result){.code = code, .text = p->text, .node = ""};
     if (!rows)
         return NULL;
-    return Py_BuildValue("N(iNKIzi)N", rows, code, native_sentence(h, r),
+    return Py_BuildValue("N(iNKIzi)Ni", rows, code, native_sentence(h, r),
                          (unsigned long long)p->n_rows, p->n_done, p->page, 0,
-                         native_texts(p->remarks, p->n_remarks));
+                         native_texts(p->remarks, p->n_remarks), p->uses_sqlite);
 }
 
 PyObject *native_select_next(PyObject *self, PyObject *unused)

@@ -125,8 +125,8 @@ class Client(Bucket[bytes, Data]):
 
     def query(self, text: str, *parameters: Parameter, page: str | None = None,
               deadline: Seconds | None = None, parallel: int | None = None,
-              max_partitions: int | None = None, consistency: Consistency | None = None,
-              timeout: Seconds | None = None) -> Query:
+              max_partitions: int | None = None, max_temp: int | None = None,
+              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Query:
         """Iterates over the rows of a query in SQL, which names its bucket:
 
             for city, n in db.query("SELECT city, count(*) FROM users WHERE age > ? GROUP BY city",
@@ -139,11 +139,14 @@ class Client(Bucket[bytes, Data]):
         page, deadline: as in `scan`. Only plain rows without ORDER BY have tokens.
         parallel: partitions that are read at a time; by default 16 to 512.
         max_partitions: raise Invalid if it would read more.
+        max_temp: bytes of temporary files for large joins, groups and sorts; by default 4 GiB.
+            With 0, nothing is written to the local disk.
 
         Raises Invalid for a mistake in the text, and Incomplete if partitions could not be read:
-        after the plain rows of the others, but in place of aggregates, groups and sorted rows."""
+        after the plain rows of the others, but in place of aggregates, groups and sorted rows.
+        A statement that needs SQLite has no tokens, and fails at the first such partition."""
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
-                            max_partitions)
+                            max_partitions, max_temp)
         return Query(self._pool, asked, page, deadline)
 
     def explain_query(self, text: str, *parameters: Parameter,

@@ -116,6 +116,7 @@ VALUE_INTEGER: int
 VALUE_DOUBLE: int
 VALUE_STRING: int
 VALUE_BIG: int
+SELECT_NO_TEMP: int
 SELECT_PARALLEL_MAX: int
 MANY_MAX: int
 TIMEOUT_MS_MAX: int
@@ -180,15 +181,16 @@ class Handle:
         """Ends the select too."""
 
     def select_begin(self, options: Options, text: bytes, parameters: tuple[Parameter, ...],
-                     parallel: int, max_partitions: int, deadline_ms: int, page: str | None,
-                     /) -> tuple[int, Any]:
+                     parallel: int, max_partitions: int, max_temp: int, deadline_ms: int,
+                     page: str | None, /) -> tuple[int, Any]:
         """Replaces the handle's one select, and waits for its plan. Returns the code, and then the
         fields of a QueryPlan with the LIMIT behind them; or a failure's sentence; or for a mistake
         in the text, its sentence and offset."""
 
-    def select_next(self) -> tuple[list[list[Any]], Progress, list[str]]:
-        """Gives some rows, and the remarks. The code is 0 while more may follow. A row ends with
-        the page token for all after it. A value that is still JSON is a bytearray."""
+    def select_next(self) -> tuple[list[list[Any]], Progress, list[str], int]:
+        """Gives some rows, the remarks, and whether SQLite runs it. The code is 0 while more may
+        follow. A row ends with the page token for all after it. A value that is still JSON is a
+        bytearray."""
 
     def index(self, bucket: int, options: Options, name: str = ..., path: str = ...,
               is_global: bool = ..., tag: str | None = ..., /) -> tuple[int, Any]:

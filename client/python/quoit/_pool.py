@@ -9,7 +9,8 @@ Handles are counted by weak references, so one that a KeyboardInterrupt makes a 
 and its place with it.
 
 Between two batches of a scan or a query, its handle is *parked* with the iterator in it. A call
-that finds no other handle takes a parked one; that scan then goes on from its page token.
+that finds no other handle takes a parked one; that scan then goes on from its page token. A
+statement on SQLite has no token, so its handle is *detached* instead: it gives up its place.
 """
 
 import os
@@ -44,13 +45,15 @@ class Pool:
         self.is_closed = False
         self._locks: dict[None, Pool] = {}  # for setdefault, on which threads agree
         self._all: set[weakref.ref[Handle]] = set()
+        self._detached: set[weakref.ref[Handle]] = set()
         self._told: dict[weakref.ref[Any], Callable[[Any], None]] = {}
         self._restart()
         self.give(self.take(0))  # a wrong configuration shows at once
         _POOLS.add(weakref.ref(self, _POOLS.discard))
 
     def handles(self) -> list[Handle]:
-        return [handle for ref in self._all.copy() if (handle := ref()) is not None]
+        refs = [*self._all.copy(), *self._detached.copy()]
+        return [handle for ref in refs if (handle := ref()) is not None]
 
     def tell_of_end(self, owner: T, tell: Callable[[T], None]) -> None:
         """For the owner of a handle outside the pool: calls tell(owner) at the close, and in a
@@ -170,6 +173,19 @@ class Pool:
                 self._waiting.remove(box)
             if not box.empty():
                 self.give(box.get())
+
+    def detach(self, handle: Handle) -> None:
+        self._detached.add(weakref.ref(handle, self._detached.discard))
+        self._all.discard(weakref.ref(handle))
+
+    def attach(self, handle: Handle) -> None:
+        """Before a detached handle is given back. If its place is taken, that will close it."""
+        seat = weakref.ref(handle, self._all.discard)
+        self._all.add(seat)
+        self._detached.discard(seat)
+        if len(self._all) > self.size or handle.is_closed:
+            self._all.discard(seat)
+            handle.is_closed = True
 
     def park(self, scan: int, handle: Handle, page: str | None) -> None:
         """`page` is where the iterator stands."""

@@ -2,7 +2,8 @@
 
 Plain rows are fetched as the records of a scan are (_scan.py): the position is a page token, and
 the library's select only saves work. Aggregates, groups and sorted rows have no token, so they are
-fetched in one batch; the library bounds their size.
+fetched in one batch; the library bounds their size. The rows of SQLite have neither a token nor a
+bound, so each batch carries the handle that has the rest.
 """
 
 import functools
@@ -51,6 +52,8 @@ class QueryPlan:
         values of a global index, `needed` is their number.
     index: the name of the index that it uses, or None; `why_no_index` may then have the reason.
     streams: rows come as they are read, and have page tokens.
+    uses_sqlite: SQLite runs it in the client. `text` then has a line for each bucket, the
+        partitions are their sums, and `bucket` and `index` are those of the first.
     """
 
     columns: tuple[str, ...]
@@ -62,6 +65,7 @@ class QueryPlan:
     is_global: bool
     why_no_index: str | None
     streams: bool
+    uses_sqlite: bool = False
 
 
 class Task(NamedTuple):
@@ -70,6 +74,7 @@ class Task(NamedTuple):
     parameters: "tuple[_native.Parameter, ...]"
     parallel: int
     max_partitions: int
+    max_temp: int
 
 
 class Batch(NamedTuple):
@@ -78,6 +83,7 @@ class Batch(NamedTuple):
     rows: list[list[Any]]
     progress: "_native.Progress"
     remarks: list[str]
+    rest: Handle | None = None
 
 
 def _parameter(value: Parameter) -> "_native.Parameter":
@@ -100,14 +106,17 @@ def _parameter(value: Parameter) -> "_native.Parameter":
 
 
 def task(text: str, parameters: tuple[Parameter, ...], options: "_native.Options",
-         parallel: int | None = None, max_partitions: int | None = None) -> Task:
+         parallel: int | None = None, max_partitions: int | None = None,
+         max_temp: int | None = None) -> Task:
     if not isinstance(text, str):
         raise TypeError(f"the text of a query must be str, not {type(text).__name__}")
     if "\0" in text:
         raise invalid("the text of a query has a zero byte; give such a string as a parameter")
     return Task(text.encode(), options, tuple(map(_parameter, parameters)),
                 _arguments.count(parallel, "parallel", _native.SELECT_PARALLEL_MAX),
-                _arguments.count(max_partitions, "max_partitions"))
+                _arguments.count(max_partitions, "max_partitions"),
+                0 if max_temp is None else
+                _arguments.whole(max_temp, "max_temp", 0, 2**63) or _native.SELECT_NO_TEMP)
 
 
 def _failure(code: int, text: str) -> Error:
@@ -125,9 +134,9 @@ def _begin(handle: Handle, asked: Task, deadline_ms: int = 0,
                       if rest.strip() else f"at the end of the query: {told[0]}")
     if code < 0:
         raise _failure(code, told)
-    columns, text, bucket, needed, total, index, is_global, why, streams, limit = told
+    columns, text, bucket, needed, total, index, is_global, why, streams, uses_sqlite, limit = told
     return QueryPlan(tuple(columns), text, bucket, needed, total, index or None, bool(is_global),
-                     why or None, bool(streams)), limit
+                     why or None, bool(streams), bool(uses_sqlite)), limit
 
 
 def explain(handle: Handle, _: int, asked: Task) -> QueryPlan:
@@ -211,7 +220,7 @@ class BaseQuery:
             rows = rows[:left]
             progress = (_native.END, "", 0, 0, rows[-1][-1], 0)
             self._pool.unpark(id(self))
-        elif progress[0] == 0 and progress[4] is None:
+        elif progress[0] == 0 and progress[4] is None and not batch.rest:
             progress = (_native.END, "", 0, 0, None, 0)
         self._places = {name: place for place, name in enumerate(batch.plan.columns)}
         self._batch = batch._replace(rows=[])
@@ -245,21 +254,45 @@ class BaseQuery:
 
     def _fetch(self, stop: Event | None = None) -> Batch:
         """Blocks. Does not move the position, so the batch may be dropped."""
+        if self._batch and not self._batch.plan.streams:
+            return self._fetch_rest(self._batch, stop)
         parked = self._pool.unpark(id(self), self._page)
         handle = parked or self._pool.take(self._asked.options[1], stop)
-        page = None
+        page = rest = None
         try:
             handle.stop = stop
             left_ms = max(1, int((self._end_s - time.monotonic()) * 1000)) if self._end_s else 0
             plan, limit = (self._batch[:2] if parked and self._batch
                            else _begin(handle, self._asked, left_ms, self._page or None))
-            rows, progress, remarks = handle.select_next()
-            while progress[0] == 0 and not plan.streams:
-                more, progress, remarks = handle.select_next()
+            rows, progress, remarks, uses_sqlite = handle.select_next()
+            while progress[0] == 0 and not plan.streams and not uses_sqlite:
+                more, progress, remarks, _ = handle.select_next()
                 rows += more
             page = progress[4] if progress[0] == 0 else None
-            return Batch(plan, limit, rows, progress, remarks)
+            rest = handle if uses_sqlite and progress[0] == 0 else None
+            return Batch(plan, limit, [] if uses_sqlite and progress[0] < 0 else rows, progress,
+                         remarks, rest)
         finally:
-            self._pool.park(id(self), handle, page)
+            if rest:
+                self._pool.detach(handle)
+            else:
+                self._pool.park(id(self), handle, page)
             if page is None:
                 self._pool.unpark(id(self))
+
+    def _fetch_rest(self, last: Batch, stop: Event | None) -> Batch:
+        """If this batch is dropped, the handle goes with it, so no row is skipped silently."""
+        handle, self._batch = last.rest, last._replace(rest=None)
+        if self._pool.is_closed:
+            raise closed()
+        if not handle or handle.is_closed:
+            raise failure(-_native.ERR_CLOSED, "this query cannot go on after an interruption or "
+                          "a fork: run it again")
+        handle.stop = stop
+        rows, progress, remarks, _ = handle.select_next()
+        if progress[0] == 0:
+            return Batch(last.plan, last.limit, rows, progress, remarks, handle)
+        handle.scan_end()
+        self._pool.attach(handle)
+        self._pool.give(handle)
+        return Batch(last.plan, last.limit, rows if progress[0] > 0 else [], progress, remarks)

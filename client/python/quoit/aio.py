@@ -477,10 +477,10 @@ class Client(Bucket[bytes, Data]):
 
     def query(self, text: str, *parameters: Parameter, page: str | None = None,
               deadline: Seconds | None = None, parallel: int | None = None,
-              max_partitions: int | None = None, consistency: Consistency | None = None,
-              timeout: Seconds | None = None) -> Query:
+              max_partitions: int | None = None, max_temp: int | None = None,
+              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Query:
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
-                            max_partitions)
+                            max_partitions, max_temp)
         return Query(self._drivers, asked, page, deadline)
 
     async def explain_query(self, text: str, *parameters: Parameter,

@@ -1,0 +1,263 @@
+/* dispatch: the quoit_select functions. They check the arguments, and choose who runs the text.
+ *
+ * The native planner (client/select) runs what it can parse. SQLite gets the rest, and also starts
+ * over with a select whose groups or sorted rows do not fit into memory; that has given no row yet.
+ *
+ * For tests, QUOIT_TEST_SQL gives every statement to SQLite. It says what the nodes still do:
+ * `sqlite` (all that they can), `filters` or `nothing`.
+ */
+#include <stdlib.h>
+
+#include "client/sql/run_state.h"
+#include "proto/base/c_string.h"
+#include "proto/results/sized.h"
+
+static const char *read_how(const struct quoit_select_how *theirs, struct quoit_select_how *ret)
+{
+    _Static_assert(QUOIT_SELECT_PARALLEL_MAX == 64, "the sentence below");
+    *ret = (struct quoit_select_how){0};
+    if (theirs && !sized_valid(theirs))
+        return WIRE_MALFORMED "the size of struct quoit_select_how was not set";
+    if (theirs && !sized_read(ret, sizeof(*ret), theirs))
+        return WIRE_MALFORMED "how: a field is set that this version of libquoit does not know";
+    if (ret->n_parameters > 0 && !ret->parameters)
+        return WIRE_MALFORMED "how: parameters is NULL";
+    if (ret->parallel > QUOIT_SELECT_PARALLEL_MAX)
+        return "a query reads at most 64 partitions at a time";
+    return NULL;
+}
+
+/* A program may have left the text of a number uninitialized if its statement does not use that. */
+static struct slice text_of(const struct quoit_value *v, bool of_numbers)
+{
+    bool is_set = v->kind == QUOIT_VALUE_STRING || v->kind == QUOIT_VALUE_BIG ||
+                  (of_numbers && v->kind != QUOIT_VALUE_NULL);
+
+    return is_set && v->text ? slice_of(v->text, v->text_len) : (struct slice){0};
+}
+
+static int keep_source(struct quoit_select *s, struct slice text,
+                       const struct quoit_select_how *how, bool of_numbers,
+                       struct quoit_mistake *mistake)
+{
+    size_t n = how->n_parameters, bytes = sizeof(*s->source) + text.len;
+    bool overflows = false;
+    uint8_t *to;
+
+    for (size_t i = 0; i < n; i++) {
+        overflows |= __builtin_add_overflow(bytes, sizeof(struct quoit_value), &bytes);
+        overflows |=
+            __builtin_add_overflow(bytes, text_of(&how->parameters[i], of_numbers).len, &bytes);
+    }
+    if (overflows || !(s->source = malloc(bytes)))
+        return select_refuse(mistake, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY));
+    to = (uint8_t *)&s->source->parameters[n];
+    *s->source = (struct sql_source){.text = slice_of(to, text.len),
+                                     .max_temp_bytes = how->max_temp_bytes,
+                                     .process_heap_bytes = how->process_heap_bytes,
+                                     .n_parameters = n};
+    to = slice_put(to, text);
+    for (size_t i = 0; i < n; i++) {
+        struct slice its = text_of(&how->parameters[i], of_numbers);
+
+        s->source->parameters[i] = how->parameters[i];
+        s->source->parameters[i].text = its.data ? (const char *)to : NULL;
+        to = slice_put(to, its);
+    }
+    return 0;
+}
+
+/* *mistake is the native planner's at first. */
+static int open_on_sqlite(struct quoit_select *s, enum binder_pushdown pushdown,
+                          struct quoit_mistake *mistake)
+{
+    const struct quoit_mistake native = *mistake;
+    const char *missing = sqlite_load();
+
+    if (missing) {
+        select_refuse(mistake, -ERR_BAD_REQUEST, missing);
+        chars_append(mistake->text, sizeof(mistake->text), ". Without it, %s", native.text);
+        return -ERR_BAD_REQUEST;
+    }
+    *mistake = (struct quoit_mistake){0};
+    return sql_run_new(s, pushdown, &s->sql, mistake);
+}
+
+static int parse(struct quoit_select *s, struct slice text, const struct quoit_select_how *how,
+                 struct quoit_mistake *mistake)
+{
+    static const char *const modes[] = {[BINDER_PUSH_ALL] = "sqlite",
+                                        [BINDER_PUSH_FILTERS] = "filters",
+                                        [BINDER_PUSH_NOTHING] = "nothing"};
+    const char *test = getenv("QUOIT_TEST_SQL");
+    int forced = test ? chars_find(modes, sizeof(modes) / sizeof(modes[0]), test) : -1;
+    int e = statement_parse(&s->statement, text, how->parameters, how->n_parameters, mistake);
+    bool is_native = e == 0 && forced < 0;
+
+    if (e == -ERR_NO_MEMORY || (is_native && !program_folds(&s->statement.program)))
+        return e;
+    e = keep_source(s, text, how, !is_native || s->statement.uses_number_text, mistake);
+    if (e == 0 && !is_native)
+        e = open_on_sqlite(s, forced < 0 ? BINDER_PUSH_ALL : (enum binder_pushdown)forced, mistake);
+    if (e < 0 || !how->page)
+        return e;
+    return select_refuse(mistake, -ERR_BAD_REQUEST,
+                         is_native
+                             ? "a query with aggregates, groups or ORDER BY takes no page token"
+                             : "a statement that runs on SQLite takes no page token");
+}
+
+static int fill(struct quoit_select *s, const char *text, const struct quoit_select_how *how,
+                struct quoit_mistake *mistake)
+{
+    const struct quoit *q = s->q;
+    uint64_t now_ms = client_uv_clock(), ms = how->deadline_ms;
+
+    if (how->page && !(s->page = strdup(how->page)))
+        return select_refuse(mistake, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY));
+    s->options.level = s->options.level ? s->options.level : q->config.level;
+    s->options.timeout_ms = s->options.timeout_ms ? s->options.timeout_ms : q->config.timeout_ms;
+    s->trace_id = q->trace_id;
+    s->deadline_ms = ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER;
+    s->parallel = how->parallel;
+    s->max_partitions = how->max_partitions;
+    return parse(s, slice_str(text), how, mistake);
+}
+
+static int open_select(struct quoit *q, const char *text, const struct quoit_select_how *how,
+                       const struct quoit_options *options, struct quoit_select **ret,
+                       struct quoit_mistake *mistake)
+{
+    struct quoit_options o = options ? *options : (struct quoit_options){0};
+    const char *why = text && ret ? handle_why_wrong(q, &o) : WIRE_MALFORMED "text or ret is NULL";
+    struct quoit_select_how ours;
+    struct quoit_select *s;
+    int e;
+
+    if (why || (why = read_how(how, &ours)))
+        return select_refuse(mistake, -ERR_BAD_REQUEST, why);
+    s = calloc(1, sizeof(*s));
+    if (!s)
+        return select_refuse(mistake, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY));
+    s->q = q;
+    s->options = o;
+    e = fill(s, text, &ours, mistake);
+    if (e < 0) {
+        quoit_select_close(s);
+        return e;
+    }
+    *ret = s;
+    return 0;
+}
+
+int quoit_select_open(struct quoit *q, const char *text, const struct quoit_select_how *how,
+                      const struct quoit_options *options, struct quoit_select **ret,
+                      struct quoit_mistake *mistake)
+{
+    struct quoit_mistake ours = {0};
+    int e;
+
+    if (mistake && !sized_valid(mistake))
+        return -ERR_BAD_REQUEST;
+    e = open_select(q, text, how, options, ret, &ours);
+    if (mistake)
+        sized_write(mistake, &ours, sizeof(ours));
+    return e;
+}
+
+void quoit_select_close(struct quoit_select *select)
+{
+    if (!select)
+        return;
+    sql_run_free(select->sql);
+    select_deinit(select);
+    free(select->source);
+    free(select);
+}
+
+size_t quoit_select_columns(const struct quoit_select *select, const char *const **ret_names)
+{
+    if (ret_names)
+        *ret_names = select->sql ? select->sql->names : select->statement.names;
+    return select->sql ? select->sql->n_columns : select->statement.n_columns;
+}
+
+void quoit_select_stop(struct quoit_select *select)
+{
+    if (select->sql)
+        sql_run_stop(select->sql);
+    else
+        select_interrupt(select, -ERR_CLOSED, READER_STOPPED);
+}
+
+static const char *why_wrong(const struct quoit_select *s)
+{
+    return s->q->in_turn ? HANDLE_IN_CALLBACK : handle_why_wrong(s->q, &s->options);
+}
+
+/* If SQLite cannot take the select, its failure stands. */
+static void start_over(struct quoit_select *s)
+{
+    struct quoit_mistake mistake = {0};
+
+    s->is_too_big = false;
+    if (!sqlite_load() && sql_run_new(s, BINDER_PUSH_FILTERS, &s->sql, &mistake) == 0)
+        select_forget_plan(s);
+}
+
+int quoit_select_next(struct quoit_select *select, int wait_ms, const struct quoit_value **ret_row,
+                      struct quoit_result *ret)
+{
+    const char *why = ret_row ? why_wrong(select) : WIRE_MALFORMED "ret_row is NULL";
+    int e = 0;
+
+    if (why)
+        return handle_tell(select->q, -ERR_BAD_REQUEST, why, ret);
+    if (!select->sql)
+        e = select_await(select, wait_ms, select_next_row);
+    if (select->is_too_big)
+        start_over(select);
+    if (select->sql)
+        e = sql_run_next(select->sql, wait_ms);
+    else if (e == QUOIT_END && select->code < 0)
+        e = select->code;
+    if (e == 0)
+        *ret_row = select->sql ? select->sql->row : select->row;
+    return handle_tell(select->q, e, select->sql ? select->sql->text : select->text, ret);
+}
+
+int quoit_select_explain(struct quoit_select *select, int wait_ms, struct quoit_select_plan *told,
+                         struct quoit_result *ret)
+{
+    const char *why = why_wrong(select);
+    int e = 0;
+
+    if (!told || !sized_valid(told))
+        why = WIRE_MALFORMED "the size of struct quoit_select_plan was not set";
+    else if (!select->is_explaining && (select->phase != SELECT_PREPARING ||
+                                        (select->sql && select->sql->coroutine.has_started)))
+        why = "a select is explained before its first row is asked for";
+    if (why)
+        return handle_tell(select->q, -ERR_BAD_REQUEST, why, ret);
+    select->is_explaining = true;
+    if (select->sql)
+        e = sql_run_explain(select->sql, wait_ms);
+    else if (!select->explained.text && (e = select_await(select, wait_ms, select_prepare)) == 0)
+        select_explain(select);
+    if (e == 0)
+        sized_write(told, &select->explained, sizeof(select->explained));
+    return handle_tell(select->q, e, select->sql ? select->sql->text : select->text, ret);
+}
+
+int quoit_select_progress(struct quoit_select *select, struct quoit_select_progress *ret)
+{
+    struct quoit_select_progress ours;
+
+    if (!ret || !sized_valid(ret))
+        return -ERR_BAD_REQUEST;
+    if (!select->sql)
+        return select_progress(select, ret);
+    sql_run_progress(select->sql, &ours);
+    sized_write(ret, &ours, sizeof(ours));
+    return 0;
+}

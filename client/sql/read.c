@@ -1,0 +1,259 @@
+/* read: the native selects through which a statement's tables read. See run.h.
+ *
+ * The statement's thread steps them itself, so a row is not copied, and costs no switch of threads.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/sql/run_state.h"
+
+/* Requests for the next pages leave only between turns, and the nodes should not idle. */
+#define READING_TURN_MS 2u
+
+struct sql_read {
+    struct sql_run *run;
+    struct sql_read *next;
+    struct run_table *table; /* may be NULL */
+    bool has_row;            /* `row` has been read, and not given yet */
+    struct datum row[STATEMENT_COLUMNS_MAX];
+    struct quoit_select select;
+};
+
+static void free_read(struct sql_read *read)
+{
+    if (read)
+        select_deinit(&read->select);
+    free(read);
+}
+
+int sql_read_open(struct sql_run *run, size_t table, const char *text,
+                  const struct quoit_value *parameters, size_t n_parameters, struct sql_read **ret)
+{
+    const struct quoit_select *parent = run->select;
+    struct quoit_mistake mistake = {0};
+    struct run_table *t = table == SIZE_MAX ? NULL : &run->tables[table];
+    struct sql_read *read = t ? t->early : NULL;
+    struct quoit_select *s;
+    int e;
+
+    if (read) { /* a grouped table has only one select */
+        t->early = NULL;
+        *ret = read;
+        return 0;
+    }
+    read = calloc(1, sizeof(*read));
+    if (!read)
+        return sql_run_fail_memory(run);
+    s = &read->select;
+    s->q = parent->q;
+    s->options = parent->options;
+    s->trace_id = parent->trace_id;
+    s->deadline_ms = parent->deadline_ms;
+    s->parallel = parent->parallel;
+    s->max_partitions = parent->max_partitions;
+    s->table_row = read->row;
+    e = statement_parse(&s->statement, slice_str(text), parameters, n_parameters, &mistake);
+    if (e < 0) {
+        free_read(read);
+        return e == -ERR_NO_MEMORY ? sql_run_fail_memory(run) : SQL_READ_REFUSED;
+    }
+    read->run = run;
+    read->table = t;
+    read->next = run->reads;
+    run->reads = *ret = read;
+    return 0;
+}
+
+int sql_read_open_table(struct sql_run *run, size_t table, struct sql_read **ret)
+{
+    const struct bound_table *t = &run->bound.tables[table];
+    char *text = NULL;
+    size_t len;
+    FILE *out = open_memstream(&text, &len);
+    int e;
+
+    if (!out)
+        return sql_run_fail_memory(run);
+    for (size_t i = 0; i < (t->is_grouped ? t->n_columns : 1); i++)
+        fprintf(out, "%s %s", i == 0 ? "SELECT" : ",", t->columns[i].text);
+    fprintf(out, " FROM %s%s%s%s%s", t->from, t->where[0] ? " WHERE " : "", t->where,
+            t->group_by[0] ? " GROUP BY " : "", t->group_by);
+    e = ferror(out);
+    if (fclose(out) != 0 || e != 0 || !text)
+        e = sql_run_fail_memory(run);
+    else
+        e = sql_read_open(run, table, text, t->parameters, t->n_parameters, ret);
+    free(text);
+    return e > 0 ? sql_run_fail(run, -ERR_INTERNAL, "the select of %s is not valid", t->bucket) : e;
+}
+
+/* ---- waiting ------------------------------------------------------------------------------- */
+
+/* Fails the statement as soon as the select lacks a row. Returns the statement's code. */
+static int check(struct sql_read *read)
+{
+    const struct quoit_select *s = &read->select;
+    const struct gaps *gaps = s->reader && !s->has_failed ? &s->reader->walk.gaps : NULL;
+    struct sql_run *run = read->run;
+
+    if (run->code < 0 || (s->code == 0 && (!gaps || gaps->n == 0)))
+        return run->code;
+    if (client_uv_clock() >= s->deadline_ms)
+        return sql_run_fail(run, -ERR_DEADLINE, WALK_TOO_LATE);
+    if (gaps && gaps->n > 0)
+        return sql_run_fail(run, gaps->list[0].code,
+                            "a partition of %s cannot be read, and this statement has no partial "
+                            "result: %s",
+                            s->statement.bucket, gaps->list[0].text);
+    run->is_too_big = s->is_too_big;
+    return sql_run_fail(run, s->code, "%s", s->text);
+}
+
+/* A refusal for a stale ring is a gap too, until the select has ended and made a new plan. */
+static bool may_plan_again(const struct quoit_select *s)
+{
+    return s->n_rows == 0 && s->reader && s->reader->walk.gaps.n > 0 &&
+           (s->reader->walk.gaps.list[0].code == -ERR_REFUSED ||
+            page_retry_is_final(s->reader->walk.gaps.list[0].code));
+}
+
+static int await(struct sql_read *read, int (*step)(struct quoit_select *s))
+{
+    struct sql_run *run = read->run;
+
+    sql_yield_after(run, READING_TURN_MS);
+    while (run->code == 0) {
+        int e = step(&read->select);
+
+        if (e != SELECT_WAIT)
+            return check(read) < 0 ? run->code : e;
+        if (!may_plan_again(&read->select))
+            check(read);
+        run->awaited = &read->select;
+        sql_yield_after(run, 0);
+        run->awaited = NULL;
+    }
+    return run->code;
+}
+
+int sql_read_prepare(struct sql_read *read)
+{
+    return await(read, select_prepare);
+}
+
+int sql_read_explain(struct sql_read *read, const struct quoit_select_plan **ret)
+{
+    int e;
+
+    read->select.is_explaining = true;
+    e = sql_read_prepare(read);
+    if (e < 0)
+        return e;
+    select_explain(&read->select);
+    *ret = &read->select.explained;
+    return 0;
+}
+
+int sql_read_next(struct sql_read *read, const struct datum **ret_row)
+{
+    int e = read->has_row ? 0 : await(read, select_next_row);
+
+    read->has_row = false;
+    if (read->table)
+        read->table->has_read = true;
+    if (e == 0)
+        *ret_row = read->row;
+    return e;
+}
+
+int sql_reads_check_groups(struct sql_run *run)
+{
+    for (size_t i = 0; i < run->bound.n_tables && run->code == 0; i++) {
+        struct sql_read *read = NULL;
+
+        if (run->bound.tables[i].is_grouped && !run->tables[i].has_read)
+            sql_read_open_table(run, i, &read);
+        if (read)
+            read->has_row = await(read, select_next_row) == 0;
+        run->tables[i].early = read;
+    }
+    return run->code;
+}
+
+/* ---- counters ------------------------------------------------------------------------------ */
+
+static void count(struct run_counts *counts, const struct quoit_select *s)
+{
+    counts->n_partitions += s->reader ? s->reader->walk.n_partitions : 0;
+    counts->n_done += s->reader ? s->reader->walk.n_done : 0;
+    counts->n_read += s->diagnostics.tally.n_read;
+    counts->n_not_json += diagnostics_n_not_json(&s->diagnostics);
+}
+
+struct run_counts sql_reads_count(const struct sql_run *run)
+{
+    struct run_counts counts = run->closed;
+
+    for (const struct sql_read *read = run->reads; read; read = read->next)
+        count(&counts, &read->select);
+    return counts;
+}
+
+/* Warnings are about all batches of a join's lookups together. A select with fewer paths has only
+ * planned or counted. Takes over the read. */
+static void add_to_sum(struct sql_read **sum, struct sql_read *read)
+{
+    const struct program *p = &read->select.statement.program;
+    struct quoit_select *kept = *sum ? &(*sum)->select : NULL;
+    struct diagnostics diagnostics = read->select.diagnostics;
+
+    if (read->select.has_page && (!kept || p->n_paths > kept->statement.program.n_paths)) {
+        select_forget_plan(&read->select);
+        read->select.diagnostics = diagnostics;
+        free_read(*sum);
+        *sum = read;
+        return;
+    }
+    if (kept && p->n_paths == kept->statement.program.n_paths)
+        diagnostics_merge(&kept->diagnostics, &kept->statement.program, &diagnostics, p);
+    free_read(read);
+}
+
+void sql_read_close(struct sql_read *read)
+{
+    struct sql_read **link;
+
+    if (!read)
+        return;
+    for (link = &read->run->reads; *link != read;)
+        link = &(*link)->next;
+    *link = read->next;
+    count(&read->run->closed, &read->select);
+    read->run->closed.n_partitions = read->run->closed.n_done; /* the rest was not needed */
+    if (read->table)
+        add_to_sum(&read->table->sum, read);
+    else
+        free_read(read);
+}
+
+static void warn(struct sql_run *run, struct quoit_select *s)
+{
+    diagnostics_warn(&s->diagnostics, &s->statement);
+    for (size_t i = 0; i < s->diagnostics.n_remarks; i++) {
+        if (run->bound.n_tables > 1)
+            sql_run_warn(run, "in %s, %s", s->statement.bucket, s->diagnostics.remarks[i]);
+        else
+            sql_run_warn(run, "%s", s->diagnostics.remarks[i]);
+    }
+}
+
+void sql_reads_end(struct sql_run *run)
+{
+    for (struct run_table *t = run->tables; t < run->tables + BINDER_TABLES_MAX; t++) {
+        sql_read_close(t->early);
+        if (t->sum && run->code == 0)
+            warn(run, &t->sum->select);
+        free_read(t->sum);
+        *t = (struct run_table){0};
+    }
+}

@@ -1,0 +1,248 @@
+/* step: prepares a statement, and steps it on its thread. See run_state.h.
+ *
+ * If the groups that the nodes make for a table do not fit into memory, the statement starts over
+ * and SQLite groups. That is sound only before the first row, which therefore waits for all groups.
+ */
+#include "client/sql/run_state.h"
+#include "client/sql/sandbox.h"
+#include "client/sql/table/tables.h"
+#include "client/sql/value.h"
+#include "proto/base/c_string.h"
+#include "proto/base/number.h"
+
+#define BATCH_BYTES ((size_t)256 << 10) /* two switches of threads for some thousand values */
+#define CHECK_EVERY 100                 /* instructions of SQLite; a check reads the clock */
+#define SPILL_SETTINGS "PRAGMA cache_size = -32768; BEGIN"
+#define EXPLANATION "Runs on SQLite in the client."
+
+int sql_yield_after(struct sql_run *run, uint64_t turn_ms)
+{
+    if (run->code == 0 && run->coroutine.is_running &&
+        client_uv_clock() - run->resumed_ms >= turn_ms)
+        coroutine_yield(&run->coroutine);
+    return run->code;
+}
+
+static int on_progress(void *ctx)
+{
+    return sql_yield_after(ctx, RUN_TURN_MS) < 0;
+}
+
+/* ---- preparing ----------------------------------------------------------------------------- */
+
+static int open_database(struct sql_run *run, sqlite3 **ret)
+{
+    if (sandbox_open(&run->vfs, ret) < 0)
+        return sql_run_fail_sqlite(run, NULL, SQLITE_NOMEM);
+    sqlite.progress_handler(*ret, CHECK_EVERY, on_progress, run);
+    return 0;
+}
+
+int sql_run_spill(struct sql_run *run, sqlite3 **ret)
+{
+    int rc = SQLITE_OK;
+
+    if (!run->spill && open_database(run, &run->spill) == 0)
+        rc = sqlite.exec(run->spill, SPILL_SETTINGS, NULL, NULL, NULL);
+    if (rc != SQLITE_OK)
+        return sql_run_fail_sqlite(run, run->spill, rc);
+    *ret = run->spill;
+    return run->code;
+}
+
+/* Replaces `stmt`. Returns SQLite's code. */
+static int compile(struct sql_run *run, const char *sql)
+{
+    sqlite.finalize(run->stmt);
+    return sqlite.prepare_v2(run->db, sql, -1, &run->stmt, NULL);
+}
+
+static int evaluate(void *ctx, const char *sql, struct datum *ret, char *why, size_t why_bytes)
+{
+    struct sql_run *run = ctx;
+    int rc = compile(run, sql);
+
+    if (rc == SQLITE_OK)
+        rc = sqlite.step(run->stmt);
+    if (rc == SQLITE_ROW && sql_value_read(sqlite.column_value(run->stmt, 0), ret) == 0)
+        return 0;
+    return sandbox_failure(&run->vfs, run->db, rc == SQLITE_ROW ? SQLITE_NOMEM : rc, why,
+                           why_bytes);
+}
+
+static int bind_source(struct sql_run *run, struct quoit_mistake *mistake)
+{
+    const struct sql_source *source = run->select->source;
+    const struct binder_options options = {.parameters = source->parameters,
+                                           .n_parameters = source->n_parameters,
+                                           .pushdown = run->pushdown,
+                                           .evaluate = evaluate,
+                                           .ctx = run};
+    int rc, e;
+
+    run->functions = (struct sql_functions){.run = run, .bound = &run->bound};
+    rc = sql_functions_register(run->db, &run->functions);
+    if (rc != SQLITE_OK)
+        return sql_run_fail_sqlite(run, run->db, rc);
+    sandbox_seal(run->db);
+    e = binder_bind(&run->bound, source->text, &options, mistake);
+    return e < 0 ? sql_run_fail(run, e, "%s", mistake->text) : 0;
+}
+
+int sql_prepare(struct sql_run *run, struct quoit_mistake *mistake)
+{
+    uint64_t seed = mix_u64(run->select->q->session.config.seed);
+    int rc = SQLITE_OK;
+
+    run->vfs.on_write = on_progress;
+    run->vfs.ctx = run;
+    if (open_database(run, &run->db) == 0 && bind_source(run, mistake) == 0 &&
+        sql_tables_new(run, run->db, &run->bound, seed, &run->virtual_tables) == 0)
+        rc = compile(run, run->bound.sql);
+    if (rc != SQLITE_OK) {
+        sql_run_fail_sqlite(run, run->db, rc);
+        if (sqlite.error_offset(run->db) >= 0)
+            bound_locate(&run->bound, (size_t)sqlite.error_offset(run->db), mistake);
+    }
+    return run->code < 0 ? select_refuse(mistake, run->code, run->text) : 0;
+}
+
+void sql_unprepare(struct sql_run *run)
+{
+    sqlite.finalize(run->stmt);
+    sql_tables_free(run->virtual_tables);
+    sql_reads_end(run);
+    sqlite.close(run->db);
+    sqlite.close(run->spill);
+    bound_deinit(&run->bound);
+    run->stmt = NULL;
+    run->virtual_tables = NULL;
+    run->db = run->spill = NULL;
+    run->bound = (struct bound_statement){0};
+}
+
+/* ---- planning ------------------------------------------------------------------------------ */
+
+static const char *keep(struct sql_run *run, struct slice text)
+{
+    const char *kept = chars_keep(&run->arena, text);
+
+    if (!kept)
+        sql_run_fail_memory(run);
+    return kept;
+}
+
+static void add_plan(struct sql_run *run, struct sql_read *read, bool is_first,
+                     struct quoit_select_plan *sum)
+{
+    const struct quoit_select_plan *plan;
+
+    if (sql_read_explain(read, &plan) < 0)
+        return;
+    sum->n_needed += plan->n_needed;
+    sum->n_partitions += plan->n_partitions;
+    if (!is_first)
+        return;
+    sum->bucket = keep(run, slice_str(plan->bucket));
+    sum->index = keep(run, slice_str(plan->index));
+    sum->why_no_index = keep(run, slice_str(plan->why_no_index));
+    sum->is_global = plan->is_global;
+    sum->parallel = plan->parallel;
+}
+
+/* A wrong name of a bucket or index fails the statement even if SQLite would never read there.
+ * `sum` may be NULL. */
+static int plan_tables(struct sql_run *run, struct quoit_select_plan *sum)
+{
+    for (size_t i = 0; i < run->bound.n_tables && run->code == 0; i++) {
+        struct sql_read *read;
+
+        if (sql_read_open_table(run, i, &read) < 0)
+            break;
+        if (sum)
+            add_plan(run, read, i == 0, sum);
+        else
+            sql_read_prepare(read);
+        sql_read_close(read);
+    }
+    return run->code;
+}
+
+static int explain(struct sql_run *run)
+{
+    struct quoit_select_plan plan = {.bucket = "",
+                                     .level = run->select->options.level,
+                                     .index = "",
+                                     .why_no_index = "",
+                                     .limit = PROGRAM_NO_LIMIT,
+                                     .joined = "",
+                                     .uses_sqlite = true};
+    struct buf text = {0};
+
+    if (buf_append_slice(&text, slice_str(EXPLANATION)) < 0)
+        return sql_run_fail_memory(run);
+    if (plan_tables(run, &plan) == 0 && sql_tables_explain(run->virtual_tables, &text) == 0) {
+        plan.text = keep(run, buf_slice(&text));
+        run->select->explained = plan;
+    }
+    buf_deinit(&text);
+    return sql_yield_after(run, 0); /* no record is read before a row is asked for */
+}
+
+/* ---- stepping ------------------------------------------------------------------------------ */
+
+static int add_row(struct sql_run *run)
+{
+    for (size_t i = 0; i < run->n_columns; i++) {
+        char digits[DECIMAL_TEXT_BYTES];
+        struct quoit_value v;
+
+        if (sql_value_export(sqlite.column_value(run->stmt, (int)i), run->bound.is_stored[i],
+                             digits, &v) < 0)
+            return sql_run_fail_sqlite(run, run->db, SQLITE_NOMEM);
+        if (buf_append(&run->batch, &v, sizeof(v)) < 0 ||
+            buf_append(&run->batch, v.text, v.text_len) < 0)
+            return sql_run_fail_memory(run);
+    }
+    run->has_rows = true;
+    return run->batch.len >= BATCH_BYTES ? sql_yield_after(run, 0) : run->code;
+}
+
+static void step_all(struct sql_run *run)
+{
+    int rc;
+
+    while ((rc = sqlite.step(run->stmt)) == SQLITE_ROW) {
+        if ((!run->has_rows && sql_reads_check_groups(run) < 0) || add_row(run) < 0)
+            return;
+    }
+    if (rc == SQLITE_DONE)
+        sql_tables_warn(run->virtual_tables);
+    else
+        sql_run_fail_sqlite(run, run->db, rc);
+}
+
+static void start_over(struct sql_run *run)
+{
+    struct quoit_mistake mistake = {0};
+
+    sql_unprepare(run);
+    run->pushdown = BINDER_PUSH_FILTERS;
+    run->closed = (struct run_counts){0};
+    run->code = 0;
+    run->text[0] = '\0';
+    if (sql_prepare(run, &mistake) == 0)
+        step_all(run);
+}
+
+void sql_execute(void *ctx)
+{
+    struct sql_run *run = ctx;
+    const struct quoit_select *s = run->select;
+
+    if ((s->is_explaining && !s->explained.text ? explain(run) : plan_tables(run, NULL)) == 0)
+        step_all(run);
+    if (run->is_too_big && !run->has_rows)
+        start_over(run);
+    sql_unprepare(run);
+}
