@@ -307,6 +307,7 @@ unit_tests = {
     'shell_history': shell_dep,
     'shell_line_parse': shell_dep,
     'shell_words': shell_dep,
+    'sql_sandbox': client_dep,
     'users_text': [users_dep, client_dep],
   },
 }

@@ -58,7 +58,11 @@ def a_program_builds_by_pkg_config():
            "PKG_CONFIG_PATH": "", "PKG_CONFIG_SYSROOT_DIR": str(ROOT)}
     source = SCRATCH / "outside.c"
     source.write_text("#include <quoit.h>\n#include <quoit_access.h>\n#include <stdio.h>\n"
-                      "int main(void) { struct quoit *q; quoit_free(quoit_new(0, &q) ? 0 : q);"
+                      "int main(void) { struct quoit *q; struct quoit_select *s;"
+                      "const struct quoit_value *row; if (quoit_new(0, &q) ||"
+                      'quoit_select_open(q, "SELECT 6 * 7", 0, 0, &s, 0) ||'
+                      "quoit_select_next(s, -1, &row, 0) || row->integer != 42) return 1;"
+                      "quoit_select_close(s); quoit_free(q);"
                       "return puts(quoit_version_string()) < 0; }\n")
     program = SCRATCH / "outside"
     archive = found["libquoit.a"]
@@ -79,6 +83,8 @@ def a_program_builds_by_pkg_config():
                    unresolved="ignore-all" if sanitized else "report-all")
     check("libquoit" not in alone, "a program with the archive asks for the shared library")
     has(alone, "libuv.so")
+    if not sanitized:  # it loads SQLite itself, and asks no node
+        output(program)
     names = output("nm", "--defined-only", "--extern-only", archive).split()[3::3]
     equal(sorted(name for name in names if re.fullmatch("[a-z][a-z0-9_]*", name)),
           sorted(functions()), "global names of the archive, which may clash with a program's")

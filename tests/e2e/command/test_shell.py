@@ -292,6 +292,7 @@ def the_daemon_and_the_library_do_without_libedit_and_ncurses(c):
         needed = subprocess.run(["readelf", "-d", file], capture_output=True).stdout
         equal([b"libedit" in needed, b"libncurses" in needed, b"libhiredis" in needed],
               [file == QUOIT] * 3, file.name)
+        check(b"libsqlite" not in needed, f"{file.name} links SQLite")
     check((QUOIT.parent / "libquoit.so").exists(), "the library was built")
 
 

@@ -33,6 +33,7 @@
 
 static struct quoit *q;
 static struct quoit_select *selecting;
+static int n_idle; /* times that the present order had to wait on quoit_fd */
 
 static uint32_t number(const json_t *order, const char *name)
 {
@@ -71,7 +72,9 @@ static int open_select(const json_t *order, const char *sql, json_t *answer)
                                    .deadline_ms = number(order, "deadline_ms"),
                                    .page = json_string_value(json_object_get(order, "page")),
                                    .parallel = number(order, "parallel"),
-                                   .max_partitions = number(order, "max_partitions")};
+                                   .max_partitions = number(order, "max_partitions"),
+                                   .max_temp_bytes = number(order, "max_temp_bytes"),
+                                   .process_heap_bytes = number(order, "process_heap_bytes")};
     struct quoit_mistake mistake = {.size = sizeof(mistake)};
     int e;
 
@@ -94,6 +97,7 @@ static bool waits(int e)
     struct pollfd fd = {.fd = quoit_fd(q), .events = POLLIN};
     int ms = quoit_wait_ms(q);
 
+    n_idle += e == QUOIT_NOT_FOUND && ms != 0;
     if (e == QUOIT_NOT_FOUND)
         poll(&fd, 1, ms < 0 || ms > POLL_MS ? POLL_MS : ms);
     return e == QUOIT_NOT_FOUND;
@@ -203,6 +207,8 @@ static json_t *run(const json_t *order)
             e = take_rows(wait_ms, number(order, "rows"), json_object_get(answer, "rows"), &r);
         add_progress(answer, r.text);
     }
+    json_object_set_new(answer, "n_idle", json_integer(n_idle));
+    n_idle = 0;
     json_object_set_new(answer, "code", json_string(e ? quoit_error_name(e) : "MORE"));
     return answer;
 }

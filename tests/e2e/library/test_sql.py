@@ -6,7 +6,6 @@ thousands), and what SQLite cannot judge: plans, tokens, gaps, limits and rights
 """
 
 import json
-import re
 import sys
 import time
 from pathlib import Path
@@ -209,15 +208,19 @@ def a_warm_handle_asks_once_and_an_old_node_is_named(c, _):
                     equal(["version 0.3" in remark for remark in remarks], [True, True])
 
 
-def large_results_are_refused_and_large_partners_joined(*_):
+def large_results_spill_and_large_partners_are_joined(*_):
     big = "v" * (1 << 20)
     with Site(1) as c, Handle(LIBRARY, c.clients) as h:
         c.load("big", records({f"{i:02}": {"v": f"{i:02}{big}", "next": f"{(i + 1) % 66:02}"}
                                for i in range(66)}), "--by hash --parts 2")
-        for rest, advice in ("ORDER BY v", "add a LIMIT"), ("GROUP BY v", "fewer values"):
-            answer = h.ends("REFUSED", f"SELECT v FROM big {rest}")
-            equal((answer["rows"], answer["n_gaps"]), ([], 0))
-            check(re.search(f"more than 64 MiB.*{advice}", answer["text"]), answer["text"])
+        for sql, rows in [
+                ("SELECT _key FROM big WHERE next != ? ORDER BY v DESC",
+                 [[f"{i:02}"] for i in range(64, -1, -1)]),
+                ("SELECT ? UNION ALL SELECT count(*) FROM big GROUP BY v", [["00"]] + [[1]] * 66)]:
+            equal(h.rows(sql, "00", explain=True), rows)
+        answer = h.ends("REFUSED", "SELECT v FROM big GROUP BY v", max_temp_bytes=1 << 20)
+        equal((answer["rows"], answer["n_gaps"]), ([], 0))
+        has(answer["text"], "more than 1 MiB of temporary files")
         rows = h.rows("SELECT next, b.v FROM big LEFT JOIN big b ON b._key = next "
                       "WHERE _key < '40'")  # more than the cache holds
         equal(sorted((key, v == key + big) for key, v in rows),
@@ -289,7 +292,7 @@ def main():
               a_warm_handle_asks_once_and_an_old_node_is_named,
               a_sample_of_queries_gives_the_rows_of_sqlite]
     # These have clusters of their own, and are the second part, which scripts/test leaves out.
-    alone = [large_results_are_refused_and_large_partners_joined,
+    alone = [large_results_spill_and_large_partners_are_joined,
              a_partial_result_names_what_is_missing, a_user_with_a_part_of_the_bucket_scans]
     names = sys.argv[5:]
     tests = {"1/2": shared, "2/2": alone}.get(" ".join(names)) or chosen(shared + alone, names)

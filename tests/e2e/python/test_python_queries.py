@@ -7,8 +7,10 @@
 import asyncio
 import functools
 import itertools
+import os
 import pickle
 import signal
+import sqlite3
 import sys
 import unittest
 
@@ -22,6 +24,7 @@ import quoit  # noqa: E402
 ANN = {"name": "Änn", "age": 41, "tall": 1.75, "admin": True, "tags": ["a", {"b": None}],
        "big": 2**63 - 1}
 N_ROWS = 1500  # several batches
+ENDLESS = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) "
 NUMBERS = itertools.count()
 TESTS = []
 
@@ -183,6 +186,45 @@ def a_cancelled_query_goes_on(c):
                 await asyncio.wait([waiting])
             equal([row async for row in rows], [(N_ROWS,)])
     asyncio.run(asyncio.wait_for(run(), START_S))
+
+
+@both
+def rows_of_sqlite_stream_and_leave_the_pool_free(_, db):
+    rows, own = db.query(ENDLESS + "SELECT n FROM r"), sqlite3.connect(":memory:")
+    for first in 1, 1 + N_ROWS:
+        equal([n for n, in itertools.islice(rows, N_ROWS)], list(range(first, first + N_ROWS)))
+        equal(list(db.query("SELECT n + 0 FROM numbers ORDER BY 1")), [*zip(range(N_ROWS))])
+        equal(own.execute("SELECT 'a' LIKE 'A'").fetchall(), [(1,)], "the program's own SQLite")
+    wide = "SELECT " + ", ".join(f"age + {i}" for i in range(100)) + " FROM users WHERE age = 7"
+    equal((list(db.query(wide)), db.explain_query(wide).uses_sqlite),
+          ([tuple(range(7, 107))], True))
+    raises(quoit.Invalid, "temporary files", next, db.query(
+        "SELECT count(DISTINCT n || hex(zeroblob(5000))) FROM numbers", max_temp=0))
+    raises(quoit.Incomplete, "malformed JSON", list,
+           db.query(ENDLESS + "SELECT json(iif(n < 20000, '1', 'x')) FROM r"))
+
+
+@TESTS.append
+def a_statement_of_sqlite_ends_at_a_signal_and_stays_with_the_parent(c):
+    def interrupt(*_):
+        raise InterruptedError("the timer")
+
+    with quoit.connect(c.endpoints, timeout=30) as db:
+        rows = db.query(ENDLESS + "SELECT n FROM r WHERE n <= 20000")
+        next(rows)
+        if (child := os.fork()) == 0:
+            try:
+                raises(quoit.Refused, "run it again", list, rows)
+                del rows
+                os._exit(next(db.query("SELECT max(age) + 1 FROM users"))[0])
+            finally:
+                os._exit(1)
+        equal(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 42)
+        equal(list(itertools.islice(rows, 19999))[-1], (20000,))
+        signal.signal(signal.SIGVTALRM, interrupt)
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0.1)
+        raises(InterruptedError, "the timer", next, rows)
+        raises(quoit.Refused, "run it again", next, rows)
 
 
 @TESTS.append

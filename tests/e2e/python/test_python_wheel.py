@@ -69,9 +69,9 @@ ctypes.CDLL("libuv.so.1", ctypes.RTLD_GLOBAL)
 import quoit.testing
 with quoit.testing.TemporaryNode() as node, quoit.connect(node.endpoints) as db:
     db.put("user:42", "Ada")
-    print(db.get("user:42"))
+    print(db.get("user:42"), *db.query("SELECT upper(_key) FROM default"))
 """, PATH=str(QUOITD.parent))
-    equal(told, "b'Ada'\n")
+    equal(told, "b'Ada' ('USER:42',)\n")
 
 
 def it_shares_only_libc_and_openssl_with_the_process():
