@@ -133,10 +133,8 @@ static void key(sqlite3_context *ctx, int n, sqlite3_value **values)
 
     if (!read_arguments(ctx, 1, values, &d))
         return;
-    if (d.type == DATUM_INTEGER)
-        d = datum_string(slice_of(digits, decimal_print(&d, digits)));
-    if (d.type == DATUM_STRING)
-        sql_value_return(ctx, &d);
+    d = sql_value_key(&d, digits);
+    sql_value_return(ctx, &d);
 }
 
 static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)

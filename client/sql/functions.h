@@ -5,7 +5,7 @@
  *
  *     x REGEXP pattern       ILIKE
  *     quoit_test(n, x)       bound_test
- *     quoit_key(x)           a string itself, the digits of an integer, else NULL
+ *     quoit_key(x)           sql_value_key
  *     quoit_contains(a, x)   x IN a; NULL if x is, or if a is no array
  *     quoit_to_json(x)       x as an argument of a JSON function. These reject a BLOB, or from
  *                            SQLite 3.45 on may take it for JSONB

@@ -63,6 +63,15 @@ void sql_value_return(sqlite3_context *ctx, const struct datum *d)
     }
 }
 
+struct datum sql_value_key(const struct datum *d, char digits[DECIMAL_TEXT_BYTES])
+{
+    if (d->type == DATUM_INTEGER || d->type == DATUM_WIDE)
+        return datum_string(slice_of(digits, decimal_print(d, digits)));
+    if (d->type == DATUM_STRING)
+        return *d;
+    return (struct datum){.type = DATUM_NULL};
+}
+
 int sql_value_export(sqlite3_value *v, bool is_stored, char digits[DECIMAL_TEXT_BYTES],
                      struct quoit_value *ret)
 {

@@ -19,13 +19,15 @@
 
 /* The warning for such an integer, after what had it. */
 #define SQL_VALUE_ROUNDED                                                                          \
-    "an integer beyond 64 bits, which was rounded to a double: other numbers may equal it, and "   \
-    "no key does"
+    "an integer beyond 64 bits, which was rounded to a double, so other numbers may equal it"
 
 /* *ret borrows from `v`. 0 or -ERR_NO_MEMORY. */
 int sql_value_read(sqlite3_value *v, struct datum *ret);
 /* Makes a copy of `d`, which is not raw, the result of a function or a column. */
 void sql_value_return(sqlite3_context *ctx, const struct datum *d);
+
+/* The key for which a value stands: a string itself, the digits of an integer, else null. */
+struct datum sql_value_key(const struct datum *d, char digits[DECIMAL_TEXT_BYTES]);
 
 /* A cell of the statement's result, which borrows from `v` or `digits`. is_stored: as in struct
  * bound_statement. 0 or -ERR_NO_MEMORY. */

@@ -84,7 +84,6 @@ int join_load(struct join *j, struct source *s)
 {
     int e = 0;
 
-    j->latest.len = 0;
     while (e == 0) {
         size_t at = j->latest.len;
 
@@ -104,6 +103,7 @@ static int broadcast(struct join *j)
     int e = source_open(&s, j->table);
 
     row_map_clear(&j->map);
+    j->latest.len = 0;
     j->method = JOIN_LOADED;
     return e < 0 ? e : join_load(j, &s);
 }

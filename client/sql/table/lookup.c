@@ -10,9 +10,8 @@
 #include <math.h>
 
 #include "client/sql/table/table_state.h"
-#include "proto/base/limits.h"
+#include "client/sql/value.h"
 #include "proto/base/number.h"
-#include "proto/query/number_text.h"
 
 /* The first batches are smaller, since a LIMIT may need few rows. */
 #define BATCH_FIRST 64u
@@ -30,6 +29,7 @@
 struct batch {
     struct join *join;
     bool is_by_key;
+    bool has_keys; /* the column is _key, or holds its values as keys */
     struct buf values;
     size_t n, n_max;
 };
@@ -39,8 +39,8 @@ static bool can_fetch(const struct batch *b, const struct datum *d)
 {
     if (d->type == DATUM_STRING)
         return d->bytes.len <= LIMIT_KEY_BYTES;
-    return !b->is_by_key && (d->type == DATUM_BOOLEAN ||
-                             (datum_class(d) == DATUM_REAL && fabs(datum_double(d)) < 0x1p63));
+    return !b->has_keys && (d->type == DATUM_BOOLEAN ||
+                            (datum_class(d) == DATUM_REAL && fabs(datum_double(d)) < 0x1p63));
 }
 
 /* Adds a value, unless it has been fetched or cannot be. */
@@ -66,9 +66,7 @@ static int add(struct batch *b, const struct datum *d)
 static struct datum sought_for(const struct batch *b, const struct datum *cell,
                                char digits[DECIMAL_TEXT_BYTES])
 {
-    if (b->is_by_key && cell->type == DATUM_INTEGER)
-        return datum_string(slice_of(digits, decimal_print(cell, digits)));
-    return *cell;
+    return b->has_keys ? sql_value_key(cell, digits) : *cell;
 }
 
 static int add_column(struct batch *b, struct slice rows, size_t column, size_t n_columns)
@@ -125,11 +123,41 @@ static int review(struct join *j, bool is_by_key)
     return e < 0 || is_large ? e : SQL_READ_REFUSED;
 }
 
+static int load(struct join *j, struct slice values, size_t n)
+{
+    struct source s;
+    int e = source_open_values(&s, j->table, j->columns[j->sought], values, n);
+
+    return e == 0 ? join_load(j, &s) : e;
+}
+
+/* A field stands for the key '7' also if it is 7. In one select with the strings, the range of the
+ * index would have all that lies between the two. */
+static int load_integers(const struct batch *b)
+{
+    struct slice rest = buf_slice(&b->values);
+    char digits[DECIMAL_TEXT_BYTES];
+    struct buf integers = {0};
+    size_t n = 0;
+    int e = 0;
+
+    for (struct datum key, d; e == 0 && row_take(&rest, &key);) {
+        if (decimal_read(key.bytes, &d) == 0 || d.type == DATUM_REAL ||
+            !slice_equal(sql_value_key(&d, digits).bytes, key.bytes))
+            continue;
+        e = d.type == DATUM_WIDE ? SQL_READ_REFUSED : join_pack(b->join, &d, &integers);
+        n++;
+    }
+    if (e == 0 && n > 0)
+        e = load(b->join, buf_slice(&integers), n);
+    buf_deinit(&integers);
+    return e;
+}
+
 /* A list does not guess: it may be running inside the read-ahead of another guess. */
 static int fetch(struct batch *b, const struct datum *value, struct slice coming)
 {
     struct join *j = b->join;
-    struct source s;
     int e = review(j, b->is_by_key);
 
     if (e == 0)
@@ -140,9 +168,10 @@ static int fetch(struct batch *b, const struct datum *value, struct slice coming
     }
     j->n_batches++;
     j->cost += max_u64(b->n, BATCH_COST_MIN);
-    if (e == 0)
-        e = source_open_values(&s, j->table, j->columns[j->sought], buf_slice(&b->values), b->n);
-    return e == 0 ? join_load(j, &s) : e;
+    j->latest.len = 0;
+    if (e == 0 && b->has_keys && !b->is_by_key)
+        e = load_integers(b);
+    return e == 0 ? load(j, buf_slice(&b->values), b->n) : e;
 }
 
 int lookup_fetch(struct join *j, const struct datum *value, struct slice coming)
@@ -152,6 +181,7 @@ int lookup_fetch(struct join *j, const struct datum *value, struct slice coming)
                       .n_max = j->n_batches < 2 ? BATCH_FIRST << 2 * j->n_batches : BATCH_MAX};
     int e;
 
+    b.has_keys = b.is_by_key || j->table->bound->columns[j->columns[j->sought]].is_key;
     if (!can_fetch(&b, value))
         return b.is_by_key ? 0 : SQL_READ_REFUSED;
     e = add(&b, value);

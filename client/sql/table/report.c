@@ -154,7 +154,7 @@ static void warn_about_column(const struct table *t, size_t column)
                      "%s was taken as a field of %s, but none of the records read has it. If it "
                      "belongs to another table, qualify it with that table's name or alias",
                      column_name(t, column), t->bound->bucket);
-    if (t->types[column] & 1u << DATUM_WIDE)
+    if (!c->is_key && t->types[column] & 1u << DATUM_WIDE)
         sql_run_warn(t->all->run, "%s in %s has " SQL_VALUE_ROUNDED, column_name(t, column),
                      t->bound->bucket);
 }

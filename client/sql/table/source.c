@@ -2,10 +2,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/select/statement.h"
 #include "client/sql/table/table_state.h"
+#include "client/sql/value.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
-#include "proto/query/json_parser.h"
 
 /* A test that is added to the table's condition. */
 struct in_list {
@@ -114,38 +115,63 @@ void source_close(struct source *s)
 
 /* ---- rows ---------------------------------------------------------------------------------- */
 
-static int put_cells(struct table *t, size_t first, const struct datum *cells, size_t n,
-                     struct buf *out)
+static int put_cell(struct table *t, size_t column, struct datum cell, struct buf *out)
 {
-    for (size_t i = 0; i < n; i++) {
-        t->types[first + i] |= (uint8_t)(1u << cells[i].type);
-        if (row_append(out, &cells[i]) < 0)
-            return table_check(t, -ERR_NO_MEMORY);
-    }
-    return 0;
+    char digits[DECIMAL_TEXT_BYTES];
+
+    t->types[column] |= (uint8_t)(1u << cell.type);
+    if (t->bound->columns[column].is_key)
+        cell = sql_value_key(&cell, digits);
+    return table_check(t, row_append(out, &cell));
+}
+
+/* Adds the program for the n columns from `first` on. */
+static int add_projection(struct table *t, size_t first, size_t n)
+{
+    const struct bound_column *columns = t->bound->columns + first;
+    struct statement *st = calloc(1, sizeof(*st));
+    struct quoit_mistake mistake = {0};
+    struct buf text = {0};
+    bool ok = st != NULL;
+    int e = -ERR_NO_MEMORY;
+
+    t->projections[first / LIMIT_PROGRAM_PATHS] = st;
+    for (size_t i = 0; i < n; i++)
+        ok &=
+            table_put(&text, i ? ", " : "SELECT ", columns[i].is_stored ? "_key" : columns[i].text);
+    if (ok && table_put(&text, " FROM ", t->bound->from))
+        e = statement_parse(st, buf_slice(&text), NULL, 0, &mistake);
+    buf_deinit(&text);
+    return table_check(t, e);
 }
 
 /* record: its key, sort key and value. */
-static int project(struct table *t, const struct datum *record, struct buf *out)
+static int project(struct table *t, size_t first, const struct datum *record, struct buf *out)
 {
-    int e = put_cells(t, 0, record, 2, out);
+    const struct key key = {.partition = record[0].bytes, .sort = record[1].bytes};
+    size_t n = min_u64(t->bound->n_columns - first, LIMIT_PROGRAM_PATHS);
+    int e = t->projections[first / LIMIT_PROGRAM_PATHS] ? 0 : add_projection(t, first, n);
+    const struct statement *st = t->projections[first / LIMIT_PROGRAM_PATHS];
+    struct datum data[LIMIT_PROGRAM_PATHS];
 
-    for (size_t first = 2; e == 0 && first < t->bound->n_columns; first += LIMIT_PROGRAM_PATHS) {
-        size_t n = min_u64(t->bound->n_columns - first, LIMIT_PROGRAM_PATHS);
-        struct slice paths[LIMIT_PROGRAM_PATHS] = {0};
-        struct datum cells[LIMIT_PROGRAM_PATHS] = {0};
-        uint32_t wanted = 0;
+    if (e < 0)
+        return e;
+    program_find(&st->program, st->program.shown_paths, &key, record[2].bytes, data);
+    for (size_t i = 0; e == 0 && i < n; i++) {
+        size_t path = st->program.items[st->columns[i].item].path;
 
-        for (size_t i = 0; i < n; i++) {
-            paths[i] = t->bound->columns[first + i].path;
-            cells[i] = record[2];
-            wanted |= (uint32_t)!t->bound->columns[first + i].is_stored << i;
-        }
-        if (wanted)
-            document_find(record[2].bytes, paths, wanted, cells);
-        e = put_cells(t, first, cells, n, out);
+        e = put_cell(t, first + i, t->bound->columns[first + i].is_stored ? record[2] : data[path],
+                     out);
     }
     return e;
+}
+
+void source_free_projections(struct table *t)
+{
+    for (size_t i = 0; i < TABLE_PROJECTIONS_MAX && t->projections[i]; i++) {
+        statement_deinit(t->projections[i]);
+        free(t->projections[i]);
+    }
 }
 
 int source_next(struct source *s, struct buf *out)
@@ -157,9 +183,10 @@ int source_next(struct source *s, struct buf *out)
     while ((e = sql_read_next(s->read, &row)) == 0 && t->bound->skips_sort_keys &&
            row[1].bytes.len > 0)
         t->has_skipped = true;
-    if (e != 0)
-        return e;
-    return s->is_whole ? project(t, row, out) : put_cells(t, 0, row, t->bound->n_columns, out);
+    for (size_t i = 0; e == 0 && i < t->bound->n_columns;
+         i += s->is_whole ? LIMIT_PROGRAM_PATHS : 1)
+        e = s->is_whole ? project(t, i, row, out) : put_cell(t, i, row[i], out);
+    return e;
 }
 
 /* ---- facts about the bucket ---------------------------------------------------------------- */

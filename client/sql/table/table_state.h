@@ -9,12 +9,14 @@
 #include "client/sql/table/row_map.h"
 #include "client/sql/table/tables.h"
 #include "proto/base/err.h"
+#include "proto/base/limits.h"
 #include "proto/query/row_codec.h"
 
 #define JOIN_COLUMNS_MAX 8u /* more equalities would hardly narrow the rows */
 #define JOIN_TAG "quoit"    /* follows the number of a join in SQLite's query plan */
 /* Of the rows that a cursor holds only so that their values can be looked up in one batch. */
 #define TABLE_AHEAD_BYTES_MAX ((size_t)1 << 20)
+#define TABLE_PROJECTIONS_MAX (BINDER_COLUMNS_MAX / LIMIT_PROGRAM_PATHS + 1)
 
 struct table {
     struct sql_tables *all;
@@ -22,6 +24,8 @@ struct table {
     size_t number;
     uint8_t types[BINDER_COLUMNS_MAX]; /* that each column has had: bits by datum_type */
     bool has_skipped;                  /* a record, for its sort key */
+    /* For whole records: each finds as many columns as a program can. Made when needed. */
+    struct statement *projections[TABLE_PROJECTIONS_MAX];
 };
 
 /* A native select of a table's rows. Zeroed: closed. */
@@ -109,6 +113,7 @@ int source_open_values(struct source *s, struct table *t, size_t column, struct 
 /* Appends the next row, or returns QUOIT_END. */
 int source_next(struct source *s, struct buf *out);
 void source_close(struct source *s);
+void source_free_projections(struct table *t);
 /* Whether a local index finds the values of a column for this user. */
 int source_has_index(const struct table *t, size_t column, bool *ret);
 /* Whether the bucket has more than n records. Reads about that many keys at most. */

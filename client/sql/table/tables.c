@@ -10,11 +10,13 @@
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
 
-/* Sizes are unknown. These guesses make SQLite prefer a key to other equalities, these to a list,
- * and that to a scan; and begin with a table that has a condition. */
+/* Sizes are unknown. These guesses make SQLite begin with a table whose keys are named, and prefer
+ * an equality on a key to other equalities, these to a list, and that to a scan. Any other
+ * condition only breaks ties. */
 #define SCAN_ROWS 1e6
-#define FILTERED_ROWS 1e5
+#define FILTERED_ROWS 5e5
 #define LIST_ROWS 1e4
+#define NAMED_ROWS 100.0
 #define EQUAL_ROWS 64.0
 #define KEY_GAIN 16.0
 
@@ -96,11 +98,23 @@ static void choose_constraints(struct join *j, sqlite3_index_info *info)
     }
 }
 
+static bool names_keys(const char *where)
+{
+    for (const char *at = where; (at = strstr(at, "_key ")); at++) {
+        if ((at == where || strchr(" (", at[-1])) &&
+            (strncmp(at, "_key =", 6) == 0 || strncmp(at, "_key IN", 7) == 0))
+            return true;
+    }
+    return false;
+}
+
 static double estimate_rows(const struct join *j)
 {
     const struct bound_table *b = j->table->bound;
     double n;
 
+    if (j->n_columns == 0 && names_keys(b->where))
+        return NAMED_ROWS;
     if (j->n_columns == 0)
         return b->where[0] || b->is_grouped ? FILTERED_ROWS : SCAN_ROWS;
     n = j->is_list ? LIST_ROWS : EQUAL_ROWS / (double)j->n_columns;
@@ -254,6 +268,8 @@ void sql_tables_free(struct sql_tables *all)
         buf_deinit(&j->latest);
         sqlite.free(j);
     }
+    for (size_t i = 0; i < BINDER_TABLES_MAX; i++)
+        source_free_projections(&all->tables[i]);
     sqlite.finalize(all->to_number);
     free(all->joins);
     free(all);
