@@ -148,6 +148,7 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                 .by = slice_of_text(e->by),
                                 .weight = e->weight,
                                 .is_spare = e->is_spare,
+                                .accepts_loss = e->accepts_loss,
                                 .tags = tags,
                                 .n_tags = e->tags.n,
                                 .only = e->is_only,
@@ -186,6 +187,8 @@ int partitions_read_edits(const struct quoit_edit *theirs, size_t n, struct aren
             return wrong("a node has at most 8 tags: give fewer", ret_why);
         if (e.is_spare && e.kind != QUOIT_CHANGE_ADD)
             return wrong("is_spare is only for a change of kind ADD", ret_why);
+        if (e.accepts_loss && e.kind != QUOIT_CHANGE_REMOVE && e.kind != QUOIT_CHANGE_REPLACE)
+            return wrong("accepts_loss is only for a change of kind REMOVE or REPLACE", ret_why);
         if (e.n_at > LIMIT_PARTITIONS_MAX)
             return wrong(TOO_MANY_BOUNDS, ret_why);
         r = read_edit(&e, arena, &ret[i]);

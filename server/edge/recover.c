@@ -133,8 +133,9 @@ static void print_plan(const struct disk *d, const struct register_recovery *r)
         printf("  Tags and pins that they changed are as before, and so are partitions that they\n"
                "  dropped or opened: check them afterwards with `quoit admin partitions`.\n");
     if (txn_homes_last(&r->before) > 0)
-        printf("  If most nodes of a tag are lost, so are the commit records of its transactions:\n"
-               "  after their removal, even an acknowledged one may be undone or half applied.\n");
+        printf(
+            "  If the lost nodes held most replicas of some commit records, removing them needs\n"
+            "  --accept-loss, and may undo or half apply unfinished transactions.\n");
     if (has_feed(&r->before))
         printf("  All feeds get new ids: watches start over, and the next backup is a full one.\n");
     if (indexes_count(&r->before) > 0)

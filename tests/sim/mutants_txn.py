@@ -40,7 +40,7 @@ EMPTIED = """
         assign(e, home, &released);
         for (size_t i = txn_homes_bound(e->ring, home); i < txn_homes_bound(e->ring, home + 1); i++)
             if (!is_plan)
-                table_renew_rows(e, &e->ring->bounds[i].partition, 1, 0);"""
+                table_renew_rows(e, &e->ring->bounds[i].partition, 1);"""
 AS_SHARED = """
     if (w->ring && req->u.txn.home > txn_homes_last(ring_wire(w->ring)))
         ((struct wire_request *)req)->u.txn.home = 0;"""
@@ -190,7 +190,13 @@ TXN_STORY_MUTANTS = {
     ],
     "unit/test_txn_homes": [
         ("a replica stores an intent whose home it lacks", CORE,
-         "if (lacks_home(w, state))", "if (false)"),
+         "if (intent_lacks_home(state, w->ring))", "if (false)"),
+        ("repair copies an intent whose home the node lacks", CORE,
+         "intent_lacks_home(&records[i].state, w->ring)", "false"),
+        ("a commit that may be lost with its home is refused", CORE,
+         "d.kind < DECISION_COMMITTED && may_be_lost(w, op)", "false"),
+        ("a survivor's bar hides a lost commit", CORE,
+         "lost_hlc = ring_born_hlc(w->ring, op->partition);", "lost_hlc = 0;"),
     ],
     "unit/test_txn_outcomes": [
         ("an intent that was marked by clocks far ahead is never barred", CORE,

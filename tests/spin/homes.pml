@@ -17,7 +17,7 @@
  * What holds: when all is over, both keys have the same value, 0 or 1, which agrees with every
  * answer; and no intent or COMMITTED decision is left. Attempts may stop anywhere.
  *
- * Not modelled: conflicts, expiry of decisions, and the loss of a home's majority.
+ * Not modelled: conflicts and expiry of decisions. homes_loss.pml has the loss of a majority.
  *
  * Mistakes:
  *   D1  BUG_RETRY_CHOOSES   a retry chooses its home again

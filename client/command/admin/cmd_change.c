@@ -14,7 +14,7 @@ struct sentence {
     struct cli *cli;
     struct quoit_edit list[CHANGES_MAX];
     size_t n;
-    bool has_tags, has_spares;
+    bool has_tags, has_spares, accepts_loss;
 };
 
 /* ---- the sentence ------------------------------------------------------------------------ */
@@ -70,6 +70,9 @@ static int read_change(struct sentence *c, const struct word *word, const char *
     *change = (struct quoit_edit){.size = sizeof(*change), .kind = word->kind, .node = args[0]};
     change->is_spare = word->kind == QUOIT_CHANGE_ADD && c->cli->opt.of[OPT_SPARE];
     c->has_spares |= change->is_spare;
+    change->accepts_loss = c->cli->opt.of[OPT_ACCEPT_LOSS] && (word->kind == QUOIT_CHANGE_REMOVE ||
+                                                               word->kind == QUOIT_CHANGE_REPLACE);
+    c->accepts_loss |= change->accepts_loss;
     if (word->kind == QUOIT_CHANGE_REPLACE)
         change->by = args[1];
     return word->kind == QUOIT_CHANGE_WEIGHT ? read_weight(c->cli, args[1], &change->weight)
@@ -120,6 +123,8 @@ static int read_sentence(struct sentence *c)
         return report_usage(c->cli, "--only goes with a tag: add n7 tag n7 TAG --only");
     if (o->of[OPT_SPARE] && !c->has_spares)
         return report_usage(c->cli, "--spare goes with add: quoit admin add n6 --spare");
+    if (o->of[OPT_ACCEPT_LOSS] && !c->accepts_loss)
+        return report_usage(c->cli, "--accept-loss goes with remove or replace");
     return CLI_OK;
 }
 
@@ -173,7 +178,7 @@ static int cmd_admin_change(struct cli *cli)
     "far that job got."
 #define CHANGE_TAKES                                                                               \
     .outputs = "table|json|jsonl",                                                                 \
-    .options = OPTIONS(OPT_ONLY, OPT_SPARE, OPT_YES, OPT_DRY_RUN, OPT_DETACH),                     \
+    .options = OPTIONS(OPT_ONLY, OPT_SPARE, OPT_ACCEPT_LOSS, OPT_YES, OPT_DRY_RUN, OPT_DETACH),    \
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET), .exits = CHANGE_EXITS, .run = cmd_admin_change
 
 const struct verb verb_admin_add = {

@@ -5,6 +5,7 @@
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/ring/standby.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/value/quorum.h"
 
 /* Any of these flags on any member makes the cluster DEGRADED. */
@@ -21,7 +22,7 @@ enum wire_verdict verdict_beside(enum wire_verdict state, size_t n_problems)
     return state == VERDICT_HEALTHY && n_problems > 0 ? VERDICT_DEGRADED : state;
 }
 
-static void look_at(const struct ring_entry *e, uint32_t wanted,
+static void look_at(const struct ring_entry *e, uint32_t wanted, bool is_home,
                     const struct verdict_member *members, struct verdict *ret)
 {
     uint32_t need = quorum_need(LEVEL_QUORUM, e->n_counted), n_live = 0, n_writable = 0;
@@ -38,8 +39,9 @@ static void look_at(const struct ring_entry *e, uint32_t wanted,
     }
     ret->n_by_live[n_live]++;
     ret->n_full += n_live >= wanted && n_live == e->n_ready;
-    ret->n_no_quorum += n_live < need;
-    ret->n_no_write += n_writable < need;
+    ret->n_no_quorum += !is_home && n_live < need;
+    ret->n_no_write += !is_home && n_writable < need;
+    ret->n_homes_stopped += is_home && n_writable < need;
     ret->n_partitions++;
 }
 
@@ -64,6 +66,13 @@ static uint32_t count_wanted_of_row(const struct wire_ring *wire, uint32_t parti
     return (uint32_t)max_u64(n_fit, spread_n_needed(wire->members, wire->n_members, n));
 }
 
+static bool is_of_home(const struct ring *ring, uint32_t partition)
+{
+    const struct wire_bound *bound = ring_bound(ring, partition);
+
+    return bound && bound->bucket == BUCKET_HOMES;
+}
+
 static void look_at_partitions(const struct ring *ring, const struct verdict_member *members,
                                struct verdict *ret)
 {
@@ -79,7 +88,7 @@ static void look_at_partitions(const struct ring *ring, const struct verdict_mem
         if (row && row->area == 0)
             continue;
         ring_lookup(ring, p, &entry);
-        look_at(&entry, wanted, members, ret);
+        look_at(&entry, wanted, is_of_home(ring, p), members, ret);
         wanted = entry.n_ready > wanted ? entry.n_ready : wanted;
         if (p + 1 == wire_ring_n_shared(wire))
             ret->lacks_most = ret->n_no_quorum > ret->n_partitions / 2;
@@ -128,10 +137,10 @@ bool verdict_of_tag(const struct ring *ring, const struct verdict_member *member
     for (uint32_t p = 0; p < ring_wire(ring)->n_partitions; p++) {
         const struct wire_row *row = ring_row(ring, p);
 
-        if (!row || row->area == 0 || !slice_equal(row->tag, tag))
+        if (!row || row->area == 0 || !slice_equal(row->tag, tag) || is_of_home(ring, p))
             continue;
         ring_lookup(ring, p, &entry);
-        look_at(&entry, count_wanted_of_row(ring_wire(ring), p), members, ret);
+        look_at(&entry, count_wanted_of_row(ring_wire(ring), p), false, members, ret);
     }
     ret->lacks_most = ret->n_no_quorum > ret->n_partitions / 2;
     return ret->n_partitions > 0;
@@ -202,6 +211,12 @@ size_t verdict_text(const struct verdict *v, char *ret, size_t size)
                      v->n_partitions);
     add_nodes(ret, size, v);
     add_replicas(ret, size, v);
+    if (v->n_homes_stopped > 0 && v->n_no_write == 0)
+        chars_append(ret, size,
+                     "; %u %s of transaction records %s no quorum, so unfinished transactions may "
+                     "keep keys locked",
+                     v->n_homes_stopped, plural(v->n_homes_stopped, "partition", "partitions"),
+                     plural(v->n_homes_stopped, "has", "have"));
     if (v->n_joining > 0)
         chars_append(ret, size, "; %u %s being filled", v->n_joining,
                      plural(v->n_joining, "replica is", "replicas are"));

@@ -284,8 +284,7 @@ int table_take_map(struct partitions_edit *e, struct key_bounds map, const struc
     return take_map(e, map, (struct likes){like, 1});
 }
 
-int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size_t n,
-                     uint64_t born_hlc)
+int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size_t n)
 {
     struct wire_ring *w = e->ring;
     uint32_t first_area = w->next_area;
@@ -299,7 +298,6 @@ int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size
         table_free_row(w, &t, partitions[i]);
         row.area = w->next_area++;
         row.open_epoch = row.cut_epoch = w->epoch;
-        row.born_hlc = max_u64(row.born_hlc, born_hlc);
         t.rows[partitions[i] - wire_ring_n_shared(w)] = row;
     }
     return seat_rows(e, &t, first_area) < 0 ? -ERR_NO_MEMORY : table_end_steps(e);

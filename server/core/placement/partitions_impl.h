@@ -29,8 +29,8 @@ uint32_t table_take_row(struct wire_ring *w, struct table *t, uint32_t band);
 /* Gives the row in `to` all that `from` has, except what belongs to its place in the table. */
 void table_set_row(struct wire_row *to, struct wire_row from);
 void table_free_row(struct wire_ring *w, struct table *t, uint32_t partition);
-/* Removes the steps of the rows that are free, or that this ring has cut, and the marks
- * (balance_overrides.h) that no longer hold. */
+/* Removes the steps of the rows that are free, or that this ring has cut or left to their
+ * survivors, and the marks (balance_overrides.h) that no longer hold. */
 int table_end_steps(struct partitions_edit *e);
 /* Refuses a map that is too large, or n_new rows more. */
 int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t n_new);
@@ -39,8 +39,8 @@ int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t 
 
 /* Makes this the ring's map. Each KEY_BOUNDS_NEW in it gets a row like this one, with slots. */
 int table_take_map(struct partitions_edit *e, struct key_bounds map, const struct wire_row *like);
-/* Gives these partitions new areas and slots, so that they are empty. Members must fit them. */
-int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size_t n,
-                     uint64_t born_hlc);
+/* Gives these partitions new areas and slots, so that they are empty. Members must fit them. Ends
+ * with table_end_steps. */
+int table_renew_rows(struct partitions_edit *e, const uint32_t *partitions, size_t n);
 
 #endif

@@ -66,7 +66,7 @@ int table_end_steps(struct partitions_edit *e)
     for (size_t i = 0; i < w->n_steps; i++) {
         const struct wire_row *row = wire_ring_row(w, w->steps[i].partition);
 
-        if (!row || (row->area && row->cut_epoch != w->epoch))
+        if (!row || (row->area && row->cut_epoch != w->epoch && row->loss_epoch != w->epoch))
             steps[n++] = w->steps[i];
     }
     w->steps = steps;

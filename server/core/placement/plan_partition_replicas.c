@@ -142,12 +142,15 @@ static bool vacate(struct rows *r, const struct wire_bound *b)
 
 /* ---- growing ------------------------------------------------------------------------------- */
 
-/* Unless the request names the partition, a node that is down makes it wait for a later plan. */
+/* Unless the request names the partition, or has taken its lost replicas away, a node that is down
+ * makes it wait for a later plan. */
 static void grow(struct rows *r, const struct wire_bound *b)
 {
     const struct plan_work *w = r->w;
     const uint32_t *row = plan_row(w, w->after, b->partition);
-    bool is_ordered = is_named(w, b->partition);
+    bool is_ordered =
+        is_named(w, b->partition) ||
+        wire_own_row(&w->plan.edited, b->partition)->loss_epoch == w->plan.edited.epoch;
 
     if (!is_ordered && (!(w->balances || ring_job(w->in->ring)) || !may_involve_all(r, row)))
         return;

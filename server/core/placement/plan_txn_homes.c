@@ -1,13 +1,14 @@
 /* plan_txn_homes: keeps the homes of transactions (txn_home_edit.h) from blocking a plan. An
- * operator cannot name them, and so could neither unpin nor drop them. */
+ * operator cannot name them, and so could neither unpin nor drop them. What may lose a commit
+ * record needs `accepts_loss`; without it the plan is refused, as for any partition. */
 #include "server/core/placement/plan_impl.h"
 #include "server/core/placement/txn_home_edit.h"
 #include "server/core/ring/txn_homes.h"
 
 #define TEXT_ABANDONED                                                                             \
-    "commit records are lost with these nodes, so their last transactions, even acknowledged "     \
-    "ones, may be undone or half applied: start the nodes if you can, or make sure that they "     \
-    "are off"
+    "commit records that only these nodes have are lost, so unfinished transactions, even "        \
+    "acknowledged ones, may be undone or half applied: start the nodes if you can, or make sure "  \
+    "that they are off"
 
 /* Only the members that this request removes count: one that is merely down or out may return. */
 static bool find_lost(const struct plan_work *w, bool ret[LIMIT_MEMBERS_MAX])
@@ -17,7 +18,7 @@ static bool find_lost(const struct plan_work *w, bool ret[LIMIT_MEMBERS_MAX])
     for (size_t i = 0; i < w->in->n_changes; i++) {
         const struct plan_change *c = &w->in->changes[i];
 
-        if ((c->kind == PLAN_CHANGE_REMOVE || c->kind == PLAN_CHANGE_REPLACE) &&
+        if ((c->kind == PLAN_CHANGE_REMOVE || c->kind == PLAN_CHANGE_REPLACE) && c->accepts_loss &&
             w->dead[plan_member_of(w, &c->id)])
             has_lost = ret[ring_member_of(w->in->ring, &c->id)] = true;
     }

@@ -173,8 +173,10 @@ static int tell_row(const struct plan *plan, struct slice name, const struct pla
     cut = key_bounds_show_cut(ring, key_bounds_at(ring, at));
     if (r->reason == PLAN_ROW_LOST && ring->bounds[at].bucket == BUCKET_HOMES)
         return snprintf(ret, size,
-                        "%s is down, and %s has no majority of replicas without it: start it, or "
-                        "remove all nodes that are permanently lost in one command",
+                        "%s is down, and %s has no majority of replicas without it: start it. If "
+                        "it is permanently lost, remove or replace all lost nodes in one command "
+                        "with --accept-loss: unfinished transactions, even acknowledged ones, may "
+                        "then be undone or half applied",
                         key_bounds_show(name).s, cut.s);
     if (r->reason == PLAN_ROW_LOST)
         return snprintf(ret, size,

@@ -240,15 +240,64 @@ void txn_home_edit_follow(struct partitions_edit *e)
 
 /* ---- lost majorities ----------------------------------------------------------------------- */
 
-static bool loses_majority(const struct wire_ring *w, uint32_t partition, const bool *is_lost)
+struct survivors {
+    uint32_t n, n_up;
+    uint32_t n_counted; /* slots that quorums count, lost or not */
+    uint32_t slot;      /* of one survivor */
+};
+
+static struct survivors find_survivors(const struct partitions_edit *e, uint32_t partition,
+                                       const bool *is_lost)
 {
-    uint32_t n_counted = 0, n_left = 0;
+    const struct wire_ring *w = e->ring;
+    struct survivors s = {0};
+
+    for (uint32_t slot = 0; slot < w->n_slots; slot++) {
+        size_t at = (size_t)partition * w->n_slots + slot;
+
+        s.n_counted += w->slot_state[at] == SLOT_READY || w->slot_state[at] == SLOT_REPLACING;
+        if (w->slot_state[at] != SLOT_READY || is_lost[w->slot_member[at]])
+            continue;
+        s.n++;
+        s.n_up += !e->up || e->up[w->slot_member[at]];
+        s.slot = slot;
+    }
+    return s;
+}
+
+/* Removes slots until the survivors are a bare majority. Each quorum then has all of them, so a
+ * record that only one has is still read, and copied to the new replicas. */
+static void keep_survivors(const struct wire_ring *w, struct table *t, uint32_t partition,
+                           const bool *is_lost, struct survivors s)
+{
+    uint32_t n_others = 0;
 
     for (size_t at = (size_t)partition * w->n_slots; at < (partition + 1ull) * w->n_slots; at++) {
-        n_counted += w->slot_state[at] == SLOT_READY || w->slot_state[at] == SLOT_REPLACING;
-        n_left += w->slot_state[at] == SLOT_READY && !is_lost[w->slot_member[at]];
+        if (t->state[at] == SLOT_NONE || (t->state[at] == SLOT_READY && !is_lost[t->member[at]]))
+            continue;
+        if (t->state[at] != SLOT_JOINING && ++n_others < s.n)
+            continue;
+        t->member[at] = 0;
+        t->state[at] = SLOT_NONE;
+        t->incarnation[at] = 0;
     }
-    return 2 * n_left <= n_counted;
+    t->primary[partition] = s.slot;
+    t->fence[partition]++;
+}
+
+/* Their homes are released, so that new transactions do not depend on so few replicas. */
+static int release_abandoned(struct partitions_edit *e)
+{
+    const struct wire_ring *w = e->ring;
+
+    for (size_t i = 1; i + 1 < txn_homes_n_bounds(w); i++) {
+        const struct wire_row *row = wire_own_row(w, w->bounds[i].partition);
+
+        if (row->loss_epoch == w->epoch && !is_released(row) &&
+            assign(e, w->bounds[i].low.data[0], &released) < 0)
+            return -ERR_NO_MEMORY;
+    }
+    return 0;
 }
 
 int txn_home_edit_abandon(struct partitions_edit *e, const bool *is_lost)
@@ -256,28 +305,35 @@ int txn_home_edit_abandon(struct partitions_edit *e, const bool *is_lost)
     struct wire_ring *w = e->ring;
     const struct wire_member *members = w->members;
     struct wire_member *left = table_zeroed(e->arena, w->n_members, sizeof(*left));
-    uint32_t *lost = table_zeroed(e->arena, txn_homes_n_bounds(w), sizeof(*lost));
-    size_t n = 0;
-    int r = 0;
+    uint32_t *empty = table_zeroed(e->arena, txn_homes_n_bounds(w), sizeof(*empty));
+    size_t n_empty = 0;
+    struct table t;
+    int n = 0;
 
-    if (!left || !lost)
+    if (!left || !empty || table_own(e, 0, 0, &t) < 0)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < w->n_members; i++)
         left[i] = !is_lost[i] ? members[i] : (struct wire_member){.id = members[i].id};
     if (spread_n_fit(left, w->n_members, released.tag) == 0)
         return 0; /* the shared ring is lost too, for which the plan is refused */
-    for (size_t i = 1; i + 1 < txn_homes_n_bounds(w) && r == 0; i++) {
-        const struct wire_bound *b = &w->bounds[i];
+    for (size_t i = 1; i + 1 < txn_homes_n_bounds(w); i++) {
+        uint32_t p = w->bounds[i].partition;
+        struct wire_row *row = &t.rows[p - wire_ring_n_shared(w)];
+        struct survivors s = find_survivors(e, p, is_lost);
 
-        if (!loses_majority(w, b->partition, is_lost))
+        if (2 * s.n > s.n_counted || s.n_up < s.n)
             continue;
-        lost[n++] = b->partition;
-        if (!is_released(wire_own_row(w, b->partition)))
-            r = assign(e, b->low.data[0], &released);
+        row->loss_epoch = w->epoch;
+        row->born_hlc = max_u64(row->born_hlc, version_hlc_from_ms(e->wall_ms));
+        if (s.n > 0)
+            keep_survivors(w, &t, p, is_lost, s);
+        else
+            empty[n_empty++] = p;
+        n++;
     }
     w->members = left;
-    if (r == 0 && n > 0)
-        r = table_renew_rows(e, lost, n, version_hlc_from_ms(e->wall_ms));
+    if (n > 0 && (release_abandoned(e) < 0 || table_renew_rows(e, empty, n_empty) < 0))
+        n = -ERR_NO_MEMORY;
     w->members = members;
-    return r < 0 ? r : (int)n;
+    return n;
 }

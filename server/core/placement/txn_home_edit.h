@@ -24,9 +24,11 @@ void txn_home_edit_follow(struct partitions_edit *e);
  * few members are left. Returns their number. */
 int txn_home_edit_release(struct partitions_edit *e, const struct wire_member *members,
                           size_t n_members);
-/* For a plan that removes lost members (is_lost: by member of the ring). Each partition of a home
- * that loses its majority starts empty on other members, and its home is released. Outcomes from
- * before e->wall_ms are unknown there. Returns the number of such partitions. */
+/* For a plan that removes lost members, with the operator's consent (D4 in ../txn/README.md).
+ * is_lost: by member of the ring. A partition of a home that loses its majority goes on from its
+ * surviving replicas, which must all be up, and the plan has to add the missing ones. Without a
+ * survivor it starts empty on other members. Its home is released. Outcomes from before e->wall_ms
+ * are unknown there, unless a survivor has the commit. Returns the number of such partitions. */
 int txn_home_edit_abandon(struct partitions_edit *e, const bool *is_lost);
 
 #endif

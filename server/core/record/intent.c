@@ -3,6 +3,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
+#include "server/core/ring/txn_homes.h"
 
 #include <assert.h>
 
@@ -99,4 +100,10 @@ struct state intent_outcome(const struct state *record, bool is_committed)
     }
     state.version = record->version;
     return state;
+}
+
+bool intent_lacks_home(const struct state *record, const struct ring *ring)
+{
+    return record->intent && record->value.len >= STATE_INTENT_BYTES &&
+           intent_read(record).home > txn_homes_last(ring_wire(ring));
 }

@@ -19,6 +19,8 @@
 
 #include "proto/wire/wire.h"
 
+struct ring;
+
 struct intent {
     struct wire_id id;
     uint64_t mark;
@@ -38,5 +40,8 @@ void intent_write(const struct intent *intent, uint8_t *to);
 struct intent intent_read(const struct state *record);
 /* The state that the record gives way to, under the record's version. */
 struct state intent_outcome(const struct state *record, bool is_committed);
+/* True for an intent whose home this ring lacks. A node must not store it: if `quoitd recover` went
+ * on from this ring, nobody could resolve it (D3 in ../txn/README.md). Takes any record. */
+bool intent_lacks_home(const struct state *record, const struct ring *ring);
 
 #endif

@@ -41,7 +41,6 @@
 #include "server/core/replica/recent_writes.h"
 #include "server/core/report/gauge.h"
 #include "server/core/ring/bucket_cutover.h"
-#include "server/core/ring/txn_homes.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
@@ -449,14 +448,6 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
     e->u.store.until_ms = until_ms;
 }
 
-/* True for an intent whose home our ring lacks. If `quoitd recover` went on from this ring, nobody
- * could resolve it (D3 in ../txn/README.md). */
-static bool lacks_home(const struct worker *w, const struct state *state)
-{
-    return state->intent && state->value.len >= STATE_INTENT_BYTES &&
-           intent_read(state).home > txn_homes_last(ring_wire(w->ring));
-}
-
 static void recv_put(struct worker *w, struct addr from, const struct wire_peer *msg,
                      uint64_t until_ms, struct blob *owner, struct effects *out)
 {
@@ -473,7 +464,7 @@ static void recv_put(struct worker *w, struct addr from, const struct wire_peer 
         replica_refuse(w, from, msg, ERR_NOT_YET, out);
         return;
     }
-    if (lacks_home(w, state)) {
+    if (intent_lacks_home(state, w->ring)) {
         replica_refuse(w, from, msg, ERR_NOT_YET, out);
         return;
     }

@@ -75,13 +75,24 @@ static bool slots_follow(const struct ring *held, uint32_t old, const struct rin
     return true;
 }
 
+static uint64_t loss_epoch(const struct ring *ring, uint32_t partition)
+{
+    const struct wire_row *row = ring_row(ring, partition);
+
+    return row ? row->loss_epoch : 0;
+}
+
 /* True if a slot goes back to an earlier incarnation, or disappears. Each new holder of a slot has
- * a higher incarnation than the one before, and only a JOINING slot may disappear. */
+ * a higher incarnation than the one before. Only a JOINING slot may disappear, and those of a
+ * home's lost majority, which must not return. */
 static bool gives_back(const struct ring *held, uint32_t old, const struct ring *next,
                        uint32_t partition)
 {
+    bool has_loss = loss_epoch(next, partition) > loss_epoch(held, old);
     struct ring_entry before, after;
 
+    if (loss_epoch(next, partition) < loss_epoch(held, old))
+        return true;
     ring_lookup(held, old, &before);
     ring_lookup(next, partition, &after);
     for (uint32_t s = 0; s < before.n_slots; s++) {
@@ -90,7 +101,7 @@ static bool gives_back(const struct ring *held, uint32_t old, const struct ring 
         if (before.slots[s].state == SLOT_NONE)
             continue;
         if (is_there ? after.slots[s].incarnation < before.slots[s].incarnation
-                     : before.slots[s].state != SLOT_JOINING)
+                     : before.slots[s].state != SLOT_JOINING && !has_loss)
             return true;
     }
     return false;

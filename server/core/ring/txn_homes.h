@@ -1,5 +1,5 @@
 /* txn_homes: finds the *home* of a transaction: the partitions that store its decision record
- * (rules D1 to D3 in ../txn/README.md). Pure.
+ * (rules D1 to D4 in ../txn/README.md). Pure.
  *
  * Home 0 is the shared ring. The others are numbered from 1 without a gap. Each is a few rows of
  * BUCKET_HOMES, with the tag and the lead of the partitions that it serves. A *released* home has

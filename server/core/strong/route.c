@@ -129,8 +129,7 @@ static enum partition_state_change follow_key(const struct worker *w, struct op 
 }
 
 /* False: the operation has ended, or waits. Scans and upkeep ask about one record, and do not
- * follow its key into another area. Nor does a commit: it may have succeeded in the home that was
- * lost, and a refusal by the empty one would have the transaction run again. */
+ * follow its key into another area. */
 static bool finds_row(struct worker *w, struct op *op, struct effects *out)
 {
     bool has_moved = follow_key(w, op) == PARTITION_STATE_MOVED,
@@ -140,8 +139,7 @@ static bool finds_row(struct worker *w, struct op *op, struct effects *out)
         answer_error(w, op, ERR_NOT_YET, out);
         return false;
     }
-    if ((op->strong.asker == ASKER_INTERNAL || op->strong.update.kind == UPDATE_COMMIT) &&
-        (has_moved || is_closed)) {
+    if (op->strong.asker == ASKER_INTERNAL && (has_moved || is_closed)) {
         answer_error(w, op, ERR_NOT_YET, out);
         return false;
     }

@@ -193,6 +193,16 @@ static int decide(const struct worker *w, struct op *op, struct slice value, boo
     return 0;
 }
 
+/* True for a COMMIT that may have succeeded on replicas that its home has lost since. A refusal
+ * would have the transaction run again (D4). */
+static bool may_be_lost(const struct worker *w, const struct op *op)
+{
+    const struct wire_row *row = ring_row(w->ring, op->partition);
+
+    return row && op->strong.update.kind == UPDATE_COMMIT &&
+           decision_read(op->strong.value).epoch < row->loss_epoch;
+}
+
 /* No clock judges a decision's moment: one that is still there is still true. */
 static int judge_decision(const struct worker *w, struct op *op, const struct state *record,
                           struct step_verdict *ret)
@@ -200,8 +210,11 @@ static int judge_decision(const struct worker *w, struct op *op, const struct st
     struct op_strong *s = &op->strong;
     struct slice value = slice_of(record->value.data, record->hollow ? 0 : record->value.len);
     struct decision d = decision_read(value);
+    uint64_t lost_hlc = ring_born_hlc(w->ring, op->partition);
     uint8_t bytes[DECISION_HEAD_BYTES];
 
+    if (d.kind < DECISION_COMMITTED && may_be_lost(w, op))
+        return ERR_NOT_YET;
     s->result.value = value;
     s->key->stays |= d.kind == DECISION_NONE && s->update.kind == UPDATE_BAR; /* for its COMMIT */
     if (s->update.kind == UPDATE_CLOSE) {
@@ -209,12 +222,14 @@ static int judge_decision(const struct worker *w, struct op *op, const struct st
             return 0;
         d.kind = DECISION_CLOSED;
     } else if (d.kind >= DECISION_COMMITTED || !s->attempt.mark ||
-               (d.kind == DECISION_BARRED && d.bar > s->attempt.mark)) {
+               (d.kind == DECISION_BARRED && d.bar > s->attempt.mark && d.forgotten >= lost_hlc)) {
         s->result.done = s->update.kind == UPDATE_COMMIT && slice_equal(s->result.value, s->value);
         return 0;
     } else {
         if (d.kind == DECISION_NONE) /* the tombstone or floor stands for a bar (X5) */
             d.bar = d.forgotten = record->origin.actor;
+        d.forgotten = max_u64(d.forgotten, lost_hlc); /* a survivor's record may be stale (D4) */
+        d.bar = max_u64(d.bar, lost_hlc);
         s->result.done = s->update.kind == UPDATE_COMMIT && d.bar <= s->attempt.mark;
         d.kind = DECISION_BARRED;
         d.bar = ret->above = max_u64(d.bar, s->attempt.mark + 1);

@@ -23,6 +23,7 @@
  * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
  * fetched from a sealed source go through the log, which is quicker for them.
  */
+#include "server/core/record/intent.h"
 #include "server/core/record/records.h"
 #include "server/core/report/usage_cache.h"
 #include "server/core/seam/strong_repair_queue.h"
@@ -387,13 +388,14 @@ static bool advance(struct worker *w, struct comparison *s, struct slice cursor)
     return true;
 }
 
-/* True if all records are of our partition. A record stored elsewhere would never be found
- * again. */
+/* True if all records are of our partition, and our ring has the homes of their intents. A
+ * record stored elsewhere would never be found again. */
 static bool records_belong(const struct worker *w, const struct comparison *s,
                            const struct wire_record *records, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (ring_locate(w->ring, &records[i].key).partition != s->partition)
+        if (ring_locate(w->ring, &records[i].key).partition != s->partition ||
+            intent_lacks_home(&records[i].state, w->ring))
             return false;
     return true;
 }

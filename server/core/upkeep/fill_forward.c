@@ -10,6 +10,7 @@
  * has nothing that its source lacks, so a record that arrives after that comparison changes
  * nothing.
  */
+#include "server/core/record/intent.h"
 #include "server/core/record/records.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
@@ -49,7 +50,7 @@ static void merge(struct worker *w, uint32_t partition, const struct wire_record
     struct ring_place place = ring_locate(w->ring, &r->key);
     struct floor *floor = floor_of(w, partition);
 
-    if (!floor || place.partition != partition ||
+    if (!floor || place.partition != partition || intent_lacks_home(&r->state, w->ring) ||
         w->fills->n_landing[partition] == FILL_LANDING_MAX)
         return;
     if (r->state.kind == STATE_STRONG)

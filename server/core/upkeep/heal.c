@@ -29,6 +29,7 @@
  */
 #include "server/core/upkeep/heal.h"
 #include "proto/base/number.h"
+#include "server/core/record/intent.h"
 #include "server/core/report/usage_cache.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
@@ -564,6 +565,7 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
         return;
     }
     if (!still_holds(w, h) || !floor_takes_healed(w, h->partition) ||
+        intent_lacks_home(&h->state, w->ring) ||
         !purge_floor_covers(h->closed, floor_closed(w, h->partition)) ||
         store_cursor_decode(heal_key_slice(h), &token, &key) < 0) {
         heal_later(w, h);

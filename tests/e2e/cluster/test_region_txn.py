@@ -1,19 +1,21 @@
 #!/usr/bin/python3
 """Pinned keys stay usable, also by transactions, in a region that has lost most members and voters.
+Commit records outlast the loss of most of a region.
 
     test_region_txn.py QUOITD QUOIT [NAME...]       prints TAP
 """
 
 import sys
 
-import rig  # noqa: F401
-from harness import check, equal, main, wait_until
+import rig
+from harness import check, equal, has, main, wait_until
 from rig.regions import DistantCluster
 
 ZONES = ["eu", "eu", "eu", "us", "us", "ap", "ap"]
 NEAR_MS = {("eu", "us"): 1, ("eu", "ap"): 1, ("us", "ap"): 1}
 TRANSFER = "add eu:ann -1\nadd eu:bob 1\n"
 PASSWORD = "a long enough password"
+USAGE, REFUSED = 2, 9
 
 
 def check_that_only_the_bank_shows(c):
@@ -55,5 +57,37 @@ def a_region_that_is_cut_off_decides_its_own_transactions():
             equal(c.run("get -b bank eu:ann eu:bob"), "eu:ann\t-3\neu:bob\t3\n")
 
 
+def a_decision_survives_the_replacement_of_most_of_its_replicas():
+    pb, txn = rig.schemas(), {"id": b"t" * 16, "home": 1}
+    with rig.cluster(6) as c:
+        c.settle()
+        c.run("admin tag n3 eu tag n4 eu tag n5 eu --only --yes")
+        c.create("bank --kind strong")
+        c.create("pinned --kind strong --by range --on eu")
+        c.run("admin bucket drop pinned --yes")  # its home stays on those nodes
+        c.settle()
+        c.candidates(2)
+        c.stop([3])  # so that the survivor is in the commit's quorum
+        put = {"key": {"bucket": 2, "partition_key": b"k"}, "kind": "UPDATE_PUT"}
+        with c.client() as client:
+            mark = client.mark()
+            told = client.call(txn={**txn, "items": [put]}, attempt={"id": 1, "mark": mark})
+        equal(told.outcome, pb.TXN_DONE)
+        c.stop([4])
+        wait_until("both are down", lambda: "records have no quorum" in c.status(0)["text"])
+        equal(c.status(0)["verdict"], "DEGRADED")
+        has(c.run("admin replace n3 n6 n4 n7 --yes", ok=REFUSED), "--accept-loss")
+        has(c.run("admin drain n5 --accept-loss --yes", ok=USAGE), "goes with remove")
+        c.run("admin replace n3 n6 n4 n7 --accept-loss --yes")
+        c.settle()
+        has(c.run("admin history"), "--accept-loss")
+        c.stop([5])
+        with c.client() as client:
+            told = client.call(txn=txn, attempt={"id": 1, "mark": mark + 1, "doubt_first": mark,
+                                                 "doubt_last": mark})
+        equal(told.outcome, pb.TXN_DONE_BEFORE)
+
+
 if __name__ == "__main__":
-    main([a_region_that_is_cut_off_decides_its_own_transactions], sys.argv[3:])
+    main([a_region_that_is_cut_off_decides_its_own_transactions,
+          a_decision_survives_the_replacement_of_most_of_its_replicas], sys.argv[3:])

@@ -1,7 +1,8 @@
-/* How the homes of transactions follow pins and leads, and that they block no plan. */
+/* How the homes of transactions follow pins and leads, and what plans do to them. */
 #include "placing.h"
 
 #include "proto/level.h"
+#include "server/core/placement/txn_home_edit.h"
 #include "server/core/ring/txn_homes.h"
 
 static uint32_t bank;
@@ -160,21 +161,109 @@ static void one_lost_node_costs_no_record(void **state)
     assert_home_on(home_of_bank(), "567");
 }
 
-static void a_lost_region_can_be_removed_and_its_outcomes_become_unknown(void **state)
+static struct plan removal(const char *nodes, bool accepts_loss)
 {
-    struct plan_change lost[] = {about(PLAN_CHANGE_REMOVE, 4), about(PLAN_CHANGE_REMOVE, 5)};
+    struct plan_change lost[N] = {0};
+    struct plan plan;
+
+    for (size_t i = 0; nodes[i]; i++) {
+        lost[i] = about(PLAN_CHANGE_REMOVE, (uint32_t)(nodes[i] - '0'));
+        lost[i].accepts_loss = accepts_loss;
+    }
+    make_plan(&rig, lost, strlen(nodes), &plan);
+    return plan;
+}
+
+static void lose(const char *nodes)
+{
+    for (; *nodes; nodes++)
+        set_up(&rig, (uint32_t)(*nodes - '0'), false);
+}
+
+static void a_home_without_a_majority_only_degrades_the_cluster(void **state)
+{
+    begin_region(7);
+    lose("46");
+    assert_null(strstr(status(), "cannot be"));
+    assert_has(status(), "of transaction records have no quorum");
+    commit_sound(plan_of(edit(CHANGE_DROP, bank, NULL, NULL)));
+    assert_int_equal(first_row().tag.len, 0);
+    assert_null(strstr(status(), "cannot be"));
+}
+
+static void giving_up_a_majority_needs_consent_also_if_the_keys_keep_theirs(void **state)
+{
+    begin_region(8);
+    for (char nodes[] = "45"; nodes[1] <= '8'; nodes[1]++) {
+        if (strchr(holders(partition_of(bank, "k")), nodes[1]))
+            continue;
+        lose(nodes);
+        assert_has(refusal_of(removal(nodes, false)), "--accept-loss");
+        carry_out(removal(nodes, true));
+        assert_int_equal(home_of_bank(), 2);
+        assert_string_equal(status(), "6 of 6 nodes up; every key has its 3 replicas");
+        return;
+    }
+    fail();
+}
+
+static void a_home_is_rebuilt_from_its_survivor(void **state)
+{
+    struct ring *before;
     struct plan plan;
     uint32_t area;
 
     begin_region(6);
     area = first_row().area;
-    set_up(&rig, 4, false);
-    set_up(&rig, 5, false);
+    lose("45");
     commit_sound(plan_of(edit(CHANGE_DROP, bank, NULL, NULL)));
-    assert_has(refusal_of(plan_for(lost[0])), "in one command");
-    make_plan(&rig, lost, 2, &plan);
+    before = rig_recover(&rig);
+    assert_has(refusal_of(removal("4", true)), "in one command");
+    plan = removal("45", true);
     assert_has(plan.warning, "half applied");
-    carry_out(plan);
+    commit_sound(plan);
+    assert_home_on(1, "6");
+    assert_non_null(ring_next_fault(rig.ring, before));
+    ring_unref(before);
+    finish_job(&rig);
+    assert_home_on(1, "123");
+    assert_true(first_row().area == area && first_row().born_hlc > 0 && member_of(&rig, 4) < 0);
+}
+
+static void every_quorum_has_all_survivors_until_the_home_is_rebuilt(void **state)
+{
+    bool is_lost[N] = {0};
+    struct wire_ring w;
+    struct ring *next;
+    struct ring_entry e;
+
+    rig_init(&rig, 7, 7);
+    allow_partitions(&rig);
+    raise_level(&rig, LEVEL_REGIONS);
+    tag_all("2");
+    bank = create_own(&rig, "bank", BUCKET_STRONG, (struct wire_layout){SCHEME_RANGE, .lead = eu});
+    w = *ring_wire(rig.ring);
+    w.epoch++;
+    memset(is_lost, true, 4);
+    assert_true(txn_home_edit_abandon(&(struct partitions_edit){.ring = &w, .arena = &rig.arena},
+                                      is_lost) > 0);
+    assert_int_equal(ring_new(&w, NULL, NULL, &next), 0);
+    ring_lookup(next, w.bounds[1].partition, &e);
+    ring_unref(next);
+    assert_int_equal(e.n_counted / 2 + 1, 3);
+}
+
+static void a_lost_region_can_be_removed_and_its_outcomes_become_unknown(void **state)
+{
+    uint32_t area;
+
+    begin_region(6);
+    area = first_row().area;
+    lose("456");
+    commit_sound(plan_of(edit(CHANGE_DROP, bank, NULL, NULL)));
+    assert_has(refusal_of(removal("45", true)), "in one command");
+    assert_has(refusal_of(removal("456", false)), "--accept-loss");
+    carry_out(removal("456", true));
     assert_home_on(1, "123");
     assert_true(first_row().area > area && first_row().born_hlc > 0 && member_of(&rig, 4) < 0);
 }
@@ -211,6 +300,11 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(
             a_recovery_keeps_the_homes_and_a_ring_with_a_gap_in_them_is_refused, end),
+        cmocka_unit_test_teardown(a_home_without_a_majority_only_degrades_the_cluster, end),
+        cmocka_unit_test_teardown(giving_up_a_majority_needs_consent_also_if_the_keys_keep_theirs,
+                                  end),
+        cmocka_unit_test_teardown(a_home_is_rebuilt_from_its_survivor, end),
+        cmocka_unit_test_teardown(every_quorum_has_all_survivors_until_the_home_is_rebuilt, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* test_txn_homes: transactions that are decided in a home (rules D1 to D3). The keys o and p get
+/* test_txn_homes: transactions that are decided in a home (rules D1 to D4). The keys o and p get
  * the lead `eu`, which is the tag of A and B. */
 #include "proto/level.h"
 #include "server/core/placement/txn_home_edit.h"
@@ -134,7 +134,65 @@ static void a_leader_that_lacks_the_home_keeps_the_intent(void **state)
     assert_string_equal(txn_read(s, A, "o p"), "1 2");
 }
 
-/* Empties home 1, as the removal of its lost majority does. */
+/* A and B get an intent on o. C has the old value, and its ring lacks the home. */
+static void lock_without_c(struct txn_scene *s)
+{
+    cluster_publish(s->c, A);
+    cluster_publish(s->c, B);
+    txn_do(s, A, "put o 0");
+    txn_lose(s, PEER_LEAD, UPDATE_APPLY, NULL);
+    txn_lose(s, PEER_LEAD, UPDATE_BAR, NULL);
+    assert_string_equal(txn_ask(s, B, "put o 1"), "done");
+}
+
+static void assert_copied_only_with_the_home(struct txn_scene *s, const uint64_t *n_copied)
+{
+    cluster_pass(s->c, 3 * CLUSTER_COMPARE_MS);
+    assert_true(txn_record(s, A, txn_key(s, "o")).intent);
+    assert_int_equal(*n_copied, 0);
+    txn_publish(s);
+    cluster_pass(s->c, 3 * CLUSTER_COMPARE_MS);
+    assert_held(s, "o", "0>1");
+}
+
+static void repair_copies_no_intent_to_a_node_that_lacks_its_home(void **state)
+{
+    struct txn_scene *s = *state;
+
+    lock_without_c(s);
+    assert_copied_only_with_the_home(s, &worker_counters(s->c->workers[C])->n_pulled);
+}
+
+static void a_damaged_record_is_not_healed_with_such_an_intent(void **state)
+{
+    struct txn_scene *s = *state;
+    struct wire_request get = {.op = OP_GET, .level = LEVEL_ONE, .key = txn_key(s, "o")};
+
+    lock_without_c(s);
+    assert_int_equal(store_mem_corrupt(s->c->stores[C], ring_token(s->c->ring, &get.key), &get.key),
+                     0);
+    (void)strong_ask(s->strong, C, get);
+    assert_copied_only_with_the_home(s, &worker_counters(s->c->workers[C])->n_healed);
+}
+
+static enum cluster_fate (*scene_fate)(struct cluster *, uint32_t, uint32_t,
+                                       const struct wire_peer *);
+
+static enum cluster_fate lose_decisions_to_a(struct cluster *c, uint32_t from, uint32_t to,
+                                             const struct wire_peer *msg)
+{
+    if (to == A && msg->type == PEER_PUT && msg->u.put.key.bucket == BUCKET_HOMES)
+        return CLUSTER_LOSE;
+    return scene_fate(c, from, to, msg);
+}
+
+static void let_a_miss_decisions(struct txn_scene *s)
+{
+    scene_fate = s->c->fate;
+    s->c->fate = lose_decisions_to_a;
+}
+
+/* Leaves home 1 to A, as the removal of B and C does. The keys keep their replicas. */
 static void lose_home(struct txn_scene *s)
 {
     struct wire_ring next = *ring_wire(s->c->ring);
@@ -149,11 +207,42 @@ static void lose_home(struct txn_scene *s)
     arena_deinit(&arena);
 }
 
+static void a_commit_that_the_survivor_has_is_applied_to_all_keys(void **state)
+{
+    struct txn_scene *s = *state;
+
+    abandon(s);
+    assert_string_equal(txn_read(s, A, "o"), "1");
+    assert_held(s, "p", "->2");
+    lose_home(s);
+    txn_publish(s);
+    assert_string_equal(txn_read(s, A, "o p"), "1 2");
+    assert_string_equal(txn_repeat(s, 0, A, "put o 1; put p 2"), "done before");
+}
+
+static void the_bar_of_an_earlier_attempt_on_the_survivor_hides_no_lost_commit(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_publish(s);
+    txn_renew(s, 0);
+    assert_string_equal(txn_repeat(s, 0, C, ""), "not done");
+    let_a_miss_decisions(s);
+    assert_string_equal(txn_repeat(s, 0, C, "add o 1; add p 1"), "done 1 1");
+    assert_string_equal(txn_decision(s, 0), "barred closed closed");
+    cluster_pass(s->c, 100);
+    lose_home(s);
+    txn_publish(s);
+    assert_string_equal(txn_repeat(s, 0, C, "add o 1; add p 1"), "UNKNOWN_OUTCOME");
+    assert_string_equal(txn_read(s, A, "o p"), "1 1");
+}
+
 static void a_commit_that_was_lost_with_its_home_is_not_run_again(void **state)
 {
     struct txn_scene *s = *state;
 
     txn_publish(s);
+    let_a_miss_decisions(s);
     s->deadline_ms = LIMIT_DEADLINE_MAX_MS;
     txn_lose(s, PEER_LEAD_REPLY, UPDATE_COMMIT, NULL);
     txn_begin(s, 0, C, "add o 1; add p 1");
@@ -185,6 +274,15 @@ int main(void)
                                         txn_scene_teardown),
         cmocka_unit_test_setup_teardown(a_commit_that_was_lost_with_its_home_is_not_run_again,
                                         setup, txn_scene_teardown),
+        cmocka_unit_test_setup_teardown(repair_copies_no_intent_to_a_node_that_lacks_its_home,
+                                        setup, txn_scene_teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_record_is_not_healed_with_such_an_intent, setup,
+                                        txn_scene_teardown),
+        cmocka_unit_test_setup_teardown(a_commit_that_the_survivor_has_is_applied_to_all_keys,
+                                        setup, txn_scene_teardown),
+        cmocka_unit_test_setup_teardown(
+            the_bar_of_an_earlier_attempt_on_the_survivor_hides_no_lost_commit, setup,
+            txn_scene_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -80,6 +80,7 @@ static void say_plan(struct words *w, const struct cluster *c, const struct wire
         if (change->kind == CHANGE_REPLACE)
             say_word(w, " ", change->by);
         say(w, "%s", change->is_spare ? " as a spare" : "");
+        say(w, "%s", change->accepts_loss ? " --accept-loss" : "");
         if (change->weight)
             say(w, " %u", change->weight);
     }

@@ -249,8 +249,10 @@ static int take_change(struct work *w, const struct wire_change *change)
         w->edits[w->in.n_edits++] = *change;
         return 0;
     }
-    *to = (struct plan_change){
-        .kind = kind_of(change->kind), .weight = change->weight, .is_spare = change->is_spare};
+    *to = (struct plan_change){.kind = kind_of(change->kind),
+                               .weight = change->weight,
+                               .is_spare = change->is_spare,
+                               .accepts_loss = change->accepts_loss};
     if (change->is_spare && wire_of(w)->level < LEVEL_HEALING) {
         rc = refuse_name(w, change->node,
                          "cannot become a spare below level 6: start this version on all nodes, "
@@ -378,6 +380,8 @@ static int describe(struct work *w)
             say(text, &len, " as a spare", slice_str(""));
         if (change->kind == CHANGE_REPLACE)
             say(text, &len, " by", change->by);
+        if (change->accepts_loss)
+            say(text, &len, " --accept-loss", slice_str(""));
         snprintf(weight, sizeof(weight), "%u", change->weight);
         if (change->kind == CHANGE_WEIGHT)
             say(text, &len, " to", slice_str(weight));
