@@ -30,6 +30,7 @@ core_lib = static_library('core', [
   'membership/membership_distance.c', 'membership/membership_slow.c',
   'membership/membership_ring.c', 'membership/membership_table.c', 'membership/membership_tell.c',
   'membership/trouble.c', 'membership/trouble_pins.c', 'membership/verdict.c',
+  'membership/trouble_member.c', 'membership/trouble_redundancy.c', 'membership/trouble_tls.c',
   'placement/claim.c', 'placement/claim_deal.c', 'placement/claim_path.c',
   'placement/claim_quota.c', 'placement/claim_roles.c', 'placement/claim_seats.c',
   'ring/lead.c', 'ring/regions.c', 'placement/claim_regions.c', 'placement/plan_regions.c',

@@ -117,7 +117,7 @@ void verdict_of(const struct ring *ring, const struct verdict_member *members, s
         ret->n_behind += verdict_is_up(members[i].state) && (members[i].flags & LOAD_BEHIND) != 0;
     }
     look_at_partitions(ring, members, ret);
-    if (!ring_job(ring)) /* trouble.c tells of them */
+    if (!ring_job(ring)) /* trouble_member.c tells of them */
         ret->n_joining = 0;
     if (ret->n_no_quorum > 0 || ret->n_no_write > 0)
         ret->state = VERDICT_UNAVAILABLE;

@@ -1,0 +1,36 @@
+/* trouble_impl: what the parts of trouble share. Private to trouble*.c. */
+#ifndef QUOIT_CORE_TROUBLE_IMPL_H
+#define QUOIT_CORE_TROUBLE_IMPL_H
+
+#include "server/core/membership/trouble.h"
+
+#define SECOND_MS 1000u
+
+/* Copies the text into the arena. 0 or -ERR_NO_MEMORY. */
+int trouble_keep(struct arena *arena, const char *text, struct slice *ret);
+
+/* Out or spare, and without a replica: nothing is missing while it is down. */
+static inline bool trouble_is_unneeded(const struct wire_member_status *m)
+{
+    return m->member.standby && m->n_slots == 0;
+}
+
+/* trouble_member.c. `kind` is an index below trouble_n_kinds: the gravest first, and notes last. */
+extern const size_t trouble_n_kinds;
+enum wire_problem_kind trouble_kind_at(size_t kind);
+bool trouble_member_has(size_t kind, const struct wire_member_status *m, bool idle);
+/* Describes a problem that status->members[index] has. 0 or -ERR_NO_MEMORY. */
+int trouble_of_member(size_t kind, const struct wire_status_result *status, size_t index,
+                      struct arena *arena, struct wire_problem *ret);
+
+/* trouble_redundancy.c: at most two entries. Returns their number, or -ERR_NO_MEMORY. */
+int trouble_list_redundancy(const struct wire_status_result *status, const struct wire_ring *ring,
+                            bool idle, struct arena *arena, struct wire_problem *out);
+
+/* trouble_tls.c: each returns 1 with *ret, 0 if there is no such note, or -ERR_NO_MEMORY. */
+int trouble_of_plain_text(const struct wire_status_result *status, struct arena *arena,
+                          struct wire_problem *ret);
+int trouble_of_user_expiry(const struct wire_status_result *status, struct arena *arena,
+                           struct wire_problem *ret);
+
+#endif
