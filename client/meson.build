@@ -38,6 +38,7 @@ libquoit_sources = binder_sources + files(
   'library/watch/dedup.c', 'library/watch/watch_span.c', 'library/watch/resume_token.c',
   'library/watch/watcher.c', 'library/watch/watcher_catch_up.c', 'library/watch/watcher_drop.c',
   'library/watch/watcher_follow.c',
+  'select/field_update.c',
   'select/columns.c', 'select/condition.c', 'select/query_warnings.c',
   'select/explain_and_progress.c', 'select/offset_token.c', 'select/pushdown.c',
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',

@@ -13,8 +13,9 @@
 
 const char *condition_option(const struct opt_values *opt)
 {
-    static const enum opt_id ids[] = {OPT_IF_ABSENT,   OPT_IF_PRESENT, OPT_IF_VERSION, OPT_IF_VALUE,
-                                      OPT_IF_AT_LEAST, OPT_GET,        OPT_KEEP_TTL};
+    static const enum opt_id ids[] = {OPT_IF_ABSENT, OPT_IF_PRESENT,  OPT_IF_VERSION,
+                                      OPT_IF_VALUE,  OPT_IF_AT_LEAST, OPT_GET,
+                                      OPT_KEEP_TTL,  OPT_WHERE,       OPT_PARAM};
 
     for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
         if (opt->of[ids[i]])
@@ -30,6 +31,8 @@ struct text condition_refusal(const struct quoit_update *update, bool existed)
                            update->at_least);
     if (!existed)
         return text_format("does not exist");
+    if (update->condition == QUOIT_IF_MATCHES)
+        return text_format("does not match --where");
     if (update->condition == QUOIT_IF_ABSENT)
         return text_format("exists");
     return text_format("has another %s",

@@ -9,6 +9,12 @@
 /* The name of an option that is given and needs a strong bucket, without the dashes; or NULL. */
 const char *condition_option(const struct opt_values *opt);
 
+/* True if the result of a done update has the key's new value. */
+static inline bool condition_gives_new(const struct quoit_update *update)
+{
+    return update->kind == QUOIT_UPDATE_ADD || update->gives_new;
+}
+
 /* Why an update was refused, as words that follow its key: "is below 30". */
 struct text condition_refusal(const struct quoit_update *update, bool existed);
 

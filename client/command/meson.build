@@ -12,6 +12,7 @@ verbs = {
   'expire': 'keys/update.c',
   'persist': 'keys/update.c',
   'add': 'keys/update.c',
+  'patch': 'keys/update.c',
   'txn': 'txn/cmd_txn.c',
   'lock': 'lock/cmd_lock.c',
   'import': 'import/cmd_import.c',
@@ -85,7 +86,7 @@ quoit_sources = files(
   'copy/indexes.c', 'copy/key_sync.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c',
   'restore/load.c', 'restore/preflight.c', 'restore/outcome.c', 'restore/users.c',
-  'keys/spread_counter.c',
+  'keys/patch_parse.c', 'keys/spread_counter.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_subcommands.c',
   'txn/txn_view.c')
 

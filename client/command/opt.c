@@ -114,6 +114,15 @@ static int take_value(struct cursor *c, const struct opt *o, const char *glued,
         }
         glued = c->argv[++c->at];
     }
+    if (o->id == OPT_INCREMENT || o->id == OPT_PARAM) {
+        if (ret->n_listed == OPT_REPEATS_MAX) {
+            snprintf(message, size, "--increment and --param can be given %d times at most",
+                     OPT_REPEATS_MAX);
+            return -1;
+        }
+        ret->listed[ret->n_listed].id = o->id;
+        ret->listed[ret->n_listed++].value = glued;
+    }
     ret->is_repeated[o->id] = ret->of[o->id] != NULL;
     ret->of[o->id] = glued;
     return 0;
@@ -300,6 +309,8 @@ static const char *instead_of(const char *verb, enum opt_id id)
         {"add", OPT_DETACH, nodes},
         {"add", OPT_SPARE, nodes},
         {"add", OPT_REPEAT, "it is retried automatically, and never applied twice"},
+        {"patch", OPT_GET, "--returning prints the new document"},
+        {"query", OPT_PARAM, "its parameters are the arguments after the query"},
         {"expire", OPT_TTL, "the time is its argument: `quoit expire KEY 10m`"},
         {"admin bucket set", OPT_BY,
          "a scheme cannot be changed; create a new bucket, and copy with export and import"},

@@ -35,12 +35,20 @@ struct opt {
     const char *help;
 };
 
+#define OPT_REPEATS_MAX 80 /* 16 increments, and a parameter for each part of a condition */
+
 struct opt_values {
     const char *of[OPT_COUNT];   /* value, "1" for a switch, NULL when not given */
     bool from_env[OPT_COUNT];    /* the value came from the environment */
     bool is_repeated[OPT_COUNT]; /* a value was given twice or more; the last one counts */
     const char **args;           /* the words that are no options, in the array of argv */
     int n_args, n_plain;         /* all of them; those before `--` */
+    /* Every value of --increment and --param, in order. */
+    struct {
+        enum opt_id id;
+        const char *value;
+    } listed[OPT_REPEATS_MAX];
+    int n_listed;
 };
 
 /* True if the option stands on the command line, and not only in the environment. */

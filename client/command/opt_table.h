@@ -40,6 +40,11 @@
     X(OPT_IF_VERSION, 0, "if-version", "V", NULL, "only if version or fencing token matches")      \
     X(OPT_IF_VALUE, 0, "if-value", "TEXT", NULL, "only if it has exactly this value")              \
     X(OPT_IF_AT_LEAST, 0, "if-at-least", "N", NULL, "only if the counter is at least N")           \
+    X(OPT_WHERE, 0, "where", "CONDITION", NULL, "only if its JSON matches, as in SQL")             \
+    X(OPT_PARAM, 0, "param", "VALUE", NULL, "value for the next ? of --where")                     \
+    X(OPT_INCREMENT, 0, "increment", "PATH=N", NULL, "add N to a field; may be repeated")          \
+    X(OPT_UPSERT, 0, "upsert", NULL, NULL, "treat a missing key as {}")                            \
+    X(OPT_RETURNING, 0, "returning", NULL, NULL, "print the new document")                         \
     X(OPT_GET, 0, "get", NULL, NULL, "print the key's previous value")                             \
     X(OPT_KEEP_TTL, 0, "keep-ttl", NULL, NULL, "keep an existing key's time to live")              \
     X(OPT_WITH_VERSION, 0, "with-version", NULL, NULL, "print the version on a line first")        \

@@ -299,7 +299,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         report_not_strong(cli, head);
         break;
     case QUOIT_ERR_NOT_NUMBER:
-        if (!cli->verb->writes) { /* the sum of a counter that spreads */
+        if (!cli->verb->writes || cli->opt.of[OPT_INCREMENT]) { /* a spread sum, or a field */
             report("%s: %s.", head, text);
             break;
         }
@@ -308,6 +308,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
             "space or a newline beside the digits is enough; `quoit get -o json` shows them.",
             head);
         break;
+    case QUOIT_ERR_NOT_JSON:
     case QUOIT_ERR_WRONG_TYPE:
     case QUOIT_ERR_OVERFLOW:
     case QUOIT_ERR_NO_QUORUM:
@@ -323,7 +324,10 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
         break;
     case QUOIT_ERR_KEY_TOO_LARGE:
     case QUOIT_ERR_VALUE_TOO_LARGE:
-        report_limit(cli, head, r);
+        if (cli_is_verb(cli, "patch") && r->code == -QUOIT_ERR_VALUE_TOO_LARGE && *r->node)
+            report("%s: refused: %s.", head, text);
+        else
+            report_limit(cli, head, r);
         break;
     case QUOIT_ERR_NO_SPACE:
         if (r->limit) /* a quota: it is the same on all nodes, and the text has the cure */

@@ -342,8 +342,10 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
     req->wire.level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
     req->flags |= o->flags;
-    /* the caller waits, and no callback of another request can change its bytes meanwhile */
-    if (callback == handle_on_waited && q->session.n_pending == 0)
+    /* the caller waits, and no callback of another request can change its bytes meanwhile; but
+     * those of a patch are not the caller's */
+    if (callback == handle_on_waited && q->session.n_pending == 0 &&
+        !(req->wire.op == OP_UPDATE && req->wire.u.update.kind == UPDATE_PATCH))
         req->flags |= SESSION_LENT;
     req->lane = o->lane;
     req->wire.trace_id = q->trace_id;
@@ -403,8 +405,19 @@ int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
 {
     struct session_request req = {.wire.key.partition = slice_of(key, key_len)};
     const char *why = update_read(update, &req.wire);
+    struct arena arena;
+    int r;
 
-    return why ? wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
+    if (why || !update_reads_fields(&req.wire.u.update))
+        return why ? wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
+    arena_init(&arena, SIZE_MAX);
+    q->wrong = q->refusal.text;
+    q->actual = req.wire.value.len;
+    r = update_compile(update, &arena, &req.wire.value, &req.wire.u.update, q->refusal.text);
+    if (r == 0)
+        r = handle_submit(q, &req, options, callback, ctx);
+    arena_deinit(&arena);
+    return r;
 }
 
 int quoit_ping_async(struct quoit *q, const struct quoit_options *options, quoit_callback callback,

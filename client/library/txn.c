@@ -84,7 +84,7 @@ static int refuse_bytes(struct quoit *q, uint64_t bytes)
 }
 
 int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucket,
-                  struct wire_txn_item *ret)
+                  struct arena *arena, struct wire_txn_item *ret)
 {
     struct wire_txn_item out = {.key = {.bucket = item->bucket ? item->bucket : bucket,
                                         .partition = slice_of(item->key, item->key_len),
@@ -106,6 +106,13 @@ int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucke
         return refuse_bytes(q, out.value.len);
     if (out.update.if_value.len > LIMIT_TXN_BYTES)
         return refuse_bytes(q, out.update.if_value.len);
+    if (update_reads_fields(&out.update)) {
+        char text[SESSION_TEXT_BYTES];
+
+        r = update_compile(item->update, arena, &out.value, &out.update, text);
+        if (r < 0)
+            return refuse(q, r, text);
+    }
     if (bucket_cache_find(&q->session.bucket_cache,
                           bucket_cache_follow(&q->session.bucket_cache, out.key.bucket)) ==
         BUCKET_CACHE_OTHER)
@@ -120,7 +127,7 @@ int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucke
 static struct key first_key(const struct wire_txn_request *txn)
 {
     for (size_t i = 0; i < txn->n_items; i++)
-        if (txn->items[i].update.kind < UPDATE_GET)
+        if (update_kind_writes(txn->items[i].update.kind))
             return txn->items[i].key;
     return txn->n_items > 0 ? txn->items[0].key : (struct key){0};
 }
@@ -161,12 +168,14 @@ int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, si
     struct wire_txn_request txn = {
         .items = ours, .n_items = n_items, .reservation = reservation, .reserve_ms = lease_ms};
     struct quoit_txn refused = {.item = QUOIT_NO_ITEM, .text = q->refusal.text};
+    struct arena arena;
     int r = txn_begin(q, told, options);
 
+    arena_init(&arena, SIZE_MAX);
     if (r == 0)
         r = txn_check_count(q, items ? n_items : 0);
     for (size_t i = 0; r == 0 && items && i < n_items; i++) {
-        r = txn_read_item(q, &items[i], options ? options->bucket : 0, &ours[i]);
+        r = txn_read_item(q, &items[i], options ? options->bucket : 0, &arena, &ours[i]);
         if (r < 0) {
             refused.item = i;
             name_item(q->refusal.text, i);
@@ -174,6 +183,7 @@ int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, si
     }
     if (r == 0)
         r = txn_submit(q, txn, told, options, callback, ctx);
+    arena_deinit(&arena);
     if (r < 0 && told && sized_valid(told))
         sized_write(told, &refused, sizeof(refused));
     return r;

@@ -9,10 +9,10 @@
 
 /* Checks what all calls have in common, and empties *told, which may be NULL. 0 or a refusal. */
 int txn_begin(struct quoit *q, struct quoit_txn *told, const struct quoit_options *options);
-/* Converts an item; *ret borrows the program's bytes. `bucket` is for an item that names none. 0 or
- * a refusal. */
+/* Converts an item; *ret borrows the program's bytes, and the arena's. `bucket` is for an item that
+ * names none. 0 or a refusal. */
 int txn_read_item(struct quoit *q, const struct quoit_item *item, uint32_t bucket,
-                  struct wire_txn_item *ret);
+                  struct arena *arena, struct wire_txn_item *ret);
 /* Refuses a transaction with n items, if that is none or too many. Else 0. */
 int txn_check_count(struct quoit *q, size_t n);
 /* Queues converted items. It draws the id. 0 or a refusal. */

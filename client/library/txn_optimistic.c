@@ -21,6 +21,7 @@
 #include "proto/base/backoff.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
+#include "proto/query/patch.h"
 #include "proto/results/sized.h"
 
 /* The pause after a void run is random, up to a bound that doubles from the first to the last. */
@@ -151,7 +152,7 @@ static int read_item(struct quoit_tx *tx, struct quoit_item item, const struct q
         item.sort_key = o->sort_key;
         item.sort_key_len = o->sort_key_len;
     }
-    r = txn_read_item(tx->q, &item, tx->options.bucket, ret);
+    r = txn_read_item(tx->q, &item, tx->options.bucket, &tx->arena, ret);
     return r < 0 ? end_refused(tx, r) : 0;
 }
 
@@ -234,6 +235,22 @@ static int show_read(struct quoit_tx *tx, const struct key *key, struct quoit_re
     return 0;
 }
 
+/* *value is a packed patch, and becomes the document that it makes of `before`. */
+static int apply_patch(struct quoit_tx *tx, const struct quoit_result *before, struct slice *value)
+{
+    struct slice document =
+        before->code == 0 ? slice_of(before->value, before->value_len) : slice_str("{}");
+    struct blob *patched = NULL;
+    int r = patch_apply(*value, document, &patched);
+
+    if (r == 0) {
+        *value = blob_slice(patched);
+        r = keep(&tx->arena, value) ? 0 : -ERR_NO_MEMORY;
+    }
+    blob_unref(patched);
+    return r < 0 ? end_with_code(tx, r, patch_error_text(-r)) : 0;
+}
+
 /* Changes *out as the update will change its key. */
 static int show_update(struct quoit_tx *tx, const struct wire_txn_item *item,
                        struct quoit_result *out)
@@ -241,8 +258,13 @@ static int show_update(struct quoit_tx *tx, const struct wire_txn_item *item,
     struct slice value = item->value;
     int64_t sum = 0;
 
-    if (item->update.kind > UPDATE_ADD)
+    if (item->update.kind == UPDATE_PATCH &&
+        (out->code == 0 || patch_has_flag(value, PATCH_UPSERT))) {
+        if (apply_patch(tx, out, &value) < 0)
+            return tx->end.result.code;
+    } else if (item->update.kind > UPDATE_ADD) {
         return 0;
+    }
     if (item->update.kind == UPDATE_ADD) {
         char *digits = arena_alloc(&tx->arena, UPDATE_NUMBER_BYTES + 1);
 
@@ -285,7 +307,7 @@ int quoit_tx_get(struct quoit_tx *tx, const void *key, size_t key_len,
 /* ---- runs ---------------------------------------------------------------------------------- */
 
 /* The index of the update that can carry the check of this read, or 0. It has no other cause for a
- * conflict, as an EXPIRE would have. */
+ * conflict, as an EXPIRE or PATCH would have. */
 static size_t carrier_of(const struct quoit_tx *tx, size_t read)
 {
     for (size_t i = tx->n_reads; i < tx->n_reads + tx->n_updates; i++) {

@@ -14,16 +14,29 @@ static_assert((int)QUOIT_UPDATE_DEL == UPDATE_DELETE && (int)QUOIT_UPDATE_ADD ==
                   (int)QUOIT_IF_PRESENT == IF_PRESENT && (int)QUOIT_IF_VERSION == IF_VERSION &&
                   (int)QUOIT_IF_VALUE == IF_VALUE && (int)QUOIT_IF_AT_LEAST == IF_AT_LEAST &&
                   (int)QUOIT_UPDATE_GET == UPDATE_GET && (int)QUOIT_UPDATE_CHECK == UPDATE_CHECK &&
+                  (int)QUOIT_UPDATE_PATCH == UPDATE_PATCH && (int)QUOIT_IF_MATCHES == IF_MATCHES &&
                   (int)QUOIT_BUCKET_STRONG == BUCKET_STRONG,
               "kinds and conditions");
 
+static const char *why_fields_wrong(const struct quoit_update *u)
+{
+    if ((u->n_increments > 0 && !u->increments) || (u->n_parameters > 0 && !u->parameters))
+        return WIRE_MALFORMED "update: a list has a length, but is NULL";
+    if (u->kind != QUOIT_UPDATE_PATCH && (u->n_increments > 0 || u->upsert || u->gives_new))
+        return WIRE_MALFORMED "update: only PATCH takes increments, upsert and gives_new";
+    if (u->condition == QUOIT_IF_MATCHES ? !u->where : u->where || u->n_parameters > 0)
+        return WIRE_MALFORMED "update: `where` and QUOIT_IF_MATCHES go together";
+    return NULL;
+}
+
 static const char *why_wrong(const struct quoit_update *u, const struct wire_life *life)
 {
-    bool is_put = u->kind == QUOIT_UPDATE_PUT;
+    bool is_put = u->kind == QUOIT_UPDATE_PUT, is_patch = u->kind == QUOIT_UPDATE_PATCH;
 
-    if ((unsigned int)u->kind > QUOIT_UPDATE_GET && u->kind != QUOIT_UPDATE_CHECK)
+    if ((unsigned int)u->kind > QUOIT_UPDATE_GET && u->kind != QUOIT_UPDATE_CHECK && !is_patch)
         return WIRE_MALFORMED "update: no such kind";
-    if ((unsigned int)u->condition > QUOIT_IF_VALUE && u->condition != QUOIT_IF_AT_LEAST)
+    if ((unsigned int)u->condition > QUOIT_IF_VALUE && u->condition != QUOIT_IF_AT_LEAST &&
+        u->condition != QUOIT_IF_MATCHES)
         return WIRE_MALFORMED "update: no such condition";
     if ((u->value_len > 0 && !u->value) || (u->if_value_len > 0 && !u->if_value))
         return WIRE_MALFORMED "update: a value has a length, but is NULL";
@@ -34,21 +47,21 @@ static const char *why_wrong(const struct quoit_update *u, const struct wire_lif
         return WIRE_MALFORMED "update: at_least is set, but no condition";
     if (u->condition == QUOIT_IF_ANY && u->kind == QUOIT_UPDATE_CHECK)
         return WIRE_MALFORMED "update: CHECK needs a condition";
-    if (u->kind >= QUOIT_UPDATE_GET && wire_life_is_set(life))
+    if (!update_kind_writes(u->kind) && wire_life_is_set(life))
         return WIRE_MALFORMED "update: GET and CHECK take no life";
-    if (u->value_len > 0 && !is_put)
-        return WIRE_MALFORMED "update: only PUT takes a value";
+    if (u->value_len > 0 && !is_put && !is_patch)
+        return WIRE_MALFORMED "update: only PUT takes a value, and PATCH a merge patch";
     if (u->amount != 0 && u->kind != QUOIT_UPDATE_ADD)
         return WIRE_MALFORMED "update: only ADD takes an amount";
-    if (u->keeps_life && !is_put && u->kind != QUOIT_UPDATE_ADD)
-        return WIRE_MALFORMED "update: only PUT and ADD take keeps_life";
+    if (u->keeps_life && !is_put && !is_patch && u->kind != QUOIT_UPDATE_ADD)
+        return WIRE_MALFORMED "update: only PUT and ADD take keeps_life, as does PATCH";
     if (u->gives_old && !is_put && u->kind != QUOIT_UPDATE_DEL)
         return WIRE_MALFORMED "update: only PUT and DEL take gives_old";
     if (u->kind == QUOIT_UPDATE_DEL && wire_life_is_set(life))
         return WIRE_MALFORMED "update: DEL takes no life";
     if (u->kind == QUOIT_UPDATE_EXPIRE && !wire_life_is_set(life))
         return WIRE_MALFORMED "update: EXPIRE needs a life with ttl_ms, expires_ms or forever";
-    return NULL;
+    return why_fields_wrong(u);
 }
 
 const char *update_read_item(const struct quoit_update *theirs, struct wire_txn_item *ret)
@@ -89,7 +102,7 @@ const char *update_read(const struct quoit_update *theirs, struct wire_request *
 
     if (why)
         return why;
-    if (item.update.kind >= UPDATE_GET)
+    if (!update_kind_writes(item.update.kind))
         return WIRE_MALFORMED "update: GET and CHECK are only for quoit_txn";
     ret->op = OP_UPDATE;
     ret->value = item.value;
@@ -103,8 +116,10 @@ int update_outcome(const struct session_done *done)
 
     if (done->response->u.update.done)
         return 0;
-    return asked->kind == UPDATE_EXPIRE && asked->condition == IF_ANY ? QUOIT_NOT_FOUND
-                                                                      : QUOIT_CONFLICT;
+    return (asked->kind == UPDATE_EXPIRE || asked->kind == UPDATE_PATCH) &&
+                   asked->condition == IF_ANY
+               ? QUOIT_NOT_FOUND
+               : QUOIT_CONFLICT;
 }
 
 /* What a write replaced is not stored, so the answer to a repeat may lack it. */
@@ -121,6 +136,8 @@ static enum quoit_existed existed_before_update(const struct session_done *done)
     bool needs_key =
         asked->condition == IF_AT_LEAST ? asked->at_least > 0 : asked->condition != IF_ANY;
 
+    if (asked->kind == UPDATE_PATCH && asked->condition == IF_MATCHES) /* it may be an upsert */
+        needs_key = false;
     if (needs_key || asked->kind == UPDATE_EXPIRE)
         return QUOIT_EXISTED_YES;
     if (asked->kind == UPDATE_DELETE || asked->gives_old)

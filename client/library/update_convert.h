@@ -9,6 +9,11 @@
 const char *update_read(const struct quoit_update *theirs, struct wire_request *ret);
 /* The same for an item of a transaction, which may also be a GET or CHECK. Leaves its key. */
 const char *update_read_item(const struct quoit_update *theirs, struct wire_txn_item *ret);
+/* Must follow either of them if update_reads_fields: compiles the patch into *value, and `where`
+ * into update->if_value, both in the arena. 0, or a failure of quoit_update_validate with a
+ * sentence. Defined in client/select/field_update.c. */
+int update_compile(const struct quoit_update *theirs, struct arena *arena, struct slice *value,
+                   struct wire_update *update, char ret_why[SESSION_TEXT_BYTES]);
 /* The code of an update that was answered: 0, QUOIT_CONFLICT or QUOIT_NOT_FOUND. */
 int update_outcome(const struct session_done *done);
 /* Of any request that was answered. */

@@ -6,7 +6,8 @@ if python_dep.found()
   native_sources = files(
     'native/activity.c', 'native/indexes.c', 'native/select.c', 'native/tenants.c',
     'native/partitions.c',
-    'native/handle.c', 'native/lease.c', 'native/many.c', 'native/module.c', 'native/process.c',
+    'native/handle.c', 'native/lease.c', 'native/many.c', 'native/module.c', 'native/patch.c',
+  'native/process.c',
     'native/requests.c', 'native/results.c', 'native/scans.c', 'native/txn.c', 'native/watch.c')
   subdir('backend')
   subdir('quoit')

@@ -183,7 +183,7 @@ ROOMS = {
     "client/command/import": COMMAND + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,
-    "client/command/keys": COMMAND,
+    "client/command/keys": COMMAND + ("client/command/import/text_file.h",),
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),

@@ -15,7 +15,7 @@ struct text_file {
     const char *with_file; /* the verb's argument that names a file */
 };
 
-/* Call interrupt_catch first. CLI_OK; CLI_INTERRUPTED; or CLI_USAGE after a message. */
+/* CLI_OK; CLI_INTERRUPTED, after interrupt_catch; or CLI_USAGE after a message. */
 int text_file_read(const struct text_file *w, struct buf *out);
 
 #endif

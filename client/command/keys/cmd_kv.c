@@ -315,9 +315,9 @@ const struct verb verb_put = {
              "appears twice, the last line wins.\n\n"
              "The key expires after --ttl. Without --ttl it gets the bucket's time to live,\n"
              "regardless of the previous value's expiry time.\n\n"
-             "The --if options, --get and --keep-ttl need a strong bucket and a single key. If\n"
-             "the condition does not hold, the current value and version are reported on\n"
-             "stderr. --get prints that value on stdout, and --with-version prints both.",
+             "The --if options, --where, --get and --keep-ttl need a strong bucket and one\n"
+             "key. If the condition does not hold, the current value and version are reported\n"
+             "on stderr. --get prints that value on stdout, and --with-version prints both.",
     .examples = "  quoit put user:42 Ada\n"
                 "  quoit put --ttl 10m code:ann 4711   expires in ten minutes\n"
                 "  quoit put room:7 --sort 10:00 hi    one of the records of a key\n"
@@ -332,9 +332,9 @@ const struct verb verb_put = {
                 "  quoit put -b seats 14C Bob --if-value Ada         compare and set\n"
                 "  quoit put -b seats 14C Eve --get                  prints Bob\n",
     .outputs = "raw|json|jsonl",
-    .options =
-        OPTIONS(OPT_SORT, OPT_SPREAD, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE, OPT_IF_ABSENT,
-                OPTS_OF_CONDITION, OPT_GET, OPT_KEEP_TTL, OPT_WITH_VERSION, OPT_REPEAT),
+    .options = OPTIONS(OPT_SORT, OPT_SPREAD, OPT_TTL, OPT_HEX, OPT_VALUE, OPT_HEX_VALUE,
+                       OPT_IF_ABSENT, OPTS_OF_CONDITION, OPTS_OF_WHERE, OPT_GET, OPT_KEEP_TTL,
+                       OPT_WITH_VERSION, OPT_REPEAT),
     .common = OPTIONS(OPTS_OF_RECORDS),
     .exits = "0 stored, 5 no node reachable (not stored), 6 outcome unknown,\n"
              "      8 no quorum (not stored), 1 other refusals (not stored), 10 some stored,\n"
@@ -367,7 +367,7 @@ const struct verb verb_del = {
              "and --explain apply only to ranges. To remove whole partitions at once, use\n"
              "`quoit admin partitions drop`.\n\n"
              "In a strong bucket, del reports whether the key existed (on a terminal, with -v,\n"
-             "or in JSON), and accepts the --if options and --get, like `quoit put`.",
+             "or in JSON), and accepts the --if options, --where and --get, like `quoit put`.",
     .examples = "  quoit del user:42\n"
                 "  quoit del user:43 user:44\n"
                 "  quoit del room:7 --sort 10:00       one of the records of a key\n"
@@ -381,10 +381,10 @@ const struct verb verb_del = {
                 "  quoit del -- -                      the key that is a dash\n"
                 "  quoit del --hex 00ff10              a key that is not text\n",
     .outputs = "raw|json|jsonl",
-    .options =
-        OPTIONS(OPT_SORT, OPT_SPREAD, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY,
-                OPT_ALL, OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_HEX, OPT_IF_ABSENT,
-                OPTS_OF_CONDITION, OPT_HEX_VALUE, OPT_GET, OPT_WITH_VERSION, OPT_REPEAT),
+    .options = OPTIONS(OPT_SORT, OPT_SPREAD, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY,
+                       OPT_END_KEY, OPT_ALL, OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_HEX,
+                       OPT_IF_ABSENT, OPTS_OF_CONDITION, OPTS_OF_WHERE, OPT_HEX_VALUE, OPT_GET,
+                       OPT_WITH_VERSION, OPT_REPEAT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 deleted, 5 no node reachable (not deleted), 6 outcome unknown,\n"
              "      8 no quorum (not deleted), 1 not confirmed, 10 some deleted, or a node\n"

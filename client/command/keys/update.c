@@ -59,7 +59,7 @@ static json_t *outcome_json(const struct outcome *o)
         fields_add(object, field_bool("existed", o->existed));
     if (!is_done && o->types.type)
         fields_add(object, field_bytes("type", line_type_name((enum value_type)o->types.type)));
-    else if (is_done ? o->update->kind == QUOIT_UPDATE_ADD : o->existed)
+    else if (is_done ? condition_gives_new(o->update) : o->existed)
         fields_add(object, field_bytes("value", value_of(o)));
     else if (is_done && o->existed && o->update->gives_old)
         fields_add(object, field_bytes("old_value", value_of(o)));
@@ -73,9 +73,9 @@ static int print_raw(const struct outcome *o)
     int code = CLI_OK;
 
     kv_view_version_line(o->cli, has_value ? &o->r.version : NULL);
-    if (is_done && o->update->kind == QUOIT_UPDATE_ADD) {
+    if (is_done && condition_gives_new(o->update)) {
         code = kv_view_value(o->cli, value_of(o));
-        if (!o->cli->out_tty)
+        if (!o->cli->out_tty && o->update->kind == QUOIT_UPDATE_ADD)
             putchar('\n');
     } else if (o->existed && (o->update->gives_old || (!is_done && with_version))) {
         code = kv_view_value(o->cli, value_of(o));
@@ -105,15 +105,16 @@ static int tell(const struct outcome *o)
             report("%s: the write is done, but its result could not be printed.", o->what);
             return CLI_PARTIAL;
         }
-        if (o->update->kind != QUOIT_UPDATE_ADD || o->cli->verbose)
+        if (!condition_gives_new(o->update) || o->cli->verbose)
             kv_view_say_written(o->cli, o->what, o->key, &o->r, &o->expiry, o->before);
         return CLI_OK;
     }
     fflush(stdout);
     if (o->r.code == QUOIT_NOT_FOUND) {
         if (!o->cli->quiet)
-            report("%s %s: not found; nothing was written", o->what,
-                   cli_show_key(o->cli, o->key).s);
+            report("%s %s: not found; nothing was written%s", o->what,
+                   cli_show_key(o->cli, o->key).s,
+                   o->update->kind == QUOIT_UPDATE_PATCH ? ". --upsert creates it." : "");
         return CLI_NOT_FOUND;
     }
     if (cli_talks(o->cli))
@@ -167,7 +168,7 @@ int update_run(struct cli *cli)
     return code;
 }
 
-/* ---- add, expire, persist ------------------------------------------------------------------ */
+/* ---- add, expire, persist, patch ----------------------------------------------------------- */
 
 #define EXITS_OF_EXPIRE                                                                            \
     "0 done, 3 not found, 4 the condition does not hold, 6 outcome unknown;\n"                     \
@@ -240,6 +241,32 @@ const struct verb verb_add = {
              "      5 no node reachable, 8 no quorum, 1 no number, overflow, other refusals",
     .see_also = "quoit get, quoit put, quoit txn, quoit admin bucket",
     .max_args = INT_MAX, /* update_parse counts them, with a hint at `admin add` */
+    .writes = true,
+    .needs_strong = true,
+    .run = update_run,
+};
+
+const struct verb verb_patch = {
+    .name = "patch",
+    .usage = "KEY [PATCH|-|@FILE]",
+    .summary = "Change fields of a JSON value; needs a strong bucket.",
+    .about = "PATCH is a JSON merge patch (RFC 7396): its members replace those of the value,\n"
+             "objects are merged, and null removes a member. Then each --increment adds to a\n"
+             "field; a missing one counts as 0. The whole change is atomic, and is never\n"
+             "applied twice. Without --ttl, the key keeps its time to live.\n\n"
+             "--where compares fields of the current value with constants, as in `quoit\n"
+             "query`. Each ? takes a --param: 30 is a number, and text:30 a string.",
+    .examples = "  quoit patch -b shop item:7 '{\"state\":\"sold\",\"offer\":null}'\n"
+                "  quoit patch -b shop item:7 --increment stock=-1 --where 'stock >= 1'\n"
+                "  quoit patch -b shop stats --increment views.home=1 --upsert --returning\n",
+    .outputs = "raw|json|jsonl",
+    .options =
+        OPTIONS(OPTS_OF_PATCH, OPT_IF_VERSION, OPT_SORT, OPT_SPREAD, OPT_HEX, OPT_WITH_VERSION),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .exits = EXITS_OF_EXPIRE ",\n      9 the key is closed, or the cluster's level is below 6",
+    .see_also = "quoit put, quoit txn, quoit query",
+    .min_args = 1,
+    .max_args = 2,
     .writes = true,
     .needs_strong = true,
     .run = update_run,

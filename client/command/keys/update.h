@@ -1,5 +1,5 @@
 /* update: conditional and read-modify-write updates of one key in a strong bucket: put and del with
- * a condition or --get, and the subcommands add, expire and persist.
+ * a condition or --get, and the subcommands add, patch, expire and persist.
  *
  * The outcome is done (exit 0), refused (4 for a failed condition, 3 for a missing key, other codes
  * for other reasons) or unknown (6).

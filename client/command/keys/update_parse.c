@@ -1,6 +1,8 @@
 /* update_parse: see update_parse.h. */
 #include "client/command/keys/update_parse.h"
 
+#include <stdlib.h>
+
 #include "client/command/condition.h"
 #include "client/command/text/ttl.h"
 
@@ -25,14 +27,13 @@ static int parse_if_value(const struct cli *cli, struct quoit_update *u, struct 
 /* `bytes` gets what u->if_value points to. */
 static int parse_condition(const struct cli *cli, struct quoit_update *u, struct buf *bytes)
 {
-    static const enum opt_id options[] = {[QUOIT_IF_ABSENT] = OPT_IF_ABSENT,
-                                          [QUOIT_IF_PRESENT] = OPT_IF_PRESENT,
-                                          [QUOIT_IF_VERSION] = OPT_IF_VERSION,
-                                          [QUOIT_IF_VALUE] = OPT_IF_VALUE,
-                                          [QUOIT_IF_AT_LEAST] = OPT_IF_AT_LEAST};
+    static const enum opt_id options[] = {
+        [QUOIT_IF_ABSENT] = OPT_IF_ABSENT,     [QUOIT_IF_PRESENT] = OPT_IF_PRESENT,
+        [QUOIT_IF_VERSION] = OPT_IF_VERSION,   [QUOIT_IF_VALUE] = OPT_IF_VALUE,
+        [QUOIT_IF_AT_LEAST] = OPT_IF_AT_LEAST, [QUOIT_IF_MATCHES] = OPT_WHERE};
     const char *version = cli->opt.of[OPT_IF_VERSION], *at_least = cli->opt.of[OPT_IF_AT_LEAST];
 
-    for (enum quoit_condition c = QUOIT_IF_ABSENT; c <= QUOIT_IF_AT_LEAST; c++) {
+    for (enum quoit_condition c = QUOIT_IF_ABSENT; c <= QUOIT_IF_MATCHES; c++) {
         if (options[c] == OPT_END || !cli->opt.of[options[c]])
             continue;
         if (u->condition != QUOIT_IF_ANY)
@@ -101,6 +102,8 @@ static int parse_verb(struct cli *cli, struct parsed_update *p)
         p->u.kind = QUOIT_UPDATE_PUT;
         return update_parse_value(cli, &p->value);
     }
+    if (cli_is_verb(cli, "patch"))
+        return update_parse_patch(cli, p);
     if (cli_is_verb(cli, "add")) {
         p->u.kind = QUOIT_UPDATE_ADD;
         return parse_amount(cli, &p->u.amount);
@@ -132,11 +135,15 @@ int update_parse(struct cli *cli, struct parsed_update *ret)
     u->keeps_life = cli->opt.of[OPT_KEEP_TTL] != NULL;
     if (cli->life.ttl_ms || cli->life.forever)
         u->life = &cli->life;
-    return code == CLI_OK ? parse_condition(cli, u, &ret->if_value) : code;
+    if (code == CLI_OK)
+        code = parse_condition(cli, u, &ret->if_value);
+    return code == CLI_OK ? update_parse_where(cli, ret) : code;
 }
 
 void parsed_update_deinit(struct parsed_update *p)
 {
     buf_deinit(&p->value);
     buf_deinit(&p->if_value);
+    for (size_t i = 0; i < p->u.n_increments; i++)
+        free(p->paths[i]);
 }

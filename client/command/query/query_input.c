@@ -14,9 +14,8 @@
 #include "proto/base/utf8.h"
 
 #define SQL_TEXT_BYTES_MAX (1u << 20) /* of a file: room for any query, with all its comments */
-#define STRING_PREFIX "text:"
-#define MARK_INDENT 7         /* that of a message */
-#define MARK_COLUMNS_AHEAD 44 /* of a long line, in front of the mistake */
+#define MARK_INDENT 7                 /* that of a message */
+#define MARK_COLUMNS_AHEAD 44         /* of a long line, in front of the mistake */
 #define BLANKS " \t\r\n"
 
 void sql_text_deinit(struct sql_text *s)
@@ -71,16 +70,6 @@ static void take_explain(struct sql_text *s)
     s->explains = true;
 }
 
-static struct quoit_value parameter_of(const char *argument)
-{
-    struct slice text = slice_str(argument);
-
-    if (!slice_take_text(&text, STRING_PREFIX))
-        return type_inference_parse(text);
-    return (struct quoit_value){
-        .kind = QUOIT_VALUE_STRING, .text = (const char *)text.data, .text_len = text.len};
-}
-
 int sql_text_read(struct sql_text *s, const struct cli *cli)
 {
     const char *first = cli->opt.args[1];
@@ -98,7 +87,7 @@ int sql_text_read(struct sql_text *s, const struct cli *cli)
         return report_exit(CLI_ERROR, "query: out of memory");
     s->text.len--;
     for (size_t i = 0; i < s->n_parameters; i++)
-        s->parameters[i] = parameter_of(cli->opt.args[2 + i]);
+        s->parameters[i] = type_inference_parameter(cli->opt.args[2 + i]);
     s->explains = cli->opt.of[OPT_EXPLAIN] != NULL;
     take_explain(s);
     return CLI_OK;

@@ -83,3 +83,13 @@ struct quoit_value type_inference_parse(struct slice text)
     }
     return v;
 }
+
+struct quoit_value type_inference_parameter(const char *argument)
+{
+    struct slice text = slice_str(argument);
+
+    if (!slice_take_text(&text, "text:"))
+        return type_inference_parse(text);
+    return (struct quoit_value){
+        .kind = QUOIT_VALUE_STRING, .text = (const char *)text.data, .text_len = text.len};
+}

@@ -14,5 +14,7 @@
 /* The kind is STRING, INTEGER, DOUBLE, or BOOL for true and false in any case of letters. `text`
  * of the result is the argument, whatever the kind. */
 struct quoit_value type_inference_parse(struct slice text);
+/* The same for the value of a `?`, where the prefix `text:` forces a string. */
+struct quoit_value type_inference_parameter(const char *argument);
 
 #endif

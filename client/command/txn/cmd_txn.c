@@ -117,10 +117,11 @@ const struct verb verb_txn = {
     .name = "txn",
     .usage = "[FILE]",
     .summary = "Run several operations atomically; needs strong buckets.",
-    .about = "Each line of FILE or standard input is a get, check, put, del, add, expire or\n"
-             "persist, written as in the shell, with its own options and -b. `check` only\n"
-             "tests a condition; a get can have one too. If every condition holds, all lines\n"
-             "take effect atomically; otherwise none does. The limit is 100 keys and 4 MiB.\n\n"
+    .about = "Each line of FILE or standard input is a get, check, put, del, add, patch,\n"
+             "expire or persist, written as in the shell, with its own options and -b. `check`\n"
+             "only tests a condition; a get can have one too. If every condition holds, all\n"
+             "lines take effect atomically; otherwise none does. The limit is 100 keys and\n"
+             "4 MiB.\n\n"
              "Nothing is sent until all lines have been parsed. If the first line is `txn`,\n"
              "the last must be `commit`, which guards against truncated input. In the shell,\n"
              "`txn` collects the following lines until `commit` or `discard`.\n\n"

@@ -10,8 +10,8 @@ static int refuse_verb(const struct cli *at)
     const char *word = at->opt.n_args > 0 ? at->opt.args[0] : "";
 
     return report_usage(at,
-                        "a line of a transaction begins with get, check, put, del, add, expire "
-                        "or persist, not with '%s'%s",
+                        "a line of a transaction begins with get, check, put, del, add, patch, "
+                        "expire or persist, not with '%s'%s",
                         text_shown(slice_str(word), 80).s,
                         strcmp(word, "use") ? "" : ". A line names its bucket with -b");
 }
@@ -120,7 +120,7 @@ static int parse_line(struct script *s, struct script_line *l)
         code = update_parse(at, &l->update);
     if (code == CLI_OK && u->kind == QUOIT_UPDATE_CHECK && u->condition == QUOIT_IF_ANY)
         code = report_usage(at, "check needs a condition: --if-absent, --if-present, --if-version, "
-                                "--if-value or --if-at-least");
+                                "--if-value, --if-at-least or --where");
     n_keys = own.verb->max_args == INT_MAX ? at->opt.n_args - 1 : 1;
     for (int i = 1; i <= n_keys && code == CLI_OK; i++)
         code = add_item(s, l, at->opt.args[i]);

@@ -11,12 +11,12 @@ static struct slice value_of(const struct quoit_item_result *result)
 
 static bool asks_value(const struct quoit_update *u)
 {
-    return u->kind == QUOIT_UPDATE_GET || u->kind == QUOIT_UPDATE_ADD || u->gives_old;
+    return u->kind == QUOIT_UPDATE_GET || condition_gives_new(u) || u->gives_old;
 }
 
 static bool has_value(const struct quoit_update *u, const struct quoit_item_result *result)
 {
-    return asks_value(u) && (u->kind == QUOIT_UPDATE_ADD || result->existed == QUOIT_EXISTED_YES);
+    return asks_value(u) && (condition_gives_new(u) || result->existed == QUOIT_EXISTED_YES);
 }
 
 /* ---- JSON ---------------------------------------------------------------------------------- */
@@ -28,7 +28,8 @@ static json_t *item_json(const struct script_item *item, const struct quoit_item
     const struct quoit_update *u = &item->line->update.u;
     const char *bucket = at->opt.of[OPT_BUCKET];
     bool existed = result->existed == QUOIT_EXISTED_YES;
-    bool is_set = is_done && (u->kind == QUOIT_UPDATE_PUT || u->kind == QUOIT_UPDATE_ADD);
+    bool is_set = is_done && (u->kind == QUOIT_UPDATE_PUT || u->kind == QUOIT_UPDATE_ADD ||
+                              u->kind == QUOIT_UPDATE_PATCH);
     bool exists = is_set || (existed && !(is_done && u->kind == QUOIT_UPDATE_DEL));
 
     return FIELDS({

@@ -271,12 +271,23 @@ static bool needs_more(const struct session_slot *r, const struct wire_error *e)
            (e->code == ERR_DEADLINE || e->code == ERR_UNKNOWN_OUTCOME);
 }
 
+static bool reads_fields(const struct wire_request *req)
+{
+    for (size_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++)
+        if (update_reads_fields(&req->u.txn.items[i].update))
+            return true;
+    return req->op == OP_UPDATE && update_reads_fields(&req->u.update);
+}
+
 /* The text of an UNSUPPORTED: for operations that an older node does not know, what to do. */
 static const char *why_unsupported(const struct session_slot *r)
 {
     const struct wire_request *req = &r->wire;
     unsigned int since = op_table[req->op].since;
 
+    if (reads_fields(req))
+        return "the node runs an older quoitd, which has no patches and no `where` conditions: "
+               "upgrade every node, then run `quoit admin upgrade 6`";
     if (req->op == OP_TXN || (req->op == OP_UPDATE && req->u.update.condition == IF_AT_LEAST))
         return SESSION_NO_TXNS;
     if (req->op == OP_CHANGES || (req->op == OP_SCAN && req->u.scan.since))

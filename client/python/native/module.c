@@ -23,7 +23,7 @@ static const struct {
     NUMBER(ONE), NUMBER(QUORUM), NUMBER(ALL), NUMBER(REPEAT),
     NUMBER(UPDATE_PUT), NUMBER(UPDATE_DEL), NUMBER(UPDATE_ADD), NUMBER(UPDATE_EXPIRE),
     NUMBER(IF_ANY), NUMBER(IF_ABSENT), NUMBER(IF_PRESENT), NUMBER(IF_VERSION), NUMBER(IF_VALUE),
-    NUMBER(IF_AT_LEAST),
+    NUMBER(IF_AT_LEAST), NUMBER(IF_MATCHES), NUMBER(UPDATE_PATCH),
     NUMBER(BUCKET_DEFAULT), NUMBER(BUCKET_LWW), NUMBER(BUCKET_STRONG), NUMBER(BUCKET_LIST),
     NUMBER(BUCKET_FIND), NUMBER(BUCKET_CREATE), NUMBER(BUCKET_SET), NUMBER(BUCKET_DROP),
     NUMBER(SCHEME_SHARED), NUMBER(SCHEME_RANGE), NUMBER(SCHEME_LIST), NUMBER(SCHEME_HASH),
@@ -133,13 +133,10 @@ static int fill_module(PyObject *module)
 }
 
 static PyMethodDef functions[] = {
-    {"drops", native_drops, METH_VARARGS},
-    {"error_name", error_name, METH_VARARGS},
-    {"is_trace", is_trace, METH_VARARGS},
-    {"pid", native_pid, METH_NOARGS},
-    {"spread_flags", spread_flags, METH_VARARGS},
-    {"period_name", period_name, METH_VARARGS},
-    {NULL},
+    {"drops", native_drops, METH_VARARGS},      {"error_name", error_name, METH_VARARGS},
+    {"is_trace", is_trace, METH_VARARGS},       {"patched", native_patched, METH_VARARGS},
+    {"pid", native_pid, METH_NOARGS},           {"spread_flags", spread_flags, METH_VARARGS},
+    {"period_name", period_name, METH_VARARGS}, {NULL},
 };
 static PyModuleDef_Slot module_slots[] = {{Py_mod_exec, fill_module}, {0}};
 static PyModuleDef definition = {.m_base = PyModuleDef_HEAD_INIT,

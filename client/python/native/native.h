@@ -44,6 +44,8 @@ enum native_op {
 struct native_update {
     struct quoit_update update;
     struct quoit_life life;
+    struct quoit_increment *increments; /* these two are owned */
+    struct quoit_value *parameters;
 };
 
 struct native_txn {
@@ -106,6 +108,7 @@ int native_read_trace(PyObject *text, void *handle);
 int native_read_life(PyObject *tuple, void *ret);
 /* NULL if nothing is set, which the library tells apart from an empty life. */
 const struct quoit_life *native_life(const struct quoit_life *life);
+/* *ret starts as zeros, and needs native_update_deinit in any case. */
 bool native_read_update(PyObject *tuple, struct native_update *ret);
 /* A converter for "O&" into the selection of a struct quoit_query. */
 int native_read_query(PyObject *tuple, void *ret);
@@ -121,12 +124,21 @@ PyObject *native_scan_end(PyObject *self, PyObject *unused);
 
 /* ---- select.c, indexes.c, tenants.c, partitions.c ---- */
 
+/* The texts point into the tuple. NULL with an exception set; free it with PyMem_Free. */
+struct quoit_value *native_read_parameters(PyObject *tuple, size_t n);
 PyObject *native_select_begin(PyObject *self, PyObject *args);
 PyObject *native_select_next(PyObject *self, PyObject *unused);
 PyObject *native_index(PyObject *self, PyObject *args);
 PyObject *native_limit(PyObject *self, PyObject *args);
 PyObject *native_plan(PyObject *self, PyObject *args);
 PyObject *native_partitions(PyObject *self, PyObject *args);
+
+/* ---- patch.c ---- */
+
+void native_update_deinit(struct native_update *u);
+bool native_read_where(PyObject *tuple, struct native_update *ret);
+bool native_read_patch(PyObject *tuple, struct native_update *ret);
+PyObject *native_patched(PyObject *module, PyObject *args);
 
 /* ---- txn.c ---- */
 

@@ -23,6 +23,7 @@ struct request {
 static void request_deinit(struct request *r)
 {
     PyMem_Free(r->bounds);
+    native_update_deinit(&r->write);
     if (r->op == NATIVE_TXN)
         native_txn_deinit(&r->txn);
 }
@@ -61,17 +62,22 @@ bool native_read_update(PyObject *tuple, struct native_update *ret)
 {
     struct quoit_update *u = &ret->update;
     int keeps_life, gives_old;
+    PyObject *if_value, *value;
 
-    if (!PyArg_ParseTuple(tuple, "i(iKKy#L)y#L" NATIVE_LIFE "pp", &u->kind, &u->condition,
-                          &u->if_version.hlc, &u->if_version.actor, &u->if_value, &u->if_value_len,
-                          &u->at_least, &u->value, &u->value_len, &u->amount,
-                          NATIVE_LIFE_INTO(ret->life), &keeps_life, &gives_old))
+    if (!PyArg_ParseTuple(tuple, "i(iKKOL)OL" NATIVE_LIFE "pp", &u->kind, &u->condition,
+                          &u->if_version.hlc, &u->if_version.actor, &if_value, &u->at_least, &value,
+                          &u->amount, NATIVE_LIFE_INTO(ret->life), &keeps_life, &gives_old))
         return false;
     u->size = sizeof(*u);
     u->life = native_life(&ret->life);
     u->keeps_life = keeps_life;
     u->gives_old = gives_old;
-    return true;
+    if (u->condition == QUOIT_IF_MATCHES
+            ? !native_read_where(if_value, ret)
+            : !PyArg_Parse(if_value, "y#", &u->if_value, &u->if_value_len))
+        return false;
+    return u->kind == QUOIT_UPDATE_PATCH ? native_read_patch(value, ret)
+                                         : PyArg_Parse(value, "y#", &u->value, &u->value_len);
 }
 
 static bool read_policy(PyObject *tuple, struct request *r)

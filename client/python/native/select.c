@@ -15,8 +15,7 @@ struct batch {
 
 /* ---- the beginning ------------------------------------------------------------------------- */
 
-/* The texts point into the tuple. NULL with an exception set; free it with PyMem_Free. */
-static struct quoit_value *read_parameters(PyObject *tuple, size_t n)
+struct quoit_value *native_read_parameters(PyObject *tuple, size_t n)
 {
     struct quoit_value *values = PyMem_Calloc(n + 1, sizeof(*values));
 
@@ -72,7 +71,7 @@ PyObject *native_select_begin(PyObject *self, PyObject *args)
         !native_is_ready(h))
         return NULL;
     how.n_parameters = (size_t)PyTuple_Size(tuple);
-    how.parameters = parameters = read_parameters(tuple, how.n_parameters);
+    how.parameters = parameters = native_read_parameters(tuple, how.n_parameters);
     if (!parameters)
         return NULL;
     quoit_select_close(h->select);

@@ -3,6 +3,8 @@
 
 void native_txn_deinit(struct native_txn *txn)
 {
+    for (size_t i = 0; txn->updates && i < txn->n_items; i++)
+        native_update_deinit(&txn->updates[i]);
     PyMem_Free(txn->items);
     PyMem_Free(txn->updates);
 }

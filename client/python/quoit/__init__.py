@@ -6,7 +6,7 @@
         db.put("user:42", "Ada", ttl=3600)
         print(db.get("user:42"))            # b'Ada'; None if there is no such key
 
-`quoit.aio` has the same client for asyncio.
+`quoit.aio` has the same client for asyncio, and `quoit.dbapi` a DB-API connection for queries.
 """
 
 import importlib
@@ -16,7 +16,7 @@ from . import _native
 from ._activity import (Activity, Connection, Finding, HotBucket, HotKey, HotPartition,
                         SlowRequest, Traffic)
 from ._arguments import FOREVER, Data
-from ._blocking_bucket import Bucket, Lease, Transaction, Tx
+from ._blocking_bucket import Bucket, Cache, Lease, Transaction, Tx
 from ._blocking_client import Client, connect
 from ._blocking_iterators import Query, Scan, Watch
 from ._codecs import Codec
@@ -36,7 +36,8 @@ from ._types import Hash, Set
 
 __version__ = _native.VERSION
 __all__ = [
-    "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Client", "Codec", "Conflict",
+    "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Cache", "Client", "Codec",
+    "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
     "Hash", "Healing", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo",
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",
@@ -52,10 +53,10 @@ for _name in __all__:
         globals()[_name].__module__ = __name__
 
 if TYPE_CHECKING:
-    from . import aio as aio  # noqa: F401
+    from . import aio as aio, dbapi as dbapi  # noqa: F401
 else:
     def __getattr__(name: str) -> object:
         """Imports quoit.aio at its first use: asyncio takes longer to import than all the rest."""
-        if name == "aio":
-            return importlib.import_module(".aio", __name__)
+        if name in ("aio", "dbapi"):
+            return importlib.import_module("." + name, __name__)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

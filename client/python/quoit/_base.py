@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-from . import _arguments, _native, _results, _types, _watch
+from . import _arguments, _native, _patch, _results, _types, _watch
 from ._arguments import (NO_CONDITION, NO_LIFE, UNSET, Data, IfVersion, Seconds, Ttl, life,
                          to_bytes)
 from ._codecs import Codec, encode
@@ -41,9 +41,16 @@ class BaseBucket(Generic[Out, In]):
     # ---- requests ----
 
     def _condition(self, if_absent: bool, if_present: bool, if_version: IfVersion,
-                   if_value: Any, if_at_least: int | None) -> "_native.Condition":
+                   if_value: Any, if_at_least: int | None, where: str | None = None,
+                   params: _patch.Params = ()) -> "_native.Condition":
         n = (bool(if_absent) + bool(if_present) + (if_version is not UNSET) +
              (if_value is not UNSET) + (if_at_least is not None))
+        if where is not None:
+            if n > 0:
+                raise invalid("a write takes one condition: where, or one of the if_ arguments")
+            return _patch.condition(where, params)
+        if params:
+            raise invalid("params needs where, with a ? for each value")
         if n == 0:
             return NO_CONDITION
         if n > 1:
@@ -90,6 +97,12 @@ class BaseBucket(Generic[Out, In]):
              keep_ttl: bool, condition: "_native.Condition") -> "_native.Request":
         return _request(_native.UPDATE, key, sort, how, _native.UPDATE_ADD, condition, b"",
                         _arguments.signed(amount, "amount"), life(ttl), keep_ttl, False)
+
+    def _merge(self, key: Data, sort: Data, how: "_native.Options", patch: "_native.Patch",
+               ttl: Ttl | None, keep_ttl: bool,
+               condition: "_native.Condition") -> "_native.Request":
+        return _request(_native.UPDATE, key, sort, how, _native.UPDATE_PATCH, condition, patch, 0,
+                        life(ttl), keep_ttl, False)
 
     def _expire(self, key: Data, sort: Data, how: "_native.Options", ttl: Ttl,
                 condition: "_native.Condition") -> "_native.Request":
@@ -148,7 +161,17 @@ class BaseBucket(Generic[Out, In]):
             return None
         return _results.record(key, sort, self._decode(answer[1]), *answer[2:6])
 
+    def _patched(self, key: bytes, sort: bytes, returning: bool,
+                 answer: "_native.Answer") -> Record[Out] | str:
+        if not returning:
+            return _results.version(*answer[2:4])
+        return _results.record(key, sort, self._decode(answer[1]), *answer[2:6])
+
     def _written(self, request: "_native.Request", answer: "_native.Answer") -> "_native.Answer":
+        if answer[0] == _native.NOT_FOUND and request[0] == _native.UPDATE and \
+                request[4][0] == _native.UPDATE_PATCH:
+            raise Conflict("the key is absent; nothing was written. upsert=True creates it",
+                           "CONFLICT")
         if answer[0] != _native.CONFLICT:
             return answer
         if isinstance(answer[1], int):

@@ -4,10 +4,10 @@ too."""
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from threading import RLock
-from typing import Any, TypeAlias, TypeVar, overload
+from threading import Event, RLock
+from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import _arguments, _handle, _native, _results, _txn
+from . import _arguments, _cache, _handle, _native, _patch, _results, _txn
 from ._arguments import (UNSET, Consistency, Data, IfVersion, Place, Seconds, Ttl, Unset, options,
                          query)
 from ._base import BaseBucket, In, Out
@@ -44,6 +44,24 @@ class Lease(BaseLease):
         self._leave(error)
 
 
+class Cache(_cache.BaseCache[Out]):
+    """Recently read values of a bucket, in this process. Bucket.cached gives one. Threads and tasks
+    may share it; a forked child starts with it empty. In asyncio, await only `get`."""
+
+    _bucket: "Bucket[Out, Any]"
+
+    def get(self, key: Data, *, sort: Data = b"", timeout: Seconds | None = None) -> Out | None:
+        """Like Bucket.get, but the answer may be max_age old, also if it is None. Concurrent misses
+        of a key share one request. Each call decodes the value again, so you may change it."""
+        found = self._look(key, sort, timeout)
+        if isinstance(found, _cache.Miss):
+            with found as miss:
+                while miss.follow((woken := Event()).set):
+                    woken.wait(miss.left_s())
+                found = miss.entry or miss.finish(self._bucket._call(miss.request()))
+        return self._value(found)
+
+
 class Transaction(_txn.BaseTransaction[Out, In]):
     """Items that take effect at one instant, or not at all. Bucket.transaction gives one. Its
     methods only collect the items, up to 100 with 4 MiB of values; `commit` sends them. The items
@@ -62,7 +80,8 @@ class Transaction(_txn.BaseTransaction[Out, In]):
 
     def commit(self, *, timeout: Seconds | None = None) -> list[Any]:
         """Returns a result for each item: the value or record of a get, the sum of an add, the new
-        version after put and expire, whether a deleted key existed, and None for a check.
+        version after put and expire, what Bucket.patch returns, whether a deleted key existed, and
+        None for a check.
 
         Raises Conflict if a condition does not hold, ResultsLost if it was done all the same, and
         OutcomeUnknown with a ticket if nobody can tell yet. Afterwards it takes no more items, and
@@ -120,8 +139,10 @@ class Bucket(BaseBucket[Out, In]):
         if_version takes a record's version or a fencing token. if_value compares the stored bytes.
         For these two, None means that the key must be absent, as when a read has returned None.
     if_at_least: likewise, only if the key is a counter of this number or more. An absent one is 0.
+    where, params: likewise, only if the JSON value matches a condition such as "stock >= ?", with
+        one of params for each ?. It compares fields with constants, and needs level 6.
 
-    Conditions, keep_ttl, swap, pop, add, expire and transactions need a strong bucket.
+    Conditions, keep_ttl, swap, pop, add, patch, expire and transactions need a strong bucket.
 
     A write raises Refused if it was not done, and OutcomeUnknown if nobody can tell. A write that
     is ended by KeyboardInterrupt or by cancelling its task has an unknown outcome too.
@@ -154,19 +175,21 @@ class Bucket(BaseBucket[Out, In]):
     def put(self, key: Data, value: In | Hash | Set, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-            if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
-            consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
+            if_at_least: int | None = None, where: str | None = None, params: _patch.Params = (),
+            repeat: bool = False, spread: int | None = None, consistency: Consistency | None = None,
+            timeout: Seconds | None = None) -> str:
         """Stores the value, on the disks of the replicas that must answer. Returns its version.
         A Hash or Set is stored as one, and takes no condition and no keep_ttl."""
         how = options(consistency, timeout, repeat, spread)
         request = self._put(key, sort, how, value, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,
-                                            if_at_least))
+                                            if_at_least, where, params))
         return _results.version(*self._call(request)[2:4])
 
     def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-               if_at_least: int | None = None, repeat: bool = False, spread: int | None = None,
+               if_at_least: int | None = None, where: str | None = None, params: _patch.Params = (),
+               repeat: bool = False, spread: int | None = None,
                consistency: Consistency | None = None,
                timeout: Seconds | None = None) -> bool | None:
         """Deletes one record, which need not exist. Returns whether it existed, or None if that is
@@ -174,7 +197,7 @@ class Bucket(BaseBucket[Out, In]):
         how = options(consistency, timeout, repeat, spread)
         request = self._delete(key, sort, how,
                                self._condition(False, if_present, if_version, if_value,
-                                               if_at_least))
+                                               if_at_least, where, params))
         return self._call(request)[6]
 
     def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
@@ -221,6 +244,45 @@ class Bucket(BaseBucket[Out, In]):
                                             if_at_least))
         total = self._call(request)[1]
         return int(total) if total else None
+
+    @overload
+    def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+              increment: _patch.Increments | None = None, where: str | None = None,
+              params: _patch.Params = (), upsert: bool = False, returning: Literal[False] = False,
+              sort: Data = b"", ttl: Ttl | None = None, keep_ttl: bool = False,
+              if_version: IfVersion = UNSET, spread: int | None = None,
+              consistency: Consistency | None = None, timeout: Seconds | None = None) -> str: ...
+
+    @overload
+    def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+              increment: _patch.Increments | None = None, where: str | None = None,
+              params: _patch.Params = (), upsert: bool = False, returning: Literal[True],
+              sort: Data = b"", ttl: Ttl | None = None, keep_ttl: bool = False,
+              if_version: IfVersion = UNSET, spread: int | None = None,
+              consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Record[Out]: ...
+
+    def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+              increment: _patch.Increments | None = None, where: str | None = None,
+              params: _patch.Params = (), upsert: bool = False, returning: bool = False,
+              sort: Data = b"", ttl: Ttl | None = None, keep_ttl: bool = False,
+              if_version: IfVersion = UNSET, spread: int | None = None,
+              consistency: Consistency | None = None,
+              timeout: Seconds | None = None) -> Record[Out] | str:
+        """Changes fields of a JSON value in one step. Returns the new version, or with `returning`
+        the new record. Without `ttl` it keeps its expiry time. Needs level 6 of the cluster.
+
+        merge: a JSON merge patch. Its members replace those of the value, dicts are merged, and
+            None removes a member. It is sent as JSON whatever the codec is.
+        increment: up to 16 paths with numbers, like {"stats.views": 1}, which are added after the
+            merge. A missing field counts as 0. Decimals are added exactly.
+        upsert: an absent key counts as {}, also for `where`. Otherwise it raises Conflict.
+
+        Raises Invalid if the value is not JSON, or a field is no number or would overflow."""
+        request = self._merge(key, sort, options(consistency, timeout, False, spread),
+                              _patch.operand(merge, increment, upsert, returning), ttl, keep_ttl,
+                              self._condition(False, False, if_version, UNSET, None, where, params))
+        return self._patched(request[2], request[3], returning, self._call(request))
 
     def sum(self, key: Data, *, spread: int, timeout: Seconds | None = None) -> int:
         """Returns the sum of a counter that `add` has spread, at one instant; 0 if it is absent.
@@ -376,6 +438,20 @@ class Bucket(BaseBucket[Out, In]):
         task = query(key, prefix, start, end), options(None, timeout)
         return self._pool.run(self._name, _handle.explain, task)
 
+    def cached(self, max_age: Seconds = 1, *, max_bytes: int = _cache.BYTES_DEFAULT,
+               watch: bool = False) -> Cache[Out]:
+        """Returns a new cache for the hot keys of this bucket, and sends nothing. Keep it: only its
+        own `get` uses it. Every write through this client evicts its keys, except for locks.
+
+        max_age: a value is served for this long after its get was sent, and never after it has
+            expired. This is the only guarantee, and also applies to revoked permissions.
+        max_bytes: of keys and values, plus 400 for each entry. The least recently used go first.
+        watch: a thread follows the bucket's feed, and evicts the keys that others change, usually
+            within milliseconds. Each change costs a quorum read for each cache, so it suits small,
+            quiet buckets. If the watch fails, as without a feed, the cache is emptied and a warning
+            is logged. Until it works again, values are kept for at most a second."""
+        return Cache(self, max_age, max_bytes, watch)
+
     def transaction(self) -> Transaction[Out, In]:
         """Begins a list of reads, writes and conditions on keys of strong buckets, which its
         `commit` sends as one request. Use it where the writes do not depend on values that are
@@ -391,7 +467,7 @@ class Bucket(BaseBucket[Out, In]):
         The reads of a run may not fit together; such a run is void, however it ends. So an
         exception of the body is raised only after the reads were checked. It writes nothing.
         Keys read and writes together are at most 100. A key that is read and written counts once,
-        unless its first item is an expire or has a condition.
+        unless its first item is an expire or a patch, or has a condition.
 
         timeout: for each request, and no run begins after it: Unavailable is raised instead.
 

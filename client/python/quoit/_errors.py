@@ -80,7 +80,7 @@ class Denied(Refused):
 class Invalid(Refused, ValueError):
     """The call cannot succeed as it is: an argument is beyond its limit, the bucket is not strong
     or exists with another definition, the key is closed or does not fit the bucket's scheme, or the
-    value is no counter."""
+    value is no counter or cannot be patched."""
 
 
 class WrongType(Invalid):
@@ -145,8 +145,8 @@ _CLASSES: dict[str, type[Error]] = {
     "SWITCHED": Switched,
     **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),
     **dict.fromkeys(("BAD_REQUEST", "CONFIG", "KEY_EMPTY", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
-                     "FRAME_TOO_LARGE", "NOT_STRONG", "NOT_NUMBER", "OVERFLOW", "REFUSED"),
-                    Invalid),
+                     "FRAME_TOO_LARGE", "NOT_STRONG", "NOT_NUMBER", "OVERFLOW", "REFUSED",
+                     "NOT_JSON"), Invalid),
     **dict.fromkeys(("UNREACHABLE", "DEADLINE", "NO_QUORUM", "OVERLOADED", "TOO_MANY_CONNECTIONS",
                      "CLOCK", "NOT_OWNER", "NOT_YET", "NOT_READY", "SHUTTING_DOWN", "NO_MEMORY",
                      "FULL", "SLOW"), Unavailable),

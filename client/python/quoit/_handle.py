@@ -5,7 +5,7 @@ it whether the bucket is strong, and so whether it may resend a write. When an i
 handle asks again: a bucket that was dropped and created anew has another.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from threading import Event
 from typing import Any, TypeAlias, TypeVar
 
@@ -23,6 +23,8 @@ Many: TypeAlias = "tuple[int, _native.Options, list[_native.Item], _native.Life,
 # Whether it deletes, options, query, deadline_ms, page token.
 Sweep: TypeAlias = "tuple[bool, _native.Options, _native.Query, int, str | None]"
 Explain: TypeAlias = "tuple[_native.Query, _native.Options]"
+# A bucket, and a key with its sort key; None stands for all.
+Written: TypeAlias = tuple[str | None, tuple[bytes, bytes] | None]
 
 DEFAULT = "default"
 OLD_ID_CODES = "UNKNOWN_BUCKET", "DENIED", "BAD_REQUEST"  # what an old id may cause
@@ -158,6 +160,21 @@ def sweep(handle: Handle, bucket: int, task: Sweep) -> int:
     if progress[0] != 0:
         raise partial(progress, progress[2])
     return progress[2]
+
+
+def written(bucket: str, work: Work[Any], task: Any) -> Iterator[Written]:
+    """What the work may have changed."""
+    if work is call and task[0] in (_native.PUT, _native.DEL, _native.UPDATE):
+        yield bucket, task[2:4]
+    elif work is many and task[0] != _native.GET:
+        for item in task[2]:
+            yield bucket, (item.encode(errors="replace"), b"") if type(item) is str else item[:2]
+    elif work is sweep and task[0]:
+        yield bucket, None
+    elif work is Handle.commit:
+        for name, key, sort, update in task[4][0]:
+            if update[0] not in (_native.UPDATE_GET, _native.UPDATE_CHECK):
+                yield name, (key, sort)
 
 
 def explain(handle: Handle, bucket: int, task: Explain) -> Explanation:

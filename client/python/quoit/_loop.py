@@ -252,6 +252,16 @@ async def readable(descriptor: int, seconds: float) -> None:
             loop.remove_reader(descriptor)
 
 
+def waker(event: asyncio.Event) -> Callable[[], None]:
+    """A function with which any thread sets an event of the running loop."""
+    def wake() -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(event.set)
+
+    loop = asyncio.get_running_loop()
+    return wake
+
+
 class Drivers:
     """The drivers of one client. A loop refers to its driver but not to this object, so a client
     that is dropped without close() gives its descriptors back."""

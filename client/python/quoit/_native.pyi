@@ -8,9 +8,12 @@ from typing import Any, TypeAlias
 
 Options: TypeAlias = tuple[int, int, int, str | None]  # level, timeout_ms, flags, trace id
 Life: TypeAlias = tuple[int, int, bool]  # ttl_ms, expires_ms, forever
-Condition: TypeAlias = tuple[int, int, int, bytes, int]  # IF_x, hlc, actor, value, at_least
+# IF_x, hlc, actor, value or (where, parameters), at_least.
+Condition: TypeAlias = tuple[int, int, int, bytes | tuple[bytes, tuple[Parameter, ...]], int]
+# Merge patch, (path, amount) for each increment, upsert, gives_new.
+Patch: TypeAlias = tuple[bytes, tuple[tuple[bytes, bytes], ...], bool, bool]
 # UPDATE_x, condition, value, amount, life, keeps_life, gives_old.
-Update: TypeAlias = tuple[int, Condition, bytes, int, Life, bool, bool]
+Update: TypeAlias = tuple[int, Condition, bytes | Patch, int, Life, bool, bool]
 # Operation, options, key, sort key, and what the operation needs besides:
 #   PUT      value, life
 #   UPDATE   the items of an Update
@@ -86,6 +89,7 @@ UPDATE_DEL: int
 UPDATE_ADD: int
 UPDATE_EXPIRE: int
 UPDATE_GET: int
+UPDATE_PATCH: int
 UPDATE_CHECK: int
 IF_ANY: int
 IF_ABSENT: int
@@ -93,6 +97,7 @@ IF_PRESENT: int
 IF_VERSION: int
 IF_VALUE: int
 IF_AT_LEAST: int
+IF_MATCHES: int
 BUCKET_DEFAULT: int
 BUCKET_LWW: int
 BUCKET_STRONG: int
@@ -140,6 +145,8 @@ def period_name(every: int, ms: int, /) -> str | None: ...
 def spread_flags(n: int, /) -> int: ...
 
 
+def patched(update: Update, document: bytes, /) -> tuple[int, Any]:
+    """0 and the new document, or a code and its sentence."""
 def pid() -> int:
     """As os.getpid, without a system call."""
 

@@ -17,7 +17,7 @@ import os
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from queue import Empty, SimpleQueue
 from threading import Event
@@ -26,7 +26,7 @@ from typing import Any, TypeVar
 from . import _native
 from ._arguments import Config, whole
 from ._errors import closed, no_turn
-from ._handle import Handle, Work
+from ._handle import Handle, Work, Written, written
 
 T = TypeVar("T")
 
@@ -47,6 +47,7 @@ class Pool:
         self._all: set[weakref.ref[Handle]] = set()
         self._detached: set[weakref.ref[Handle]] = set()
         self._told: dict[weakref.ref[Any], Callable[[Any], None]] = {}
+        self.caches: set[Callable[..., Any]] = set()  # weak references to methods
         self._restart()
         self.give(self.take(0))  # a wrong configuration shows at once
         _POOLS.add(weakref.ref(self, _POOLS.discard))
@@ -59,6 +60,17 @@ class Pool:
         """For the owner of a handle outside the pool: calls tell(owner) at the close, and in a
         forked child. Does not keep the owner alive."""
         self._told[weakref.ref(owner, self._told.pop)] = tell
+
+    def tell_of_writes(self, method: Callable[..., None]) -> None:
+        """For a cache: calls the method with the parts of a Written whenever a write of this client
+        has ended, in whatever way. Does not keep its object alive."""
+        self.caches.add(weakref.WeakMethod(method, self.caches.discard))
+
+    def evict(self, places: Iterable[Written] = ((None, None),)) -> None:
+        for place in places:
+            for ref in self.caches.copy():
+                if method := ref():
+                    method(*place)
 
     def _tell(self) -> None:
         for ref, tell in self._told.copy().items():
@@ -102,6 +114,7 @@ class Pool:
     def forget_buckets(self) -> None:
         for handle in self.handles():
             handle.forget_buckets()
+        self.evict()
 
     def run(self, bucket: str, work: Work[T], task: Any, stop: Event | None = None) -> T:
         handle = self.take(task[1][1], stop)
@@ -109,6 +122,8 @@ class Pool:
             handle.stop = stop
             return handle.in_bucket(bucket, work, task)
         finally:
+            if self.caches:
+                self.evict(written(bucket, work, task))
             self.give(handle)
 
     def take(self, timeout_ms: int, stop: Event | None = None) -> Handle:

@@ -43,7 +43,7 @@ class Record(Generic[V]):
 
 
 class Item(NamedTuple):
-    """One part of a transaction. `verb` is "get", "check", "put", "delete", "add" or "expire"."""
+    """One part of a transaction. `verb` is "get", "check", or the method of a write."""
 
     verb: str
     bucket: str

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Generic, NoReturn, TypeAlias, TypeVar, cast
 
-from . import _arguments, _native, _results
+from . import _arguments, _native, _patch, _results
 from ._arguments import NO_CONDITION, NO_LIFE, UNSET, Data, IfVersion, Ttl, Unset, to_bytes
 from ._base import BaseBucket, In, Out
 from ._codecs import encode
@@ -29,7 +29,8 @@ FREE_RUNS = 2  # these three as in the library's txn_optimistic.c
 LEASE_FIRST_MS, LEASE_MAX_MS = 50, 1000
 
 _KINDS = {"get": _native.UPDATE_GET, "check": _native.UPDATE_CHECK, "put": _native.UPDATE_PUT,
-          "delete": _native.UPDATE_DEL, "add": _native.UPDATE_ADD, "expire": _native.UPDATE_EXPIRE}
+          "delete": _native.UPDATE_DEL, "add": _native.UPDATE_ADD, "expire": _native.UPDATE_EXPIRE,
+          "patch": _native.UPDATE_PATCH}
 _ABSENT: "_native.Condition" = _native.IF_ABSENT, 0, 0, b"", 0
 _ITEMS_MAX = 100
 
@@ -39,8 +40,8 @@ Place: TypeAlias = tuple[str, bytes, bytes]  # bucket, key, sort key
 Method = TypeVar("Method", bound=Callable[..., Any])
 
 
-def _entry(item: Item, condition: "_native.Condition", value: bytes = b"", amount: int = 0,
-           life: "_native.Life" = NO_LIFE, keep_ttl: bool = False,
+def _entry(item: Item, condition: "_native.Condition", value: "bytes | _native.Patch" = b"",
+           amount: int = 0, life: "_native.Life" = NO_LIFE, keep_ttl: bool = False,
            result: "Callable[[_native.Answer], Any]" = lambda _: None) -> Entry:
     return item, (_KINDS[item.verb], condition, value, amount, life, keep_ttl, False), result
 
@@ -120,6 +121,7 @@ def _conflict(entry: Entry, answer: "_native.Answer") -> Conflict:
     item, condition = entry[0], entry[1][1]
     record = Record(item.key, item.sort, None, _version(answer)) if answer[6] else None
     has = (f"is below {condition[4]}" if condition[0] == _native.IF_AT_LEAST and condition[4] > 0
+           else "does not match `where`" if record and condition[0] == _native.IF_MATCHES
            else f"has the version {record.version}" if record else "is absent")
     error = Conflict(f"refused, since the key {has}; nothing was written", "CONFLICT")
     error.record = record
@@ -194,7 +196,7 @@ class Run(Plan):
         firsts = {entry[0][1:]: i for i, entry in reversed(list(enumerate(own)))}
         for check in checks:
             i = firsts.get(check[0][1:])
-            if i is None or own[i][0].verb == "expire" or own[i][1][1] != NO_CONDITION:
+            if i is None or own[i][0].verb in ("expire", "patch") or own[i][1][1] != NO_CONDITION:
                 alone.append(check)
                 continue
             item, update, result = own[i]
@@ -331,21 +333,25 @@ class Writes(Generic[Out, In]):
     def put(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
             keep_ttl: bool = False, if_absent: bool = False, if_present: bool = False,
             if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-            if_at_least: int | None = None) -> None:
+            if_at_least: int | None = None, where: str | None = None,
+            params: _patch.Params = ()) -> None:
         """Will store the value."""
         self._plan.entries.append(_entry(
             self._item("put", key, sort),
-            self._bucket._condition(if_absent, if_present, if_version, if_value, if_at_least),
+            self._bucket._condition(if_absent, if_present, if_version, if_value, if_at_least,
+                                    where, params),
             encode(self._bucket._codec, value), 0, _arguments.life(ttl), keep_ttl, _version))
 
     @_spoiling
     def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-               if_at_least: int | None = None) -> None:
+               if_at_least: int | None = None, where: str | None = None,
+               params: _patch.Params = ()) -> None:
         """Will delete the record, which need not exist."""
         self._plan.entries.append(_entry(
             self._item("delete", key, sort),
-            self._bucket._condition(False, if_present, if_version, if_value, if_at_least),
+            self._bucket._condition(False, if_present, if_version, if_value, if_at_least,
+                                    where, params),
             result=lambda answer: answer[6]))
 
     @_spoiling
@@ -361,6 +367,19 @@ class Writes(Generic[Out, In]):
             lambda answer: int(answer[1])))
 
     @_spoiling
+    def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+              increment: _patch.Increments | None = None, where: str | None = None,
+              params: _patch.Params = (), upsert: bool = False, returning: bool = False,
+              sort: Data = b"", ttl: Ttl | None = None, keep_ttl: bool = False,
+              if_version: IfVersion = UNSET) -> None:
+        """Will change fields of the JSON value."""
+        item = self._item("patch", key, sort)
+        self._plan.entries.append(_entry(
+            item, self._bucket._condition(False, False, if_version, UNSET, None, where, params),
+            _patch.operand(merge, increment, upsert, returning), 0, _arguments.life(ttl), keep_ttl,
+            lambda answer: self._bucket._patched(*item[2:], returning, answer)))
+
+    @_spoiling
     def expire(self, key: Data, ttl: Ttl, *, sort: Data = b"", if_version: IfVersion = UNSET,
                if_value: In | None | Unset = UNSET, if_at_least: int | None = None) -> None:
         """Will give the value a new expiry time. If the key is absent, that is a Conflict."""
@@ -372,10 +391,11 @@ class Writes(Generic[Out, In]):
     @_spoiling
     def check(self, key: Data, *, sort: Data = b"", if_absent: bool = False,
               if_present: bool = False, if_version: IfVersion = UNSET,
-              if_value: In | None | Unset = UNSET, if_at_least: int | None = None) -> None:
+              if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
+              where: str | None = None, params: _patch.Params = ()) -> None:
         """A condition alone, on a key that need not be written."""
         condition = self._bucket._condition(if_absent, if_present, if_version, if_value,
-                                            if_at_least)
+                                            if_at_least, where, params)
         if condition is NO_CONDITION:
             raise invalid("check needs a condition, such as if_present=True")
         self._plan.entries.append(_entry(self._item("check", key, sort), condition))
@@ -421,17 +441,28 @@ class BaseTx(Writes[Out, In]):
         """What was read, after the run's own writes."""
         answer = self._plan.reads[place]
         value: bytes | None = None if answer[0] else answer[1]
-        for item, (_, _, put, amount, (_, expires_ms, _), keeps, _), _ in self._plan.entries:
+        for item, update, _ in self._plan.entries:
+            _, _, put, amount, (_, expires_ms, _), keeps, _ = update
             if item[1:] != place:
                 continue
             has_ended = 0 < expires_ms <= time.time() * 1000 and not (keeps and value is not None)
             if item.verb == "delete" or has_ended:
                 value = None
+            elif isinstance(put, tuple):
+                if value is not None or put[2]:  # upsert
+                    value = _patched(item, update, b"{}" if value is None else value)
             elif item.verb == "put":
                 value = put
             elif item.verb == "add":
                 value = b"%d" % (_number(item, b"0" if value is None else value) + amount)
         return None if value is None else self._bucket._value((0, value, *answer[2:]))
+
+
+def _patched(item: Item, update: "_native.Update", document: bytes) -> bytes:
+    code, told = _native.patched(update, document)
+    if code < 0:
+        raise failure(code, f"{item}: {told}")
+    return bytes(told)
 
 
 def _number(item: Item, value: bytes) -> int:

@@ -23,8 +23,8 @@ from contextlib import suppress
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import (_arguments, _codecs, _events, _handle, _indexes, _limits, _native, _query, _results,
-               _tenants, _txn)
+from . import (_arguments, _cache, _codecs, _events, _handle, _indexes, _limits, _native, _patch,
+               _query, _results, _tenants, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -34,7 +34,7 @@ from ._errors import Error
 from ._indexes import IndexInfo, IndexKind
 from ._lease import BaseLease
 from ._limits import Limit
-from ._loop import Drivers, readable, to_its_end
+from ._loop import Drivers, readable, to_its_end, waker
 from ._pool import SIZE_DEFAULT, Pool
 from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
@@ -42,7 +42,8 @@ from ._scan import BaseScan, Task
 from ._types import Hash, Set
 from ._watch import BaseWatch
 
-__all__ = ["Bucket", "Client", "Lease", "Query", "Scan", "Transaction", "Tx", "Watch", "connect"]
+__all__ = ["Bucket", "Cache", "Client", "Lease", "Query", "Scan", "Transaction", "Tx", "Watch",
+           "connect"]
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
@@ -162,6 +163,22 @@ class Lease(BaseLease):
         await to_its_end(lambda: self._leave(error), self._patience.hurry)
 
 
+class Cache(_cache.BaseCache[Out]):
+    _bucket: "Bucket[Out, Any]"
+
+    async def get(self, key: Data, *, sort: Data = b"",
+                  timeout: Seconds | None = None) -> Out | None:
+        found = self._look(key, sort, timeout)
+        if isinstance(found, _cache.Miss):
+            with found as miss:
+                while miss.follow(waker(woken := asyncio.Event())):
+                    with suppress(TimeoutError):
+                        async with asyncio.timeout(miss.left_s()):
+                            await woken.wait()
+                found = miss.entry or miss.finish(await self._bucket._call(miss.request()))
+        return self._value(found)
+
+
 class Transaction(_txn.BaseTransaction[Out, In]):
     _bucket: "Bucket[Out, In]"
 
@@ -204,10 +221,18 @@ class Bucket(BaseBucket[Out, In]):
         return await self._drivers.get().on_thread(task[1], self._pool.run, bucket, work, task)
 
     async def _call(self, request: "_native.Request") -> "_native.Answer":
-        return self._written(request, await self._drivers.get().call(self._name, request))
+        try:
+            return self._written(request, await self._drivers.get().call(self._name, request))
+        finally:
+            if self._pool.caches:
+                self._pool.evict(_handle.written(self._name, _handle.call, request))
 
     async def _commit(self, request: "_native.Request") -> None:
-        await self._drivers.get().commit(request)
+        try:
+            await self._drivers.get().commit(request)
+        finally:
+            if self._pool.caches:
+                self._pool.evict(_handle.written(self._name, _handle.Handle.commit, request))
 
     async def _call_many(self, task: _handle.Many) -> list[Any]:
         return self._results(task, await self._run(_handle.many, task))
@@ -230,23 +255,25 @@ class Bucket(BaseBucket[Out, In]):
                   ttl: Ttl | None = None, keep_ttl: bool = False, if_absent: bool = False,
                   if_present: bool = False, if_version: IfVersion = UNSET,
                   if_value: In | None | Unset = UNSET, if_at_least: int | None = None,
-                  repeat: bool = False, spread: int | None = None,
-                  consistency: Consistency | None = None, timeout: Seconds | None = None) -> str:
+                  where: str | None = None, params: _patch.Params = (), repeat: bool = False,
+                  spread: int | None = None, consistency: Consistency | None = None,
+                  timeout: Seconds | None = None) -> str:
         how = options(consistency, timeout, repeat, spread)
         request = self._put(key, sort, how, value, ttl, keep_ttl,
                             self._condition(if_absent, if_present, if_version, if_value,
-                                            if_at_least))
+                                            if_at_least, where, params))
         return _results.version(*(await self._call(request))[2:4])
 
     async def delete(self, key: Data, *, sort: Data = b"", if_present: bool = False,
                      if_version: IfVersion = UNSET, if_value: In | None | Unset = UNSET,
-                     if_at_least: int | None = None, repeat: bool = False,
-                     spread: int | None = None, consistency: Consistency | None = None,
+                     if_at_least: int | None = None, where: str | None = None,
+                     params: _patch.Params = (), repeat: bool = False, spread: int | None = None,
+                     consistency: Consistency | None = None,
                      timeout: Seconds | None = None) -> bool | None:
         how = options(consistency, timeout, repeat, spread)
         request = self._delete(key, sort, how,
                                self._condition(False, if_present, if_version, if_value,
-                                               if_at_least))
+                                               if_at_least, where, params))
         return (await self._call(request))[6]
 
     async def swap(self, key: Data, value: In, *, sort: Data = b"", ttl: Ttl | None = None,
@@ -292,6 +319,36 @@ class Bucket(BaseBucket[Out, In]):
                                             if_at_least))
         total = (await self._call(request))[1]
         return int(total) if total else None
+
+    @overload
+    async def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+                    increment: _patch.Increments | None = None, where: str | None = None,
+                    params: _patch.Params = (), upsert: bool = False,
+                    returning: Literal[False] = False, sort: Data = b"", ttl: Ttl | None = None,
+                    keep_ttl: bool = False, if_version: IfVersion = UNSET,
+                    spread: int | None = None, consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> str: ...
+
+    @overload
+    async def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+                    increment: _patch.Increments | None = None, where: str | None = None,
+                    params: _patch.Params = (), upsert: bool = False, returning: Literal[True],
+                    sort: Data = b"", ttl: Ttl | None = None, keep_ttl: bool = False,
+                    if_version: IfVersion = UNSET, spread: int | None = None,
+                    consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> Record[Out]: ...
+
+    async def patch(self, key: Data, merge: _patch.Merge | None = None, *,
+                    increment: _patch.Increments | None = None, where: str | None = None,
+                    params: _patch.Params = (), upsert: bool = False, returning: bool = False,
+                    sort: Data = b"", ttl: Ttl | None = None, keep_ttl: bool = False,
+                    if_version: IfVersion = UNSET, spread: int | None = None,
+                    consistency: Consistency | None = None,
+                    timeout: Seconds | None = None) -> Record[Out] | str:
+        request = self._merge(key, sort, options(consistency, timeout, False, spread),
+                              _patch.operand(merge, increment, upsert, returning), ttl, keep_ttl,
+                              self._condition(False, False, if_version, UNSET, None, where, params))
+        return self._patched(request[2], request[3], returning, await self._call(request))
 
     async def sum(self, key: Data, *, spread: int, timeout: Seconds | None = None) -> int:
         request = self._get(key, b"", options(None, timeout, False, _arguments.n_spread(spread)))
@@ -391,6 +448,10 @@ class Bucket(BaseBucket[Out, In]):
                       timeout: Seconds | None = None) -> Explanation:
         task = query(key, prefix, start, end), options(None, timeout)
         return await self._run(_handle.explain, task)
+
+    def cached(self, max_age: Seconds = 1, *, max_bytes: int = _cache.BYTES_DEFAULT,
+               watch: bool = False) -> Cache[Out]:
+        return Cache(self, max_age, max_bytes, watch)
 
     def transaction(self) -> Transaction[Out, In]:
         return Transaction(self, _txn.Plan())

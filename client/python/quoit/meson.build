@@ -11,6 +11,7 @@ foreach name : [
   '_blocking_bucket.py',
   '_blocking_client.py',
   '_blocking_iterators.py',
+  '_cache.py',
   '_codecs.py',
   '_errors.py',
   '_events.py',
@@ -21,6 +22,7 @@ foreach name : [
   '_lease.py',
   '_loop.py',
   '_native.pyi',
+  '_patch.py',
   '_periods.py',
   '_pool.py',
   '_query.py',
@@ -32,6 +34,7 @@ foreach name : [
   '_types.py',
   '_watch.py',
   'aio.py',
+  'dbapi.py',
   'py.typed',
   'testing.py',
 ]

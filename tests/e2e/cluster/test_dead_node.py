@@ -68,6 +68,9 @@ add -b listed eu:ann 5 -> 15
 add -b listed eu:hits 1 --spread 4
 expire -b listed eu:ann 1h
 persist -b listed eu:ann
+patch -b listed eu:doc --increment n=7 --upsert --returning -> :7
+4 patch -b listed eu:doc --increment n=1 --where n=8
+del -b listed eu:doc --where n=7
 txn -b listed {root}/transfer
 get -b listed eu:ann -> 14
 lock -b locks l -- echo held -> held

@@ -36,7 +36,7 @@ def the_models_of_data_answer_their_questions(reader):
 
 def strong_buckets_compare_count_and_lock(reader):
     reader.follow(STRONG, "Conditional writes", "Read-modify-write", "Counters", "Sessions",
-                  "Locks")
+                  "Field updates", "Locks")
 
 
 if __name__ == "__main__":

@@ -22,6 +22,9 @@ def a_bank_moves_money_whole_or_not_at_all(reader):
 
 def a_name_is_given_once(reader):
     reader.follow(PAGE, "Unique constraints")
+    equal(reader.output("quoit count -b people"), "0\n")
+    reader.output("""quoit put -b people name:ada 1
+quoit put -b people user:1 '{"name": "ada"}'""")
     reader.output("""quoit txn -b people <<'END'
 put name:lovelace 1 --if-absent
 del name:ada --if-value 1

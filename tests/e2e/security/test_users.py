@@ -123,6 +123,7 @@ def a_password_is_never_an_argument_or_a_variable(c):
 VERBS = [["get", "k"], ["get", "a", "b"], ["put", "k", "v"], ["put", "-"], ["del", "k"],
          ["del", "k", "--all"], ["del", "--prefix", "k", "--yes"], ["scan", "k"], ["ls"], ["count"],
          ["ttl", "k"], ["expire", "k", "1h"], ["persist", "k"], ["add", "k", "1"],
+         ["patch", "k", "{}"],
          ["lock", "k", "--", "true"], ["import", "-"], ["export"], ["bench", "--clients", "1"]]
 ADMIN_VERBS = [["admin", *words.split()] for words in (
     "status", "jobs", "job", "job watch", "job pause", "upgrade", "recover", "balance --dry-run",
@@ -299,6 +300,7 @@ def a_user_of_a_prefix_works_with_every_data_verb(c):
     quoit(c, "-b", "eu", "put", "us:1", "theirs")
     for words in ("put eu:1 5", "add eu:1 1", "expire eu:1 1h", "ttl eu:1", "persist eu:1",
                   "put eu:2 v --sort s", "scan eu:2", "del eu:2 --all", "where eu:1",
+                  "patch eu:5 --increment n=1 --upsert", "del eu:5 --where n=1",
                   "lock eu:lock -- true", "del eu:3 eu:4"):
         eu(*words.split())
         if not words.startswith("where"):

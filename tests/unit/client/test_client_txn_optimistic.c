@@ -493,6 +493,27 @@ static void what_was_done_is_not_denied_for_lack_of_memory(void **state)
     assert_true(has_lost_results);
 }
 
+static void a_patch_survives_each_failed_allocation(void **state)
+{
+    const struct quoit_increment one = {"n", "1"};
+    const struct quoit_update *patch =
+        UPDATE(.kind = QUOIT_UPDATE_PATCH, .value = "{\"a\":2}", .value_len = 7, .increments = &one,
+               .n_increments = 1, .condition = QUOIT_IF_MATCHES, .where = "n IN (1, 2)");
+    void *patched = NULL;
+    size_t len = 0;
+    unsigned n = 0;
+    int code;
+
+    do {
+        left = n++;
+        code = quoit_patch_apply(patch, "{}", 2, &patched, &len);
+        left = UINT32_MAX;
+    } while (code == -QUOIT_ERR_NO_MEMORY);
+    assert_int_equal(code, 0);
+    assert_true(n > 1 && slice_equal(slice_of(patched, len), slice_str("{\"a\":2,\"n\":1}")));
+    free(patched);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -513,6 +534,7 @@ int main(void)
         cmocka_unit_test(endless_conflicts_end_at_the_timeout_or_a_stop),
         cmocka_unit_test(a_read_shows_the_runs_own_updates),
         cmocka_unit_test(what_was_done_is_not_denied_for_lack_of_memory),
+        cmocka_unit_test(a_patch_survives_each_failed_allocation),
     };
     int n_failed;
 
