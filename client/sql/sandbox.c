@@ -49,7 +49,8 @@ static int authorize(void *ctx, int action, const char *table, const char *name,
         return SQLITE_OK;
     case SQLITE_FUNCTION:
         return is_allowed(name) ? SQLITE_OK : SQLITE_DENY;
-    case SQLITE_UPDATE: /* 3.40 compiles one, and never runs it, to declare a virtual table */
+    case SQLITE_INSERT:
+    case SQLITE_UPDATE: /* 3.40 compiles these, and never runs them, to declare a virtual table */
         return strcmp(table, "sqlite_master") == 0 ? SQLITE_IGNORE : SQLITE_DENY;
     default:
         return SQLITE_DENY;
