@@ -1,0 +1,122 @@
+#!/usr/bin/python3
+"""Generated statements that run on SQLite give the rows that SQLite gives from ordinary tables,
+with and without pushdown and indexes. Those that the nodes can run alone have the same answer on
+SQLite, also over mixed types.
+
+    test_sql_statements.py QUOITD QUOIT LIBRARY_SQL [N/4 | NAME...]       prints TAP
+
+QUOIT_TEST_SEED=N draws other statements.
+"""
+
+import contextlib
+import os
+import random
+import sys
+from collections import Counter
+from pathlib import Path
+from unittest import mock
+
+import rig  # noqa: F401
+import sql_queries
+import sql_statements
+from harness import check, equal, main
+from sql_site import LAYOUTS, Handle, Site
+
+LIBRARY = Path(sys.argv[3]).resolve()
+SEED = int(os.environ.get("QUOIT_TEST_SEED", 0))
+IS_QUICK = os.environ.get("QUOIT_TEST_QUICK", "0") not in ("", "0")
+FEATURES = ["LEFT", "FULL", "INNER", "EXISTS", "IN (SELECT", "OVER", "HAVING", "WITH", "UNION"]
+FAILURES_SHOWN = 8
+
+
+@contextlib.contextmanager
+def handles(c, *modes):
+    """One for each value of QUOIT_TEST_SQL, which says how much may be pushed down."""
+    with contextlib.ExitStack() as stack:
+        opened = {}
+        for mode in modes:
+            with mock.patch.dict(os.environ, QUOIT_TEST_SQL=mode):
+                opened[mode] = stack.enter_context(Handle(LIBRARY, c.clients))
+        yield opened
+
+
+def failure(opened, sql, parameters, judge):
+    """A list with the first one, if a handle has one."""
+    for mode, handle in opened.items():
+        try:
+            judge(handle.rows(sql, *parameters))
+        except AssertionError as e:
+            return [f"QUOIT_TEST_SQL={mode} {sql} {parameters}\n  {str(e).replace(sql, '')}"]
+    return []
+
+
+def report(failures):
+    check(not failures, f"{len(failures)} differ; the shortest:\n"
+          + "\n".join(sorted(failures, key=len)[:FAILURES_SHOWN]))
+
+
+def statements(n, seed, has_indexes):
+    twin, rng = sql_statements.Twin(200), random.Random(seed + 10 * SEED)
+    seen, failures = Counter(), []
+    with Site(3) as c, handles(c, "", "nothing") as opened:
+        for bucket, layout in (("chars", LAYOUTS["range"]), ("cats", LAYOUTS["hash"]),
+                               ("points", LAYOUTS["hash"] + " --kind strong")):
+            c.load(bucket, twin.records[bucket], layout)
+            c.index(bucket, sql_statements.INDEXED if has_indexes else None)
+        c.wait_for_indexes()
+        while seen["statements"] < (min(n, 150) if IS_QUICK else n):
+            statement = sql_statements.Statement(rng, twin)
+            if (expected := twin.rows(statement)) is None:
+                continue
+            failures += failure(opened, statement.sql, statement.parameters,
+                                lambda rows: statement.check(rows, expected))
+            seen.update([word for word in FEATURES if expected and word in statement.sql],
+                        statements=1, answered=bool(expected),
+                        nulls=any(None in row for row in expected))
+    print(f"# {dict(seen)}")
+    report(failures)
+    check(seen["answered"] > seen["statements"] / 2 and all(map(seen.get, FEATURES + ["nulls"])),
+          "the statements have tried too little")
+
+
+def mixed_types(n, seed):
+    """sql_queries knows the answers of the nodes. SQLite leaves the order of ties open."""
+    twin, rng = sql_queries.Twin(sql_queries.characters(200)), random.Random(seed + 10 * SEED)
+    failures, n_grouped = [], 0
+    with Site(1) as c, handles(c, "", "sqlite", "filters", "nothing") as opened:
+        c.load_twin(twin, ["range-lww"])
+        for _ in range(min(n, 60) if IS_QUICK else n):
+            query = sql_queries.Query(rng, twin, "range-lww", rng.choice(["", None]))
+            query.is_ordered = False
+            failures += failure(opened, query.sql, query.parameters,
+                                lambda rows: query.check(rows, None))
+            if query.groups:
+                n_grouped += 1
+                expected = sorted(map(repr, opened[""].rows(query.sql, *query.parameters)))
+                sql = "{} HAVING count(*) > 0{}{}".format(*query.sql.partition(" ORDER BY "))
+                failures += failure(opened, sql, query.parameters,
+                                    lambda rows: equal(sorted(map(repr, rows)), expected, "rows"))
+    print(f"# {n_grouped} grouped queries were repeated with HAVING")
+    report(failures)
+    check(n_grouped, "no query had groups")
+
+
+def a_few_of_each_kind():
+    statements(150, 1, has_indexes=True)
+    mixed_types(60, 1)
+
+
+def without_indexes():
+    statements(1500, 2, has_indexes=False)
+
+
+def with_indexes():
+    statements(1500, 3, has_indexes=True)
+
+
+def having_changes_no_answer_over_mixed_types():
+    mixed_types(1200, 4)
+
+
+main([a_few_of_each_kind, without_indexes, with_indexes, having_changes_no_answer_over_mixed_types],
+     sys.argv[4:])
