@@ -34,6 +34,12 @@ def what_the_guide_says_in_words_holds(reader):
                        'ORDER BY name"', ["Ann", "Bo", "Cy", "Dee"]))
     reader.run(Example("quoit query \"SELECT count(*) FROM users WHERE age != '31' OR "
                        'age >= -1e999"', ["4", "quoit: query: 5 records read."]))
+    reader.run(Example("quoit put -b users 6 '{\"tags\":[\"blue\",\"red\"]}'", []))
+    for condition, count in [("CAST(age AS INTEGER) > 30", "4"), ("'red' IN tags", "1"),
+                             ("coalesce(age, 0) > 99", "1"), ("name LIKE '%E'", "0"),
+                             ("name ILIKE '%E'", "2")]:
+        reader.run(Example(f'quoit query -q "SELECT count(*) FROM users WHERE {condition}"',
+                           [count]))
 
 
 if __name__ == "__main__":
