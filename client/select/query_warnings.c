@@ -246,7 +246,7 @@ void diagnostics_warn(struct diagnostics *f, const struct statement *s)
     if (s->has_inexact_integer)
         add_warning(f, "an integer was rounded to a double, so other numbers may equal it. If it "
                        "has more than 38 digits, store such values as strings; otherwise shorten "
-                       "the list of values");
+                       "the other constants");
     if (f->has_old_page && s->rounded_program.len > 0)
         add_warning(f,
                     "a node of version 0.3 has rounded integers beyond 64 bits, so other numbers "

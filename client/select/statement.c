@@ -310,8 +310,12 @@ static bool write_programs(struct parser *p)
     return true;
 }
 
-static bool parse(struct parser *p, struct slice text, struct quoit_mistake *mistake)
+/* One pass over the text. */
+static bool parse(struct parser *p, struct slice text, bool rounds, struct quoit_mistake *mistake)
 {
+    p->statement->n_columns = 0;
+    memset(&p->n_marks, 0, sizeof(*p) - offsetof(struct parser, n_marks));
+    p->rounds = rounds;
     lexer_init(&p->lexer, text, mistake);
     program_build_init(&p->builder);
     if (p->lists)
@@ -322,13 +326,20 @@ static bool parse(struct parser *p, struct slice text, struct quoit_mistake *mis
     return take_statement(p) && check_groups(p) && write_programs(p);
 }
 
-static bool parse_again(struct parser *p, struct slice text, bool rounds,
-                        struct quoit_mistake *mistake)
+/* If the constants do not fit a request, a second pass keeps the long lists apart. */
+static bool parse_any_size(struct parser *p, struct slice text, bool rounds,
+                           struct quoit_mistake *mistake)
 {
-    p->statement->n_columns = 0;
-    memset(&p->n_marks, 0, sizeof(*p) - offsetof(struct parser, n_marks));
-    p->rounds = rounds;
-    return parse(p, text, mistake);
+    struct quoit_mistake before = *mistake;
+
+    if (parse(p, text, rounds, mistake))
+        return true;
+    if (!p->builder.is_full || p->lists || p->form == PARSER_SENT_CONDITION)
+        return false;
+    *mistake = before;
+    p->lists = arena_alloc(&p->statement->arena, PROGRAM_INSTRUCTIONS_MAX * sizeof(*p->lists));
+    p->lacks_memory = !p->lists;
+    return p->lists && parse(p, text, rounds, mistake);
 }
 
 /* After a pass that has rounded long integers: keeps its program, and makes the exact one. Its
@@ -339,7 +350,7 @@ static bool parse_exactly(struct parser *p, struct slice text, struct quoit_mist
     struct slice program = s->program.bytes;
     struct quoit_mistake before = *mistake;
 
-    if (parse_again(p, text, false, mistake)) {
+    if (parse_any_size(p, text, false, mistake)) {
         s->rounded_program = program;
         return true;
     }
@@ -347,22 +358,7 @@ static bool parse_exactly(struct parser *p, struct slice text, struct quoit_mist
         return false;
     *mistake = before;
     s->has_inexact_integer = true;
-    return parse_again(p, text, true, mistake);
-}
-
-/* If the constants do not fit a request, a second pass keeps the long lists apart. */
-static bool parse_any_size(struct parser *p, struct slice text, struct quoit_mistake *mistake)
-{
-    struct quoit_mistake before = *mistake;
-
-    if (parse(p, text, mistake))
-        return true;
-    if (!p->builder.is_full || p->form == PARSER_SENT_CONDITION)
-        return false;
-    *mistake = before;
-    p->lists = arena_alloc(&p->statement->arena, PROGRAM_INSTRUCTIONS_MAX * sizeof(*p->lists));
-    p->lacks_memory = !p->lists;
-    return p->lists && parse_again(p, text, p->rounds, mistake);
+    return parse(p, text, true, mistake);
 }
 
 static int fail_memory(struct quoit_mistake *mistake)
@@ -387,8 +383,7 @@ static int parse_form(struct statement *s, enum parser_form form, struct slice t
     p->form = form;
     p->parameters = parameters;
     p->n_parameters = n_parameters;
-    p->rounds = form == PARSER_SELECT;
-    if (!parse_any_size(p, text, mistake) ||
+    if (!parse_any_size(p, text, form == PARSER_SELECT, mistake) ||
         (p->rounds && p->has_long && !parse_exactly(p, text, mistake)))
         e = p->lacks_memory ? fail_memory(mistake) : -ERR_BAD_REQUEST;
     free(p->constants);

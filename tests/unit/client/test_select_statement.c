@@ -388,8 +388,13 @@ static void long_integers_that_fit_only_as_doubles_are_rounded(void **state)
         end += sprintf(end, ",%d00000000000000001", i);
     stpcpy(end, ")");
     assert_int_equal(parse(text, NULL, 0), 0);
-    assert_true(st.has_inexact_integer && st.rounded_program.len == 0 && st.n_columns == 1);
+    assert_true(!st.has_inexact_integer && st.program.lists); /* a list need not fit */
     assert_int_equal(st.program.instructions[0].n_constants, 451);
+    assert_int_equal(
+        parse(repeated("SELECT a FROM b WHERE a = 20000000000000000001 OR a = '", "x", 4084, "'"),
+              NULL, 0),
+        0);
+    assert_true(st.has_inexact_integer && st.rounded_program.len == 0 && st.n_columns == 1);
 }
 
 static void offset_keeps_the_top_n(void **state)
