@@ -40,6 +40,9 @@ def a_list_has_ten_thousand_values(_, h):
               [[100, 99]])
     equal(h.rows(f"SELECT count(*) FROM ids USE INDEX (far) WHERE near IN ({MARKS})", *LISTED),
           [[200]])
+    for rest in "", "OR n + 1 < 0":  # on SQLite, pushed down and not
+        equal(h.rows(f"SELECT count(n + 1) FROM ids WHERE plain IN ({MARKS}) {rest}", *LISTED),
+              [[200]])
     answer = h.ends("END", f"SELECT n FROM ids WHERE n NOT IN ({LITERALS})", explain=True)
     has(answer["plan"]["text"], "the client checks the long IN list")
     has(" ".join(answer["remarks"]), "300 records skipped")
@@ -85,6 +88,16 @@ def nodes_group_by_functions_from_level_6_on(c, h):
     equal(code(), 0)
 
 
+def sqlite_computes_the_same_groups(c, h):
+    values = [*TIMES, False, {"a": "ä"}, "", "ä李\0x", -1.0, 1e21, 2**64 - 1, 10**30, 0.1 + 0.2]
+    c.load("mixed", [(str(i), "", json.dumps({"t": t})) for i, t in enumerate(values)],
+           "--by range")
+    for call in ["substr({}, 1, 1)", "substr({}, 1, 30)", "date_trunc('second', {})",
+                 "date_trunc('week', {})", "date_trunc('quarter', {})"]:
+        sql = f"SELECT {call}, count(*) FROM mixed GROUP BY 1 ORDER BY 1"
+        equal(h.rows(sql.format("t")), h.rows(sql.format("coalesce(t, NULL)")), call)
+
+
 def offset_skips_its_rows_once(c, h):
     sql = "SELECT n FROM ids"
     rows = h.rows(sql)
@@ -109,8 +122,9 @@ def a_range_of_keys_prunes_a_time_bucket(c, h):
     sql = "SELECT count(*) FROM daily WHERE _key >= ?"
     equal(h.rows(sql + " AND _key < ?", days[3], days[1], max_partitions=3), [[2]])
     h.ends("REFUSED", sql, days[4], max_partitions=4)
-    answer = h.ends("END", sql, days[1])
-    equal((answer["rows"], answer["n_read"]), ([[2]], 2))
+    for bound, day in ("?", days[1]), ("date(?, '-1 day')", days[0]):
+        answer = h.ends("END", sql.replace("?", bound), day)
+        equal((answer["rows"], answer["n_read"]), ([[2]], 2))
 
 
 def differences_from_sql_have_warnings(c, h):
@@ -138,7 +152,7 @@ def main():
         with Handle(LIBRARY, c.clients) as h:
             return run_all([a_list_has_ten_thousand_values, a_token_belongs_to_its_list,
                             nodes_group_by_functions_from_level_6_on,
-                            a_range_of_keys_prunes_a_time_bucket,
+                            sqlite_computes_the_same_groups, a_range_of_keys_prunes_a_time_bucket,
                             differences_from_sql_have_warnings, offset_skips_its_rows_once], c, h)
 
 
