@@ -132,7 +132,7 @@ def scripts_and_the_shell_patch(c):
     has(run(c, "txn", stdin="del t1\npatch t3 {}", ok=CONFLICT), "t3 does not exist")
     has(run(c, "txn", stdin="del t2\npatch t1 --increment state=1", ok=ERROR), "not a number")
     has(run(c, "txn", stdin="del t2\ncheck t1 --where n", ok=USAGE), "line 2")
-    with Terminal([c.command, "-e", c.endpoints, "-b", "shop", "-t", "60s"]) as shell:
+    with Terminal([c.command, "-e", c.address(0), "-b", "shop", "-t", "60s"]) as shell:
         for line in ['patch t2 {"m": null} --increment n=1 --where "n = ?" --param 1', "txn",
                      "patch t2 --increment n=1 --returning"]:
             shell.until(b"> ")

@@ -23,9 +23,9 @@ warnings.filterwarnings("ignore", "pandas only supports")
 N = 1200  # more than two batches
 
 
-def fill(c):
+def fill(c, bucket="default"):
     with quoit.connect(c.endpoints, timeout=60) as db:
-        db.bucket("default", codec="json").put_many(
+        db.bucket(bucket, codec="json").put_many(
             {f"k{n}": {"n": n, "odd": n % 2 == 1, "day": f"2026-01-{n % 28 + 1:02}", "tags": [n]}
              for n in range(N)})
 
@@ -95,10 +95,11 @@ def pandas_reads_frames_chunks_and_empty_results(_, connection):
 def a_partial_result_raises(*_):
     with rig.cluster(2, replicas=1) as c:
         c.wait_healthy()
-        fill(c)
+        c.create("halves --by hash --parts 2")
+        fill(c, "halves")
         c.stop([1])
         with dbapi.connect(c.address(0), timeout=2) as connection:  # meant to expire
-            cursor = connection.cursor().execute("SELECT n FROM default")
+            cursor = connection.cursor().execute("SELECT n FROM halves")
             for fetch in cursor.fetchall, lambda: list(cursor):
                 error = raises(dbapi.OperationalError, "incomplete", fetch)
                 equal(type(error.__cause__), quoit.Incomplete)
