@@ -47,9 +47,9 @@ struct select_plan {
     struct arena arena;
 };
 
-/* Copies what it needs of the bucket. is_served: false if the user may not read all of it. level: of the cluster. Returns
- * 0, -ERR_NO_MEMORY, or -ERR_REFUSED with `why`. select_plan_deinit accepts a plan that has failed,
- * and a zeroed one. */
+/* Copies what it needs of the bucket. is_served: false if the user may not read all of it. level:
+ * of the cluster. Returns 0, -ERR_NO_MEMORY, or -ERR_REFUSED with `why`. select_plan_deinit accepts
+ * a plan that has failed, and a zeroed one. */
 int select_plan_make(struct select_plan *plan, const struct statement *s,
                      const struct bucket *bucket, bool is_served, uint32_t level);
 void select_plan_deinit(struct select_plan *plan);

@@ -1,4 +1,5 @@
-/* unsupported: error messages for SQL that neither the native planner nor SQLite runs, with what to do instead. Pure. */
+/* unsupported: error messages for SQL that neither the native planner nor SQLite runs, with what to
+ * do instead. Pure. */
 #ifndef QUOIT_CLIENT_SELECT_UNSUPPORTED_H
 #define QUOIT_CLIENT_SELECT_UNSUPPORTED_H
 
