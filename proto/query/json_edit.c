@@ -232,7 +232,7 @@ static bool write_named(struct writer *w, const struct change *c, bool has_entri
     const uint8_t *at = c->from;
     struct entry entry;
 
-    while (at && read_entry(behind_comma(at, c->to), c->to, is_object, &entry)) {
+    while (read_entry(behind_comma(at, c->to), c->to, is_object, &entry)) {
         const struct change *child = is_object ? child_named(c, &entry.name) : &c[1];
         const uint8_t *start = has_entries ? at : entry.start;
         bool is_last = child && child->found.data == entry.value;

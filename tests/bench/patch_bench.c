@@ -1,5 +1,6 @@
 /* patch_bench: the rate of adds to one key, or of patches of one document of 1 KB with 40 members.
- * Each client is one request in flight, on one handle. Afterwards the counter must equal the number of answers.
+ * Each client is one request in flight, on one handle. Afterwards the counter must equal the
+ * number of answers.
  *
  *     patch_bench ENDPOINTS BUCKET add|increment|all CLIENTS SECONDS
  *

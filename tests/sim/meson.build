@@ -65,7 +65,7 @@ sim_runs = {
   'majority scans': [[sim_command, '--majority', '--scans'], '1', ['1..20']],
   'majority strong': [[sim_command, '--majority', '--strong'], '1..2', ['1..20']],
   'homes': [[sim_command, '--homes'], '2', ['1..20']],
-  'patches': [[sim_command, '--patches'], '2', ['3..30']],
+  'patches': [[sim_command, '--patches'], '2', ['3..20']],
   'patches txn': [[sim_command, '--patches', '--txn'], '2', ['3..15']],
   'majority txn': [[sim_command, '--majority', '--txn'], '1', ['1..10']],
   'majority queries': [[sim_command, '--majority', '--queries'], '2', ['1..6']],

@@ -12,6 +12,6 @@ PATCH_MUTANTS = {
     ],
     "sim --patches --txn": [
         ("the coordinator judges fields without the document", "server/core/record",
-         "gives_value(&item) || update_reads_fields(u) ||", "gives_value(&item) ||", 1),
+         "gives_value(&item) || update_reads_fields(u) ||", "gives_value(&item) ||", 3),
     ],
 }

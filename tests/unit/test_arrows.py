@@ -213,7 +213,7 @@ ROOMS = {
     "tests/unit/proto": ("tests/unit", "proto/tls"),
     "tests/unit/storage": ("tests/unit", "storage/*"),
     "tests/unit/core": ("tests/unit", "server/core/*", "server/base", "storage",
-                        "storage/model"),
+                        "storage/model", "tests/unit/proto/query_rig.h"),
     "tests/unit/edge": ("tests/unit", "tests/unit/proto", "server/edge/*", "server/core/*",
                         "storage/*", "proto/tls"),
     "tests/unit/client": ("tests/unit", "tests/unit/proto", "client/*", "proto/*"),

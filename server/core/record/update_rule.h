@@ -31,7 +31,8 @@ bool update_rule_looks(const struct wire_update *update);
 bool update_rule_adds_data(const struct wire_update *update);
 /* True if the update gives the value a moment of its own or of its bucket. */
 bool update_rule_needs_time(const struct wire_update *update, uint64_t bucket_ttl_ms);
-/* 0, -ERR_NOT_NUMBER, -ERR_OVERFLOW, -ERR_WRONG_TYPE, or an error of patch_rule_edit. A GET gives any type. */
+/* 0, -ERR_NOT_NUMBER, -ERR_OVERFLOW, -ERR_WRONG_TYPE, or an error of patch_rule_edit.
+ * A GET gives any type. */
 int update_rule_apply(const struct update_rule_input *in, struct ruling *ret);
 /* The answer to a WATCH. Its version is the if_version of IF_UNCHANGED (T17 of ../strong/). */
 struct wire_update_result update_rule_watch(const struct update_rule_input *in);

@@ -51,7 +51,8 @@ int auth_limit(struct auth *d, struct wire_request *req);
 
 /* ---- auth_quota.c */
 
-/* 0: the request is within the quotas of its bills, or its patches are now marked so that their leaders refuse growth. Else as auth_enter. */
+/* 0: the request is within the quotas of its bills, or its patches are now marked so that their
+ * leaders refuse growth. Else as auth_enter. */
 int auth_check_quotas(struct auth *d, struct wire_request *req, struct bills *b);
 /* For a write that has passed all limits: what is refused must not use up the room of others. */
 void auth_charge_quotas(const struct auth *d, const struct wire_request *req,

@@ -69,10 +69,20 @@ def level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out(p: Any) 
         told = json.loads(cluster.run("admin upgrade -o json"))
         return told["level"], told["possible"]
 
+    def patches_are_refused(words: str) -> None:
+        for line in "patch doc --increment n=1", "put doc 2 --where n=2", "del doc --where n=2":
+            has(cluster.quoit(0, *line.split(), "-b", "docs").stderr, words)
+            has(cluster.quoit(0, "txn", "-b", "docs", stdin=line).stderr, words)
+        equal(cluster.run("get -b docs doc"), "{}")
+
     with Secure(p, p.old.quoitd) as cluster:
+        cluster.administer("admin bucket create docs --kind strong\nput -b docs doc {{}}")
+        with command_of(p.new, cluster):
+            patches_are_refused("older quoitd")
         restart_all(cluster, p.new)
         with command_of(p.new, cluster):
             wait_until("all nodes know level 6", lambda: levels()[1] >= 6)
+            patches_are_refused("upgrade 6")
             equal(levels()[0], 5, "level after the upgrade")
             cluster.administer("""admin bucket create moved --by hash --parts 2
                                   put -b moved key value
