@@ -198,10 +198,17 @@ static void write_selects(void)
         "SELECT a AS x, count(*), avg(\"b c\") FROM 'b' GROUP BY x ORDER BY 2 DESC, min(.d) ASC",
         "SELECT o._key, u.* FROM b o LEFT OUTER JOIN c AS u ON u._key = o.a -- comment",
         "SELECT _value FROM b WHERE _key BETWEEN 'a' AND ? AND _sort LIKE ? ESCAPE '!' /* c */",
-        "SELECT sum(a) FROM b USE INDEX () WHERE NOT (-1.5e3 <= a OR _key IS NOT NULL) AND b <> 1"};
+        "SELECT sum(a) FROM b USE INDEX () WHERE NOT (-1.5e3 <= a OR _key IS NOT NULL) AND b <> 1",
+        "WITH RECURSIVE r(a) AS (VALUES (1) UNION ALL SELECT a + 1 FROM r) SELECT * FROM r, b",
+        "SELECT DISTINCT x.a.b FROM (SELECT * FROM b) x FULL JOIN u ON u._key = c WHERE a > 1 + 1",
+        "SELECT substr(a, 1, 2) h, count(DISTINCT c) FROM b GROUP BY h HAVING h ILIKE 'x_'",
+        "SELECT sum(a) FILTER (WHERE 1 IN c) OVER (ORDER BY c NULLS LAST ROWS 1 PRECEDING) FROM b",
+        "SELECT CASE WHEN EXISTS (SELECT 1 FROM json_each(a)) THEN CAST(a->0 AS INT) END FROM b"};
 
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         write_file("sql", i, ' ', slice_str(texts[i]));
+        write_file("binder", i, ' ', slice_str(texts[i]));
+    }
 }
 
 static void write_resp(void)

@@ -2,6 +2,16 @@
  * See passes.h. */
 #include "client/sql/binder/passes.h"
 
+/* Of a field, or of a function of one. */
+static const struct field *field_of(const struct expr *e)
+{
+    for (const struct expr *x = e->first; x; x = x->next) {
+        if (x->field)
+            return x->field;
+    }
+    return e->field;
+}
+
 struct expr *grouping_find(struct binder *b, const struct arm *arm, struct expr *e)
 {
     struct expr *found = NULL;
@@ -12,7 +22,7 @@ struct expr *grouping_find(struct binder *b, const struct arm *arm, struct expr 
             expr_unaliased(term->first->kind == EXPR_COLLATE ? term->first->first : term->first);
 
         /* Of `city` and `users.city`, the one that is written alike. */
-        if (expr_equal(b, key, e) && (!found || key->field == e->field))
+        if (expr_equal(b, key, e) && (!found || field_of(key) == field_of(e)))
             found = key;
     }
     return found;

@@ -129,11 +129,9 @@ static struct expr *column_of(struct binder *b, struct source *s, struct item *i
     return e;
 }
 
-/* Steps into a computed value, which SQLite has to parse. */
-static void extract(struct binder *b, struct expr *e, struct slice steps)
+static struct slice json_path_of(struct binder *b, const struct expr *e, struct slice steps)
 {
     size_t start = b->out.len;
-    struct slice json_path;
 
     binder_put(b, "$");
     for (; steps.len > 0; steps = slice_from(steps, path_step_bytes(steps.data))) {
@@ -149,15 +147,28 @@ static void extract(struct binder *b, struct expr *e, struct slice steps)
         binder_put_slice(b, slice_of(steps.data + 2, steps.data[1]));
         binder_put(b, "\"");
     }
-    json_path = binder_cut(b, start);
-    binder_put(b, ") -> ");
-    binder_put_quoted(b, json_path);
-    binder_put(b, ") END");
+    return binder_cut(b, start);
+}
+
+/* Steps into a computed value, which SQLite has to parse. json_extract makes 1 of true. */
+static void extract(struct binder *b, struct expr *e, struct slice steps)
+{
+    /* What stands before the value, and before the path. */
+    static const char *const parts[][2] = {
+        {")) THEN NULL WHEN json_type(quoit_to_json(", "), "},
+        {") IN ('true', 'false') THEN quoit_from_json(quoit_to_json(", ") -> "},
+        {") ELSE quoit_from_json(json_extract(quoit_to_json(", "), "}};
+    struct slice path = json_path_of(b, e, steps);
+
     e->kind = EXPR_OTHER;
-    e->after = (const char *)binder_cut(b, start).data;
-    expr_add(e, "CASE WHEN json_valid(quoit_to_json(", column_of(b, e->source, e->item, e->place));
-    expr_add(e, ")) THEN quoit_from_json(quoit_to_json(",
+    e->after = ")) END";
+    expr_add(e, "CASE WHEN NOT json_valid(quoit_to_json(",
              column_of(b, e->source, e->item, e->place));
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        expr_add(e, parts[i][0], column_of(b, e->source, e->item, e->place));
+        expr_add(e, parts[i][1], expr_new(b, EXPR_LITERAL, e->place));
+        e->last->value = datum_string(path);
+    }
 }
 
 /* Makes a column mean what lies these steps within it. */
