@@ -209,11 +209,21 @@ static struct expr *parse_parentheses(struct binder *b, struct slice first, bool
     return e;
 }
 
+/* As `order` is in `SELECT order o, total FROM`. */
+static bool is_before_alias(const struct binder *b)
+{
+    struct lexer ahead = b->lexer;
+
+    lexer_step(&ahead);
+    return ahead.now.kind == LEXEME_PATH && !lexeme_is_among(b->lexer.now, "SELECT DISTINCT") &&
+           lexeme_is_among(lexer_peek(&ahead), ", FROM");
+}
+
 static bool is_at_structure(const struct binder *b)
 {
     struct lexeme next = lexer_peek(&b->lexer);
 
-    if (b->is_native || !lexeme_is_among(b->lexer.now, STRUCTURE))
+    if (b->is_native || !lexeme_is_among(b->lexer.now, STRUCTURE) || is_before_alias(b))
         return false;
     if (next.kind == LEXEME_NUMBER)
         return next.text.data[0] != '+' && next.text.data[0] != '-';

@@ -106,19 +106,31 @@ static struct item *find_term(struct binder *b, const struct arm *arm, const str
     return arm_item(arm, (size_t)e->value.integer - 1);
 }
 
-/* The item that is written as the term is, or is a field of that name, or NULL. */
-static struct item *find_namesake(struct binder *b, const struct arm *arm, const struct expr *e)
+/* The item whose field has the term's name, as in `SELECT c.name FROM o JOIN c ... ORDER BY name`.
+ * In a compound query, also one that is written alike. In the native grammar's join, a name stays
+ * the first bucket's. */
+static struct item *find_namesake(struct binder *b, const struct arm *arm, const struct expr *e,
+                                  bool is_compound)
 {
+    const struct source *joined = arm->sources ? arm->sources->next : NULL;
     bool is_name = e->kind == EXPR_NAME && parse_name_len(e->word) == e->word.len;
     struct slice path = is_name ? names_path_of(b, parse_unquoted(b, e->word)) : e->place;
+    struct item *found = NULL;
+    size_t n = 0;
 
+    if (!is_compound &&
+        (!joined || (!joined->next && joined->table && joined->table->skips_sort_keys)))
+        return NULL;
     for (struct item *item = arm->items; item; item = item->next) {
         binder_step(b);
-        if ((is_name && slice_equal(item->path, path)) ||
-            (arm->query->arms->next && slice_equal(item->place, e->place)))
+        if (is_compound && slice_equal(item->place, e->place))
             return item;
+        if (is_name && slice_equal(item->path, path)) {
+            found = item;
+            n++;
+        }
     }
-    return NULL;
+    return n == 1 ? found : NULL;
 }
 
 static void resolve_terms(struct binder *b, struct scope scope, const struct expr *terms,
@@ -132,9 +144,7 @@ static void resolve_terms(struct binder *b, struct scope scope, const struct exp
         for (const struct arm *arm = scope.arm; arm && !item;
              arm = is_compound ? arm->next : NULL) {
             item = find_term(b, arm, e);
-            /* As in `SELECT c.name FROM orders o JOIN customers c ... ORDER BY name`. */
-            if (!item && !b->is_native && (is_compound || (arm->sources && arm->sources->next)))
-                item = find_namesake(b, arm, e);
+            item = item ? item : find_namesake(b, arm, e, is_compound);
         }
         if (!item && is_compound)
             binder_fail(b, e->place, "a compound query is sorted by a column's name or number");

@@ -3,7 +3,7 @@
 
 #include "client/sql/binder/passes.h"
 
-/* The passes recurse on the caller's stack, of which this takes under 128 KiB. */
+/* The passes recurse on the caller's stack, of which this takes up to 160 KiB. */
 #define DEPTH_MAX 200u
 /* Aliases and `*` multiply a text. No statement without them comes near these two. */
 #define STEPS_MAX 20000000u

@@ -127,6 +127,9 @@ static void names_find_their_columns(void **state)
     gives("SELECT from + 1, order * 2, case, not, current_date, length(current_date) FROM b WHERE "
           "order > from",
           "2 4 4 3 5 10;");
+    gives("SELECT order o, from f FROM b WHERE order > from", "2 1;");
+    gives("SELECT o._key, _key FROM u LEFT JOIN o ON o._key = _key GROUP BY _key HAVING _key < '3'",
+          "null '1';'2' '2';");
     gives("SELECT count(*) FROM o WHERE ts < current_date", "3;");
     gives("SELECT \"x\".\"at\".city || '' FROM u x LIMIT 1", "'Oslo';");
     gives("SELECT at.city FROM (SELECT * FROM (SELECT * FROM u)) WHERE age = 45", "'Rome';");
