@@ -148,7 +148,8 @@ int quoit_patch_apply(const struct quoit_update *update, const void *document, s
         return r;
     copy = malloc(patched->len);
     if (copy) {
-        *ret = memcpy(copy, patched->data, patched->len);
+        memcpy(copy, patched->data, patched->len);
+        *ret = copy;
         *ret_len = patched->len;
     }
     blob_unref(patched);
