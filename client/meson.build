@@ -5,7 +5,8 @@ binder_sources = files(
   'sql/binder/grouping.c', 'sql/binder/hints.c', 'sql/binder/names.c', 'sql/binder/native.c',
   'sql/binder/parse_expr.c', 'sql/binder/parse_operand.c', 'sql/binder/parse_query.c',
   'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
-  'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/support.c')
+  'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/support.c',
+  'sql/binder/assigned.c')
 libquoit_sources = binder_sources + files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',
   'library/del_range.c', 'library/explain_partitions.c', 'library/handle.c', 'library/indexes.c',
@@ -46,6 +47,8 @@ libquoit_sources = binder_sources + files(
   'select/key_ranges.c', 'select/unsupported.c')
 libquoit_sources += files('sql/coroutine.c', 'sql/dispatch.c', 'sql/read.c', 'sql/run.c',
   'sql/sandbox.c', 'sql/sqlite.c', 'sql/step.c', 'sql/temp_vfs.c')
+libquoit_sources += files('sql/dml/assignments.c', 'sql/dml/dml_statement.c', 'sql/dml/execute.c',
+  'sql/dml/find_rows.c', 'sql/dml/row_spool.c', 'sql/dml/write_rows.c')
 libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',
   'sql/table/cursor.c', 'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',
   'sql/table/row_map.c', 'sql/table/source.c', 'sql/table/tables.c')

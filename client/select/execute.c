@@ -195,6 +195,10 @@ static void begin_reading(struct quoit_select *s)
     struct walk_config config;
     uint32_t n_all, n_needed;
 
+    if (s->supplied.list && !program_folds(p)) {
+        s->phase = SELECT_GIVING;
+        return;
+    }
     select_reach(s, &n_all, &n_needed);
     if (s->max_partitions && n_needed > s->max_partitions) {
         select_fail(s, -ERR_REFUSED,
@@ -350,6 +354,24 @@ static int give_folded(struct quoit_select *s)
     return make_row(s, own);
 }
 
+static int give_supplied(struct quoit_select *s)
+{
+    const struct quoit_record *record = s->supplied.list;
+    struct key key;
+
+    if (s->supplied.n == 0 || s->plan.is_empty) {
+        s->phase = SELECT_ENDED;
+        return QUOIT_END;
+    }
+    s->supplied.list++;
+    s->supplied.n--;
+    s->plan.pushdown.output = PUSHDOWN_RECORDS;
+    s->plan.pushdown.filters = true;
+    key = (struct key){.partition = slice_of(record->key, record->key_len),
+                       .sort = slice_of(record->sort_key, record->sort_key_len)};
+    return use_record(s, &key, slice_of(record->value, record->value_len));
+}
+
 int select_next_row(struct quoit_select *s)
 {
     s->has_polled = false;
@@ -361,7 +383,9 @@ int select_next_row(struct quoit_select *s)
             continue;
         }
         if (e == 0)
-            e = s->phase == SELECT_READING ? read_on(s) : give_folded(s);
+            e = s->phase == SELECT_READING ? read_on(s)
+                : s->fold                  ? give_folded(s)
+                                           : give_supplied(s);
         s->n_rows += e == 0;
         if (e == 0 || e == SELECT_WAIT)
             return e;

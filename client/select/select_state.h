@@ -66,6 +66,11 @@ struct select_join {
     struct buf row;
 };
 
+struct select_records {
+    const struct quoit_record *list;
+    size_t n;
+};
+
 struct quoit_select {
     struct quoit *q;
     struct quoit_options options; /* with the handle's defaults filled in */
@@ -109,6 +114,9 @@ struct quoit_select {
     struct sql_source *source; /* NULL: SQLite will not be needed */
     struct sql_run *sql;       /* runs in place of this select; or NULL */
     bool is_too_big;           /* its only failure is that the fold has passed its limit */
+    struct sql_target *target; /* of an UPDATE or DELETE; or NULL */
+    /* If `list` is set, a select that does not fold reads these in place of its bucket. */
+    struct select_records supplied;
     /* If SQLite reads this select: takes the place of `row`, and no step polls the handle. */
     struct datum *table_row;
 };

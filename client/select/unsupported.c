@@ -11,14 +11,13 @@ static const struct unsupported {
     const char *text;
 } lacks[] = {
     {"CREATE DROP", true, "INDEX UNIQUE",
-     "a query only reads: indexes are created and dropped with `quoit admin index`"},
+     "indexes are created and dropped with `quoit admin index`"},
     {"CREATE DROP ALTER", true, NULL,
-     "a query only reads: buckets have no schema, and are created and dropped with `quoit admin "
-     "bucket`"},
-    {"INSERT UPDATE REPLACE UPSERT MERGE", true, NULL,
-     "INSERT and UPDATE are not supported: write records with `quoit put` or `quoit import`"},
-    {"DELETE TRUNCATE", true, NULL,
-     "DELETE is not supported: select _key, and delete those keys with `quoit del`"},
+     "buckets have no schema, and are created and dropped with `quoit admin bucket`"},
+    {"INSERT REPLACE UPSERT MERGE", true, NULL,
+     "INSERT is not supported: write records with `quoit put` or `quoit import`"},
+    {"UPDATE DELETE", true, NULL, UNSUPPORTED_WRITES},
+    {"TRUNCATE", true, NULL, "TRUNCATE is not supported: use DELETE FROM bucket"},
     {"BEGIN COMMIT ROLLBACK START", true, NULL,
      "a query is not part of a transaction: those are run with `quoit txn`"},
     {"SHOW DESCRIBE", true, NULL,

@@ -5,6 +5,8 @@
 
 #include "client/select/lexer.h"
 
+#define UNSUPPORTED_WRITES "a query only reads: a program runs UPDATE and DELETE with `execute`"
+
 /* A static sentence if the present token, which the parser cannot use, begins such SQL; or NULL. */
 const char *unsupported_explain(const struct lexer *l);
 

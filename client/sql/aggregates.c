@@ -84,7 +84,7 @@ static void return_total(sqlite3_context *ctx, enum program_item_kind kind)
     a.sum.has_minus_infinity |= t->n_infinite[1] > 0;
     d = aggregate_result(&a, kind);
     if (d.type == DATUM_WIDE)
-        sql_run_warn(sqlite.user_data(ctx), "a sum is " SQL_VALUE_ROUNDED);
+        sql_run_doubt(sqlite.user_data(ctx), "a sum is " SQL_VALUE_ROUNDED);
     sql_value_return(ctx, &d);
 }
 

@@ -8,11 +8,12 @@
  */
 #include <stdlib.h>
 
+#include "client/select/unsupported.h"
 #include "client/sql/run_state.h"
 #include "proto/base/c_string.h"
 #include "proto/results/sized.h"
 
-static const char *read_how(const struct quoit_select_how *theirs, struct quoit_select_how *ret)
+const char *sql_read_how(const struct quoit_select_how *theirs, struct quoit_select_how *ret)
 {
     _Static_assert(QUOIT_SELECT_PARALLEL_MAX == 64, "the sentence below");
     *ret = (struct quoit_select_how){0};
@@ -96,6 +97,8 @@ static int parse(struct quoit_select *s, struct slice text, const struct quoit_s
 
     if (e == -ERR_NO_MEMORY || (is_native && !program_folds(&s->statement.program)))
         return e;
+    if (e < 0 && quoit_sql_writes((const char *)text.data))
+        return select_refuse(mistake, e, UNSUPPORTED_WRITES);
     e = keep_source(s, text, how, !is_native || s->statement.uses_number_text, mistake);
     if (e == 0 && !is_native)
         e = open_on_sqlite(s, forced < 0 ? BINDER_PUSH_ALL : (enum binder_pushdown)forced, mistake);
@@ -124,9 +127,26 @@ static int fill(struct quoit_select *s, const char *text, const struct quoit_sel
     return parse(s, slice_str(text), how, mistake);
 }
 
-static int open_select(struct quoit *q, const char *text, const struct quoit_select_how *how,
-                       const struct quoit_options *options, struct quoit_select **ret,
-                       struct quoit_mistake *mistake)
+static void note_target(struct quoit_select *s)
+{
+    const struct bound_statement *bound = s->sql ? &s->sql->bound : NULL;
+
+    s->supplied = s->target->supplied;
+    s->target->n_mentions = bound ? 0 : 1;
+    for (size_t i = 0; bound && i < bound->n_tables; i++) {
+        for (size_t j = 0; bound->tables[i].offset == s->target->offset && j < bound->n_tables; j++)
+            s->target->n_mentions += !strcmp(bound->tables[i].bucket, bound->tables[j].bucket);
+    }
+}
+
+bool sql_select_is_runnable(const struct quoit_select *s)
+{
+    return s->sql && s->sql->is_runnable;
+}
+
+int sql_select_open(struct quoit *q, const char *text, const struct quoit_select_how *how,
+                    const struct quoit_options *options, struct sql_target *target,
+                    struct quoit_select **ret, struct quoit_mistake *mistake)
 {
     struct quoit_options o = options ? *options : (struct quoit_options){0};
     const char *why = text && ret ? handle_why_wrong(q, &o) : WIRE_MALFORMED "text or ret is NULL";
@@ -134,18 +154,21 @@ static int open_select(struct quoit *q, const char *text, const struct quoit_sel
     struct quoit_select *s;
     int e;
 
-    if (why || (why = read_how(how, &ours)))
+    if (why || (why = sql_read_how(how, &ours)))
         return select_refuse(mistake, -ERR_BAD_REQUEST, why);
     s = calloc(1, sizeof(*s));
     if (!s)
         return select_refuse(mistake, -ERR_NO_MEMORY, err_text(-ERR_NO_MEMORY));
     s->q = q;
     s->options = o;
+    s->target = target;
     e = fill(s, text, &ours, mistake);
     if (e < 0) {
         quoit_select_close(s);
         return e;
     }
+    if (target)
+        note_target(s);
     *ret = s;
     return 0;
 }
@@ -159,7 +182,7 @@ int quoit_select_open(struct quoit *q, const char *text, const struct quoit_sele
 
     if (mistake && !sized_valid(mistake))
         return -ERR_BAD_REQUEST;
-    e = open_select(q, text, how, options, ret, &ours);
+    e = sql_select_open(q, text, how, options, NULL, ret, &ours);
     if (mistake)
         sized_write(mistake, &ours, sizeof(ours));
     return e;

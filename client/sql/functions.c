@@ -116,7 +116,7 @@ static void contains(sqlite3_context *ctx, int n, sqlite3_value **values)
         if (element.type == DATUM_WIDE) {
             const struct sql_functions *f = sqlite.user_data(ctx);
 
-            sql_run_warn(f->run, "an array has " SQL_VALUE_ROUNDED);
+            sql_run_doubt(f->run, "an array has " SQL_VALUE_ROUNDED);
             element = datum_real(datum_double(&element));
         }
         is_found = datum_compare(&element, &d[1]) == 0;

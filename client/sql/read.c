@@ -52,6 +52,8 @@ int sql_read_open(struct sql_run *run, size_t table, const char *text,
     s->parallel = parent->parallel;
     s->max_partitions = parent->max_partitions;
     s->table_row = read->row;
+    if (t && parent->target && run->bound.tables[table].offset == parent->target->offset)
+        s->supplied = parent->supplied;
     e = statement_parse(&s->statement, slice_str(text), parameters, n_parameters, &mistake);
     if (e < 0) {
         free_read(read);

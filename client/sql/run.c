@@ -51,6 +51,20 @@ void sql_run_warn(struct sql_run *run, const char *format, ...)
     run->n_remarks += run->remarks[run->n_remarks] != NULL;
 }
 
+void sql_run_doubt(struct sql_run *run, const char *format, ...)
+{
+    char text[REMARK_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (run->select->target)
+        sql_run_fail(run, -ERR_REFUSED, "%s", text);
+    else
+        sql_run_warn(run, "%s", text);
+}
+
 /* ---- turns --------------------------------------------------------------------------------- */
 
 static void resume(struct sql_run *run)
@@ -208,6 +222,10 @@ static int init(struct sql_run *run, struct quoit_mistake *mistake)
     if (source->process_heap_bytes > 0)
         sqlite.hard_heap_limit64((sqlite3_int64)min_u64(source->process_heap_bytes, INT64_MAX));
     e = temp_vfs_init(&run->vfs, source->max_temp_bytes);
+    if (run->select->target && run->select->target->now_ms)
+        run->vfs.now_ms = run->select->target->now_ms;
+    else if (run->select->target)
+        run->select->target->now_ms = run->vfs.now_ms;
     if (e == 0)
         e = sql_prepare(run, mistake);
     sqlite_leave();

@@ -45,5 +45,8 @@ int sql_run_fail_sqlite(struct sql_run *run, sqlite3 *db, int rc);
 /* Adds a remark to the statement's progress, unless it is there already. */
 __attribute__((format(printf, 2, 3))) void sql_run_warn(struct sql_run *run, const char *format,
                                                         ...);
+/* The same for a warning that rows may be wrong. It fails an UPDATE or DELETE. */
+__attribute__((format(printf, 2, 3))) void sql_run_doubt(struct sql_run *run, const char *format,
+                                                         ...);
 
 #endif

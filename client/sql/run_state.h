@@ -15,6 +15,7 @@
 #include "client/select/select_state.h"
 #include "client/sql/binder/binder.h"
 #include "client/sql/coroutine.h"
+#include "client/sql/dispatch.h"
 #include "client/sql/functions.h"
 #include "client/sql/temp_vfs.h"
 

@@ -73,11 +73,13 @@ static int evaluate(void *ctx, const char *sql, struct datum *ret, char *why, si
 static int bind_source(struct sql_run *run, struct quoit_mistake *mistake)
 {
     const struct sql_source *source = run->select->source;
-    const struct binder_options options = {.parameters = source->parameters,
-                                           .n_parameters = source->n_parameters,
-                                           .pushdown = run->pushdown,
-                                           .evaluate = evaluate,
-                                           .ctx = run};
+    const struct binder_options options = {
+        .parameters = source->parameters,
+        .n_parameters = source->n_parameters,
+        .pushdown = run->pushdown,
+        .target_offset = run->select->target ? run->select->target->offset : 0,
+        .evaluate = evaluate,
+        .ctx = run};
     int rc, e;
 
     run->functions = (struct sql_functions){.run = run, .bound = &run->bound};

@@ -15,13 +15,6 @@
 
 #define SECTOR_BYTES 4096
 
-struct temp_file {
-    sqlite3_file base;
-    struct temp_vfs *vfs;
-    int fd;
-    uint64_t size;
-};
-
 /* /tmp is often in memory. */
 static const char *directory(void)
 {
@@ -176,6 +169,11 @@ static int open_file(sqlite3_vfs *base, const char *name, sqlite3_file *file, in
     if (ret_flags)
         *ret_flags = flags;
     return SQLITE_OK;
+}
+
+bool temp_vfs_open(struct temp_vfs *vfs, struct temp_file *ret)
+{
+    return open_file(&vfs->base, NULL, &ret->base, 0, NULL) == SQLITE_OK;
 }
 
 static int delete_file(sqlite3_vfs *base, const char *name, int syncs)

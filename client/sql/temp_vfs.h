@@ -23,6 +23,16 @@ struct temp_vfs {
     void *ctx;
 };
 
+struct temp_file {
+    sqlite3_file base;
+    struct temp_vfs *vfs;
+    int fd;
+    uint64_t size;
+};
+
+/* Opens a file for use without SQLite, for which only the vfs's bytes_max must be set. */
+bool temp_vfs_open(struct temp_vfs *vfs, struct temp_file *ret);
+
 /* After sqlite_load. bytes_max: as max_temp_bytes of struct quoit_select_how. 0 or -ERR_NO_MEMORY.
  */
 int temp_vfs_init(struct temp_vfs *vfs, uint64_t bytes_max);

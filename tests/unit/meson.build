@@ -269,6 +269,8 @@ unit_tests = {
     'client_limited': client_dep,
     'client_login': client_dep,
     'client_hlc_estimate': client_dep,
+    'dml_execute': [client_dep, rigs['wire_sample'], wrap_malloc_dep],
+    'dml_statement': client_dep,
     'client_memory': [client_dep, rigs['wire_sample'], wrap_malloc_dep],
     'client_pace': cli_dep,
     'client_period_name': client_dep,

@@ -162,6 +162,8 @@ ROOMS = {
     "client/select": ("proto/api", "proto/results", "client/library/*"),
     "client/sql": ("proto/api", "proto/results", "client/library/*", "client/select",
                    "client/sql/binder", "client/sql/table/tables.h"),
+    "client/sql/dml": ("proto/api", "proto/results", "client/library/*", "client/select/lexer.h",
+                       "client/sql/dispatch.h", "client/sql/temp_vfs.h"),
     "client/sql/table": ("proto/api", "client/select/query_warnings.h", "client/sql/run.h",
                          "client/sql/value.h", "client/sql/binder/binder.h",
                          "client/select/statement.h"),

@@ -42,6 +42,8 @@ static void run_passes(struct binder *b)
         binder_fail(b, (struct slice){0}, "a statement cannot hold a zero byte: use a parameter");
     b->is_native = native_parses(b, text, b->options->n_parameters);
     b->top = parse_statement(b);
+    if (b->options->target_offset > 0)
+        assigned_keep_booleans(b, b->top);
     resolve_query(b, b->top);
     if (b->options->pushdown != BINDER_PUSH_NOTHING)
         push_down(b);

@@ -27,6 +27,9 @@ static void emit_literal(struct binder *b, const struct expr *e)
     const struct datum *d = &e->value;
     char digits[3];
 
+    if (d->type == DATUM_WIDE && b->options->target_offset > 0)
+        binder_fail(b, e->place,
+                    "SQLite would round this integer: `quoit patch` stores it exactly");
     if (d->type == DATUM_BOOLEAN) {
         binder_put(b, d->boolean ? "x'31'" : "x'30'");
     } else if (d->type == DATUM_REAL && isfinite(d->real)) {

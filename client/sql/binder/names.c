@@ -391,7 +391,9 @@ static bool bind_clock(struct binder *b, const struct scope *scope, struct expr 
     for (size_t i = 0; !b->is_native && i < sizeof(clocks) / sizeof(clocks[0]); i++) {
         if (!word_is_among(e->word, clocks[i][0]))
             continue;
-        if (scope->takes_path && scope->arm) {
+        /* What SET assigns comes before the bucket, and has no released meaning to keep. */
+        if (scope->takes_path && scope->arm &&
+            e->place.data >= b->lexer.text.data + b->options->target_offset) {
             struct candidates c =
                 find_candidates(b, scope->arm, names_path_of(b, e->word), e->place);
 

@@ -155,4 +155,7 @@ void push_groups(struct binder *b, struct arm *arm);
 void emit_between(struct binder *b, const char *before, struct expr *e, const char *after);
 void emit_query(struct binder *b, const struct subquery *q);
 
+/* ---- assigned.c: for the select of an UPDATE, before its names are resolved ---- */
+void assigned_keep_booleans(struct binder *b, const struct subquery *q);
+
 #endif

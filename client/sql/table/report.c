@@ -150,13 +150,13 @@ static void warn_about_column(const struct table *t, size_t column)
     if (c->is_compared)
         warn_about_types(t, column);
     if (c->is_guessed && t->types[column] == 1u << DATUM_NULL)
-        sql_run_warn(t->all->run,
-                     "%s was taken as a field of %s, but none of the records read has it. If it "
-                     "belongs to another table, qualify it with that table's name or alias",
-                     column_name(t, column), t->bound->bucket);
+        sql_run_doubt(t->all->run,
+                      "%s was taken as a field of %s, but none of the records read has it. If it "
+                      "belongs to another table, qualify it with that table's name or alias",
+                      column_name(t, column), t->bound->bucket);
     if (!c->is_key && t->types[column] & 1u << DATUM_WIDE)
-        sql_run_warn(t->all->run, "%s in %s has " SQL_VALUE_ROUNDED, column_name(t, column),
-                     t->bound->bucket);
+        sql_run_doubt(t->all->run, "%s in %s has " SQL_VALUE_ROUNDED, column_name(t, column),
+                      t->bound->bucket);
 }
 
 void sql_tables_warn(const struct sql_tables *all)

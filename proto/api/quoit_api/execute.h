@@ -15,7 +15,7 @@
  * version that is replaced. The statement as a whole is not atomic. UPDATE needs a strong bucket,
  * and keeps expiry times. Both need the permissions to read and to write.
  *
- * Beyond 8 MiB, the keys and new values wait in a temporary file, under the limit of a select. */
+ * Beyond 8 MiB, the keys and new values wait in a temporary file of up to max_temp_bytes. */
 struct quoit_execute;
 
 /* True if the text is meant as an UPDATE or DELETE, valid or not. */
@@ -37,7 +37,8 @@ QUOIT_API int quoit_execute_explain(struct quoit_execute *execute, int wait_ms,
  * may be NULL. Any failure ends the statement, also that of one partition. Besides a select's:
  *
  * -QUOIT_ERR_NOT_STRONG: an UPDATE of a bucket that is not strong.
- * -QUOIT_ERR_REFUSED: SET does not fit a record, or the temporary file has reached its limit. */
+ * -QUOIT_ERR_REFUSED: SET does not fit a record; the temporary file has reached its limit; a
+ * select would warn that it has guessed the table of a field, or rounded a long integer. */
 QUOIT_API int quoit_execute_count(struct quoit_execute *execute, int wait_ms,
                                   struct quoit_result *ret);
 
@@ -69,7 +70,7 @@ struct quoit_execute_progress {
     size_t n_remarks;
 };
 
-/* Sends no request. Returns as quoit_select_progress. */
+/* Sends no request. Returns 0, or -QUOIT_ERR_BAD_REQUEST if the size was not set. */
 QUOIT_API int quoit_execute_progress(struct quoit_execute *execute,
                                      struct quoit_execute_progress *ret);
 

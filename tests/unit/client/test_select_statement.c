@@ -328,8 +328,8 @@ static void other_sql_is_refused_at_its_place(void **state)
         {"SELECT a FROM t ORDER BY a {NULLS} LAST", "expected"},
         {"SELECT a FROM t {UNION} SELECT a FROM u", "expected"},
         {"{INSERT} INTO t VALUES (1)", "quoit put"},
-        {" {update} t SET a = 1", "quoit put"},
-        {"{DELETE} FROM t", "quoit del"},
+        {" {update} t SET a = 1", "execute"},
+        {"{DELETE} FROM t", "execute"},
         {"{CREATE} INDEX i ON t (a)", "quoit admin index"},
         {"{CREATE} TABLE t (a)", "quoit admin bucket"},
     };

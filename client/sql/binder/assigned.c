@@ -1,0 +1,58 @@
+/* assigned: makes a condition that SET assigns a boolean. SQLite's 1 would not equal `true` in
+ * later queries. See passes.h. */
+#include "client/sql/binder/passes.h"
+
+static bool has_word(const char *sql, const char *word)
+{
+    return sql && strstr(sql, word);
+}
+
+static bool is_condition(const struct expr *e)
+{
+    const char *op = e->last ? e->last->before : NULL;
+
+    return e->kind >= EXPR_AND || has_word(op, " IS ") || has_word(op, "GLOB") ||
+           has_word(op, "EXISTS") || has_word(e->after, "IN ()");
+}
+
+/* True if the value of this operand may become that of the expression, or a part of it. */
+static bool passes_on(const struct expr *e, const struct expr *operand)
+{
+    return has_word(operand->before, "THEN") || has_word(operand->before, "ELSE") ||
+           (expr_calls(e, "IIF") && operand != e->first) ||
+           expr_calls(e,
+                      "COALESCE IFNULL JSON_ARRAY JSON_OBJECT JSON_SET JSON_INSERT JSON_REPLACE");
+}
+
+static void keep_boolean(struct binder *b, struct expr *e)
+{
+    binder_enter(b, e->place);
+    if (is_condition(e)) {
+        struct expr *condition = expr_new(b, EXPR_OTHER, e->place), around = *condition;
+
+        *condition = *e;
+        around.before = e->before;
+        around.next = e->next;
+        around.after = " WHEN 1 THEN x'31' WHEN 0 THEN x'30' END";
+        condition->next = NULL;
+        *e = around;
+        expr_add(e, "CASE ", condition);
+    } else if (e->kind == EXPR_QUERY) {
+        assigned_keep_booleans(b, e->query);
+    } else {
+        for (struct expr *x = e->first; x; x = x->next) {
+            if (passes_on(e, x))
+                keep_boolean(b, x);
+        }
+    }
+    binder_leave(b);
+}
+
+/* A compound's values, and one that has an alias, may be compared with numbers. */
+void assigned_keep_booleans(struct binder *b, const struct subquery *q)
+{
+    for (const struct item *item = q->arms->items; item && !q->arms->next; item = item->next) {
+        if (item->expr && !item->has_alias)
+            keep_boolean(b, item->expr);
+    }
+}

@@ -1,0 +1,24 @@
+/* dispatch: opens the select of an UPDATE or DELETE. */
+#ifndef QUOIT_CLIENT_SQL_DISPATCH_H
+#define QUOIT_CLIENT_SQL_DISPATCH_H
+
+#include "client/select/select_state.h"
+
+/* The table whose records are to be written. */
+struct sql_target {
+    size_t offset;                  /* of its bucket's name in the text */
+    struct select_records supplied; /* if there are any, the table has only these */
+    int64_t now_ms;                 /* SQLite's clock: set by the first select, and then kept */
+    size_t n_mentions;              /* set: tables of that bucket; 0: the name is not a bucket's */
+};
+
+/* Copies a program's struct, which may be NULL. Returns why it is not valid, or NULL. Static. */
+const char *sql_read_how(const struct quoit_select_how *theirs, struct quoit_select_how *ret);
+/* As quoit_select_open, but `mistake` is required. `target` is borrowed, and may be NULL. */
+int sql_select_open(struct quoit *q, const char *text, const struct quoit_select_how *how,
+                    const struct quoit_options *options, struct sql_target *target,
+                    struct quoit_select **ret, struct quoit_mistake *mistake);
+/* True if quoit_select_next has work to do without an answer. */
+bool sql_select_is_runnable(const struct quoit_select *s);
+
+#endif

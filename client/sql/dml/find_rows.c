@@ -1,0 +1,179 @@
+/* find_rows: the first pass: looks up the bucket, runs the SELECT, and spools its rows.
+ *
+ * Each edit is tried here and discarded, so that a SET which does not fit some record is refused
+ * before anything is written.
+ */
+#include <stdio.h>
+
+#include "client/select/lexer.h"
+#include "client/sql/dml/execute_state.h"
+#include "proto/base/c_string.h"
+#include "proto/base/number.h"
+#include "proto/query/datum.h"
+#include "proto/results/status.h"
+
+#define SHOWN_KEY_BYTES 48u /* leaves room for a node's sentence */
+
+struct slice execute_digest(const struct quoit_execute *x, struct slice value,
+                            uint8_t ret[SIPHASH_BYTES])
+{
+    struct siphash hash;
+
+    (void)slice_take_text(&value, "\xef\xbb\xbf"); /* a SELECT drops a byte order mark */
+    siphash_init(&hash, x->digest_key);
+    siphash_add(&hash, value);
+    siphash_finish(&hash, ret, SIPHASH_BYTES);
+    return slice_of(ret, SIPHASH_BYTES);
+}
+
+static void show_key(const char *label, struct slice key, char text[DEL_RULES_TEXT_BYTES])
+{
+    struct datum shown = datum_string(slice_of(key.data, min_u64(key.len, SHOWN_KEY_BYTES)));
+    struct buf json = {0};
+
+    if (key.len > 0 && datum_print(&shown, &json) == 0)
+        chars_append(text, DEL_RULES_TEXT_BYTES, "%s%.*s%s", label,
+                     (int)min_u64(json.len, SHOWN_KEY_BYTES), (const char *)json.data,
+                     json.len > SHOWN_KEY_BYTES ? "..." : "");
+    buf_deinit(&json);
+}
+
+const char *execute_name_row(const struct spooled_row *row, struct slice why,
+                             char ret[DEL_RULES_TEXT_BYTES])
+{
+    ret[0] = '\0';
+    show_key("record ", row->key, ret);
+    show_key(" with sort key ", row->sort, ret);
+    chars_append(ret, DEL_RULES_TEXT_BYTES, ": %.*s", (int)why.len, (const char *)why.data);
+    return ret;
+}
+
+/* ---- the bucket ---------------------------------------------------------------------------- */
+
+static void take_bucket(const struct session_done *done)
+{
+    struct quoit_execute *x = done->told;
+    const struct wire_bucket_result *list = done->code < 0 ? NULL : &done->response->u.bucket;
+    struct slice why = done->text.len ? done->text : slice_str(err_text(done->code));
+    const char *name = x->statement.bucket;
+
+    x->n_asked--;
+    for (size_t i = 0; list && i < list->n_buckets; i++) {
+        const struct bucket *b = &list->buckets[i];
+
+        if (b->base || !slice_equal(b->name, slice_str(name)))
+            continue;
+        x->options.bucket =
+            status_request_id(b->id, bucket_successor(list->buckets, list->n_buckets, b->id));
+        x->is_strong = b->kind == BUCKET_STRONG;
+    }
+    if (done->code < 0 && done->code != -ERR_UNKNOWN_BUCKET)
+        execute_end(x, done->code, "%.*s", (int)why.len, (const char *)why.data);
+    else if (!x->options.bucket)
+        execute_end(x, -ERR_UNKNOWN_BUCKET,
+                    "there is no bucket %s; `quoit admin bucket list` shows the buckets", name);
+    else if (!x->is_strong && !x->statement.is_delete)
+        execute_end(x, -ERR_NOT_STRONG,
+                    "UPDATE needs a strong bucket, and %s is of the kind lww, where it could undo "
+                    "concurrent writes; `quoit admin bucket copy` with --kind strong makes one",
+                    name);
+    else if (x->phase == EXECUTE_RESOLVING)
+        x->phase = EXECUTE_FINDING;
+}
+
+bool execute_resolve(struct quoit_execute *x)
+{
+    const struct wire_bucket_request find = {.order = BUCKET_FIND,
+                                             .bucket.name = slice_str(x->statement.bucket)};
+    struct session_request req = {.wire = {.op = OP_BUCKET, .u.bucket = &find},
+                                  .take = take_bucket};
+    int e = x->n_asked > 0 ? 0 : execute_submit(x, &req);
+
+    if (e == 0 || e == -ERR_FULL)
+        return false;
+    execute_end(x, e, "%s", err_text(e));
+    return true;
+}
+
+/* ---- the rows ------------------------------------------------------------------------------ */
+
+static void spool_row(struct quoit_execute *x, const struct quoit_value *row)
+{
+    struct slice value = dml_cell(row, DML_STORED);
+    uint8_t digest[SIPHASH_BYTES];
+    char text[DEL_RULES_TEXT_BYTES];
+    const char *why;
+    int e = assignments_pack(&x->statement, row, &x->assigned, &why);
+    struct spooled_row found = {.key = dml_cell(row, DML_KEY),
+                                .sort = dml_cell(row, DML_SORT),
+                                .digest = execute_digest(x, value, digest),
+                                .assigned = buf_slice(&x->assigned),
+                                .value_bytes = value.len};
+
+    for (size_t i = 0; i < x->statement.n_assignments; i++)
+        x->has_value[i] |= row[DML_ASSIGNED + i].kind != QUOIT_VALUE_NULL;
+    if (e == 0)
+        e = assignments_apply(&x->statement, found.assigned, value, &x->edited, &why);
+    if (e < 0)
+        execute_end(x, e, "%s", execute_name_row(&found, slice_str(why), text));
+    else if ((e = row_spool_add(&x->spool, &found)) < 0)
+        execute_end_spool(x, e);
+    else
+        x->progress.n_remaining = ++x->progress.n_matched;
+}
+
+/* As in `SET city = Oslo`. Returns the first such expression, or an empty one. */
+static struct slice always_null(const struct quoit_execute *x)
+{
+    for (size_t i = 0; x->progress.n_matched > 0 && i < x->statement.n_assignments; i++) {
+        struct lexeme whole = {.kind = LEXEME_PATH, .text = x->statement.assignments[i].expression};
+
+        if (!x->has_value[i] && !lexeme_is_among(whole, "NULL ?"))
+            return whole.text;
+    }
+    return slice_str("");
+}
+
+static bool keep_remarks(struct quoit_execute *x)
+{
+    struct quoit_select_progress p = {.size = sizeof(p)};
+    struct slice suspect = always_null(x);
+    char text[DEL_RULES_TEXT_BYTES];
+    const char **remarks;
+
+    snprintf(text, sizeof(text),
+             "`%.*s` is NULL in every row, so SET stores null: check the names of its fields, and "
+             "put strings in single quotes",
+             LEXER_SHOW(suspect));
+    if (quoit_select_progress(x->select, &p) < 0 ||
+        !(remarks = arena_alloc(&x->arena, (p.n_remarks + 1) * sizeof(*remarks))))
+        return false;
+    for (size_t i = 0; i < p.n_remarks + (suspect.len > 0); i++) {
+        remarks[i] = chars_keep(&x->arena, slice_str(i < p.n_remarks ? p.remarks[i] : text));
+        if (!remarks[i])
+            return false;
+    }
+    x->progress.remarks = remarks;
+    x->progress.n_remarks = p.n_remarks + (suspect.len > 0);
+    return true;
+}
+
+bool execute_find(struct quoit_execute *x)
+{
+    const struct quoit_value *row;
+    struct quoit_result result;
+    int e = execute_next_row(x, &row, &result);
+
+    if (e == 0) {
+        spool_row(x, row);
+    } else if (e < 0) {
+        execute_end(x, e, "%s", result.text);
+    } else if (e == QUOIT_END && !keep_remarks(x)) {
+        execute_end_spool(x, -ERR_NO_MEMORY);
+    } else if (e == QUOIT_END && x->code == 0) {
+        execute_close_select(x);
+        x->counted_ms = client_uv_clock();
+        x->phase = EXECUTE_COUNTED;
+    }
+    return e != QUOIT_NOT_FOUND;
+}
