@@ -78,7 +78,7 @@ quoit_sources = files(
   'range/record_printer.c',
   'range/key_range_args.c',
   'range/stream.c', 'users/access_cmd.c', 'verbs.c',
-  'query/result_table.c', 'query/printer.c', 'query/query_input.c',
+  'query/result_table.c', 'query/printer.c', 'query/query_input.c', 'query/write_statement.c',
   'simulate/workload_reader.c', 'simulate/view.c',
   'watch/event_line.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',

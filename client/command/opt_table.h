@@ -95,6 +95,7 @@
     X(OPT_PAGE, 0, "page", "TOKEN", NULL, "continue from this page token")                         \
     X(OPT_DEADLINE, 0, "deadline", "TIME", NULL, "stop after TIME; report what is missing")        \
     X(OPT_PARALLEL, 0, "parallel", "N", NULL, "partitions at once [16]; grows if unset")           \
+    X(OPT_MAX_TEMP, 0, "max-temp", "BYTES", NULL, "limit of temporary files [4GiB]")               \
     X(OPT_MAX_PARTITIONS, 0, "max-partitions", "N", NULL, "exit 9 if it would read more than N")   \
     X(OPT_INITIAL, 0, "initial", NULL, NULL, "print all existing records first")                   \
     X(OPT_STATE, 0, "state", "FILE", NULL, "keep the resume token in FILE")                        \

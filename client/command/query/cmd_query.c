@@ -1,19 +1,22 @@
-/* cmd_query: `quoit query` runs an SQL query, and prints the rows or the query plan. */
+/* cmd_query: `quoit query` runs an SQL statement, and prints the rows or the query plan. */
 #include <poll.h>
 #include <unistd.h>
 
 #include "client/command/query/printer.h"
 #include "client/command/query/query_input.h"
+#include "client/command/query/write_statement.h"
 #include "client/command/range/scan_progress.h"
 #include "client/command/range/scan_summary.h"
 
 #define QUERY_TICK_MS 100 /* between two looks at Ctrl-C, and two writes of collected rows */
 #define QUERY_HOLD_MS 700 /* a table waits this long behind its first row for more of its widths */
+#define QUERY_HEAP_BYTES (256u << 20) /* of SQLite: a runaway statement fails, and does not swap */
 
 struct run {
     struct cli *cli;
     struct sql_text sql_text;
     struct quoit_select *select;
+    struct quoit_execute *execute; /* in its place, for UPDATE and DELETE */
     struct quoit_select_plan plan;
     struct quoit_select_progress progress;
     struct quoit_result result;
@@ -27,6 +30,7 @@ struct run {
 static void run_deinit(struct run *run)
 {
     quoit_select_close(run->select);
+    quoit_execute_close(run->execute);
     printer_deinit(&run->printer);
     sql_text_deinit(&run->sql_text);
 }
@@ -43,13 +47,18 @@ static int read_options(const struct cli *cli, struct quoit_select_how *how)
         code = cli_number(cli, OPT_PARALLEL, 1, QUOIT_SELECT_PARALLEL_MAX, &parallel);
     if (code == CLI_OK)
         code = cli_number(cli, OPT_MAX_PARTITIONS, 1, UINT32_MAX, &max_partitions);
+    if (code == CLI_OK)
+        code = cli_number(cli, OPT_MAX_TEMP, 0, INT64_MAX, &how->max_temp_bytes);
+    if (cli->opt.of[OPT_MAX_TEMP] && how->max_temp_bytes == 0)
+        how->max_temp_bytes = QUOIT_SELECT_NO_TEMP;
+    how->process_heap_bytes = QUERY_HEAP_BYTES;
     how->parallel = (uint32_t)parallel;
     how->max_partitions = (uint32_t)max_partitions;
     how->page = page && *page ? page : NULL;
     return code;
 }
 
-static int open_select(struct run *run)
+static int open_statement(struct run *run)
 {
     struct quoit_select_how how = {.size = sizeof(how)};
     struct quoit_mistake mistake = {.size = sizeof(mistake)};
@@ -64,14 +73,18 @@ static int open_select(struct run *run)
         return code;
     how.parameters = s->parameters;
     how.n_parameters = s->n_parameters;
-    r = quoit_select_open(run->cli->q, sql_text_query(s), &how, NULL, &run->select, &mistake);
+    if (quoit_sql_writes(sql_text_query(s)))
+        r = quoit_execute_open(run->cli->q, sql_text_query(s), &how, NULL, &run->execute, &mistake);
+    else
+        r = quoit_select_open(run->cli->q, sql_text_query(s), &how, NULL, &run->select, &mistake);
     if (r == -QUOIT_ERR_NO_MEMORY)
         return report_exit(CLI_ERROR, "query: out of memory");
     if (r < 0) {
         sql_text_report(s, &mistake);
         return CLI_USAGE;
     }
-    run->printer.n_columns = quoit_select_columns(run->select, &run->printer.names);
+    if (run->select)
+        run->printer.n_columns = quoit_select_columns(run->select, &run->printer.names);
     return cli_greet(run->cli);
 }
 
@@ -87,10 +100,10 @@ static int report_failure(const struct run *run)
 {
     const struct quoit_result *r = &run->result;
 
-    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET ||
+    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET || r->code == -QUOIT_ERR_NOT_STRONG ||
         (r->code == -QUOIT_ERR_DEADLINE && run->cli->opt.of[OPT_DEADLINE]))
         return report_exit(exit_of_code(r->code), "query: %s.", r->text);
-    if (r->code == -QUOIT_ERR_BAD_REQUEST && run->cli->opt.of[OPT_PAGE])
+    if (r->code == -QUOIT_ERR_BAD_REQUEST && (run->cli->opt.of[OPT_PAGE] || run->plan.uses_sqlite))
         return report_exit(CLI_USAGE, "query: %s.", r->text);
     return report_request(run->cli, "query", r);
 }
@@ -101,7 +114,9 @@ static int find_plan(struct run *run)
 
     interrupt_catch();
     do
-        r = quoit_select_explain(run->select, QUERY_TICK_MS, &run->plan, &run->result);
+        r = run->execute
+                ? quoit_execute_explain(run->execute, QUERY_TICK_MS, &run->plan, &run->result)
+                : quoit_select_explain(run->select, QUERY_TICK_MS, &run->plan, &run->result);
     while (r == QUOIT_NOT_FOUND && !interrupted());
     return interrupted() ? CLI_INTERRUPTED : r < 0 ? report_failure(run) : CLI_OK;
 }
@@ -123,13 +138,18 @@ static int print_plan(const struct cli *cli, const struct quoit_select_plan *pla
                                        field_bool("global", plan->is_global),
                                        field_said("why_no_index", plan->why_no_index),
                                        field_bool("streams", plan->streams),
+                                       field_bool("uses_sqlite", plan->uses_sqlite),
                                    }));
     if (text_show_lines(slice_str(plan->text), &shown) < 0 || buf_append(&shown, "", 1) < 0)
         return report_exit(CLI_ERROR, "query: out of memory");
-    if (cli->out_tty)
-        screen_words_to(stdout, "", 0, (const char *)shown.data);
-    else
-        puts((const char *)shown.data);
+    for (char *rest = (char *)shown.data; rest;) {
+        const char *line = strsep(&rest, "\n");
+
+        if (cli->out_tty)
+            screen_words_to(stdout, "", (int)strspn(line, " "), line + strspn(line, " "));
+        else
+            puts(line);
+    }
     return CLI_OK;
 }
 
@@ -258,6 +278,17 @@ static int report_summary(struct run *run)
     return code;
 }
 
+/* Ends a query that has failed as a whole. Rows that it has printed are right, but not all. */
+static int report_cut_off(struct run *run)
+{
+    if (run->printer.n_rows == 0)
+        return report_failure(run);
+    if (printer_end(&run->printer, outcome_json(run)) < 0)
+        return CLI_ERROR;
+    return report_exit(CLI_PARTIAL, "query: INCOMPLETE after %s: %s.",
+                       text_counted(run->printer.n_rows, "row").s, run->result.text);
+}
+
 static int run_select(struct run *run)
 {
     struct scan_summary *e = &run->scan_summary;
@@ -271,6 +302,8 @@ static int run_select(struct run *run)
         r = look_at_progress(run);
     if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
         return report_failure(run);
+    if (r == 0 && e->code < 0 && run->progress.uses_sqlite)
+        return report_cut_off(run);
     if (is_join_denied)
         e->progress.n_done = 0;
     if (r == 0 && scan_summary_is_refusal(e))
@@ -291,28 +324,32 @@ static int cmd_query(struct cli *cli)
                       .progress = {.size = sizeof(run.progress)},
                       .selection = {.what = "query"},
                       .printer = {.cli = cli}};
-    int code = open_select(&run);
+    int code = open_statement(&run);
 
     run.scan_summary = scan_summary_of(cli, &run.selection);
+    if (code == CLI_OK && run.execute && !run.sql_text.explains)
+        return write_statement_run(cli, run.execute);
     if (code == CLI_OK)
         code = find_plan(&run);
     if (code != CLI_OK)
         return code;
+    if (run.plan.uses_sqlite && cli_is_json(cli) && printer_number_duplicates(&run.printer) < 0)
+        return report_exit(CLI_ERROR, "query: out of memory");
     return run.sql_text.explains ? print_plan(cli, &run.plan) : run_select(&run);
 }
 
 const struct verb verb_query = {
     .name = "query",
     .usage = "SQL [PARAMETER...]",
-    .summary = "Query a bucket's JSON values with SQL.",
-    .about = "SELECT items FROM bucket [USE INDEX (name)]\n"
-             "  [LEFT JOIN bucket b ON b._key = path] [WHERE condition] [GROUP BY paths]\n"
-             "  [ORDER BY item [DESC]] [LIMIT n];\n\n"
-             "An item is *, a path such as age, address.city or tags[0], or count, sum, min,\n"
-             "max or avg of a path. _key and _sort are the key and the sort key. Conditions\n"
-             "support = != < <= > >=, BETWEEN, IN, LIKE 'prefix%', IS NULL, AND, OR and NOT. A\n"
-             "missing field is NULL. Types are not converted, so the string '31' is not\n"
-             "greater than 30; `quoit import --types auto` imports numbers as numbers.\n\n"
+    .summary = "Query, update or delete JSON values with SQL.",
+    .about = "  SELECT ... FROM bucket [USE INDEX (name)] ...;\n"
+             "  UPDATE bucket SET path = expression, ... [WHERE condition];\n"
+             "  DELETE FROM bucket [WHERE condition];\n\n"
+             "The dialect is SQLite's, with joins, subqueries, WITH and window functions, plus\n"
+             "ILIKE, date_trunc and 'x' IN tags. A column is a path such as age, address.city\n"
+             "or tags[0]; _key and _sort are the key and the sort key. A missing field is\n"
+             "NULL. Types are not converted, so the string '31' is not greater than 30;\n"
+             "`quoit import --types auto` imports numbers as numbers.\n\n"
              "Each ? is bound to a PARAMETER: 30 and -1.5 are numbers, true and false are\n"
              "booleans, and anything else, including 007, is a string. text:30 is the string\n"
              "30. SQL can be - for standard input, or @FILE. In the shell, just type the SQL.\n\n"
@@ -321,16 +358,23 @@ const struct verb verb_query = {
              "with \\N for NULL. In CSV, text that a spreadsheet would run as a formula is\n"
              "prefixed with an apostrophe. Unreadable partitions are reported on stderr, and\n"
              "the result covers the rest. Plain rows can be paginated with --page, as in\n"
-             "`quoit scan`.",
+             "`quoit scan`.\n\n"
+             "What the nodes cannot compute runs in this process, on SQLite. Such a query has\n"
+             "no pages, fails if a partition is unreadable, and may spill to $TMPDIR;\n"
+             "--max-temp 0 forbids that.\n\n"
+             "UPDATE and DELETE count their rows and ask before they write. Each row is\n"
+             "atomic, but the statement is not. UPDATE needs a strong bucket.",
     .examples = "  quoit query \"SELECT city, count(*) FROM users WHERE age > 30 GROUP BY city\"\n"
                 "  quoit query \"SELECT * FROM users WHERE email = ?\" \"text:$email\"\n"
                 "  quoit query \"SELECT name, age FROM users ORDER BY age DESC LIMIT 10\" -o csv\n"
+                "  quoit query \"UPDATE shop SET price = price * 2 WHERE stock < 5\" --dry-run\n"
                 "  quoit query --explain @report.sql\n",
     .outputs = "table|tsv|csv|json|jsonl|raw",
     .options = OPTIONS(OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
-                       OPT_NO_HEADER),
+                       OPT_MAX_TEMP, OPT_NO_HEADER, OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_QUIET),
     .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only show the query plan"},
+                         {OPT_DRY_RUN, NULL, "UPDATE, DELETE: only count the rows"},
                          {OPT_NO_HEADER, NULL, "omit the header row of a table or CSV"}),
     .exits = "0 done, even with no rows; 2 invalid query; 9 refused;\n"
              "      10 incomplete; if nothing could be read: 5, 6 or 8, as `quoit scan`",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/command/text/lines.h"
+#include "proto/base/c_string.h"
 #include "proto/base/utf8.h"
 
 #define PRINTER_FLUSH_BYTES (64u << 10)
@@ -13,6 +14,34 @@ void printer_deinit(struct printer *p)
     result_table_deinit(&p->table);
     buf_deinit(&p->lines);
     buf_deinit(&p->scratch);
+    for (size_t i = 0; p->own_names && i < p->n_columns; i++)
+        free(p->own_names[i]);
+    free(p->own_names);
+}
+
+int printer_number_duplicates(struct printer *p)
+{
+    const char *const *given = p->names;
+
+    p->own_names = calloc(p->n_columns + 1, sizeof(*p->own_names));
+    if (!p->own_names)
+        return -QUOIT_ERR_NO_MEMORY;
+    p->names = (const char *const *)p->own_names;
+    for (size_t i = 0; i < p->n_columns; i++) {
+        size_t size = strlen(given[i]) + sizeof(":4294967295");
+        char *name = p->own_names[i] = malloc(size);
+        bool is_taken = chars_find(given, i, given[i]) >= 0;
+
+        if (!name)
+            return -QUOIT_ERR_NO_MEMORY;
+        chars_copy(name, size, slice_str(given[i]));
+        for (unsigned n = 2; is_taken; n++) {
+            snprintf(name, size, "%s:%u", given[i], n);
+            is_taken =
+                chars_find(p->names, i, name) >= 0 || chars_find(given, p->n_columns, name) >= 0;
+        }
+    }
+    return 0;
 }
 
 static void note(struct printer *p, int code)

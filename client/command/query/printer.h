@@ -22,7 +22,8 @@ struct printer {
     const struct cli *cli;
     const char *const *names;
     size_t n_columns;
-    bool is_partial; /* the rows are aggregates of some partitions only; JSON says so in each */
+    bool is_partial;  /* the rows are aggregates of some partitions only; JSON says so in each */
+    char **own_names; /* of printer_number_duplicates */
     enum cli_output format;
     uint64_t n_rows;
     struct result_table table;
@@ -31,6 +32,9 @@ struct printer {
 };
 
 void printer_deinit(struct printer *p);
+
+/* Renames columns a, a to a, a:2, since a JSON parser would drop one. 0 or -QUOIT_ERR_NO_MEMORY. */
+int printer_number_duplicates(struct printer *p);
 
 /* All return 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_IO if stdout takes no more. */
 int printer_add(struct printer *p, const struct quoit_value *row);

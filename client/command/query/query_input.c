@@ -70,6 +70,17 @@ static void take_explain(struct sql_text *s)
     s->explains = true;
 }
 
+static bool is_first_word(const char *text)
+{
+    static const char *const words[] = {"SELECT", "EXPLAIN", "WITH", "VALUES", "UPDATE", "DELETE"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (!strcasecmp(text, words[i]))
+            return true;
+    }
+    return false;
+}
+
 int sql_text_read(struct sql_text *s, const struct cli *cli)
 {
     const char *first = cli->opt.args[1];
@@ -78,7 +89,7 @@ int sql_text_read(struct sql_text *s, const struct cli *cli)
 
     if (code != CLI_OK)
         return code;
-    if (cli->opt.n_args > 2 && (!strcasecmp(first, "SELECT") || !strcasecmp(first, "EXPLAIN")))
+    if (cli->opt.n_args > 2 && is_first_word(first))
         return report_usage(cli, "query: the text of the query is one argument: put it in quotes");
     s->n_parameters = (size_t)cli->opt.n_args - 2;
     s->parameters = calloc(s->n_parameters + 1, sizeof(*s->parameters));

@@ -138,7 +138,7 @@ static void offer_arguments(struct offers *o, const struct context *c)
         offer_verbs(o, NULL);
         offer_items(o, is_help ? "exit-codes|environment|login|shell" : "help|use|clear|exit|quit");
         if (!is_help && o->typed.len > 1) /* `s` is left to `scan` */
-            offer_items(o, "select");
+            offer_items(o, "select|update|with");
     } else if (needs_bucket(c, verb)) {
         want_bucket(o);
     } else if (!verb && n_args == 1) {
@@ -226,7 +226,7 @@ void complete(struct slice text, const struct verb *verbs, struct completion *re
     bool in_comment = text.len > w.end && memchr(text.data + w.end, '#', text.len - w.end);
 
     *ret = (struct completion){.is_quoted = outcome == WORDS_OPEN};
-    if (outcome == WORDS_OK && sql_begins(text)) {
+    if (outcome == WORDS_OK && sql_may_begin(text)) {
         offer_sql(&o, text);
         ret->typed_len = o.typed.len;
     } else if (outcome == WORDS_OK && !in_comment) {

@@ -181,6 +181,11 @@ static void run_words(struct shell *s, struct slice text, struct words *w)
     if (w->drops_inner_quotes && !s->start->quiet)
         report("the quotes inside a word are dropped, as in a Unix shell. For quotes that are "
                "data write \\\" and \\', or put the word in quotes of the other kind");
+    if (sql_may_begin(text) && !sql_begins(text))
+        report(
+            "this line deletes the keys that it lists, and `%s` is one. As SQL, DELETE FROM needs "
+            "a WHERE or a final ;",
+            words_text(w, 1));
     if (words_is(w, first, "help") && (w->n == first + 1 || is_own_word(w, first + 1))) {
         if (w->n == first + 1)
             help_main(NULL);

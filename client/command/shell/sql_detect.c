@@ -4,10 +4,25 @@
 #include <ctype.h>
 #include <strings.h>
 
-const char *const sql_keywords[] = {"SELECT", "FROM",  "USE", "INDEX", "LEFT",  "JOIN",
-                                    "ON",     "WHERE", "AND", "OR",    "NOT",   "BETWEEN",
-                                    "IN",     "LIKE",  "IS",  "NULL",  "GROUP", "ORDER",
-                                    "BY",     "DESC",  "AS",  "LIMIT", NULL};
+const char *const sql_keywords[] = {
+    "SELECT", "FROM",  "USE",     "INDEX", "LEFT",   "JOIN",     "ON",     "WHERE",     "AND",
+    "OR",     "NOT",   "BETWEEN", "IN",    "LIKE",   "IS",       "NULL",   "GROUP",     "ORDER",
+    "BY",     "DESC",  "AS",      "LIMIT", "HAVING", "DISTINCT", "OFFSET", "UNION",     "INTERSECT",
+    "EXCEPT", "INNER", "RIGHT",   "FULL",  "CROSS",  "WINDOW",   "OVER",   "PARTITION", "CASE",
+    "THEN",   "ELSE",  "END",     "ILIKE", "SET",    NULL};
+/* No subcommand has these names. For the last five, the library names the command to use. */
+static const char *const first_words[] = {"SELECT", "WITH",  "VALUES", "UPDATE",   "INSERT",
+                                          "CREATE", "ALTER", "DROP",   "TRUNCATE", NULL};
+
+/* What a text has outside quotes and comments. */
+struct outline {
+    int last;               /* the last byte that is no blank */
+    int depth;              /* of open parentheses */
+    struct slice last_word; /* from there on; UNION ALL is one */
+    size_t n_words;
+    bool has_verb, has_update, has_set; /* outside parentheses; a verb follows the tables of WITH */
+    bool has_where;                     /* after the three words DELETE FROM bucket */
+};
 
 /* Of a keyword, or of the name of a bucket. */
 static bool is_in_word(uint8_t c)
@@ -46,11 +61,14 @@ static struct slice trimmed(struct slice text)
     return text;
 }
 
-bool sql_begins(struct slice text)
+static bool begins_with(struct slice text, const char *const *words)
 {
-    (void)take_word(&text, "EXPLAIN");
-    return take_word(&text, "SELECT");
+    while (*words && !take_word(&text, *words))
+        words++;
+    return *words != NULL;
 }
+
+#define BEGINS_WITH(text, ...) begins_with(text, (const char *const[]){__VA_ARGS__, NULL})
 
 bool sql_read(struct sql_reader *r, int byte)
 {
@@ -71,34 +89,76 @@ bool sql_read(struct sql_reader *r, int byte)
     return is_outside;
 }
 
-/* The last byte that is no blank, and no part of a string or comment. */
-static int last_mark(struct slice text)
+static struct outline outline_of(struct slice text)
 {
     struct sql_reader reader = {0};
-    int last = 0;
+    struct outline o = {.last_word = text};
 
     for (size_t i = 0; i < text.len; i++) {
-        int c = text.data[i];
+        uint8_t c = text.data[i];
 
-        if (sql_read(&reader, c) && !reader.comment && !isspace(c) && c != '-' && c != '/')
-            last = c;
+        if (!sql_read(&reader, c) || reader.comment || isspace(c) || c == '-' || c == '/')
+            continue;
+        o.last = c;
+        o.depth += (c == '(') - (c == ')');
+        if (i > 0 && is_in_word(c) && is_in_word(text.data[i - 1]))
+            continue;
+        if (!BEGINS_WITH(o.last_word, "UNION") || !BEGINS_WITH(slice_from(text, i), "ALL"))
+            o.last_word = slice_from(text, i);
+        o.has_verb |=
+            o.depth == 0 && BEGINS_WITH(o.last_word, "SELECT", "VALUES", "UPDATE", "DELETE");
+        o.has_set |= o.depth == 0 && BEGINS_WITH(o.last_word, "SET");
+        o.has_update |= o.depth == 0 && BEGINS_WITH(o.last_word, "UPDATE");
+        o.has_where |=
+            ++o.n_words > 3 && isspace(text.data[i - 1]) && BEGINS_WITH(o.last_word, "WHERE");
     }
-    return last;
+    return o;
+}
+
+bool sql_may_begin(struct slice text)
+{
+    (void)take_word(&text, "EXPLAIN");
+    return begins_with(text, first_words) ||
+           (take_word(&text, "DELETE") && take_word(&text, "FROM") && text.len > 0 &&
+            isspace(text.data[0]));
+}
+
+bool sql_begins(struct slice text)
+{
+    const uint8_t *comment;
+    struct outline o;
+
+    if (!sql_may_begin(text) || !BEGINS_WITH(text, "DELETE"))
+        return sql_may_begin(text);
+    comment = memchr(text.data, '#', text.len);
+    o = outline_of(comment ? slice_of(text.data, (size_t)(comment - text.data)) : text);
+    return o.has_where || (o.last == ';' && o.last_word.data[-1] != '\\');
 }
 
 bool sql_goes_on(struct slice text, struct slice ahead)
 {
-    if (ahead.len == 0 || !sql_begins(text) || last_mark(text) == ';' || sql_begins(ahead))
+    struct outline o;
+
+    if (ahead.len == 0 || !sql_may_begin(text))
         return false;
-    if (last_mark(text) == ',' || (ahead.data[0] != 0 && strchr(" \t,();-/", ahead.data[0])))
+    if (!sql_begins(text))
+        return BEGINS_WITH(ahead, "WHERE");
+    o = outline_of(text);
+    if (o.last == ';')
+        return false;
+    if (o.depth > 0 || (!o.has_verb && BEGINS_WITH(text, "WITH", "EXPLAIN")) ||
+        BEGINS_WITH(o.last_word, "UNION", "INTERSECT", "EXCEPT", "WHERE", "AND", "OR") ||
+        (o.has_update && BEGINS_WITH(o.last_word, "SET")))
+        return true;
+    if (sql_begins(ahead))
+        return false;
+    if (o.last == ',' || (ahead.data[0] != 0 && strchr(" \t,();-/", ahead.data[0])))
         return true;
     if (take_word(&ahead, "USE")) /* the shell has a word `use` */
         return take_word(&ahead, "INDEX");
-    for (const char *const *keyword = sql_keywords; *keyword; keyword++) {
-        if (take_word(&ahead, *keyword))
-            return true;
-    }
-    return false;
+    if (take_word(&ahead, "SET")) /* and one `set` */
+        return o.has_update && !o.has_set;
+    return begins_with(ahead, sql_keywords) || take_word(&ahead, "WHEN");
 }
 
 enum sql_place sql_place_at_end(struct slice text, struct slice *ret_word)
@@ -113,12 +173,11 @@ enum sql_place sql_place_at_end(struct slice text, struct slice *ret_word)
         return SQL_PLACE_OTHER;
     text = trimmed(text);
     before = take_last_word(&text);
-    return take_word(&before, "FROM") || take_word(&before, "JOIN") ? SQL_PLACE_BUCKET
-                                                                    : SQL_PLACE_KEYWORD;
+    return BEGINS_WITH(before, "FROM", "JOIN", "UPDATE") ? SQL_PLACE_BUCKET : SQL_PLACE_KEYWORD;
 }
 
 bool sql_may_hold_value(const char *text)
 {
     return strpbrk(text, "'=<>") || strstr(text, "--") || strstr(text, "/*") ||
-           strcasestr(text, "WHERE");
+           strcasestr(text, "WHERE") || strcasestr(text, "VALUES");
 }

@@ -24,7 +24,9 @@ enum sql_place {
 
 extern const char *const sql_keywords[]; /* in upper case; NULL ends them */
 
-/* True if the text begins with SELECT or EXPLAIN SELECT, in any case of letters. */
+/* True if the text begins as a statement does, in any case of letters, and also after EXPLAIN. */
+bool sql_may_begin(struct slice text);
+/* The same, but DELETE FROM needs a WHERE or a final `;`, since `delete from to` deletes two keys. */
 bool sql_begins(struct slice text);
 /* Takes the next byte. True if it stands outside quotes and comments. */
 bool sql_read(struct sql_reader *reader, int byte);

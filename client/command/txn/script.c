@@ -9,6 +9,9 @@ static int refuse_verb(const struct cli *at)
 {
     const char *word = at->opt.n_args > 0 ? at->opt.args[0] : "";
 
+    if (!strcmp(word, "query"))
+        return report_usage(at, "SQL is not part of a transaction: run the query, UPDATE or DELETE "
+                                "before or after it");
     return report_usage(at,
                         "a line of a transaction begins with get, check, put, del, add, patch, "
                         "expire or persist, not with '%s'%s",

@@ -56,6 +56,8 @@ watch --initial --once --state {root}/{b}.token -> {p}a
 put {p}c new
 watch --once --state {root}/{b}.token -> {p}c
 export --jsonl -> first
+put {p}d '{{"n":2}}'
+query "DELETE FROM {b} WHERE n = 2" --yes -> Deleted 1 row
 10 del {p}b --all -> the replicas on n2 were not read
 10 del --prefix {p}c --yes -> Deleted 1 record
 del {p}a

@@ -268,6 +268,37 @@ def the_shell_takes_sql_as_it_is_typed(c):
           ["EXPLAIN SELECT count(*) FROM users", "select max(age) from users "])
 
 
+@TESTS.append
+def computed_columns_are_escaped_and_named_apart(c):
+    equal(c.rows("SELECT '=' || 1 AS \"@a\", -1 * 2 AS b", "-o", "csv"), ['"\'@a",b', '"\'=1",-2'])
+    for output in "table", "tsv", "csv", "json":
+        with Terminal(c.line("query", "SELECT char(27) || '[2J' || '\033[2J', x'9b', 'e' || 'nd'",
+                             "-o", output)) as t:
+            shown = t.until(rb"end")
+            check("\033[2J" not in shown and "\ufffd" not in shown, shown)
+            t.ends(0)
+    equal(c.json('SELECT 1 a, 2 a, 3 "a:2", 4 a')["rows"], [{"a": 1, "a:3": 2, "a:2": 3, "a:4": 4}])
+    wide = "SELECT " + ", ".join(map(str, range(300)))
+    equal(c.rows("-", stdin=wide.ljust(1 << 20).encode()), ["\t".join(map(str, range(300)))])
+    like_the_page(c.json("DELETE FROM users", "--dry-run"), "### UPDATE and DELETE")
+
+
+@FAULTS.append
+def a_statement_on_sqlite_ends_at_its_limits(c):
+    endless = "WITH RECURSIVE r(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM r) SELECT "
+    told = c.json(endless + "json(iif(i < 9000, 1, '[')) FROM r", ok=PARTIAL)
+    check(not told["complete"] and told["rows"], "rows before a failure")
+    has(c.query("SELECT json(name) FROM users", ok=USAGE).stderr, "JSON")
+    has(c.query(endless + "zeroblob(99999) FROM r ORDER BY -i", "--max-temp", "0",
+                ok=REFUSED).stderr, "--max-temp")
+    has(c.query(endless + ", ".join(["hex(zeroblob(7000000 + i))"] * 30) + " FROM r",
+                ok=REFUSED).stderr, "256 MiB")
+    with Terminal(c.line("query", endless + "i * 77 FROM r WHERE i = 1", "-o", "tsv")) as t:
+        t.until(rb"77\r")
+        t.type(CTRL_C)
+        t.ends(INTERRUPTED)
+
+
 # ---- failures ----
 
 

@@ -283,7 +283,7 @@ static void tab_offers_keywords_and_buckets_in_a_query(void **state)
 {
     expect_offers("sel", "[ect] select");
     expect_offers("select a fr", "[om] from");
-    expect_offers("select a from b where (c = 1)O", "[] ON OR ORDER");
+    expect_offers("select a from b where (c = 1)O", "[] ON OR ORDER OFFSET OVER");
     expect_offers("select a FROM  ch", "[at] chat");
     expect_offers("select a from b left join ch", "[at] chat");
     expect_offers("select a ", "");

@@ -263,6 +263,33 @@ static void pasted_sql_goes_on_only_with_more_of_it(void **state)
     assert_false(goes_on("select a from b", "select c from d"));
     assert_false(goes_on("select a from b; -- end", "where c = 1"));
     assert_false(goes_on("get a", "where a"));
+    assert_true(goes_on("select a from b union all", "select c from d"));
+    assert_true(goes_on("with a as (select 1)", "update b set c = 1"));
+    assert_false(goes_on("with a as (select 1) select * from a", "select 2"));
+    assert_true(goes_on("update b", "set c = 1"));
+    assert_false(goes_on("update b set c = 1", "set key value"));
+    assert_false(goes_on("select a from b", "set key value"));
+    assert_true(goes_on("delete from b", "  where c"));
+    assert_false(goes_on("delete from to", "  get a"));
+}
+
+static void delete_is_sql_only_with_where_or_a_semicolon(void **state)
+{
+    static const char *const keys[] = {"delete k",
+                                       "delete from",
+                                       "DELETE from to",
+                                       "delete from where",
+                                       "delete from:1 a where",
+                                       "delete from a 'where'",
+                                       "delete from a # where;",
+                                       "delete from a:where",
+                                       "delete from a\\;"};
+
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+        assert_false(sql_begins(slice_str(keys[i])));
+    assert_true(sql_begins(slice_str("delete from t;")));
+    assert_true(sql_begins(slice_str("Delete From \"t\" Where a = '#'")));
+    assert_true(sql_begins(slice_str("explain delete from t")));
 }
 
 int main(void)
@@ -279,6 +306,7 @@ int main(void)
         cmocka_unit_test(an_open_text_goes_on_in_the_next_line),
         cmocka_unit_test(sql_is_one_word_behind_the_verb_query),
         cmocka_unit_test(pasted_sql_goes_on_only_with_more_of_it),
+        cmocka_unit_test(delete_is_sql_only_with_where_or_a_semicolon),
         cmocka_unit_test(a_line_beyond_the_limit_is_refused),
         cmocka_unit_test(any_text_fits_the_memory_taken_for_it),
         cmocka_unit_test(characters_are_decoded_and_other_bytes_are_marked),
