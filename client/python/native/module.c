@@ -48,6 +48,7 @@ static PyMethodDef handle_methods[] = {
     {"scan_end", native_scan_end, METH_NOARGS},
     {"select_begin", native_select_begin, METH_VARARGS},
     {"select_next", native_select_next, METH_NOARGS},
+    {"execute", native_execute, METH_VARARGS},
     {"index", native_index, METH_VARARGS},
     {"limit", native_limit, METH_VARARGS},
     {"plan", native_plan, METH_VARARGS},

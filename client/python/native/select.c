@@ -78,13 +78,16 @@ PyObject *native_select_begin(PyObject *self, PyObject *args)
     h->select = NULL;
     r = quoit_select_open(h->q, text, &how, &o, &h->select, &m);
     PyMem_Free(parameters);
-    if (r == 0)
-        return plan_tuple(h);
-    if (r == -QUOIT_ERR_NO_MEMORY)
+    return r == 0 ? plan_tuple(h) : native_mistake(r, &m);
+}
+
+PyObject *native_mistake(int code, const struct quoit_mistake *m)
+{
+    if (code == -QUOIT_ERR_NO_MEMORY)
         return PyErr_NoMemory();
-    if (!m.has_place)
-        return Py_BuildValue("iN", r, native_text(m.text));
-    return Py_BuildValue("i(Nn)", r, native_text(m.text), (Py_ssize_t)m.offset);
+    if (!m->has_place)
+        return Py_BuildValue("iN", code, native_text(m->text));
+    return Py_BuildValue("i(Nn)", code, native_text(m->text), (Py_ssize_t)m->offset);
 }
 
 /* ---- batches ------------------------------------------------------------------------------- */

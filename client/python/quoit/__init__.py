@@ -29,7 +29,7 @@ from ._limits import Limit, LimitUse
 from ._periods import period
 from ._query import QueryPlan, Row
 from ._results import (BucketInfo, Explanation, Healing, Item, Node, Partition, Policy, Problem,
-                       Record, RegionLoss, Status)
+                       Record, RegionLoss, RowCounts, Status)
 from ._trace import trace
 from ._txn import ticket_of
 from ._types import Hash, Set
@@ -42,9 +42,9 @@ __all__ = [
     "Hash", "Healing", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo",
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",
     "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan",
-    "Ready", "Record", "Refused", "RegionLoss", "ResultsLost", "Row", "Scan", "Set", "SlowRequest",
-    "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction", "Tx", "Unavailable",
-    "Watch", "WrongType", "connect", "period", "ticket_of", "trace",
+    "Ready", "Record", "Refused", "RegionLoss", "ResultsLost", "Row", "RowCounts", "Scan", "Set",
+    "SlowRequest", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction", "Tx",
+    "Unavailable", "Watch", "WrongType", "connect", "period", "ticket_of", "trace",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -5,8 +5,8 @@ import time
 from collections.abc import Iterable
 from typing import Any, Literal, TypeVar, overload
 
-from . import (_arguments, _codecs, _handle, _indexes, _limits, _native, _query, _results, _tenants,
-               _txn)
+from . import (_arguments, _codecs, _execute, _handle, _indexes, _limits, _native, _query, _results,
+               _tenants, _txn)
 from ._activity import Activity, activity
 from ._arguments import By, Consistency, Data, Folder, Kind, Seconds, bucket_order, layout, options
 from ._blocking_bucket import Bucket
@@ -154,6 +154,26 @@ class Client(Bucket[bytes, Data]):
         """Tells how many partitions `query` would read, and by which index. Reads no record."""
         asked = _query.task(text, parameters, options(None, timeout))
         return self._pool.run(_handle.DEFAULT, _query.explain, asked)
+
+    def execute(self, text: str, *parameters: Parameter, dry_run: bool = False,
+                deadline: Seconds | None = None, parallel: int | None = None,
+                max_partitions: int | None = None, max_temp: int | None = None,
+                consistency: Consistency | None = None,
+                timeout: Seconds | None = None) -> _results.RowCounts:
+        """Runs an UPDATE or DELETE, and returns the numbers of its rows:
+
+            db.execute("UPDATE shop SET stock = stock - 1 WHERE _key = ? AND stock > 0", item)
+
+        All rows are found before any is written. Each row is atomic, but the statement is not.
+        UPDATE needs a strong bucket. With dry_run, the rows are only counted. The other arguments
+        are those of `query`.
+
+        Raises Incomplete if it fails after rows were changed, or may have been. An interrupted or
+        cancelled call may have changed rows too."""
+        asked = _query.task(text, parameters, options(consistency, timeout), parallel,
+                            max_partitions, max_temp)
+        task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run)
+        return _execute.counts(asked, self._pool.run(_handle.DEFAULT, _execute.run, task))
 
     def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:
         """Lists the indexes of all buckets, with their states."""

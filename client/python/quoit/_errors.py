@@ -24,7 +24,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from . import _native
-from ._results import Item, Record
+from ._results import Item, Record, RowCounts
 
 
 class Error(Exception):
@@ -129,12 +129,14 @@ class Incomplete(Error):
     a count, `page` is the token for the rest. A range delete may simply be repeated.
     Queries: plain rows are like a scan. Aggregates, groups and sorted rows are not given;
     `results` has those of the partitions that were read.
+    UPDATE and DELETE: `count` rows were changed, and `rows` has all counts.
     Opening or pinning a tenant: the change is committed, but has not finished. Call it again.
     """
 
     results: Sequence[Any] = ()
     count: int = 0
     page: str | None = None
+    rows: RowCounts | None = None
 
 
 _CLASSES: dict[str, type[Error]] = {

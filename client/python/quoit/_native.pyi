@@ -199,6 +199,12 @@ class Handle:
         follow. A row ends with the page token for all after it. A value that is still JSON is a
         bytearray."""
 
+    def execute(self, options: Options, text: bytes, parameters: tuple[Parameter, ...],
+                parallel: int, max_partitions: int, max_temp: int, deadline_ms: int, dry_run: bool,
+                /) -> tuple[Any, ...]:
+        """Runs an UPDATE or DELETE. Returns the code, a failure's sentence, the bucket and the
+        fields of a RowCounts; or for a mistake in the text, what select_begin returns."""
+
     def index(self, bucket: int, options: Options, name: str = ..., path: str = ...,
               is_global: bool = ..., tag: str | None = ..., /) -> tuple[int, Any]:
         """Creates an index; without a path drops it; without a name lists those of the bucket, or

@@ -123,17 +123,21 @@ def _failure(code: int, text: str) -> Error:
     return closed() if code == -_native.ERR_CLOSED else failure(code, text)
 
 
+def refusal(asked: Task, code: int, told: str | tuple[str, int]) -> Error:
+    if isinstance(told, str):
+        return _failure(code, told)
+    ahead, rest = (part.decode(errors="replace")
+                   for part in (asked.text[:told[1]], asked.text[told[1]:]))
+    return invalid(f"at character {len(ahead) + 1}, {rest[:SHOWN_CHARACTERS]!r}: {told[0]}"
+                   if rest.strip() else f"at the end of the query: {told[0]}")
+
+
 def _begin(handle: Handle, asked: Task, deadline_ms: int = 0,
            page: str | None = None) -> tuple[QueryPlan, int]:
     """Returns the plan and the LIMIT."""
     code, told = handle.select_begin(asked.options, asked.text, *asked[2:], deadline_ms, page)
-    if code < 0 and isinstance(told, tuple):
-        ahead, rest = (part.decode(errors="replace")
-                       for part in (asked.text[:told[1]], asked.text[told[1]:]))
-        raise invalid(f"at character {len(ahead) + 1}, {rest[:SHOWN_CHARACTERS]!r}: {told[0]}"
-                      if rest.strip() else f"at the end of the query: {told[0]}")
     if code < 0:
-        raise _failure(code, told)
+        raise refusal(asked, code, told)
     columns, text, bucket, needed, total, index, is_global, why, streams, uses_sqlite, limit = told
     return QueryPlan(tuple(columns), text, bucket, needed, total, index or None, bool(is_global),
                      why or None, bool(streams), bool(uses_sqlite)), limit
@@ -158,14 +162,14 @@ def _warned(text: bytes) -> Event:
     return Event()
 
 
-def _warn(text: bytes, batch: Batch) -> None:
+def warn(text: bytes, bucket: str, remarks: list[str]) -> None:
     """Uses logging, because a filter of `warnings` could make a query fail that has worked."""
-    if not batch.remarks or _warned(text).is_set():
+    if not remarks or _warned(text).is_set():
         return
     _warned(text).set()
     import logging  # it takes as long to import as this package
-    for remark in batch.remarks:
-        logging.getLogger("quoit").warning("query of %s: %s", batch.plan.bucket, remark)
+    for remark in remarks:
+        logging.getLogger("quoit").warning("query of %s: %s", bucket, remark)
 
 
 class BaseQuery:
@@ -224,7 +228,7 @@ class BaseQuery:
             progress = (_native.END, "", 0, 0, None, 0)
         self._places = {name: place for place, name in enumerate(batch.plan.columns)}
         self._batch = batch._replace(rows=[])
-        _warn(self._asked.text, batch)
+        warn(self._asked.text, batch.plan.bucket, batch.remarks)
         self._rows, self._ending = deque(rows), progress if progress[0] else None
 
     def _row(self, values: list[Any]) -> Row:

@@ -290,3 +290,22 @@ def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int,
                   tuple(told[6]), told[7] * _MS or None, told[8] or None,
                   tuple(RegionLoss(*loss) for loss in told[9]),
                   tuple((a, b, timedelta(microseconds=us)) for a, b, us in told[10]))
+
+
+@dataclass(frozen=True)
+class RowCounts:
+    """The outcome of an UPDATE or DELETE. `matched` is the sum of the next five.
+
+    skipped: others have deleted them meanwhile, or changed them so that they no longer match.
+    failed, unknown: they were certainly not written; they may have been.
+    remaining: they were not attempted, as in a dry run.
+    remarks: warnings, as of a query.
+    """
+
+    matched: int
+    changed: int
+    skipped: int
+    failed: int
+    unknown: int
+    remaining: int
+    remarks: list[str]

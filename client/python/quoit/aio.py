@@ -23,8 +23,8 @@ from contextlib import suppress
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import (_arguments, _cache, _codecs, _events, _handle, _indexes, _limits, _native, _patch,
-               _query, _results, _tenants, _txn)
+from . import (_arguments, _cache, _codecs, _events, _execute, _handle, _indexes, _limits, _native,
+               _patch, _query, _results, _tenants, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -548,6 +548,16 @@ class Client(Bucket[bytes, Data]):
                             timeout: Seconds | None = None) -> QueryPlan:
         asked = _query.task(text, parameters, options(None, timeout))
         return await self._run_in(_handle.DEFAULT, _query.explain, asked)
+
+    async def execute(self, text: str, *parameters: Parameter, dry_run: bool = False,
+                      deadline: Seconds | None = None, parallel: int | None = None,
+                      max_partitions: int | None = None, max_temp: int | None = None,
+                      consistency: Consistency | None = None,
+                      timeout: Seconds | None = None) -> _results.RowCounts:
+        asked = _query.task(text, parameters, options(consistency, timeout), parallel,
+                            max_partitions, max_temp)
+        task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run)
+        return _execute.counts(asked, await self._run_in(_handle.DEFAULT, _execute.run, task))
 
     async def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:
         return await self._run_in(_handle.DEFAULT, _indexes.listing, (None, options(None, timeout)))

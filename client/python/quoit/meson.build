@@ -15,6 +15,7 @@ foreach name : [
   '_codecs.py',
   '_errors.py',
   '_events.py',
+  '_execute.py',
   '_fixture.py',
   '_handle.py',
   '_indexes.py',
