@@ -138,6 +138,26 @@ static int await(struct sql_read *read, int (*step)(struct quoit_select *s))
     return run->code;
 }
 
+void sql_reads_excuse(struct sql_run *run)
+{
+    for (struct sql_read *read = run->reads; read; read = read->next) {
+        struct quoit_select *s = &read->select;
+        struct reader *r = s->reader;
+
+        if (s->is_asking) {
+            session_withdraw(&s->q->session, s);
+            s->is_asking = false;
+            s->asked = 0;
+        }
+        if (r && r->ring == READER_RING_ASKED) {
+            session_withdraw(&s->q->session, r);
+            r->ring = READER_RING_NEEDED;
+        }
+        for (uint32_t i = 0; r && i < r->walk.n_lanes; i++)
+            walk_lane(&r->walk, i)->request.is_ahead = true; /* see page_retry.h */
+    }
+}
+
 int sql_read_prepare(struct sql_read *read)
 {
     return await(read, select_prepare);

@@ -92,6 +92,11 @@ static void take_turn(struct sql_run *run, uint64_t until_ms)
     struct quoit_select *s = run->select;
     uint64_t now_ms = client_uv_clock();
 
+    /* Only after new rows, or a program that always calls late would never see a time-out. */
+    if (now_ms - run->resumed_ms > s->options.timeout_ms / 4 && run->n_given > run->n_excused) {
+        run->n_excused = run->n_given;
+        sql_reads_excuse(run);
+    }
     if (now_ms >= s->deadline_ms)
         sql_run_fail(run, -ERR_DEADLINE, WALK_TOO_LATE);
     else if (handle_is_to_stop(s->q))

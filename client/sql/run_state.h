@@ -69,6 +69,7 @@ struct sql_run {
     struct quoit_value *row;
     bool has_rows; /* some row has entered the batch */
     uint64_t n_given;
+    uint64_t n_excused; /* n_given at the last sql_reads_excuse */
 
     int code;        /* the first failure, or 0 */
     bool is_too_big; /* it is that of a table's groups */
@@ -107,6 +108,9 @@ int sql_read_open_table(struct sql_run *run, size_t table, struct sql_read **ret
 int sql_read_prepare(struct sql_read *read);
 /* Blocks until the groups of all tables are known to fit into memory. 0 or a failure. */
 int sql_reads_check_groups(struct sql_run *run);
+/* For the program's thread, after a pause. Pending requests may have timed out through no fault of
+ * the nodes, and are then repeated. */
+void sql_reads_excuse(struct sql_run *run);
 struct run_counts sql_reads_count(const struct sql_run *run);
 /* Once the tables have closed their reads: warns if the statement has not failed, and frees. */
 void sql_reads_end(struct sql_run *run);

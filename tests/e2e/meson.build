@@ -26,7 +26,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
-    'sql_engine': [2, [quoitd, quoit_exe, programs['library_sql']]],
+    'sql_engine': [3, [quoitd, quoit_exe, programs['library_sql']]],
     'sql': [2, [quoitd, quoit_exe, programs['library_sql'], proto_dir]],
     'sql_statements': [4, [quoitd, quoit_exe, programs['library_sql']]],
     'sqlite': [4, [quoitd, quoit_exe, programs['library_sql']]],
@@ -192,7 +192,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'sql_statements 2', 'sql_statements 3', 'sql_statements 4',
-    'early_warnings', 'distant_move',
+    'early_warnings', 'distant_move', 'sql_engine 3',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']

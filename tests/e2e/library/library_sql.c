@@ -10,6 +10,7 @@
  *     rows      answers after this many rows
  *     stop      stops the select first
  *     polls     waits on quoit_fd, as an event loop does
+ *     drains    answers as soon as it would have to wait for a row
  *     level, timeout_ms
  */
 #include <jansson.h>
@@ -145,16 +146,18 @@ static json_t *value(const struct quoit_value *v)
     }
 }
 
-static int take_rows(int wait_ms, uint32_t n_wanted, json_t *rows, struct quoit_result *r)
+static int take_rows(int wait_ms, const json_t *order, json_t *rows, struct quoit_result *r)
 {
     size_t n_columns = quoit_select_columns(selecting, NULL);
+    uint32_t n_wanted = number(order, "rows");
+    bool drains = flag(order, "drains");
     const struct quoit_value *row;
     int e = 0;
 
     while (e == 0 && (n_wanted == 0 || json_array_size(rows) < n_wanted)) {
         json_t *values;
 
-        while (waits(e = quoit_select_next(selecting, wait_ms, &row, r)))
+        while (waits(e = quoit_select_next(selecting, drains ? 0 : wait_ms, &row, r)) && !drains)
             CHECK(wait_ms == 0);
         if (e != 0)
             break;
@@ -163,7 +166,7 @@ static int take_rows(int wait_ms, uint32_t n_wanted, json_t *rows, struct quoit_
             CHECK(json_array_append_new(values, value(&row[i])) == 0);
         json_array_append_new(rows, values);
     }
-    CHECK(e == 0 || quoit_select_next(selecting, 0, &row, NULL) == e);
+    CHECK(e == 0 || drains || quoit_select_next(selecting, 0, &row, NULL) == e);
     return e;
 }
 
@@ -204,7 +207,7 @@ static json_t *run(const json_t *order)
         if (flag(order, "explain"))
             e = explain(wait_ms, answer, &r);
         if (e == 0)
-            e = take_rows(wait_ms, number(order, "rows"), json_object_get(answer, "rows"), &r);
+            e = take_rows(wait_ms, order, json_object_get(answer, "rows"), &r);
         add_progress(answer, r.text);
     }
     json_object_set_new(answer, "n_idle", json_integer(n_idle));

@@ -208,16 +208,11 @@ def a_warm_handle_asks_once_and_an_old_node_is_named(c, _):
                     equal(["version 0.3" in remark for remark in remarks], [True, True])
 
 
-def large_results_spill_and_large_partners_are_joined(*_):
+def large_results_are_limited_and_large_partners_joined(*_):
     big = "v" * (1 << 20)
     with Site(1) as c, Handle(LIBRARY, c.clients) as h:
         c.load("big", records({f"{i:02}": {"v": f"{i:02}{big}", "next": f"{(i + 1) % 66:02}"}
                                for i in range(66)}), "--by hash --parts 2")
-        for sql, rows in [
-                ("SELECT _key FROM big WHERE next != ? ORDER BY v DESC",
-                 [[f"{i:02}"] for i in range(64, -1, -1)]),
-                ("SELECT ? UNION ALL SELECT count(*) FROM big GROUP BY v", [["00"]] + [[1]] * 66)]:
-            equal(h.rows(sql, "00", explain=True), rows)
         answer = h.ends("REFUSED", "SELECT v FROM big GROUP BY v", max_temp_bytes=1 << 20)
         equal((answer["rows"], answer["n_gaps"]), ([], 0))
         has(answer["text"], "more than 1 MiB of temporary files")
@@ -292,7 +287,7 @@ def main():
               a_warm_handle_asks_once_and_an_old_node_is_named,
               a_sample_of_queries_gives_the_rows_of_sqlite]
     # These have clusters of their own, and are the second part, which scripts/test leaves out.
-    alone = [large_results_spill_and_large_partners_are_joined,
+    alone = [large_results_are_limited_and_large_partners_joined,
              a_partial_result_names_what_is_missing, a_user_with_a_part_of_the_bucket_scans]
     names = sys.argv[5:]
     tests = {"1/2": shared, "2/2": alone}.get(" ".join(names)) or chosen(shared + alone, names)

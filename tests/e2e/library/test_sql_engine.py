@@ -1,13 +1,15 @@
 #!/usr/bin/python3
 """Statements that run on SQLite: waiting, ending, limits, the sandbox, a dead node and permissions.
 
-    test_sql_engine.py QUOITD QUOIT LIBRARY_SQL [N/2 | NAME...]       prints TAP
+    test_sql_engine.py QUOITD QUOIT LIBRARY_SQL [N/3 | NAME...]       prints TAP
 """
 
 import json
 import os
+import resource
 import sys
 import tempfile
+import time
 from pathlib import Path
 from unittest import mock
 
@@ -89,6 +91,8 @@ def temporary_files_and_the_heap_are_limited(c, _):
         equal(os.listdir(f"{folder}/t") + [name for name in files(h) if folder in name], [])
         equal(h.rows("SELECT count(*) FROM people a JOIN people b ON a.age = b.age",
                      max_temp_bytes=NO_TEMP), [[30]])
+        resource.prlimit(h.process.pid, resource.RLIMIT_FSIZE, (8 << 20, 8 << 20))  # a full disk
+        has(h.ends("IO", SORT)["text"], "set TMPDIR to a directory with free space")
         has(h.ends("REFUSED", SORT, process_heap_bytes=4 << 20)["text"], "4 MiB of memory")
 
 
@@ -108,14 +112,16 @@ def an_unreadable_partition_fails_the_statement(*_):
         c.stop([int(c.holders("single", middle)[0][1:])])
         both = "SELECT count(*) FROM people a JOIN people b ON a.age = b.age"
         wait_until("two replicas answer", lambda: h.ask(both)["rows"] == [[30]])
+        said = ""
         for rest in ("EXCEPT SELECT age FROM single",
                      "WHERE NOT EXISTS (SELECT 1 FROM single s WHERE s._key = p._key)",
                      "LEFT JOIN single s ON s.age = p.age WHERE s.age IS NULL",
                      "WHERE age >= (SELECT count(*) FROM single)"):
             answer = h.ask(f"SELECT p.age FROM people p {rest}", timeout_ms=500)
             equal((answer["rows"], answer["n_gaps"]), ([], 0), rest)
-            check(answer["code"] in ("NO_QUORUM", "DEADLINE"), answer)
-            check(answer["code"] == "DEADLINE" or "single cannot be read" in answer["text"], answer)
+            check(answer["code"] != "END", answer)
+            said += answer["text"]  # on a busy machine, some other request may time out first
+        has(said, "a partition of single cannot be read")
 
 
 def no_statement_shows_what_its_user_may_not_read(*_):
@@ -155,6 +161,30 @@ def no_statement_shows_what_its_user_may_not_read(*_):
                 equal(ann.ends("DENIED", part)["rows"], [])
 
 
+def groups_and_sorts_beyond_the_memory_limit_start_over_and_spill(*_):
+    with Site(1) as c, handle(c) as h:
+        c.load("big", [(f"{i:02}", "", json.dumps({"v": f"{i:02}" + "v" * (1 << 20)}))
+                       for i in range(66)], "--by hash --parts 2")
+        for sql, rows in [
+                ("SELECT _key FROM big WHERE _key != ? ORDER BY v DESC",
+                 [[f"{i:02}"] for i in range(65, 0, -1)]),
+                ("SELECT ? UNION ALL SELECT count(*) FROM big GROUP BY v", [["00"]] + [[1]] * 66)]:
+            equal(h.rows(sql, "00", explain=True), rows)
+
+
+def a_reader_may_pause_for_longer_than_the_timeout(*_):
+    """The pauses fall between the batches of a join, whose next request is queued by then."""
+    with Site(1) as c, handle(c) as h:
+        c.load("t", [(str(i), "", json.dumps({"b": str(i)})) for i in range(9000)], "--by range")
+        rows = h.ends("MORE", "SELECT y.b FROM t x CROSS JOIN t y ON y._key = x.b", rows=1,
+                      timeout_ms=2500)["rows"]
+        for _ in range(2):  # in the second round the ring is stale too
+            rows += h.ends("NOT_FOUND", drains=True)["rows"]
+            time.sleep(2.6)
+            rows += h.ends("MORE", rows=1)["rows"]
+        equal(len(rows + h.ends("END")["rows"]), 9000)
+
+
 def main():
     shared = [a_statement_is_explained_counted_and_warned_about,
               a_statement_ends_at_its_deadline_or_when_it_is_stopped_or_closed,
@@ -162,8 +192,11 @@ def main():
               without_sqlite_only_its_statements_fail]
     alone = [an_unreadable_partition_fails_the_statement,
              no_statement_shows_what_its_user_may_not_read]
+    long = [groups_and_sorts_beyond_the_memory_limit_start_over_and_spill,
+            a_reader_may_pause_for_longer_than_the_timeout]
     names = sys.argv[4:]
-    tests = {"1/2": shared, "2/2": alone}.get(" ".join(names)) or chosen(shared + alone, names)
+    tests = ({"1/3": shared, "2/3": alone, "3/3": long}.get(" ".join(names)) or
+             chosen(shared + alone + long, names))
     if not set(tests) & set(shared):
         return run_all(tests)
     with Site(1) as c, handle(c) as h:

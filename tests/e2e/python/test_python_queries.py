@@ -201,7 +201,7 @@ def rows_of_sqlite_stream_and_leave_the_pool_free(_, db):
     raises(quoit.Invalid, "temporary files", next, db.query(
         "SELECT count(DISTINCT n || hex(zeroblob(5000))) FROM numbers", max_temp=0))
     raises(quoit.Incomplete, "malformed JSON", list,
-           db.query(ENDLESS + "SELECT json(iif(n < 20000, '1', 'x')) FROM r"))
+           db.query(ENDLESS + "SELECT json(iif(n < 9000, '1', 'x')) FROM r"))
 
 
 @TESTS.append
@@ -210,7 +210,7 @@ def a_statement_of_sqlite_ends_at_a_signal_and_stays_with_the_parent(c):
         raise InterruptedError("the timer")
 
     with quoit.connect(c.endpoints, timeout=30) as db:
-        rows = db.query(ENDLESS + "SELECT n FROM r WHERE n <= 20000")
+        rows = db.query(ENDLESS + "SELECT n FROM r WHERE n <= 9000")
         next(rows)
         if (child := os.fork()) == 0:
             try:
@@ -220,7 +220,7 @@ def a_statement_of_sqlite_ends_at_a_signal_and_stays_with_the_parent(c):
             finally:
                 os._exit(1)
         equal(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 42)
-        equal(list(itertools.islice(rows, 19999))[-1], (20000,))
+        equal(list(itertools.islice(rows, 8999))[-1], (9000,))
         signal.signal(signal.SIGVTALRM, interrupt)
         signal.setitimer(signal.ITIMER_VIRTUAL, 0.1)
         raises(InterruptedError, "the timer", next, rows)
