@@ -442,6 +442,7 @@ class Bucket(BaseBucket[Out, In]):
                watch: bool = False) -> Cache[Out]:
         """Returns a new cache for the hot keys of this bucket, and sends nothing. Keep it: only its
         own `get` uses it. Every write through this client evicts its keys, except for locks.
+        `execute` empties all caches of the client.
 
         max_age: a value is served for this long after its get was sent, and never after it has
             expired. This is the only guarantee, and also applies to revoked permissions.

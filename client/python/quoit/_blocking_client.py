@@ -172,7 +172,8 @@ class Client(Bucket[bytes, Data]):
         cancelled call may have changed rows too."""
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
                             max_partitions, max_temp)
-        task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run)
+        task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run,
+                             self._pool)
         return _execute.counts(asked, self._pool.run(_handle.DEFAULT, _execute.run, task))
 
     def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:

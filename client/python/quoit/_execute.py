@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 from . import _native, _query
 from ._errors import Incomplete
 from ._handle import Handle
+from ._pool import Pool
 from ._results import RowCounts
 
 
@@ -13,11 +14,16 @@ class Task(NamedTuple):
     options: "_native.Options"
     deadline_ms: int
     dry_run: bool
+    pool: Pool
 
 
 def run(handle: Handle, _: int, task: Task) -> tuple[Any, ...]:
     """Raises no refusal, which the pool would take to be about the default bucket."""
-    return handle.execute(task.options, task.query.text, *task.query[2:], *task[2:])
+    try:
+        return handle.execute(task.options, task.query.text, *task.query[2:], *task[2:4])
+    finally:
+        if not task.dry_run:
+            task.pool.evict()  # all buckets: an interrupted call does not tell its own
 
 
 def counts(asked: _query.Task, answer: tuple[Any, ...]) -> RowCounts:

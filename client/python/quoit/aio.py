@@ -556,7 +556,8 @@ class Client(Bucket[bytes, Data]):
                       timeout: Seconds | None = None) -> _results.RowCounts:
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
                             max_partitions, max_temp)
-        task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run)
+        task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run,
+                             self._pool)
         return _execute.counts(asked, await self._run_in(_handle.DEFAULT, _execute.run, task))
 
     async def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:

@@ -124,7 +124,8 @@ def each_write_of_the_client_evicts(_, db, bucket, other):
             (lambda: same.delete("k"), None), (lambda: same.put_many({"k": 3}), 3),
             (lambda: same.delete_many(["k"]), None), (txn.commit, 5),
             (lambda: same.delete_range("k"), None),
-            (lambda: same.patch("k", {"a": 1}, upsert=True), {"a": 1})]:
+            (lambda: same.patch("k", {"a": 1}, upsert=True), {"a": 1}),
+            (lambda: db.execute(f'UPDATE "{bucket.name}" SET a = 2'), {"a": 2})]:
         write()
         equal(cache.get("k"), value)
     n_misses = cache.misses
