@@ -6,6 +6,7 @@ binder_sources = files(
   'sql/binder/parse_expr.c', 'sql/binder/parse_operand.c', 'sql/binder/parse_query.c',
   'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
   'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/support.c',
+  'sql/binder/coercions.c',
   'sql/binder/assigned.c')
 libquoit_sources = binder_sources + files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',

@@ -168,6 +168,24 @@ static void emit_bare(struct binder *b, struct expr *e)
     }
 }
 
+static void emit_coerced(struct binder *b, struct expr *e)
+{
+    /* The value stands twice, between these. */
+    static const char *const forms[][3] = {
+        [COERCE_TRUTH] = {"CASE (", ") WHEN x'31' THEN 1 WHEN x'30' THEN 0 ELSE (", ") END"},
+        [COERCE_TIME] = {"coalesce(date_trunc('second', ", "), ", ")"}};
+
+    if (e->coercion == COERCE_NOTHING) {
+        emit_bare(b, e);
+        return;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        binder_put(b, forms[e->coercion][i]);
+        emit_bare(b, e);
+    }
+    binder_put(b, forms[e->coercion][2]);
+}
+
 void emit_between(struct binder *b, const char *before, struct expr *e, const char *after)
 {
     if (!e)
@@ -175,7 +193,7 @@ void emit_between(struct binder *b, const char *before, struct expr *e, const ch
     binder_enter(b, e->place);
     binder_put(b, before);
     binder_put(b, e->has_parentheses ? "(" : "");
-    emit_bare(b, e);
+    emit_coerced(b, e);
     binder_put(b, e->has_parentheses ? ")" : "");
     binder_put(b, after);
     binder_leave(b);

@@ -3,6 +3,8 @@
 #include "client/sql/binder/passes.h"
 
 #define PATTERNS "regular expressions are not supported: use LIKE, ILIKE or GLOB"
+/* datetime() writes a space, which sorts before the T of stored times. */
+#define ISO_TIME "strftime('%Y-%m-%dT%H:%M:%S', "
 #define ARRAYS "write x IN (1, 2), x IN (SELECT ...), or x IN tags for an array"
 
 struct hint {
@@ -37,7 +39,7 @@ static const struct hint operands[] = {
 };
 
 static const char *const functions[][2] = {
-    {"NOW GETDATE", "datetime('now'), date('now') or unixepoch()"},
+    {"NOW GETDATE", "date('now'), unixepoch() or " ISO_TIME "'now')"},
     {"TO_CHAR DATE_FORMAT YEAR MONTH", "strftime('%Y-%m', ts)"},
     {"TO_TIMESTAMP FROM_UNIXTIME", "datetime(seconds, 'unixepoch')"},
     {"STRING_AGG", "group_concat(x, ', ')"},
@@ -96,8 +98,8 @@ void hints_check_operand(struct binder *b)
     if (lexeme_is(now, "INTERVAL") && (next.kind == LEXEME_STRING || is_before_digit)) {
         amount = is_before_digit ? slice_str("30 days") : parse_unquoted(b, next.text);
         binder_fail(b, now.text,
-                    "there are no intervals: write date('now', '-%.*s') or datetime(ts, '+%.*s')",
-                    LEXER_SHOW(amount), LEXER_SHOW(amount));
+                    "there are no intervals: write date('now', '-%.*s') or %s'now', '-%.*s')",
+                    LEXER_SHOW(amount), ISO_TIME, LEXER_SHOW(amount));
     }
     if (lexeme_is_among(now, "DATE TIME TIMESTAMP TIMESTAMPTZ") && next.kind == LEXEME_STRING)
         binder_fail(b, now.text, "times are plain strings: leave this word out");

@@ -107,7 +107,7 @@ void hints_check_condition(struct binder *b, const struct expr *e);
 /* For an expression whose operands are resolved. */
 void hints_check_expr(struct binder *b, const struct expr *e);
 
-/* ---- names.c, resolve.c, predicates.c, grouping.c ---- */
+/* ---- names.c, resolve.c, predicates.c, coercions.c, grouping.c ---- */
 /* Where an expression stands. */
 struct scope {
     struct subquery *query;
@@ -131,6 +131,8 @@ void predicates_bind(struct binder *b, struct expr *e);
 void predicates_mark(struct binder *b, struct expr *e, enum field_use use);
 /* What the source's ON sets equal to its _key, if it says nothing else; or NULL. */
 struct expr *predicates_key_partner(const struct source *s);
+/* Sets the coercions of the operands, if the expression compares them. */
+void coercions_choose(const struct expr *e);
 /* The term of GROUP BY that is this expression, without its alias; or NULL. */
 struct expr *grouping_find(struct binder *b, const struct arm *arm, struct expr *e);
 void grouping_check(struct binder *b, const struct arm *arm);

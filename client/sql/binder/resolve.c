@@ -79,6 +79,7 @@ static void resolve_expr(struct binder *b, struct scope scope, struct expr *e)
     hints_check_expr(b, e);
     if (e->kind >= EXPR_COMPARE)
         predicates_bind(b, e);
+    coercions_choose(e);
     binder_leave(b);
 }
 

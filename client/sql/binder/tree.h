@@ -30,10 +30,17 @@ enum expr_kind {
     EXPR_IN_ARRAY,
 };
 
+enum coercion {
+    COERCE_NOTHING,
+    COERCE_TRUTH,
+    COERCE_TIME
+};
+
 /* Most expressions are written by one rule: each operand after its `before`, and then `after`. The
  * user's parentheses are kept and none is added, so SQLite finds the same tree. */
 struct expr {
     enum expr_kind kind;
+    enum coercion coercion;
     unsigned uses; /* of enum field_use: those that its fields have been told of */
     bool has_parentheses;
     bool is_negated;   /* NOT IN, IS NOT NULL and the like */

@@ -121,6 +121,22 @@ static void a_field_against_constants_compares_one_type(void **state)
           "null 0 0 0;1 1 null 1;0 0 1 0;");
 }
 
+static void two_forms_of_a_value_are_equal(void **state)
+{
+    gives("SELECT ok = (boss < 2), ok IS (boss > 1), CASE boss < 2 WHEN true THEN 'y' WHEN false "
+          "THEN 'n' END FROM u",
+          "null 1 null;1 0 'y';1 0 'n';");
+    gives("SELECT count(*) FROM (SELECT ok, boss < 2 near FROM u) WHERE near = ok AND near IN "
+          "(true, false)",
+          "2;");
+    gives("SELECT count(*) FROM o WHERE date_trunc('day', ts) = '2025-01-01' AND date(ts) = "
+          "date_trunc('day', ts)",
+          "2;");
+    gives("SELECT date_trunc('hour', ts) h FROM o GROUP BY h HAVING h BETWEEN '2025-01' AND "
+          "'2025-01-01 10:00'",
+          "'2025-01-01T10:00:00';");
+}
+
 static void names_find_their_columns(void **state)
 {
     gives("SELECT name || Name FROM u WHERE ok", "'BobB';");
@@ -244,7 +260,7 @@ static void a_mistake_has_its_place_and_advice(void **state)
     is_refused("SELECT a FROM t WHERE tenant = {\"germany\"}", "single quotes");
     is_refused("SELECT a FROM t WHERE d > now() - {interval} '30 days'", "date('now', '-30 days')");
     is_refused("SELECT a FROM t WHERE d > {current_date - 30}", "a time is a string");
-    is_refused("SELECT {now()}", "datetime('now')");
+    is_refused("SELECT {now()}", "strftime('%Y-%m-%dT%H:%M:%S', 'now')");
     is_refused("SELECT a{:}:int FROM t", "CAST");
     is_refused("SELECT CAST(a AS {date}) FROM t", "date(x)");
     is_refused("SELECT {extract}(year FROM a) FROM t", "strftime");
@@ -370,6 +386,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(expressions_keep_the_precedence_of_sqlite),
         cmocka_unit_test(a_field_against_constants_compares_one_type),
+        cmocka_unit_test(two_forms_of_a_value_are_equal),
         cmocka_unit_test(names_find_their_columns),
         cmocka_unit_test(beside_a_key_an_integer_is_its_digits),
         cmocka_unit_test(only_the_lookup_join_skips_sort_keys),
