@@ -55,7 +55,8 @@ libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', '
   'sql/table/row_map.c', 'sql/table/source.c', 'sql/table/tables.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,
-  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep, sqlite_dep], include_directories: root_inc)
+  dependencies: [proto_dep, tls_dep, uv_dep, threads_dep, sqlite_dep],
+  include_directories: root_inc)
 client_dep = declare_dependency(link_with: client_lib,
   dependencies: [proto_dep, tls_dep, uv_dep, sqlite_dep], include_directories: root_inc)
 if for_wheel

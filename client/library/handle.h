@@ -52,7 +52,7 @@ struct quoit {
     bool *is_parent;
     pid_t pid;
     bool session_ready, in_turn;
-    bool is_lent;  /* to the thread of a lease, which alone may use it */
+    bool is_lent; /* to the thread of a lease, which alone may use it */
     pthread_t borrower;
     uint32_t n_runnable; /* selects that had no row yet, and wait only to be called again */
     struct handle_stop stop;

@@ -10,22 +10,16 @@
 
 /* clang-format off */
 #define SQLITE_FUNCTIONS(X) \
-    X(drop_modules) \
-    X(aggregate_context) X(bind_blob) X(bind_double) X(bind_int64) X(bind_null) \
-    X(bind_parameter_count) X(bind_text) X(bind_value) X(clear_bindings) X(close) X(column_blob) \
-    X(column_bytes) X(column_count) X(column_double) X(column_int64) X(column_name) X(column_text) \
-    X(column_type) X(column_value) X(context_db_handle) X(create_function_v2) X(create_module_v2) \
-    X(create_window_function) X(db_config) X(declare_vtab) X(errcode) X(errmsg) X(error_offset) \
-    X(errstr) X(exec) X(finalize) X(free) X(get_auxdata) X(hard_heap_limit64) X(libversion_number) \
-    X(limit) X(malloc64) X(mprintf) X(open_v2) X(overload_function) X(prepare_v2) \
-    X(progress_handler) X(realloc64) X(reset) X(result_blob) X(result_double) X(result_error) \
-    X(result_error_code) X(result_error_nomem) X(result_error_toobig) X(result_int) \
-    X(result_int64) X(result_null) X(result_subtype) X(result_text) X(result_value) \
-    X(set_authorizer) X(set_auxdata) X(step) X(stmt_readonly) X(threadsafe) X(user_data) \
-    X(value_blob) X(value_bytes) X(value_double) X(value_dup) X(value_free) X(value_int) \
-    X(value_int64) X(value_numeric_type) X(value_subtype) X(value_text) X(value_type) X(vfs_find) \
-    X(vfs_register) X(vfs_unregister) X(vtab_collation) X(vtab_config) X(vtab_in) X(vtab_in_first) \
-    X(vtab_in_next) X(vtab_rhs_value)
+    X(aggregate_context) X(bind_blob) X(bind_text) X(close) X(column_blob) X(column_bytes) \
+    X(column_count) X(column_text) X(column_value) X(create_function_v2) X(create_module_v2) \
+    X(create_window_function) X(db_config) X(declare_vtab) X(drop_modules) X(errmsg) \
+    X(error_offset) X(exec) X(finalize) X(free) X(hard_heap_limit64) X(libversion_number) X(limit) \
+    X(malloc64) X(mprintf) X(open_v2) X(prepare_v2) X(progress_handler) X(reset) X(result_blob) \
+    X(result_double) X(result_error) X(result_error_nomem) X(result_int64) X(result_null) \
+    X(result_subtype) X(result_text) X(result_value) X(set_authorizer) X(step) X(threadsafe) \
+    X(user_data) X(value_blob) X(value_bytes) X(value_double) X(value_int64) X(value_subtype) \
+    X(value_text) X(value_type) X(vfs_find) X(vfs_register) X(vfs_unregister) X(vtab_collation) \
+    X(vtab_in) X(vtab_in_first) X(vtab_in_next)
 /* clang-format on */
 
 #define SQLITE_MEMBER(name) __typeof__(sqlite3_##name) *(name);

@@ -35,7 +35,8 @@ struct binder {
     bool is_in_where;
     struct statement probe;
     struct subquery *top;
-    struct arm *arms; /* all of them */
+    struct arm *arms;  /* all of them */
+    size_t n_expanded; /* expressions, with those of a CTE counted at each use */
 };
 
 /* ---- support.c ---- */

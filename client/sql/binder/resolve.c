@@ -9,6 +9,10 @@ static void resolve_subquery(struct binder *b, struct subquery *q, struct subque
     resolve_query(b, q);
 }
 
+/* SQLite copies a CTE for each use, so nested ones grow exponentially while no deadline is checked.
+ * This many expressions take it some tens of MiB. */
+#define EXPANDED_MAX 200000u
+
 static struct cte *find_cte(struct binder *b, const struct subquery *q, struct slice name)
 {
     struct cte *cte = q->ctes;
@@ -56,6 +60,7 @@ static void check_array(struct binder *b, const struct subquery *q, const struct
 
 static void resolve_expr(struct binder *b, struct scope scope, struct expr *e)
 {
+    b->n_expanded += e != NULL;
     if (!e || e->kind == EXPR_LITERAL)
         return;
     if (e->kind == EXPR_NAME) {
@@ -176,6 +181,11 @@ static void resolve_table(struct binder *b, struct source *s)
         cte->reads_namesake |= !cte->query->has_columns;
         if (cte->query->is_resolved ||
             (cte->query->has_columns && (q->says_recursive || !cte->reads_namesake))) {
+            b->n_expanded += cte->n_expanded;
+            if (b->n_expanded > EXPANDED_MAX)
+                binder_fail(b, s->place,
+                            "the statement is too large, because each use of a WITH table is a "
+                            "copy of its query");
             s->cte = cte;
             s->query = cte->query;
             s->is_recursion = !cte->query->is_resolved;
@@ -316,10 +326,13 @@ void resolve_query(struct binder *b, struct subquery *q)
 {
     binder_enter(b, q->arms->place);
     q->is_begun = true;
-    for (const struct cte *cte = q->ctes; cte; cte = cte->next) {
+    for (struct cte *cte = q->ctes; cte; cte = cte->next) {
+        size_t n_before = b->n_expanded++;
+
         if (find_cte(b, q, cte->name) != cte)
             binder_fail(b, cte->place, "%.*s is defined twice", LEXER_SHOW(cte->name));
         resolve_subquery(b, cte->query, q, q->outer);
+        cte->n_expanded = b->n_expanded - n_before;
     }
     for (struct arm *arm = q->arms; arm; arm = arm->next) {
         resolve_arm(b, arm);

@@ -143,6 +143,7 @@ struct cte {
     struct slice name, place;
     const char *hint; /* MATERIALIZED */
     struct subquery *query;
+    size_t n_expanded;   /* as in struct binder */
     bool reads_namesake; /* a bucket of its own name */
 };
 

@@ -94,9 +94,9 @@ QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
 /* Gives the next row: one value for each column, valid until the next call with this select. Waits
  * for it for up to wait_ms; -1: without end. With 0 it polls the handle once, for a program that
  * waits on quoit_fd for quoit_wait_ms, and calls again within 100 ms; SQLite then computes for
- * about 10 ms a call. Is refused inside a callback. Returns 0,
- * QUOIT_NOT_FOUND if no row has come in that time, QUOIT_END, or -QUOIT_ERR_x with a text in *ret,
- * which may be NULL. After the end, each call returns the same again.
+ * about 10 ms a call. Is refused inside a callback. Returns 0, QUOIT_NOT_FOUND if no row has come
+ * in that time, QUOIT_END, or -QUOIT_ERR_x with a text in *ret, which may be NULL. After the end,
+ * each call returns the same again.
  *
  * Plain rows come as they are read; aggregates, groups and sorted rows after the last page. A
  * partition that cannot be read becomes a gap, as in quoit_iter_next: the rows of the others are
@@ -164,7 +164,7 @@ struct quoit_select_plan {
     uint64_t limit;           /* its LIMIT; UINT64_MAX: none */
     const char *joined;       /* name of the bucket after JOIN; "": none. Since 0.4 */
     /* Since 0.4. If true, `text` has a line for each bucket, and the partitions are their sums;
-     * `bucket` and the index are those of the first, `streams` is false, and there is no `limit`. */
+     * `bucket` and the index are those of the first, `streams` is false, and `limit` is none. */
     bool uses_sqlite;
 };
 

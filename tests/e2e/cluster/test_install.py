@@ -59,7 +59,8 @@ def a_program_builds_by_pkg_config():
     source = SCRATCH / "outside.c"
     source.write_text("#include <quoit.h>\n#include <quoit_access.h>\n#include <stdio.h>\n"
                       "int main(void) { struct quoit *q; struct quoit_select *s;"
-                      "const struct quoit_value *row; if (quoit_new(0, &q) ||"
+                      "const struct quoit_value *row; struct quoit_config c; quoit_config_init(&c);"
+                      f'c.endpoints = "127.0.0.1:{free_port()}"; if (quoit_new(&c, &q) ||'
                       'quoit_select_open(q, "SELECT 6 * 7", 0, 0, &s, 0) ||'
                       "quoit_select_next(s, -1, &row, 0) || row->integer != 42) return 1;"
                       "quoit_select_close(s); quoit_free(q);"

@@ -78,6 +78,9 @@ def sql_reaches_nothing_but_buckets(_, h):
         equal(os.listdir(folder), [])
     h.ends("UNKNOWN_BUCKET", "SELECT upper(name) FROM sqlite_master")
     has(h.ends("REFUSED", "SELECT zeroblob(900000000 + age) FROM people")["text"], "16 MiB")
+    doubled = "".join(f", a{i + 1} AS (SELECT p.x FROM a{i} p, a{i} q)" for i in range(18))
+    has(h.ends("BAD_REQUEST", f"WITH a0(x) AS (SELECT 1){doubled} SELECT x FROM a18")["text"],
+        "too large")
     has(h.ends("BAD_REQUEST", "SELECT json(city) FROM people")["text"], "malformed JSON")
 
 
