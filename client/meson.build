@@ -46,8 +46,8 @@ libquoit_sources = binder_sources + files(
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
   'select/key_ranges.c', 'select/unsupported.c')
-libquoit_sources += files('sql/coroutine.c', 'sql/dispatch.c', 'sql/read.c', 'sql/run.c',
-  'sql/sandbox.c', 'sql/sqlite.c', 'sql/step.c', 'sql/temp_vfs.c')
+libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sql/engine/read.c',
+  'sql/engine/run.c', 'sql/sandbox.c', 'sql/sqlite.c', 'sql/engine/step.c', 'sql/temp_vfs.c')
 libquoit_sources += files('sql/dml/assignments.c', 'sql/dml/dml_statement.c', 'sql/dml/execute.c',
   'sql/dml/find_rows.c', 'sql/dml/row_spool.c', 'sql/dml/write_rows.c')
 libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',

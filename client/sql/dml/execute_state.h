@@ -17,9 +17,9 @@
 
 #include "client/library/scan/del_range_rules.h"
 #include "client/library/scan_executor.h"
-#include "client/sql/dispatch.h"
 #include "client/sql/dml/assignments.h"
 #include "client/sql/dml/row_spool.h"
+#include "client/sql/engine/dispatch.h"
 #include "proto/query/siphash.h"
 
 #define EXECUTE_BATCH_ROWS 256u        /* as many writes in flight as a range delete has */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/sql/run_state.h"
+#include "client/sql/engine/run_state.h"
 
 /* Requests for the next pages leave only between turns, and the nodes should not idle. */
 #define READING_TURN_MS 2u

@@ -4,8 +4,8 @@
  * their data without locks. Unlike a switched stack, a thread needs no help from sanitizers,
  * debuggers or the runtimes of other languages.
  */
-#ifndef QUOIT_CLIENT_SQL_COROUTINE_H
-#define QUOIT_CLIENT_SQL_COROUTINE_H
+#ifndef QUOIT_CLIENT_SQL_ENGINE_COROUTINE_H
+#define QUOIT_CLIENT_SQL_ENGINE_COROUTINE_H
 
 #include <pthread.h>
 #include <semaphore.h>

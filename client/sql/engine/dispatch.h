@@ -1,6 +1,6 @@
 /* dispatch: opens the select of an UPDATE or DELETE. */
-#ifndef QUOIT_CLIENT_SQL_DISPATCH_H
-#define QUOIT_CLIENT_SQL_DISPATCH_H
+#ifndef QUOIT_CLIENT_SQL_ENGINE_DISPATCH_H
+#define QUOIT_CLIENT_SQL_ENGINE_DISPATCH_H
 
 #include "client/select/select_state.h"
 

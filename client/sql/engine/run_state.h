@@ -9,13 +9,13 @@
  * Only the program's thread polls, so callbacks run there. After a failure the statement's thread
  * no longer yields: it unwinds through SQLite, frees the database, and ends.
  */
-#ifndef QUOIT_CLIENT_SQL_RUN_STATE_H
-#define QUOIT_CLIENT_SQL_RUN_STATE_H
+#ifndef QUOIT_CLIENT_SQL_ENGINE_RUN_STATE_H
+#define QUOIT_CLIENT_SQL_ENGINE_RUN_STATE_H
 
 #include "client/select/select_state.h"
 #include "client/sql/binder/binder.h"
-#include "client/sql/coroutine.h"
-#include "client/sql/dispatch.h"
+#include "client/sql/engine/coroutine.h"
+#include "client/sql/engine/dispatch.h"
 #include "client/sql/functions.h"
 #include "client/sql/temp_vfs.h"
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "client/select/unsupported.h"
-#include "client/sql/run_state.h"
+#include "client/sql/engine/run_state.h"
 #include "proto/base/c_string.h"
 #include "proto/results/sized.h"
 

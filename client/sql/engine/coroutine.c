@@ -1,5 +1,5 @@
 /* coroutine: see coroutine.h. */
-#include "client/sql/coroutine.h"
+#include "client/sql/engine/coroutine.h"
 
 #include <assert.h>
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/sql/run_state.h"
+#include "client/sql/engine/run_state.h"
 #include "client/sql/sandbox.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"

@@ -3,7 +3,7 @@
  * If the groups that the nodes make for a table do not fit into memory, the statement starts over
  * and SQLite groups. That is sound only before the first row, which therefore waits for all groups.
  */
-#include "client/sql/run_state.h"
+#include "client/sql/engine/run_state.h"
 #include "client/sql/sandbox.h"
 #include "client/sql/table/tables.h"
 #include "client/sql/value.h"
