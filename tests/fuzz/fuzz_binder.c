@@ -9,8 +9,8 @@
 #define PATHS_MAX 8u
 
 /* The rig has no running statement that could take a warning. */
-void __wrap_sql_run_warn(struct sql_run *run, const char *format, ...);
-void __wrap_sql_run_warn(struct sql_run *run, const char *format, ...)
+void __wrap_sql_run_doubt(struct sql_run *run, const char *format, ...);
+void __wrap_sql_run_doubt(struct sql_run *run, const char *format, ...)
 {
     (void)run;
     (void)format;
