@@ -1,0 +1,2 @@
+gateway_sources = files(
+)
