@@ -48,10 +48,24 @@ static void keep_boolean(struct binder *b, struct expr *e)
     binder_leave(b);
 }
 
+/* `SET a = 1 AND b = 2` would store a boolean in a. */
+static void check_separator(struct binder *b, const struct expr *e)
+{
+    if (e->kind == EXPR_AND && !is_condition(e->first) &&
+        (e->first->kind == EXPR_LITERAL || e->first->kind == EXPR_OTHER) &&
+        e->last->kind == EXPR_COMPARE && !e->last->has_parentheses &&
+        strcmp(e->last->last->before, " = ") == 0)
+        binder_fail(
+            b, e->last->place,
+            "assignments are separated by commas. If this is a condition, put it in parentheses");
+}
+
 /* A compound's values, and one that has an alias, may be compared with numbers. */
 void assigned_keep_booleans(struct binder *b, const struct subquery *q)
 {
     for (const struct item *item = q->arms->items; item && !q->arms->next; item = item->next) {
+        if (item->expr && q == b->top)
+            check_separator(b, item->expr);
         if (item->expr && !item->has_alias)
             keep_boolean(b, item->expr);
     }

@@ -128,6 +128,8 @@ def refused_statements_write_nothing(c):
             ("UPDATE default SET n = 1", "default is of the kind lww"),
             ("DELETE FROM {0} WHERE n = 1 UNION SELECT * FROM {0}", "UNION"),
             ("DELETE FROM {0} WHERE NOT EXISTS (SELECT 1 FROM {0} o WHERE o.n = typo)", "typo"),
+            ("DELETE FROM {0} WHERE NOT EXISTS (SELECT 1 FROM {0} WHERE typo = 1)", "qualify"),
+            ("UPDATE {} SET n = 1 AND m = 2 WHERE n > 0", "commas"),
             ('WITH "{0}" AS (SELECT \'k:1\', \'\', 1) DELETE FROM "{0}"', "not a table of WITH"),
             ("INSERT INTO {} VALUES (1)", "quoit put"), ("DROP TABLE {}", "quoit admin bucket"),
             ("SELECT * FROM {}", "as a query")]:
