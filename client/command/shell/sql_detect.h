@@ -26,7 +26,7 @@ extern const char *const sql_keywords[]; /* in upper case; NULL ends them */
 
 /* True if the text begins as a statement does, in any case of letters, and also after EXPLAIN. */
 bool sql_may_begin(struct slice text);
-/* The same, but DELETE FROM needs a WHERE or a final `;`, since `delete from to` deletes two keys. */
+/* The same, but DELETE FROM needs a WHERE or a final `;`: `delete from to` deletes two keys. */
 bool sql_begins(struct slice text);
 /* Takes the next byte. True if it stands outside quotes and comments. */
 bool sql_read(struct sql_reader *reader, int byte);

@@ -4,7 +4,7 @@
 static PyObject *run(struct native_handle *h, struct quoit_execute *execute, bool is_dry_run)
 {
     struct quoit_execute_progress p = {.size = sizeof(p)};
-    struct quoit_result r;
+    struct quoit_result r = {0};
     int code;
 
     if (!native_enter(h))

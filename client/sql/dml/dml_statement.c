@@ -82,7 +82,7 @@ static bool take_bucket(struct lexer *l, char ret[LIMIT_NAME_BYTES + 1])
     return true;
 }
 
-/* Without AS, a word is an alias only before a clause: `DELETE FROM t WHERactive` deletes nothing. */
+/* Without AS, a word is an alias only before a clause: `DELETE FROM t WHEREold` is refused. */
 static bool take_table(struct lexer *l, struct dml_statement *s, struct slice *ret_alias)
 {
     struct slice first = l->now.text;
