@@ -109,6 +109,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'indexes': [4, [quoitd, quoit_exe, meson.project_source_root(), programs['library_indexes']]],
     'late_writes': [1, [quoitd, quoit_exe]],
     'open_quorum': [1, [quoitd, quoit_exe]],
+    'sql_joins': [1, [quoitd, quoit_exe]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
   }
   # TSan and libfaketime do not go together.
@@ -186,7 +187,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
-    'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections']
+    'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
+    'sql_joins']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',

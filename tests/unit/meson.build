@@ -311,6 +311,8 @@ unit_tests = {
     'shell_line_parse': shell_dep,
     'shell_words': shell_dep,
     'sql_binder': [rigs['binder'], wrap_malloc_dep],
+    'sql_functions': [client_dep, sqlite_dep],
+    'sql_tables': [client_dep, sqlite_dep, wrap_malloc_dep],
     'sql_sandbox': client_dep,
     'users_text': [users_dep, client_dep],
   },
