@@ -2,7 +2,10 @@
 #include "client/sql/value.h"
 
 #include "client/select/select_state.h"
+#include "proto/base/c_string.h"
 #include "proto/query/json_parser.h"
+
+#define SHORT_TEXT_BYTES 256u /* up to here, a second copy costs less than a realloc */
 
 static struct datum datum_of_blob(struct slice bytes)
 {
@@ -38,6 +41,18 @@ int sql_value_read(sqlite3_value *v, struct datum *ret)
     return 0;
 }
 
+/* SQLite reallocates a text whenever it is read, unless it was given as a C string. */
+static void return_text(sqlite3_context *ctx, struct slice text)
+{
+    char copy[SHORT_TEXT_BYTES];
+
+    if (text.len >= sizeof(copy) || (text.len > 0 && memchr(text.data, 0, text.len))) {
+        sqlite.result_text(ctx, (const char *)text.data, (int)text.len, SQLITE_TRANSIENT);
+        return;
+    }
+    sqlite.result_text(ctx, chars_copy(copy, sizeof(copy), text), -1, SQLITE_TRANSIENT);
+}
+
 void sql_value_return(sqlite3_context *ctx, const struct datum *d)
 {
     switch (d->type) {
@@ -55,8 +70,7 @@ void sql_value_return(sqlite3_context *ctx, const struct datum *d)
         sqlite.result_double(ctx, datum_double(d));
         break;
     case DATUM_STRING:
-        sqlite.result_text(ctx, d->bytes.len ? (const char *)d->bytes.data : "", (int)d->bytes.len,
-                           SQLITE_TRANSIENT);
+        return_text(ctx, d->bytes);
         break;
     default:
         sqlite.result_blob(ctx, d->bytes.data, (int)d->bytes.len, SQLITE_TRANSIENT);

@@ -9,6 +9,7 @@
 
 /* Requests for the next pages leave only between turns, and the nodes should not idle. */
 #define READING_TURN_MS 2u
+#define ROWS_PER_CLOCK 16u /* reading the clock costs a tenth of a row */
 
 struct sql_read {
     struct sql_run *run;
@@ -123,7 +124,8 @@ static int await(struct sql_read *read, int (*step)(struct quoit_select *s))
 {
     struct sql_run *run = read->run;
 
-    sql_yield_after(run, READING_TURN_MS);
+    if (read->select.n_rows % ROWS_PER_CLOCK == 0)
+        sql_yield_after(run, READING_TURN_MS);
     while (run->code == 0) {
         int e = step(&read->select);
 

@@ -35,19 +35,31 @@ void cursor_free(struct cursor *c)
 
 /* ---- moving -------------------------------------------------------------------------------- */
 
-/* Appends a row to `rows`, or returns QUOIT_END. */
+/* These two append a row to `rows`, or return QUOIT_END. */
+static int stream(struct cursor *c)
+{
+    size_t at = c->rows.len;
+    int e;
+
+    while ((e = source_next(&c->source, &c->rows)) == 0 && c->join->is_exact) {
+        e = join_key_of(c->join, slice_from(buf_slice(&c->rows), at));
+        if (e < 0 || (e == 0 && slice_equal(buf_slice(&c->join->key), buf_slice(&c->list))))
+            break;
+        c->rows.len = at;
+    }
+    if (e != 0)
+        source_close(&c->source);
+    return e;
+}
+
 static int fetch(struct cursor *c)
 {
     struct datum value;
     struct slice row;
     int e;
 
-    if (c->source.read) {
-        e = source_next(&c->source, &c->rows);
-        if (e != 0)
-            source_close(&c->source);
-        return e;
-    }
+    if (c->source.read)
+        return stream(c);
     while ((e = c->is_seeking ? row_map_next(&c->join->map, &row) : QUOIT_END) == QUOIT_END &&
            row_take(&c->unsought, &value)) {
         e = join_seek(c->join, &value, c->unsought);
@@ -108,7 +120,6 @@ static int read_list(struct cursor *c, sqlite3_value *list)
     struct datum d;
     int rc;
 
-    c->list.len = 0;
     for (rc = sqlite.vtab_in_first(list, &v); rc == SQLITE_OK; rc = sqlite.vtab_in_next(list, &v)) {
         int e = read_sought(c, v, &d);
 
@@ -155,8 +166,10 @@ static int begin_pass(struct cursor *c, const struct datum *values)
     if (e < 0)
         return e;
     j->has_run = true;
+    for (size_t i = 0; e == 0 && streams && j->is_exact && i < j->n_columns; i++)
+        e = join_pack(j, &values[i], &c->list);
     if (streams)
-        return source_open(&c->source, c->table);
+        return e < 0 ? e : source_open(&c->source, c->table);
     if (j->is_list) {
         c->unsought = buf_slice(&c->list);
         return 0;
@@ -173,7 +186,7 @@ int cursor_start(struct cursor *c, struct join *j, sqlite3_value **arguments)
     source_close(&c->source);
     c->join = j;
     c->is_seeking = false;
-    c->unsought.len = c->rows.len = c->at = c->end = c->n_rows = 0;
+    c->list.len = c->unsought.len = c->rows.len = c->at = c->end = c->n_rows = 0;
     for (size_t i = 0; !j->is_list && i < j->n_columns; i++) {
         e = read_sought(c, arguments[i], &values[i]);
         if (e < 0 || values[i].type == DATUM_NULL)

@@ -1,11 +1,10 @@
 /* join: finds the rows of a table that equal some values, by lookups or broadcast. See
  * table_state.h.
  *
- * SQLite tests each equality again, so the map may give too many rows, but never too few.
- *
  * Columns have no affinity, so 5 differs from '5', except beside a CAST to a numeric type. SQLite
  * does not tell a table about that. So once a statement with a CAST seeks a number in a column,
- * that column is *coerced*: its text is filed under the number that SQLite would make of it.
+ * that column is *coerced*: its text is filed under the number that SQLite would make of it. That
+ * may give too many rows, so in such a statement SQLite tests the equalities again.
  */
 #include "client/sql/table/table_state.h"
 #include "client/sql/value.h"
@@ -63,10 +62,9 @@ static int make_key(struct join *j, const struct datum *values)
 
 /* ---- filling the map ----------------------------------------------------------------------- */
 
-static int add_row(struct join *j, struct slice row)
+int join_key_of(struct join *j, struct slice row)
 {
     struct datum values[JOIN_COLUMNS_MAX] = {0};
-    int e;
 
     for (size_t i = 0; i < j->n_columns; i++) {
         struct slice rest = row;
@@ -74,9 +72,17 @@ static int add_row(struct join *j, struct slice row)
         for (size_t column = 0; column <= j->columns[i]; column++)
             row_take(&rest, &values[i]);
         if (values[i].type == DATUM_NULL)
-            return 0;
+            return QUOIT_NOT_FOUND;
     }
-    e = make_key(j, values);
+    return make_key(j, values);
+}
+
+static int add_row(struct join *j, struct slice row)
+{
+    int e = join_key_of(j, row);
+
+    if (e == QUOIT_NOT_FOUND)
+        return 0;
     return e < 0 ? e : row_map_add(&j->map, buf_slice(&j->key), row);
 }
 

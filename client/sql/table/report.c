@@ -36,8 +36,10 @@ static bool put_select(const struct table *t, const char *plan, struct buf *out)
     if (strcmp(b->alias, b->bucket) != 0)
         ok &= table_put(out, " ", b->alias);
     ok &= table_put(out, ": ", plan);
-    for (size_t i = 0; i < b->n_columns; i++)
-        ok &= table_put(out, i ? ", " : "\n  Columns: ", column_name(t, i));
+    for (size_t i = 0, n = 0; i < b->n_columns; i++) {
+        if (table_uses(t, i))
+            ok &= table_put(out, n++ ? ", " : "\n  Columns: ", column_name(t, i));
+    }
     return ok && (!b->where[0] || put_cut(out, "\n  Filter: ", b->where));
 }
 

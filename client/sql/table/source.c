@@ -21,8 +21,10 @@ static bool write_select(const struct source *s, const struct in_list *in, struc
     const struct bound_table *b = s->table->bound;
     bool ok = table_put(text, "SELECT ", s->is_whole ? "*" : "");
 
-    for (size_t i = 0; !s->is_whole && i < b->n_columns; i++)
-        ok &= table_put(text, i ? ", " : "", b->columns[i].text);
+    for (size_t i = 0, n = 0; !s->is_whole && i < b->n_columns; i++) {
+        if (table_uses(s->table, i))
+            ok &= table_put(text, n++ ? ", " : "", b->columns[i].text);
+    }
     ok &= table_put(text, " FROM ", b->from);
     if (b->where[0])
         ok &= table_put(text, " WHERE ", b->where);
@@ -176,16 +178,17 @@ void source_free_projections(struct table *t)
 
 int source_next(struct source *s, struct buf *out)
 {
+    const struct datum null = {.type = DATUM_NULL}, *row;
     struct table *t = s->table;
-    const struct datum *row;
     int e;
 
     while ((e = sql_read_next(s->read, &row)) == 0 && t->bound->skips_sort_keys &&
            row[1].bytes.len > 0)
         t->has_skipped = true;
-    for (size_t i = 0; e == 0 && i < t->bound->n_columns;
-         i += s->is_whole ? LIMIT_PROGRAM_PATHS : 1)
-        e = s->is_whole ? project(t, i, row, out) : put_cell(t, i, row[i], out);
+    for (size_t i = 0; e == 0 && s->is_whole && i < t->bound->n_columns; i += LIMIT_PROGRAM_PATHS)
+        e = project(t, i, row, out);
+    for (size_t i = 0; e == 0 && !s->is_whole && i < t->bound->n_columns; i++)
+        e = put_cell(t, i, table_uses(t, i) ? *row++ : null, out);
     return e;
 }
 

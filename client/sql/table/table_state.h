@@ -22,6 +22,7 @@ struct table {
     struct sql_tables *all;
     const struct bound_table *bound;
     size_t number;
+    unsigned unused_keys;              /* bits of _key and _sort: SQLite never reads them */
     uint8_t types[BINDER_COLUMNS_MAX]; /* that each column has had: bits by datum_type */
     bool has_skipped;                  /* a record, for its sort key */
     /* For whole records: each finds as many columns as a program can. Made when needed. */
@@ -47,7 +48,8 @@ enum join_method {
 struct join {
     struct table *table;
     size_t columns[JOIN_COLUMNS_MAX], n_columns;
-    bool is_list; /* the one column is compared by IN */
+    bool is_list;  /* the one column is compared by IN */
+    bool is_exact; /* SQLite does not test the equalities again */
     bool has_run;
     enum join_method method;
     size_t sought;    /* of a lookup: an index into `columns` */
@@ -65,7 +67,7 @@ struct cursor {
     struct join *join;
     struct source source;  /* open: the rows come from here */
     bool is_seeking;       /* they come from the join's map */
-    struct buf list;       /* the packed values of IN */
+    struct buf list;       /* the packed values of IN; or the key that rows of `source` must have */
     struct slice unsought; /* the rest of them */
     struct buf rows;
     size_t at, end, n_rows; /* the current row's place in `rows`; the rows from there on */
@@ -99,6 +101,12 @@ static inline bool table_put(struct buf *text, const char *a, const char *b)
     return buf_append_slice(text, slice_str(a)) == 0 && buf_append_slice(text, slice_str(b)) == 0;
 }
 
+/* False: the column is not fetched, and may be null in all rows. */
+static inline bool table_uses(const struct table *t, size_t column)
+{
+    return column > 1 || !(t->unused_keys >> column & 1);
+}
+
 static inline bool table_is_key(const struct table *t, size_t column)
 {
     return column == 0 && !t->bound->is_grouped;
@@ -127,6 +135,8 @@ int join_decide(struct join *j);
 int join_seek(struct join *j, const struct datum *values, struct slice coming);
 /* Adds all rows of a source to the map, and closes it. */
 int join_load(struct join *j, struct source *s);
+/* Sets `key` to that of a row. QUOIT_NOT_FOUND: it has a null there, and so equals nothing. */
+int join_key_of(struct join *j, struct slice row);
 /* Appends a value to a key of the map. */
 int join_pack(const struct join *j, const struct datum *value, struct buf *key);
 

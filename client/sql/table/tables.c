@@ -1,7 +1,7 @@
 /* tables: the module that SQLite calls, and the costs by which it orders joins. See tables.h.
  *
  * SQLite recognizes a row by its primary key when it runs an OR as several passes, and in a RIGHT
- * JOIN. A group may have NULLs, so its key is one more column, with its packed values.
+ * JOIN; it does not report those columns as used. A group may have NULLs, so its key is one more column, with its packed values.
  */
 #include <strings.h>
 
@@ -73,6 +73,8 @@ static bool is_equality(const struct table *t, sqlite3_index_info *info, int i)
 
 static void use_constraint(struct join *j, sqlite3_index_info *info, int i)
 {
+    j->is_exact = !j->is_list && !j->table->all->has_cast;
+    info->aConstraintUsage[i].omit = j->is_exact;
     j->columns[j->n_columns++] = (size_t)info->aConstraint[i].iColumn;
     info->aConstraintUsage[i].argvIndex = (int)j->n_columns;
 }
@@ -139,6 +141,7 @@ static int on_best_index(sqlite3_vtab *base, sqlite3_index_info *info)
     if (!j)
         return SQLITE_NOMEM;
     *j = (struct join){.table = table_of(base), .map.all = &all->maps};
+    j->table->unused_keys &= ~(unsigned)info->colUsed;
     choose_constraints(j, info);
     info->estimatedCost = 1 + estimate_rows(j);
     info->estimatedRows = (sqlite3_int64)info->estimatedCost;
@@ -194,6 +197,8 @@ static int on_column(sqlite3_vtab_cursor *base, sqlite3_context *ctx, int column
 {
     const struct cursor *c = (struct cursor *)base;
 
+    if (!table_uses(c->table, (size_t)column))
+        return SQLITE_INTERNAL;
     if (c->n_rows == 0)
         sqlite.result_null(ctx);
     else if ((size_t)column < c->table->bound->n_columns)
@@ -231,6 +236,8 @@ int sql_tables_new(struct sql_run *run, sqlite3 *db, const struct bound_statemen
                    uint64_t seed, struct sql_tables **ret)
 {
     struct sql_tables *all = calloc(1, sizeof(*all));
+    bool needs_keys = has_keyword(bound->sql, " OR ") || has_keyword(bound->sql, "RIGHT") ||
+                      has_keyword(bound->sql, "FULL");
 
     if (!all)
         return sql_run_fail(run, -ERR_NO_MEMORY, "%s", err_text(-ERR_NO_MEMORY));
@@ -246,6 +253,9 @@ int sql_tables_new(struct sql_run *run, sqlite3 *db, const struct bound_statemen
 
         chars_append(name, sizeof(name), "t%zu", i);
         all->tables[i] = (struct table){.all = all, .bound = &bound->tables[i], .number = i};
+        if (!needs_keys && !bound->tables[i].is_grouped && !bound->tables[i].skips_sort_keys)
+            all->tables[i].unused_keys =
+                bound->tables[i].n_columns > 2 ? 3 : 1; /* a select needs an item */
         rc = sqlite.create_module_v2(db, name, &module, &all->tables[i], NULL);
         if (rc != SQLITE_OK) {
             free(all);
