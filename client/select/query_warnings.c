@@ -169,7 +169,7 @@ static const char *warn_about(const struct diagnostics *f, const struct statemen
         return s->quoted_paths >> i & 1
                    ? "is a field that none of the records read has. Double quotes name a field; a "
                      "string goes in single quotes"
-                   : "is a field that none of the records read has. Case counts in its name";
+                   : DIAGNOSTICS_UNKNOWN;
     if (classes & 1u << DATUM_STRING)
         return t->texts[i] == 0 && t->numbers[i] > 0 && !(classes & 1u << DATUM_REAL)
                    ? "was compared with a string, but the records have only numbers there: write "

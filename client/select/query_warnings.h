@@ -14,6 +14,8 @@
 #define DIAGNOSTICS_SORT_KEYS                                                                      \
     "LEFT JOIN on _key alone finds only the record without a sort key, but keys of %s have only "  \
     "records with one. To join those, use JOIN, or name _sort after ON"
+/* Follows a path. */
+#define DIAGNOSTICS_UNKNOWN "is a field that none of the records read has. Case counts in its name"
 
 /* Zeroed at first. The owner deinits the arena. */
 struct diagnostics {

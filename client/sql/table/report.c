@@ -38,7 +38,8 @@ static bool put_select(const struct table *t, const char *plan, struct buf *out)
     ok &= table_put(out, ": ", plan);
     for (size_t i = 0, n = 0; i < b->n_columns; i++) {
         if (table_uses(t, i))
-            ok &= table_put(out, n++ ? ", " : "\n  Columns: ", column_name(t, i));
+            ok &= table_put(out, n++ ? ", " : "\n  Columns: ", column_name(t, i)) &&
+                  table_put(out, b->columns[i].is_key ? " as a key" : "", "");
     }
     return ok && (!b->where[0] || put_cut(out, "\n  Filter: ", b->where));
 }
@@ -145,6 +146,14 @@ static void warn_about_types(const struct table *t, size_t column)
                      column_name(t, column), t->bound->bucket, order);
 }
 
+static void warn_about_unknown(const struct table *t, const char *name)
+{
+    if (t->all->bound->n_tables > 1)
+        sql_run_warn(t->all->run, "in %s, %s " DIAGNOSTICS_UNKNOWN, t->bound->bucket, name);
+    else
+        sql_run_warn(t->all->run, "%s " DIAGNOSTICS_UNKNOWN, name);
+}
+
 static void warn_about_column(const struct table *t, size_t column)
 {
     const struct bound_column *c = &t->bound->columns[column];
@@ -156,6 +165,10 @@ static void warn_about_column(const struct table *t, size_t column)
                       "%s was taken as a field of %s, but none of the records read has it. If it "
                       "belongs to another table, qualify it with that table's name or alias",
                       column_name(t, column), t->bound->bucket);
+    /* Nodes count missing fields only if they project. The same words avoid a second warning. */
+    if (!c->is_guessed && t->projections[0] && c->path.len > 1 &&
+        t->types[column] == 1u << DATUM_NULL)
+        warn_about_unknown(t, c->text);
     if (!c->is_key && t->types[column] & 1u << DATUM_WIDE)
         sql_run_doubt(t->all->run, "%s in %s has " SQL_VALUE_ROUNDED, column_name(t, column),
                       t->bound->bucket);

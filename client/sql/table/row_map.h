@@ -41,7 +41,7 @@ void row_map_clear(struct row_map *m);
 int row_map_add(struct row_map *m, struct slice key, struct slice row);
 /* 0, or QUOIT_NOT_FOUND if the key is unknown. */
 int row_map_seek(struct row_map *m, struct slice key);
-/* 0 with that key's next row, in the order of adding and valid until the next call; or QUOIT_END. */
+/* 0 with that key's next row, oldest first and valid until the next call; or QUOIT_END. */
 int row_map_next(struct row_map *m, struct slice *ret);
 
 #endif

@@ -1,7 +1,8 @@
 /* tables: the module that SQLite calls, and the costs by which it orders joins. See tables.h.
  *
  * SQLite recognizes a row by its primary key when it runs an OR as several passes, and in a RIGHT
- * JOIN; it does not report those columns as used. A group may have NULLs, so its key is one more column, with its packed values.
+ * JOIN; it does not report those columns as used. A group may have NULLs, so its key is one more
+ * column, with its packed values.
  */
 #include <strings.h>
 

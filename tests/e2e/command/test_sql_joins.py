@@ -68,7 +68,7 @@ def a_local_index_serves_a_batch(c):
     text = JOIN + "customers c ON c.indexed = o.n WHERE o.n < 50"
     n_requests, n_read = c.measure(text, 50)
     equal(n_read, N_ORDERS + 50)
-    check(n_requests < 2 * SCAN_MAX, f"{n_requests} requests")
+    check(0 < n_requests < 2 * SCAN_MAX, f"{n_requests} requests")
     has(c.plan(text), "Filter: n < 50")
     has(c.plan(text), "lookups by the local index on indexed")
     text = JOIN + "customers c ON c.indexed = o._key WHERE o._key IN ('7', '8')"
@@ -107,6 +107,7 @@ def likely_mistakes_get_a_warning(c):
     c.run("put -b odd 7 --sort s {}")
     equal(c.warnings("SELECT upper(v) FROM odd"), "")
     has(c.warnings("SELECT 1 FROM odd WHERE coalesce(v, 0) > 5"), "numbers < strings")
+    has(c.warnings("SELECT *, upper(V) FROM odd"), "V is a field that none")
     has(c.warnings("SELECT id, upper(v) FROM odd"), "rounded to a double")
     has(c.warnings("SELECT few FROM odd JOIN orders o ON o._key = odd.v"), "qualify it")
     has(c.warnings("SELECT upper(d.v) FROM orders o LEFT JOIN odd d ON d._key = o.n WHERE o.n = 7"),

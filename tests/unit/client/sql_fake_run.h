@@ -51,6 +51,6 @@ void sql_run_warn(struct sql_run *run, const char *format, ...)
 }
 
 void sql_run_doubt(struct sql_run *run, const char *format, ...)
-    __attribute__((alias("sql_run_warn"), format(printf, 2, 3)));
+    __attribute__((alias("sql_run_warn")));
 
 #endif
