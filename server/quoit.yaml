@@ -65,6 +65,10 @@ data: /var/lib/quoit
 # to the node's log. Use /dev/stdout for standard output. Example:
 #audit-log: /var/lib/quoit/audit.log
 
+# Addresses or networks of gateways that may forward their callers' addresses, for the limit on
+# wrong passwords and the audit log. By default there are none. Example:
+#trusted-proxy: [10.0.0.7, 10.0.1.0/24]
+
 # Connection limit per user on this node, for users without their own limit. The default is 7/8 of
 # max-connections. Example:
 #max-user-connections: 1000

@@ -3,6 +3,9 @@
  * Calls return errors negated, so 1 means the outcome of a get, not an internal error. Any other
  * positive error number is treated as that error.
  */
+#include <stdlib.h>
+
+#include "client/library/session/session.h"
 #include "proto/api/quoit.h"
 #include "proto/base/err.h"
 
@@ -48,4 +51,16 @@ const char *quoit_error_text(int code)
     default:
         return err_text(code);
     }
+}
+
+/* The last match counts, since the text may quote a key before it. */
+uint32_t quoit_retry_after_ms(int code, const char *text)
+{
+    unsigned long ms = 0;
+
+    while (code == -ERR_OVERLOADED && text && (text = strstr(text, SESSION_RETRY_AFTER))) {
+        text += strlen(SESSION_RETRY_AFTER);
+        ms = strtoul(text, NULL, 10);
+    }
+    return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }

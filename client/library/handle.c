@@ -12,6 +12,7 @@
 #include "client/library/users.h"
 #include "proto/base/address.h"
 #include "proto/base/c_string.h"
+#include "proto/os/cidr.h"
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:7400"
 #define CLIENT_REQUESTS_DEFAULT 4096u
@@ -177,8 +178,20 @@ int quoit_new(const struct quoit_config *config, struct quoit **ret)
 /* Gives a new handle its user and its folder. */
 static int secure(struct quoit *q, const struct quoit_security *security, char why[QUOIT_WHY_BYTES])
 {
+    struct login *login = &q->session.login;
+
     if (security->user)
-        login_set(&q->session.login, slice_str(security->user), slice_str(security->password));
+        login_set(login, slice_str(security->user), slice_str(security->password));
+    if (security->forwarded_for) {
+        struct in6_addr ip;
+
+        if (!security->user || ip_parse(slice_str(security->forwarded_for), &ip) < 0) {
+            snprintf(why, QUOIT_WHY_BYTES, "forwarded_for needs a user and a numeric IP address");
+            return -ERR_CONFIG;
+        }
+        memcpy(login->forwarded_for, &ip, sizeof(login->forwarded_for));
+        login->forwarded_for_len = sizeof(login->forwarded_for);
+    }
     return security->tls_dir ? client_uv_use_tls(q->edge, security->tls_dir, why) : 0;
 }
 

@@ -44,6 +44,8 @@ void pb_read_login_request(const Quoit__LoginRequest *pb, struct pb_reader *r,
             WIRE_MALFORMED "a password has 1024 bytes at most");
     pb_need(r, (!pb->user.len && !pb->password.len) || access_name_is_valid(pb_slice(pb->user)),
             WIRE_MALFORMED "a user's name " ACCESS_NAME_RULE);
+    pb_need(r, pb->forwarded_for.len == 0 || pb->forwarded_for.len == 16,
+            WIRE_MALFORMED "forwarded_for is not 16 bytes");
     if (!r->error) /* a name that is not valid may be a password, and must reach no log */
         pb_read_login_request_fields(pb, r, ret);
 }

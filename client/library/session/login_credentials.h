@@ -28,6 +28,8 @@ struct login {
     bool uses_next;
     uint64_t spread_ms; /* until this time some nodes may not know the changed password yet */
     struct login_password password, next;
+    uint8_t forwarded_for[16]; /* as in LoginRequest */
+    size_t forwarded_for_len;
 };
 
 enum login_change {

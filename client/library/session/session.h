@@ -58,6 +58,9 @@
 #include "proto/api/quoit.h"
 #include "proto/wire/wire.h"
 
+/* Precedes the milliseconds in the text of a refusal by a tenant's limit. */
+#define SESSION_RETRY_AFTER "; retry after "
+
 #define SESSION_ATTEMPTS_MAX 64u /* per request; with back-off, not reached in practice */
 /* Attempts of a request that is refused with NO_QUORUM; about 250 ms with their pauses. Another
  * coordinator may reach more replicas, and a restarted node needs time to make its links. */

@@ -343,12 +343,12 @@ static uint32_t pace_bulk(const struct session *s, struct session_slot *r, uint6
 }
 
 /* Scans, queries and watches pass on only the code and the text, so the text has the time too. The
- * Python package reads it there. */
+ * Python package and quoit_retry_after_ms read it there. */
 static void note_retry_after(struct session_slot *r, uint32_t ms)
 {
-    char tail[sizeof("; retry after 4294967295 ms")];
+    char tail[sizeof(SESSION_RETRY_AFTER "4294967295 ms")];
 
-    snprintf(tail, sizeof(tail), "; retry after %u ms", ms);
+    snprintf(tail, sizeof(tail), SESSION_RETRY_AFTER "%u ms", ms);
     r->text[sizeof(r->text) - sizeof(tail)] = '\0';
     chars_append(r->text, sizeof(r->text), "%s", tail);
     r->actual = ms;

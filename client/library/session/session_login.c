@@ -177,7 +177,9 @@ int session_login(const struct session *s, struct buf *out)
         .op = OP_LOGIN,
         .deadline_ms = ENTRY_LOGIN_MS,
         .ring_epoch = s->epoch_seen,
-        .u.login = {.user = login_user(&s->login), .password = login_password(&s->login)}};
+        .u.login = {.user = login_user(&s->login),
+                    .password = login_password(&s->login),
+                    .forwarded_for = slice_of(s->login.forwarded_for, s->login.forwarded_for_len)}};
 
     return wire_request_pack(&req, out);
 }

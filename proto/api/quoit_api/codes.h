@@ -73,5 +73,8 @@ enum quoit_error {
  * numbers of enum quoit_error work too, except QUOIT_ERR_INTERNAL: 1 means QUOIT_NOT_FOUND. */
 QUOIT_API const char *quoit_error_name(int code);
 QUOIT_API const char *quoit_error_text(int code);
+/* Tells a tenant's limit from overload, given the code and the text (may be NULL) of any failure.
+ * Returns the milliseconds to wait if a limit has throttled the call, otherwise 0. Since 0.4.0. */
+QUOIT_API uint32_t quoit_retry_after_ms(int code, const char *text);
 /* Version of the library that is loaded, in the form of QUOIT_VERSION. */
 QUOIT_API const char *quoit_version_string(void);

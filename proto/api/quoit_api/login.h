@@ -14,6 +14,10 @@ struct quoit_security {
     /* Both or neither. Every connection logs in with them, whatever its certificate says. Without
      * TLS a password is sent to loopback addresses only; other nodes count as -QUOIT_ERR_TLS. */
     const char *user, *password;
+    /* For a proxy that logs in with its caller's password: the caller's numeric IP address, without
+     * brackets or port; otherwise NULL. A node that lists the proxy in --trusted-proxy uses it to
+     * count wrong passwords, and in the audit log. Other nodes ignore it. Since 0.4.0. */
+    const char *forwarded_for;
 };
 
 /* Like quoit_new, which it equals if `security` is NULL. Reads the folder, and copies user and

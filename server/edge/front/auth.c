@@ -134,12 +134,22 @@ bool auth_is_in(const struct auth *d)
     return d->state == AUTH_FREE || d->seat != NULL;
 }
 
+void auth_caller(const struct auth *d, struct sockaddr_storage *ret)
+{
+    if (d->is_forwarded)
+        ip_to_sockaddr(&d->forwarded_for, ret);
+    else
+        *ret = d->conn->remote;
+}
+
 void auth_asker(const struct auth *d, struct asker *ret)
 {
     char text[ADDRESS_TEXT_BYTES] = "gone";
+    struct sockaddr_storage from;
 
-    if (d->conn->remote.ss_family != AF_UNSPEC)
-        address_sockaddr_text(&d->conn->remote, text);
+    auth_caller(d, &from);
+    if (from.ss_family != AF_UNSPEC)
+        address_sockaddr_text(&from, text);
     snprintf(ret->from, sizeof(ret->from), "%.*s", (int)sizeof(ret->from) - 1, text);
     snprintf(ret->user, sizeof(ret->user), "%s", d->seat ? d->name : "");
     ret->proof = (struct access_proof){.is_password = d->state == AUTH_PASSWORD};
@@ -172,8 +182,13 @@ static const char *proven_name(const struct auth *d)
 
 static void audit(const struct auth *d, struct audit_entry entry)
 {
+    char via[ADDRESS_TEXT_BYTES] = "";
     struct asker asker;
 
+    if (d->is_forwarded) {
+        address_sockaddr_text(&d->conn->remote, via);
+        entry.via = via;
+    }
     auth_asker(d, &asker);
     entry.who = slice_str(proven_name(d));
     entry.from = asker.from;

@@ -88,8 +88,10 @@ struct auth {
     struct auth_bill *bills;        /* of unanswered requests that are under a limit */
     size_t n_bills, bills_cap;
     uint64_t
-        refused_ms;   /* rates have refused all its requests since then; 0: the last has passed */
-    bool is_optional; /* its client can do without it: see ../worker/client_optional.c */
+        refused_ms;    /* rates have refused all its requests since then; 0: the last has passed */
+    bool is_optional;  /* its client can do without it: see ../worker/client_optional.c */
+    bool is_forwarded; /* its last login came from a trusted proxy, for this caller: */
+    struct in6_addr forwarded_for;
     char name[LIMIT_NAME_BYTES + 1];
     uint8_t hash[ACCESS_SECRET_BYTES]; /* CHECKING, PASSWORD: the user's, when the login began */
 };
@@ -101,6 +103,8 @@ void auth_init(struct auth *d, struct doorway *way, struct conn *conn);
 void auth_deinit(struct auth *d);
 /* True if the connection is FREE, or has a user and counts as one of its connections. */
 bool auth_is_in(const struct auth *d);
+/* The address of the client, or with port 0 that of the caller whom a trusted proxy has named. */
+void auth_caller(const struct auth *d, struct sockaddr_storage *ret);
 void auth_asker(const struct auth *d, struct asker *ret);
 
 /* ---- auth_admit.c ---------------------------------------------------------------------------- */

@@ -91,10 +91,11 @@ static enum password_verdict ask(struct auth *d, const struct wire_request *req,
                                  const struct access_user *user)
 {
     struct letter *letter = letter_new(LETTER_LOGIN, d->conn->loop->index);
+    struct sockaddr_storage from;
     struct password_check check = {.name = req->u.login.user,
                                    .password = req->u.login.password,
                                    .user = user,
-                                   .from = &d->conn->remote,
+                                   .from = &from,
                                    .done = on_checked,
                                    .ctx = letter};
     enum password_verdict verdict;
@@ -105,10 +106,22 @@ static enum password_verdict ask(struct auth *d, const struct wire_request *req,
     letter->u.login.conn = d->conn->id;
     letter->u.login.id = req->id;
     letter->u.login.tag = tag;
+    auth_caller(d, &from);
     verdict = passwords_check(d->way->node->passwords, &check);
     if (verdict != PASSWORD_LATER)
         letter_free(letter);
     return verdict;
+}
+
+static void note_forwarded(struct auth *d, struct slice address)
+{
+    struct in6_addr peer;
+
+    d->is_forwarded = address.len == sizeof(d->forwarded_for) &&
+                      ip_of_sockaddr((const struct sockaddr *)&d->conn->remote, &peer) &&
+                      cidr_list_has(&d->way->node->config.trusted_proxies, &peer);
+    if (d->is_forwarded)
+        memcpy(&d->forwarded_for, address.data, address.len);
 }
 
 /* The name of an unknown user is not kept for the audit log: it may be a password that was typed in
@@ -120,6 +133,7 @@ static int begin_login(struct auth *d, const struct wire_request *req, uint64_t 
     const struct access_user *user;
     enum password_verdict verdict;
 
+    note_forwarded(d, req->u.login.forwarded_for);
     if (d->fault >= AUTH_EXPIRED)
         return audit_login(d, auth_enter(d));
     auth_leave(d, AUTH_NOBODY, AUTH_NO_LOGIN);

@@ -19,12 +19,12 @@
 /* argp's key of a flag is this plus the number of its row: above all short options. */
 #define KEY_FIRST 256
 
-/* Abbreviations that the first release took, and that later options have made ambiguous. */
+/* Abbreviations that a release took, and that later options have made ambiguous. */
 static const struct {
     const char *given, *meant;
-} abbreviations[] = {{"cl", "cluster"}, {"j", "join"},      {"jo", "join"},
-                     {"joi", "join"},   {"m", "map-size"},  {"ma", "map-size"},
-                     {"r", "replicas"}, {"re", "replicas"}, {"s", "scrub-rate"}};
+} abbreviations[] = {{"cl", "cluster"},   {"j", "join"},      {"jo", "join"},    {"joi", "join"},
+                     {"m", "map-size"},   {"ma", "map-size"}, {"r", "replicas"}, {"re", "replicas"},
+                     {"s", "scrub-rate"}, {"t", "tls"}};
 #define N_ABBREVIATIONS (sizeof(abbreviations) / sizeof(abbreviations[0]))
 
 /* ---- --help -------------------------------------------------------------------------------- */

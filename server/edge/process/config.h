@@ -2,6 +2,7 @@
 #ifndef QUOIT_EDGE_CONFIG_H
 #define QUOIT_EDGE_CONFIG_H
 
+#include "proto/os/cidr.h"
 #include "proto/tls/join_token.h"
 #include "proto/tls/tls_files.h"
 #include "server/core/membership/form.h"
@@ -36,6 +37,7 @@ struct config_addresses {
 #define CONFIG_FIELD_address(f) struct address f /* host "": none */
 #define CONFIG_FIELD_addresses(f) struct config_addresses f
 #define CONFIG_FIELD_hosts(f) CONFIG_FIELD_addresses(f) /* without ports */
+#define CONFIG_FIELD_networks(f) struct cidr_list f
 #define CONFIG_FIELD_log_level(f) enum log_level f
 #define CONFIG_FIELD_runs_mode(f) enum store_runs_mode f
 #define CONFIG_FIELD_log_format(f) enum log_format f

@@ -207,6 +207,16 @@ static int read_hosts(const struct config_option *o, const char *text, void *ret
     return read_list(o, text, ret, why, read_host);
 }
 
+static int read_networks(const struct config_option *o, const char *text, void *ret, char *why)
+{
+    struct cidr_list list = {0};
+
+    if (cidr_list_add(&list, text) < 0)
+        return config_refuse(why, "\"%.200s\": " CIDR_LIST_RULE, text);
+    *(struct cidr_list *)ret = list;
+    return 0;
+}
+
 static int read_log_level(const struct config_option *o, const char *text, void *ret, char *why)
 {
     if (log_level_parse(text, ret) < 0)
@@ -252,7 +262,7 @@ const struct config_option *config_find(const char *name)
 
 bool config_takes_list(const struct config_option *o)
 {
-    return o->read == read_addresses || o->read == read_hosts;
+    return o->read == read_addresses || o->read == read_hosts || o->read == read_networks;
 }
 
 void config_defaults(struct config *c)

@@ -72,6 +72,9 @@
     OPTION("audit-log", path, audit_log, "FILE",                                                   \
            "Append logins, denied requests and administrative changes to FILE; - is standard "     \
            "output [the node's log]")                                                              \
+    OPTION("trusted-proxy", networks, trusted_proxies, "CIDR,...",                                 \
+           "Addresses or networks of gateways that may forward their callers' addresses, for the " \
+           "limit on wrong passwords and the audit log [none]")                                    \
     OPTION("max-user-connections", number, user_connections_max, "N",                              \
            "Connection limit per user on this node, for users without their own limit [7/8 of "    \
            "max-connections]",                                                                     \

@@ -93,6 +93,8 @@ static void put_entry(struct fields *f, const struct audit_entry *e)
     put_word(f, "kind", kind_names[e->kind]);
     put_field(f, "who", e->who, LIMIT_NAME_BYTES + 16);
     put_word(f, "from", e->from);
+    if (e->via)
+        put_word(f, "via", e->via);
     put_field(f, "what", slice_str(e->what ? e->what : ""), AUDIT_SENTENCE_BYTES);
     put_word(f, "outcome", e->outcome);
     if (e->bucket)

@@ -24,6 +24,7 @@ struct audit_entry {
     uint32_t bucket;     /* of a refused request; 0: none */
     const char *outcome; /* "ok", or the name of an error */
     const char *why;     /* a sentence, or NULL */
+    const char *via;     /* host:port of the trusted proxy that has forwarded `from`, or NULL */
 };
 
 struct audit;

@@ -76,6 +76,7 @@ static inline void assert_access_request(const struct wire_request *a, const str
 {
     if (a->op == OP_LOGIN)
         assert_true(slice_equal(a->u.login.user, b->u.login.user) &&
+                    slice_equal(a->u.login.forwarded_for, b->u.login.forwarded_for) &&
                     slice_equal(a->u.login.password, b->u.login.password));
     if (a->op == OP_JOIN)
         assert_memory_equal(&a->u.join, &b->u.join, sizeof(a->u.join));

@@ -545,7 +545,8 @@ static void field_numbers_of_users_never_change(void **state)
     ASSERT_NUMBERS(quoit__access_request__descriptor, {"order", 1}, {"user", 2}, {"role", 3},
                    {"revoked", 4}, {"token", 5});
     ASSERT_NUMBERS(quoit__access_result__descriptor, {"epoch", 1}, {"list", 2}, {"hashes", 3});
-    ASSERT_NUMBERS(quoit__login_request__descriptor, {"user", 1}, {"password", 2});
+    ASSERT_NUMBERS(quoit__login_request__descriptor, {"user", 1}, {"password", 2},
+                   {"forwarded_for", 3});
     ASSERT_NUMBERS(quoit__login_result__descriptor, {"by", 1}, {"user", 2}, {"roles", 3});
     ASSERT_NUMBERS(quoit__join_request__descriptor, {"proof", 1}, {"by", 2});
     ASSERT_NUMBERS(quoit__join_result__descriptor, {"parcel", 1});

@@ -76,7 +76,8 @@ void sample_access_requests(struct wire_request out[SAMPLE_ACCESS_REQUESTS])
         out[i].u.access = &orders[i];
     }
     more[0].op = more[1].op = OP_LOGIN;
-    more[0].u.login = (struct wire_login_request){users[0].name, SLICE("pass\0\xff phrase")};
+    more[0].u.login = (struct wire_login_request){users[0].name, SLICE("pass\0\xff phrase"),
+                                                  SLICE("0123456789abcdef")};
     more[1].u.login = (struct wire_login_request){0};
     more[2].op = OP_JOIN;
     more[2].u.join = (struct wire_join_request){"a proof", {"a machine"}};
