@@ -202,7 +202,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
   e2e_folders = ['cluster', 'command', 'data', 'library', 'pages', 'promise', 'python', 'redis',
-    'security']
+    'security', 'gateway']
   foreach name, t : e2e_tests
     foreach folder : e2e_folders
       file = folder / 'test_' + name + '.py'
