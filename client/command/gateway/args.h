@@ -20,7 +20,7 @@
 struct args {
     struct exchange *x;
     struct problem *problem;
-    bool is_json, is_base64url;
+    bool is_json;
     uint32_t taken; /* one bit for each of the list */
     size_t n;
     struct target_param list[TARGET_PARAMS_MAX];

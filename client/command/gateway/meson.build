@@ -1,2 +1,3 @@
 gateway_sources = files(
+  'args.c', 'envelope.c', 'problem.c',
 )

@@ -19,6 +19,8 @@ struct problem {
 
 /* The problem for a return code of the library, and its text, which may be NULL. */
 struct problem problem_of(int code, const char *text);
+/* The 504 for a request whose Idempotency-Key could not be looked up. */
+struct problem problem_of_unread_marker(const char *why);
 /* Opens an object with the standard members. The caller may add others, and closes it. */
 void problem_open(struct envelope *e, const char *name, const struct problem *p);
 
@@ -26,6 +28,8 @@ void problem_open(struct envelope *e, const char *name, const struct problem *p)
 
 /* Closes the object of problem_open, sends it, and releases `e`. */
 void problem_finish(struct exchange *x, const struct problem *p, struct envelope *e);
+/* These three send 504 where 503 would be read as the outcome of an earlier request: to a write
+ * with an Idempotency-Key, and to the question about a transaction. */
 void problem_send(struct exchange *x, const struct problem *p);
 void problem_reply(struct exchange *x, unsigned status, const char *code, const char *detail);
 void problem_reply_code(struct exchange *x, int code, const char *text);
