@@ -198,6 +198,22 @@ static void to_json(sqlite3_context *ctx, int n, sqlite3_value **values)
         sqlite.result_subtype(ctx, JSON_SUBTYPE);
 }
 
+/* PostgreSQL's || appends to an array and merges objects. SQLite's would store a string. */
+static void scalar(sqlite3_context *ctx, int n, sqlite3_value **values)
+{
+    struct datum d;
+
+    if (!read_arguments(ctx, 1, values, &d))
+        return;
+    if (d.type == DATUM_ARRAY || d.type == DATUM_OBJECT)
+        sqlite.result_error(ctx,
+                            "|| joins strings: append to an array with json_insert(a, '$[#]', x), "
+                            "and merge objects with json_patch",
+                            -1);
+    else
+        sqlite.result_value(ctx, values[0]);
+}
+
 static void from_json(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
     struct datum text, d;
@@ -230,6 +246,7 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
         {"date_trunc", date_trunc, 2, 0},
         {"quoit_test", test, 2, 0},
         {"quoit_key", key, 1, 0},
+        {"quoit_scalar", scalar, 1, 0},
         {"quoit_contains", contains, 2, 0},
         {"quoit_to_json", to_json, 1, SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE},
         {"quoit_from_json", from_json, 1, SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE},

@@ -160,6 +160,9 @@ static void emit_bare(struct binder *b, struct expr *e)
         emit_call(b, e);
     } else if (e->kind == EXPR_ARROW) {
         emit_arrow(b, e);
+    } else if (b->options->target_offset > 0 && e->last && !strcmp(e->last->before, " || ")) {
+        emit_between(b, "quoit_scalar(", e->first, ")");
+        emit_between(b, " || quoit_scalar(", e->last, ")");
     } else if (e->kind == EXPR_IN_ARRAY) {
         emit_between(b, e->is_negated ? "(NOT quoit_contains(" : "(quoit_contains(", e->last, "");
         emit_between(b, ", ", e->first, "))");

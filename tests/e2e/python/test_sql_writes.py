@@ -86,7 +86,8 @@ def set_keeps_other_bytes_types_and_the_expiry(c):
         equal(raw.get_record("k").expires, expires)
     for old, expression, new in [('{"a":1,"b":2}', "json_remove(_value, '$.a')", '{"b":2}'),
                                  ("41", "_value + 1", "42"), ("ada", "upper(_value)", "ADA"),
-                                 ('"5"', "_value", '"5"'), ("", "'{}'", "{}"), ("x", "''", "")]:
+                                 ('"5"', "_value", '"5"'), ("", "'{}'", "{}"), ("x", "''", ""),
+                                 ("a", "_value || 1 || 'b'", "a1b")]:
         raw.put("k", old)
         c.db.execute(f"UPDATE {name} SET _value = {expression}")
         equal(raw.get("k").decode(), new)
@@ -119,6 +120,7 @@ def refused_statements_write_nothing(c):
             ("UPDATE {} SET n = row_number() OVER () WHERE n > 0", "window"),
             ("UPDATE {} t SET n = (SELECT sum(t.n)) WHERE n > 0", "aggregate"),
             ("UPDATE {} SET n = big WHERE n > 0", "big"),
+            ("UPDATE {} SET _value = _value || 'x'", "json_insert"),
             ("UPDATE {} SET n = x'ff' WHERE n > 0", "binary"),
             ("UPDATE {} SET n = 2025-01-01 WHERE n > 0", "quotes"),
             ("UPDATE {} SET n = json(iif(n = 5, '[', 1)) WHERE n > 0", "JSON"),
