@@ -77,7 +77,8 @@ def readings(n: int) -> Iterator[tuple[str, dict[str, object]]]:
 def rollup(site: Site) -> None:
     """Each page has its own groups, so the bytes depend on how many partitions share an hour."""
     n, per_hour = site.args.rows, 60 * N_SENSORS
-    for bucket, *definition in [("by_range", "--by", "range"), ("by_hash",)]:
+    for bucket, *definition in [("by_range", "--by", "range"),
+                                ("by_hash_16", "--by", "hash", "--parts", "16"), ("by_hash",)]:
         read = site.fill(bucket, readings(n), *definition)
         text = (f"SELECT date_trunc('hour', ts) h, round(avg(v), 1) FROM {bucket} "
                 "GROUP BY h HAVING count(*) > 10")

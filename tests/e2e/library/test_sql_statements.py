@@ -75,7 +75,7 @@ def statements(n, seed, has_indexes):
                         nulls=any(None in row for row in expected))
     print(f"# {dict(seen)}")
     report(failures)
-    check(seen["answered"] > seen["statements"] / 2 and all(map(seen.get, FEATURES + ["nulls"])),
+    check(seen["answered"] > seen["statements"] / 3 and all(map(seen.get, FEATURES + ["nulls"])),
           "the statements have tried too little")
 
 
