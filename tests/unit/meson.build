@@ -32,6 +32,7 @@ endforeach
 unit_tests = {
   'proto': {
     'address': proto_dep,
+    'cidr': proto_dep,
     'write_retry_rule': proto_dep,
     'backoff': proto_dep,
     'bucket_definition': proto_dep,

@@ -618,6 +618,8 @@ HASH = hashed(PASSWORD)
 ACCESS = [
     Row("who is logged in", LOGGED_IN, {"login": {}}),
     Row("login", ANYBODY, {"login": {"user": b"password", "password": PASSWORD.encode()}}),
+    Row("login, forwarded", ANYBODY, {"login": {
+        "user": b"password", "password": PASSWORD.encode(), "forwarded_for": bytes(16)}}),
     Row("access, list", ADMINS, access("LIST")),
     Row("access, list with hashes", ADMINS, access("LIST_HASHES")),
     Row("user add", ADMINS, lambda _: access("USER_ADD", user={

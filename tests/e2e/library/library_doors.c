@@ -93,6 +93,8 @@ static void mistakes(void)
     refuses((struct quoit_security){.tls_dir = "no-such-folder"}, "no-such-folder");
     refuses((struct quoit_security){.tls_dir = ""}, "empty");
     refuses((struct quoit_security){.user = "ann"}, "needs a password");
+    refuses((struct quoit_security){.forwarded_for = "::1"}, "needs a user");
+    refuses((struct quoit_security){.user = "a", .password = "x", .forwarded_for = "a"}, "numeric");
     refuses((struct quoit_security){.user = "a n", .password = "x"}, "letters");
     refuses((struct quoit_security){.user = "ann", .password = ""}, "1 to 1024");
     CHECK(quoit_use_password(q, "x") == -QUOIT_ERR_BAD_REQUEST);

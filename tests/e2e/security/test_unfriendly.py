@@ -85,6 +85,27 @@ def wrong_passwords_block_their_address_and_nobody_who_is_in():
         c.client(0, "ann", password="secret", **elsewhere).get(b"k")
 
 
+def only_a_trusted_proxy_names_its_caller():
+    proxy, stranger = "127.0.0.3", "127.0.0.4"
+    with rig.cluster(1, tls=True, more=["--trusted-proxy", "::1,127.0.0.2/31"]) as c:
+        def login(source, caller, password):
+            with c.client(0, None, source=source) as client:
+                client.call(login={"user": b"ann", "password": password, "forwarded_for":
+                                   caller and socket.inet_pton(socket.AF_INET6, caller)})
+        c.add_user("ann", grant(READ), password="secret")
+        for i in range(GUESSES_MAX):
+            refused(LOGIN, login, proxy, "::ffff:127.0.0.9", b"guess %d" % i)
+            refused(LOGIN, login, stranger, f"2001:db8:{i}::7", b"guess %d" % i)
+        refused(OVERLOADED, login, proxy, "::ffff:127.0.0.9", b"secret")
+        refused(OVERLOADED, login, "127.0.0.9", None, b"secret")
+        refused(OVERLOADED, login, stranger, "2001:db8::8", b"secret")
+        login(proxy, None, b"secret")
+        login(proxy, "2001:db8::8", b"secret")
+        wait_until("the audit log names both",
+                   lambda: f"who=ann from=[2001:db8::8]:0 via={proxy}:" in c.log(0))
+        check("::7]" not in c.log(0), "the audit log believes the stranger")
+
+
 def client_hello(c):
     """The first bytes of a real handshake."""
     arrived, leaving = ssl.MemoryBIO(), ssl.MemoryBIO()
@@ -257,6 +278,7 @@ def no_secret_gets_into_a_log_a_metric_an_error_or_the_process_list():
 
 TESTS = [a_user_has_a_limit_of_connections,
          wrong_passwords_block_their_address_and_nobody_who_is_in,
+         only_a_trusted_proxy_names_its_caller,
          a_flood_of_connections_that_never_log_in_keeps_no_user_out,
          a_flood_does_not_push_out_users_that_are_idle,
          the_audit_log_tells_who_from_where_what_and_the_outcome,

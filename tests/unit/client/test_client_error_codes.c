@@ -64,12 +64,23 @@ static void the_sign_matters_only_for_one(void **state)
         assert_string_equal(quoit_error_name(code), quoit_error_name(-code));
 }
 
+static void only_a_limit_has_a_time_to_wait(void **state)
+{
+    const char *text = "tenant \"; retry after 7 ms\" is at its limit; retry after 250 ms";
+
+    assert_int_equal(quoit_retry_after_ms(-QUOIT_ERR_OVERLOADED, text), 250);
+    assert_int_equal(quoit_retry_after_ms(-QUOIT_ERR_UNKNOWN_OUTCOME, text), 0);
+    assert_int_equal(quoit_retry_after_ms(-QUOIT_ERR_OVERLOADED, err_text(ERR_OVERLOADED)), 0);
+    assert_int_equal(quoit_retry_after_ms(-QUOIT_ERR_OVERLOADED, NULL), 0);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_code_of_the_header_has_its_name_and_sentence),
         cmocka_unit_test(outcomes_that_are_no_errors_have_theirs),
         cmocka_unit_test(the_sign_matters_only_for_one),
+        cmocka_unit_test(only_a_limit_has_a_time_to_wait),
     };
     return cmocka_run_group_tests_name("client_error_codes", tests, NULL, NULL);
 }
