@@ -4,13 +4,6 @@
 #include "proto/text/text.h"
 #include "proto/wire/wire_access.h"
 
-static const char *by_word(enum quoit_login_by by)
-{
-    return by == QUOIT_LOGIN_BY_CERTIFICATE ? "certificate"
-           : by == QUOIT_LOGIN_BY_PASSWORD  ? "password"
-                                            : "other";
-}
-
 static int print(const struct cli *cli, const struct quoit_whoami *who,
                  const struct quoit_buckets *buckets)
 {
@@ -20,21 +13,13 @@ static int print(const struct cli *cli, const struct quoit_whoami *who,
 
     if (!is_nobody && strcmp(who->user, ACCESS_ROOT) != 0)
         limits = limit_fetch(cli, &self);
-    if (cli_is_json(cli)) {
-        json_t *object = FIELDS({
-            field_text("user", is_nobody ? NULL : who->user),
-            field_text("by", is_nobody ? NULL : by_word(who->by)),
-            field_json("roles", view_roles_json(who->roles, who->n_roles, buckets)),
-            limit_field(limits),
-        });
-
-        return cli_json_print(cli, object);
-    }
+    if (cli_is_json(cli))
+        return cli_json_print(cli, fields_add(view_whoami_json(who, buckets), limit_field(limits)));
     if (is_nobody) {
         printf("Nobody is logged in: this node serves plain text to everybody who reaches it.\n");
         return CLI_OK;
     }
-    printf("You are %s, logged in by %s.\n", text_safe(who->user).s, by_word(who->by));
+    printf("You are %s, logged in by %s.\n", text_safe(who->user).s, view_login_by(who->by));
     if (who->n_roles == 0) {
         screen_words("", 0,
                      "You have no role, and so no permissions; an admin gives one with `quoit "

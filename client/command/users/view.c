@@ -225,3 +225,21 @@ void view_grant(const struct quoit_grant *grant, const char *bucket, char ret[VI
         snprintf(ret, VIEW_GRANT_BYTES, "%s on %s", rights.s,
                  has_cluster ? "the cluster" : where.s);
 }
+
+const char *view_login_by(enum quoit_login_by by)
+{
+    return by == QUOIT_LOGIN_BY_CERTIFICATE ? "certificate"
+           : by == QUOIT_LOGIN_BY_PASSWORD  ? "password"
+                                            : "other";
+}
+
+json_t *view_whoami_json(const struct quoit_whoami *who, const struct quoit_buckets *buckets)
+{
+    bool is_nobody = who->by == QUOIT_LOGIN_BY_NOTHING;
+
+    return FIELDS({
+        field_text("user", is_nobody ? NULL : who->user),
+        field_text("by", is_nobody ? NULL : view_login_by(who->by)),
+        field_json("roles", view_roles_json(who->roles, who->n_roles, buckets)),
+    });
+}

@@ -21,4 +21,8 @@ json_t *view_roles_json(const struct quoit_role *roles, size_t n,
 void view_grant(const struct quoit_grant *grant, const char *bucket, char ret[VIEW_GRANT_BYTES]);
 json_t *view_grant_json(const struct quoit_grant *grant, const char *bucket);
 
+/* "certificate" or "password" */
+const char *view_login_by(enum quoit_login_by by);
+json_t *view_whoami_json(const struct quoit_whoami *who, const struct quoit_buckets *buckets);
+
 #endif
