@@ -97,7 +97,7 @@ import('pkgconfig').generate(
 subdir('command')
 quoit_exe = executable('quoit', quoit_sources,
   dependencies: [cert_dep, users_dep, top_dep, shell_dep, many_dep, import_dep, backup_dep,
-    simulate_dep, xxhash_dep,
+    simulate_dep, xxhash_dep, gateway_dep,
     client_dep, threads_dep],
   include_directories: root_inc, install: true)
 

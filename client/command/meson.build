@@ -23,6 +23,7 @@ verbs = {
   'ping': 'admin/cmd_ping.c',
   'bench': 'bench/cmd_bench.c',
   'simulate': 'simulate/cmd_simulate.c',
+  'gateway': 'gateway/cmd_gateway.c',
   'top': 'top/cmd_top.c',
   'admin_status': 'admin/cmd_status.c',
   'admin_hot': 'admin/cmd_hot.c',
@@ -178,3 +179,5 @@ users_lib = static_library('quoitusers', [
     'users/permissions.c', 'users/view.c'],
   dependencies: cli_dep, include_directories: root_inc)
 users_dep = declare_dependency(link_with: users_lib, dependencies: cli_dep)
+
+subdir('gateway')

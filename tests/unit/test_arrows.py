@@ -183,6 +183,7 @@ ROOMS = {
     "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
                                       "client/command/limit/view.h", "client/command/backup",
                                       "client/command/admin/bucket_policy.h"),
+    "client/command/gateway": COMMAND + ("proto/tls",),
     "client/command/import": COMMAND + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,
@@ -254,10 +255,11 @@ THIRD_PARTY = {
     "sqlite3.h": r"(client/sql/sqlite\.h|tests/.*)",
     "histedit.h": r"client/command/shell/editor\.c",
     "curses.h": r"client/command/top/terminal\.c",
-    "microhttpd.h": r"server/edge/monitor/http\.c",
+    "microhttpd.h": r"(server/edge/monitor/http\.c|client/command/gateway/http_library\.h)",
     "openssl/": r"(proto/tls/.*|client/command/(cert/.*|backup/checksum\.c|import/redis_socket\.c)"
                 r"|tests/.*)",
-    "gnutls/": r"server/edge/monitor/https_credentials\.c",
+    "gnutls/": r"(server/edge/monitor/https_credentials\.c"
+               r"|client/command/gateway/http_library\.h)",
     "argp.h": r"(server/edge/.*|server/main\.c|client/.*|tests/.*)",
     "jansson.h": r"(proto/json/.*|server/edge/.*|client/.*|tests/.*)",
     "Python.h": r"client/python/native/native\.h",

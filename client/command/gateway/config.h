@@ -3,6 +3,7 @@
 #define QUOIT_COMMAND_GATEWAY_CONFIG_H
 
 #include "proto/api/quoit_access.h"
+#include "proto/os/cidr.h"
 
 /* A request body or an unstreamed response: the largest value in base64, with its envelope. */
 #define GATEWAY_BODY_BYTES_MAX ((size_t)12 << 20)
@@ -16,8 +17,10 @@ struct gateway_config {
     const char *idempotency_bucket; /* or NULL */
     const char *token;              /* of --token-file; or NULL */
     const char *origins, *hosts;    /* lists with commas; or NULL */
-    uint64_t read_timeout_ms;       /* for a request's headers, and a pause in its body */
-    bool needs_login;               /* a request without credentials is refused */
+    struct cidr_list proxies;
+    uint64_t read_timeout_ms; /* for a request's headers, and a pause in its body */
+    const char *https_dir;    /* or NULL */
+    bool needs_login;         /* a request without credentials is refused */
     bool logs_requests;
 };
 

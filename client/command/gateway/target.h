@@ -41,6 +41,11 @@ enum route {
     ROUTES(ROUTE_ID) ROUTE_NONE
 };
 
+static inline bool route_is_open(enum route route)
+{
+    return route >= ROUTE_openapi;
+}
+
 /* Each slice is unescaped and is followed by a NUL, but may also contain one. */
 struct target {
     enum route route;

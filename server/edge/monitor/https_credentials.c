@@ -10,6 +10,7 @@
 #include "server/edge/monitor/https_credentials.h"
 #include "proto/base/err.h"
 #include "proto/tls/crypto.h"
+#include "proto/tls/gnutls_priorities.h"
 #include <gnutls/abstract.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
@@ -22,13 +23,6 @@
  * stranger could choose one that takes seconds. The usual exponent has 3 bytes. */
 #define HTTPS_RSA_BITS_MAX 8192u
 #define HTTPS_RSA_EXPONENT_BYTES_MAX 8u
-
-/* What tls_session.h allows, in GnuTLS's words. Finite-field groups are left out: a client could
- * choose one that costs a hundred times more. */
-#define HTTPS_PRIORITIES                                                                           \
-    "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-CIPHER-ALL:"      \
-    "+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:-GROUP-DH-ALL:-SIGN-RSA-SHA1:-SIGN-ECDSA-SHA1:"  \
-    "%NO_TICKETS"
 
 struct https_keys {
     unsigned n_refs;
