@@ -66,7 +66,8 @@ def statements(n, seed, has_indexes):
         c.wait_for_indexes()
         while seen["statements"] < (min(n, 150) if IS_QUICK else n):
             statement = sql_statements.Statement(rng, twin)
-            if (expected := twin.rows(statement)) is None:
+            expected = twin.rows(statement)
+            if expected is None or (not expected and rng.random() < 0.6):  # those show little
                 continue
             failures += failure(opened, statement.sql, statement.parameters,
                                 lambda rows: statement.check(rows, expected))
@@ -75,7 +76,7 @@ def statements(n, seed, has_indexes):
                         nulls=any(None in row for row in expected))
     print(f"# {dict(seen)}")
     report(failures)
-    check(seen["answered"] > seen["statements"] / 3 and all(map(seen.get, FEATURES + ["nulls"])),
+    check(seen["answered"] > seen["statements"] / 2 and all(map(seen.get, FEATURES + ["nulls"])),
           "the statements have tried too little")
 
 
