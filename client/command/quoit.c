@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
+#include "client/command/gateway/sql_child.h"
 #include "client/command/text/smart_quotes.h"
 
 static int unknown_verb(const char *word)
@@ -116,6 +117,8 @@ static int run_line(struct cli *cli, int argc, char **argv)
 
     if (argc == 2 && !strcmp(argv[1], "__tables"))
         return cli_finish(help_dump());
+    if (argc == 2 && !strcmp(argv[1], SQL_CHILD_ARGUMENT))
+        return sql_child_main();
     if (opt_parse(argc, argv, &cli->opt, message, sizeof(message)) < 0)
         return report_exit(CLI_USAGE, "%s", message);
     if (quoting == TYPOGRAPHY_TORN)

@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "client/command/gateway/pool.h"
 #include "client/command/gateway/server.h"
 #include "client/command/login.h"
 #include "proto/base/address.h"
@@ -88,6 +89,7 @@ static int configure(struct cli *cli, struct password *token, struct gateway_con
     if (code == CLI_OK)
         code = cli_connect(cli);
     config->cluster = cli->config;
+    config->zone = cli->opt.of[OPT_ZONE];
     config->idempotency_bucket = bucket;
     config->token = *token->text ? token->text : NULL;
     config->https_dir = cli->opt.of[OPT_HTTPS];
@@ -189,10 +191,13 @@ static int cmd_gateway(struct cli *cli)
         code = configure(cli, &token, &s.config);
     if (code == CLI_OK)
         code = load_http(&s);
+    if (code == CLI_OK && !(s.config.pool = pool_new()))
+        code = report_exit(CLI_ERROR, "gateway: out of memory");
     if (code == CLI_OK)
         code = open_listener(cli, &s.config, &fd);
     if (code == CLI_OK)
         code = server_run(&s, (unsigned)n_loops, fd, cli->q);
+    pool_free(s.config.pool);
     https_release(s.https.current);
     return code;
 }

@@ -14,6 +14,8 @@
 struct gateway_config {
     struct quoit_config cluster;
     struct quoit_security security; /* of --tls and --user */
+    const char *zone;               /* that of `cluster`; or NULL */
+    struct pool *pool;              /* has a lock of its own */
     const char *idempotency_bucket; /* or NULL */
     const char *token;              /* of --token-file; or NULL */
     const char *origins, *hosts;    /* lists with commas; or NULL */

@@ -20,8 +20,6 @@
 #define CONNECTION_BYTES (GATEWAY_HEADER_BYTES_MAX + 16384)
 #define ROUTE_FUNCTION(name, ...) route_##name,
 
-#define WEAK(name, ...) __attribute__((weak)) void route_##name(struct exchange *x);
-API_ROUTES(WEAK)
 static void (*const handlers[])(struct exchange *x) = {ROUTES(ROUTE_FUNCTION)};
 
 /* ---- responses ----------------------------------------------------------------------------- */
@@ -233,10 +231,6 @@ static void run_handler(struct request *r)
     if (r->login) {
         (void)quoit_trace(r->x.q, r->x.trace);
         r->login->needs_poll = true;
-    }
-    if (!handlers[r->x.target.route]) {
-        problem_reply(&r->x, 501, "UNSUPPORTED", "no handler");
-        return;
     }
     handlers[r->x.target.route](&r->x);
 }

@@ -2,6 +2,7 @@ gateway_sources = files(
   'args.c', 'envelope.c', 'problem.c',
   'bucket_ids.c', 'call.c', 'etag.c', 'idempotency.c', 'operation.c', 'route_batch.c',
   'route_info.c', 'route_keys.c',
+  'pool.c', 'records.c', 'route_scan.c', 'route_sql.c', 'route_watch.c', 'sql_child.c', 'sql_job.c',
 )
 
 gateway_sources += files(
@@ -18,4 +19,4 @@ foreach library : microhttpd_dep
 endforeach
 gateway_lib = static_library('quoitgateway', gateway_sources, openapi_bytes,
   dependencies: gateway_deps, include_directories: root_inc)
-gateway_dep = declare_dependency(link_whole: gateway_lib, dependencies: gateway_deps)
+gateway_dep = declare_dependency(link_with: gateway_lib, dependencies: gateway_deps)

@@ -68,13 +68,23 @@ static int keep_source(struct quoit_select *s, struct slice text,
     return 0;
 }
 
+/* Nothing fits into a heap of one byte. The gateway uses that to keep SQLite out of its process. */
+static bool may_use_sqlite(const struct quoit_select *s)
+{
+    return s->source->process_heap_bytes != 1;
+}
+
 /* *mistake is the native planner's at first. */
 static int open_on_sqlite(struct quoit_select *s, enum binder_pushdown pushdown,
                           struct quoit_mistake *mistake)
 {
     const struct quoit_mistake native = *mistake;
-    const char *missing = sqlite_load();
+    const char *missing;
 
+    if (!may_use_sqlite(s))
+        return select_refuse(mistake, -ERR_REFUSED,
+                             "the statement needs SQLite, which process_heap_bytes rules out");
+    missing = sqlite_load();
     if (missing) {
         select_refuse(mistake, -ERR_BAD_REQUEST, missing);
         chars_append(mistake->text, sizeof(mistake->text), ". Without it, %s", native.text);
@@ -224,7 +234,8 @@ static void start_over(struct quoit_select *s)
     struct quoit_mistake mistake = {0};
 
     s->is_too_big = false;
-    if (!sqlite_load() && sql_run_new(s, BINDER_PUSH_FILTERS, &s->sql, &mistake) == 0)
+    if (may_use_sqlite(s) && !sqlite_load() &&
+        sql_run_new(s, BINDER_PUSH_FILTERS, &s->sql, &mistake) == 0)
         select_forget_plan(s);
 }
 

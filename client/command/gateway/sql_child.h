@@ -1,0 +1,30 @@
+/* sql_child: runs a statement in a process of its own, so that SQLite never runs in the gateway.
+ *
+ * The child is a fresh start of this program, and inherits no memory and no connection. It gets the
+ * caller's login through a socket, limits its own resources, and dies with the gateway. It has the
+ * gateway's user id, and so can read the same files.
+ *
+ *     gateway                       child
+ *     JOB            ------------>
+ *                    <------------  ROWS ...
+ *                    <------------  WRITE     before the first write, which waits for the answer:
+ *     WRITE          ------------>            a child that is lost earlier has written nothing
+ *                    <------------  TAIL, STATUS
+ */
+#ifndef QUOIT_COMMAND_GATEWAY_SQL_CHILD_H
+#define QUOIT_COMMAND_GATEWAY_SQL_CHILD_H
+
+#define SQL_CHILD_ARGUMENT "__sql"
+
+struct exchange;
+struct sql_job;
+struct sql_outcome;
+struct sql_sink;
+
+/* Like sql_job_run, with the login of the exchange. */
+void sql_child_run(const struct sql_job *job, const struct exchange *x, struct sql_sink *sink,
+                   struct sql_outcome *outcome);
+/* The child's main function. Returns its exit code. */
+int sql_child_main(void);
+
+#endif
