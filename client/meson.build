@@ -51,7 +51,8 @@ libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sq
 libquoit_sources += files('sql/dml/assignments.c', 'sql/dml/dml_statement.c', 'sql/dml/execute.c',
   'sql/dml/find_rows.c', 'sql/dml/row_spool.c', 'sql/dml/write_rows.c')
 libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',
-  'sql/table/cursor.c', 'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',
+  'sql/table/cursor.c', 'sql/table/guesses.c',
+  'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',
   'sql/table/row_map.c', 'sql/table/source.c', 'sql/table/tables.c')
 # Everything, hidden symbols included: for the command and for unit tests.
 client_lib = static_library('quoitclient', libquoit_sources, pic: true,

@@ -137,8 +137,25 @@ static void key(sqlite3_context *ctx, int n, sqlite3_value **values)
     sql_value_return(ctx, &d);
 }
 
+static void scalar(sqlite3_context *ctx, int n, sqlite3_value **values)
+{
+    struct datum d;
+
+    if (!read_arguments(ctx, 1, values, &d))
+        return;
+    if (d.type >= DATUM_ARRAY)
+        sqlite.result_error(ctx,
+                            "SET would use an array or object as a string or number. Append with "
+                            "json_insert(tags, '$[#]', 'x'), merge with json_patch(a, b), or write "
+                            "CAST(tags AS TEXT)",
+                            -1);
+    else
+        sqlite.result_value(ctx, values[0]);
+}
+
 static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
+    const struct sql_functions *f = sqlite.user_data(ctx);
     char room[SCALAR_TIME_BYTES];
     enum scalar_function unit;
     struct datum d[2] = {0}, time;
@@ -151,6 +168,9 @@ static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)
         return;
     }
     time = scalar_date_trunc(unit, &d[1], room);
+    if (time.type == DATUM_NULL && d[1].type != DATUM_NULL)
+        sql_run_warn(f->run, "date_trunc gave NULL for a value that is neither ISO 8601 text nor "
+                             "Unix seconds. Divide milliseconds by 1000");
     sql_value_return(ctx, &time);
 }
 
@@ -196,22 +216,6 @@ static void to_json(sqlite3_context *ctx, int n, sqlite3_value **values)
     sql_value_return(ctx, &text);
     if (d.type != DATUM_STRING)
         sqlite.result_subtype(ctx, JSON_SUBTYPE);
-}
-
-/* PostgreSQL's || appends to an array and merges objects. SQLite's would store a string. */
-static void scalar(sqlite3_context *ctx, int n, sqlite3_value **values)
-{
-    struct datum d;
-
-    if (!read_arguments(ctx, 1, values, &d))
-        return;
-    if (d.type == DATUM_ARRAY || d.type == DATUM_OBJECT)
-        sqlite.result_error(ctx,
-                            "|| joins strings: append to an array with json_insert(a, '$[#]', x), "
-                            "and merge objects with json_patch",
-                            -1);
-    else
-        sqlite.result_value(ctx, values[0]);
 }
 
 static void from_json(sqlite3_context *ctx, int n, sqlite3_value **values)

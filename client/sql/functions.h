@@ -6,8 +6,8 @@
  *     x REGEXP pattern       ILIKE
  *     quoit_test(n, x)       bound_test
  *     quoit_key(x)           sql_value_key
+ *     quoit_scalar(x)        x; an error for an array or object
  *     quoit_contains(a, x)   x IN a; NULL if x is, or if a is no array
- *     quoit_scalar(x)        x, beside || in an UPDATE or DELETE; an array or object is an error
  *     quoit_to_json(x)       x as an argument of a JSON function. These reject a BLOB, or from
  *                            SQLite 3.45 on may take it for JSONB
  *     quoit_from_json(x)     their result, with booleans, arrays and objects as in value.h

@@ -31,6 +31,9 @@ int sql_read_explain(struct sql_read *read, const struct quoit_select_plan **ret
  * unreadable partition is a failure. The _value of `*` is a string of the stored bytes. */
 int sql_read_next(struct sql_read *read, const struct datum **ret_row);
 void sql_read_close(struct sql_read *read); /* at any point; accepts NULL */
+/* Whether the nodes' counters prove that a table's reads have met a value at a path. For an empty
+ * path: whether they may have met any record. */
+bool sql_run_has_seen(const struct sql_run *run, size_t table, struct slice path);
 
 /* Opens a second, unsealed connection for the tables' own statements, or returns the one that is
  * open. It is inside a transaction, spills to disk, and is closed after the tables. 0 or a failure.

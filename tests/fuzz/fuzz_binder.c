@@ -16,6 +16,9 @@ void __wrap_sql_run_doubt(struct sql_run *run, const char *format, ...)
     (void)format;
 }
 
+void __wrap_sql_run_warn(struct sql_run *run, const char *format, ...)
+    __attribute__((alias("__wrap_sql_run_doubt")));
+
 static void check_as_native(struct binder_rig *r, const struct statement *s)
 {
     char *rows;

@@ -27,7 +27,7 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_binder', 'fuzz_binder.c', '../unit/client/binder_rig.c',
     dependencies: [client_dep, tls_dep], include_directories: root_inc,
-    link_args: ['-fsanitize=fuzzer', '-Wl,--wrap=sql_run_doubt'])
+    link_args: ['-fsanitize=fuzzer', '-Wl,--wrap=sql_run_doubt,--wrap=sql_run_warn'])
   executable('fuzz_tls', 'fuzz_tls.c', '../unit/proto/tls_rig.c', dependencies: tls_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   # fuzz_frame with an over-read of one byte planted in frame.c, which the fuzzer must find.

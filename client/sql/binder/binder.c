@@ -31,6 +31,20 @@ static void push_down(struct binder *b)
     }
 }
 
+static bool is_native_before_having(struct binder *b, const struct arm *arm)
+{
+    struct slice head = b->lexer.text;
+    size_t n_parameters = 0;
+    struct lexer l;
+
+    if (!arm->having)
+        return false;
+    head.len = (size_t)(arm->having_place.data - head.data);
+    for (lexer_init(&l, head, NULL); l.now.kind != LEXEME_END; lexer_step(&l))
+        n_parameters += lexeme_is(l.now, "?");
+    return n_parameters <= b->options->n_parameters && native_parses(b, head, n_parameters);
+}
+
 static void run_passes(struct binder *b)
 {
     struct slice text = b->lexer.text;
@@ -42,9 +56,14 @@ static void run_passes(struct binder *b)
         binder_fail(b, (struct slice){0}, "a statement cannot hold a zero byte: use a parameter");
     b->is_native = native_parses(b, text, b->options->n_parameters);
     b->top = parse_statement(b);
+    b->begins_natively = b->is_native || is_native_before_having(b, b->top->arms);
     if (b->options->target_offset > 0)
         assigned_keep_booleans(b, b->top);
     resolve_query(b, b->top);
+    for (const struct arm *arm = b->arms; arm; arm = arm->next_of_all) {
+        for (const struct source *s = arm->sources; s; s = s->next)
+            native_add_guesses(b, s);
+    }
     if (b->options->pushdown != BINDER_PUSH_NOTHING)
         push_down(b);
     b->bound->n_places = 0; /* those of folded constants */

@@ -44,8 +44,16 @@ struct bound_column {
     struct slice path; /* packed; empty in a grouped table */
     bool is_stored;    /* the _value of `*`: its text is "*", and SQLite gets the bytes as TEXT */
     bool is_key;       /* SQLite gets quoit_key() of the value, so that a join can look it up */
-    bool is_guessed;   /* written without a qualifier where several tables could have it */
     bool is_compared;  /* SQLite compares it, or a value computed from it, by its own rules */
+};
+
+/* A name that was taken as a field, but means something else if no record of the bucket has it. */
+struct bound_guess {
+    const struct bound_guess *next;
+    const char *text; /* these two as in a column, which it need not be */
+    struct slice path;
+    bool may_be_foreign; /* a field of another table */
+    bool may_be_alias, may_be_string;
 };
 
 /* Its rows are those of the native `SELECT columns FROM from [WHERE where] [GROUP BY group_by]`. */
@@ -66,6 +74,7 @@ struct bound_table {
     bool skips_sort_keys; /* of `LEFT JOIN b ON b._key = path`: records with one are no rows */
     const struct bound_column *columns;
     size_t n_columns;
+    const struct bound_guess *guesses;
 };
 
 struct bound_place;
@@ -79,6 +88,7 @@ struct bound_statement {
     const char **names;
     bool *is_stored;
     size_t n_columns;
+    bool compares_datetime; /* a field with the result of datetime() */
     struct statement **tests;
     size_t n_tests;
     struct bound_place *places;

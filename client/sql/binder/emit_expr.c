@@ -160,9 +160,6 @@ static void emit_bare(struct binder *b, struct expr *e)
         emit_call(b, e);
     } else if (e->kind == EXPR_ARROW) {
         emit_arrow(b, e);
-    } else if (b->options->target_offset > 0 && e->last && !strcmp(e->last->before, " || ")) {
-        emit_between(b, "quoit_scalar(", e->first, ")");
-        emit_between(b, " || quoit_scalar(", e->last, ")");
     } else if (e->kind == EXPR_IN_ARRAY) {
         emit_between(b, e->is_negated ? "(NOT quoit_contains(" : "(quoit_contains(", e->last, "");
         emit_between(b, ", ", e->first, "))");
@@ -178,8 +175,10 @@ static void emit_coerced(struct binder *b, struct expr *e)
         [COERCE_TRUTH] = {"CASE (", ") WHEN x'31' THEN 1 WHEN x'30' THEN 0 ELSE (", ") END"},
         [COERCE_TIME] = {"coalesce(date_trunc('second', ", "), ", ")"}};
 
-    if (e->coercion == COERCE_NOTHING) {
+    if (e->coercion == COERCE_NOTHING || e->coercion == COERCE_SCALAR) {
+        binder_put(b, e->coercion == COERCE_SCALAR ? "quoit_scalar((" : "");
         emit_bare(b, e);
+        binder_put(b, e->coercion == COERCE_SCALAR ? "))" : "");
         return;
     }
     for (size_t i = 0; i < 2; i++) {

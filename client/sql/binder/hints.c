@@ -158,4 +158,9 @@ void hints_check_expr(struct binder *b, const struct expr *e)
     if (e->kind >= EXPR_COMPARE && e->kind <= EXPR_LIKE && e->first->kind != EXPR_LITERAL &&
         !b->is_native)
         check_quotes(b, e);
+    if (e->kind != EXPR_COMPARE && e->kind != EXPR_BETWEEN)
+        return;
+    for (struct expr *x = e->first->next; x; x = x->next)
+        b->bound->compares_datetime |= (expr_is_field(e->first) && expr_calls(x, "DATETIME")) ||
+                                       (expr_is_field(x) && expr_calls(e->first, "DATETIME"));
 }

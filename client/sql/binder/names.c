@@ -302,7 +302,7 @@ static bool is_known(struct binder *b, const struct source *s, struct slice path
 struct candidates {
     struct source *certain; /* it has a column of that name */
     struct source *open;    /* the first that has any field */
-    size_t n_open;
+    struct source *other;   /* the last such, if there are several */
     bool is_ambiguous;
 };
 
@@ -321,7 +321,7 @@ static struct candidates find_candidates(struct binder *b, const struct arm *arm
             /* Few who write these mean the columns of json_each. */
             is_field |= s->function && word_is_among(item->name, "ID TYPE PARENT PATH");
         } else if (item || s->table) {
-            c.open = c.n_open++ ? c.open : s;
+            *(c.open ? &c.other : &c.open) = s;
             is_field |= is_known(b, s, path);
         }
     }
@@ -407,6 +407,43 @@ static bool bind_clock(struct binder *b, const struct scope *scope, struct expr 
     return false;
 }
 
+static struct slice qualifier_of(const struct source *s)
+{
+    return s->alias.len > 0 ? s->alias : s->name.len > 0 ? s->name : slice_str("alias");
+}
+
+static bool is_within(const struct expr *e, const struct expr *clause)
+{
+    return clause && e->place.data >= clause->place.data &&
+           e->place.data < clause->place.data + clause->place.len;
+}
+
+/* Binds a name that no source is known to have. In the native grammar it is the first bucket's. */
+static void bind_guess(struct binder *b, const struct scope *scope, struct expr *e,
+                       struct slice path, const struct candidates *c)
+{
+    const struct arm *arm = c->open->arm;
+    bool is_native = b->begins_natively && scope->arm == b->top->arms;
+    bool is_new = !is_known(b, c->open, path);
+    bool has_other = c->other && is_new && is_within(e, arm->having);
+    bool has_alias = is_new && !is_native && names_find_alias(b, scope->arm, e);
+    struct slice name = slice_from(e->word, e->word.data[0] == '.');
+
+    if (c->other && !is_native)
+        binder_fail(b, e->place,
+                    "buckets have no schema, so qualify each field of a join: write %.*s.%.*s or "
+                    "%.*s.%.*s",
+                    LEXER_SHOW(qualifier_of(c->open)), LEXER_SHOW(name),
+                    LEXER_SHOW(qualifier_of(c->other)), LEXER_SHOW(name));
+    bind_column(b, e, c->open, path);
+    while ((arm = arm->query->outer))
+        has_other |= arm->sources != NULL;
+    if (has_other)
+        predicates_mark(b, e, USE_MAYBE_FOREIGN);
+    if (has_alias)
+        predicates_mark(b, e, USE_MAYBE_ALIAS);
+}
+
 static struct slice bind_unqualified(struct binder *b, const struct scope *scope, struct expr *e)
 {
     struct slice path = read_path(b, e->word, e->place);
@@ -423,9 +460,10 @@ static struct slice bind_unqualified(struct binder *b, const struct scope *scope
                         LEXER_SHOW(e->word));
         if (!c.certain && !c.open)
             continue;
-        bind_column(b, e, c.certain ? c.certain : c.open, path);
-        if (!c.certain && path.len > 1 && (c.n_open > 1 || scope->query->outer))
-            predicates_mark(b, e, USE_GUESSED);
+        if (c.certain)
+            bind_column(b, e, c.certain, path);
+        else
+            bind_guess(b, scope, e, path, &c);
         return path;
     }
     binder_fail(b, e->place, NO_COLUMN, LEXER_SHOW(e->word));

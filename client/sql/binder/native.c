@@ -105,7 +105,6 @@ size_t native_column(struct binder *b, struct source *s, const struct field *f, 
                                           .path = f->path,
                                           .is_stored = strcmp(f->text, "*") == 0,
                                           .is_key = is_key,
-                                          .is_guessed = f->uses & USE_GUESSED,
                                           .is_compared = !is_key && f->uses & USE_COMPARED};
     return t->n_columns++;
 }
@@ -138,6 +137,25 @@ void native_add_table(struct binder *b, struct source *s)
                                      .columns = s->columns};
     native_column(b, s, &(struct field){.text = "_key", .path = path_of_root(PATH_KEY)}, false);
     native_column(b, s, &(struct field){.text = "_sort", .path = path_of_root(PATH_SORT)}, false);
+}
+
+void native_add_guesses(struct binder *b, const struct source *s)
+{
+    for (const struct field *f = s->fields; f; f = f->next) {
+        struct bound_guess *g;
+
+        if (f->path.len <= 1 ||
+            !(f->uses & (USE_MAYBE_FOREIGN | USE_MAYBE_ALIAS | USE_MAYBE_STRING)))
+            continue;
+        g = binder_check(b, arena_alloc(&b->bound->arena, sizeof(*g)));
+        *g = (struct bound_guess){.next = s->table->guesses,
+                                  .text = f->text,
+                                  .path = f->path,
+                                  .may_be_foreign = f->uses & USE_MAYBE_FOREIGN,
+                                  .may_be_alias = f->uses & USE_MAYBE_ALIAS,
+                                  .may_be_string = f->uses & USE_MAYBE_STRING};
+        s->table->guesses = g;
+    }
 }
 
 /* Steps to the next string that has a NUL, which a C string cannot hold. False: there is none. */

@@ -31,7 +31,8 @@ struct binder {
     struct arena arena; /* of the tree */
     struct buf out;     /* texts that are being written, the innermost last */
     size_t depth, n_steps, n_marks, n_ids, probed_bytes, tests_cap, places_cap;
-    bool is_native; /* the native parser takes the text, so its reading of a word holds */
+    bool is_native;       /* the native parser takes the text, so its reading of a word holds */
+    bool begins_natively; /* or it takes all that comes before HAVING */
     bool is_in_where;
     struct statement probe;
     struct subquery *top;
@@ -130,6 +131,9 @@ void resolve_query(struct binder *b, struct subquery *q);
 void predicates_bind(struct binder *b, struct expr *e);
 /* Notes a use of the fields from which an expression is computed. */
 void predicates_mark(struct binder *b, struct expr *e, enum field_use use);
+/* Notes a bare name that may be a string without its quotes; and those among the operands. */
+void predicates_mark_word(struct binder *b, struct expr *e);
+void predicates_mark_words(struct binder *b, const struct expr *e);
 /* What the source's ON sets equal to its _key, if it says nothing else; or NULL. */
 struct expr *predicates_key_partner(const struct source *s);
 /* Sets the coercions of the operands, if the expression compares them. */
@@ -149,6 +153,7 @@ bool native_takes(struct binder *b, size_t start);
 size_t native_add_test(struct binder *b, const struct expr *test);
 void native_add_table(struct binder *b, struct source *s);
 size_t native_column(struct binder *b, struct source *s, const struct field *f, bool is_key);
+void native_add_guesses(struct binder *b, const struct source *s);
 void native_finish_table(struct binder *b, const struct source *s);
 void push_filters(struct binder *b, const struct arm *arm);
 void push_groups(struct binder *b, struct arm *arm);
@@ -158,7 +163,10 @@ void push_groups(struct binder *b, struct arm *arm);
 void emit_between(struct binder *b, const char *before, struct expr *e, const char *after);
 void emit_query(struct binder *b, const struct subquery *q);
 
-/* ---- assigned.c: for the select of an UPDATE, before its names are resolved ---- */
+/* ---- assigned.c: for the select of an UPDATE ---- */
+/* Before its names are resolved. */
 void assigned_keep_booleans(struct binder *b, const struct subquery *q);
+/* For an expression whose operands are resolved. */
+void assigned_require_scalars(struct binder *b, const struct expr *e);
 
 #endif

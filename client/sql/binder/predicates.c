@@ -43,6 +43,31 @@ static bool is_constant(const struct expr *e)
     return strcmp(e->after, " AS BLOB)") != 0;
 }
 
+static bool is_word(const struct expr *e)
+{
+    return e->kind == EXPR_COLUMN && (e->field || e->item->parent) && e->word.len > 0 &&
+           parse_name_len(e->word) == e->word.len;
+}
+
+void predicates_mark_word(struct binder *b, struct expr *e)
+{
+    if (is_word(e))
+        predicates_mark(b, e, USE_MAYBE_STRING);
+}
+
+void predicates_mark_words(struct binder *b, const struct expr *e)
+{
+    bool is_comparison = e->kind == EXPR_OTHER ? e->last && strstr(e->last->before, " IS ")
+                                               : e->kind >= EXPR_COMPARE && e->kind <= EXPR_LIKE;
+
+    if (!is_comparison || is_constant(e->first))
+        return;
+    if (strcmp(e->last->before, " = ") == 0 && is_word(e->last))
+        predicates_mark_word(b, e->first);
+    for (struct expr *x = e->first->next; x; x = x->next)
+        predicates_mark_word(b, x);
+}
+
 /* Makes a literal of a constant. False: it is an array or an object. */
 static bool fold(struct binder *b, struct expr *e)
 {

@@ -75,25 +75,10 @@ static void put_extended(struct binder *b, const struct source *s, const struct 
     put_condition(b, e);
 }
 
-static bool has_guessed_field(const struct expr *e)
-{
-    if (e->is_test)
-        return expr_unaliased(e->first)->field->uses & USE_GUESSED;
-    for (const struct expr *x = e->first; x; x = x->next) {
-        if (has_guessed_field(x))
-            return true;
-    }
-    return false;
-}
-
 static bool add_to_table(struct binder *b, struct source *s, const struct expr *e)
 {
     size_t start = b->out.len;
 
-    /* A wrong guess must stop an UPDATE or DELETE, and only a column shows it: with an index, nodes
-     * count no missing fields. But an index that is named needs its test. */
-    if (b->options->target_offset > 0 && !s->use_index[0] && has_guessed_field(e))
-        return false;
     binder_put(b, "SELECT _key, _sort, _value FROM b WHERE ");
     put_extended(b, s, e);
     binder_put(b, " AND _key = '' AND _sort = ''");

@@ -82,6 +82,8 @@ static void resolve_expr(struct binder *b, struct scope scope, struct expr *e)
     }
     resolve_expr(b, scope, e->suffix);
     hints_check_expr(b, e);
+    predicates_mark_words(b, e);
+    assigned_require_scalars(b, e);
     if (e->kind >= EXPR_COMPARE)
         predicates_bind(b, e);
     coercions_choose(e);
@@ -260,6 +262,8 @@ static void resolve_item(struct binder *b, struct scope scope, struct item *item
         item->path = names_resolve(b, &scope, item->expr);
     else
         resolve_expr(b, scope, item->expr);
+    if (b->options->target_offset > 0 && scope.query == b->top)
+        predicates_mark_word(b, item->expr); /* SET city = Oslo */
     if (!item->has_alias)
         item->name = is_name && parse_name_len(item->place) == item->place.len
                          ? parse_unquoted(b, item->place)

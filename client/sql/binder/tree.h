@@ -33,7 +33,8 @@ enum expr_kind {
 enum coercion {
     COERCE_NOTHING,
     COERCE_TRUTH,
-    COERCE_TIME
+    COERCE_TIME,
+    COERCE_SCALAR /* fails for an array or object */
 };
 
 /* Most expressions are written by one rule: each operand after its `before`, and then `after`. The
@@ -65,7 +66,10 @@ struct expr {
 enum field_use {
     USE_COMPARED = 1, /* by SQLite's rules */
     USE_COMPUTED = 2, /* so that 5 and 5.0 may give different results */
-    USE_GUESSED = 4,
+    /* See struct bound_guess. */
+    USE_MAYBE_FOREIGN = 4,
+    USE_MAYBE_ALIAS = 8,
+    USE_MAYBE_STRING = 16,
 };
 
 /* What a statement names of a bucket. It becomes a column only if SQLite needs it. */

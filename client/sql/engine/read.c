@@ -223,6 +223,29 @@ struct run_counts sql_reads_count(const struct sql_run *run)
     return counts;
 }
 
+static bool has_seen(const struct quoit_select *s, struct slice path)
+{
+    const struct program *p = &s->statement.program;
+    const struct wire_tally *t = &s->diagnostics.tally;
+
+    for (size_t i = 0; i < p->n_paths; i++) {
+        if (slice_equal(p->paths[i], path))
+            return t->numbers[i] + t->texts[i] > 0;
+    }
+    return path.len == 0 && (t->n_read > 0 || t->is_sifted || s->diagnostics.n_matches > 0);
+}
+
+bool sql_run_has_seen(const struct sql_run *run, size_t table, struct slice path)
+{
+    const struct run_table *t = &run->tables[table];
+
+    for (const struct sql_read *read = run->reads; read; read = read->next) {
+        if (read->table == t && has_seen(&read->select, path))
+            return true;
+    }
+    return t->sum && has_seen(&t->sum->select, path);
+}
+
 /* Warnings are about all batches of a join's lookups together. A select with fewer paths has only
  * planned or counted. Takes over the read. */
 static void add_to_sum(struct sql_read **sum, struct sql_read *read)

@@ -210,18 +210,26 @@ static int add_row(struct sql_run *run)
     return run->batch.len >= BATCH_BYTES ? sql_yield_after(run, 0) : run->code;
 }
 
+/* An UPDATE or DELETE that evaluates records again has checked them in its first pass. */
+static int check_guesses(struct sql_run *run)
+{
+    return run->select->supplied.list ? 0 : sql_tables_check_guesses(run->virtual_tables);
+}
+
 static void step_all(struct sql_run *run)
 {
     int rc;
 
     while ((rc = sqlite.step(run->stmt)) == SQLITE_ROW) {
-        if ((!run->has_rows && sql_reads_check_groups(run) < 0) || add_row(run) < 0)
+        if (!run->has_rows && (sql_reads_check_groups(run) < 0 || check_guesses(run) < 0))
+            return;
+        if (add_row(run) < 0)
             return;
     }
-    if (rc == SQLITE_DONE)
-        sql_tables_warn(run->virtual_tables);
-    else
+    if (rc != SQLITE_DONE)
         sql_run_fail_sqlite(run, run->db, rc);
+    else if (check_guesses(run) == 0)
+        sql_tables_warn(run->virtual_tables);
 }
 
 static void start_over(struct sql_run *run)

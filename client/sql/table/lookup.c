@@ -119,7 +119,7 @@ static int review(struct join *j, bool is_by_key)
     if (j->cost < max_u64(j->review_cost, REVIEW_COST_FIRST))
         return 0;
     j->review_cost = j->cost * REVIEW_GROWTH;
-    e = is_by_key ? source_exceeds(j->table, j->cost * RECORDS_PER_COST, &is_large) : 0;
+    e = is_by_key ? source_exceeds(j->table, NULL, j->cost * RECORDS_PER_COST, &is_large) : 0;
     return e < 0 || is_large ? e : SQL_READ_REFUSED;
 }
 

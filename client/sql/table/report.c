@@ -160,14 +160,8 @@ static void warn_about_column(const struct table *t, size_t column)
 
     if (c->is_compared)
         warn_about_types(t, column);
-    if (c->is_guessed && t->types[column] == 1u << DATUM_NULL)
-        sql_run_doubt(t->all->run,
-                      "%s was taken as a field of %s, but none of the records read has it. If it "
-                      "belongs to another table, qualify it with that table's name or alias",
-                      column_name(t, column), t->bound->bucket);
     /* Nodes count missing fields only if they project. The same words avoid a second warning. */
-    if (!c->is_guessed && t->projections[0] && c->path.len > 1 &&
-        t->types[column] == 1u << DATUM_NULL)
+    if (t->projections[0] && c->path.len > 1 && t->types[column] == 1u << DATUM_NULL)
         warn_about_unknown(t, c->text);
     if (!c->is_key && t->types[column] & 1u << DATUM_WIDE)
         sql_run_doubt(t->all->run, "%s in %s has " SQL_VALUE_ROUNDED, column_name(t, column),
@@ -176,6 +170,10 @@ static void warn_about_column(const struct table *t, size_t column)
 
 void sql_tables_warn(const struct sql_tables *all)
 {
+    if (all->bound->compares_datetime)
+        sql_run_warn(all->run, "datetime() writes a space before the hour. If the field has a T "
+                               "there, times of the same day compare wrongly: use "
+                               "strftime('%%Y-%%m-%%dT%%H:%%M:%%S', ...)");
     for (const struct table *t = all->tables; t < all->tables + all->bound->n_tables; t++) {
         for (size_t i = 0; i < t->bound->n_columns; i++)
             warn_about_column(t, i);

@@ -215,15 +215,17 @@ int source_has_index(const struct table *t, size_t column, bool *ret)
     return e;
 }
 
-int source_exceeds(const struct table *t, uint64_t n, bool *ret)
+int source_exceeds(const struct table *t, const char *field, uint64_t n, bool *ret)
 {
-    char text[LIMIT_NAME_BYTES + 64] = "";
+    char text[PATH_TEXT_BYTES + LIMIT_NAME_BYTES + 80] = "";
     struct sql_read *read = NULL;
     const struct datum *row;
     int e;
 
-    chars_append(text, sizeof(text), "SELECT _sort FROM '%s' LIMIT %" PRIu64, t->bound->bucket,
-                 n + 1);
+    chars_append(text, sizeof(text), "SELECT _sort FROM '%s'", t->bound->bucket);
+    if (field)
+        chars_append(text, sizeof(text), " WHERE %s IS NOT NULL", field);
+    chars_append(text, sizeof(text), " LIMIT %" PRIu64, n + 1);
     e = require(t, sql_read_open(t->all->run, SIZE_MAX, text, NULL, 0, &read));
     for (uint64_t i = 0; e == 0 && i <= n; i++)
         e = sql_read_next(read, &row);

@@ -25,6 +25,7 @@ struct table {
     unsigned unused_keys;              /* bits of _key and _sort: SQLite never reads them */
     uint8_t types[BINDER_COLUMNS_MAX]; /* that each column has had: bits by datum_type */
     bool has_skipped;                  /* a record, for its sort key */
+    bool is_checked;                   /* its guesses have been checked */
     /* For whole records: each finds as many columns as a program can. Made when needed. */
     struct statement *projections[TABLE_PROJECTIONS_MAX];
 };
@@ -124,8 +125,9 @@ void source_close(struct source *s);
 void source_free_projections(struct table *t);
 /* Whether a local index finds the values of a column for this user. */
 int source_has_index(const struct table *t, size_t column, bool *ret);
-/* Whether the bucket has more than n records. Reads about that many keys at most. */
-int source_exceeds(const struct table *t, uint64_t n, bool *ret);
+/* Whether more than n records of the bucket have a field. For NULL all count, and about n keys at
+ * most are read. */
+int source_exceeds(const struct table *t, const char *field, uint64_t n, bool *ret);
 
 /* ---- join.c ---- */
 /* Chooses the first method, unless that is done. */

@@ -17,6 +17,8 @@ void sql_tables_free(struct sql_tables *all);
 
 /* Blocks. Appends lines about each table, each after a newline, and no NUL. */
 int sql_tables_explain(struct sql_tables *all, struct buf *out);
+/* Blocks. Fails the statement for a wrong guess of the binder, in the tables read so far. */
+int sql_tables_check_guesses(struct sql_tables *all);
 /* After the last row: warns about likely mistakes. */
 void sql_tables_warn(const struct sql_tables *all);
 

@@ -10,7 +10,7 @@ import sys
 import rig
 from harness import check, chosen, equal, has, run_all
 
-REFUSED = 9
+USAGE, REFUSED = 2, 9
 N_PARTS, N_ORDERS, N_CUSTOMERS, N_EVENTS = 4, 3000, 2000, 30000
 PAGES = 'quoit_requests_total{verb="scan",outcome="ok"}'
 SCAN_MAX = 30  # requests of one scan here, whose pages vary in size
@@ -109,15 +109,42 @@ def likely_mistakes_get_a_warning(c):
     has(c.warnings("SELECT 1 FROM odd WHERE coalesce(v, 0) > 5"), "numbers < strings")
     has(c.warnings("SELECT *, upper(V) FROM odd"), "V is a field that none")
     has(c.warnings("SELECT id, upper(v) FROM odd"), "rounded to a double")
-    has(c.warnings("SELECT few FROM odd JOIN orders o ON o._key = odd.v"), "qualify it")
+    has(c.warnings("SELECT 1 FROM odd WHERE v > datetime('now')"), "strftime('%Y-%m-%dT")
+    has(c.warnings("SELECT DISTINCT date_trunc('day', v || 'x') FROM odd"), "date_trunc gave NULL")
+    equal(c.warnings("SELECT date_trunc('day', NULL), date_trunc('day', 1)"), "")
     has(c.warnings("SELECT upper(d.v) FROM orders o LEFT JOIN odd d ON d._key = o.n WHERE o.n = 7"),
         "without a sort key")
+
+
+def a_name_that_is_no_field_is_refused(c):
+    c.load("sparse", [{"n": 0}, {"n": 1, "ok": True}])
+    c.create("empty")
+    exists = "SELECT o.n FROM orders o WHERE NOT EXISTS (SELECT 1 FROM customers c WHERE {})".format
+    lookup = ("SELECT n FROM sparse LEFT JOIN orders o ON o._key = n WHERE n = 1 GROUP BY n "
+              "HAVING {} > 0").format
+    for text, advice in [
+            ("SELECT few FROM sparse s JOIN orders o ON o._key = s.n", "write s.few or o.few"),
+            (exists("c.n = few AND c.n < 3"), "qualify it"), (exists("few = 1"), "write c.few"),
+            (exists("indexed = 5 AND few = 1"), "qualify it"), (lookup("max(few)"), "qualify it"),
+            ("SELECT (SELECT max(few) FROM sparse) FROM orders", "qualify it"),
+            ("SELECT n + 1 AS m FROM sparse WHERE m > 1", "column alias"),
+            ("SELECT * FROM sparse WHERE n = germany", "single quotes"),
+            ("SELECT * FROM sparse WHERE _key IN ('0', germany)", "write .germany")]:
+        has(c.run("query", text, ok=USAGE), advice)
+    c.measure(lookup("count(*)"), 1)
+    for condition, n in [("n IN (SELECT n FROM sparse WHERE ok IS NULL AND _key = '0')", 1),
+                         ("n IN (SELECT n FROM customers WHERE indexed = -1)", 0),
+                         ("n IN (SELECT n FROM sparse s WHERE s.gone IS NULL)", 2),
+                         ("n NOT IN (SELECT n FROM empty)", 2), ("n = .germany", 0)]:
+        c.measure(f"SELECT count(*) FROM sparse WHERE {condition}", n)
+    equal(c.measure("SELECT count(*) FROM sparse WHERE n < (SELECT avg(n) FROM sparse)", 1)[1], 4)
 
 
 TESTS = [each_key_is_looked_up_once, many_lookups_give_way_to_a_broadcast,
          a_large_bucket_is_not_broadcast, a_local_index_serves_a_batch,
          other_joins_read_each_side_once, a_broadcast_spills_to_disk,
-         a_table_has_more_columns_than_nodes_project, likely_mistakes_get_a_warning]
+         a_table_has_more_columns_than_nodes_project, likely_mistakes_get_a_warning,
+         a_name_that_is_no_field_is_refused]
 
 if __name__ == "__main__":
     with Cluster(1, monitors=True) as shared:

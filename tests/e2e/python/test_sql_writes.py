@@ -87,7 +87,8 @@ def set_keeps_other_bytes_types_and_the_expiry(c):
     for old, expression, new in [('{"a":1,"b":2}', "json_remove(_value, '$.a')", '{"b":2}'),
                                  ("41", "_value + 1", "42"), ("ada", "upper(_value)", "ADA"),
                                  ('"5"', "_value", '"5"'), ("", "'{}'", "{}"), ("x", "''", ""),
-                                 ("a", "_value || 1 || 'b'", "a1b")]:
+                                 ("a", "_value || 1 || 'b'", "a1b"),
+                                 ("[1]", "replace(_value, '1', '2')", "[2]")]:
         raw.put("k", old)
         c.db.execute(f"UPDATE {name} SET _value = {expression}")
         equal(raw.get("k").decode(), new)
@@ -102,7 +103,8 @@ def set_stores_booleans_and_the_clock_and_warns_of_nulls(c):
                               ("coalesce(z, n IN (1, 2))", True), ("iif(n = 1, n, n = 2)", 1),
                               ("CASE WHEN n = 1 THEN n < 0 END", False),
                               ("json_array(n = 1, n)", [True, 1]), ("length(current_date)", 10),
-                              ("Oslo", None)]:
+                              ("json_insert(json_array(1), '$[#]', n || 'x')", [1, "1x"]),
+                              ("CAST(x AS TEXT) || ''", '[1,"1x"]'), (".Oslo", None)]:
         told = json.loads(query(c, f"UPDATE {name} SET x = {expression}", "-yojson").stdout)
         equal(repr(bucket.get("k")["x"]), repr(value), expression)
         equal("NULL in every row" in str(told["remarks"]), value is None, told)
@@ -113,7 +115,8 @@ def set_stores_booleans_and_the_clock_and_warns_of_nulls(c):
 
 @TESTS.append
 def refused_statements_write_nothing(c):
-    name, bucket = make(c, records := {**numbered(9), "list": [1], "b": {"n": 1, "big": 2**70}})
+    name, bucket = make(c, records := {**numbered(9), "list": [1],
+                                       "b": {"n": 1, "big": 2**70, "tags": ["a"]}})
     for text, says in [
             ("UPDATE {} SET n = 0", 'record "list": a path of SET'),
             ("UPDATE {} SET n = count(*) WHERE n > 0", "aggregate"),
@@ -131,6 +134,12 @@ def refused_statements_write_nothing(c):
             ("DELETE FROM {0} WHERE n = 1 UNION SELECT * FROM {0}", "UNION"),
             ("DELETE FROM {0} WHERE NOT EXISTS (SELECT 1 FROM {0} o WHERE o.n = typo)", "typo"),
             ("DELETE FROM {0} WHERE NOT EXISTS (SELECT 1 FROM {0} WHERE typo = 1)", "qualify"),
+            ("DELETE FROM {} WHERE n IS NOT germany", "single quotes"),
+            ("UPDATE {} SET n = 0 WHERE n = germany", "single quotes"),
+            ("UPDATE {} SET n = Oslo WHERE n > 0", "single quotes"),
+            ("UPDATE {} SET tags = tags || 'x' WHERE n > 0", "json_insert"),
+            ("UPDATE {} SET tags = coalesce(tags, '') - 'x' WHERE n > 0", "json_insert"),
+            ("UPDATE {} SET tags = replace(tags, 'a', 'b') WHERE n > 0", "json_insert"),
             ("UPDATE {} SET n = 1 AND m = 2 WHERE n > 0", "commas"),
             ('WITH "{0}" AS (SELECT \'k:1\', \'\', 1) DELETE FROM "{0}"', "not a table of WITH"),
             ("INSERT INTO {} VALUES (1)", "quoit put"), ("DROP TABLE {}", "quoit admin bucket"),

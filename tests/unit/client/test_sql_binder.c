@@ -159,7 +159,7 @@ static void names_find_their_columns(void **state)
     gives("SELECT total / 5 total, count(*) FROM o GROUP BY total / 5", "0 1;1.0 3;");
     gives("SELECT sum(total) total FROM o GROUP BY _key HAVING total > 7 AND sum(total) < 20",
           "12.0;");
-    gives("SELECT u.name FROM o JOIN u ON u._key = user ORDER BY name DESC LIMIT 1", "'Cy';");
+    gives("SELECT u.name FROM o JOIN u ON u._key = o.user ORDER BY name DESC LIMIT 1", "'Cy';");
     gives("SELECT name FROM u UNION SELECT 'Z' EXCEPT SELECT 'Cy' ORDER BY name DESC OFFSET 1",
           "'Bob';'Ann';");
     gives("WITH u AS (SELECT * FROM u WHERE age > 30) SELECT name FROM u", "'Cy';");
@@ -191,17 +191,19 @@ static void only_the_lookup_join_skips_sort_keys(void **state)
 
 static void pushdown_changes_no_answer(void **state)
 {
-    gives("SELECT name FROM u LEFT JOIN o ON o.user = u._key WHERE o.total IS NULL", "'Bob';");
-    gives("SELECT name FROM u LEFT JOIN o ON o.user = u._key WHERE o.total = 5", "'Ann';");
-    gives("SELECT count(*), count(o._key) FROM u LEFT JOIN o ON o.user = u._key AND age = 30 AND "
+    gives("SELECT u.name FROM u LEFT JOIN o ON o.user = u._key WHERE o.total IS NULL", "'Bob';");
+    gives("SELECT u.name FROM u LEFT JOIN o ON o.user = u._key WHERE o.total = 5", "'Ann';");
+    gives("SELECT count(*), count(o._key) FROM u LEFT JOIN o ON o.user = u._key AND u.age = 30 AND "
           "o.total = 7",
           "3 1;");
-    gives("SELECT count(*), count(name) FROM u RIGHT JOIN o ON o.user = u._key AND age = 30 AND "
-          "o.total = 7",
-          "4 1;");
-    gives("SELECT count(*) FROM u FULL JOIN o ON o.user = u._key AND age = 30 AND o.total = 7",
+    gives(
+        "SELECT count(*), count(u.name) FROM u RIGHT JOIN o ON o.user = u._key AND u.age = 30 AND "
+        "o.total = 7",
+        "4 1;");
+    gives("SELECT count(*) FROM u FULL JOIN o ON o.user = u._key AND u.age = 30 AND o.total = 7",
           "6;");
-    gives("SELECT o.user FROM u RIGHT JOIN o ON o.user = u._key WHERE NOT name IS NOT NULL", "9;");
+    gives("SELECT o.user FROM u RIGHT JOIN o ON o.user = u._key WHERE NOT u.name IS NOT NULL",
+          "9;");
     gives("SELECT count(*) FROM (SELECT age FROM u LIMIT 1) WHERE age = 45", "0;");
     gives("SELECT n FROM (SELECT age, count(*) OVER () n FROM u) WHERE age = 45", "3;");
     gives("WITH w AS (SELECT age FROM u) SELECT count(*) FROM w, w x WHERE w.age = 45", "3;");
@@ -278,6 +280,9 @@ static void a_mistake_has_its_place_and_advice(void **state)
     is_refused("SELECT a FROM t LIMIT {-1}", "whole number");
     is_refused("SELECT {A} FROM (SELECT a FROM t)", "no column A");
     is_refused("SELECT {a} FROM (SELECT 1 a), (SELECT 2 a)", "ambiguous");
+    is_refused("SELECT {a} FROM t x JOIN u ON u._key = x.b", "write x.a or u.a");
+    is_refused("SELECT {_key} FROM t, (SELECT * FROM u) s", "write t._key or s._key");
+    is_refused("SELECT upper({a}) FROM t LEFT JOIN u ON u._key = t.b", "qualify");
     is_refused("SELECT {id} FROM t, json_each(tags)", "ambiguous");
     is_refused("SELECT {a} FROM (SELECT * FROM t, u)", "several columns");
     is_refused("WITH v AS (SELECT 1 FROM {w}), w AS (SELECT 1) SELECT 1", "defined later");
@@ -289,19 +294,20 @@ static void a_mistake_has_its_place_and_advice(void **state)
 
 static void results_and_errors_refer_to_the_text(void **state)
 {
-    static const char *const names[] = {"nope( a )", "b c",    "n",     "_key",
-                                        "_sort",     "_value", "o._key"};
+    static const char *const names[] = {"nope( u.a )", "b c",    "n",     "_key",
+                                        "_sort",       "_value", "o._key"};
     const struct bound_column *columns;
 
-    binds("SELECT nope( a ), \"b c\", u.d < o.d n, * FROM u, o", BINDER_PUSH_ALL);
+    binds("SELECT nope( u.a ), \"b c\", u.d < o.d n, * FROM u, o, (SELECT 1 \"b c\")",
+          BINDER_PUSH_ALL);
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
         assert_string_equal(rig.bound.names[i], names[i]);
     assert_non_null(binder_rig_prepare(&rig));
     bound_locate(&rig.bound, (size_t)sqlite.error_offset(rig.db), &rig.mistake);
-    assert_true(rig.mistake.has_place && rig.mistake.offset == 7 && rig.mistake.len == 9);
+    assert_true(rig.mistake.has_place && rig.mistake.offset == 7 && rig.mistake.len == 11);
     columns = rig.bound.tables[0].columns;
-    assert_true(columns[2].is_guessed && !columns[2].is_compared);
-    assert_true(!columns[4].is_guessed && columns[4].is_compared);
+    assert_true(!columns[2].is_compared);
+    assert_true(columns[3].is_compared);
 }
 
 static void parameters_keep_their_values(void **state)
