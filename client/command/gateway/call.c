@@ -60,6 +60,8 @@ static void on_marker(struct quoit *q, const struct quoit_result *r, void *ctx)
         replace_problem(c, marker_problem(c, r->code, r->text));
     else if (c->item == c->n_ops && c->problem.status == 412)
         replace_problem(c, problem_of_unread_marker("its marker has just expired"));
+    else if (c->item == c->n_ops)
+        text_append(&c->problem.detail, " (this item is the marker of the Idempotency-Key)");
     c->on_done(c);
 }
 

@@ -35,7 +35,7 @@ static void reply_value(struct call *c)
     if (r->expires_ms)
         exchange_add_header(c->x, "Quoit-Expires-Ms", text_format("%" PRIu64, r->expires_ms).s);
     if (etag_list_has(p->none_match, &r->version))
-        exchange_reply(c->x, 304, NULL, slice_str(""));
+        exchange_reply(c->x, 304, NULL, value); /* only its length is sent */
     else
         exchange_reply(c->x, 200, envelope_is_json(value) ? MEDIA_JSON : "application/octet-stream",
                        value);

@@ -5,6 +5,8 @@ Usage: test_gateway_keys.py QUOITD QUOIT [CASE...]
 """
 
 import base64
+import contextlib
+import json
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -16,19 +18,18 @@ from harness import check, chosen, equal, run_all
 SCHEMES = {"": "", "_hash": "--by hash --parts 2", "_range": "--by range --at m",
            "_list": "--by list --listed eu", "_time": "--by time --every day"}
 STRONG, LWW = ([kind + name for name in SCHEMES] for kind in ("strong", "lww"))
-TODAY = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+TODAY = time.strftime("%Y-%m-%d:", time.gmtime())
 OTHER = '"0123456789abcdef-0123456789abcdef"'
 MERGE = {"Content-Type": "application/merge-patch+json"}
 EXACT = rb'{ "n":123456789012345678901234567890123456789012345, "r":0.10, "s":"\u00e9\"],\\"}'
 
 
 def path(bucket, key, action=""):
-    return key_path(bucket, key) + action + (f"?sort={TODAY}" if "time" in bucket else "")
+    return key_path(bucket, TODAY + key if "time" in bucket else key) + action
 
 
 def item(op, key, bucket="strong", **more):
-    return {"op": op, "bucket": bucket, "key": key, **more,
-            **({"sort_key": TODAY} if "time" in bucket else {})}
+    return {"op": op, "bucket": bucket, "key": TODAY + key if "time" in bucket else key, **more}
 
 
 def batch(g, *items):
@@ -53,14 +54,15 @@ def once(key):
 
 def every_bucket_stores_values(_, g):
     for bucket in ["default"] + LWW + STRONG:
-        at = path(bucket, b"eu:a/b%\0\xff")
+        at = path(bucket, "eu:a/b%") + "%FF?sort=%00"
         equal(g.get(at, expect=404).json["code"], "NOT_FOUND", "code")
         for value, media in (EXACT, "json"), (b"<html>", "octet-stream"), (b"", "octet-stream"):
             tag, got = put(g, at, value), g.get(at, expect=200)
             equal((got.body, got.type, got.headers["ETag"]),
                   (value, f"application/{media}", tag), at)
             equal(g.head(at, expect=200).headers["Content-Length"], str(len(value)), "length")
-        g.get(at, headers={"If-None-Match": f"{OTHER}, W/{tag}"}, expect=304)
+            same = g.get(at, headers={"If-None-Match": f"{OTHER}, W/{tag}"}, expect=304)
+            check(same.headers["Content-Length"] in (None, str(len(value))), "the length in a 304")
         g.get(at, headers={"If-None-Match": OTHER, "If-Match": tag}, expect=200)
         g.get(at, headers={"If-None-Match": tag, "If-Match": OTHER}, expect=412)
         g.delete(at, expect=200)
@@ -221,6 +223,16 @@ def batch_items_have_their_own_status(_, g):
     equal([r["status"] for r in results], [200, 503, 503, 200], "beyond the size of a response")
 
 
+def clients_may_leave_at_once(_, g):
+    items = json.dumps({"items": [item("get", f"k{i}") for i in range(100)]})
+    for request in 10 * [("GET", path("strong", "left"), None), ("GET", "/v1/whoami", None),
+                         ("PUT", path("strong", "left"), "1"), ("GET", path("none", "k"), None),
+                         ("POST", "/v1/batch", items), ("POST", "/v1/transactions", items)]:
+        with contextlib.closing(g.connect()) as connection:
+            connection.request(*request, {"Content-Type": "application/json"})
+    put(g, path("strong", "left"), "2")
+
+
 def transactions_are_atomic(_, g):
     version = put(g, path("strong", "from"), "10").strip('"')
     move = (item("increment", "to", "strong_range", by=7),
@@ -279,7 +291,8 @@ def names_follow_their_buckets(c, g):
 CASES = [every_bucket_stores_values, every_strong_bucket_takes_updates,
          lww_buckets_refuse_conditions, writes_follow_their_preconditions, mistakes_write_nothing,
          envelopes_keep_every_byte, patches_counters_and_expiry, batch_items_have_their_own_status,
-         transactions_are_atomic, idempotency_keys_apply_once, names_follow_their_buckets]
+         clients_may_leave_at_once, transactions_are_atomic, idempotency_keys_apply_once,
+         names_follow_their_buckets]
 
 
 def main():
