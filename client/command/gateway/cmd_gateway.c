@@ -27,7 +27,7 @@ static int check_names(const struct cli *cli, enum opt_id id, const char *rule)
     struct slice entry;
     int rc = 0;
 
-    while (list && (rc = address_next(&list, &entry)) == 1) {
+    while ((rc = address_next(&list, &entry)) == 1) {
         struct text name = text_shown(entry, TEXT_BYTES);
         const char *host = strstr(name.s, "://");
 
@@ -84,11 +84,13 @@ static int configure(struct cli *cli, struct password *token, struct gateway_con
     if (read_us < READ_TIMEOUT_US_MIN || read_us > READ_TIMEOUT_US_MAX)
         return report_usage(cli, "--read-timeout is between 100ms and 60s");
     cli->config.client = "quoit gateway " QUOIT_VERSION;
+    config->cluster = cli->config;
+    /* cli->q only pings. It may have no user, so a fetch of the ring would be refused and audited. */
+    cli->config.direct = true;
     int code = read_token(cli, token);
 
     if (code == CLI_OK)
         code = cli_connect(cli);
-    config->cluster = cli->config;
     config->zone = cli->opt.of[OPT_ZONE];
     config->idempotency_bucket = bucket;
     config->token = *token->text ? token->text : NULL;

@@ -113,7 +113,7 @@ static bool is_listed(const char *list, const char *word)
 {
     struct slice entry;
 
-    while (list && address_next(&list, &entry) == 1)
+    while (address_next(&list, &entry) == 1)
         if (entry.len == strlen(word) && !strncasecmp((const char *)entry.data, word, entry.len))
             return true;
     return false;

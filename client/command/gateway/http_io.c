@@ -152,13 +152,21 @@ static void *on_url(void *ctx, const char *url, struct MHD_Connection *http)
     return c->request;
 }
 
+/* Before 1.0, a raw zero byte cuts the URL short, and a folded line is appended to the *name* of its
+ * header. Only the places of the strings in the library's buffer reveal either. */
+static bool has_lax_parser(void)
+{
+    return *mhd.get_version() == '0';
+}
+
 static enum MHD_Result copy_header(void *ctx, enum MHD_ValueKind kind, const char *name,
                                    const char *value)
 {
     struct request *r = ctx;
     const char *earlier = exchange_header(&r->x, name);
 
-    if (!value || strpbrk(name, " \t\r") || strchr(value, '\r')) {
+    if (!value || strpbrk(name, " \t\r") || strchr(value, '\r') ||
+        (has_lax_parser() && (uintptr_t)value <= (uintptr_t)name + strlen(name))) {
         problem_reply(&r->x, 400, "BAD_REQUEST", "a header is malformed");
         return MHD_NO;
     }
@@ -193,8 +201,7 @@ static void read_headers(struct request *r, const char *method, const char *url,
                       text_format("a request may have %d headers, and %s with its URL", HEADERS_MAX,
                                   text_bytes(GATEWAY_HEADER_BYTES_MAX).s)
                           .s);
-    /* Before 1.0 a raw zero byte cuts the URL short, which would name another key. */
-    else if (*mhd.get_version() == '0' && (uintptr_t)version - (uintptr_t)url != strlen(r->url) + 1)
+    else if (has_lax_parser() && (uintptr_t)version - (uintptr_t)url != strlen(r->url) + 1)
         problem_reply(&r->x, 400, "BAD_REQUEST", "the request line is malformed");
     else
         mhd.get_connection_values(http, MHD_HEADER_KIND, copy_header, r);

@@ -71,15 +71,17 @@ static int start(struct cached_login *l, const struct in6_addr *caller)
 {
     const struct quoit_options options = {.flags = QUOIT_FAIL_FAST};
     struct epoll_event event = {.events = EPOLLIN, .data.u64 = (uintptr_t)(&l->needs_poll)};
+    struct quoit_config config = l->cache->config->cluster;
     char address[INET6_ADDRSTRLEN];
 
+    config.max_bytes = GATEWAY_MEMORY_BYTES_MAX; /* the bodies are charged already */
     ip_text(caller, address);
     struct quoit_security security = login_cache_security(l, address);
 
     l->why =
         text_format("the gateway cannot connect: it lacks memory, descriptors or its --tls files");
     if (buf_append(&l->callers, caller, sizeof(*caller)) < 0 ||
-        quoit_new_secure(&l->cache->config->cluster, &security, NULL, &l->q) < 0 ||
+        quoit_new_secure(&config, &security, NULL, &l->q) < 0 ||
         epoll_ctl(l->cache->epoll_fd, EPOLL_CTL_ADD, quoit_fd(l->q), &event) < 0)
         return -QUOIT_ERR_UNREACHABLE;
     if (!security.user && !security.tls_dir)
