@@ -26,6 +26,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command': [2, [quoitd, quoit_exe, programs['library']]],
     'gateway_keys': [1, [quoitd, quoit_exe]],
     'gateway_outcomes': [2, [quoitd, quoit_exe]],
+    'gateway_server': [2, [quoitd, quoit_exe]],
     'gateway_retries': [1, [quoitd, quoit_exe]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
@@ -191,12 +192,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
-    'sql_joins']
+    'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
-    'sql_statements 2', 'sql_statements 3', 'sql_statements 4',
+    'sql_statements 2', 'sql_statements 3', 'sql_statements 4', 'gateway_server 2',
     'early_warnings', 'gateway_outcomes 2', 'gateway_retries', 'distant_move', 'sql_engine 3',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',

@@ -264,6 +264,32 @@ static void write_queries(void)
     write_file("block", 0, 3, BYTES("\1\2k1v1\0\1\0k2\x17\2\3k33abc\4\0\1\6\0\2\x10\0\3\x20\0\4"));
     write_file("fold", 0, 16, BYTES("\x30\1k\x30\0\2\x40\3[1]\x30\1l\x30\0\0\x10\7"));
     write_file("fold", 1, 8 + 5, BYTES("\x30\1a\x10\2\x10\2\x10\5\x27\x3f\xf8\0\0\0\0\0\0\0"));
+    write_file("http", 0, 'P',
+               BYTES("UT\n"
+                     "/v1/buckets/b/keys/YQ?encoding=base64url&ttl=1h&timeout=1s&where=n+%3D1\n"
+                     "\n"
+                     "v"));
+    write_file("http", 1, 'G',
+               BYTES("ET\n"
+                     "http://a/v1/buckets/b/keys/a%2F?sort=s\n"
+                     "W/\"0000000000000001-0000000000000002\"\n"));
+    write_file("http", 2, 'P',
+               BYTES("ATCH\n"
+                     "/v1/buckets/b/keys/k\n"
+                     "\n"
+                     "{\"merge\":{},\"increment\":{\"n\":1},\"where\":\"n>?\",\"params\":[1.5]}"));
+    write_file(
+        "http", 3, 'P',
+        BYTES(
+            "OST\n"
+            "/v1/transactions\n"
+            "Basic YTpi\n"
+            "{\"items\":[{\"op\":\"put\",\"bucket\":\"b\",\"key_b64\":\"YQ==\",\"value\":[1]}]}"));
+    write_file("http", 4, 'P',
+               BYTES("OST\n"
+                     "/v1/batch\n"
+                     "[::2]:1, ::1\n"
+                     "{\"items\":[{\"op\":\"get\",\"bucket\":\"b\",\"key\":\"k\"}]}"));
     write_file("patch", 0, 'a',
                BYTES(".b\n{\"a\":{\"b\":[1],\"c\":null},\"\\u0064\":{}}\n"
                      "{\"a\":{\"b\":0}, \"d\":true, \"a\":{\"c\":\"x\",\"e\":null}}"));

@@ -35,7 +35,9 @@ bool exchange_has_type(const struct exchange *x, const char *type)
     return headers_has_type(*header ? header : "application/json", type);
 }
 
-void exchange_add_header(struct exchange *x, const char *name, const char *value) {}
+void exchange_add_header(struct exchange *x, const char *name, const char *value)
+{
+}
 
 void exchange_reply(struct exchange *x, unsigned status, const char *type, struct slice body)
 {
@@ -84,8 +86,8 @@ static void check_headers(void)
 static void check_arguments(struct exchange *x)
 {
     static const enum quoit_update_kind kinds[] = {
-        [ROUTE_get] = QUOIT_UPDATE_GET, [ROUTE_put] = QUOIT_UPDATE_PUT,
-        [ROUTE_delete] = QUOIT_UPDATE_DEL, [ROUTE_patch] = QUOIT_UPDATE_PATCH,
+        [ROUTE_get] = QUOIT_UPDATE_GET,       [ROUTE_put] = QUOIT_UPDATE_PUT,
+        [ROUTE_delete] = QUOIT_UPDATE_DEL,    [ROUTE_patch] = QUOIT_UPDATE_PATCH,
         [ROUTE_increment] = QUOIT_UPDATE_ADD, [ROUTE_expire] = QUOIT_UPDATE_EXPIRE};
     struct problem problem = {0};
     struct operation op = {0};

@@ -21,6 +21,8 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_import', 'fuzz_import.c', dependencies: import_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
+  executable('fuzz_http', 'fuzz_http.c', dependencies: gateway_dep,
+    include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_token', 'fuzz_token.c', dependencies: [client_dep, tls_dep],
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_sql', 'fuzz_sql.c', dependencies: [client_dep, tls_dep],

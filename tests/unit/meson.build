@@ -315,6 +315,7 @@ unit_tests = {
     'sql_functions': [client_dep, sqlite_dep],
     'sql_tables': [client_dep, sqlite_dep, wrap_malloc_dep],
     'sql_sandbox': client_dep,
+    'gateway_decoding': gateway_dep,
     'gateway_formats': [cli_dep, client_dep,
       declare_dependency(sources: gateway_format_sources, link_args: '-Wl,--wrap=realloc')],
     'users_text': [users_dep, client_dep],

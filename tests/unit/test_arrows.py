@@ -226,7 +226,7 @@ ROOMS = {
                   "tests/unit", "server/core/*", "server/base", "storage", "storage/model",
                   "client/library/watch/watcher.h", "client/library/watch/watcher_state.h",
                   "client/select/select_plan.h"),
-    "tests/fuzz": ("tests/unit/client/binder_rig.h",
+    "tests/fuzz": ("tests/unit/client/binder_rig.h", "client/command/gateway",
                    "tests/unit/proto", "proto/tls", "storage/*", "client/command/import",
                    "client/library/*", "client/select", *VALUES, "server/core/redis",
                    "tests/unit/core/redis_rig.h"),

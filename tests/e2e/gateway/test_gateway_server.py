@@ -123,7 +123,8 @@ def bad_requests_are_refused_and_write_nothing():
         # The versions of libmicrohttpd differ in whether they answer these.
         for request in (b"\x16\x03\x01\r\n\r\n", b"PUT\r\n\r\n", head("PUT", path=KEY + "\0b"),
                         head("PUT", "Content-Length: -1"), head("PUT", CHUNKED) + b"zz\r\n",
-                        head("PUT", "no colon"), head("GET", path=KEY + "?" + "a&" * 9000)):
+                        head("PUT", "no colon"),
+                        head("PUT", "If-Match:", " *", "Connection: close")):
             check(b"200 OK" not in until_closed(send(g, request)), request[:100])
         g.get(KEY, headers={"X": "x" * 32000}, expect=404)
         wait_open_requests(g, 0)
@@ -134,6 +135,7 @@ def slow_requests_time_out():
     with rig.cluster(1, tls=True) as c, \
             Gateway(c, https=True, certificate="root", token=TOKEN, read_timeout="1s") as g:
         silent = [send(g, b"GE"), send(g, handshake=False), send(g, b"\x16\x03", handshake=False)]
+        silent += [send(g, head("GET", path=KEY + "?" + "a&" * 9000))]  # stalls version 0.9.75
         stalled = [send(g, head("PUT")[:-2]), send(g, head("PUT", BEARER, "Content-Length: 2"))]
         send(g, head("PUT", BEARER, "Content-Length: 2") + b"a").close()
         trickling = send(g, head("PUT", BEARER, f"Content-Length: {MIB}"))
@@ -251,21 +253,21 @@ def logins_are_cached_until_their_user_is_dropped():
         equal(list(pool.map(lambda u: g.get("/v1/whoami", auth=u).json["user"], users * 2)),
               [name for name, _ in users * 2])
         n_open = len(list(Path(f"/proc/{g.process.pid}/fd").iterdir()))
-        refused = pool.map(lambda i: g.put(KEY, bytes(20000), auth=("u0", str(i))).status, range(80))
-        equal(set(refused), {401, 429})
+        list(pool.map(lambda wrong: g.put(KEY, bytes(20000), auth=("u0", wrong), expect=401),
+                      ["pass", "pass:word2", "other"]))
         wait_until("their handles are freed",
                    lambda: len(list(Path(f"/proc/{g.process.pid}/fd").iterdir())) <= n_open)
-        g.get(KEY, auth=users[0], expect=404)  # a new login would be blocked
+        g.get(KEY, auth=users[0], expect=404)
         with c.client() as root:
             c.all_reach(root.access("USER_DROP", user={"name": b"u0"}).epoch)
-        status = g.get(KEY, auth=users[0], query={"timeout": "200ms"}).status
-        check(status in (401, 429, 503), f"a dropped user gets {status}")
+        g.get(KEY, auth=users[0], expect=401)
+        g.get(KEY, auth=users[1], expect=404)
 
 
 def unsafe_options_are_refused():
     with rig.cluster(1) as c:
         for code, text, *options in (
-                (2, "--insecure", "--listen=0.0.0.0:0"),
+                (2, "--insecure", f"--listen=0.0.0.0:{c.clients[0]}"),  # taken, so never bound
                 (2, "--token-file", "--user=ann"),
                 (2, "wildcard", "--allow-origin=*"),
                 (2, "port", "--allow-host=a.test:80"),

@@ -54,8 +54,9 @@ static void only_the_token_gives_the_gateways_own_login(void **state)
 {
     const struct gateway_config config = {.token = "secret", .needs_login = true};
     /* The Basic ones are ":b", "a:", "a" and "a:b\0c". */
-    const char *const refused[] = {NULL, "", "Bearer ", "Bearer secre", "Bearer secrets", "Basic ",
-        "Basic OmI=", "Basic YTo=", "Basic YQ==", "Basic YTpiAGM="};
+    const char *const refused[] = {
+        NULL,     "",           "Bearer ",    "Bearer secre", "Bearer secrets",
+        "Basic ", "Basic OmI=", "Basic YTo=", "Basic YQ==",   "Basic YTpiAGM="};
     struct credentials c;
 
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
