@@ -115,6 +115,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'open_quorum': [1, [quoitd, quoit_exe]],
     'sql_joins': [1, [quoitd, quoit_exe]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
+    'gateway_openapi': [1, [quoitd, quoit_exe]],
+    'gateway_smoke': [1, [quoitd, quoit_exe]],
   }
   # TSan and libfaketime do not go together.
   if get_option('b_sanitize') != 'thread'
@@ -183,7 +185,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',
-    'auto_lead', 'sql_engine 2',
+    'auto_lead', 'sql_engine 2', 'gateway_openapi',
     'sql_writes 1',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'gateway_keys', 'gateway_outcomes 1', 'nearest', 'pushdown',
@@ -215,8 +217,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       endif
     endforeach
     command = ['-B', files(file), t[1]]
-    suites = name in ['chaos', 'jobs', 'daemon', 'client', 'leases', 'slow', 'forwarding'] \
-      ? ['e2e', 'nodes'] : ['e2e']
+    suites = name in ['chaos', 'jobs', 'daemon', 'client', 'leases', 'slow', 'forwarding',
+      'gateway_smoke'] ? ['e2e', 'nodes'] : ['e2e']
     suites += t[0] > 1 ? name : []
     foreach part : range(1, t[0] + 1)
       title = t[0] > 1 ? '@0@ @1@'.format(name, part) : name

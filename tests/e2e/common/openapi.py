@@ -12,7 +12,8 @@ import jsonschema
 
 from harness import check, equal
 
-FILE = Path(__file__).resolve().parents[3] / "client/command/gateway/openapi.json"
+ROOT = Path(__file__).resolve().parents[3]
+FILE = ROOT / "client/command/gateway/openapi.json"
 SOURCE = json.loads(FILE.read_text())
 JSON, PROBLEM = "application/json", "application/problem+json"
 NDJSON, EVENTS = "application/x-ndjson", "text/event-stream"
@@ -50,7 +51,7 @@ OPERATIONS = {
 
 def operation_of(method, target):
     """None if the file has no such route. Those without a login also exist outside /v1."""
-    path = target.partition("?")[0]
+    path, method = target.partition("?")[0], "GET" if method == "HEAD" else method
     return next((o for o in OPERATIONS.values() if o["method"] == method and (
         o["pattern"].fullmatch(path) or o.get("security") == [] and o["path"] == "/v1" + path)),
         None)
