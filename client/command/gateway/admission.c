@@ -77,6 +77,8 @@ void admission_check_headers(struct request *r)
 
 static void find_login(struct request *r)
 {
+    struct connection *c = r->connection;
+    uint64_t previous_id = memcmp(&c->caller, &r->caller, sizeof(c->caller)) == 0 ? c->login_id : 0;
     struct credentials wanted;
     const char *why =
         headers_credentials(r->x.config, exchange_header(&r->x, "Authorization"), &wanted);
@@ -84,7 +86,10 @@ static void find_login(struct request *r)
     if (why)
         problem_reply_code(&r->x, -QUOIT_ERR_LOGIN, why);
     else
-        r->login = login_cache_get(&r->loop->logins, &wanted, &r->caller, r->loop->now_ms);
+        r->login =
+            login_cache_get(&r->loop->logins, &wanted, &r->caller, previous_id, r->loop->now_ms);
+    c->login_id = r->login ? r->login->id : 0;
+    c->caller = r->caller;
     secret_wipe(&wanted, sizeof(wanted));
 }
 

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 
+#include "proto/base/array.h"
+#include "proto/base/bytes.h"
 #include "proto/base/c_string.h"
 #include "proto/tls/crypto.h"
 
@@ -13,12 +15,28 @@
 #define PENDING_MAX 64u   /* logins under way */
 #define PENDING_OF_CALLER_MAX 2u /* so that one address cannot fill those */
 
-static bool knows(const struct cached_login *l, const struct in6_addr *caller)
+static uint8_t *find_caller(const struct cached_login *l, const struct in6_addr *caller)
 {
     for (size_t at = 0; at < l->callers.len; at += sizeof(*caller))
         if (!memcmp(l->callers.data + at, caller, sizeof(*caller)))
-            return true;
-    return !*l->credentials.user;
+            return l->callers.data + at;
+    return NULL;
+}
+
+static void count_guess(struct cached_login *l, const char *password, uint8_t *caller)
+{
+    uint8_t digest[ACCESS_SECRET_BYTES] = {0};
+
+    if (secret_sha256(slice_str(password), digest) == 0 &&
+        array_has_u64(l->guesses, l->n_guesses, bytes_get_le(digest, 8)))
+        return;
+    if (l->n_guesses < LOGIN_GUESSES_MAX) {
+        l->guesses[l->n_guesses++] = bytes_get_le(digest, 8);
+        return;
+    }
+    l->n_guesses = 0;
+    l->callers.len -= sizeof(struct in6_addr);
+    memmove(caller, l->callers.data + l->callers.len, sizeof(struct in6_addr));
 }
 
 static bool matches(const struct cached_login *l, const struct credentials *wanted)
@@ -93,22 +111,40 @@ static int start(struct cached_login *l, const struct in6_addr *caller)
     return rc;
 }
 
-struct cached_login *login_cache_get(struct login_cache *cache, const struct credentials *wanted,
-                                     const struct in6_addr *caller, uint64_t now_ms)
+/* Counts a cache miss as a guess. False: too many logins are under way. */
+static bool admit_miss(struct login_cache *cache, const struct credentials *wanted,
+                       const struct in6_addr *caller)
 {
-    struct cached_login *l = LIST_FIRST(&cache->logins);
     unsigned n_pending = 0, n_of_caller = 0;
 
-    for (; l && !(matches(l, wanted) && knows(l, caller)); l = LIST_NEXT(l, link)) {
+    for (struct cached_login *l = LIST_FIRST(&cache->logins); l; l = LIST_NEXT(l, link)) {
+        uint8_t *known = find_caller(l, caller);
+
         n_pending += l->is_pending;
-        n_of_caller += l->is_pending && knows(l, caller);
+        n_of_caller += l->is_pending && known;
+        if (known && !l->is_pending && !strcmp(l->credentials.user, wanted->user))
+            count_guess(l, wanted->password, known);
     }
+    return n_pending < PENDING_MAX && n_of_caller < PENDING_OF_CALLER_MAX;
+}
+
+struct cached_login *login_cache_get(struct login_cache *cache, const struct credentials *wanted,
+                                     const struct in6_addr *caller, uint64_t previous_id,
+                                     uint64_t now_ms)
+{
+    struct cached_login *l = LIST_FIRST(&cache->logins);
+
+    for (; l; l = LIST_NEXT(l, link))
+        if (matches(l, wanted) &&
+            (l->id == previous_id || !*wanted->user || find_caller(l, caller)))
+            break;
     if (!l) {
-        if (*wanted->user && (n_pending >= PENDING_MAX || n_of_caller >= PENDING_OF_CALLER_MAX))
+        if (*wanted->user && !admit_miss(cache, wanted, caller))
             return NULL;
         l = calloc(1, sizeof(*l));
         if (!l)
             return NULL;
+        l->id = ++cache->last_id;
         l->cache = cache;
         l->credentials = *wanted;
         l->code = start(l, caller);

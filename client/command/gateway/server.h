@@ -57,6 +57,8 @@ struct connection {
     struct https_certificate *certificate;
     struct request *request;       /* or NULL */
     uint64_t idle_ms, deadline_ms; /* since when it waits for a request; when it is closed */
+    uint64_t login_id;             /* of its last request; or 0 */
+    struct in6_addr caller;        /* of that request: a proxy has many */
     uint64_t hung_up_ms;           /* when the client closed its side; or 0 */
     bool is_suspended, is_handshaking, is_aborted;
     bool is_surplus; /* over the limit: it gets one response */

@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import resource
+import select
 import signal
 import socket
 import ssl
@@ -18,7 +19,7 @@ from pathlib import Path
 
 import rig
 from doors import READ, grant
-from gateway import HOST, Gateway, key_path
+from gateway import HOST, Gateway, authorization, key_path
 from harness import START_S, check, equal, has, main, wait_until
 
 MIB = 1 << 20
@@ -264,6 +265,31 @@ def logins_are_cached_until_their_user_is_dropped():
         g.get(KEY, auth=users[1], expect=404)
 
 
+def guesses_neither_use_the_cache_nor_disturb_it():
+    def probe(*auth):
+        """A cached login gets its 100 Continue without a node."""
+        return head("PUT", f"Authorization: {authorization(auth)}", CHUNKED, "Expect: 100-continue")
+    with rig.cluster(1, tls=True) as c, Gateway(c, threads=1, timeout="60s") as g:
+        for name in "ann", "bob":
+            c.add_user(name, grant(READ), password="right")
+        kept = g.connect()
+        for name in "bob", "ann":
+            g.get(KEY, auth=(name, "right"), expect=404, connection=kept)
+        with paused(c):
+            guesses = [send(g, probe("ann", str(i))) for i in range(80)]
+            wait_open_requests(g, 80)
+            lucky = send(g, probe("ann", "right"))
+            wait_open_requests(g, 81)
+            kept.sock.sendall(probe("ann", "right"))
+            for sock in kept.sock, send(g, probe("bob", "right")):
+                with sock:
+                    has(sock.recv(100).decode(), "100 Continue")
+            equal(select.select([lucky, *guesses], [], [], 0)[0], [], "answered guesses")
+            for sock in lucky, *guesses:
+                sock.close()
+            wait_open_requests(g, 0)
+
+
 def unsafe_options_are_refused():
     with rig.cluster(1) as c:
         for code, text, *options in (
@@ -286,4 +312,5 @@ if __name__ == "__main__":
           a_closed_connection_cancels_its_read_and_term_waits_for_the_others,
           it_starts_while_the_cluster_is_down, connections_and_descriptors_run_out,
           hup_reloads_the_certificate, unsafe_options_are_refused,
-          logins_are_cached_until_their_user_is_dropped], sys.argv[3:])
+          logins_are_cached_until_their_user_is_dropped,
+          guesses_neither_use_the_cache_nor_disturb_it], sys.argv[3:])
