@@ -317,7 +317,7 @@ unit_tests = {
     'sql_sandbox': client_dep,
     'gateway_decoding': gateway_dep,
     'gateway_formats': [cli_dep, client_dep,
-      declare_dependency(sources: gateway_format_sources, link_args: '-Wl,--wrap=realloc')],
+      declare_dependency(link_with: gateway_lib, link_args: '-Wl,--wrap=realloc')],
     'users_text': [users_dep, client_dep],
   },
 }

@@ -16,7 +16,7 @@ static struct slice or_empty(const char *text)
     return slice_str(text ? text : "");
 }
 
-/* All that decides what is written. A retry may have another timeout, or spell its URL otherwise. */
+/* Covers all that decides what is written, so neither the timeout nor how the URL is escaped. */
 static bool fingerprint(const struct exchange *x, const struct operation *first,
                         uint8_t ret[HASH_BYTES])
 {
