@@ -138,7 +138,13 @@ static struct connection *connection_of(struct MHD_Connection *http)
     return mhd.get_connection_info(http, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-/* The only callback that sees the URL before it is unescaped. */
+/* target.c unescapes. Recent versions of the library would refuse a path with %00. */
+static size_t keep_escapes(void *ctx, struct MHD_Connection *http, char *text)
+{
+    return strlen(text);
+}
+
+/* The only callback that sees the URL with its query string. */
 static void *on_url(void *ctx, const char *url, struct MHD_Connection *http)
 {
     struct connection *c = connection_of(http);
@@ -288,7 +294,8 @@ struct MHD_Daemon *http_io_start(struct event_loop *loop)
         2 * GATEWAY_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT, STALL_S,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION,
         connection_notify, loop, MHD_OPTION_URI_LOG_CALLBACK, on_url, loop,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, loop, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
+        MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, loop, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
+        loop, MHD_OPTION_SIGPIPE_HANDLED_BY_APP, 1,
         is_https ? MHD_OPTION_HTTPS_PRIORITIES : MHD_OPTION_END, HTTPS_PRIORITIES,
         MHD_OPTION_HTTPS_CERT_CALLBACK, https_placeholder, MHD_OPTION_END);
 }

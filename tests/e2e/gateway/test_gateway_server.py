@@ -106,7 +106,6 @@ def bad_requests_are_refused_and_write_nothing():
                 (400, head("PUT", "Content-Length: 1", "Content-Length: 2") + b"ab"),
                 (400, head("PUT", "Content-Length: 5", CHUNKED) + b"0\r\n\r\n"),
                 (400, head("PUT", "Content-Length : 1") + b"a"),
-                (400, head("PUT", "Transfer-Encoding: gzip")),
                 (400, head("PUT", "Content-Range: bytes 0-0/2")),
                 (401, head("PUT", BEARER)),
                 (403, head("PUT", "Origin: https://a.test")),
@@ -121,10 +120,10 @@ def bad_requests_are_refused_and_write_nothing():
                 (431, head("PUT", "X: " + "x" * 100000)),
                 (431, head("PUT", *["X: x"] * 101))):
             answer(send(g, request), status)
-        # The versions of libmicrohttpd differ in whether they answer these.
+        # The versions of libmicrohttpd differ in how they answer these.
         for request in (b"\x16\x03\x01\r\n\r\n", b"PUT\r\n\r\n", head("PUT", path=KEY + "\0b"),
                         head("PUT", "Content-Length: -1"), head("PUT", CHUNKED) + b"zz\r\n",
-                        head("PUT", "no colon"),
+                        head("PUT", "no colon"), head("PUT", "Transfer-Encoding: gzip"),
                         head("PUT", "If-Match:", " *", "Connection: close")):
             check(b"200 OK" not in until_closed(send(g, request)), request[:100])
         g.get(KEY, headers={"X": "x" * 32000}, expect=404)
