@@ -180,9 +180,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       }
     endif
   endif
+  e2e_tests += {'gateway_streams': [1, [quoitd, quoit_exe]],
+    'gateway_streams_long': [3, [quoitd, quoit_exe]]}
   # What scripts/test leaves out; a name means all its parts. The medium ones run in .ci/run, and
   # the long ones only in the whole gate.
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
+    'gateway_streams',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',
     'auto_lead', 'sql_engine 2', 'gateway_openapi',
@@ -196,6 +199,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
+    'gateway_streams_long',
     'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',

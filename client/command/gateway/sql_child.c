@@ -173,7 +173,6 @@ static const struct channel to_gateway = {.fd = STDIN_FILENO};
 
 static bool send_rows(struct sql_sink *sink, struct slice rows)
 {
-    (void)sink;
     return rows.len == 0 || send_frame(&to_gateway, FRAME_ROWS, rows);
 }
 
@@ -183,7 +182,6 @@ static bool ask_to_write(struct sql_sink *sink)
     bool may = send_frame(&to_gateway, FRAME_WRITE, slice_str("")) &&
                receive_frame(&to_gateway, &answer) == FRAME_WRITE;
 
-    (void)sink;
     buf_deinit(&answer);
     return may;
 }
@@ -205,9 +203,9 @@ static bool confine(void)
         return false;
 #endif
     closefrom(STDERR_FILENO + 1);
-    prctl(PR_SET_NAME, "quoit-sql");
     return prctl(PR_SET_PDEATHSIG, (long)SIGKILL) == 0 && prctl(PR_SET_DUMPABLE, 0L) == 0 &&
-           prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 && lower_limit(RLIMIT_CPU, CPU_SECONDS);
+           prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 &&
+           lower_limit(RLIMIT_CPU, CPU_SECONDS) && prctl(PR_SET_NAME, "quoit-sql") == 0;
 }
 
 static bool serve(struct request *r)
