@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
-#include "client/command/gateway/sql_child.h"
+#include "client/command/sql_child_main.h"
 #include "client/command/text/smart_quotes.h"
 
 static int unknown_verb(const char *word)

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "client/command/gateway/pool.h"
-#include "client/command/gateway/sql_job.h"
+#include "client/command/sql_child_main.h"
 #include "proto/os/clocks.h"
 
 #define DEADLINE_MS 30000u
@@ -324,7 +324,7 @@ static bool relay(const struct channel *c, struct sql_outcome *outcome, bool *re
     *ret_has_written = kind == FRAME_WRITE && c->sink->begin_writes(c->sink);
     if (*ret_has_written && send_frame(c, FRAME_WRITE, slice_str("")))
         kind = receive_frame(c, body);
-    is_reported = kind == FRAME_TAIL && receive_frame(c, &status) == FRAME_STATUS &&
+    is_reported = kind == FRAME_TAIL && receive_frame(c, &status) == FRAME_STATUS && status.data &&
                   status.len == sizeof(outcome->status);
     if (is_reported)
         slice_put((uint8_t *)&outcome->status, buf_slice(&status));

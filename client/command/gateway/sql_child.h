@@ -14,17 +14,11 @@
 #ifndef QUOIT_COMMAND_GATEWAY_SQL_CHILD_H
 #define QUOIT_COMMAND_GATEWAY_SQL_CHILD_H
 
-#define SQL_CHILD_ARGUMENT "__sql"
-
-struct exchange;
-struct sql_job;
-struct sql_outcome;
-struct sql_sink;
+#include "client/command/gateway/exchange.h"
+#include "client/command/gateway/sql_job.h"
 
 /* Like sql_job_run, with the login of the exchange. */
 void sql_child_run(const struct sql_job *job, const struct exchange *x, struct sql_sink *sink,
                    struct sql_outcome *outcome);
-/* The child's main function. Returns its exit code. */
-int sql_child_main(void);
 
 #endif
