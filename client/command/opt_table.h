@@ -171,10 +171,11 @@
     X(OPT_LISTEN, 0, "listen", "HOST:PORT", NULL, "address to serve on [127.0.0.1:7480]")          \
     X(OPT_HTTPS, 0, "https", "DIR", NULL, "serve HTTPS with tls.crt and tls.key")                  \
     X(OPT_TOKEN_FILE, 0, "token-file", "FILE", NULL, "bearer token for the gateway's login")       \
-    X(OPT_INSECURE, 0, "insecure", NULL, NULL, "leave loopback without HTTPS or logins")           \
+    X(OPT_INSECURE, 0, "insecure", NULL, NULL, "allow remote use without HTTPS or logins")         \
     X(OPT_ALLOW_ORIGIN, 0, "allow-origin", "URL,...", NULL, "web origins that may call the API")   \
     X(OPT_ALLOW_HOST, 0, "allow-host", "NAME,...", NULL, "host names to serve besides localhost")  \
-    X(OPT_TRUSTED_PROXY, 0, "trusted-proxy", "CIDR,...", NULL, "believe their X-Forwarded-For")    \
+    X(OPT_TRUSTED_PROXY, 0, "trusted-proxy", "CIDR,...", NULL,                                     \
+      "proxies that may set X-Forwarded-For")                                                      \
     X(OPT_IDEMPOTENCY_BUCKET, 0, "idempotency-bucket", "NAME", NULL,                               \
       "strong bucket for Idempotency-Key")                                                         \
     X(OPT_READ_TIMEOUT, 0, "read-timeout", "TIME", NULL,                                           \

@@ -85,7 +85,7 @@ static int configure(struct cli *cli, struct password *token, struct gateway_con
         return report_usage(cli, "--read-timeout is between 100ms and 60s");
     cli->config.client = "quoit gateway " QUOIT_VERSION;
     config->cluster = cli->config;
-    /* cli->q only pings. It may have no user, so a fetch of the ring would be refused and audited. */
+    /* cli->q only pings. It may have no user, so fetching the ring would be refused and audited. */
     cli->config.direct = true;
     int code = read_token(cli, token);
 
@@ -147,7 +147,7 @@ static int open_listener(const struct cli *cli, const struct gateway_config *con
     address_text(&a, name);
     int rc = getaddrinfo(a.host, text_format("%u", a.port).s, &hints, &found);
 
-    if (rc != 0)
+    if (rc != 0 || !found)
         return report_exit(CLI_ERROR, "cannot listen on %s: %s", name, gai_strerror(rc));
     const struct addrinfo *ipv4 = found; /* preferred, since more clients try it */
 

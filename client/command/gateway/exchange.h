@@ -54,7 +54,7 @@ bool exchange_is_stopping(const struct exchange *x);
 /* Adds a response header. Copies both strings. */
 void exchange_add_header(struct exchange *x, const char *name, const char *value);
 /* Finishes with a copy of `body`. `type` may be NULL if that is empty. Without memory for it, a GET
- * gets 503, and any other request loses its connection, which claims no outcome. */
+ * or query gets 503, and any other request loses its connection, which claims no outcome. */
 void exchange_reply(struct exchange *x, unsigned status, const char *type, struct slice body);
 
 /* Starts a chunked response with status 200. */

@@ -158,7 +158,7 @@ static void *on_url(void *ctx, const char *url, struct MHD_Connection *http)
     return c->request;
 }
 
-/* Before 1.0, a raw zero byte cuts the URL short, and a folded line is appended to the *name* of its
+/* Before 1.0, a raw zero byte cuts the URL short, and a folded line is appended to the name of its
  * header. Only the places of the strings in the library's buffer reveal either. */
 static bool has_lax_parser(void)
 {

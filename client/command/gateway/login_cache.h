@@ -43,7 +43,7 @@ struct login_cache {
     int epoll_fd;     /* the loop's. The data of an event points to needs_poll */
     bool has_settled; /* a pending login has ended; the loop resets this */
     uint64_t last_id;
-    LIST_HEAD(, cached_login) logins;
+    LIST_HEAD(login_list, cached_login) logins;
 };
 
 /* Finds or starts a login, and takes a reference. previous_id: the login of the connection's last

@@ -38,12 +38,12 @@ struct event_loop {
     uint64_t now_ms;
     struct MHD_Daemon *daemon;
     struct login_cache logins;
-    LIST_HEAD(, connection) connections;
-    SLIST_HEAD(, connection) handshakes; /* resumed for one run of libmicrohttpd */
-    atomic_uint n_connections;           /* with those in the inbox */
+    LIST_HEAD(connection_list, connection) connections;
+    SLIST_HEAD(handshake_list, connection) handshakes; /* resumed for one run of libmicrohttpd */
+    atomic_uint n_connections;                         /* with those in the inbox */
     unsigned n_requests;
     pthread_mutex_t lock;
-    STAILQ_HEAD(, request) posted; /* under the lock */
+    STAILQ_HEAD(request_queue, request) posted; /* under the lock */
 };
 
 struct connection {

@@ -18,6 +18,7 @@ import sys
 from pathlib import Path
 
 import rig
+from gateway import Gateway, key_path
 from harness import check, equal, has, main, wait_until
 from terminal import Terminal
 
@@ -200,6 +201,7 @@ REFUSED = {
     "admin upgrade": "9 admin upgrade 6 --yes -> n2 is not up",
 }
 ON_A_TERMINAL, PROMPT = "top", b"> "
+AS_A_SERVER = "gateway"
 REDIS = [(("SET", "k", "v"), "OK"), (("GET", "k"), b"v"), (("INCR", "n"), 1),
          (("HSET", "h", "f", "v"), 1), (("SADD", "s", "m"), 1), (("DEL", "k", "n"), 2),
          (("DBSIZE",), 2)]
@@ -267,6 +269,10 @@ def everything_works_or_is_refused_as_listed():
         check(not failures, "\n".join(failures))
         with c.resp() as redis:
             equal([redis(*words) for words, _ in REDIS], [reply for _, reply in REDIS])
+        with Gateway(c, certificate="root", token="t" * 32, endpoints=c.address(0)) as g:
+            for bucket in "default", "locks":
+                g.put(key_path(bucket, "http"), b"v", expect=200)
+                equal(g.get(key_path(bucket, "http")).body, b"v")
         with Terminal([QUOIT, ON_A_TERMINAL, "-e", c.address(0), "--tls",
                        c.folder_of("root")]) as terminal:
             terminal.until(b"DEGRADED")
@@ -303,7 +309,7 @@ def the_level_is_not_raised():
 
 def every_subcommand_has_a_row():
     tables = [DATA, STRONG, PARTITIONS, DEFINITIONS, ACCESS, TOOLS, MEMBERS, ON_A_TERMINAL,
-              *REFUSED.values()]
+              AS_A_SERVER, *REFUSED.values()]
     lines = [line + " " for table in tables for _, line, _ in parse(table)]
     verbs = json.loads(subprocess.check_output([QUOIT, "__tables"]))["verbs"]
     names = []

@@ -244,7 +244,7 @@ def help_is_on_stdout_and_80_columns_wide(n):
     topics = [["help"], ["--help"], ["help", "exit-codes"], ["help", "environment"], ["--version"]]
     verbs = ["get", "put", "del", "scan", "ls", "count", "ttl", "import", "export", "where",
              "watch", "ping", "bench", "simulate", "top", "backup", "restore", "expire", "persist",
-             "add", "patch", "lock",
+             "add", "patch", "lock", "gateway",
              *(f"admin {v}" for v in ("status", "add", "drain", "remove", "replace", "weight",
                                       "balance", "job", "jobs", "bucket", "partitions", "tag",
                                       "untag", "index", "heal", "maintenance"))]
