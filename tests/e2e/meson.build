@@ -148,7 +148,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     }
     page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
       'hot_spots_page', 'partitioning_page', 'query_page', 'redis_page', 'security_page',
-      'regions_page', 'time_series_page', 'transactions_page', 'tutorial_page']
+      'regions_page', 'time_series_page', 'transactions_page', 'tutorial_page', 'http_page']
     page_tests += python_dep.found() ? ['python_pages'] : []
     foreach name : page_tests
       e2e_tests += {name: [1, [quoitd, quoit_exe, meson.project_source_root()]]}
@@ -192,7 +192,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'sql_writes 1',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'gateway_keys', 'gateway_outcomes 1', 'nearest', 'pushdown',
-    'patch', 'python_cache', 'python_dbapi',
+    'patch', 'python_cache', 'python_dbapi', 'http_page',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
