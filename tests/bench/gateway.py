@@ -1,0 +1,236 @@
+#!/usr/bin/python3
+"""gateway: the speed of `quoit gateway` before three nodes, with TLS on every hop and a login.
+
+    tests/bench/gateway.py [--build build] [--only throughput|latency|memory]
+
+throughput  wrk on a strong bucket, and on the JSON gateways of three etcd members. Both have TLS,
+            a user who is not root, linearizable reads and synced writes. They take turns.
+latency     the median of one client through the gateway, minus that of `quoit bench`.
+memory      the gateway's peak RSS while it streams a query to a slow reader.
+
+CPU is that of all server processes. `scripts/setup bench` installs wrk and etcd.
+"""
+
+import argparse
+import base64
+import contextlib
+import json
+import os
+import re
+import shutil
+import statistics
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import servers
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e/common"))
+import rig  # noqa: E402
+from gateway import HOST, Gateway, Http, authorization, key_path  # noqa: E402
+from harness import equal, free_ports, wait_until  # noqa: E402
+
+USER, PASSWORD = LOGIN = "bench", "a long secret"
+KEYS = [f"key{i:06}" for i in range(1000)]
+VALUE = "v" * servers.VALUE
+RATIOS_MIN, ADDED_US_MAX, MEMORY_MIB_MAX = {"GET": 4, "PUT": 2}, 200, 64
+READER_ROWS_PER_S, READER_STALL_S = 50_000, 5
+# Follows the tables `ports` and `requests`. wrk's threads are spread over the ports.
+LUA = """
+local n_threads = 0
+function setup(thread)
+    n_threads = n_threads + 1
+    thread.addr = wrk.lookup(wrk.host, ports[n_threads % #ports + 1])[1]
+    thread:set("seed", n_threads)
+end
+function init()
+    math.randomseed(seed)
+    for i, r in ipairs(requests) do requests[i] = wrk.format(r[1], r[2], nil, r[3]) end
+end
+function request() return requests[math.random(#requests)] end
+function done(summary, latency)
+    local e = summary.errors
+    print(summary.requests, summary.duration, latency:percentile(50),
+          e.connect + e.read + e.write + e.status + e.timeout)
+end
+"""
+
+
+def b64(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+class Quoit:
+    name = "quoit"
+
+    def __init__(self, g):
+        self.ports, self.token = [g.port], authorization(LOGIN)
+        self.processes = [g.process, *g.cluster.processes]
+
+    def request(self, op, key):
+        return [op, key_path("strong", key)] + [VALUE] * (op == "PUT")
+
+
+class Etcd:
+    name = "etcd"
+
+    def __init__(self, c, program):
+        self.ports, self.token, self.context = free_ports(3), None, c.context_of(None)
+        clients, peers = ([f"https://{HOST}:{port}" for port in ports]
+                          for ports in (self.ports, free_ports(3)))
+        tls = c.authority.issue([], [HOST], "serverAuth,clientAuth")
+        self.processes = [rig.Process([
+            program, "--name", f"e{i}", "--data-dir", c.root / f"e{i}",
+            "--logger", "zap", "--log-level", "error",
+            "--listen-client-urls", clients[i], "--advertise-client-urls", clients[i],
+            "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
+            "--initial-cluster", ",".join(f"e{j}={url}" for j, url in enumerate(peers)),
+            "--cert-file", tls / "tls.crt", "--key-file", tls / "tls.key",
+            "--peer-cert-file", tls / "tls.crt", "--peer-key-file", tls / "tls.key",
+            "--peer-trusted-ca-file", tls / "ca.crt"], c.root / f"e{i}.log") for i in range(3)]
+
+    def close(self):
+        for process in self.processes:
+            process.end()
+
+    def call(self, path, member=0, **body):
+        with contextlib.closing(Http(self.ports[member], self.context).connect()) as connection:
+            connection.request("POST", f"/v3/{path}", json.dumps(body),
+                               {"Authorization": self.token} if self.token else {})
+            response = connection.getresponse()
+            if response.status != 200:
+                raise OSError(f"etcd's {path}: {response.read()}")
+            return json.load(response)
+
+    def prepare(self):
+        def serves():
+            with contextlib.suppress(OSError):
+                return all(self.call("kv/range", i, key=b64("k")) for i in range(3))
+        wait_until("etcd serves", serves)
+        for i in range(0, len(KEYS), 100):
+            self.call("kv/txn", success=[{"request_put": {"key": b64(key), "value": b64(VALUE)}}
+                                         for key in KEYS[i:i + 100]])
+        for user in "root", USER:
+            self.call("auth/user/add", name=user, password=PASSWORD)
+            self.call("auth/role/add", name=user)
+            self.call("auth/user/grant", user=user, role=user)
+        self.call("auth/role/grant", name=USER,
+                  perm={"permType": "READWRITE", "key": b64("k"), "range_end": b64("l")})
+        self.call("auth/enable")
+        self.token = self.call("auth/authenticate", name=USER, password=PASSWORD)["token"]
+        equal(self.call("kv/range", key=b64(KEYS[-1]))["kvs"][0]["value"], b64(VALUE))
+
+    def request(self, op, key):
+        if op == "GET":
+            return ["POST", "/v3/kv/range", json.dumps({"key": b64(key)})]
+        return ["POST", "/v3/kv/put", json.dumps({"key": b64(key), "value": b64(VALUE)})]
+
+
+def wrk(c, store, op, n_connections, seconds):
+    def table(items):
+        return json.dumps(items).replace("[", "{").replace("]", "}")
+    script, pids = c.root / "wrk.lua", [process.pid for process in store.processes]
+    script.write_text(f"ports = {table(store.ports)}\n"
+                      f"requests = {table([store.request(op, key) for key in KEYS])}{LUA}")
+    before_s = servers.cpu_seconds(pids)
+    output = servers.run(["wrk", f"-t{min(3, n_connections)}", f"-c{n_connections}", f"-d{seconds}",
+                          "--timeout", "30", "-H", f"Authorization: {store.token}",
+                          "-s", str(script), f"https://{HOST}:{store.ports[0]}"])
+    n, duration_us, p50_us, n_errors = map(float, output.split()[-4:])
+    if n_errors or not n:
+        sys.exit(f"{op} has failed on {store.name}:\n{output}")
+    return {"rate": n / duration_us * 1e6, "p50_us": p50_us,
+            "cpu_us": (servers.cpu_seconds(pids) - before_s) / n * 1e6}
+
+
+def median(turns, figure):
+    return statistics.median(turn[figure] for turn in turns)
+
+
+def report(text, is_met):
+    print(f"{text}: {'met' if is_met else 'MISSED'}", flush=True)
+
+
+def throughput(c, g, args):
+    program = shutil.which("etcd", path=f"{args.build}/tools:{os.environ['PATH']}")
+    if not program:
+        sys.exit("there is no etcd: scripts/setup bench")
+    print(servers.run([program, "--version"]).splitlines()[0])
+    with contextlib.closing(Etcd(c, program)) as etcd:
+        etcd.prepare()
+        stores = [Quoit(g), etcd]
+        for op, goal in RATIOS_MIN.items():
+            turns = {store: [] for store in stores}
+            for store in stores:
+                wrk(c, store, op, args.connections, 2)  # to warm up
+            for i in range(args.rounds):
+                for store in reversed(stores) if i % 2 else stores:
+                    turns[store].append(wrk(c, store, op, args.connections, args.seconds))
+            for store, own in turns.items():
+                print(f"  {store.name}: {median(own, 'rate'):,.0f}/s, "
+                      f"{median(own, 'cpu_us'):,.0f} us of CPU each")
+            ratios = [ours["rate"] / theirs["rate"] for ours, theirs in zip(*turns.values())]
+            ratio = statistics.median(ratios)
+            report(f"{op}: {ratio:.2f} times etcd's throughput ({min(ratios):.2f} to "
+                   f"{max(ratios):.2f}); goal {goal}", ratio >= goal)
+
+
+def latency(c, g, args):
+    def library(op):
+        return json.loads(servers.run(
+            [str(c.command), "--tls", str(c.folder_of(USER)),
+             *f"bench -e {c.endpoints} -b strong -o json --clients 1 --connections auto --keys "
+              f"{len(KEYS)} --reads {100 * (op == 'GET')} --warmup 200ms --duration 1s "
+              "--assert errors=0".split()]))
+    for op in RATIOS_MIN:
+        pairs = [(wrk(c, Quoit(g), op, 1, 1), library(op)) for _ in range(args.rounds)]
+        through, direct = (median(turns, "p50_us") for turns in zip(*pairs))
+        report(f"{op}: a median of {through:,.0f} us, {through - direct:,.0f} above the library's "
+               f"{direct:,.0f}; goal {ADDED_US_MAX}", through - direct <= ADDED_US_MAX)
+
+
+def memory(c, g, args):
+    def peak_mib():
+        status = Path(f"/proc/{g.process.pid}/status").read_text()
+        return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
+    subprocess.run([c.command, "-e", c.endpoints, "--tls", c.folder_of(USER), "-q", "import", "-"],
+                   input="".join(f'row{i}\t{{"n":{i},"body":"{VALUE}"}}\n'
+                                 for i in range(args.rows)), text=True, check=True, env=rig.ENV)
+    before_mib, n_bytes = peak_mib(), 0
+    with g.post("/v1/query", json={"sql": "SELECT n, body FROM default"}, stream=True,
+                headers={"Accept": "application/x-ndjson"}, expect=200) as response:
+        time.sleep(READER_STALL_S)
+        for n_lines, line in enumerate(response.raw, 1):
+            n_bytes += len(line)
+            if n_lines % 1000 == 0:
+                time.sleep(1000 / READER_ROWS_PER_S)
+    equal((n_lines - 2, json.loads(line)["complete"]), (args.rows, True), "rows, complete")
+    report(f"{args.rows:,} rows, {n_bytes / 2**20:.0f} MiB: a peak of {peak_mib():.0f} MiB, "
+           f"{before_mib:.0f} before; goal {MEMORY_MIB_MAX}", peak_mib() < MEMORY_MIB_MAX)
+
+
+def main():
+    parts = {part.__name__: part for part in (throughput, latency, memory)}
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--build", type=lambda name: Path(name).resolve(), default="build")
+    parser.add_argument("--only", choices=parts)
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--seconds", type=int, default=2, help="of a turn of `throughput`")
+    parser.add_argument("--connections", type=int, default=33)
+    parser.add_argument("--rows", type=int, default=1_000_000)
+    args = parser.parse_args()
+    with rig.cluster(3, tls=True, on_disk=True, partitions=None, workers=1, map_size="4GiB",
+                     programs=(args.build / "server/quoitd", args.build / "client/quoit")) as c:
+        c.create("strong --kind strong")
+        c.add_user(USER, roles=["writer"], password=PASSWORD)
+        c.run("put -b strong -", stdin="".join(f"{key}\t{VALUE}\n" for key in KEYS))
+        for name in [args.only] if args.only else parts:
+            with Gateway(c, https=True, auth=LOGIN) as g:
+                equal(g.get(key_path("strong", KEYS[-1]), expect=200).body, VALUE.encode())
+                parts[name](c, g, args)
+
+
+if __name__ == "__main__":
+    main()
