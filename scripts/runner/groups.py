@@ -71,6 +71,11 @@ def redis() -> list[Task]:
                    "ifeq_and_delex_answer_as_redis_8")]
 
 
+def gateway() -> list[Task]:
+    return [script(f"gateway {name}", f"tests/gateway/test_{name}.py", "build/server/quoitd",
+                   "build/client/quoit") for name in ("languages", "nginx", "chromium")]
+
+
 def listed(path: str) -> list[dict[str, str]]:
     lines = subprocess.check_output([*PYTHON, path, "--list"], cwd=ROOT, text=True).splitlines()
     return [json.loads(line) for line in lines]
@@ -124,6 +129,7 @@ GATE = {
         "browser", "tests/browser/test_page.py", "build", targets=["tests/browser/made_up.link"])],
         "browser"),
     "redis": Group([PLAIN], redis, "redis"),
+    "gateway": Group([PLAIN], gateway, "gateway"),
     "fuzz": Group([FUZZ], lambda: [fuzz.SEEDS, fuzz.planted(), *map(fuzz.fixed, fuzz.TARGETS)]),
 }
 # Parts of the gate, for .ci/run.

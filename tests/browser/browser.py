@@ -22,7 +22,8 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
          "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
          "--disable-dev-shm-usage", "--hide-scrollbars", "--force-color-profile=srgb",
          "--disable-lcd-text",
-         f"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE {OUTSIDE}"]
+         "--host-resolver-rules=MAP *.test 127.0.0.1, "
+         f"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE {OUTSIDE}"]
 
 
 def program(name):
