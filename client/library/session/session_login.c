@@ -240,6 +240,14 @@ static void refuse_password(struct session *s, uint64_t now_ms, uint32_t conn, s
     t->n_wrong++;
 }
 
+/* A proxy must be able to turn a blocked caller away at once, with QUOIT_FAIL_FAST. Only the text
+ * tells that from a queue of password checks, which is worth the wait. */
+static bool is_caller_blocked(const struct session *s, const struct wire_error *e)
+{
+    return s->login.forwarded_for_len > 0 && e->code == ERR_OVERLOADED &&
+           slice_begins(e->text, slice_str("too many wrong passwords"));
+}
+
 static void login_failed(struct session *s, uint64_t now_ms, uint32_t conn,
                          const struct wire_error *e)
 {
@@ -253,7 +261,9 @@ static void login_failed(struct session *s, uint64_t now_ms, uint32_t conn,
     if (is_wrong && !is_stale)
         refuse_password(s, now_ms, conn, e->text);
     else if (is_wrong || e->retryable || err_retryable(e->code))
-        refuse(s, now_ms, conn, (struct pool_refusal){.code = e->code}, e->text);
+        refuse(s, now_ms, conn,
+               (struct pool_refusal){.code = e->code, .is_final = is_caller_blocked(s, e)},
+               e->text);
     else
         refuse(s, now_ms, conn,
                (struct pool_refusal){.code = e->code == ERR_TLS ? ERR_TLS : ERR_LOGIN,

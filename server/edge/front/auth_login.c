@@ -27,7 +27,8 @@ static bool knows_users(const struct auth *d)
     return d->way->access && !access_wire(d->way->access)->is_excerpt;
 }
 
-/* Not ERR_LOGIN: the secret may be right, and the guesses those of a neighbour. */
+/* Not ERR_LOGIN: the secret may be right, and the guesses those of a neighbour. The library and the
+ * gateway recognize the first words. */
 static int refuse_blocked(struct auth *d)
 {
     return auth_refuse(d, ERR_OVERLOADED,
