@@ -88,6 +88,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_port': [1, [quoitd, quoit_exe, proto_dir]],
     'redis_queue': [2, [quoitd, quoit_exe]],
     'unfriendly': [1, [quoitd, quoit_exe, proto_dir]],
+    'gateway_rights': [2, [quoitd, quoit_exe]],
     'switch': [1, [quoitd, quoit_exe, proto_dir, programs['strong_client']]],
     'strong': [1, [quoitd, quoit_exe, proto_dir]],
     'type_protocol': [1, [quoitd, quoit_exe, proto_dir]],
@@ -189,7 +190,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',
     'auto_lead', 'sql_engine 2', 'gateway_openapi',
-    'sql_writes 1',
+    'sql_writes 1', 'gateway_rights 2',
     'monitors', 'periods 1', 'python_process', 'python_queries', 'python_ranges', 'query_command 2',
     'gateway_keys', 'gateway_outcomes 1', 'nearest', 'pushdown',
     'patch', 'python_cache', 'python_dbapi', 'http_page',
@@ -207,6 +208,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'early_warnings', 'gateway_outcomes 2', 'gateway_retries', 'distant_move', 'sql_engine 3',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
+    'gateway_rights 1',
     'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
