@@ -15,6 +15,7 @@ removed in every exit path, and all files stay under build/demo. --keep asks for
 import collections
 import ctypes
 import fcntl
+import http.client
 import json
 import os
 import random
@@ -39,6 +40,7 @@ SOURCE = Path("/usr/share/unicode/UnicodeData.txt")
 
 NODES = 3             # replicas of each key, and nodes at a time until the last one joins
 FIRST_PORT = 7400
+GATEWAY_PORT = 7480
 PORTS = 3 * (NODES + 2)   # of each for clients, other nodes and monitors
 START_S = 30          # a node that does not answer after this long has failed
 STOP_S = 15           # a SIGTERM not obeyed after this long is a bug, and ends in SIGKILL
@@ -128,21 +130,12 @@ def die_with_parent():
     LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
 
 
-class Node:
-    def __init__(self, index, port):
-        self.name = f"n{index + 1}"
-        self.client = f"127.0.0.1:{port}"
-        self.peer = f"127.0.0.1:{port + 1}"
-        self.http = f"127.0.0.1:{port + 2}"
-        self.data = DEMO / self.name
-        self.log = DEMO / f"{self.name}.log"
+class Server:
+    def __init__(self, name: str) -> None:
+        self.name, self.log = name, DEMO / f"{name}.log"
         self.process = None
 
-    def start(self, keep, join=None):
-        command = [QUOITD, "--data", self.data, "--name", self.name, "--listen", self.client,
-                   "--peer-listen", self.peer, "--http-listen", self.http,
-                   "--steward-every", f"{ROUND_S * 1000:.0f}ms", "--map-size", MAP_SIZE]
-        command += ["--join", join.peer] if join else []
+    def spawn(self, command: list[str | Path], keep: bool) -> None:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
@@ -167,6 +160,41 @@ class Node:
         except subprocess.TimeoutExpired:
             self.kill()
             return False
+
+
+class Node(Server):
+    def __init__(self, index, port):
+        super().__init__(f"n{index + 1}")
+        self.client = f"127.0.0.1:{port}"
+        self.peer = f"127.0.0.1:{port + 1}"
+        self.http = f"127.0.0.1:{port + 2}"
+        self.data = DEMO / self.name
+
+    def start(self, keep, join=None):
+        command = [QUOITD, "--data", self.data, "--name", self.name, "--listen", self.client,
+                   "--peer-listen", self.peer, "--http-listen", self.http,
+                   "--steward-every", f"{ROUND_S * 1000:.0f}ms", "--map-size", MAP_SIZE]
+        command += ["--join", join.peer] if join else []
+        self.spawn(command, keep)
+
+
+class Gateway(Server):
+    def start(self, nodes: list[Node]) -> None:
+        self.endpoints = "--endpoints=" + ",".join(n.client for n in nodes)
+        port = GATEWAY_PORT if port_free(GATEWAY_PORT) else 0
+        self.spawn([QUOIT, "gateway", self.endpoints, f"--listen=127.0.0.1:{port}"], keep=True)
+        wait_until([self], "the gateway serves", self.serves)
+
+    def address(self) -> str:
+        found = re.search(r"listening on http://(\S+)\n", self.log.read_text())
+        return found[1] if found else ""
+
+    def serves(self) -> bool:
+        if not self.address():
+            return False
+        connection = http.client.HTTPConnection(self.address(), timeout=START_S)
+        connection.request("GET", "/v1/buckets/unicode/keys/1F600", headers={"Connection": "close"})
+        return connection.getresponse().status == 200
 
 
 def tail(path, lines=15):
@@ -360,6 +388,7 @@ class Demo:
         first = free_ports()
         self.all = [Node(i, first + 3 * i) for i in range(NODES + 2)]
         self.nodes = self.all[:1]
+        self.gateway = Gateway("gateway")
         self.writer = None
 
     def start(self):
@@ -533,9 +562,11 @@ class Demo:
         self.screen.done("the four nodes")
 
     def tell_how_to_talk(self):
-        PIDS.write_text("".join(f"{n.process.pid} {n.data}\n" for n in self.nodes))
         self.screen.start("keep", "")
-        self.screen.done("the four nodes go on running")
+        self.gateway.start(self.nodes)
+        PIDS.write_text(f"{self.gateway.process.pid} {self.gateway.endpoints}\n"
+                        + "".join(f"{n.process.pid} {n.data}\n" for n in self.nodes))
+        self.screen.done("the four nodes go on running, with an HTTP gateway")
 
     def run(self):
         for step in (self.start, self.load, self.grow, self.kill, self.go_on, self.restart,
@@ -584,6 +615,7 @@ PASSED in {seconds:.0f} s. 0 of {number(total)} acknowledged records lost.
         """Leaves no process and no data, whatever has happened."""
         if self.writer is not None:
             self.writer.ending.set()
+        self.gateway.stop()
         for node in self.all:
             node.stop()
         if self.writer is not None and self.writer.is_alive():
@@ -594,7 +626,7 @@ PASSED in {seconds:.0f} s. 0 of {number(total)} acknowledged records lost.
 # ---- keeping and stopping -------------------------------------------------------------------
 
 def kept_pids():
-    """Processes of an earlier --keep: those that have the same data directory in their command."""
+    """Processes of an earlier --keep: those that have the same data directory or endpoints."""
     if not PIDS.exists():
         return []
     found = []
@@ -620,10 +652,11 @@ def stop_kept():
         time.sleep(0.05)
     existed = DEMO.exists()
     shutil.rmtree(DEMO, ignore_errors=True)
-    print(f"{len(pids)} nodes stopped; data removed." if pids or existed else "Nothing to stop.")
+    print(f"{len(pids)} processes stopped; data removed." if pids or existed
+          else "Nothing to stop.")
 
 
-def print_keep(nodes):
+def print_keep(nodes, gateway):
     endpoints = ",".join(n.client for n in nodes)
     print(f"""
 The cluster goes on running; logs and data are in build/demo.
@@ -634,6 +667,7 @@ Talk to it:
   quoit get U+1F600
   quoit put hello world
   quoit where hello
+  curl {gateway.address()}/v1/buckets/unicode/keys/1F600
   quoit query "SELECT _key, name FROM unicode WHERE name LIKE 'SNOW%'"
   quoit admin status
   quoit admin history
@@ -694,7 +728,7 @@ def main(arguments):
         if not left_running:
             demo.screen.broken_off()
             demo.clean()
-    print_keep(demo.nodes) if keep else print_ending()
+    print_keep(demo.nodes, demo.gateway) if keep else print_ending()
     return 0
 
 

@@ -1,4 +1,4 @@
-# Three nodes on one machine, for development and tests (docs/operate/containers.md).
+# Three nodes and an HTTP gateway, for development and tests (docs/operate/containers.md).
 #
 # INSECURE: no encryption, no passwords. Every program on this machine and every container in this
 # network can read, change and delete all data. Publish the ports on 127.0.0.1 only.
@@ -49,6 +49,25 @@ services:
       --cluster=quoit-0:7401,quoit-1:7401,quoit-2:7401
     ports: ["127.0.0.1:7420:7400", "127.0.0.1:7422:7402", "127.0.0.1:7423:6379"]
     volumes: ["data-2:/var/lib/quoit"]
+  gateway:
+    <<: *node
+    entrypoint: [quoit, gateway]
+    command: >-
+      --endpoints=quoit-0:7400,quoit-1:7400,quoit-2:7400 --threads=2
+      --insecure --listen=0.0.0.0:7480 --allow-host=gateway
+    ports: ["127.0.0.1:7480:7480"]
+    volumes: [/var/tmp]  # large SQL sorts spill to disk
+    depends_on: [quoit-0, quoit-1, quoit-2]
+    healthcheck:
+      test:  # the image has no curl
+        - CMD
+        - bash
+        - -c
+        - >-
+          exec 3<>/dev/tcp/127.0.0.1/7480 &&
+          printf 'GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3 && grep -qx ready <&3
+      interval: 5s
+      start_period: 5m
 
 volumes:
   data-0:

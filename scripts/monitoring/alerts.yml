@@ -379,3 +379,24 @@ groups:
         annotations:
           summary: The audit log of {{ $labels.instance }} cannot be written, or is flooded
           description: Check the --audit-log file, and its entries of the kind left_out.
+
+  - name: quoit-gateway
+    rules:
+      - alert: QuoitGatewayDown
+        expr: >-
+          quoit_gateway_ready == 0
+          or up == 0 and on (job, instance) last_over_time(quoit_gateway_ready[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The HTTP gateway {{ $labels.instance }} reaches no node, or cannot be scraped
+          description: Check that `quoit gateway` is running there, and its /readyz endpoint.
+      - alert: QuoitGatewayErrors
+        expr: >-
+          sum without (route, status) (rate(quoit_gateway_requests_total{status=~"5.."}[5m]))
+          / sum without (route, status) (rate(quoit_gateway_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The HTTP gateway {{ $labels.instance }} fails over 5% of its requests
+          description: Run `quoit admin status`. If the cluster is healthy, add a gateway.

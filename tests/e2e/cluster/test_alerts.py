@@ -171,6 +171,12 @@ SCENES = {
          outcome("quoit_audit_entries_total", "left_out", 1)],
         [{"quoit_audit_file_failing": stays(0)},
          outcome("quoit_audit_entries_total", "written", 1)]),
+    "QuoitGatewayDown": (
+        [{"quoit_gateway_ready": stays(0)}, {"quoit_gateway_ready": "1 1", "up": stays(0)}],
+        [{"quoit_gateway_ready": stays(1), "up": stays(1)}, {"up": stays(0)}]),
+    "QuoitGatewayErrors": tuple(
+        [{'quoit_gateway_requests_total{status="404"}': grows(100),
+          'quoit_gateway_requests_total{status="503"}': grows(failures)}] for failures in (6, 5)),
 }
 
 

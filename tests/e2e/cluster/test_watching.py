@@ -7,9 +7,11 @@ The cases are one story: they run in their order.
 """
 
 import re
+import socket
 import sys
 
 import rig
+from gateway import Gateway
 from harness import check, chosen, equal, has, run_all, wait_until
 from monitoring_files import ALERTS, DASHBOARD, panel_queries, rules
 from partition_nodes import Repeating, row
@@ -36,6 +38,11 @@ def a_node_has_the_metrics_and_labels_that_rules_and_dashboard_name(c):
     c.run("admin bucket drop capped --yes")
     c.settle()
     page = c.scrape(0)
+    with socket.create_server(("127.0.0.1", 0)) as silent, \
+            Gateway(c, endpoints="%s:%d" % silent.getsockname()) as gateway:
+        gateway.get("/v1/readyz", expect=503)
+        wait_until("the 503 is counted", lambda: b'status="503"' in gateway.get("/v1/metrics").body)
+        page += gateway.get("/v1/metrics").body.decode()
     told = set(re.findall(r"^# HELP (\S+) ", page, re.M) + re.findall(r"^\w+", page, re.M))
     named = set(re.findall(r"\b(?:quoit|process)_\w+", ALERTS.read_text() + DASHBOARD.read_text()))
     check(len(named) > 40, named)

@@ -26,6 +26,7 @@ import yaml
 
 import rig  # noqa: F401
 from doors import enter_namespace
+from gateway import authorization
 from harness import START_S, Skip, check, equal, has, main, wait_until
 from pages import blocks
 
@@ -40,6 +41,7 @@ IMAGE = dict(re.findall(r"^([A-Z]+) (.*)", (FILES / "Containerfile").read_text()
 ENTRYPOINT = json.loads(IMAGE["ENTRYPOINT"])
 USER = [int(number) for number in IMAGE["USER"].split(":")]
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+PASSWORD = "correct horse"
 NODES_MAX = 4  # the next namespace is the application's
 DNS_CACHE_S = 30  # of CoreDNS, as Kubernetes sets it up
 
@@ -73,6 +75,27 @@ class Cluster(contextlib.ExitStack):
         self.nodes.append(node)
         self.callback(node.kill)
         return node
+
+    def start_gateway(self, temporary_at, mounts=(), **how):
+        """In the application's network, before any node runs."""
+        folder = self.scratch / "gateway"
+        folder.mkdir()
+        give(folder, 0, 0, 0o777)
+        self.gateway = Container(self.root, self.network, NODES_MAX, folder,
+                                 mounts=[(folder, temporary_at), *mounts], **how)
+        self.gateway.name = folder.name
+        self.callback(self.gateway.kill)
+        self.gateway.start()
+        wait_line(self.gateway, "listening on")
+
+    def use_gateway(self, connection, **headers):
+        with contextlib.closing(connection):
+            connection.request("GET", "/v1/buckets/default/keys/user:42", headers=headers)
+            equal(connection.getresponse().read(), b"Ada")
+            connection.request("POST", "/v1/query", '{"sql": "SELECT 6 * 7 AS n UNION SELECT 42"}',
+                               {**headers, "Content-Type": "application/json"})
+            has(connection.getresponse().read().decode(), '"n":42')
+        self.gateway.stop()
 
     def publish_names(self):
         self.root.set_names(self.names())
@@ -115,6 +138,7 @@ class Cluster(contextlib.ExitStack):
 
 class Compose(Cluster):
     SERVICES = yaml.safe_load((FILES / "compose.yaml").read_text())["services"]
+    GATEWAY = SERVICES.pop("gateway")
     client_env = {"QUOIT_ENDPOINTS": ",".join(f"{name}:7400" for name in SERVICES)}
 
     def new_node(self):
@@ -128,8 +152,8 @@ class Compose(Cluster):
     def endpoint(self, node):
         return f"{node.name}:7400"
 
-    def is_ready(self, node):
-        kind, *command = self.SERVICES[node.name]["healthcheck"]["test"]
+    def is_ready(self, node, service=None):
+        kind, *command = (service or self.SERVICES[node.name])["healthcheck"]["test"]
         equal(kind, "CMD")
         return output_of(self.root.start(node.inside, command, user=USER, **PIPES)).returncode == 0
 
@@ -142,6 +166,18 @@ class Compose(Cluster):
     def from_outside(self, *args):
         targets = ("%s:%d" % self.published(node)[0] for node in self.nodes)
         return self.quoit(*args, "-e", ",".join(targets), root=self.nameless)
+
+    def new_gateway(self):
+        command = self.GATEWAY["entrypoint"] + shlex.split(self.GATEWAY["command"])
+        self.start_gateway(*self.GATEWAY["volumes"], user=USER, command=command)
+        check(not self.is_ready(self.gateway, self.GATEWAY), "it is healthy without nodes")
+
+    def check_gateway(self):
+        wait_until("the gateway is healthy", lambda: self.is_ready(self.gateway, self.GATEWAY))
+        (host, _, port), = (text.split(":") for text in self.GATEWAY["ports"])
+        equal(host, "127.0.0.1", "the address at which an open gateway is published")
+        self.use_gateway(http.client.HTTPConnection(self.gateway.address, int(port), START_S),
+                         Host=f"gateway:{port}")
 
     def check_other_ports(self):
         for _, console, redis in map(self.published, self.nodes):
@@ -157,12 +193,15 @@ class Compose(Cluster):
 
 class Kubernetes(Cluster):
     OBJECTS = {(o["kind"], o["metadata"]["name"]): o["spec"]
-               for o in yaml.safe_load_all((FILES / "kubernetes.yaml").read_text())}
+               for file in FILES.glob("kubernetes*.yaml")
+               for o in yaml.safe_load_all(file.read_text())}
     SET = OBJECTS["StatefulSet", "quoit"]
     POD = SET["template"]["spec"]
     CONTAINER, = POD["containers"]
     GROUP = POD["securityContext"]["fsGroup"]
     SECRETS = {volume["name"]: volume["secret"] for volume in POD["volumes"]}
+    GATEWAY_POD = OBJECTS["Deployment", "quoit-gateway"]["template"]["spec"]
+    GATEWAY, = GATEWAY_POD["containers"]
     NAMESPACE = "quoit"  # as on the page
     SERVICE = f"quoit.{NAMESPACE}.svc"
     client_env = {"QUOIT_TLS": "/certs", "QUOIT_ENDPOINTS": f"{SERVICE}:7400"}
@@ -176,24 +215,25 @@ class Kubernetes(Cluster):
         self.client_mounts = [(self.scratch / "quoit-certs/users/root", "/certs")]
         return self
 
-    def follow_page(self, commands):
+    def follow_page(self, commands, secrets=SECRETS):
         """Mounts the Secrets that the commands make."""
         done = subprocess.run(
             ["sh", "-ec", f'kubectl() {{ echo "$*" >&2; }}; ns={self.NAMESPACE}\n{commands}'],
-            cwd=self.scratch, env={"PATH": QUOIT.parent}, executable="/bin/sh", text=True,
-            capture_output=True)
+            cwd=self.scratch, env={"PATH": f"{QUOIT.parent}:/usr/bin"}, executable="/bin/sh",
+            text=True, capture_output=True)
         equal(done.returncode, 0, done.stderr)
-        made = dict(re.findall(r"create secret generic (\S+) --from-file=(\S+)", done.stderr))
-        for secret in self.SECRETS.values():
-            if source := made.get(secret["secretName"]):
-                self.mount_secret(secret, self.scratch / source)
+        made = dict(re.findall(r"create secret generic (\S+) (.*)", done.stderr))
+        for secret in secrets.values():
+            if sources := re.findall(r"--from-file=(\S+)", made.get(secret["secretName"], "")):
+                self.mount_secret(secret, [self.scratch / source for source in sources])
 
-    def mount_secret(self, secret, source):
+    def mount_secret(self, secret, sources):
         """As the kubelet does: links through ..data, which is exchanged in one step."""
         folder = self.scratch / "secrets" / secret["secretName"]
+        folder.mkdir(exist_ok=True)
         version = Path(tempfile.mkdtemp(prefix="..", dir=folder))
         version.chmod(0o755)
-        for file in source.iterdir():
+        for file in sources[0].iterdir() if sources[0].is_dir() else sources:
             give(Path(shutil.copy(file, version)), 0, self.GROUP, secret["defaultMode"])
             if not (folder / file.name).is_symlink():
                 (folder / file.name).symlink_to(f"..data/{file.name}")
@@ -218,6 +258,38 @@ class Kubernetes(Cluster):
             user=[self.POD["securityContext"][key] for key in ("runAsUser", "runAsGroup")],
             command=ENTRYPOINT + [expanded(text) for text in self.CONTAINER["args"]])
 
+    def new_gateway(self):
+        secrets = {v["name"]: v["secret"] for v in self.GATEWAY_POD["volumes"] if "secret" in v}
+        self.follow_page(*blocks(SOURCE / PAGE, "sh")["Add the HTTP gateway"], secrets)
+        places = {mount["name"]: mount["mountPath"] for mount in self.GATEWAY["volumeMounts"]}
+        self.start_gateway(
+            places["tmp"], [(self.scratch / "secrets" / secret["secretName"], places[volume])
+                            for volume, secret in secrets.items()],
+            user=[self.GATEWAY_POD["securityContext"][key] for key in ("runAsUser", "runAsGroup")],
+            command=[text.replace("$(NAMESPACE)", self.NAMESPACE)
+                     for text in self.GATEWAY["command"] + self.GATEWAY["args"]])
+        check(self.passes(self.gateway, "livenessProbe", self.GATEWAY), "it needs nodes to live")
+
+    def check_gateway(self):
+        wait_until("the gateway is ready",
+                   lambda: self.passes(self.gateway, "readinessProbe", self.GATEWAY))
+        password = self.scratch / "quoit-certs/users/root/password"
+        password.touch(0o600)
+        password.write_text(PASSWORD)
+        self.quoit("admin", "user", "add", "app", "--role=reader",
+                   "--new-password-file=/certs/password")
+        for node in self.nodes:
+            wait_until(f"{node.name} knows the user", lambda: self.succeeds(
+                "whoami", "--direct", "-e", self.endpoint(node), "--user=app",
+                "--password-file=/certs/password"))
+        host = f"quoit-gateway.{self.NAMESPACE}.svc"
+        port = self.OBJECTS["Service", "quoit-gateway"]["ports"][0]["port"]
+        connection = http.client.HTTPConnection(host, port)
+        connection.auto_open = False  # the name does not resolve here
+        connection.sock = ssl.create_default_context(cafile=self.scratch / "tls.crt").wrap_socket(
+            socket.create_connection((self.gateway.address, port), START_S), server_hostname=host)
+        self.use_gateway(connection, Authorization=authorization(("app", PASSWORD)))
+
     def host(self, node):
         return f"{node.name}.{self.SET['serviceName']}.{self.NAMESPACE}.svc"
 
@@ -232,16 +304,16 @@ class Kubernetes(Cluster):
         return [(name, node.address) for node in self.nodes
                 for name in (self.host(node), self.SERVICE)]
 
-    def port(self, name):
-        return {port["name"]: port["containerPort"] for port in self.CONTAINER["ports"]}[name]
+    def port(self, name, container=CONTAINER):
+        return {port["name"]: port["containerPort"] for port in container["ports"]}[name]
 
-    def passes(self, node, probe):
-        get = self.CONTAINER[probe]["httpGet"]
+    def passes(self, node, probe, container=CONTAINER):
+        get = container[probe]["httpGet"]
         equal(get["scheme"], "HTTPS")
         trusting = ssl._create_unverified_context()  # as the kubelet is
         with contextlib.closing(http.client.HTTPSConnection(
-                node.address, self.port(get["port"]), context=trusting,
-                timeout=self.CONTAINER[probe]["timeoutSeconds"])) as connection:
+                node.address, self.port(get["port"], container), context=trusting,
+                timeout=container[probe]["timeoutSeconds"])) as connection:
             try:
                 connection.request("GET", get["path"])
                 return connection.getresponse().status == 200
@@ -269,6 +341,7 @@ def wait_line(node, text):
 
 def start_first(c, while_alone=lambda node: None):
     """The last node comes first, and no name is known before all run."""
+    c.new_gateway()
     for node in reversed([c.new_node() for _ in range(3)]):
         node.start()
         wait_line(node, "for=peers")
@@ -276,6 +349,7 @@ def start_first(c, while_alone=lambda node: None):
     c.publish_names()
     c.wait_whole()
     c.quoit("put", "user:42", "Ada")
+    c.check_gateway()
 
 
 def restart_all(c):
