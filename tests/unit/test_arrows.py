@@ -183,7 +183,7 @@ ROOMS = {
     "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
                                       "client/command/limit/view.h", "client/command/backup",
                                       "client/command/admin/bucket_policy.h"),
-    "client/command/gateway": COMMAND + ("client/command/users/view.h",
+    "client/command/gateway": COMMAND + ("client/command/users/view.h", "client/sql/no_sqlite.h",
                                          "proto/tls", "client/command/query/printer.h"),
     "client/command/import": COMMAND + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,

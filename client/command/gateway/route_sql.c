@@ -10,10 +10,10 @@
 #include "client/command/gateway/pool.h"
 #include "client/command/gateway/sql_child.h"
 #include "client/command/gateway/sql_job.h"
+#include "client/sql/no_sqlite.h"
 
 #define MEDIA_NDJSON "application/x-ndjson"
 #define TEMP_BYTES (1u << 30) /* of one statement's temporary files */
-#define NO_SQLITE_HEAP 1u     /* the library then refuses the statement before it loads SQLite */
 
 struct answer {
     struct sql_sink sink; /* first, for the casts */
@@ -158,7 +158,7 @@ static void serve(struct exchange *x)
                        .x = x,
                        .job.how = {.size = sizeof(a.job.how),
                                    .max_temp_bytes = TEMP_BYTES,
-                                   .process_heap_bytes = NO_SQLITE_HEAP}};
+                                   .process_heap_bytes = NO_SQLITE_HEAP_BYTES}};
 
     if (read_query_string(&a) && read_body(&a))
         run(&a);

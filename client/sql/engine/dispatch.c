@@ -10,6 +10,7 @@
 
 #include "client/select/unsupported.h"
 #include "client/sql/engine/run_state.h"
+#include "client/sql/no_sqlite.h"
 #include "proto/base/c_string.h"
 #include "proto/results/sized.h"
 
@@ -68,10 +69,9 @@ static int keep_source(struct quoit_select *s, struct slice text,
     return 0;
 }
 
-/* Nothing fits into a heap of one byte. The gateway uses that to keep SQLite out of its process. */
 static bool may_use_sqlite(const struct quoit_select *s)
 {
-    return s->source->process_heap_bytes != 1;
+    return s->source->process_heap_bytes != NO_SQLITE_HEAP_BYTES;
 }
 
 /* *mistake is the native planner's at first. */
