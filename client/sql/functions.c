@@ -153,6 +153,21 @@ static void scalar(sqlite3_context *ctx, int n, sqlite3_value **values)
         sqlite.result_value(ctx, values[0]);
 }
 
+static void plain_bytes(sqlite3_context *ctx, int n, sqlite3_value **values)
+{
+    struct datum d;
+
+    if (!read_arguments(ctx, 1, values, &d))
+        return;
+    if (d.type == DATUM_BOOLEAN || d.type >= DATUM_ARRAY)
+        sqlite.result_error(ctx,
+                            "this BLOB would be mistaken for a boolean, array or object. Use a "
+                            "string, hex(x) or json(x)",
+                            -1);
+    else
+        sqlite.result_value(ctx, values[0]);
+}
+
 static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
     const struct sql_functions *f = sqlite.user_data(ctx);
@@ -251,6 +266,7 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
         {"quoit_test", test, 2, 0},
         {"quoit_key", key, 1, 0},
         {"quoit_scalar", scalar, 1, 0},
+        {"quoit_bytes", plain_bytes, 1, 0},
         {"quoit_contains", contains, 2, 0},
         {"quoit_to_json", to_json, 1, SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE},
         {"quoit_from_json", from_json, 1, SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE},

@@ -168,6 +168,25 @@ static void emit_bare(struct binder *b, struct expr *e)
     }
 }
 
+static bool makes_blob(const struct expr *e)
+{
+    return (e->kind == EXPR_OPAQUE && (e->after[0] | 0x20) == 'x' && e->after[1] == '\'') ||
+           strcmp(e->after, " AS BLOB)") == 0 || expr_calls(e, "UNHEX RANDOMBLOB");
+}
+
+/* A user's BLOB must not pass for one of those in value.h. */
+static void emit_checked(struct binder *b, struct expr *e)
+{
+    bool is_checked = makes_blob(e) && !e->is_bytes;
+
+    if (e->first &&
+        (expr_calls(e, "HEX LENGTH OCTET_LENGTH QUOTE") || strcmp(e->after, " AS TEXT)") == 0))
+        e->first->is_bytes = true;
+    binder_put(b, is_checked ? "quoit_bytes(" : "");
+    emit_bare(b, e);
+    binder_put(b, is_checked ? ")" : "");
+}
+
 static void emit_coerced(struct binder *b, struct expr *e)
 {
     /* The value stands twice, between these. */
@@ -177,13 +196,13 @@ static void emit_coerced(struct binder *b, struct expr *e)
 
     if (e->coercion == COERCE_NOTHING || e->coercion == COERCE_SCALAR) {
         binder_put(b, e->coercion == COERCE_SCALAR ? "quoit_scalar((" : "");
-        emit_bare(b, e);
+        emit_checked(b, e);
         binder_put(b, e->coercion == COERCE_SCALAR ? "))" : "");
         return;
     }
     for (size_t i = 0; i < 2; i++) {
         binder_put(b, forms[e->coercion][i]);
-        emit_bare(b, e);
+        emit_checked(b, e);
     }
     binder_put(b, forms[e->coercion][2]);
 }

@@ -50,6 +50,7 @@ struct expr {
     bool is_window;    /* CALL */
     bool is_test;      /* a predicate of the native grammar: a field against literals */
     bool is_pushed;    /* a condition that all rows of its table meet */
+    bool is_bytes;     /* its parent reads only its bytes, as hex() does */
     struct slice place;
     const char *before, *after;
     struct expr *first, *last, *next;

@@ -99,6 +99,13 @@ def temporary_files_and_the_heap_are_limited(c, _):
         has(h.ends("REFUSED", SORT, process_heap_bytes=4 << 20)["text"], "4 MiB of memory")
 
 
+def a_blob_never_passes_for_a_json_value(_, h):
+    for blob in "x'31'", "X'30' = FALSE", "x'5b5d'", "CAST(age AS BLOB) FROM people":
+        has(h.ends("BAD_REQUEST", f"SELECT {blob}")["text"], "would be mistaken")
+    equal(h.rows("SELECT hex(x'31'), length(CAST(1 AS BLOB)), CAST(x'30' AS TEXT), typeof(x'32')"),
+          [["31", 1, "0", "blob"]])
+
+
 def without_sqlite_only_its_statements_fail(c, _):
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "libsqlite3.so.0").write_text("no library")
@@ -189,7 +196,8 @@ def a_reader_may_pause_for_longer_than_the_timeout(*_):
 
 
 def main():
-    shared = [a_statement_is_explained_counted_and_warned_about,
+    shared = [a_blob_never_passes_for_a_json_value,
+              a_statement_is_explained_counted_and_warned_about,
               a_statement_ends_at_its_deadline_or_when_it_is_stopped_or_closed,
               sql_reaches_nothing_but_buckets, temporary_files_and_the_heap_are_limited,
               without_sqlite_only_its_statements_fail]
