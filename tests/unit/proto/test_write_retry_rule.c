@@ -69,7 +69,7 @@ static enum attempt_verdict expected_verdict(enum wire_op op, const struct wire_
     if (op == OP_PUT || op == OP_DELETE)
         return ATTEMPT_NO_EFFECT;
     return e->code == ERR_NOT_NUMBER || e->code == ERR_OVERFLOW || e->code == ERR_WRONG_TYPE ||
-                   e->code == ERR_NOT_STRONG
+                   e->code == ERR_NOT_STRONG || e->code == ERR_NOT_JSON
                ? ATTEMPT_REFUSED
                : ATTEMPT_NO_EFFECT;
 }
