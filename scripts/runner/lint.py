@@ -117,4 +117,4 @@ def lint(only_new: bool) -> list[Task]:
     in_full = set(changed_since(ANALYZED)) if only_new else sources
     folders = {source.parent for source in sources.intersection(product)}
     return ([cppcheck(folder, product) for folder in sorted(folders)]
-            + [tidy(source, source in in_full) for source in sorted(sources) if source in in_build()])
+            + [tidy(path, path in in_full) for path in sorted(sources) if path in in_build()])
