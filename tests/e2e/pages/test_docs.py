@@ -5,6 +5,7 @@
 """
 
 import json
+from unittest import mock
 
 import rig  # noqa: F401
 from harness import check, equal, wait_until
@@ -25,6 +26,10 @@ def other_output_than_that_of_the_page_is_noticed(_):
 def five_commands_lead_from_a_clone_to_a_value(reader):
     equal(len(examples(SOURCE / README, "Try it")), 5, "commands")
     reader.follow(README, "Try it")
+    with mock.patch.object(reader, "default_ports", {}):  # they are for nodes
+        for example in examples(SOURCE / README, "From any language"):
+            reader.run(example)
+    reader.output("kill $! && wait $!")
     reader.stop("unnamed")
 
 
