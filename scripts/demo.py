@@ -133,7 +133,7 @@ def die_with_parent():
 class Server:
     def __init__(self, name: str) -> None:
         self.name, self.log = name, DEMO / f"{name}.log"
-        self.process = None
+        self.process: subprocess.Popen[bytes] | None = None
 
     def spawn(self, command: list[str | Path], keep: bool) -> None:
         with open(self.log, "ab") as log:
