@@ -116,9 +116,10 @@ def status_of(g, route, auth):
 
 
 def every_route_follows_the_table():
-    tried = [openapi.operation_of(route.method, route.path) for route in ROUTES]
+    tried = [(r.method, openapi.operation_of(r.method, r.path)["path"]) for r in ROUTES]
     equal([name for name, o in openapi.OPERATIONS.items()
-           if o not in tried and o.get("security") != []], [], "routes without a row")
+           if (o["method"], o["path"]) not in tried and o.get("security") != []],
+          [], "routes without a row")
     with served() as (c, root, g):
         for name, grants in table.GRANTS.items():
             add_user(root, name, *grants, password=PASSWORD)
