@@ -51,6 +51,7 @@ libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sq
 libquoit_sources += files('sql/dml/assignments.c', 'sql/dml/dml_statement.c', 'sql/dml/execute.c',
   'sql/dml/find_rows.c', 'sql/dml/row_spool.c', 'sql/dml/write_rows.c')
 libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',
+  'sql/string_search.c',
   'sql/table/cursor.c', 'sql/table/guesses.c',
   'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',
   'sql/table/row_map.c', 'sql/table/source.c', 'sql/table/tables.c')

@@ -3,6 +3,7 @@
 
 #include "client/sql/aggregates.h"
 #include "client/sql/like.h"
+#include "client/sql/string_search.h"
 #include "client/sql/value.h"
 #include "proto/base/utf8.h"
 #include "proto/query/json_parser.h"
@@ -277,5 +278,5 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
         rc = sqlite.create_function_v2(db, list[i].name, list[i].n_arguments,
                                        SQLITE_UTF8 | SQLITE_DETERMINISTIC | list[i].flags, f,
                                        list[i].call, NULL, NULL, NULL);
-    return rc;
+    return rc == SQLITE_OK ? sql_string_search_register(db) : rc;
 }

@@ -19,7 +19,7 @@
     X(result_subtype) X(result_text) X(result_value) X(set_authorizer) X(step) X(threadsafe) \
     X(user_data) X(value_blob) X(value_bytes) X(value_double) X(value_int64) X(value_subtype) \
     X(value_text) X(value_type) X(vfs_find) X(vfs_register) X(vfs_unregister) X(vtab_collation) \
-    X(vtab_in) X(vtab_in_first) X(vtab_in_next)
+    X(vtab_in) X(vtab_in_first) X(vtab_in_next) X(bind_value) X(result_error_code)
 /* clang-format on */
 
 #define SQLITE_MEMBER(name) __typeof__(sqlite3_##name) *(name);

@@ -67,6 +67,24 @@ static void json_functions_take_and_give_our_values(void **state)
           "'[]' false");
 }
 
+static void a_search_that_could_outlast_the_deadline_fails(void **state)
+{
+    static const char *const calls[] = {"instr(a, a)", "replace(a, a, '')", "a GLOB a",
+                                        "trim(a, a)",  "ltrim(a, a)",       "rtrim(a, a)"};
+    char text[128];
+
+    gives("instr(1234, 3), instr(NULL, ''), replace('aba', 'a', 'cc'), 'ab' GLOB '?[b]'",
+          "3 null 'ccbcc' 1");
+    gives("trim('xax', 'x'), ltrim('xax', 'x'), rtrim('xax', 'x'), trim(' a ')",
+          "'a' 'ax' 'xa' 'a'");
+    gives("'' GLOB hex(zeroblob(30000))", "LIKE or GLOB pattern too complex");
+    gives("instr(a, a) FROM (SELECT hex(zeroblob(16384)) a)", "1");
+    for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
+        snprintf(text, sizeof(text), "%s FROM (SELECT hex(zeroblob(16385)) a)", calls[i]);
+        assert_non_null(strstr(cells(text), "too long to search"));
+    }
+}
+
 static void an_array_contains_only_its_own_elements(void **state)
 {
     gives("quoit_contains(" JSON(
@@ -182,6 +200,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(results_get_their_types_back),
         cmocka_unit_test(json_functions_take_and_give_our_values),
+        cmocka_unit_test(a_search_that_could_outlast_the_deadline_fails),
         cmocka_unit_test(an_array_contains_only_its_own_elements),
         cmocka_unit_test(patterns_match_strings_only),
         cmocka_unit_test(patterns_agree_with_sqlite),
