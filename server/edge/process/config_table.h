@@ -74,7 +74,7 @@
            "output [the node's log]")                                                              \
     OPTION("trusted-proxy", networks, trusted_proxies, "CIDR,...",                                 \
            "Addresses or networks of gateways that may forward their callers' addresses, for the " \
-           "limit on wrong passwords and the audit log [none]")                                    \
+           "limit on wrong passwords and the audit log")                                           \
     OPTION("max-user-connections", number, user_connections_max, "N",                              \
            "Connection limit per user on this node, for users without their own limit [7/8 of "    \
            "max-connections]",                                                                     \
