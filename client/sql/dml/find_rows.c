@@ -9,6 +9,7 @@
 #include "client/sql/dml/execute_state.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
+#include "proto/base/utf8.h"
 #include "proto/query/datum.h"
 #include "proto/results/status.h"
 
@@ -19,7 +20,7 @@ struct slice execute_digest(const struct quoit_execute *x, struct slice value,
 {
     struct siphash hash;
 
-    (void)slice_take_text(&value, "\xef\xbb\xbf"); /* a SELECT drops a byte order mark */
+    (void)slice_take_text(&value, UTF8_BYTE_ORDER_MARK); /* as a SELECT does */
     siphash_init(&hash, x->digest_key);
     siphash_add(&hash, value);
     siphash_finish(&hash, ret, SIPHASH_BYTES);
