@@ -124,23 +124,23 @@ static int begin(struct bucket_backup *s, const char *why_full, bool has_feed)
     return CLI_OK;
 }
 
-static bool is_sound(struct archive *a, struct link last, struct buf *ret_token)
+static bool is_sound(struct catalog *a, struct link last, struct buf *ret_token)
 {
     CLEANUP(links_deinit) struct links chain = {0};
 
-    if (!archive_chain(a, last, &chain))
+    if (!catalog_chain(a, last, &chain))
         return false;
     for (size_t i = 0; i < chain.n; i++) {
-        if (!archive_glance(a, chain.at[i].run, &chain.at[i].part->lines))
+        if (!catalog_glance(a, chain.at[i].run, &chain.at[i].part->lines))
             return false;
     }
-    return archive_load(a, last.run, &last.part->token, ret_token);
+    return catalog_load(a, last.run, &last.part->token, ret_token);
 }
 
 /* Also with --quiet: the owner of the backup must hear of it. */
 static struct text damaged(const struct bucket_backup *s)
 {
-    const struct archive *a = &s->backup->archive;
+    const struct catalog *a = &s->backup->catalog;
 
     if (!interrupted() && !a->met_later_format)
         report("backup: bucket %s: %s. The bucket is read in full; --verify checks the earlier "
@@ -153,17 +153,17 @@ static struct text damaged(const struct bucket_backup *s)
 static struct text find_parent(struct bucket_backup *s, struct link *ret, struct buf *ret_token)
 {
     CLEANUP(links_deinit) struct links found = {0};
-    struct archive *a = &s->backup->archive;
+    struct catalog *a = &s->backup->catalog;
     const struct manifest *newest;
 
     if (s->backup->cli->opt.of[OPT_FULL])
         return text_format("--full was given");
     if (a->n_runs == 0)
         return text_format("it is the first run");
-    newest = archive_manifest(a, 0);
+    newest = catalog_manifest(a, 0);
     if (newest && !manifest_same_cluster(newest, &s->backup->manifest))
         return text_format("the last run is from another cluster");
-    if (!newest || !archive_find(a, newest, s->part.bucket, &found))
+    if (!newest || !catalog_find(a, newest, s->part.bucket, &found))
         return damaged(s);
     if (found.n == 0)
         return text_format("it is new in the backup");
@@ -181,7 +181,7 @@ static struct text find_parent(struct bucket_backup *s, struct link *ret, struct
 /* Leaves *ret_token empty for a full part. */
 static int begin_first(struct bucket_backup *s, struct buf *ret_token)
 {
-    struct archive *a = &s->backup->archive;
+    struct catalog *a = &s->backup->catalog;
     struct link parent = {0};
     struct text why = find_parent(s, &parent, ret_token);
     int code;

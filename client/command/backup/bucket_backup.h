@@ -12,7 +12,7 @@
 /* What the buckets of a run have in common. */
 struct backup {
     struct cli *cli;
-    struct archive archive;
+    struct catalog catalog;
     struct staging staging;
     struct manifest manifest; /* gets the parts at the end */
     uint64_t horizon_ms;      /* as in struct dump */

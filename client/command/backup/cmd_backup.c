@@ -40,7 +40,7 @@ static void shares_deinit(struct shares *shares)
 static void backup_deinit(struct backup *b)
 {
     staging_deinit(&b->staging);
-    archive_close(&b->archive);
+    catalog_close(&b->catalog);
     manifest_deinit(&b->manifest);
 }
 
@@ -122,8 +122,8 @@ static int connect_to_cluster(struct backup *b)
 
 static int check_last_run(struct backup *b)
 {
-    struct archive *a = &b->archive;
-    const struct manifest *last = a->n_runs > 0 ? archive_manifest(a, 0) : NULL;
+    struct catalog *a = &b->catalog;
+    const struct manifest *last = a->n_runs > 0 ? catalog_manifest(a, 0) : NULL;
 
     if (a->met_later_format)
         return report_exit(CLI_SAFETY, "backup: refused: %s.", a->why.s);
@@ -233,7 +233,7 @@ static int write_run(struct backup *b, const struct shares *shares, struct text 
     if (code == CLI_OK)
         code = interrupted() ? CLI_INTERRUPTED : collect(b, shares);
     interrupt_catch_all(true); /* the exit code must tell whether the run counts */
-    return code == CLI_OK ? staging_finish(&b->staging, &b->archive, &b->manifest) : code;
+    return code == CLI_OK ? staging_finish(&b->staging, &b->catalog, &b->manifest) : code;
 }
 
 static int add_run(struct backup *b, struct shares *shares, const char *path)
@@ -249,14 +249,14 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
     if (code != CLI_OK)
         return code;
     backup_args_warn_of_place(path);
-    code = staging_begin(&b->staging, &b->archive, path);
+    code = staging_begin(&b->staging, &b->catalog, path);
     if (code != CLI_OK)
         return code;
     code = write_run(b, shares, &users);
     if (code != CLI_OK)
         return report_exit(code, "backup: %snothing of this run is kept%s.",
                            code == CLI_INTERRUPTED ? "interrupted; " : "",
-                           b->archive.n_runs > 0 ? ", and the earlier runs are as they were" : "");
+                           b->catalog.n_runs > 0 ? ", and the earlier runs are as they were" : "");
     /* Also with --quiet: such a run would pass for a backup of all. */
     if (backup_args_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],

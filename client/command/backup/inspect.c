@@ -100,10 +100,10 @@ static void report_restore_check(const struct cli *cli, const struct restore_che
 
 void inspect_report_restore_check(const struct cli *cli, const char *path)
 {
-    CLEANUP(archive_close) struct archive a = {0};
+    CLEANUP(catalog_close) struct catalog a = {0};
     CLEANUP(restore_check_deinit) struct restore_check r = {0};
 
-    if (archive_open(&a, path))
+    if (catalog_open(&a, path))
         r = restore_check_of(&a, cli->opt.of[OPT_BUCKET], clock_wall_ms());
     report_restore_check(cli, &r);
 }
@@ -123,17 +123,17 @@ int inspect_tell_run(const struct cli *cli, const struct manifest *run, const ch
 }
 
 /* Fails for a folder without runs, and for a bucket that none of them holds. */
-static int open_runs(const struct cli *cli, struct archive *a, const char *path)
+static int open_runs(const struct cli *cli, struct catalog *a, const char *path)
 {
     const char *name = bucket_of(cli);
     bool is_there = !name;
 
     if (name && cli_bucket_name(cli, name) != CLI_OK)
         return CLI_USAGE;
-    if (!archive_open(a, path) || (a->n_runs == 0 && !archive_manifest(a, 0)))
+    if (!catalog_open(a, path) || (a->n_runs == 0 && !catalog_manifest(a, 0)))
         return report_exit(CLI_ERROR, "backup: %s.", a->why.s);
     for (size_t i = a->n_runs; i-- > 0 && !is_there;) {
-        const struct manifest *run = archive_manifest(a, a->runs[i].number);
+        const struct manifest *run = catalog_manifest(a, a->runs[i].number);
 
         is_there = !run || manifest_find(run, name); /* a damaged one may hold it */
     }
@@ -144,7 +144,7 @@ static int open_runs(const struct cli *cli, struct archive *a, const char *path)
 
 /* ---- --list -------------------------------------------------------------------------------- */
 
-static void mark(const struct archive *a, uint32_t run, bool *is_needed)
+static void mark(const struct catalog *a, uint32_t run, bool *is_needed)
 {
     for (size_t i = 0; i < a->n_runs; i++)
         is_needed[i] |= a->runs[i].number == run;
@@ -152,13 +152,13 @@ static void mark(const struct archive *a, uint32_t run, bool *is_needed)
 
 /* A run is needed if a restore of the newest reads it, or a needed run builds on it. The last run
  * of all buckets is always read, since it tells which buckets have gone. */
-static bool mark_needed(struct archive *a, bool *is_needed)
+static bool mark_needed(struct catalog *a, bool *is_needed)
 {
     CLEANUP(links_deinit) struct links last = {0};
-    const struct manifest *newest = archive_manifest(a, 0), *users;
+    const struct manifest *newest = catalog_manifest(a, 0), *users;
     struct link parent;
 
-    if (!newest || !archive_buckets(a, newest, NULL, &last))
+    if (!newest || !catalog_buckets(a, newest, NULL, &last))
         return false;
     for (size_t i = 0; i < last.n; i++)
         mark(a, last.at[i].run->run, is_needed);
@@ -168,7 +168,7 @@ static bool mark_needed(struct archive *a, bool *is_needed)
             break;
         }
     }
-    if (!archive_users(a, newest, &users))
+    if (!catalog_users(a, newest, &users))
         return false;
     if (users)
         mark(a, users->run, is_needed);
@@ -178,7 +178,7 @@ static bool mark_needed(struct archive *a, bool *is_needed)
         for (size_t j = 0; run && j < run->n_parts; j++) {
             if (run->parts[j].parent == 0)
                 continue;
-            if (!archive_parent(a, (struct link){run, &run->parts[j]}, &parent))
+            if (!catalog_parent(a, (struct link){run, &run->parts[j]}, &parent))
                 return false;
             mark(a, parent.run->run, is_needed);
         }
@@ -200,7 +200,7 @@ static void add_row(struct table *table, const struct manifest *run, struct tota
               text_count(t.n_lines).s, text_bytes(t.n_bytes).s, is_needed ? "yes" : "no");
 }
 
-static int print_runs(const struct cli *cli, struct archive *a, const bool *is_needed)
+static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_needed)
 {
     struct table table = {.columns = {{"RUN", COLUMN_RIGHT | COLUMN_GROWS},
                                       {"BEGAN", COLUMN_GROWS},
@@ -213,7 +213,7 @@ static int print_runs(const struct cli *cli, struct archive *a, const bool *is_n
     int code = CLI_OK;
 
     for (size_t i = 0; i < a->n_runs; i++) {
-        const struct manifest *run = archive_manifest(a, a->runs[i].number);
+        const struct manifest *run = catalog_manifest(a, a->runs[i].number);
 
         if (!run)
             code = report_exit(CLI_ERROR, "backup: %s.", a->why.s);
@@ -234,7 +234,7 @@ static int print_runs(const struct cli *cli, struct archive *a, const bool *is_n
 
 int inspect_list(const struct cli *cli, const char *path)
 {
-    CLEANUP(archive_close) struct archive a = {0};
+    CLEANUP(catalog_close) struct catalog a = {0};
     int code = open_runs(cli, &a, path);
     bool *is_needed, is_known, has_spare = false;
     uint32_t foreign;
@@ -256,7 +256,7 @@ int inspect_list(const struct cli *cli, const char *path)
         screen_words("", 0,
                      "The latest backup does not depend on the runs marked as not needed. To "
                      "delete them, remove their folders, the newest first.");
-    foreign = archive_foreign_run(&a);
+    foreign = catalog_foreign_run(&a);
     fflush(stdout);
     if (foreign)
         report("backup: run %" PRIu32
@@ -271,7 +271,7 @@ int inspect_list(const struct cli *cli, const char *path)
 
 struct check {
     const struct cli *cli;
-    struct archive archive;
+    struct catalog catalog;
     struct progress progress;
     uint64_t n_runs, n_files, n_bytes, n_bytes_all, n_faults;
     json_t *faults;
@@ -281,11 +281,11 @@ struct check {
 /* Each bucket of a run would tell of the same missing parent. */
 static void note_fault(struct check *c)
 {
-    const char *why = c->archive.why.s;
+    const char *why = c->catalog.why.s;
 
     if (interrupted() || !strcmp(why, c->last_fault.s))
         return;
-    c->last_fault = c->archive.why;
+    c->last_fault = c->catalog.why;
     c->n_faults++;
     progress_clear(&c->progress);
     report("backup: %s.", why);
@@ -308,7 +308,7 @@ static void check_file(struct check *c, const struct manifest *run, const struct
     if (!file->name)
         return;
     c->n_files++;
-    if (!archive_read(&c->archive, run, file, count_bytes, c))
+    if (!catalog_read(&c->catalog, run, file, count_bytes, c))
         note_fault(c);
 }
 
@@ -324,7 +324,7 @@ static void check_run(struct check *c, const struct manifest *run)
 
         if (!is_wanted(c->cli, part))
             continue;
-        if (part->parent && !archive_parent(&c->archive, (struct link){run, part}, &parent))
+        if (part->parent && !catalog_parent(&c->catalog, (struct link){run, part}, &parent))
             note_fault(c);
         check_file(c, run, &part->lines);
         check_file(c, run, &part->token);
@@ -333,10 +333,10 @@ static void check_run(struct check *c, const struct manifest *run)
 
 static void check_runs(struct check *c)
 {
-    struct archive *a = &c->archive;
+    struct catalog *a = &c->catalog;
 
     for (size_t i = 0; i < a->n_runs; i++) {
-        const struct manifest *run = archive_manifest(a, a->runs[i].number);
+        const struct manifest *run = catalog_manifest(a, a->runs[i].number);
 
         if (run)
             c->n_bytes_all += totals_of(c->cli, run).n_bytes;
@@ -353,13 +353,13 @@ static void check_runs(struct check *c)
 static int tell_check(struct check *c)
 {
     CLEANUP(restore_check_deinit)
-    struct restore_check r = restore_check_of(&c->archive, bucket_of(c->cli), clock_wall_ms());
+    struct restore_check r = restore_check_of(&c->catalog, bucket_of(c->cli), clock_wall_ms());
     int code = c->n_faults > 0 ? CLI_ERROR : CLI_OK;
 
     if (c->n_faults > 0)
         report("backup: the backup in %s is DAMAGED: %s. `quoit backup --full` creates a full "
                "backup that needs no earlier run.",
-               c->archive.path, text_counted(c->n_faults, "fault").s);
+               c->catalog.path, text_counted(c->n_faults, "fault").s);
     else if (cli_talks(c->cli))
         printf("The backup is intact: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
                text_counted(c->n_files, "file").s, text_bytes(c->n_bytes).s);
@@ -381,7 +381,7 @@ static int tell_check(struct check *c)
 int inspect_verify(const struct cli *cli, const char *path)
 {
     struct check c = {.cli = cli, .faults = json_array()};
-    int code = open_runs(cli, &c.archive, path);
+    int code = open_runs(cli, &c.catalog, path);
 
     if (code == CLI_OK) {
         interrupt_catch();
@@ -390,6 +390,6 @@ int inspect_verify(const struct cli *cli, const char *path)
         code = interrupted() ? CLI_INTERRUPTED : tell_check(&c);
     }
     json_decref(c.faults);
-    archive_close(&c.archive);
+    catalog_close(&c.catalog);
     return code;
 }

@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 
 struct player {
-    struct archive *archive;
+    struct catalog *catalog;
     const struct link *link, *end; /* the part that is being read; behind the last */
     bool has_drops;                /* this part has some, or a later one */
     replay_take take;
@@ -49,9 +49,9 @@ static bool is_void(const struct player *p, struct slice key)
 static bool fail(const struct player *p, int code, const char *why)
 {
     if (code == -ERR_NO_MEMORY)
-        return archive_fail(p->archive, "out of memory");
-    return archive_fail(p->archive, "%s/%s is damaged at line %" PRIu64 ": %s",
-                        archive_run_path(p->archive, p->link->run->run, "").s,
+        return catalog_fail(p->catalog, "out of memory");
+    return catalog_fail(p->catalog, "%s/%s is damaged at line %" PRIu64 ": %s",
+                        catalog_run_path(p->catalog, p->link->run->run, "").s,
                         p->link->part->lines.name, p->n_lines + 1, why);
 }
 
@@ -71,7 +71,7 @@ static bool play_line(struct player *p, struct slice line)
     if (is_delete)
         record.value.len = 0;
     if (!is_void(p, record.key) && !p->take(p->ctx, &record, is_delete)) {
-        p->archive->why.s[0] = '\0';
+        p->catalog->why.s[0] = '\0';
         return false;
     }
     p->n_lines++;
@@ -118,7 +118,7 @@ static bool play_part(struct player *p)
     for (const struct link *link = p->link; link < p->end; link++)
         p->has_drops |= link->part->n_drops > 0;
     p->n_lines = 0;
-    if (!archive_read(p->archive, p->link->run, &part->lines, play_bytes, p))
+    if (!catalog_read(p->catalog, p->link->run, &part->lines, play_bytes, p))
         return false;
     if (!decompressor_is_whole(p->decompressor) || p->text.len > 0 ||
         p->n_lines != part->n_puts + part->n_deletes)
@@ -126,14 +126,14 @@ static bool play_part(struct player *p)
     return true;
 }
 
-bool replay(struct archive *a, const struct links *chain, replay_take take, void *ctx)
+bool replay(struct catalog *a, const struct links *chain, replay_take take, void *ctx)
 {
-    struct player p = {.archive = a,
+    struct player p = {.catalog = a,
                        .end = chain->at + chain->n,
                        .take = take,
                        .ctx = ctx,
                        .decompressor = decompressor_new(PACKING_ZST)};
-    bool is_sound = p.decompressor || archive_fail(a, "out of memory");
+    bool is_sound = p.decompressor || catalog_fail(a, "out of memory");
 
     for (p.link = chain->at; is_sound && p.link < p.end; p.link++)
         is_sound = play_part(&p);

@@ -79,13 +79,13 @@ static void check_demand(struct restore_check *r, const struct demand *all)
                         text_count(LIMIT_PARTITIONS_MAX - LIMIT_PARTITIONS_DEFAULT).s));
 }
 
-static void check_users(struct restore_check *r, struct archive *a, const struct manifest *newest)
+static void check_users(struct restore_check *r, struct catalog *a, const struct manifest *newest)
 {
     CLEANUP(secret_file_forget) struct buf text = {0};
     CLEANUP(users_deinit) struct users u = {0};
     const struct manifest *run;
 
-    if (!archive_users(a, newest, &run) || (run && !archive_load(a, run, &run->users, &text)))
+    if (!catalog_users(a, newest, &run) || (run && !catalog_load(a, run, &run->users, &text)))
         add(r->warnings, text_format("a restore needs --no-users, because %s", a->why.s));
     else if (run && !users_read(buf_slice(&text), &u))
         add(r->warnings, text_format("the users need a later version of quoit"));
@@ -94,14 +94,14 @@ static void check_users(struct restore_check *r, struct archive *a, const struct
                                   u.n_revoked ? ", and keys that the backup does not revoke" : ""));
 }
 
-struct restore_check restore_check_of(struct archive *a, const char *bucket, uint64_t now_ms)
+struct restore_check restore_check_of(struct catalog *a, const char *bucket, uint64_t now_ms)
 {
     CLEANUP(links_deinit) struct links lasts = {0};
     struct restore_check r = {.warnings = json_array(), .needs = json_array()};
     struct demand all = {.tags = json_object()};
-    const struct manifest *newest = archive_manifest(a, 0);
+    const struct manifest *newest = catalog_manifest(a, 0);
 
-    if (!newest || !archive_buckets(a, newest, bucket, &lasts))
+    if (!newest || !catalog_buckets(a, newest, bucket, &lasts))
         add(r.warnings, text_format("a restore without --run is refused: %s", a->why.s));
     for (size_t i = 0; i < lasts.n; i++)
         check_bucket(&r, lasts.at[i].part, now_ms, &all);

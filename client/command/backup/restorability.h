@@ -9,7 +9,7 @@
 #ifndef QUOIT_CLIENT_BACKUP_RESTORABILITY_H
 #define QUOIT_CLIENT_BACKUP_RESTORABILITY_H
 
-#include "client/command/backup/archive.h"
+#include "client/command/backup/catalog.h"
 
 /* Arrays of sentences without a full stop. */
 struct restore_check {
@@ -18,7 +18,7 @@ struct restore_check {
 };
 
 /* With `bucket`, that is restored alone. now_ms is the time since 1970. */
-struct restore_check restore_check_of(struct archive *a, const char *bucket, uint64_t now_ms);
+struct restore_check restore_check_of(struct catalog *a, const char *bucket, uint64_t now_ms);
 void restore_check_deinit(struct restore_check *r);
 
 #endif

@@ -48,28 +48,28 @@ static int remove_folder(const char *path)
     return rmdir(path);
 }
 
-static int open_archive(struct archive *archive, const char *path)
+static int open_catalog(struct catalog *catalog, const char *path)
 {
-    archive_close(archive);
-    return archive_open(archive, path) ? CLI_OK
-                                       : report_exit(CLI_ERROR, "backup: %s.", archive->why.s);
+    catalog_close(catalog);
+    return catalog_open(catalog, path) ? CLI_OK
+                                       : report_exit(CLI_ERROR, "backup: %s.", catalog->why.s);
 }
 
 /* A folder that has never been locked is ours only if it is empty, or is a copy of runs. */
-static int check_owner(const struct archive *archive)
+static int check_owner(const struct catalog *catalog)
 {
-    if (!*archive->stranger.s || archive->n_runs > 0 || file_exists(archive->path, ARCHIVE_LOCK))
+    if (!*catalog->stranger.s || catalog->n_runs > 0 || file_exists(catalog->path, CATALOG_LOCK))
         return CLI_OK;
     return report_exit(
         CLI_SAFETY,
         "backup: refused: the folder %s holds %s, and no backup. Name a new or empty "
         "folder.",
-        archive->path, archive->stranger.s);
+        catalog->path, catalog->stranger.s);
 }
 
 static int lock(struct staging *s, const char *path)
 {
-    s->lock_fd = open(text_format("%s/" ARCHIVE_LOCK, path).s,
+    s->lock_fd = open(text_format("%s/" CATALOG_LOCK, path).s,
                       O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (s->lock_fd < 0)
         return cannot_write(path);
@@ -83,12 +83,12 @@ static int lock(struct staging *s, const char *path)
 }
 
 /* The runs are listed again under the lock: another backup may just have finished one. */
-static int tidy(struct archive *archive, const char *path)
+static int tidy(struct catalog *catalog, const char *path)
 {
     int code;
 
-    while ((code = open_archive(archive, path)) == CLI_OK && archive->unfinished) {
-        struct text left = archive_run_path(archive, archive->unfinished, ARCHIVE_UNFINISHED);
+    while ((code = open_catalog(catalog, path)) == CLI_OK && catalog->unfinished) {
+        struct text left = catalog_run_path(catalog, catalog->unfinished, CATALOG_UNFINISHED);
 
         if (remove_folder(left.s) < 0)
             return report_exit(CLI_ERROR,
@@ -99,20 +99,20 @@ static int tidy(struct archive *archive, const char *path)
     return code;
 }
 
-int staging_begin(struct staging *s, struct archive *archive, const char *path)
+int staging_begin(struct staging *s, struct catalog *catalog, const char *path)
 {
-    int code = secret_file_make_folder(path) < 0 ? cannot_write(path) : open_archive(archive, path);
+    int code = secret_file_make_folder(path) < 0 ? cannot_write(path) : open_catalog(catalog, path);
 
     if (code == CLI_OK)
-        code = check_owner(archive);
+        code = check_owner(catalog);
     if (code == CLI_OK)
         code = lock(s, path);
     if (code == CLI_OK)
-        code = tidy(archive, path);
+        code = tidy(catalog, path);
     if (code != CLI_OK)
         return code;
-    s->run = archive->n_runs > 0 ? archive->runs[archive->n_runs - 1].number + 1 : 1;
-    s->path = archive_run_path(archive, s->run, ARCHIVE_UNFINISHED);
+    s->run = catalog->n_runs > 0 ? catalog->runs[catalog->n_runs - 1].number + 1 : 1;
+    s->path = catalog_run_path(catalog, s->run, CATALOG_UNFINISHED);
     if (mkdir(s->path.s, 0700) == 0)
         s->dir_fd = open(s->path.s, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return s->dir_fd < 0 ? cannot_write(path) : CLI_OK;
@@ -159,10 +159,10 @@ void staging_remove(const struct staging *s, struct stored *file)
     *file = (struct stored){0};
 }
 
-int staging_finish(struct staging *s, const struct archive *archive, struct manifest *m)
+int staging_finish(struct staging *s, const struct catalog *catalog, struct manifest *m)
 {
     CLEANUP(buf_deinit) struct buf text = {0};
-    struct text path = archive_run_path(archive, s->run, "");
+    struct text path = catalog_run_path(catalog, s->run, "");
     int code;
 
     if (manifest_format(m, &text) < 0)
@@ -172,8 +172,8 @@ int staging_finish(struct staging *s, const struct archive *archive, struct mani
         return code;
     if (sync_folder(s->path.s) < 0 || rename(s->path.s, path.s) < 0)
         return cannot_write(s->path.s);
-    if (sync_folder(archive->path) < 0) {
-        code = cannot_write(archive->path);
+    if (sync_folder(catalog->path) < 0) {
+        code = cannot_write(catalog->path);
         (void)rename(path.s, s->path.s); /* a run that may be lost must not count */
         return code;
     }

@@ -10,7 +10,7 @@
 #ifndef QUOIT_CLIENT_BACKUP_STAGING_H
 #define QUOIT_CLIENT_BACKUP_STAGING_H
 
-#include "client/command/backup/archive.h"
+#include "client/command/backup/catalog.h"
 
 struct staging {
     uint32_t run;
@@ -23,10 +23,10 @@ struct staging {
         .lock_fd = -1, .dir_fd = -1                                                                \
     }
 
-/* Makes the folder `path` if need be, locks it, and opens *archive with the runs that it has. */
-int staging_begin(struct staging *s, struct archive *archive, const char *path);
+/* Makes the folder `path` if need be, locks it, and opens *catalog with the runs that it has. */
+int staging_begin(struct staging *s, struct catalog *catalog, const char *path);
 /* Writes the manifest, and makes the staging directory a run. */
-int staging_finish(struct staging *s, const struct archive *archive, struct manifest *m);
+int staging_finish(struct staging *s, const struct catalog *catalog, struct manifest *m);
 /* Removes the staging directory unless it is finished, and gives up the lock. */
 void staging_deinit(struct staging *s);
 

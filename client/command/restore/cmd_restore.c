@@ -22,7 +22,7 @@ static void restore_deinit(struct restore *r)
     users_deinit(&r->users);
     json_decref(r->blockers);
     json_decref(r->notes);
-    archive_close(&r->archive);
+    catalog_close(&r->catalog);
 }
 
 /* ---- the backup ---------------------------------------------------------------------------- */
@@ -32,13 +32,13 @@ static int unreadable(struct restore *r)
     progress_clear(&r->progress);
     if (interrupted())
         return CLI_INTERRUPTED;
-    return report_exit(CLI_ERROR, "restore: %s. Nothing was changed.", r->archive.why.s);
+    return report_exit(CLI_ERROR, "restore: %s. Nothing was changed.", r->catalog.why.s);
 }
 
 static bool choose_target(struct restore *r, struct link last, struct target *t)
 {
     t->name = r->cli->opt.of[OPT_AS] ? r->cli->opt.of[OPT_AS] : last.part->bucket;
-    if (!archive_chain(&r->archive, last, &t->chain))
+    if (!catalog_chain(&r->catalog, last, &t->chain))
         return false;
     for (const struct link *link = t->chain.at; link < t->chain.at + t->chain.n; link++) {
         t->n_lines += link->part->n_puts + link->part->n_deletes;
@@ -49,7 +49,7 @@ static bool choose_target(struct restore *r, struct link last, struct target *t)
     if (definition_read(part_definition(last.part), &t->definition) &&
         definition_open_hashes(&t->definition))
         return true;
-    return archive_fail(&r->archive,
+    return catalog_fail(&r->catalog,
                         "the bucket %s in run %" PRIu32 " needs a later version of quoit",
                         last.part->bucket, last.run->run);
 }
@@ -58,11 +58,11 @@ static bool choose_buckets(struct restore *r)
 {
     CLEANUP(links_deinit) struct links lasts = {0};
 
-    if (!archive_buckets(&r->archive, r->run, r->cli->opt.of[OPT_BUCKET], &lasts))
+    if (!catalog_buckets(&r->catalog, r->run, r->cli->opt.of[OPT_BUCKET], &lasts))
         return false;
     r->targets = calloc(lasts.n + 1, sizeof(*r->targets));
     if (!r->targets)
-        return archive_fail(&r->archive, "out of memory");
+        return catalog_fail(&r->catalog, "out of memory");
     for (size_t i = 0; i < lasts.n; i++) {
         if (!choose_target(r, lasts.at[i], &r->targets[r->n_targets++]))
             return false;
@@ -77,12 +77,12 @@ static bool choose_users(struct restore *r)
 
     if (r->cli->opt.of[OPT_BUCKET] || r->cli->opt.of[OPT_NO_USERS])
         return true;
-    if (!archive_users(&r->archive, r->run, &run) ||
-        (run && !archive_load(&r->archive, run, &run->users, &text)))
-        return archive_fail(&r->archive, "%s; --no-users leaves out users and revoked keys",
-                            r->archive.why.s);
+    if (!catalog_users(&r->catalog, r->run, &run) ||
+        (run && !catalog_load(&r->catalog, run, &run->users, &text)))
+        return catalog_fail(&r->catalog, "%s; --no-users leaves out users and revoked keys",
+                            r->catalog.why.s);
     if (run && !users_read(buf_slice(&text), &r->users))
-        return archive_fail(&r->archive,
+        return catalog_fail(&r->catalog,
                             "the users in run %" PRIu32 " need a later version of quoit", run->run);
     if (r->users.n_users + r->users.n_roles + r->users.n_revoked > 0)
         r->users_run = run;
@@ -96,7 +96,7 @@ static bool choose_users(struct restore *r)
 static void note_choice(struct restore *r)
 {
     const struct cli *cli = r->cli;
-    uint32_t foreign = cli->opt.of[OPT_RUN] ? 0 : archive_foreign_run(&r->archive);
+    uint32_t foreign = cli->opt.of[OPT_RUN] ? 0 : catalog_foreign_run(&r->catalog);
 
     if (backup_args_implied(cli))
         outcome_note(r, "only the bucket %s is restored, which %s", cli->opt.of[OPT_BUCKET],
@@ -132,7 +132,7 @@ static int check_files(struct restore *r)
     }
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
         for (const struct link *link = t->chain.at; link < t->chain.at + t->chain.n; link++) {
-            if (!archive_read(&r->archive, link->run, &link->part->lines, on_checked, &c))
+            if (!catalog_read(&r->catalog, link->run, &link->part->lines, on_checked, &c))
                 return unreadable(r);
         }
     }
@@ -223,8 +223,8 @@ static int cmd_restore(struct cli *cli)
     if (code != CLI_OK)
         return code;
     progress_init(&r.progress, cli, "restore");
-    if (archive_open(&r.archive, cli->opt.args[1]))
-        r.run = archive_manifest(&r.archive, (uint32_t)run);
+    if (catalog_open(&r.catalog, cli->opt.args[1]))
+        r.run = catalog_manifest(&r.catalog, (uint32_t)run);
     if (!r.run || !choose_buckets(&r) || !choose_users(&r))
         return unreadable(&r);
     note_choice(&r);

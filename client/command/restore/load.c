@@ -160,7 +160,7 @@ static int judge(struct filling *f, bool is_read)
                            "status` suggests a fix.",
                            name, f->sender.stop_text);
     if (!is_read)
-        return report_exit(CLI_ERROR, "restore: %s.", r->archive.why.s);
+        return report_exit(CLI_ERROR, "restore: %s.", r->catalog.why.s);
     if (f->n_closed > 0)
         outcome_note(
             r, "%s of the bucket %s were skipped: their partitions were dropped during the backup",
@@ -181,7 +181,7 @@ static int send_lines(struct filling *f)
     f->sender.q = r->cli->q;
     f->sender.bucket = t->id;
     f->sender.life.forever = t->has_ttl;
-    is_read = replay(&r->archive, &t->chain, on_line, f);
+    is_read = replay(&r->catalog, &t->chain, on_line, f);
     sender_finish(&f->sender);
     r->n_passed += t->n_lines;
     t->n_puts = f->sender.stored - f->sender.n_deleted;

@@ -5,7 +5,7 @@
 #ifndef QUOIT_CLIENT_RESTORE_H
 #define QUOIT_CLIENT_RESTORE_H
 
-#include "client/command/backup/archive.h"
+#include "client/command/backup/catalog.h"
 #include "client/command/backup/definition.h"
 #include "client/command/backup/users.h"
 #include "client/command/progress.h"
@@ -30,7 +30,7 @@ struct target {
 struct restore {
     struct cli *cli;
     bool overwrites;
-    struct archive archive;
+    struct catalog catalog;
     const struct manifest *run;
     struct target *targets;
     size_t n_targets;

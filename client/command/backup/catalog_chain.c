@@ -1,6 +1,6 @@
-/* archive_chain: see archive.h. This file resolves the chain from an incremental backup back to its
+/* catalog_chain: see catalog.h. This file resolves the chain from an incremental backup back to its
  * full backup. */
-#include "client/command/backup/archive.h"
+#include "client/command/backup/catalog.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -11,12 +11,12 @@ void links_deinit(struct links *links)
     *links = (struct links){0};
 }
 
-static bool insert(struct archive *a, struct links *links, size_t place, struct link link)
+static bool insert(struct catalog *a, struct links *links, size_t place, struct link link)
 {
     struct link *at = realloc(links->at, (links->n + 1) * sizeof(*at));
 
     if (!at)
-        return archive_fail(a, "out of memory");
+        return catalog_fail(a, "out of memory");
     memmove(at + place + 1, at + place, (links->n++ - place) * sizeof(*at));
     at[place] = link;
     links->at = at;
@@ -32,21 +32,21 @@ static bool has_bucket(const struct links *links, const char *name)
     return false;
 }
 
-static bool lacks_bucket(struct archive *a, const struct manifest *run, const char *name)
+static bool lacks_bucket(struct catalog *a, const struct manifest *run, const char *name)
 {
     for (size_t i = a->n_runs; i-- > 0;) {
-        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+        const struct manifest *m = catalog_manifest(a, a->runs[i].number);
 
         if (m && manifest_find(m, name))
-            return archive_fail(a,
+            return catalog_fail(a,
                                 "as of run %" PRIu32 " the backup has no bucket %s; the last run "
                                 "that holds it is run %" PRIu32,
                                 run->run, name, m->run);
     }
-    return archive_fail(a, "no run in %s holds a bucket %s", a->path, name);
+    return catalog_fail(a, "no run in %s holds a bucket %s", a->path, name);
 }
 
-bool archive_find(struct archive *a, const struct manifest *run, const char *name,
+bool catalog_find(struct catalog *a, const struct manifest *run, const char *name,
                   struct links *ret)
 {
     for (size_t i = a->n_runs; i-- > 0;) {
@@ -54,7 +54,7 @@ bool archive_find(struct archive *a, const struct manifest *run, const char *nam
 
         if (a->runs[i].number > run->run)
             continue;
-        m = archive_manifest(a, a->runs[i].number);
+        m = catalog_manifest(a, a->runs[i].number);
         if (!m)
             return false;
         if (!manifest_same_cluster(m, run))
@@ -72,16 +72,16 @@ bool archive_find(struct archive *a, const struct manifest *run, const char *nam
     return true;
 }
 
-bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
+bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *name,
                      struct links *ret)
 {
-    return archive_find(a, run, name, ret) && (!name || ret->n > 0 || lacks_bucket(a, run, name));
+    return catalog_find(a, run, name, ret) && (!name || ret->n > 0 || lacks_bucket(a, run, name));
 }
 
-bool archive_parent(struct archive *a, struct link child, struct link *ret)
+bool catalog_parent(struct catalog *a, struct link child, struct link *ret)
 {
     const struct part *part = child.part;
-    const struct manifest *m = archive_manifest(a, part->parent);
+    const struct manifest *m = catalog_manifest(a, part->parent);
     const struct part *parent = m ? manifest_find(m, part->bucket) : NULL;
 
     if (parent && checksum_equal(&m->sum, &part->parent_sum)) {
@@ -89,27 +89,27 @@ bool archive_parent(struct archive *a, struct link child, struct link *ret)
         return true;
     }
     if (m)
-        archive_fail(a, "%s is another run with that number", archive_run_path(a, m->run, "").s);
-    return archive_fail(a, "run %" PRIu32 " builds on run %" PRIu32 ", but %s", child.run->run,
+        catalog_fail(a, "%s is another run with that number", catalog_run_path(a, m->run, "").s);
+    return catalog_fail(a, "run %" PRIu32 " builds on run %" PRIu32 ", but %s", child.run->run,
                         part->parent, a->why.s);
 }
 
-bool archive_chain(struct archive *a, struct link last, struct links *ret)
+bool catalog_chain(struct catalog *a, struct link last, struct links *ret)
 {
     while (insert(a, ret, 0, last)) {
         if (last.part->parent == 0)
             return true;
-        if (!archive_parent(a, last, &last))
+        if (!catalog_parent(a, last, &last))
             break;
     }
     return false;
 }
 
-bool archive_users(struct archive *a, const struct manifest *run, const struct manifest **ret)
+bool catalog_users(struct catalog *a, const struct manifest *run, const struct manifest **ret)
 {
     *ret = NULL;
     for (size_t i = a->n_runs; i-- > 0 && !*ret;) {
-        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+        const struct manifest *m = catalog_manifest(a, a->runs[i].number);
 
         if (!m)
             return false;
@@ -119,12 +119,12 @@ bool archive_users(struct archive *a, const struct manifest *run, const struct m
     return true;
 }
 
-uint32_t archive_foreign_run(struct archive *a)
+uint32_t catalog_foreign_run(struct catalog *a)
 {
-    const struct manifest *newest = archive_manifest(a, 0);
+    const struct manifest *newest = catalog_manifest(a, 0);
 
     for (size_t i = a->n_runs; newest && i-- > 0;) {
-        const struct manifest *m = archive_manifest(a, a->runs[i].number);
+        const struct manifest *m = catalog_manifest(a, a->runs[i].number);
 
         if (m && !manifest_same_cluster(m, newest))
             return m->run;

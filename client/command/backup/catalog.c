@@ -1,5 +1,5 @@
-/* archive: see archive.h. This file reads the directory and its files. */
-#include "client/command/backup/archive.h"
+/* catalog: see catalog.h. This file reads the directory and its files. */
+#include "client/command/backup/catalog.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -24,7 +24,7 @@
 #define PATH_BYTES_MAX                                                                             \
     (TEXT_BYTES - 128) /* a struct text has room for a run and a file behind it */
 
-bool archive_fail(struct archive *a, const char *format, ...)
+bool catalog_fail(struct catalog *a, const char *format, ...)
 {
     struct text why; /* an argument may be a->why */
     va_list args;
@@ -36,7 +36,7 @@ bool archive_fail(struct archive *a, const char *format, ...)
     return false;
 }
 
-struct text archive_run_path(const struct archive *a, uint32_t run, const char *suffix)
+struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix)
 {
     const char *slash = *a->path && a->path[strlen(a->path) - 1] == '/' ? "" : "/";
 
@@ -60,16 +60,16 @@ static uint32_t run_named(const char *name, const char *suffix)
 
 static bool is_stranger(const char *name)
 {
-    static const char *const known[] = {ARCHIVE_LOCK,  "lost+found", "Thumbs.db",
+    static const char *const known[] = {CATALOG_LOCK,  "lost+found", "Thumbs.db",
                                         "desktop.ini", "@eaDir",     "#recycle"};
 
     return *name != '.' && chars_find(known, sizeof(known) / sizeof(known[0]), name) < 0;
 }
 
-static bool note_entry(struct archive *a, const char *name, size_t *cap)
+static bool note_entry(struct catalog *a, const char *name, size_t *cap)
 {
-    uint32_t number = run_named(name, ""), unfinished = run_named(name, ARCHIVE_UNFINISHED);
-    struct archive_run *runs;
+    uint32_t number = run_named(name, ""), unfinished = run_named(name, CATALOG_UNFINISHED);
+    struct catalog_run *runs;
 
     if (unfinished)
         a->unfinished = unfinished;
@@ -81,30 +81,30 @@ static bool note_entry(struct archive *a, const char *name, size_t *cap)
     if (!runs)
         return false;
     a->runs = runs;
-    runs[a->n_runs++] = (struct archive_run){.number = number};
+    runs[a->n_runs++] = (struct catalog_run){.number = number};
     return true;
 }
 
 static int compare_runs(const void *left, const void *right)
 {
-    const struct archive_run *a = left, *b = right;
+    const struct catalog_run *a = left, *b = right;
 
     return (a->number > b->number) - (a->number < b->number);
 }
 
-bool archive_open(struct archive *a, const char *path)
+bool catalog_open(struct catalog *a, const char *path)
 {
     const struct dirent *entry;
     size_t cap = 0;
     DIR *dir;
     int error;
 
-    *a = (struct archive){.path = path};
+    *a = (struct catalog){.path = path};
     if (strlen(path) > PATH_BYTES_MAX)
-        return archive_fail(a, "the folder's path has more than %d bytes", PATH_BYTES_MAX);
+        return catalog_fail(a, "the folder's path has more than %d bytes", PATH_BYTES_MAX);
     dir = opendir(path);
     if (!dir)
-        return archive_fail(a, "cannot read the folder %s: %s", path, strerror(errno));
+        return catalog_fail(a, "cannot read the folder %s: %s", path, strerror(errno));
     do {
         errno = 0;
         entry = readdir(dir);
@@ -113,10 +113,10 @@ bool archive_open(struct archive *a, const char *path)
     closedir(dir);
     if (a->n_runs > 0)
         qsort(a->runs, a->n_runs, sizeof(*a->runs), compare_runs);
-    return !error || archive_fail(a, "cannot read the folder %s: %s", path, strerror(error));
+    return !error || catalog_fail(a, "cannot read the folder %s: %s", path, strerror(error));
 }
 
-void archive_close(struct archive *a)
+void catalog_close(struct catalog *a)
 {
     for (size_t i = 0; i < a->n_runs; i++) {
         if (a->runs[i].manifest)
@@ -130,25 +130,25 @@ void archive_close(struct archive *a)
 
 /* ---- files --------------------------------------------------------------------------------- */
 
-static struct text path_of(const struct archive *a, uint32_t run, const char *name)
+static struct text path_of(const struct catalog *a, uint32_t run, const char *name)
 {
-    return archive_run_path(a, run, text_format("/%s", name).s);
+    return catalog_run_path(a, run, text_format("/%s", name).s);
 }
 
-static bool cannot_read(struct archive *a, const char *path)
+static bool cannot_read(struct catalog *a, const char *path)
 {
     if (errno == ENOENT)
-        return archive_fail(a, "%s is missing", path);
-    return archive_fail(a, "cannot read %s: %s", path, strerror(errno));
+        return catalog_fail(a, "%s is missing", path);
+    return catalog_fail(a, "cannot read %s: %s", path, strerror(errno));
 }
 
-static bool pass_on(struct archive *a, int fd, const char *path, struct summer *summer,
+static bool pass_on(struct catalog *a, int fd, const char *path, struct summer *summer,
                     bool (*take)(void *ctx, struct slice bytes), void *ctx)
 {
     CLEANUP(buf_deinit) struct buf piece = {0};
 
     if (buf_reserve(&piece, READ_BYTES) < 0)
-        return archive_fail(a, "out of memory");
+        return catalog_fail(a, "out of memory");
     while (!interrupted()) {
         ssize_t n = read(fd, piece.data, READ_BYTES);
 
@@ -159,10 +159,10 @@ static bool pass_on(struct archive *a, int fd, const char *path, struct summer *
         if (take && !take(ctx, slice_of(piece.data, (size_t)n)))
             return false;
     }
-    return archive_fail(a, "interrupted");
+    return catalog_fail(a, "interrupted");
 }
 
-static bool read_file(struct archive *a, const char *path, struct summer *summer,
+static bool read_file(struct catalog *a, const char *path, struct summer *summer,
                       bool (*take)(void *ctx, struct slice bytes), void *ctx)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
@@ -176,25 +176,25 @@ static bool read_file(struct archive *a, const char *path, struct summer *summer
 }
 
 /* Opening a pipe would block, and a device may have no end. */
-static bool look_at(struct archive *a, const char *path, struct stat *ret)
+static bool look_at(struct catalog *a, const char *path, struct stat *ret)
 {
     if (stat(path, ret) < 0)
         return cannot_read(a, path);
-    return S_ISREG(ret->st_mode) || archive_fail(a, "%s is not a regular file", path);
+    return S_ISREG(ret->st_mode) || catalog_fail(a, "%s is not a regular file", path);
 }
 
-static bool has_its_size(struct archive *a, const char *path, const struct stored *file,
+static bool has_its_size(struct catalog *a, const char *path, const struct stored *file,
                          struct stat *ret)
 {
     if (!look_at(a, path, ret))
         return false;
     return (uint64_t)ret->st_size == file->n_bytes ||
-           archive_fail(a, "%s is %s: it has %s bytes instead of %s", path,
+           catalog_fail(a, "%s is %s: it has %s bytes instead of %s", path,
                         (uint64_t)ret->st_size < file->n_bytes ? "cut off" : "changed",
                         text_count((uint64_t)ret->st_size).s, text_count(file->n_bytes).s);
 }
 
-bool archive_read(struct archive *a, const struct manifest *run, const struct stored *file,
+bool catalog_read(struct catalog *a, const struct manifest *run, const struct stored *file,
                   bool (*take)(void *ctx, struct slice bytes), void *ctx)
 {
     struct text path = path_of(a, run->run, file->name);
@@ -207,16 +207,16 @@ bool archive_read(struct archive *a, const struct manifest *run, const struct st
         return false;
     summer = summer_new();
     if (!summer)
-        return archive_fail(a, "out of memory");
+        return catalog_fail(a, "out of memory");
     is_read = read_file(a, path.s, summer, take, ctx);
     sum = summer_sum(summer);
     summer_free(summer);
     return is_read && (checksum_equal(&sum, &file->sum) ||
-                       archive_fail(a, "%s is changed: its checksum is wrong", path.s));
+                       catalog_fail(a, "%s is changed: its checksum is wrong", path.s));
 }
 
 struct load {
-    struct archive *archive;
+    struct catalog *catalog;
     struct buf *out;
 };
 
@@ -224,27 +224,27 @@ static bool load_piece(void *ctx, struct slice bytes)
 {
     struct load *load = ctx;
 
-    return buf_append_slice(load->out, bytes) == 0 || archive_fail(load->archive, "out of memory");
+    return buf_append_slice(load->out, bytes) == 0 || catalog_fail(load->catalog, "out of memory");
 }
 
 /* Makes the room at once, so that no copy of the users' hashes is left in freed memory. */
 static bool load_begin(struct load *load, const char *path, uint64_t n_bytes)
 {
     if (n_bytes > LOAD_BYTES_MAX)
-        return archive_fail(load->archive, "%s is too large to be what its name says", path);
-    return buf_reserve(load->out, n_bytes + 1) == 0 || archive_fail(load->archive, "out of memory");
+        return catalog_fail(load->catalog, "%s is too large to be what its name says", path);
+    return buf_reserve(load->out, n_bytes + 1) == 0 || catalog_fail(load->catalog, "out of memory");
 }
 
-bool archive_load(struct archive *a, const struct manifest *run, const struct stored *file,
+bool catalog_load(struct catalog *a, const struct manifest *run, const struct stored *file,
                   struct buf *out)
 {
     struct load load = {a, out};
 
     return load_begin(&load, path_of(a, run->run, file->name).s, file->n_bytes) &&
-           archive_read(a, run, file, load_piece, &load);
+           catalog_read(a, run, file, load_piece, &load);
 }
 
-bool archive_glance(struct archive *a, const struct manifest *run, const struct stored *file)
+bool catalog_glance(struct catalog *a, const struct manifest *run, const struct stored *file)
 {
     struct stat of_file, of_manifest;
     const struct timespec *touched = &of_file.st_ctim, *ended = &of_manifest.st_mtim;
@@ -255,12 +255,12 @@ bool archive_glance(struct archive *a, const struct manifest *run, const struct 
     if (touched->tv_sec != ended->tv_sec ? touched->tv_sec < ended->tv_sec
                                          : touched->tv_nsec <= ended->tv_nsec)
         return true;
-    return archive_read(a, run, file, NULL, NULL);
+    return catalog_read(a, run, file, NULL, NULL);
 }
 
 /* ---- manifests ----------------------------------------------------------------------------- */
 
-static bool read_manifest(struct archive *a, uint32_t run, struct manifest *ret)
+static bool read_manifest(struct catalog *a, uint32_t run, struct manifest *ret)
 {
     CLEANUP(buf_deinit) struct buf text = {0};
     struct text path = path_of(a, run, MANIFEST_NAME);
@@ -274,22 +274,22 @@ static bool read_manifest(struct archive *a, uint32_t run, struct manifest *ret)
     r = manifest_parse(buf_slice(&text), ret);
     a->met_later_format |= r == MANIFEST_LATER;
     if (r == MANIFEST_LATER)
-        return archive_fail(a, "%s has the format of a later version of quoit: use that version",
+        return catalog_fail(a, "%s has the format of a later version of quoit: use that version",
                             path.s);
     if (r == -ERR_NO_MEMORY)
-        return archive_fail(a, "out of memory");
+        return catalog_fail(a, "out of memory");
     if (r < 0)
-        return archive_fail(a, "%s is cut off or changed", path.s);
-    return ret->run == run || archive_fail(a, "%s belongs to run %" PRIu32, path.s, ret->run);
+        return catalog_fail(a, "%s is cut off or changed", path.s);
+    return ret->run == run || catalog_fail(a, "%s belongs to run %" PRIu32, path.s, ret->run);
 }
 
-const struct manifest *archive_manifest(struct archive *a, uint32_t run)
+const struct manifest *catalog_manifest(struct catalog *a, uint32_t run)
 {
-    struct archive_run *found, wanted = {.number = run};
+    struct catalog_run *found, wanted = {.number = run};
     struct manifest *m;
 
     if (a->n_runs == 0) {
-        archive_fail(a, "the folder %s holds no %sbackup%s", a->path,
+        catalog_fail(a, "the folder %s holds no %sbackup%s", a->path,
                      a->unfinished ? "finished " : "",
                      file_exists(a->path, MANIFEST_NAME) ? "; name the folder above it" : "");
         return NULL;
@@ -297,7 +297,7 @@ const struct manifest *archive_manifest(struct archive *a, uint32_t run)
     found = run ? bsearch(&wanted, a->runs, a->n_runs, sizeof(wanted), compare_runs)
                 : &a->runs[a->n_runs - 1];
     if (!found) {
-        archive_fail(a, "the folder %s has no run %" PRIu32, a->path, run);
+        catalog_fail(a, "the folder %s has no run %" PRIu32, a->path, run);
         return NULL;
     }
     if (found->manifest)
@@ -308,7 +308,7 @@ const struct manifest *archive_manifest(struct archive *a, uint32_t run)
     if (m)
         manifest_deinit(m);
     else
-        archive_fail(a, "out of memory");
+        catalog_fail(a, "out of memory");
     free(m);
     return NULL;
 }

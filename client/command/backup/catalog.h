@@ -1,4 +1,4 @@
-/* archive: reads a backup directory. Each invocation of `quoit backup` adds one *run* to it; this
+/* catalog: reads a backup directory. Each invocation of `quoit backup` adds one *run* to it; this
  * module lists the runs, and finds the ones needed to restore a bucket.
  *
  *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
@@ -11,25 +11,25 @@
  * the single-bucket runs from there to N. Each bucket comes from the last of these runs that has
  * it. Runs that precede a run from another cluster are ignored.
  *
- * A function that returns false or NULL leaves a message in archive->why, without a full stop.
- * Pointers to manifests and parts are valid until archive_close.
+ * A function that returns false or NULL leaves a message in catalog->why, without a full stop.
+ * Pointers to manifests and parts are valid until catalog_close.
  */
-#ifndef QUOIT_CLIENT_BACKUP_ARCHIVE_H
-#define QUOIT_CLIENT_BACKUP_ARCHIVE_H
+#ifndef QUOIT_CLIENT_BACKUP_CATALOG_H
+#define QUOIT_CLIENT_BACKUP_CATALOG_H
 
 #include "client/command/backup/manifest.h"
 
-#define ARCHIVE_UNFINISHED ".unfinished"
-#define ARCHIVE_LOCK "quoit-backup.lock"
+#define CATALOG_UNFINISHED ".unfinished"
+#define CATALOG_LOCK "quoit-backup.lock"
 
-struct archive_run {
+struct catalog_run {
     uint32_t number;
     struct manifest *manifest; /* NULL: not read yet */
 };
 
-struct archive {
+struct catalog {
     const char *path;
-    struct archive_run *runs; /* ascending */
+    struct catalog_run *runs; /* ascending */
     size_t n_runs;
     uint32_t unfinished;  /* the number of a run that is not finished; 0: there is none */
     struct text stranger; /* an entry that no backup, file system or file manager has made; or "" */
@@ -50,48 +50,48 @@ struct links {
 
 void links_deinit(struct links *links);
 
-/* Lists the runs, of which there may be none. `path` must outlive the archive. */
-bool archive_open(struct archive *a, const char *path);
-/* Accepts an archive that is zeroed, or whose opening has failed. */
-void archive_close(struct archive *a);
+/* Lists the runs, of which there may be none. `path` must outlive the catalog. */
+bool catalog_open(struct catalog *a, const char *path);
+/* Accepts a catalog that is zeroed, or whose opening has failed. */
+void catalog_close(struct catalog *a);
 /* The path of a run's folder, with `suffix` behind it. */
-struct text archive_run_path(const struct archive *a, uint32_t run, const char *suffix);
+struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix);
 /* Sets `why`, and returns false. */
-bool archive_fail(struct archive *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool catalog_fail(struct catalog *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The manifest of a run; with 0, that of the newest. */
-const struct manifest *archive_manifest(struct archive *a, uint32_t run);
+const struct manifest *catalog_manifest(struct catalog *a, uint32_t run);
 
-/* ---- chains: archive_chain.c ---- */
+/* ---- chains: catalog_chain.c ---- */
 
 /* Fills the empty *ret with the last part of each bucket as of `run`; with a name, of that bucket
  * alone. For a bucket that had gone by then, `why` names the last run that holds it. */
-bool archive_buckets(struct archive *a, const struct manifest *run, const char *name,
+bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *name,
                      struct links *ret);
 /* The same, but it is no failure if there is no such bucket. */
-bool archive_find(struct archive *a, const struct manifest *run, const char *name,
+bool catalog_find(struct catalog *a, const struct manifest *run, const char *name,
                   struct links *ret);
 /* The part that the changes of `child` build on. */
-bool archive_parent(struct archive *a, struct link child, struct link *ret);
+bool catalog_parent(struct catalog *a, struct link child, struct link *ret);
 /* Fills the empty *ret with the parts that `last` builds on, the full one first and `last` last. */
-bool archive_chain(struct archive *a, struct link last, struct links *ret);
+bool catalog_chain(struct catalog *a, struct link last, struct links *ret);
 /* Finds the newest run of the cluster of `run` that holds users, also behind `run`. *ret is NULL if
  * there is none. */
-bool archive_users(struct archive *a, const struct manifest *run, const struct manifest **ret);
+bool catalog_users(struct catalog *a, const struct manifest *run, const struct manifest **ret);
 /* The last run that is of another cluster than the newest, or 0. It passes over damaged runs. */
-uint32_t archive_foreign_run(struct archive *a);
+uint32_t catalog_foreign_run(struct catalog *a);
 
 /* ---- files ---- */
 
 /* Reads a file of a run to its end, and compares size and checksum. `take` may be NULL; it gets the
  * bytes piece by piece before they are known to be sound, and ends the reading by returning false,
  * after it has set `why`. Ctrl-C (progress.h) ends it too. */
-bool archive_read(struct archive *a, const struct manifest *run, const struct stored *file,
+bool catalog_read(struct catalog *a, const struct manifest *run, const struct stored *file,
                   bool (*take)(void *ctx, struct slice bytes), void *ctx);
 /* The same for a small file, whose bytes it appends to *out. */
-bool archive_load(struct archive *a, const struct manifest *run, const struct stored *file,
+bool catalog_load(struct catalog *a, const struct manifest *run, const struct stored *file,
                   struct buf *out);
 /* A quick check: compares the size, and reads the file only if it was touched after its run. */
-bool archive_glance(struct archive *a, const struct manifest *run, const struct stored *file);
+bool catalog_glance(struct catalog *a, const struct manifest *run, const struct stored *file);
 
 #endif
