@@ -1,6 +1,6 @@
 /* json_edit: see json_edit.h.
  *
- * An edit is a tree of *changes*: one for each member of a merge patch, or a chain for a path. The
+ * An edit is a tree of *changes*: one for each member of a merge patch, or step of a path. The
  * first pass validates the document, and notes where each change applies. The second copies the
  * document, and reads again only what lies between two changes of one object. So the work is linear
  * in the document, whatever its depth and its duplicates. Recursion ends at DOCUMENT_DEPTH_MAX.
@@ -26,8 +26,7 @@ enum action {
 
 struct change {
     enum action action;
-    uint32_t index;    /* of an element */
-    struct datum name; /* of a member */
+    struct datum name; /* of a member; or the index of an element */
     struct slice text; /* to set */
     /* Changes lie in preorder: the first child follows its parent, and `after` its descendants. */
     struct change *parent, *after;
@@ -36,9 +35,9 @@ struct change {
     uint64_t name_bits; /* a Bloom filter of their names */
 
     /* From the first pass: */
-    uint32_t n_entries;
-    struct slice found;       /* the last value that it names; see is_found */
-    const uint8_t *from, *to; /* the entries in there that children name; NULL: none */
+    uint32_t n_entries, n_before; /* all, and those in front of `from` */
+    struct slice found;           /* the last value that it names; see is_found */
+    const uint8_t *from, *to;     /* the entries in there that children name; NULL: none */
 };
 
 struct entry {
@@ -72,8 +71,11 @@ static inline bool read_entry(const uint8_t *at, const uint8_t *end, bool has_na
 
 static inline uint64_t name_bits(const struct datum *name)
 {
-    size_t len = name->bytes.len;
+    size_t len;
 
+    if (name->type == DATUM_INTEGER)
+        return 1ull << (uint64_t)name->integer % 64;
+    len = name->bytes.len;
     return name->is_raw || len == 0 ? UINT64_MAX
                                     : 1ull << (11 * len + name->bytes.data[len - 1]) % 64;
 }
@@ -94,9 +96,12 @@ static struct change *search(const struct change *parent, struct datum name)
     return NULL;
 }
 
-static inline struct change *child_named(const struct change *parent, const struct datum *name)
+static inline struct change *child_of(const struct change *parent, const struct entry *entry,
+                                      uint32_t index)
 {
-    return parent->name_bits & name_bits(name) ? search(parent, *name) : NULL;
+    struct datum name = parent->action == ACTION_ENTER_ARRAY ? datum_integer(index) : entry->name;
+
+    return parent->name_bits & name_bits(&name) ? search(parent, name) : NULL;
 }
 
 static inline bool enters(const struct change *c, uint8_t first)
@@ -139,11 +144,12 @@ static const uint8_t *locate_entries(struct change *c, const uint8_t *at, const 
         if (!read_entry(at + (n > 0), end, is_object, &entry))
             return NULL;
         if (c)
-            child = is_object ? child_named(c, &entry.name) : c[1].index == n ? &c[1] : NULL;
+            child = child_of(c, &entry, n);
         at = locate(child, entry.value, end, depth + 1);
         if (!at)
             return NULL;
         if (child) {
+            c->n_before = from ? c->n_before : n;
             from = from ? from : before;
             to = at;
         }
@@ -230,10 +236,11 @@ static bool write_named(struct writer *w, const struct change *c, bool has_entri
 {
     bool is_object = c->action == ACTION_ENTER_OBJECT;
     const uint8_t *at = c->from;
+    uint32_t index = c->n_before;
     struct entry entry;
 
     while (read_entry(behind_comma(at, c->to), c->to, is_object, &entry)) {
-        const struct change *child = is_object ? child_named(c, &entry.name) : &c[1];
+        const struct change *child = child_of(c, &entry, index++);
         const uint8_t *start = has_entries ? at : entry.start;
         bool is_last = child && child->found.data == entry.value;
 
@@ -365,10 +372,16 @@ static int compare_changes(const void *left, const void *right)
     return order ? order : (a < b) - (a > b);
 }
 
-/* Enters all changes but the first into their parents' lists, which `room` holds. */
-static void sort_children(struct change *changes, size_t n, struct change **room)
+/* With room behind them for their lists of children. */
+static struct change *changes_new(size_t n)
 {
-    struct change **next = room;
+    return malloc(n * (sizeof(struct change) + sizeof(struct change *)));
+}
+
+/* Enters all changes but the first into their parents' lists. */
+static void sort_children(struct change *changes, size_t n)
+{
+    struct change **room = (struct change **)(void *)&changes[n], **next = room;
 
     for (size_t i = 1; i < n; i++)
         room[i - 1] = &changes[i];
@@ -399,11 +412,11 @@ int json_edit_merge(struct slice document, struct slice merge, struct buf *out)
 
     if (survey_merge(merge, &root, &n))
         return -ERR_BAD_REQUEST;
-    tree.changes = malloc(n * (sizeof(struct change) + sizeof(struct change *)));
+    tree.changes = changes_new(n);
     if (!tree.changes)
         return -ERR_NO_MEMORY;
     read_merge(&tree, NULL, &root, merge.data + merge.len);
-    sort_children(tree.changes, n, (struct change **)(void *)&tree.changes[n]);
+    sort_children(tree.changes, n);
     if (locate_all(tree.changes, document, 0))
         r = write_all(w, tree.changes, document, merge.len);
     free(tree.changes);
@@ -412,10 +425,11 @@ int json_edit_merge(struct slice document, struct slice merge, struct buf *out)
 
 /* ---- paths --------------------------------------------------------------------------------- */
 
-struct chain {
-    struct change changes[DOCUMENT_DEPTH_MAX + 1], *sorted[DOCUMENT_DEPTH_MAX];
-    struct change *field; /* the last change */
-    bool exists;          /* the document has the field */
+struct fields {
+    struct slice paths[PATCH_INCREMENTS_MAX];
+    struct change *leaves[PATCH_INCREMENTS_MAX]; /* where each path ends */
+    size_t n;
+    struct tree tree;
 };
 
 static size_t count_steps(struct slice path)
@@ -436,74 +450,129 @@ const char *json_edit_path_fault(struct slice path)
     return count_steps(path) > DOCUMENT_DEPTH_MAX ? "a field is nested at most 64 deep" : NULL;
 }
 
-static void read_path(struct slice path, struct chain *ret)
+static enum action action_at(struct slice path, size_t at)
 {
-    size_t n = 1 + count_steps(path);
-    const uint8_t *step = path.data + 1;
-    struct change *c = ret->changes, *after = c + n;
-
-    *c = (struct change){.after = after};
-    for (; c + 1 < after; c++, step += path_step_bytes(step)) {
-        c->action = step[0] == PATH_MEMBER ? ACTION_ENTER_OBJECT : ACTION_ENTER_ARRAY;
-        c[1] = (struct change){.action = ACTION_SET, .parent = c, .after = after};
-        if (step[0] == PATH_MEMBER)
-            c[1].name = datum_string(slice_of(step + 2, step[1]));
-        else
-            c[1].index = (uint32_t)bytes_get_be(step + 1, 4);
-    }
-    ret->field = c;
-    sort_children(ret->changes, n, ret->sorted);
+    if (at == path.len)
+        return ACTION_SET;
+    return path.data[at] == PATH_MEMBER ? ACTION_ENTER_OBJECT : ACTION_ENTER_ARRAY;
 }
 
-/* The first pass for a path: 0, -ERR_NOT_JSON or -ERR_WRONG_TYPE. */
-static int locate_path(struct slice document, struct slice path, struct chain *ret)
+static struct datum step_name(const uint8_t *step)
 {
-    read_path(path, ret);
-    if (!locate_all(ret->changes, document, 0))
-        return -ERR_NOT_JSON;
-    ret->exists = true;
-    for (const struct change *c = ret->changes; c < ret->field; c++) {
-        bool is_null = !ret->exists || c->found.data[0] == 'n';
+    return step[0] == PATH_MEMBER ? datum_string(slice_of(step + 2, step[1]))
+                                  : datum_integer(bytes_get_be(step + 1, 4));
+}
 
-        if ((!is_null && !enters(c, c->found.data[0])) ||
-            (c->action == ACTION_ENTER_ARRAY && (is_null || c[1].index > c->n_entries)))
+/* Adds the descendants of `c`, to which the first `at` bytes of each path in `set` lead. False: two
+ * paths need values of different types in one place. */
+static bool read_paths(struct fields *f, struct change *c, uint32_t set, size_t at)
+{
+    c->action = action_at(f->paths[__builtin_ctz(set)], at);
+    while (set) {
+        size_t first = (size_t)__builtin_ctz(set), behind;
+        struct slice path = f->paths[first];
+        struct change *child;
+        uint32_t same = 1u << first;
+
+        if (action_at(path, at) != c->action)
+            return false;
+        if (c->action == ACTION_SET) {
+            f->leaves[first] = c;
+            set &= ~same;
+            continue;
+        }
+        behind = at + path_step_bytes(path.data + at);
+        for (size_t i = first + 1; i < f->n; i++)
+            if (f->paths[i].len >= behind && memcmp(f->paths[i].data, path.data, behind) == 0)
+                same |= 1u << i;
+        set &= ~same;
+        child = &f->tree.changes[f->tree.n++];
+        *child = (struct change){.name = step_name(path.data + at), .parent = c};
+        if (!read_paths(f, child, same, behind))
+            return false;
+    }
+    c->after = &f->tree.changes[f->tree.n];
+    return true;
+}
+
+static bool is_null(const struct change *c)
+{
+    return c->found.len == 0 || c->found.data[0] == 'n';
+}
+
+/* The first pass: 0, -ERR_NOT_JSON, -ERR_WRONG_TYPE or -ERR_NO_MEMORY. Afterwards `found` is empty
+ * where the document lacks a field. The caller frees the changes. */
+static int locate_fields(struct slice document, struct fields *f)
+{
+    struct change *root;
+    size_t n = 1;
+
+    for (size_t i = 0; i < f->n; i++)
+        n += count_steps(f->paths[i]);
+    f->tree = (struct tree){.changes = root = changes_new(n), .n = 1};
+    if (!root)
+        return -ERR_NO_MEMORY;
+    *root = (struct change){0};
+    if (!read_paths(f, root, (1u << f->n) - 1, 1))
+        return locate_all(NULL, document, 0) ? -ERR_WRONG_TYPE : -ERR_NOT_JSON;
+    sort_children(root, f->tree.n);
+    if (!locate_all(root, document, 0))
+        return -ERR_NOT_JSON;
+    for (struct change *c = root; c < root->after; c++) {
+        if (c->parent && (is_null(c->parent) || !is_found(c))) {
+            c->found.len = 0;
+            if (c->name.type == DATUM_INTEGER && c->name.integer != c->parent->n_entries++)
+                return -ERR_WRONG_TYPE;
+        }
+        if (is_null(c) ? c->action == ACTION_ENTER_ARRAY
+                       : c->action != ACTION_SET && !enters(c, c->found.data[0]))
             return -ERR_WRONG_TYPE;
-        ret->exists = !is_null && is_found(&c[1]);
     }
     return 0;
-}
-
-static int write_path(struct chain *chain, struct slice document, struct slice text,
-                      struct buf *out)
-{
-    chain->field->text = text;
-    return write_all((struct writer){.out = out}, chain->changes, document, text.len);
 }
 
 int json_edit_set(struct slice document, struct slice path, struct slice value, struct buf *out)
 {
     struct change whole = {.action = ACTION_SET};
-    struct chain chain;
+    struct fields f = {.paths = {path}, .n = 1};
     int r;
 
     if (json_edit_path_fault(path) || !locate_all(&whole, value, count_steps(path)))
         return -ERR_BAD_REQUEST;
-    r = locate_path(document, path, &chain);
-    return r < 0 ? r : write_path(&chain, document, whole.found, out);
+    r = locate_fields(document, &f);
+    if (r == 0) {
+        f.leaves[0]->text = whole.found;
+        r = write_all((struct writer){.out = out}, f.tree.changes, document, value.len);
+    }
+    free(f.tree.changes);
+    return r;
 }
 
-int json_edit_increment(struct slice document, struct slice path, struct slice amount,
+int json_edit_increment(struct slice document, const struct patch_increment *list, size_t n,
                         struct buf *out)
 {
-    char sum[DECIMAL_SUM_BYTES];
-    struct chain chain;
+    char sums[PATCH_INCREMENTS_MAX][DECIMAL_SUM_BYTES];
+    struct fields f = {.n = n};
     int r;
 
-    if (json_edit_path_fault(path) || !decimal_sum_takes(amount))
+    if (n == 0 || n > PATCH_INCREMENTS_MAX)
         return -ERR_BAD_REQUEST;
-    r = locate_path(document, path, &chain);
-    if (r < 0)
-        return r == -ERR_WRONG_TYPE ? -ERR_NOT_NUMBER : r;
-    r = decimal_sum(chain.exists ? chain.field->found : slice_str("0"), amount, sum);
-    return r < 0 ? r : write_path(&chain, document, slice_of(sum, (size_t)r), out);
+    for (size_t i = 0; i < n; i++) {
+        if (json_edit_path_fault(list[i].path) || !decimal_sum_takes(list[i].amount))
+            return -ERR_BAD_REQUEST;
+        f.paths[i] = list[i].path;
+    }
+    r = locate_fields(document, &f);
+    for (size_t i = 0; r >= 0 && i < n; i++) {
+        struct change *c = f.leaves[i];
+        struct slice old = c->text.len > 0 ? c->text : c->found;
+
+        r = decimal_sum(old.len > 0 ? old : slice_str("0"), list[i].amount, sums[i]);
+        if (r >= 0)
+            c->text = slice_of(sums[i], (size_t)r);
+    }
+    if (r >= 0)
+        r = write_all((struct writer){.out = out}, f.tree.changes, document, n * DECIMAL_SUM_BYTES);
+    free(f.tree.changes);
+    return r == -ERR_WRONG_TYPE ? -ERR_NOT_NUMBER : r;
 }

@@ -19,6 +19,7 @@
 #define QUOIT_PROTO_QUERY_JSON_EDIT_H
 
 #include "proto/query/json_parser.h"
+#include "proto/query/patch.h"
 
 /* Members of a merge patch, at all depths outside arrays. They are sorted for each edit. */
 #define JSON_EDIT_MEMBERS_MAX 1024u
@@ -36,9 +37,9 @@ int json_edit_merge(struct slice document, struct slice merge, struct buf *out);
  * -ERR_BAD_REQUEST: also if path and value together are deeper than DOCUMENT_DEPTH_MAX. */
 int json_edit_set(struct slice document, struct slice path, struct slice value, struct buf *out);
 
-/* Adds the JSON number `amount` to a field, as decimal_sum.h does. A missing field counts as 0.
- * -ERR_NOT_NUMBER: the field is of another type or null, or cannot be set. -ERR_OVERFLOW. */
-int json_edit_increment(struct slice document, struct slice path, struct slice amount,
+/* Adds each amount to its field, in order, as decimal_sum.h does. A missing field counts as 0.
+ * -ERR_NOT_NUMBER: a field is of another type or null, or cannot be set. -ERR_OVERFLOW. */
+int json_edit_increment(struct slice document, const struct patch_increment *list, size_t n,
                         struct buf *out);
 
 #endif

@@ -93,28 +93,24 @@ bool patch_unpack(struct slice bytes, struct patch *ret)
 
 int patch_apply(struct slice bytes, struct slice document, struct blob **ret)
 {
-    struct buf drafts[2] = {{0}, {0}}; /* each edit reads one, and writes the other */
+    struct buf merged = {0}, incremented = {0};
     struct patch patch;
     int r = 0;
 
     if (!patch_unpack(bytes, &patch) || patch.merge.len + patch.n_increments == 0)
         return -ERR_BAD_REQUEST;
     if (patch.merge.len > 0) {
-        r = json_edit_merge(document, patch.merge, &drafts[1]);
-        document = buf_slice(&drafts[1]);
+        r = json_edit_merge(document, patch.merge, &merged);
+        document = buf_slice(&merged);
     }
-    for (size_t i = 0; i < patch.n_increments && r == 0; i++) {
-        const struct patch_increment *increment = &patch.increments[i];
-        struct buf *draft = &drafts[i % 2];
-
-        draft->len = 0;
-        r = json_edit_increment(document, increment->path, increment->amount, draft);
-        document = buf_slice(draft);
+    if (r == 0 && patch.n_increments > 0) {
+        r = json_edit_increment(document, patch.increments, patch.n_increments, &incremented);
+        document = buf_slice(&incremented);
     }
     if (r == 0 && !(*ret = blob_copy(document)))
         r = -ERR_NO_MEMORY;
-    buf_deinit(&drafts[0]);
-    buf_deinit(&drafts[1]);
+    buf_deinit(&incremented);
+    buf_deinit(&merged);
     return r;
 }
 

@@ -9,7 +9,7 @@
 
 #include "proto/base/slice.h"
 
-/* Each increment takes one pass over the document. */
+/* An unpacked patch and its sums lie on the stack. */
 #define PATCH_INCREMENTS_MAX 16u
 
 enum patch_flag {

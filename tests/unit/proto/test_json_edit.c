@@ -36,10 +36,17 @@ static const char *set(const char *document, const char *path, const char *value
     return shown(json_edit_set(slice_str(document), rig_path(path), slice_str(value), &out), &out);
 }
 
+static int increment(struct slice document, const char *path, const char *amount, struct buf *out)
+{
+    struct patch_increment one = {rig_path(path), slice_str(amount)};
+
+    return json_edit_increment(document, &one, 1, out);
+}
+
 static const char *added(const char *document, const char *path, const char *amount)
 {
     struct buf out = {0};
-    int r = json_edit_increment(slice_str(document), rig_path(path), slice_str(amount), &out);
+    int r = increment(slice_str(document), path, amount, &out);
 
     return shown(r, &out);
 }
@@ -188,11 +195,40 @@ static void a_result_may_be_as_large_as_a_value(void **state)
     memset(bytes, 'x', sizeof(bytes));
     slice_put(bytes, slice_str("[8,\""));
     slice_put(bytes + sizeof(bytes) - 2, slice_str("\"]"));
-    assert_int_equal(json_edit_increment(document, rig_path("[0]"), slice_str("1"), &out), 0);
-    assert_int_equal(json_edit_increment(document, rig_path("[0]"), slice_str("2"), &out),
-                     -ERR_VALUE_TOO_LARGE);
+    assert_int_equal(increment(document, "[0]", "1", &out), 0);
+    assert_int_equal(increment(document, "[0]", "2", &out), -ERR_VALUE_TOO_LARGE);
     assert_int_equal(out.len, sizeof(bytes));
     buf_deinit(&out);
+}
+
+static void increments_together_equal_increments_in_turn(void **state)
+{
+    static const char *const paths[] = {"a",    "b",    "b.x",    "b.y",  "c.x",    "c.y.z",
+                                        "l[0]", "l[2]", "l[1].x", "l[3]", "l[3].x", "l[4]"};
+    static const char *const documents[] = {
+        "{'l':[1,{},3]}", "null", "{'l':[ ]}", "[",
+        "{ 'b':{'y':1}, 'a':2, 'l':[ 1, null , 3,4 ], 'c':null, 'b':{'x':5}, 'a':7 }"};
+    const size_t n_paths = sizeof(paths) / sizeof(paths[0]);
+    const size_t n_documents = sizeof(documents) / sizeof(documents[0]);
+
+    for (size_t i = 0; i < n_paths * n_paths * n_paths * n_documents; i++) {
+        const char *document = json(documents[i % n_documents]);
+        struct patch_increment list[3];
+        struct buf out = {0};
+        struct path room[3];
+        char expected[TEXT_BYTES];
+
+        snprintf(expected, sizeof(expected), "%s", document);
+        for (size_t k = 0, rest = i / n_documents, at; k < 3; k++, rest /= n_paths) {
+            assert_null(path_parse(slice_str(paths[rest % n_paths]), &room[k], &at));
+            list[k] = (struct patch_increment){path_slice(&room[k]), slice_str("1")};
+            if (k == 0 || expected[0] == '{')
+                snprintf(expected, sizeof(expected), "%s",
+                         added(expected, paths[rest % n_paths], "1"));
+        }
+        assert_string_equal(shown(json_edit_increment(slice_str(document), list, 3, &out), &out),
+                            expected);
+    }
 }
 
 /* ---- packed patches ------------------------------------------------------------------------ */
@@ -329,6 +365,7 @@ int main(void)
         cmocka_unit_test(sums_of_cents_agree_with_integers),
         cmocka_unit_test(depth_and_members_are_limited),
         cmocka_unit_test(a_result_may_be_as_large_as_a_value),
+        cmocka_unit_test(increments_together_equal_increments_in_turn),
         cmocka_unit_test(increments_follow_the_merge_whichever_allocation_fails),
         cmocka_unit_test(merges_agree_with_sqlite),
         cmocka_unit_test(sets_agree_with_sqlite),
