@@ -8,6 +8,7 @@
  */
 #include "server/edge/front/auth_impl.h"
 
+#include "proto/base/number.h"
 #include "proto/tls/crypto.h"
 #include "server/edge/security/passwords.h"
 #include <stdio.h>
@@ -108,6 +109,8 @@ static enum password_verdict ask(struct auth *d, const struct wire_request *req,
     letter->u.login.id = req->id;
     letter->u.login.tag = tag;
     auth_caller(d, &from);
+    for (size_t i = 0; !d->is_forwarded && i < req->u.login.forwarded_for.len; i++)
+        check.caller = mix_u64(check.caller + req->u.login.forwarded_for.data[i] + 1);
     verdict = passwords_check(d->way->node->passwords, &check);
     if (verdict != PASSWORD_LATER)
         letter_free(letter);

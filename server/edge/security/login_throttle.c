@@ -53,25 +53,27 @@ static size_t network_index(const struct login_throttle *g, struct guesser who)
     return mix_u64(who.bits ^ g->seed) % LOGIN_THROTTLE_NETWORKS;
 }
 
-/* Guesses of the row that still count: those with this mark, or all if it is 0. */
-static uint32_t row_count(const struct guess_row *row, uint64_t mark, uint64_t now_ms)
+/* Guesses of the row that still count: those with this mark and caller, where 0 is any. */
+static uint32_t row_count(const struct guess_row *row, uint64_t mark, uint64_t caller,
+                          uint64_t now_ms)
 {
     uint32_t n = 0;
 
     for (size_t i = 0; i < LOGIN_THROTTLE_MAX; i++)
-        n += row->list[i].until_ms > now_ms && (mark == 0 || row->list[i].mark == mark);
+        n += row->list[i].until_ms > now_ms && (mark == 0 || row->list[i].mark == mark) &&
+             (caller == 0 || row->list[i].caller == caller);
     return n;
 }
 
 static uint32_t count_against(const struct login_throttle *g, struct guesser who, uint64_t mark,
-                              uint64_t now_ms)
+                              uint64_t caller, uint64_t now_ms)
 {
     const struct guess_set *set = &g->sets[set_index(g, who)];
-    uint32_t n = row_count(&set->shared, mark, now_ms);
+    uint32_t n = row_count(&set->shared, mark, caller, now_ms);
 
     for (size_t i = 0; i < LOGIN_THROTTLE_WAYS; i++)
         if (guesser_equal(set->own[i].who, who))
-            n += row_count(&set->own[i], mark, now_ms);
+            n += row_count(&set->own[i], mark, caller, now_ms);
     return n;
 }
 
@@ -80,13 +82,15 @@ bool login_throttle_is_blocked(const struct login_throttle *g, struct guesser wh
     uint64_t until_ms = who.is_ipv6 ? g->network_until_ms[network_index(g, who)] : 0;
 
     return until_ms + NETWORK_GUESS_MS > now_ms + LOGIN_THROTTLE_WINDOW_MS ||
-           count_against(g, who, 0, now_ms) >= LOGIN_THROTTLE_MAX;
+           count_against(g, who, 0, 0, now_ms) >= LOGIN_THROTTLE_MAX ||
+           (who.caller &&
+            count_against(g, who, 0, who.caller, now_ms) >= LOGIN_THROTTLE_CALLER_MAX);
 }
 
 bool login_throttle_has(const struct login_throttle *g, struct guesser who, uint64_t mark,
                         uint64_t now_ms)
 {
-    return count_against(g, who, mark, now_ms) > 0;
+    return count_against(g, who, mark, 0, now_ms) > 0;
 }
 
 static struct guess_row *row_take(struct guess_set *set, struct guesser who, uint64_t now_ms)
@@ -95,7 +99,7 @@ static struct guess_row *row_take(struct guess_set *set, struct guesser who, uin
         if (guesser_equal(set->own[i].who, who))
             return &set->own[i];
     for (size_t i = 0; i < LOGIN_THROTTLE_WAYS; i++)
-        if (row_count(&set->own[i], 0, now_ms) == 0) {
+        if (row_count(&set->own[i], 0, 0, now_ms) == 0) {
             set->own[i].who = who;
             return &set->own[i];
         }
@@ -114,5 +118,6 @@ void login_throttle_add(struct login_throttle *g, struct guesser who, uint64_t m
     for (size_t i = 1; i < LOGIN_THROTTLE_MAX; i++)
         if (row->list[i].until_ms < oldest->until_ms)
             oldest = &row->list[i];
-    *oldest = (struct guess){.until_ms = now_ms + LOGIN_THROTTLE_WINDOW_MS, .mark = mark};
+    *oldest = (struct guess){
+        .until_ms = now_ms + LOGIN_THROTTLE_WINDOW_MS, .mark = mark, .caller = who.caller};
 }

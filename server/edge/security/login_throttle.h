@@ -9,6 +9,9 @@
 
 /* Wrong guesses of one address in any window: enough for typing errors, useless for a search. */
 #define LOGIN_THROTTLE_MAX 10u
+/* Of those, by one caller that a proxy names without being trusted: so that one caller cannot block
+ * the proxy for all. */
+#define LOGIN_THROTTLE_CALLER_MAX 3u
 #define LOGIN_THROTTLE_WINDOW_MS 60000u
 /* Wrong guesses of one IPv6 network of 64 bits: this number at once, and again in each window. The
  * network may be the subnet of a data centre, or one machine that chooses its addresses freely. */
@@ -20,14 +23,16 @@
 #define LOGIN_THROTTLE_WAYS 8u
 
 struct guesser {
-    uint64_t bits; /* an IPv4 address, or the network of an IPv6 address: its first 64 bits */
-    uint64_t host; /* the other 64 bits; 0 from guesser_of */
+    uint64_t bits;   /* an IPv4 address, or the network of an IPv6 address: its first 64 bits */
+    uint64_t host;   /* the other 64 bits; 0 from guesser_of */
+    uint64_t caller; /* a hash of the caller that it names; 0: none. Not part of its identity */
     bool is_ipv6;
 };
 
 struct guess {
     uint64_t until_ms; /* it counts before this time */
     uint64_t mark;     /* equal for equal guesses; 0: not known */
+    uint64_t caller;
 };
 
 struct guess_row {
@@ -59,7 +64,7 @@ static inline bool guesser_equal(struct guesser a, struct guesser b)
     return a.bits == b.bits && a.host == b.host && a.is_ipv6 == b.is_ipv6;
 }
 
-/* True if the address, or its IPv6 network, has reached its limit. */
+/* True if the address, its IPv6 network or its caller has reached its limit. */
 bool login_throttle_is_blocked(const struct login_throttle *g, struct guesser who, uint64_t now_ms);
 /* True if the guess with this mark, which is not 0, still counts against the address. */
 bool login_throttle_has(const struct login_throttle *g, struct guesser who, uint64_t mark,

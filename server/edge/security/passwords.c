@@ -117,6 +117,7 @@ static struct job *job_new(const struct passwords *p, const struct password_chec
     job->done = check->done;
     job->ctx = check->ctx;
     job->from = guesser_address_of(check->from);
+    job->from.caller = check->caller;
     if (fits && check->user)
         job->stored = check->user->wire->password;
     if (fits && check->password.len > 0) {

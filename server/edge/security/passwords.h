@@ -24,6 +24,7 @@ struct password_check {
     struct slice name, password;    /* copied */
     const struct access_user *user; /* NULL: there is none of this name. Borrowed for the call */
     const struct sockaddr_storage *from; /* the client's address */
+    uint64_t caller;                     /* as in struct guesser */
     /* After PASSWORD_LATER: called once, on the passwords' thread or inside passwords_stop, with
      * another verdict than LATER. It is about the user's password as it was at the call. */
     void (*done)(void *ctx, enum password_verdict verdict);

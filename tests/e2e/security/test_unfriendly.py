@@ -99,6 +99,9 @@ def only_a_trusted_proxy_names_its_caller():
         refused(OVERLOADED, login, proxy, "::ffff:127.0.0.9", b"secret")
         refused(OVERLOADED, login, "127.0.0.9", None, b"secret")
         refused(OVERLOADED, login, stranger, "2001:db8::8", b"secret")
+        for i in range(GUESSES_MAX):  # one caller cannot block a proxy that is not trusted
+            refused(LOGIN if i < 3 else OVERLOADED, login, "127.0.0.5", "::8", b"guess %d" % i)
+        login("127.0.0.5", "::9", b"secret")
         login(proxy, None, b"secret")
         login(proxy, "2001:db8::8", b"secret")
         wait_until("the audit log names both",
