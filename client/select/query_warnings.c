@@ -7,6 +7,7 @@
 
 #include "client/select/lexer.h"
 #include "proto/base/c_string.h"
+#include "proto/query/scalar.h"
 
 #define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
 #define RECORDS_BYTES (COUNT_BYTES + sizeof(" records"))
@@ -227,6 +228,8 @@ static void warn_about_path(struct diagnostics *f, const struct statement *s, si
                     records_text(t->skipped[i] + t->unsummed[i], records));
     else if (remark)
         add_warning(f, "%s %s", path, remark);
+    if (t->skipped_types[i] & PROGRAM_NOT_A_TIME)
+        add_warning(f, "%s: " SCALAR_NOT_A_TIME, path);
     if (!remark && t->skipped[i] > 0)
         warn_about_skipped(f, i, path);
     if (!remark && t->unsummed[i] > 0)

@@ -25,7 +25,7 @@ struct diagnostics {
     bool has_old_page;     /* records were judged by the rules of 0.3 */
     bool misses_sort_keys; /* the join has met a key that has only records with sort keys */
     char summary[DIAGNOSTICS_SUMMARY_BYTES];
-    const char *remarks[2 * LIMIT_PROGRAM_PATHS + 3]; /* two for a path, three for the rest */
+    const char *remarks[3 * LIMIT_PROGRAM_PATHS + 3]; /* three for a path, three for the rest */
     size_t n_remarks;
     struct arena arena;
 };

@@ -10,9 +10,6 @@
 #include "proto/query/scalar.h"
 
 #define JSON_SUBTYPE 'J' /* marks TEXT that SQLite's JSON functions do not quote */
-#ifndef SQLITE_RESULT_SUBTYPE
-#define SQLITE_RESULT_SUBTYPE 0x001000000 /* needed from 3.45 on, and ignored before */
-#endif
 
 /* False: the call has failed. */
 static bool read_arguments(sqlite3_context *ctx, int n, sqlite3_value **values, struct datum *ret)
@@ -185,8 +182,7 @@ static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)
     }
     time = scalar_date_trunc(unit, &d[1], room);
     if (time.type == DATUM_NULL && d[1].type != DATUM_NULL)
-        sql_run_warn(f->run, "date_trunc gave NULL for a value that is neither ISO 8601 text nor "
-                             "Unix seconds. Divide milliseconds by 1000");
+        sql_run_warn(f->run, SCALAR_NOT_A_TIME);
     sql_value_return(ctx, &time);
 }
 

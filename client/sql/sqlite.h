@@ -8,6 +8,10 @@
 
 #include <sqlite3.h>
 
+#ifndef SQLITE_RESULT_SUBTYPE
+#define SQLITE_RESULT_SUBTYPE 0x001000000 /* needed from 3.45 on, and ignored before */
+#endif
+
 /* clang-format off */
 #define SQLITE_FUNCTIONS(X) \
     X(aggregate_context) X(bind_blob) X(bind_text) X(close) X(column_blob) X(column_bytes) \

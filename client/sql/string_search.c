@@ -6,9 +6,11 @@
 #include <stdint.h>
 
 #define STEPS_MAX (INT64_C(1) << 30) /* allows 128 bytes to be sought in the largest value */
+#define PATCH_STEP_BYTES 16          /* json_patch compares members, and each has over 4 bytes */
 
 struct original {
     const char *sql;
+    int64_t product_max;
     int value_bytes_max;
     sqlite3 *db;
     sqlite3_stmt *statement;
@@ -33,7 +35,7 @@ static void call(sqlite3_context *ctx, int n, sqlite3_value **values)
 
     for (int i = 0; rc == SQLITE_OK && i < n; i++)
         rc = sqlite.bind_value(o->statement, i + 1, values[i]);
-    if ((int64_t)sqlite.value_bytes(values[0]) * sqlite.value_bytes(values[1]) > STEPS_MAX) {
+    if ((int64_t)sqlite.value_bytes(values[0]) * sqlite.value_bytes(values[1]) > o->product_max) {
         sqlite.result_error(ctx,
                             "two strings are too long to search one for the other: shorten "
                             "either with substr",
@@ -60,11 +62,15 @@ int sql_string_search_register(sqlite3 *db)
 {
     static const struct {
         const char *name, *sql;
-        int n_arguments;
+        int n_arguments, step_bytes;
     } list[] = {
-        {"instr", "SELECT instr(?, ?)", 2}, {"replace", "SELECT replace(?, ?, ?)", 3},
-        {"glob", "SELECT glob(?, ?)", 2},   {"trim", "SELECT trim(?, ?)", 2},
-        {"ltrim", "SELECT ltrim(?, ?)", 2}, {"rtrim", "SELECT rtrim(?, ?)", 2},
+        {"instr", "SELECT instr(?, ?)", 2, 1},
+        {"replace", "SELECT replace(?, ?, ?)", 3, 1},
+        {"glob", "SELECT glob(?, ?)", 2, 1},
+        {"trim", "SELECT trim(?, ?)", 2, 1},
+        {"ltrim", "SELECT ltrim(?, ?)", 2, 1},
+        {"rtrim", "SELECT rtrim(?, ?)", 2, 1},
+        {"json_patch", "SELECT json_patch(?, ?)", 2, PATCH_STEP_BYTES},
     };
     int rc = SQLITE_OK;
 
@@ -74,10 +80,11 @@ int sql_string_search_register(sqlite3 *db)
         if (!o)
             return SQLITE_NOMEM;
         *o = (struct original){.sql = list[i].sql,
+                               .product_max = STEPS_MAX * list[i].step_bytes,
                                .value_bytes_max = sqlite.limit(db, SQLITE_LIMIT_LENGTH, -1)};
         rc = sqlite.create_function_v2(db, list[i].name, list[i].n_arguments,
-                                       SQLITE_UTF8 | SQLITE_DETERMINISTIC, o, call, NULL, NULL,
-                                       destroy);
+                                       SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_RESULT_SUBTYPE,
+                                       o, call, NULL, NULL, destroy);
     }
     return rc;
 }

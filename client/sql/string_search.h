@@ -1,4 +1,4 @@
-/* string_search: bounds the work of SQLite's instr, replace, glob and trim functions.
+/* string_search: bounds the work of SQLite's instr, replace, glob, trim and json_patch.
  *
  * They take time in proportion to the product of two lengths, and SQLite checks for a deadline or
  * Ctrl-C only between calls. So a call that could take more than a few seconds fails. */

@@ -7,6 +7,7 @@
 
 #include "proto/base/number.h"
 #include "proto/query/row_codec.h"
+#include "proto/query/scalar.h"
 #include "proto/wire/wire.h"
 
 static enum truth truth_of(bool is_true)
@@ -245,6 +246,20 @@ static void count_unsummed(struct wire_tally *tally, uint32_t paths, const struc
     }
 }
 
+/* Notes the values of a match that its sums and groups cannot use. */
+static void count_unusable(struct wire_tally *tally, const struct program *p,
+                           const struct datum *data)
+{
+    count_unsummed(tally, p->summed_paths, data);
+    for (size_t i = 0; i < p->n_groups; i++) {
+        const struct datum *d = &data[p->groups[i]];
+
+        if (p->group_functions[i] >= SCALAR_SECOND && p->group_functions[i] <= SCALAR_YEAR &&
+            d->type != DATUM_NULL && !scalar_is_time(d))
+            tally->skipped_types[p->groups[i]] |= PROGRAM_NOT_A_TIME;
+    }
+}
+
 void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more)
 {
     size_t n = min_u64(more->n_skipped, min_u64(more->n_skipped_types, more->n_unsummed));
@@ -295,7 +310,7 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
         if (truth == TRUTH_TRUE && later)
             count(tally, later, data, program_find(p, later, key, value, data));
         if (truth == TRUTH_TRUE)
-            count_unsummed(tally, p->summed_paths, data);
+            count_unusable(tally, p, data);
     }
     return truth == TRUTH_TRUE;
 }
@@ -308,7 +323,7 @@ enum truth program_truth(const struct program *p, const struct datum *data,
     if (tally && truth == TRUTH_UNKNOWN)
         count_skipped(tally, p, data);
     if (tally && truth == TRUTH_TRUE)
-        count_unsummed(tally, p->summed_paths, data);
+        count_unusable(tally, p, data);
     return truth;
 }
 

@@ -26,6 +26,9 @@
 
 #define PROGRAM_NO_LIMIT UINT64_MAX
 
+/* In a tally's skipped_types: date_trunc could not read a value at this path. */
+#define PROGRAM_NOT_A_TIME 1u
+
 enum truth {
     TRUTH_FALSE,
     TRUTH_UNKNOWN,

@@ -143,13 +143,26 @@ static struct datum write_iso(const int t[N_FIELDS], char room[SCALAR_TIME_BYTES
     return datum_string(slice_of(room, len));
 }
 
+static bool read_time(const struct datum *d, int t[N_FIELDS])
+{
+    return d->type == DATUM_STRING
+               ? read_iso(d, t)
+               : datum_class(d) == DATUM_REAL && read_seconds(datum_double(d), t);
+}
+
+bool scalar_is_time(const struct datum *d)
+{
+    int t[N_FIELDS] = {1, 1, 1};
+
+    return read_time(d, t);
+}
+
 struct datum scalar_date_trunc(enum scalar_function unit, const struct datum *d,
                                char room[SCALAR_TIME_BYTES])
 {
     int t[N_FIELDS] = {1, 1, 1};
 
-    if (d->type == DATUM_STRING ? !read_iso(d, t)
-                                : datum_class(d) != DATUM_REAL || !read_seconds(datum_double(d), t))
+    if (!read_time(d, t))
         return (struct datum){.type = DATUM_NULL};
     for (size_t f = units[unit].last + 1; f < N_FIELDS; f++)
         t[f] = fields[f].min;

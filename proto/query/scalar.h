@@ -9,6 +9,9 @@
 #include "proto/query/datum.h"
 
 #define SCALAR_UNITS "second, minute, hour, day, week, month, quarter or year"
+#define SCALAR_NOT_A_TIME                                                                          \
+    "date_trunc gave NULL for a value that is neither ISO 8601 text nor Unix seconds. "            \
+    "Divide milliseconds by 1000"
 #define SCALAR_TIME_BYTES sizeof("2026-12-31T23:59:59")
 #define SCALAR_PREFIX_MAX 128u /* characters; what the byte of a function has room for */
 
@@ -34,6 +37,9 @@ static inline bool scalar_is_known(uint8_t function)
 
 /* The unit of this name, in any case; or SCALAR_NONE. */
 enum scalar_function scalar_unit(struct slice name);
+
+/* Whether date_trunc accepts the value. */
+bool scalar_is_time(const struct datum *d);
 
 /* Rounds a time down. A number is Unix seconds, and gives an integer. ISO 8601 text, from
  * `2026-12` to any precision, gives text in `room`; it is taken as written, without its time zone.

@@ -73,10 +73,13 @@ static int open_statement(struct run *run)
         return code;
     how.parameters = s->parameters;
     how.n_parameters = s->n_parameters;
+    if (!interrupt_ends_process(true)) /* SQLite's compiler cannot be stopped */
+        return CLI_INTERRUPTED;
     if (quoit_sql_writes(sql_text_query(s)))
         r = quoit_execute_open(run->cli->q, sql_text_query(s), &how, NULL, &run->execute, &mistake);
     else
         r = quoit_select_open(run->cli->q, sql_text_query(s), &how, NULL, &run->select, &mistake);
+    interrupt_ends_process(false);
     if (r == -QUOIT_ERR_NO_MEMORY)
         return report_exit(CLI_ERROR, "query: out of memory");
     if (r < 0) {

@@ -78,6 +78,9 @@ static void a_search_that_could_outlast_the_deadline_fails(void **state)
     gives("trim('xax', 'x'), ltrim('xax', 'x'), rtrim('xax', 'x'), trim(' a ')",
           "'a' 'ax' 'xa' 'a'");
     gives("'' GLOB hex(zeroblob(30000))", "LIKE or GLOB pattern too complex");
+    gives("json_array(json_patch('{}', '{\"a\":1}')) = '[{\"a\":1}]'", "1");
+    assert_non_null(strstr(cells("json_patch(a, a) FROM (SELECT hex(zeroblob(65537)) a)"),
+                           "too long to search"));
     gives("instr(a, a) FROM (SELECT hex(zeroblob(16384)) a)", "1");
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
         snprintf(text, sizeof(text), "%s FROM (SELECT hex(zeroblob(16385)) a)", calls[i]);
