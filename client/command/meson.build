@@ -81,7 +81,7 @@ quoit_sources = files(
   'range/stream.c', 'users/access_cmd.c', 'verbs.c',
   'query/result_table.c', 'query/printer.c', 'query/query_input.c', 'query/write_statement.c',
   'simulate/workload_reader.c', 'simulate/view.c',
-  'watch/event_line.c', 'watch/state_file.c',
+  'watch/event_line.c', 'watch/feed_loop.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
   'copy/concurrent_copy_guard.c', 'copy/target_definition.c',
   'copy/indexes.c', 'copy/key_sync.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',

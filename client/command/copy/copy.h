@@ -12,6 +12,7 @@
 #include "client/command/cli.h"
 #include "client/command/import/sender.h"
 #include "client/command/progress.h"
+#include "client/command/watch/feed_loop.h"
 
 #define COPY_LATE (-1)
 #define COPY_BATCH_KEYS 1024u /* keys that are read again at once; more gain no rate */
@@ -43,9 +44,7 @@ struct copy {
     struct rejects rejects;
     struct copy_suspect *suspects; /* [COPY_BATCH_KEYS] */
     size_t n_suspects;
-    struct quoit_watch *watches[QUOIT_OWNERS_MAX];
-    bool is_ready[QUOIT_OWNERS_MAX]; /* the watch has given READY since it was last asked to */
-    uint32_t n_watches;
+    struct feed_loop feeds;
     bool needs_comparison;    /* none was made, or partitions of the source were dropped since */
     uint64_t deadline_ms;     /* on clock_ms: when the pause must end; 0: writes are not paused */
     uint64_t newest_hlc;      /* highest version that was read from the source */

@@ -13,64 +13,62 @@
 static int open_watch(struct copy *c, const struct quoit_watch_how *how)
 {
     struct quoit_query all = {.size = sizeof(all), .keys_only = !how->initial};
-    struct quoit_options options = {.bucket = c->source.state.request_id};
     struct quoit_result r;
 
-    if (quoit_watch_open(c->cli->q, &all, how, &options, &c->watches[c->n_watches], &r) < 0)
+    if (feed_loop_open(&c->feeds, c->cli->q, &all, how, c->source.state.request_id, c, &r) < 0)
         return copy_failed(c, r.code, r.text);
-    c->is_ready[c->n_watches++] = false;
     return CLI_OK;
 }
 
 void follow_end(struct copy *c)
 {
-    while (c->n_watches > 0)
-        quoit_watch_close(c->watches[--c->n_watches]);
+    feed_loop_deinit(&c->feeds);
 }
 
-/* Takes the next event of watch i, if one has arrived. `puts` says that it has its value. */
-static int take(struct copy *c, uint32_t i, bool puts, bool *ret_has_come)
+/* For a watch without values. */
+static int take_key(void *copy, const struct quoit_event *event)
 {
-    struct quoit_event event = {.size = sizeof(event)};
-    struct quoit_result r;
-    int outcome = quoit_watch_next(c->watches[i], 0, &event, &r);
-    struct line_record record = line_record_of(&event.record, event.expires_ms, event.type);
+    struct line_record record = line_record_of(&event->record, event->expires_ms, event->type);
+    struct copy *c = copy;
 
-    *ret_has_come = outcome == 0;
-    if (outcome != 0)
-        return outcome < 0 ? copy_failed(c, outcome, r.text) : CLI_OK;
-    c->is_ready[i] |= event.kind == QUOIT_EVENT_READY;
-    c->needs_comparison |= event.kind == QUOIT_EVENT_DROP;
-    if (event.kind != QUOIT_EVENT_PUT && event.kind != QUOIT_EVENT_DEL)
+    if (event->kind == QUOIT_EVENT_DROP) {
+        c->needs_comparison = true;
         return CLI_OK;
-    copy_note_version(c, event.record.version.hlc);
-    if (!puts || event.kind == QUOIT_EVENT_DEL)
-        return key_sync_suspect(c, &record);
+    }
+    copy_note_version(c, event->record.version.hlc);
+    return key_sync_suspect(c, &record);
+}
+
+static int take_record(void *copy, const struct quoit_event *event)
+{
+    struct line_record record = line_record_of(&event->record, event->expires_ms, event->type);
+    struct copy *c = copy;
+
+    if (event->kind != QUOIT_EVENT_PUT)
+        return take_key(c, event);
+    copy_note_version(c, event->record.version.hlc);
     c->n_copied++;
     return key_sync_put(c, &record);
 }
 
-/* Takes up to a batch of events, from the watches in turn. */
-static int take_some(struct copy *c, bool puts, uint32_t *ret_n)
+static int watch_failed(void *copy, const struct quoit_result *why, bool is_final)
 {
-    *ret_n = 0;
-    for (uint32_t i = 0; i < c->n_watches; i++) {
-        bool has_come = true;
+    (void)is_final;
+    return copy_failed(copy, why->code, why->text);
+}
 
-        for (uint32_t n = 0; n < COPY_BATCH_KEYS / c->n_watches && has_come; n++) {
-            int code = take(c, i, puts, &has_come);
+/* Takes up to a batch of events. */
+static int take_some(struct copy *c, bool has_values, size_t *ret_n)
+{
+    struct feed_sink sink = {has_values ? take_record : take_key, watch_failed};
+    int code = feed_loop_take(&c->feeds, &sink, COPY_BATCH_KEYS, ret_n);
 
-            if (code != CLI_OK)
-                return code;
-            *ret_n += has_come;
-        }
-    }
-    return copy_check_time(c);
+    return code == CLI_OK ? copy_check_time(c) : code;
 }
 
 int follow_some(struct copy *c)
 {
-    uint32_t n;
+    size_t n;
 
     return take_some(c, false, &n);
 }
@@ -79,7 +77,7 @@ static void show_listing(struct copy *c, uint64_t start_ms)
 {
     struct quoit_progress p = {.size = sizeof(p)};
 
-    if (c->progress.shown && quoit_watch_progress(c->watches[0], &p) == 0)
+    if (c->progress.shown && quoit_watch_progress(c->feeds.sources[0].watch, &p) == 0)
         progress_show(&c->progress, p.n_partitions > 1 ? (double)p.n_done / p.n_partitions : -1,
                       c->n_copied, (double)c->n_copied * 1e3 / (double)(clock_ms() - start_ms + 1));
 }
@@ -95,20 +93,12 @@ static int look_around(struct copy *c, uint64_t *checked_ms)
     return copy_check_members(c);
 }
 
-static bool are_ready(const struct copy *c)
-{
-    for (uint32_t i = 0; i < c->n_watches; i++)
-        if (!c->is_ready[i])
-            return false;
-    return true;
-}
-
 static int follow_until_ready(struct copy *c, bool is_listing)
 {
     uint64_t start_ms = clock_ms(), checked_ms = start_ms;
 
-    while (!are_ready(c)) {
-        uint32_t n;
+    while (!feed_loop_is_ready(&c->feeds)) {
+        size_t n;
         int code = take_some(c, is_listing, &n);
 
         if (code == CLI_OK && is_listing)
@@ -159,8 +149,8 @@ int follow_replicas(struct copy *c)
 
     if (code == CLI_OK)
         code = count_replicas(c, &n);
-    while (code == CLI_OK && c->n_watches < min_u32(n, QUOIT_OWNERS_MAX)) {
-        struct quoit_watch_how how = {.size = sizeof(how), .replica = c->n_watches + 1};
+    while (code == CLI_OK && c->feeds.n < min_u32(n, QUOIT_OWNERS_MAX)) {
+        struct quoit_watch_how how = {.size = sizeof(how), .replica = (uint32_t)c->feeds.n + 1};
 
         code = open_watch(c, &how);
         c->needs_comparison = true; /* a watch tells nothing of what came before it */
@@ -170,9 +160,6 @@ int follow_replicas(struct copy *c)
 
 int follow_to_now(struct copy *c)
 {
-    for (uint32_t i = 0; i < c->n_watches; i++) {
-        c->is_ready[i] = false;
-        quoit_watch_sync(c->watches[i]);
-    }
+    feed_loop_sync(&c->feeds);
     return follow_until_ready(c, false);
 }
