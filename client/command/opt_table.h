@@ -119,6 +119,7 @@
     X(OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "stop after N bad lines")                        \
     X(OPT_REJECTS, 0, "rejects", "FILE", NULL, "write rejected lines to FILE")                     \
     X(OPT_FULL, 0, "full", NULL, NULL, "full backup instead of an incremental one")                \
+    X(OPT_CONSISTENT, 0, "consistent", NULL, NULL, "whole transactions: pauses them briefly")      \
     X(OPT_EXACT, 0, "exact", NULL, NULL, "snapshot: repeat until two passes agree")                \
     X(OPT_NO_USERS, 0, "no-users", NULL, NULL, "skip users, roles and revoked keys")               \
     X(OPT_VERIFY, 0, "verify", NULL, NULL, "only verify the files of all runs")                    \

@@ -139,6 +139,9 @@ static json_t *manifest_json(const struct manifest *m)
         field_int("ended_ms", m->ended_ms),
         field_bool("all_buckets", m->has_all_buckets),
         field_bool("exact", m->is_exact),
+        FIELD_IF(m->barrier_ms > 0, field_int("barrier_ms", m->barrier_ms)),
+        FIELD_IF(m->pause_ms > 0, field_int("pause_ms", m->pause_ms)),
+        FIELD_IF(m->is_torn, field_text("torn", MANIFEST_TORN)),
         field_stored("users", &m->users),
         field_json("buckets", parts),
     });
@@ -306,6 +309,11 @@ static void take_manifest(int *r, const json_t *object, struct manifest *ret)
     ret->ended_ms = take_number(r, object, "ended_ms", INT64_MAX);
     ret->has_all_buckets = take_bool(r, object, "all_buckets");
     ret->is_exact = take_bool(r, object, "exact");
+    if (json_object_get(object, "barrier_ms"))
+        ret->barrier_ms = take_number(r, object, "barrier_ms", INT64_MAX);
+    if (json_object_get(object, "pause_ms"))
+        ret->pause_ms = (uint32_t)take_number(r, object, "pause_ms", UINT32_MAX);
+    ret->is_torn = json_object_get(object, "torn") != NULL;
     take_stored(r, object, "users", &ret->users);
     ret->parts = take_room(r, parts, sizeof(*ret->parts), &ret->n_parts);
     for (size_t i = 0; i < ret->n_parts && *r == 0; i++) {

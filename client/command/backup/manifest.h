@@ -15,6 +15,7 @@
 /* A run gets the lowest format that fits. A reader of the first would take hashes for strings. */
 #define MANIFEST_FORMAT_STRINGS 1u
 #define MANIFEST_FORMAT 2u
+#define MANIFEST_TORN "may hold part of a transaction"
 #define MANIFEST_LATER 1 /* an outcome of manifest_parse */
 
 /* A file in the run's folder. */
@@ -54,6 +55,10 @@ struct manifest {
     uint64_t began_ms, ended_ms;
     bool has_all_buckets; /* a bucket that it lacks did not exist */
     bool is_exact;
+    /* With --consistent, either barrier_ms or is_torn is set. */
+    uint64_t barrier_ms; /* it holds whole transactions, and none that began after this time */
+    uint32_t pause_ms;   /* the longest time for which it held back commits */
+    bool is_torn;        /* no barrier has held, so it may hold part of a transaction */
     struct stored users;
     struct part *parts;
     size_t n_parts;
