@@ -14,6 +14,7 @@ libquoit_sources = binder_sources + files(
   'library/iter.c', 'library/lease.c', 'library/lease_keepalive.c', 'library/multi_key.c',
   'library/spread_merge.c',
   'library/scan_executor.c', 'library/spread.c', 'library/cancel.c', 'library/tenant_limits.c',
+  'library/trash.c',
   'library/compaction.c',
   'library/heal_settings.c',
   'library/period_name.c', 'library/traceparent.c',

@@ -41,6 +41,8 @@
 #define LEVEL_ANY_BAND LEVEL_HEALING
 /* And drops that a majority of the replicas confirms, so that an open waits for nobody. */
 #define LEVEL_DROP_FENCE LEVEL_HEALING
+/* And a grace period for drops. */
+#define LEVEL_TRASH LEVEL_HEALING
 /* And timelines: feeds and indexes advance with a majority of the replicas. */
 #define LEVEL_TIMELINES LEVEL_HEALING
 /* And reservations of keys for optimistic transactions. */

@@ -194,6 +194,7 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .n_placed = from->n_placed,
         .n_pending = from->n_pending,
         .cross_zone_bytes = from->cross_zone_bytes,
+        .trash_ms = from->trash_ms,
         .latency_ms = from->latency_ms,
         .standby = standby,
         .region_losses =
@@ -251,6 +252,7 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
         return -ERR_NO_MEMORY;
     ours.warning = status_text(arena, from->warning, &ok);
     ours.redis_bucket = status_text(arena, from->redis_bucket, &ok);
+    ours.trash_ms = from->trash_ms;
     for (size_t i = 0; ok && i < from->n_buckets; i++) {
         buckets[i] = status_bucket(arena, &from->buckets[i], &ok);
         policies[i] = status_policy(arena, &from->buckets[i], &ok);

@@ -311,6 +311,14 @@ int quoit_heal(struct quoit *q, const struct quoit_heal_request *request,
                            ret);
 }
 
+int quoit_trash(struct quoit *q, const struct quoit_trash_request *request,
+                struct quoit_trash *told, const struct quoit_options *options,
+                struct quoit_result *ret)
+{
+    return handle_wait_for(q, quoit_trash_async(q, request, told, options, handle_on_waited, NULL),
+                           ret);
+}
+
 int quoit_compact(struct quoit *q, uint64_t epoch, struct quoit_compaction *told,
                   const struct quoit_options *options, struct quoit_result *ret)
 {

@@ -14,6 +14,7 @@
 #include "client/library/indexes.h"
 #include "client/library/spread.h"
 #include "client/library/tenant_limits.h"
+#include "client/library/trash.h"
 #include "client/library/txn.h"
 #include "client/library/update_convert.h"
 #include "client/library/users.h"
@@ -172,6 +173,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? tenants_fill(&res->u.limits, handle_arena_for(q, res), told) : 0;
     case RESULT_HEAL:
         return told ? heal_settings_fill(&res->u.heal, handle_arena_for(q, res), told) : 0;
+    case RESULT_TRASH:
+        return told ? trash_fill(&res->u.trash, handle_arena_for(q, res), told) : 0;
     case RESULT_COMPACT:
         return told ? compaction_fill(&res->u.compact, handle_arena_for(q, res), told) : 0;
     case RESULT_ACTIVITY:
@@ -566,6 +569,8 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
 {
     struct wire_bucket_request asked = {.order = (enum wire_bucket_order)order};
 
+    if (order == QUOIT_BUCKET_DROP_NOW)
+        asked = (struct wire_bucket_request){.order = BUCKET_DROP, .is_now = true};
     return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 

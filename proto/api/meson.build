@@ -9,6 +9,7 @@ topic_headers = files(
   'quoit_api/compaction.h',
   'quoit_api/execute.h',
   'quoit_api/healing.h', 'quoit_api/patches.h',
+  'quoit_api/trash.h',
   'quoit_api/transactions.h', 'quoit_api/users.h', 'quoit_api/watch.h')
 install_headers(quoit_header, access_header)
 install_headers(topic_headers, subdir: 'quoit_api')

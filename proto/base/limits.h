@@ -151,6 +151,11 @@
 /* Drops that wait for their replicas. One stays longer than a moment only if its partition has lost
  * its majority; this many last a bucket with hourly periods for six weeks. */
 #define LIMIT_DROPS_MAX 1024u
+/* Drops in the trash; they take at most 200 KiB of the ring. */
+#define LIMIT_TRASH_MAX 1024u
+/* The grace period of a drop. To keep data for more than a year, use a backup. */
+#define LIMIT_TRASH_MS_MIN 1000u
+#define LIMIT_TRASH_MS (366ull * 24 * 3600 * 1000)
 /* Steps of one job: one for every slot. */
 #define LIMIT_STEPS_MAX (LIMIT_PARTITIONS_MAX * LIMIT_SLOTS_MAX)
 /* Jobs that the ring remembers. */

@@ -149,6 +149,7 @@ static int read_edit(const struct quoit_edit *e, struct arena *arena, struct wir
                                 .weight = e->weight,
                                 .is_spare = e->is_spare,
                                 .accepts_loss = e->accepts_loss,
+                                .is_now = e->is_now,
                                 .tags = tags,
                                 .n_tags = e->tags.n,
                                 .only = e->is_only,

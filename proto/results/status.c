@@ -347,6 +347,8 @@ static int fill_healing(const struct wire_status_result *from, struct arena *are
     }
     to->healing = list;
     to->heal_after_ms = from->heal_after_ms;
+    to->trash_ms = from->trash_ms;
+    to->n_trashed = from->n_trashed;
     return ok ? 0 : -ERR_NO_MEMORY;
 }
 

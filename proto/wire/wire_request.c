@@ -323,6 +323,31 @@ void pb_read_heal_request(const Quoit__HealRequest *pb, struct pb_reader *r,
                 WIRE_MALFORMED "the delay of self-healing is between a second and 30 days");
 }
 
+void pb_read_trash_request(const Quoit__TrashRequest *pb, struct pb_reader *r,
+                           struct wire_trash_request *ret)
+{
+    pb_read_trash_request_fields(pb, r, ret);
+    if (r->error || ret->order == TRASH_LIST)
+        return;
+    if (pb->base.n_unknown_fields || (pb->keys && pb->keys->base.n_unknown_fields))
+        pb_fail(r, -ERR_UNSUPPORTED);
+    pb_need(r,
+            !ret->grace_ms ||
+                (ret->grace_ms >= LIMIT_TRASH_MS_MIN && ret->grace_ms <= LIMIT_TRASH_MS),
+            WIRE_MALFORMED "the grace period is between a second and 366 days");
+    pb_need(r,
+            (ret->order == TRASH_SET_GRACE) == !ret->keys.bucket &&
+                (ret->order == TRASH_ERASE) == (ret->drop != 0),
+            WIRE_MALFORMED "an undrop takes a bucket's id, and erasing also the number of a drop");
+    pb_need(r,
+            ret->order == TRASH_UNDROP_KEYS || ret->keys.prefix.len + ret->keys.start.len +
+                                                       ret->keys.end.len + ret->keys.partition ==
+                                                   0,
+            WIRE_MALFORMED "only an undrop of partitions takes keys");
+    pb_need(r, ret->order == TRASH_UNDROP_BUCKET ? bucket_name_is_valid(ret->name) : !ret->name.len,
+            WIRE_MALFORMED "an undrop of a bucket takes a valid name, and no other order does");
+}
+
 void pb_read_plan_request(const Quoit__PlanRequest *pb, struct pb_reader *r,
                           struct wire_plan_request *ret)
 {

@@ -47,11 +47,12 @@ QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_i
 
 /* The action of quoit_buckets. */
 enum quoit_bucket_order {
-    QUOIT_BUCKET_LIST = 0,   /* as the answering node knows them; `bucket` may be NULL */
-    QUOIT_BUCKET_FIND = 1,   /* by name; finds a bucket that was just made through another node */
-    QUOIT_BUCKET_CREATE = 2, /* succeeds too if the bucket exists with this definition */
-    QUOIT_BUCKET_SET = 3,    /* a new ttl_ms, for later puts only */
-    QUOIT_BUCKET_DROP = 4    /* with all its records, for good */
+    QUOIT_BUCKET_LIST = 0,     /* as the answering node knows them; `bucket` may be NULL */
+    QUOIT_BUCKET_FIND = 1,     /* by name; finds a bucket that was just made through another node */
+    QUOIT_BUCKET_CREATE = 2,   /* succeeds too if the bucket exists with this definition */
+    QUOIT_BUCKET_SET = 3,      /* a new ttl_ms, for later puts only */
+    QUOIT_BUCKET_DROP = 4,     /* with all its records: permanently, unless the trash is on */
+    QUOIT_BUCKET_DROP_NOW = 32 /* permanently in any case. Since 0.4.0 */
 };
 
 struct quoit_policy;
@@ -85,6 +86,7 @@ struct quoit_buckets {
     /* Since 0.4.0: the name of the bucket from which the answering node serves Redis clients. "":
      * it serves none, or is too old to say. */
     const char *redis_bucket;
+    uint64_t trash_ms; /* the grace period of drops; 0: the trash is off. Since 0.4.0 */
 };
 
 /* Lists or changes the buckets. `bucket` gives the name, for CREATE and SET the ttl_ms, and for

@@ -126,6 +126,7 @@ struct quoit_plan {
     /* Since 0.4.0, both estimated, and 0 from an older node: the bytes that are copied from one
      * zone to another, and the time that round trips between the nodes add to the job. */
     uint64_t cross_zone_bytes, latency_ms;
+    uint64_t trash_ms; /* of a drop: the time for which it can be undone. Since 0.4.0 */
 };
 
 /* With commit_epoch 0, returns the plan for the changes and changes nothing. With the epoch of that

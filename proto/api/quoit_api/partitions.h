@@ -231,6 +231,7 @@ struct quoit_edit {
     /* PIN, OPEN, LEAD: as in struct quoit_layout; "any": none; NULL: as it is. A PIN with nothing
      * else copies no data. Since 0.4.0. */
     const char *lead;
+    bool is_now; /* DROP: erase at once, also keys that are in the trash. Since 0.4.0 */
 };
 
 /* Like quoit_plan, for changes of all kinds. */

@@ -233,7 +233,9 @@ struct quoit_status {
     /* Ascending by region. None unless zones name at least two regions, as "eu/a" does. */
     const struct quoit_region_loss *const *region_losses;
     size_t n_region_losses;
-    const char *lead; /* tag or region of the shared ring's primaries; "": none */
+    const char *lead;   /* tag or region of the shared ring's primaries; "": none */
+    uint64_t trash_ms;  /* the grace period of drops; 0: the trash is off */
+    uint32_t n_trashed; /* drops that can be undone */
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -173,6 +173,9 @@ struct need permissions_needed(const struct wire_request *req)
     case OP_HEAL:
         return req->u.heal->order != HEAL_LOOK ? of_cluster(RIGHT_ADMIN, "changing self-healing")
                                                : of_cluster(RIGHT_MONITOR, "viewing self-healing");
+    case OP_TRASH:
+        return req->u.trash->order != TRASH_LIST ? of_cluster(RIGHT_ADMIN, "changing the trash")
+                                                 : of_cluster(RIGHT_MONITOR, "listing the trash");
     case OP_COMPACT:
         return req->u.compact.epoch ? of_cluster(RIGHT_ADMIN, "compacting a node")
                                     : of_cluster(RIGHT_MONITOR, "viewing a compaction");

@@ -24,6 +24,7 @@ struct partitions_edit {
     struct arena *arena;
     const bool *up;   /* per member: those that are up get new slots first; NULL: all are */
     uint64_t wall_ms; /* since 1970: for the periods of time buckets */
+    struct slice by;  /* the requester of a drop, for the trash; borrowed */
     char why[CUTS_WHY_BYTES];
 };
 

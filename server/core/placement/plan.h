@@ -87,6 +87,7 @@ struct plan_input {
     const struct loads *loads; /* for CHANGE_BALANCE; NULL: not told */
     bool keeps_shares;         /* without a change or an edit: only carry on pins and merges */
     bool is_by_operator;       /* somebody confirms it, so it may start to use regions */
+    struct slice by;           /* that operator, for the trash; borrowed by the plan */
 };
 
 enum plan_step_kind {

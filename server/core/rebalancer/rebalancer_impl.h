@@ -134,6 +134,7 @@ struct rebalancer_order_held {
     uint32_t index_id;                 /* INDEX: the one that the last proposal ends; 0: none */
     struct wire_limits_request limits; /* TENANT; what it points to lies in `text` */
     struct wire_heal_request heal;     /* HEAL; the same. It came at begun_ms */
+    struct wire_trash_request trash;   /* TRASH; the same */
     const struct access_order *access; /* ACCESS; borrowed */
     uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
     bool is_unknown;                   /* an attempt may yet be decided */

@@ -230,7 +230,7 @@ struct op {
     bool is_forwarded; /* it counts in worker.n_forwarded, not in ops_used */
     bool is_entry;     /* a write of an entry of a global index (global_index_entry.h) */
     bool any_type;     /* get: its client takes a hash or set too */
-    bool is_stale;     /* a read whose bucket was retired since it began: pause_recv_ring */
+    bool is_stale;     /* its keys were retired or trashed since it began: pause_recv_ring */
     uint8_t kind;      /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */

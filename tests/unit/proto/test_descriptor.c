@@ -165,13 +165,13 @@ static void field_numbers_never_change(void **state)
                    {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
                    {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
                    {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41},
-                   {"compact", 43});
+                   {"compact", 43}, {"trash", 50});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
-                   {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30});
+                   {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"trash", 40});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -182,23 +182,25 @@ static void field_numbers_never_change(void **state)
                    {"expires_ms", 3}, {"existed", 4});
     ASSERT_NUMBERS(quoit__scan_request__descriptor, {"partition", 1}, {"n_partitions", 2},
                    {"level", 3}, {"cursor", 4}, {"page_bytes", 5});
-    ASSERT_NUMBERS(
-        quoit__ring__descriptor, {"epoch", 1}, {"cluster_id", 2}, {"token_seed", 3},
-        {"token_secret", 4}, {"n_partitions", 5}, {"n_replicas", 6}, {"n_slots", 7}, {"members", 8},
-        {"voters", 9}, {"buckets", 10}, {"fence", 11}, {"primary", 12}, {"slot_member", 13},
-        {"slot_incarnation", 14}, {"slot_state", 15}, {"next_incarnation", 16}, {"step_kind", 17},
-        {"step_partition", 18}, {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21},
-        {"jobs", 22}, {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
-        {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
-        {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
-        {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50}, {"has_regions", 55}, {"lead", 56});
+    ASSERT_NUMBERS(quoit__ring__descriptor, {"epoch", 1}, {"cluster_id", 2}, {"token_seed", 3},
+                   {"token_secret", 4}, {"n_partitions", 5}, {"n_replicas", 6}, {"n_slots", 7},
+                   {"members", 8}, {"voters", 9}, {"buckets", 10}, {"fence", 11}, {"primary", 12},
+                   {"slot_member", 13}, {"slot_incarnation", 14}, {"slot_state", 15},
+                   {"next_incarnation", 16}, {"step_kind", 17}, {"step_partition", 18},
+                   {"step_slot", 19}, {"step_member", 20}, {"step_incarnation", 21}, {"jobs", 22},
+                   {"level", 23}, {"definitions", 24}, {"next_bucket", 25}, {"dropped", 26},
+                   {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
+                   {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
+                   {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50}, {"has_regions", 55},
+                   {"lead", 56}, {"trash_ms", 60}, {"trash", 61});
     ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
                    {"name", 5}, {"nodes", 6}, {"quorums", 7}, {"is_stalled", 8});
     ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
     ASSERT_NUMBERS(quoit__row__descriptor, {"band", 1}, {"area", 2}, {"n_replicas", 3}, {"tag", 4},
                    {"waits_for", 5}, {"born_hlc", 6}, {"open_epoch", 7}, {"cut_epoch", 8},
                    {"obstacle", 9}, {"is_warm", 10}, {"fact", 20}, {"first_band", 21},
-                   {"lead_moved_ms", 30}, {"lead", 22}, {"is_auto_lead", 23}, {"loss_epoch", 31});
+                   {"lead_moved_ms", 30}, {"lead", 22}, {"is_auto_lead", 23}, {"loss_epoch", 31},
+                   {"trashed", 40}, {"feed_area", 41});
     ASSERT_NUMBERS(quoit__bound__descriptor, {"bucket", 1}, {"low", 2}, {"partition", 3},
                    {"is_auto", 4}, {"is_leaving", 5});
     ASSERT_NUMBERS(quoit__job__descriptor, {"number", 1}, {"state", 2}, {"text", 3},
@@ -208,7 +210,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__change__descriptor, {"kind", 1}, {"node", 2}, {"by", 3}, {"weight", 4},
                    {"tags", 5}, {"only", 6}, {"keys", 7}, {"tag", 8}, {"replicas", 9},
                    {"parts", 10}, {"at", 11}, {"index_on", 12}, {"balance", 13}, {"lead", 14},
-                   {"accepts_loss", 15});
+                   {"accepts_loss", 15}, {"is_now", 20});
     ASSERT_NUMBERS(quoit__balance__descriptor, {"by", 1}, {"budget_bytes", 2}, {"has_shown", 3},
                    {"shown_steps", 4}, {"shown_bytes", 5});
     ASSERT_NUMBERS(quoit__balance_result__descriptor, {"by", 1}, {"permille_before", 2},
@@ -246,7 +248,8 @@ static void field_numbers_never_change(void **state)
                    {"step_from", 15}, {"step_to", 16}, {"replaces", 17}, {"replaces_moved", 18},
                    {"left_moves", 19}, {"intervals", 20}, {"warnings", 21}, {"at_once", 22},
                    {"balance", 23}, {"n_placed", 24}, {"auto_balance", 25}, {"n_pending", 26},
-                   {"cross_zone_bytes", 27}, {"latency_ms", 28}, {"region_losses", 40});
+                   {"cross_zone_bytes", 27}, {"latency_ms", 28}, {"trash_ms", 50},
+                   {"region_losses", 40});
     ASSERT_NUMBERS(quoit__plan_share__descriptor, {"member", 1}, {"joins", 2}, {"up", 3},
                    {"slots_before", 4}, {"slots_after", 5}, {"bytes_before", 6}, {"bytes_after", 7},
                    {"n_in", 8}, {"n_out", 9}, {"disk_bytes", 10}, {"disk_used_bytes", 11},
@@ -353,7 +356,7 @@ static void field_numbers_never_change(void **state)
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
                    {"pending", 25}, {"has_live_bytes", 27}, {"round_trips", 28},
-                   {"region_losses", 40}, {"lead", 41});
+                   {"region_losses", 40}, {"lead", 41}, {"trash_ms", 50}, {"n_trashed", 51});
     ASSERT_NUMBERS(quoit__round_trip__descriptor, {"zone", 1}, {"other_zone", 2}, {"us", 3});
     ASSERT_NUMBERS(quoit__region_loss__descriptor, {"region", 1}, {"n_no_quorum", 2},
                    {"n_no_replica", 3}, {"n_pinned", 4}, {"stops_voters", 5});
@@ -362,6 +365,12 @@ static void field_numbers_never_change(void **state)
                    {"software", 9}, {"load", 10}, {"healing", 11});
     ASSERT_NUMBERS(quoit__healing__descriptor, {"state", 1}, {"guard", 2}, {"left_ms", 3},
                    {"text", 4}, {"advice", 5});
+    ASSERT_NUMBERS(quoit__trash_request__descriptor, {"order", 1}, {"grace_ms", 2}, {"keys", 3},
+                   {"name", 4}, {"drop", 5});
+    ASSERT_NUMBERS(quoit__trash_result__descriptor, {"epoch", 1}, {"grace_ms", 2}, {"items", 3});
+    ASSERT_NUMBERS(quoit__trash_item__descriptor, {"drop", 1}, {"keys", 2});
+    ASSERT_NUMBERS(quoit__trashed__descriptor, {"epoch", 1}, {"bucket", 2}, {"name", 3},
+                   {"at_ms", 4}, {"until_ms", 5}, {"by", 6}, {"formers", 7});
     ASSERT_NUMBERS(quoit__heal_request__descriptor, {"order", 1}, {"ms", 2}, {"nodes", 3},
                    {"zone", 4}, {"all", 5});
     ASSERT_NUMBERS(quoit__heal_result__descriptor, {"epoch", 1}, {"heal_after_ms", 2},
@@ -379,13 +388,14 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"expires_ms", 4}, {"deleted", 5}, {"type", 6});
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
-                   {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20});
+                   {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20},
+                   {"trashed", 30});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
-                   {"sets", 4}, {"copy", 5}, {"pause", 6}, {"pause_limit_ms", 7});
+                   {"sets", 4}, {"copy", 5}, {"pause", 6}, {"pause_limit_ms", 7}, {"is_now", 20});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3},
-                   {"redis_bucket", 4});
+                   {"redis_bucket", 4}, {"trash_ms", 20});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
                    {"n_bytes", 3}, {"live_bytes", 4});
     ASSERT_NUMBERS(quoit__peer__state__descriptor, {"kind", 1}, {"deleted", 2}, {"hlc", 3},
