@@ -16,6 +16,7 @@ libquoit_sources = binder_sources + files(
   'library/scan_executor.c', 'library/spread.c', 'library/cancel.c', 'library/tenant_limits.c',
   'library/trash.c',
   'library/compaction.c',
+  'library/fences.c',
   'library/heal_settings.c',
   'library/period_name.c', 'library/traceparent.c',
   'library/txn_optimistic.c', 'library/txn.c', 'library/update_convert.c', 'library/users.c',

@@ -55,6 +55,8 @@
 #define LEVEL_RUNS LEVEL_HEALING
 /* And slow members: all nodes must pass over the same leaders. */
 #define LEVEL_SLOW_MEMBERS LEVEL_HEALING
+/* And write fences and archive marks. */
+#define LEVEL_FENCES LEVEL_HEALING
 /* And placement by region, and lead tags. */
 #define LEVEL_REGIONS LEVEL_HEALING
 /* And UPDATE_PATCH and IF_MATCHES. */

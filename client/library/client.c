@@ -9,6 +9,7 @@
 
 #include "client/library/admin.h"
 #include "client/library/compaction.h"
+#include "client/library/fences.h"
 #include "client/library/handle.h"
 #include "client/library/heal_settings.h"
 #include "client/library/indexes.h"
@@ -171,6 +172,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? indexes_fill(&res->u.index, handle_arena_for(q, res), told) : 0;
     case RESULT_LIMITS:
         return told ? tenants_fill(&res->u.limits, handle_arena_for(q, res), told) : 0;
+    case RESULT_FENCE:
+        return told ? fences_fill(&res->u.fence, told) : 0;
     case RESULT_HEAL:
         return told ? heal_settings_fill(&res->u.heal, handle_arena_for(q, res), told) : 0;
     case RESULT_TRASH:
@@ -291,7 +294,8 @@ const char *handle_why_wrong(const struct quoit *q, const struct quoit_options *
         return WIRE_MALFORMED "options: no such consistency";
     if (o->timeout_ms > LIMIT_DEADLINE_MAX_MS)
         return WIRE_MALFORMED "options: timeout_ms is above 60000";
-    if (o->flags & ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST | QUOIT_BULK | TYPE_FLAGS))
+    if (o->flags &
+        ~(uint32_t)(QUOIT_REPEAT | QUOIT_FAIL_FAST | QUOIT_BULK | QUOIT_LIVE_ONLY | TYPE_FLAGS))
         return o->flags & SPREAD_FLAG ? SPREAD_ONLY_SINGLE
                                       : WIRE_MALFORMED "options: unknown flags";
     return NULL;

@@ -66,7 +66,8 @@
       "the resume token is too old, or belongs to another change feed: start over")                \
     X(SWITCHED, 46, false, "the bucket was cut over to its copy: look the name up again")          \
     X(WRONG_TYPE, 47, false, "the key holds a hash or set: use a Redis client, or scan the key")   \
-    X(NOT_JSON, 48, false, "the stored value is not JSON; nothing was written")
+    X(NOT_JSON, 48, false, "the stored value is not JSON; nothing was written")                    \
+    X(ARCHIVED, 49, false, "the period is archived: its records are stored outside the cluster")
 
 enum err {
     ERR_OK = 0,

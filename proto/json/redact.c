@@ -5,8 +5,7 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_SIZE_SKEW,
-              "if the new problem names a bound, it needs a row");
+static_assert(PROBLEM_LAST == PROBLEM_FENCE, "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */
 static const char *const without_bounds[PROBLEM_LAST + 1] = {
@@ -18,6 +17,7 @@ static const char *const without_bounds[PROBLEM_LAST + 1] = {
     [PROBLEM_NEXT_PERIOD] = "the next period of a time bucket is not open",
     [PROBLEM_OVERDUE] = "periods of a time bucket are past their retention",
     [PROBLEM_UNSPLIT] = "a partition is too large or too busy, and cannot be split",
+    [PROBLEM_FENCE] = "keys are behind a write fence, and refuse writes",
     [PROBLEM_QUOTA] = "a quota is full: writes that store bytes are refused",
     [PROBLEM_QUOTA_FORECAST] = "a quota will be full within 14 days",
 };

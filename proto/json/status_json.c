@@ -17,7 +17,7 @@ static const char *const problem_words[] = {
     "no_period",      "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
     "paused",         "index_lag",   "index_paused", "quota",       "capacity",  "healing",
     "standby",        "gap",         "compaction",   "regions",     "slow",      "disk_forecast",
-    "quota_forecast", "size_skew"};
+    "quota_forecast", "size_skew",   "fence"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {
@@ -129,7 +129,7 @@ bool status_is_note(const struct quoit_problem *p)
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
            p->kind == PROBLEM_STANDBY ||
-           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_SIZE_SKEW);
+           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_FENCE);
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)

@@ -59,6 +59,7 @@ enum op_access {
     X(CHANGES, "changes", CHANGES, WORKER, READS_PARTITION, FEED, false)                           \
     X(INDEX, "index", INDEX, ADMIN, DEFINITIONS, QUERIES, req->u.index->order != INDEX_LIST)       \
     X(LIMITS, "limits", LIMITS, ADMIN, DEFINITIONS, LIMITS, req->u.limits->order != LIMITS_LIST)   \
+    X(FENCE, "fence", FENCE, ADMIN, NO_RECORD, FENCES, true)                                       \
     X(HEAL, "heal", HEAL, ADMIN, NO_RECORD, HEALING, req->u.heal->order != HEAL_LOOK)              \
     X(TRASH, "trash", TRASH, ADMIN, DEFINITIONS, TRASH, req->u.trash->order != TRASH_LIST)         \
     X(COMPACT, "compact", COMPACT, ADMIN, NO_RECORD, RUNS, req->u.compact.epoch != 0)

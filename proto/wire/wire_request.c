@@ -303,6 +303,15 @@ void pb_write_change(const struct wire_change *from, struct pb_writer *w, Quoit_
         ret->kind = QUOIT__CHANGE_KIND__CHANGE_ADD_SPARE;
 }
 
+void pb_read_fence_request(const Quoit__FenceRequest *pb, struct pb_reader *r,
+                           struct wire_fence_request *ret)
+{
+    pb_read_fence_request_fields(pb, r, ret);
+    if (pb->base.n_unknown_fields)
+        pb_fail(r, -ERR_UNSUPPORTED);
+    pb_need(r, ret->keys.bucket != 0, WIRE_MALFORMED "a fence needs its bucket's id");
+}
+
 void pb_read_heal_request(const Quoit__HealRequest *pb, struct pb_reader *r,
                           struct wire_heal_request *ret)
 {

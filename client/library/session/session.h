@@ -170,6 +170,7 @@ struct session_config {
 enum session_flag {
     SESSION_REPEAT = QUOIT_REPEAT,
     SESSION_FAIL_FAST = QUOIT_FAIL_FAST,
+    SESSION_LIVE_ONLY = QUOIT_LIVE_ONLY,
     SESSION_BULK = QUOIT_BULK,      /* SESSION_PAGE implies it */
     SESSION_INTERNAL = 1 << 16,     /* the handle's own fetch of the ring or of a map */
     SESSION_PAGE = 1 << 17,         /* a query's page: it is no reason to refuse a large request */
@@ -243,6 +244,7 @@ struct session_action {
 struct session_slot;
 
 struct session {
+    uint32_t common_flags; /* SESSION_LIVE_ONLY, if all requests have it */
     struct session_config config;
     struct pool pool;
     struct route *route;

@@ -79,6 +79,7 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     req->id = (uint64_t)r->generation << 32 | slot;
     req->deadline_ms = slot_told_ms(r, now_ms);
     req->ring_epoch = epoch_to_send(s, r);
+    req->live_only = (r->flags | s->common_flags) & SESSION_LIVE_ONLY;
     req->hlc = slot_hlc_after(s, r);
     if (req->key.bucket > BUCKET_DEFAULT || req->op == OP_UPDATE || req->op == OP_TXN)
         strong_prepare(s, r, now_ms);

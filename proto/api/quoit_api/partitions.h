@@ -43,6 +43,12 @@ enum quoit_period {
 QUOIT_API int quoit_period_name(enum quoit_period every, uint64_t ms,
                                 char ret[QUOIT_PERIOD_NAME_BYTES]);
 
+/* Archived periods (fences.h), from `first` to below `end`, counted from 1970. Since 0.4.0. */
+struct quoit_archive_mark {
+    uint32_t first, end;
+    uint64_t id; /* the archiver's name for the copy. Neighbours with one id are joined */
+};
+
 /* What the cluster's steward does by itself with the partitions of a bucket. A policy that the
  * library tells has the defaults filled in, and "" for no tag. */
 struct quoit_policy {
@@ -65,6 +71,9 @@ struct quoit_policy {
     const uint32_t *on_demand;
     size_t n_on_demand;
     const char *lead; /* of a new period, as in struct quoit_layout. Since 0.4.0 */
+    /* Since 0.4.0: ascending. Only a new bucket takes them. */
+    const struct quoit_archive_mark *archived;
+    size_t n_archived;
 };
 
 struct quoit_interval;

@@ -17,7 +17,10 @@ enum quoit_flag {
     QUOIT_ANY_TYPE = 8,
     /* Only for a put, also timed or of many keys: the value is a hash or set. Needs level 5. */
     QUOIT_AS_HASH = 16,
-    QUOIT_AS_SET = 32
+    QUOIT_AS_SET = 32,
+    /* Ignores archive marks: an archived period reads as empty, instead of failing with
+     * ARCHIVED. Since 0.4.0. */
+    QUOIT_LIVE_ONLY = 64
 };
 
 /* NULL, or all zero, for the defaults. */

@@ -170,6 +170,11 @@ struct need permissions_needed(const struct wire_request *req)
     case OP_LIMITS: /* a list is cut to what the user may know: edge/control/admin/limit_list.h */
         return req->u.limits->order == LIMITS_LIST ? of_no_right(NEED_USER, "listing limits")
                                                    : of_cluster(RIGHT_ADMIN, "changing a limit");
+    case OP_FENCE:
+        return (struct need){.scope = NEED_BUCKET,
+                             .rights = RIGHT_ADMIN,
+                             .bucket = req->u.fence->keys.bucket,
+                             .what = "fencing or archiving keys"};
     case OP_HEAL:
         return req->u.heal->order != HEAL_LOOK ? of_cluster(RIGHT_ADMIN, "changing self-healing")
                                                : of_cluster(RIGHT_MONITOR, "viewing self-healing");

@@ -67,6 +67,7 @@ enum rebalancer_order {
     ORDER_BUCKET, /* find, create, set or drop a bucket */
     ORDER_ACCESS, /* change users, roles, revoked keys or join tokens */
     ORDER_INDEX,  /* create, drop or rebuild an index */
+    ORDER_FENCE,  /* change a write fence or archive marks */
     ORDER_HEAL,   /* set the delay of self-healing, or a maintenance */
     ORDER_TRASH,  /* undrop, erase, or set the grace period */
     ORDER_TENANT  /* set or remove a limit for a tenant */
@@ -113,6 +114,7 @@ struct rebalancer_event {
             struct wire_bucket_request bucket;        /* BUCKET; borrowed; its name is valid */
             struct wire_index_request index;          /* INDEX; borrowed; its name is valid */
             const struct wire_limits_request *limits; /* TENANT; borrowed; a valid SET */
+            const struct wire_fence_request *fence;   /* FENCE; borrowed */
             const struct wire_heal_request *heal;     /* HEAL; borrowed; valid, and no HEAL_LOOK */
             const struct wire_trash_request *trash;   /* TRASH; borrowed; valid, and no LIST */
             const struct access_order *access; /* ACCESS; must live until its REBALANCER_DONE */

@@ -133,6 +133,7 @@ struct rebalancer_order_held {
     struct wire_index_request index;   /* INDEX; what it points to lies in `text` */
     uint32_t index_id;                 /* INDEX: the one that the last proposal ends; 0: none */
     struct wire_limits_request limits; /* TENANT; what it points to lies in `text` */
+    struct wire_fence_request fence;   /* FENCE; the same */
     struct wire_heal_request heal;     /* HEAL; the same. It came at begun_ms */
     struct wire_trash_request trash;   /* TRASH; the same */
     const struct access_order *access; /* ACCESS; borrowed */

@@ -230,6 +230,8 @@ struct worker {
     bool has_strong;      /* the ring has a strong bucket */
     bool has_feed;        /* the ring has a bucket with a feed, or one that indexes treat alike */
     bool has_switch;      /* the ring has a paused or retired bucket, or trash */
+    bool has_fence;       /* the ring has a write fence */
+    bool has_marks;       /* the ring has an archive mark */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */
     struct worker_stats stats;
     /* By partition: requests that have reached its slot since slot_load_turn

@@ -72,6 +72,8 @@
       "Gets of a hot key that were coalesced with another get.")                                   \
     X(n_closed, counter, "quoit_closed_writes_total",                                              \
       "Writes refused because their key is in a closed range of its bucket.")                      \
+    X(n_fenced, counter, "quoit_fenced_writes_total",                                              \
+      "Writes refused because their key is behind a write fence.")                                 \
     X(n_not_open, counter, "quoit_opening_writes_total",                                           \
       "Requests deferred because their keys were still being dropped or opened.")                  \
     X(n_epoch_reads, counter, "quoit_epoch_reads_total",                                           \

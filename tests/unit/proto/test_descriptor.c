@@ -165,13 +165,14 @@ static void field_numbers_never_change(void **state)
                    {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
                    {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
                    {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41},
-                   {"compact", 43}, {"trash", 50});
+                   {"compact", 43}, {"fence", 55}, {"live_only", 56}, {"trash", 50});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
-                   {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"trash", 40});
+                   {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"fence", 45},
+                   {"trash", 40});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -192,7 +193,7 @@ static void field_numbers_never_change(void **state)
                    {"access", 27}, {"rows", 28}, {"bounds", 29}, {"next_area", 30}, {"deeds", 31},
                    {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
                    {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50}, {"has_regions", 55},
-                   {"lead", 56}, {"trash_ms", 60}, {"trash", 61});
+                   {"lead", 56}, {"write_fences", 65}, {"trash_ms", 60}, {"trash", 61});
     ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
                    {"name", 5}, {"nodes", 6}, {"quorums", 7}, {"is_stalled", 8});
     ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
@@ -456,7 +457,7 @@ static void field_numbers_of_partitions_never_change(void **state)
     ASSERT_NUMBERS(quoit__policy__descriptor, {"is_manual", 1}, {"split_bytes", 2},
                    {"split_rate", 3}, {"every", 4}, {"parts", 5}, {"ahead", 6}, {"keep_ms", 7},
                    {"cold", 8}, {"cold_after_ms", 9}, {"tag", 10}, {"replicas", 11},
-                   {"on_demand", 12}, {"lead", 13});
+                   {"on_demand", 12}, {"lead", 13}, {"archived", 14});
     ASSERT_NUMBERS(quoit__deed__descriptor, {"number", 1}, {"at_ms", 2}, {"verb", 3}, {"bucket", 4},
                    {"what", 5}, {"why", 6});
     ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});

@@ -63,6 +63,7 @@ static const struct {
     {"SWITCHED", 46, false},
     {"WRONG_TYPE", 47, false},
     {"NOT_JSON", 48, false},
+    {"ARCHIVED", 49, false},
 };
 
 static void golden_list_holds(void **state)

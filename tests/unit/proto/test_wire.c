@@ -543,6 +543,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_INDEX:
     case RESULT_LIMITS:
     case RESULT_TRASH:
+    case RESULT_FENCE:
     case RESULT_COMPACT: /* only generated code */
     case RESULT_HEAL:    /* test_wire_heal.c */
         break;
