@@ -51,6 +51,10 @@
 #define LEVEL_SCAN_DIGESTS LEVEL_HEALING
 /* And queries that group by date_trunc or substr. */
 #define LEVEL_GROUP_FUNCTIONS LEVEL_HEALING
+/* And commit barriers. */
+#define LEVEL_BARRIERS LEVEL_HEALING
+/* And the time of each bucket's last backup. */
+#define LEVEL_BACKUP_TIMES LEVEL_HEALING
 /* And sorted runs in the store. */
 #define LEVEL_RUNS LEVEL_HEALING
 /* And slow members: all nodes must pass over the same leaders. */

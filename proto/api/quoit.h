@@ -106,6 +106,7 @@ extern "C" {
 #include "quoit_api/execute.h"
 #include "quoit_api/patches.h"
 #include "quoit_api/watch.h"
+#include "quoit_api/barrier.h"
 #include "quoit_api/status.h"
 #include "quoit_api/cluster.h"
 #include "quoit_api/partitions.h"

@@ -88,6 +88,8 @@
 #define LIMIT_JOURNAL_RISES 1024u
 /* Requests that wait for news in one worker's journal. Each write is compared with all of them. */
 #define LIMIT_JOURNAL_WAITERS 1024u
+/* Keys in one result of a commit barrier: less than the bytes of a page. */
+#define LIMIT_BARRIER_KEYS 1024u
 
 /* Indexes of one bucket. Each makes every write dearer. */
 #define LIMIT_INDEXES_MAX 8u

@@ -5,7 +5,8 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_FENCE, "if the new problem names a bound, it needs a row");
+static_assert(PROBLEM_LAST == PROBLEM_BACKUP_OLD,
+              "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */
 static const char *const without_bounds[PROBLEM_LAST + 1] = {

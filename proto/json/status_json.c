@@ -17,7 +17,7 @@ static const char *const problem_words[] = {
     "no_period",      "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
     "paused",         "index_lag",   "index_paused", "quota",       "capacity",  "healing",
     "standby",        "gap",         "compaction",   "regions",     "slow",      "disk_forecast",
-    "quota_forecast", "size_skew",   "fence"};
+    "quota_forecast", "size_skew",   "fence",        "backup_old"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {

@@ -61,6 +61,7 @@ enum op_access {
     X(LIMITS, "limits", LIMITS, ADMIN, DEFINITIONS, LIMITS, req->u.limits->order != LIMITS_LIST)   \
     X(FENCE, "fence", FENCE, ADMIN, NO_RECORD, FENCES, true)                                       \
     X(HEAL, "heal", HEAL, ADMIN, NO_RECORD, HEALING, req->u.heal->order != HEAL_LOOK)              \
+    X(BARRIER, "barrier", BARRIER, WORKER, DEFINITIONS, BARRIERS, false)                           \
     X(TRASH, "trash", TRASH, ADMIN, DEFINITIONS, TRASH, req->u.trash->order != TRASH_LIST)         \
     X(COMPACT, "compact", COMPACT, ADMIN, NO_RECORD, RUNS, req->u.compact.epoch != 0)
 

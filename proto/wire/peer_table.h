@@ -67,6 +67,8 @@ enum peer_role {
     X(REACH_REPLY, CONTROL, REPLY, NONE)                                                           \
     X(EPOCH_QUERY, WORKER, NOTICE, NONE)                                                           \
     X(EPOCH_REPORT, WORKER, NOTICE, NONE)                                                          \
+    X(BARRIER, WORKER, NOTICE, NONE)                                                               \
+    X(BARRIER_RESULT, WORKER, NOTICE, NONE)                                                        \
     X(ACTIVITY, CONTROL, REQUEST, ACTIVITY_REPLY)                                                  \
     X(ACTIVITY_REPLY, CONTROL, REPLY, NONE)                                                        \
     X(RATES, CONTROL, REQUEST, RATES_REPLY)                                                        \

@@ -22,11 +22,13 @@ enum wire_outcome {
 
 struct wire_peer_get {
     struct key key;
-    bool brief; /* answer without the value */
+    bool brief;     /* answer without the value */
+    bool validates; /* it is round 2 of a transaction that is about to commit */
 };
 
 struct wire_peer_get_reply {
     enum wire_found found;
+    bool meets_barrier;       /* the get validates, and a commit barrier holds its bucket */
     struct state state;       /* FOUND_BRIEF: with state_brief_value */
     struct purge_floor floor; /* its moment is sent with FOUND_ABSENT only */
 };
@@ -41,6 +43,7 @@ struct wire_peer_put {
 
 struct wire_peer_put_reply {
     enum wire_outcome outcome;
+    bool meets_barrier; /* the put is an intent, and a commit barrier holds its bucket */
     struct version version;
     uint64_t missing_bytes; /* ERR_NO_SPACE: bytes that must be freed; 0: not known */
 };

@@ -252,3 +252,10 @@ enum quoit_existed {
 /* Tells whether the key had a value before a quoit_del or quoit_update. Belongs to a result as
  * quoit_expiry does, and sends no request. */
 QUOIT_API enum quoit_existed quoit_existed(const struct quoit *q);
+
+/* Tells the cluster that a backup holds all keys of these buckets as of age_ms ago, for status and
+ * metrics. Needs the right to read those keys. With QUOIT_BACKUP_FORGET, which needs the right to
+ * manage buckets, they count as never backed up. Dropped buckets are ignored. Since 0.4.0. */
+#define QUOIT_BACKUP_FORGET UINT64_MAX
+QUOIT_API int quoit_note_backup(struct quoit *q, const uint32_t *ids, size_t n_ids, uint64_t age_ms,
+                                const struct quoit_options *options, struct quoit_result *ret);

@@ -234,6 +234,7 @@ struct quoit_status {
     const struct quoit_region_loss *const *region_losses;
     size_t n_region_losses;
     const char *lead;   /* tag or region of the shared ring's primaries; "": none */
+    uint64_t backup_ms; /* when the oldest of the buckets' last backups began; 0: none had one */
     uint64_t trash_ms;  /* the grace period of drops; 0: the trash is off */
     uint32_t n_trashed; /* drops that can be undone */
 };

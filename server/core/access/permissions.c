@@ -75,6 +75,9 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_PAUSE:
     case BUCKET_SWITCH: /* it changes grants */
         return of_cluster(RIGHT_ADMIN, "cutting over a bucket");
+    case BUCKET_NOTE_BACKUP:
+    case BUCKET_FORGET_BACKUP:
+        return of_cluster(RIGHT_ADMIN, "recording a backup");
     case BUCKET_RESUME:
         need.what = "resuming a bucket";
         return need;
@@ -149,6 +152,8 @@ struct need permissions_needed(const struct wire_request *req)
                                                : "scan");
     case OP_CHANGES:
         return of_range(req->u.changes->bucket, &req->u.changes->range, "watch");
+    case OP_BARRIER: /* it lists keys */
+        return of_cluster(RIGHT_ADMIN | RIGHT_READ, "pausing transactions for a backup");
     case OP_STATUS:
         return of_cluster(RIGHT_MONITOR, "status");
     case OP_ACTIVITY: /* keys that the user may not read are hidden: activity/redact.h */

@@ -184,6 +184,8 @@ struct op_strong {
     bool confirms;                /* QUESTION: the key is known, only the term is in question */
     bool wants_values;            /* QUESTION: of all slots, not only of our own */
     bool has_doubted;             /* QUESTION: a value lay below a floor; it was repeated */
+    bool has_asked;               /* a majority has answered its own question */
+    bool meets_barrier;           /* a reply has said so: ../barrier/README.md */
     uint64_t epoch;               /* of the ring that op.entry is from */
     int refusal;                  /* why the client's write has failed, and is not tried again */
     uint64_t arrival;             /* its number among the requests that were queued here */
@@ -279,6 +281,14 @@ struct op {
 static inline bool op_is_linearizable(const struct op *op)
 {
     return op->is_strong && op->level != LEVEL_ONE;
+}
+
+/* True for round 2 of a transaction that is about to commit (../txn/step.h). */
+static inline bool op_validates(const struct op *op)
+{
+    const struct wire_update *u = &op->strong.update;
+
+    return op->is_strong && (u->kind == UPDATE_AMEND || (u->kind == UPDATE_LOOK && u->is_vouched));
 }
 
 /* True if the operation has passed to ../strong/, which then gets its replies and timers. */

@@ -248,6 +248,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     case BUCKET_FIND:
     case BUCKET_PAUSE:
     case BUCKET_SWITCH:
+    case BUCKET_NOTE_BACKUP:
+    case BUCKET_FORGET_BACKUP:
     case BUCKET_RESUME:
         break;
     }

@@ -60,6 +60,7 @@ struct settles;
 struct strong;
 struct sweeper;
 struct journal;
+struct barriers;
 struct feed;
 struct indexers;
 
@@ -219,6 +220,7 @@ struct worker {
     struct settles *settles;
     struct strong *strong;
     struct sweeper *sweeper;
+    struct barriers *barriers; /* NULL until the first request for one */
     struct indexers *indexers; /* NULL until a ring has a global index */
     struct cleaning *cleaning; /* likewise */
     struct journal *journal;   /* NULL until its first reader comes */

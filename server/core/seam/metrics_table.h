@@ -102,6 +102,8 @@
       "Transaction attempts that failed even though they acquired their keys in order.")           \
     X(n_txn_barred, counter, "quoit_txn_barred_total",                                             \
       "Transaction attempts that could not commit because others had already aborted them.")       \
+    X(n_txn_paused, counter, "quoit_txn_paused_total",                                             \
+      "Transactions that waited for the commit barrier of a backup.")                              \
     X(n_txn_swept, counter, "quoit_txn_swept_total",                                               \
       "Committed transactions that their coordinator abandoned and this node completed.")          \
     X(n_txn_resolved, counter, "quoit_txn_resolved_keys_total",                                    \

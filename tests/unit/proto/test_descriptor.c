@@ -106,7 +106,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__status_result__descriptor), 11);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 0);
+    assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__range_request__descriptor), 0);
     assert_int_equal(count_repeated(&quoit__member_status__descriptor), 0);
@@ -156,23 +156,23 @@ static void assert_numbers(const ProtobufCMessageDescriptor *type, const struct 
 
 static void field_numbers_never_change(void **state)
 {
-    ASSERT_NUMBERS(quoit__request__descriptor, {"id", 1}, {"deadline_ms", 2}, {"ring_epoch", 3},
-                   {"hlc", 4}, {"until", 5}, {"attempt", 6}, {"hello", 8}, {"ping", 9}, {"get", 10},
-                   {"put", 11}, {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15},
-                   {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
-                   {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
-                   {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
-                   {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
-                   {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
-                   {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41},
-                   {"compact", 43}, {"fence", 55}, {"live_only", 56}, {"trash", 50});
+    ASSERT_NUMBERS(
+        quoit__request__descriptor, {"id", 1}, {"deadline_ms", 2}, {"ring_epoch", 3}, {"hlc", 4},
+        {"until", 5}, {"attempt", 6}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"put", 11},
+        {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15}, {"plan", 16}, {"job", 17},
+        {"upgrade", 18}, {"timed_put", 19}, {"bucket_scan", 20}, {"bucket", 21}, {"range", 22},
+        {"stamped_delete", 23}, {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27},
+        {"map", 28}, {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
+        {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
+        {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41}, {"compact", 43},
+        {"fence", 55}, {"live_only", 56}, {"trash", 50}, {"barrier", 44});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
                    {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"fence", 45},
-                   {"trash", 40});
+                   {"trash", 40}, {"barrier", 31});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -285,7 +285,8 @@ static void field_numbers_never_change(void **state)
         {"ring_patch", 35}, {"mark", 36}, {"mark_reply", 37}, {"range", 38}, {"promise", 39},
         {"promise_reply", 40}, {"position", 41}, {"select", 50}, {"reach", 60}, {"reach_reply", 61},
         {"sizes", 62}, {"sizes_reply", 63}, {"census", 74}, {"uses", 75}, {"demand", 85},
-        {"activity", 64}, {"activity_reply", 65}, {"epoch_query", 76}, {"epoch_report", 77});
+        {"activity", 64}, {"activity_reply", 65}, {"epoch_query", 76}, {"epoch_report", 77},
+        {"barrier", 86}, {"barrier_result", 87});
     ASSERT_NUMBERS(quoit__peer__demand__descriptor, {"periods", 1}, {"wall_ms", 2});
     ASSERT_NUMBERS(quoit__peer__figure__descriptor, {"piece", 1}, {"n_bytes", 2});
     ASSERT_NUMBERS(quoit__peer__census__descriptor, {"figures", 1}, {"age_ms", 2}, {"lacks", 3},
@@ -357,7 +358,8 @@ static void field_numbers_never_change(void **state)
                    {"level", 19}, {"level_possible", 20}, {"buckets", 21}, {"n_counted", 22},
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
                    {"pending", 25}, {"has_live_bytes", 27}, {"round_trips", 28},
-                   {"region_losses", 40}, {"lead", 41}, {"trash_ms", 50}, {"n_trashed", 51});
+                   {"region_losses", 40}, {"lead", 41}, {"trash_ms", 50}, {"n_trashed", 51},
+                   {"backup_ms", 42});
     ASSERT_NUMBERS(quoit__round_trip__descriptor, {"zone", 1}, {"other_zone", 2}, {"us", 3});
     ASSERT_NUMBERS(quoit__region_loss__descriptor, {"region", 1}, {"n_no_quorum", 2},
                    {"n_no_replica", 3}, {"n_pinned", 4}, {"stops_voters", 5});
@@ -390,11 +392,12 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
                    {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20},
-                   {"trashed", 30});
+                   {"trashed", 30}, {"backup_ms", 21});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
-                   {"sets", 4}, {"copy", 5}, {"pause", 6}, {"pause_limit_ms", 7}, {"is_now", 20});
+                   {"sets", 4}, {"copy", 5}, {"pause", 6}, {"pause_limit_ms", 7}, {"is_now", 20},
+                   {"ids", 8}, {"backup_age_ms", 9});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3},
                    {"redis_bucket", 4}, {"trash_ms", 20});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},
@@ -526,6 +529,10 @@ static void field_numbers_of_transactions_never_change(void **state)
                    {"keeps_life", 13}, {"at_least", 14}, {"any_type", 15}, {"type", 16});
     ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2}, {"reservation", 3},
                    {"reserve_ms", 4}, {"home", 5}, {"checks_home", 6});
+    ASSERT_NUMBERS(quoit__barrier_request__descriptor, {"step", 1}, {"id", 2}, {"node", 3},
+                   {"worker", 4}, {"position", 5}, {"buckets", 6}, {"nodes", 7});
+    ASSERT_NUMBERS(quoit__barrier_result__descriptor, {"n_workers", 1}, {"keys", 2},
+                   {"position", 3}, {"end", 4});
     ASSERT_NUMBERS(quoit__txn_result__descriptor, {"outcome", 1}, {"results", 2}, {"refused", 3});
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_GET, 4);
     assert_int_equal(QUOIT__UPDATE_KIND__UPDATE_CHECK, 6);

@@ -542,6 +542,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_ACTIVITY:
     case RESULT_INDEX:
     case RESULT_LIMITS:
+    case RESULT_BARRIER:
     case RESULT_TRASH:
     case RESULT_FENCE:
     case RESULT_COMPACT: /* only generated code */
@@ -812,6 +813,8 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_USES:
     case PEER_OVERDUE: /* test_wire_heal.c */
     case PEER_MISSED:
+    case PEER_BARRIER: /* only generated code */
+    case PEER_BARRIER_RESULT:
     case PEER_JOURNAL: /* these two: test_wire_feed.c */
     case PEER_JOURNAL_REPLY:
     case PEER_PASS: /* core/test_row_fill.c */

@@ -158,6 +158,7 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
         [BUCKET_CREATE] = "bucket create ",  [BUCKET_SET] = "bucket set ",
         [BUCKET_DROP] = "bucket drop ",      [BUCKET_CREATE_OWN] = "bucket create ",
         [BUCKET_SET_POLICY] = "bucket set ", [BUCKET_SET_FEED] = "bucket set ",
+        [BUCKET_NOTE_BACKUP] = "backup ",    [BUCKET_FORGET_BACKUP] = "backup forget ",
         [BUCKET_PAUSE] = "bucket pause ",    [BUCKET_SWITCH] = "bucket switch ",
         [BUCKET_RESUME] = "bucket resume "};
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
