@@ -139,6 +139,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
+    'backup/key_range.c',
     'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',
     'backup/definition_diff.c', 'backup/restorability.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)

@@ -54,6 +54,47 @@ int backup_args_check(const struct cli *cli)
     return CLI_OK;
 }
 
+static int read_bound(const struct cli *cli, enum opt_id id, struct buf *out)
+{
+    const char *verb = cli->opt.args[0], *name = opt_find(id)->name;
+    int code = cli->opt.of[id] ? cli_key(cli, cli->opt.of[id], out) : CLI_OK;
+
+    if (code != CLI_OK || !cli->opt.of[id])
+        return code;
+    if (!cli->opt.of[OPT_BUCKET])
+        return report_usage(cli, "%s: --%s selects keys of one bucket: say which, with -b NAME",
+                            verb, name);
+    if (cli->opt.is_repeated[id])
+        return report_usage(cli, "%s: --%s takes one value: run the command once for each", verb,
+                            name);
+    if (out->len == 0 || out->len > LIMIT_KEY_BYTES)
+        return report_usage(cli, "%s: --%s is %s", verb, name,
+                            out->len ? "longer than any key" : "empty (an unset variable?)");
+    return CLI_OK;
+}
+
+int backup_args_keys(const struct cli *cli, struct key_range *ret)
+{
+    CLEANUP(key_range_deinit) struct key_range bounds = {0};
+    CLEANUP(buf_deinit) struct buf prefix = {0};
+    int code = read_bound(cli, OPT_PREFIX, &prefix);
+
+    if (code == CLI_OK)
+        code = read_bound(cli, OPT_START_KEY, &bounds.start);
+    if (code == CLI_OK)
+        code = read_bound(cli, OPT_END_KEY, &bounds.end);
+    if (code != CLI_OK)
+        return code;
+    if (!key_range_init(ret, buf_slice(&prefix), key_range_span(&bounds)))
+        return report_exit(CLI_ERROR, "%s: out of memory", cli->opt.args[0]);
+    if (order_span_is_empty(key_range_span(ret)))
+        return report_usage(
+            cli,
+            "%s: no key can be in this range: --start is the lowest key, and --end is exclusive",
+            cli->opt.args[0]);
+    return CLI_OK;
+}
+
 void backup_args_warn_of_place(const char *path)
 {
     struct text parent = text_format("%s", path);

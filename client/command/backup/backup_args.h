@@ -3,10 +3,12 @@
 #ifndef QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
 #define QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
 
-#include "client/command/cli.h"
+#include "client/command/backup/key_range.h"
 
 /* CLI_OK, or CLI_USAGE after a message. */
 int backup_args_check(const struct cli *cli);
+/* Fills the zeroed *ret from --prefix, --start and --end. CLI_OK, or an exit code after a message. */
+int backup_args_keys(const struct cli *cli, struct key_range *ret);
 /* Before a run is written: warns if the folder may lie elsewhere than the user thinks. */
 void backup_args_warn_of_place(const char *path);
 /* If the bucket does not stand on the line, where it comes from: "the shell is in". Else NULL. */

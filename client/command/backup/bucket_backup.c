@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "client/command/backup/definition.h"
-#include "client/command/login.h"
 
 /* Passes that may find another bucket under the name; one switch costs one. */
 #define BUCKET_BACKUP_TRIES_MAX 4u
@@ -27,8 +26,11 @@ void bucket_backup_deinit(struct bucket_backup *s)
 /* ---- the bucket ---------------------------------------------------------------------------- */
 
 /* Nodes give such a user fewer keys without a word, so a failure to ask is a failure. */
-int bucket_backup_check_permissions(struct cli *cli, const struct quoit_bucket *buckets, size_t n)
+int bucket_backup_check_permissions(const struct backup *b, const struct quoit_bucket *buckets,
+                                    size_t n)
 {
+    struct cli *cli = b->cli;
+    struct text range = key_range_text(&b->manifest.keys);
     struct quoit_whoami who = {.size = sizeof(who)};
     struct quoit_result r;
 
@@ -37,11 +39,11 @@ int bucket_backup_check_permissions(struct cli *cli, const struct quoit_bucket *
     if (quoit_whoami(cli->q, &who, NULL, &r) < 0)
         return interrupted() ? CLI_INTERRUPTED : report_request(cli, "backup", &r);
     for (size_t i = 0; i < n; i++) {
-        if (login_reach_of(&who, QUOIT_RIGHT_READ, buckets[i].id) != LOGIN_REACH_ALL)
-            return report_exit(CLI_DENIED,
-                               "backup: the user %s may not read all keys of the bucket %s.%s %s",
-                               text_safe(who.user).s, buckets[i].name,
-                               n > 1 ? " -b backs up one bucket." : "", CLI_SEE_RIGHTS);
+        if (!key_range_is_granted(&b->manifest.keys, &who, QUOIT_RIGHT_READ, buckets[i].id))
+            return report_exit(
+                CLI_DENIED, "backup: the user %s may not read all keys of the bucket %s%s%s.%s %s",
+                text_safe(who.user).s, buckets[i].name, *range.s ? " with " : "", range.s,
+                n > 1 ? " -b backs up one bucket." : "", CLI_SEE_RIGHTS);
     }
     return CLI_OK;
 }
@@ -64,7 +66,7 @@ static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_i
     if (found == 0 && i < told.n_buckets) {
         wanted.id = *ret_id = told.buckets[i].id;
         s->request_id = told.states[i]->request_id;
-        s->has_feed = told.states[i]->feed != 0;
+        s->has_feed = told.states[i]->feed != 0 && !s->backup->ignores_feeds;
         if (is_written && wanted.id == s->part.bucket_id)
             found = definition_fetch(cli->q, &told, i, &definition, &r);
     }
@@ -81,7 +83,7 @@ static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_i
         return interrupted()
                    ? CLI_INTERRUPTED
                    : report_request(cli, text_format("backup: bucket %s", wanted.name).s, &r);
-    return *ret_id ? bucket_backup_check_permissions(cli, &wanted, 1) : CLI_OK;
+    return *ret_id ? bucket_backup_check_permissions(s->backup, &wanted, 1) : CLI_OK;
 }
 
 /* ---- where the part begins ----------------------------------------------------------------- */
@@ -163,6 +165,8 @@ static struct text find_parent(struct bucket_backup *s, struct link *ret, struct
     newest = catalog_manifest(a, 0);
     if (newest && !manifest_same_cluster(newest, &s->backup->manifest))
         return text_format("the last run is from another cluster");
+    a->keys = key_range_span(&s->backup->manifest.keys);
+    a->wants_same_keys = true; /* a resume token belongs to one query */
     if (!newest || !catalog_find(a, newest, s->part.bucket, &found))
         return damaged(s);
     if (found.n == 0)
@@ -213,6 +217,7 @@ static int run_pass(struct bucket_backup *s, bool writes, struct buf *token, str
                         .progress = &progress,
                         .staging = &b->staging,
                         .part = &s->part,
+                        .keys = &b->manifest.keys,
                         .request_id = s->request_id,
                         .summer = writes ? s->summer : NULL,
                         .has_digest = b->manifest.is_exact,
@@ -247,7 +252,7 @@ static int write_lines(struct bucket_backup *s)
             code = run_pass(s, true, &token, &why);
     }
     if (code == DUMP_NO_FEED) {
-        code = begin(s, NO_FEED, false);
+        code = begin(s, s->backup->ignores_feeds ? "it was scanned" : NO_FEED, false);
         if (code == CLI_OK)
             code = run_pass(s, true, NULL, &why);
     }

@@ -14,7 +14,8 @@ struct backup {
     struct cli *cli;
     struct catalog catalog;
     struct staging staging;
-    struct manifest manifest; /* gets the parts at the end */
+    struct manifest manifest; /* names the keys to read; gets the parts at the end */
+    bool ignores_feeds;       /* each part is a full scan, without a resume token */
     uint64_t horizon_ms;      /* as in struct dump */
 };
 
@@ -38,7 +39,8 @@ int bucket_backup_write(struct bucket_backup *s);
  * have. */
 int bucket_backup_digest(struct bucket_backup *s);
 
-/* Refuses a user who may not read all keys of each of these buckets. */
-int bucket_backup_check_permissions(struct cli *cli, const struct quoit_bucket *buckets, size_t n);
+/* Refuses a user who may not read the run's keys in each of these buckets. */
+int bucket_backup_check_permissions(const struct backup *b, const struct quoit_bucket *buckets,
+                                    size_t n);
 
 #endif

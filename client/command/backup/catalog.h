@@ -33,6 +33,10 @@ struct catalog {
     size_t n_runs;
     uint32_t unfinished;  /* the number of a run that is not finished; 0: there is none */
     struct text stranger; /* an entry that no backup, file system or file manager has made; or "" */
+    /* The keys that the reader wants, which it may set after catalog_open. Runs that lack some of
+     * them are passed over, and a replay gives no others. */
+    struct order_span keys;
+    bool wants_same_keys; /* runs that hold more are passed over too */
     bool met_later_format;
     struct text why;
 };
@@ -64,6 +68,8 @@ const struct manifest *catalog_manifest(struct catalog *a, uint32_t run);
 
 /* ---- chains: catalog_chain.c ---- */
 
+/* False if the run is passed over, because of a->keys. */
+bool catalog_wants(const struct catalog *a, const struct manifest *run);
 /* Fills the empty *ret with the last part of each bucket as of `run`; with a name, of that bucket
  * alone. For a bucket that had gone by then, `why` names the last run that holds it. */
 bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *name,

@@ -32,6 +32,14 @@ static bool has_bucket(const struct links *links, const char *name)
     return false;
 }
 
+bool catalog_wants(const struct catalog *a, const struct manifest *run)
+{
+    struct order_span held = key_range_span(&run->keys);
+
+    return key_range_covers(held, a->keys) &&
+           (!a->wants_same_keys || key_range_covers(a->keys, held));
+}
+
 static bool lacks_bucket(struct catalog *a, const struct manifest *run, const char *name)
 {
     for (size_t i = a->n_runs; i-- > 0;) {
@@ -57,6 +65,8 @@ bool catalog_find(struct catalog *a, const struct manifest *run, const char *nam
         m = catalog_manifest(a, a->runs[i].number);
         if (!m)
             return false;
+        if (!catalog_wants(a, m))
+            continue;
         if (!manifest_same_cluster(m, run))
             break;
         for (size_t j = 0; j < m->n_parts; j++) {

@@ -94,7 +94,7 @@ static int list_buckets(struct backup *b, struct shares *ret)
         if (!s->part.bucket)
             return out_of_memory();
     }
-    return bucket_backup_check_permissions(cli, told.buckets + first, ret->n);
+    return bucket_backup_check_permissions(b, told.buckets + first, ret->n);
 }
 
 static int connect_to_cluster(struct backup *b)
@@ -240,8 +240,10 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
 {
     struct cli *cli = b->cli;
     struct text users = {""};
-    int code = connect_to_cluster(b);
+    int code = backup_args_keys(cli, &b->manifest.keys);
 
+    if (code == CLI_OK)
+        code = connect_to_cluster(b);
     b->manifest.began_ms = clock_wall_ms();
     b->manifest.is_exact = cli->opt.of[OPT_EXACT] != NULL;
     if (code == CLI_OK)
@@ -311,9 +313,11 @@ const struct verb verb_backup = {
                 "  quoit backup /backups/orders -b orders --exact\n"
                 "  quoit backup /backups/shop --verify\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_FULL, OPT_EXACT, OPT_NO_USERS, OPT_VERIFY, OPT_LIST),
+    .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_EXACT,
+                       OPT_NO_USERS, OPT_VERIFY, OPT_LIST),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
+                         {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},
                          {OPT_TIMEOUT, "5s", "wait this long for a partition [5s]"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"

@@ -136,7 +136,7 @@ static int look_at_scan(struct dump *p, struct quoit_iter *it, int code)
 
 int dump_scan(struct dump *p)
 {
-    struct quoit_query query = {.size = sizeof(query), .keys_only = !p->summer};
+    struct quoit_query query = key_range_query(p->keys, !p->summer);
     struct quoit_options options = {.flags = QUOIT_BULK, .bucket = p->request_id};
     struct quoit_record record;
     struct quoit_iter *it;
@@ -210,7 +210,7 @@ int dump_feed(struct dump *p, const char *token)
                                   .initial = !token,
                                   .once = true,
                                   .n_remembered = DUMP_REMEMBERED};
-    struct quoit_query query = {.size = sizeof(query), .keys_only = !p->summer};
+    struct quoit_query query = key_range_query(p->keys, !p->summer);
     struct quoit_options options = {.bucket = p->request_id};
     struct quoit_watch *watch;
     struct quoit_result result;

@@ -18,7 +18,8 @@ struct dump {
     struct cli *cli;
     struct progress *progress;
     const struct staging *staging;
-    struct part *part;     /* names the bucket and the files, and gets what is written */
+    struct part *part; /* names the bucket and the files, and gets what is written */
+    const struct key_range *keys;
     uint32_t request_id;   /* of the bucket, as in struct quoit_bucket_state */
     struct summer *summer; /* of the part's lines so far; NULL: nothing is written */
     bool has_digest;

@@ -35,6 +35,7 @@ void manifest_deinit(struct manifest *m)
         part_deinit(&m->parts[i]);
     free(m->parts);
     free(m->users.name);
+    key_range_deinit(&m->keys);
     *m = (struct manifest){0};
 }
 
@@ -121,23 +122,32 @@ static json_t *part_json(const struct part *part)
     });
 }
 
+static unsigned lowest_format(const struct manifest *m)
+{
+    bool has_types = false;
+
+    if (!key_range_is_all(&m->keys))
+        return MANIFEST_FORMAT;
+    for (size_t i = 0; i < m->n_parts; i++)
+        has_types |= m->parts[i].has_types;
+    return has_types ? MANIFEST_FORMAT_TYPES : MANIFEST_FORMAT_STRINGS;
+}
+
 static json_t *manifest_json(const struct manifest *m)
 {
     json_t *parts = json_array();
-    bool has_types = false;
 
-    for (size_t i = 0; i < m->n_parts; i++) {
+    for (size_t i = 0; i < m->n_parts; i++)
         json_array_append_new(parts, part_json(&m->parts[i]));
-        has_types |= m->parts[i].has_types;
-    }
     return FIELDS({
-        field_int("format", has_types ? MANIFEST_FORMAT : MANIFEST_FORMAT_STRINGS),
+        field_int("format", lowest_format(m)),
         field_text("software", "quoit " QUOIT_VERSION),
         field_int("run", m->run),
         field_text("cluster", m->cluster),
         field_int("began_ms", m->began_ms),
         field_int("ended_ms", m->ended_ms),
         field_bool("all_buckets", m->has_all_buckets),
+        FIELD_IF(!key_range_is_all(&m->keys), field_json("keys", key_range_json(&m->keys))),
         field_bool("exact", m->is_exact),
         FIELD_IF(m->barrier_ms > 0, field_int("barrier_ms", m->barrier_ms)),
         FIELD_IF(m->pause_ms > 0, field_int("pause_ms", m->pause_ms)),
@@ -162,7 +172,8 @@ int manifest_format(struct manifest *m, struct buf *out)
         r = buf_append_slice(out, slice_str(text_format(SUM_HEAD "%s" SUM_TAIL, m->sum.hex).s));
     if (r == 0)
         r = manifest_parse(buf_slice(out), &back);
-    r = r == 0 && back.n_parts == m->n_parts ? 0 : -ERR_NO_MEMORY;
+    if (r != 0 || back.n_parts != m->n_parts || lowest_format(&back) != lowest_format(m))
+        r = -ERR_NO_MEMORY;
     manifest_deinit(&back);
     return r;
 }
@@ -298,6 +309,15 @@ static void take_part(int *r, const json_t *object, uint32_t run, struct part *r
     take_stored(r, object, "token", &ret->token);
 }
 
+static void take_keys(int *r, const json_t *object, struct key_range *ret)
+{
+    if (!object)
+        return;
+    take_bytes(r, object, "start", &ret->start);
+    take_bytes(r, object, "end", &ret->end);
+    expect(r, ret->start.len <= LIMIT_KEY_BYTES && ret->end.len <= LIMIT_KEY_BYTES, -ERR_CORRUPT);
+}
+
 static void take_manifest(int *r, const json_t *object, struct manifest *ret)
 {
     const json_t *parts = json_object_get(object, "buckets");
@@ -308,6 +328,7 @@ static void take_manifest(int *r, const json_t *object, struct manifest *ret)
     ret->began_ms = take_number(r, object, "began_ms", INT64_MAX);
     ret->ended_ms = take_number(r, object, "ended_ms", INT64_MAX);
     ret->has_all_buckets = take_bool(r, object, "all_buckets");
+    take_keys(r, json_object_get(object, "keys"), &ret->keys);
     ret->is_exact = take_bool(r, object, "exact");
     if (json_object_get(object, "barrier_ms"))
         ret->barrier_ms = take_number(r, object, "barrier_ms", INT64_MAX);

@@ -9,12 +9,14 @@
 #define QUOIT_CLIENT_BACKUP_MANIFEST_H
 
 #include "client/command/backup/checksum.h"
-#include "client/command/cli.h"
+#include "client/command/backup/key_range.h"
 
 #define MANIFEST_NAME "manifest.json"
-/* A run gets the lowest format that fits. A reader of the first would take hashes for strings. */
+/* A run gets the lowest format that fits. A reader of the first would take hashes for strings,
+ * and one of the second would take a key range for the whole bucket. */
 #define MANIFEST_FORMAT_STRINGS 1u
-#define MANIFEST_FORMAT 2u
+#define MANIFEST_FORMAT_TYPES 2u
+#define MANIFEST_FORMAT 3u
 #define MANIFEST_TORN "may hold part of a transaction"
 #define MANIFEST_LATER 1 /* an outcome of manifest_parse */
 
@@ -53,7 +55,8 @@ struct manifest {
     uint32_t run;
     char cluster[33]; /* its id in hexadecimal; "": the user may not know it */
     uint64_t began_ms, ended_ms;
-    bool has_all_buckets; /* a bucket that it lacks did not exist */
+    bool has_all_buckets;  /* a bucket that it lacks did not exist */
+    struct key_range keys; /* unless these are all, the run is *partial*, and has one bucket */
     bool is_exact;
     /* With --consistent, either barrier_ms or is_torn is set. */
     uint64_t barrier_ms; /* it holds whole transactions, and none that began after this time */

@@ -70,7 +70,8 @@ static bool play_line(struct player *p, struct slice line)
         return fail(p, r, why);
     if (is_delete)
         record.value.len = 0;
-    if (!is_void(p, record.key) && !p->take(p->ctx, &record, is_delete)) {
+    if (order_span_has(p->catalog->keys, record.key) && !is_void(p, record.key) &&
+        !p->take(p->ctx, &record, is_delete)) {
         p->catalog->why.s[0] = '\0';
         return false;
     }
