@@ -71,7 +71,7 @@ quoit_sources = files(
   'admin/round_trip_view.c',
   'admin/member_view.c', 'admin/bucket_policy.c',
   'backup/inspect.c', 'backup/compressor.c', 'backup/dump.c', 'backup/bucket_backup.c',
-  'backup/staging.c',
+  'backup/staging.c', 'backup/upload.c',
   'backup/backup_args.c',
   'confirm.c', 'bench/bench_run.c', 'bench/bench_account_total.c', 'help.c', 'lock/process_tree.c',
   'lock/supervisor.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',
@@ -138,6 +138,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [
+    'backup/place.c', 'backup/remote.c', 'backup/rclone.c', 'backup/spool.c',
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/key_range.c',
     'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',

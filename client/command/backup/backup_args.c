@@ -6,6 +6,8 @@
 #include <libgen.h>
 #include <unistd.h>
 
+#include "client/command/backup/place.h"
+
 static bool is_missing(const char *path)
 {
     return access(path, F_OK) < 0 && errno == ENOENT;
@@ -33,15 +35,19 @@ static bool names_host(const char *path)
 int backup_args_check(const struct cli *cli)
 {
     const char *verb = cli->opt.args[0], *path = cli->opt.args[1];
+    CLEANUP(place_close) struct place place = {0};
 
     if (!*path)
         return report_usage(cli, "%s: the folder's name is empty", verb);
+    if (place_is_remote(path) && !place_open(&place, path))
+        return report_usage(cli, "%s: %s", verb, place.why.s);
     if (!strcmp(path, "-") || strstr(path, "://"))
         return report_usage(cli,
                             "%s: a backup is a folder of this machine, no URL or stream; any "
-                            "tool can copy that folder",
+                            "tool can copy that folder. For object storage, write "
+                            "rclone:REMOTE/PATH",
                             verb);
-    if (names_host(path) && is_missing(path))
+    if (!place.remote && names_host(path) && is_missing(path))
         return report_usage(cli,
                             "%s: a backup is a folder of this machine, and %s names a host; "
                             "rsync or scp can copy that folder. For a local folder with this "
@@ -99,6 +105,8 @@ void backup_args_warn_of_place(const char *path)
 {
     struct text parent = text_format("%s", path);
 
+    if (place_is_remote(path))
+        return;
     if (names_host(path) || may_name_host(path))
         report("backup: warning: %s is a folder in the working directory, not on another host. If "
                "you mean that, write ./ before it.",

@@ -1,28 +1,23 @@
 /* catalog: see catalog.h. This file reads the directory and its files. */
 #include "client/command/backup/catalog.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/command/progress.h"
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
-#include "proto/os/file.h"
 
-#define RUN_PREFIX "run-"
-#define RUN_NAME RUN_PREFIX "%06" PRIu32
+#define RUN_NAME CATALOG_RUN_PREFIX "%06" PRIu32
 #define RUN_MAX 999999999u /* a run each second for thirty years; the next number cannot overflow */
-#define READ_BYTES (256u << 10)
+#define TIME_DIGITS 11     /* of the suffix, which is hexadecimal */
+#define NONCE_DIGITS 8
 /* Of a file that is held in memory: a token, or a manifest with all bounds of a cluster. */
 #define LOAD_BYTES_MAX (128u << 20)
-#define PATH_BYTES_MAX                                                                             \
-    (TEXT_BYTES - 128) /* a struct text has room for a run and a file behind it */
 
 bool catalog_fail(struct catalog *a, const char *format, ...)
 {
@@ -38,9 +33,28 @@ bool catalog_fail(struct catalog *a, const char *format, ...)
 
 struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix)
 {
-    const char *slash = *a->path && a->path[strlen(a->path) - 1] == '/' ? "" : "/";
+    return place_path(&a->place, text_format(RUN_NAME "%s", run, suffix).s);
+}
 
-    return text_format("%s%s" RUN_NAME "%s", a->path, slash, run, suffix);
+struct text catalog_remote_run_name(uint32_t run, uint64_t began_ms, uint32_t nonce)
+{
+    return text_format(RUN_NAME "-%0*" PRIx64 "%0*" PRIx32, run, TIME_DIGITS, began_ms,
+                       NONCE_DIGITS, nonce);
+}
+
+static bool place_failed(struct catalog *a)
+{
+    if (*a->place.why.s) /* otherwise a reader has stopped, and has said why */
+        a->why = a->place.why;
+    return false;
+}
+
+/* True also if that cannot be found out; reading then reports why. */
+static bool may_exist(const struct catalog *a, const char *name)
+{
+    if (a->place.remote)
+        return listing_find(&a->files, name) != NULL;
+    return access(place_path(&a->place, name).s, F_OK) == 0 || errno != ENOENT;
 }
 
 /* ---- the list of runs ---------------------------------------------------------------------- */
@@ -50,12 +64,22 @@ static uint32_t run_named(const char *name, const char *suffix)
 {
     unsigned long n;
 
-    if (!slice_begins(slice_str(name), slice_str(RUN_PREFIX)))
+    if (!slice_begins(slice_str(name), slice_str(CATALOG_RUN_PREFIX)))
         return 0;
-    n = strtoul(name + strlen(RUN_PREFIX), NULL, 10);
+    n = strtoul(name + strlen(CATALOG_RUN_PREFIX), NULL, 10);
     return n <= RUN_MAX && !strcmp(name, text_format(RUN_NAME "%s", (uint32_t)n, suffix).s)
                ? (uint32_t)n
                : 0;
+}
+
+uint64_t catalog_remote_run_ms(const char *name)
+{
+    const char *dash = strrchr(name, '-');
+
+    if (!dash || !run_named(name, dash) || strlen(dash + 1) != TIME_DIGITS + NONCE_DIGITS ||
+        strspn(dash + 1, "0123456789abcdef") != TIME_DIGITS + NONCE_DIGITS)
+        return 0;
+    return strtoull(text_format("%.*s", TIME_DIGITS, dash + 1).s, NULL, 16);
 }
 
 static bool is_stranger(const char *name)
@@ -66,22 +90,40 @@ static bool is_stranger(const char *name)
     return *name != '.' && chars_find(known, sizeof(known) / sizeof(known[0]), name) < 0;
 }
 
-static bool note_entry(struct catalog *a, const char *name, size_t *cap)
+/* Some remotes keep the empty folder of a deleted run. */
+static bool is_deleted(const struct catalog *a, const struct place_entry *run)
 {
-    uint32_t number = run_named(name, ""), unfinished = run_named(name, CATALOG_UNFINISHED);
+    struct text inside = text_format("%s/", run->name);
+    struct text marker = text_format("%s" CATALOG_DELETED, inside.s);
+
+    if (!a->place.remote)
+        return access(place_path(&a->place, marker.s).s, F_OK) == 0;
+    while (run < a->files.at + a->files.n && strcmp(run->name, inside.s) < 0)
+        run++;
+    return run == a->files.at + a->files.n ||
+           !slice_begins(slice_str(run->name), slice_str(inside.s)) || may_exist(a, marker.s);
+}
+
+static bool note_entry(struct catalog *a, const struct place_entry *entry, size_t *cap)
+{
+    const char *name = entry->name;
+    bool has_suffix = catalog_remote_run_ms(name) > 0;
+    uint32_t number = run_named(name, has_suffix ? strrchr(name, '-') : "");
+    uint32_t unfinished = run_named(name, CATALOG_UNFINISHED);
     struct catalog_run *runs;
 
     if (unfinished)
         a->unfinished = unfinished;
     else if (!number && is_stranger(name))
         a->stranger = text_safe(name);
-    if (!number)
+    if (!number || is_deleted(a, entry) ||
+        (has_suffix && !may_exist(a, text_format("%s/" CATALOG_COMPLETE, name).s)))
         return true;
     runs = array_grow(a->runs, cap, a->n_runs + 1, sizeof(*runs));
     if (!runs)
         return false;
     a->runs = runs;
-    runs[a->n_runs++] = (struct catalog_run){.number = number};
+    runs[a->n_runs++] = (struct catalog_run){.number = number, .name = name};
     return true;
 }
 
@@ -89,31 +131,38 @@ static int compare_runs(const void *left, const void *right)
 {
     const struct catalog_run *a = left, *b = right;
 
-    return (a->number > b->number) - (a->number < b->number);
+    return a->number == b->number ? strcmp(a->name, b->name) : a->number > b->number ? 1 : -1;
+}
+
+static void expect_matching(struct catalog *a, const char *run, const char *file)
+{
+    struct text pattern = text_format("%s/%s", run, file);
+
+    for (size_t i = a->files.n; i-- > 0;) {
+        if (fnmatch(pattern.s, a->files.at[i].name, 0) == 0)
+            place_expect(&a->place, a->files.at[i].name, a->files.at[i].n_bytes);
+    }
 }
 
 bool catalog_open(struct catalog *a, const char *path)
 {
-    const struct dirent *entry;
     size_t cap = 0;
-    DIR *dir;
-    int error;
 
     *a = (struct catalog){.path = path};
-    if (strlen(path) > PATH_BYTES_MAX)
-        return catalog_fail(a, "the folder's path has more than %d bytes", PATH_BYTES_MAX);
-    dir = opendir(path);
-    if (!dir)
-        return catalog_fail(a, "cannot read the folder %s: %s", path, strerror(errno));
-    do {
-        errno = 0;
-        entry = readdir(dir);
-    } while (entry && note_entry(a, entry->d_name, &cap));
-    error = errno;
-    closedir(dir);
-    if (a->n_runs > 0)
-        qsort(a->runs, a->n_runs, sizeof(*a->runs), compare_runs);
-    return !error || catalog_fail(a, "cannot read the folder %s: %s", path, strerror(error));
+    if (!place_open(&a->place, path) ||
+        !place_list(&a->place, "", a->place.remote ? CATALOG_RUN_PREFIX : NULL, &a->files))
+        return place_failed(a);
+    for (size_t i = 0; i < a->files.n; i++) {
+        if (!strchr(a->files.at[i].name, '/') && !note_entry(a, &a->files.at[i], &cap))
+            return catalog_fail(a, "out of memory");
+    }
+    if (a->n_runs == 0)
+        return true;
+    qsort(a->runs, a->n_runs, sizeof(*a->runs), compare_runs);
+    expect_matching(a, a->runs[a->n_runs - 1].name, MANIFEST_NAME);
+    expect_matching(a, a->runs[a->n_runs - 1].name, "*.token");
+    expect_matching(a, "*", MANIFEST_NAME);
+    return true;
 }
 
 void catalog_close(struct catalog *a)
@@ -126,93 +175,114 @@ void catalog_close(struct catalog *a)
     free(a->runs);
     a->runs = NULL;
     a->n_runs = 0;
+    listing_deinit(&a->files);
+    place_close(&a->place);
 }
 
 /* ---- files --------------------------------------------------------------------------------- */
 
-static struct text path_of(const struct catalog *a, uint32_t run, const char *name)
+struct text catalog_piece_name(const char *name, uint64_t offset)
 {
-    return catalog_run_path(a, run, text_format("/%s", name).s);
+    return offset ? text_format("%s.%015" PRIu64, name, offset) : text_format("%s", name);
 }
 
-static bool cannot_read(struct catalog *a, const char *path)
+static struct text name_of(const struct catalog *a, const struct manifest *run, const char *file)
 {
-    if (errno == ENOENT)
-        return catalog_fail(a, "%s is missing", path);
-    return catalog_fail(a, "cannot read %s: %s", path, strerror(errno));
+    const struct catalog_run *found = catalog_run_of(a, run->run, &run->sum);
+
+    return text_format("%s%s%s", found ? found->name : text_format(RUN_NAME, run->run).s,
+                       *file ? "/" : "", file);
 }
 
-static bool pass_on(struct catalog *a, int fd, const char *path, struct summer *summer,
-                    bool (*take)(void *ctx, struct slice bytes), void *ctx)
+struct text catalog_file_path(const struct catalog *a, const struct manifest *run, const char *name)
 {
-    CLEANUP(buf_deinit) struct buf piece = {0};
-
-    if (buf_reserve(&piece, READ_BYTES) < 0)
-        return catalog_fail(a, "out of memory");
-    while (!interrupted()) {
-        ssize_t n = read(fd, piece.data, READ_BYTES);
-
-        if (n <= 0)
-            return n == 0 || cannot_read(a, path);
-        if (summer)
-            summer_add(summer, slice_of(piece.data, (size_t)n));
-        if (take && !take(ctx, slice_of(piece.data, (size_t)n)))
-            return false;
-    }
-    return catalog_fail(a, "interrupted");
+    return place_path(&a->place, name_of(a, run, name).s);
 }
 
-static bool read_file(struct catalog *a, const char *path, struct summer *summer,
-                      bool (*take)(void *ctx, struct slice bytes), void *ctx)
+void catalog_expect(struct catalog *a, const struct manifest *run, const struct stored *file)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    bool is_read;
-
-    if (fd < 0)
-        return cannot_read(a, path);
-    is_read = pass_on(a, fd, path, summer, take, ctx);
-    close(fd);
-    return is_read;
+    if (file->name)
+        place_expect(&a->place, name_of(a, run, file->name).s, file->n_bytes);
 }
 
-/* Opening a pipe would block, and a device may have no end. */
-static bool look_at(struct catalog *a, const char *path, struct stat *ret)
+/* Once a remote is down, each further file would wait for rclone's retries. */
+static bool read_file(struct catalog *a, const char *name, place_take take, void *ctx)
 {
-    if (stat(path, ret) < 0)
-        return cannot_read(a, path);
-    return S_ISREG(ret->st_mode) || catalog_fail(a, "%s is not a regular file", path);
+    return (!a->place.is_down && place_read(&a->place, name, take, ctx)) || place_failed(a);
 }
 
-static bool has_its_size(struct catalog *a, const char *path, const struct stored *file,
+/* Of a remote file it gives only the size. A device may have no end. */
+static bool look_at(struct catalog *a, const char *name, struct stat *ret)
+{
+    const struct place_entry *listed = listing_find(&a->files, name);
+    struct text path = place_path(&a->place, name);
+
+    *ret = (struct stat){.st_size = listed ? (off_t)listed->n_bytes : 0};
+    if (!may_exist(a, name))
+        return catalog_fail(a, "%s is missing", path.s);
+    if (!listed && stat(path.s, ret) < 0)
+        return catalog_fail(a, "cannot read %s: %s", path.s, strerror(errno));
+    return (listed ? !listed->is_folder : S_ISREG(ret->st_mode)) ||
+           catalog_fail(a, "%s is not a regular file", path.s);
+}
+
+/* *ret describes the last piece. */
+static bool has_its_size(struct catalog *a, const char *name, const struct stored *file,
                          struct stat *ret)
 {
-    if (!look_at(a, path, ret))
-        return false;
-    return (uint64_t)ret->st_size == file->n_bytes ||
-           catalog_fail(a, "%s is %s: it has %s bytes instead of %s", path,
-                        (uint64_t)ret->st_size < file->n_bytes ? "cut off" : "changed",
-                        text_count((uint64_t)ret->st_size).s, text_count(file->n_bytes).s);
+    uint64_t n = 0;
+
+    do {
+        if (!look_at(a, catalog_piece_name(name, n).s, ret))
+            return false;
+        n += (uint64_t)ret->st_size;
+    } while (n < file->n_bytes && ret->st_size > 0 && may_exist(a, catalog_piece_name(name, n).s));
+    return n == file->n_bytes ||
+           catalog_fail(a, "%s is %s: it has %s bytes instead of %s", place_path(&a->place, name).s,
+                        n < file->n_bytes ? "cut off" : "changed", text_count(n).s,
+                        text_count(file->n_bytes).s);
+}
+
+struct reading {
+    struct summer *summer;
+    uint64_t n_bytes;
+    place_take take;
+    void *ctx;
+};
+
+static bool sum_and_take(void *ctx, struct slice bytes)
+{
+    struct reading *r = ctx;
+
+    summer_add(r->summer, bytes);
+    r->n_bytes += bytes.len;
+    return !r->take || r->take(r->ctx, bytes);
 }
 
 bool catalog_read(struct catalog *a, const struct manifest *run, const struct stored *file,
                   bool (*take)(void *ctx, struct slice bytes), void *ctx)
 {
-    struct text path = path_of(a, run->run, file->name);
-    struct summer *summer;
+    struct text name = name_of(a, run, file->name);
+    struct reading r = {.take = take, .ctx = ctx};
     struct checksum sum;
     struct stat st;
+    uint64_t offset;
     bool is_read;
 
-    if (!has_its_size(a, path.s, file, &st))
+    if (!has_its_size(a, name.s, file, &st))
         return false;
-    summer = summer_new();
-    if (!summer)
+    r.summer = summer_new();
+    if (!r.summer)
         return catalog_fail(a, "out of memory");
-    is_read = read_file(a, path.s, summer, take, ctx);
-    sum = summer_sum(summer);
-    summer_free(summer);
+    do {
+        offset = r.n_bytes;
+        is_read = read_file(a, catalog_piece_name(name.s, offset).s, sum_and_take, &r);
+    } while (is_read && r.n_bytes > offset && r.n_bytes < file->n_bytes);
+    sum = summer_sum(r.summer);
+    summer_free(r.summer);
     return is_read && (checksum_equal(&sum, &file->sum) ||
-                       catalog_fail(a, "%s is changed: its checksum is wrong", path.s));
+                       catalog_fail(a, "%s is changed: its checksum is wrong",
+                                    place_path(&a->place, name.s).s));
 }
 
 struct load {
@@ -240,7 +310,7 @@ bool catalog_load(struct catalog *a, const struct manifest *run, const struct st
 {
     struct load load = {a, out};
 
-    return load_begin(&load, path_of(a, run->run, file->name).s, file->n_bytes) &&
+    return load_begin(&load, catalog_file_path(a, run, file->name).s, file->n_bytes) &&
            catalog_read(a, run, file, load_piece, &load);
 }
 
@@ -249,9 +319,11 @@ bool catalog_glance(struct catalog *a, const struct manifest *run, const struct 
     struct stat of_file, of_manifest;
     const struct timespec *touched = &of_file.st_ctim, *ended = &of_manifest.st_mtim;
 
-    if (!has_its_size(a, path_of(a, run->run, file->name).s, file, &of_file) ||
-        !look_at(a, path_of(a, run->run, MANIFEST_NAME).s, &of_manifest))
+    if (!has_its_size(a, name_of(a, run, file->name).s, file, &of_file) ||
+        !look_at(a, name_of(a, run, MANIFEST_NAME).s, &of_manifest))
         return false;
+    if (a->place.remote)
+        return true;
     if (touched->tv_sec != ended->tv_sec ? touched->tv_sec < ended->tv_sec
                                          : touched->tv_nsec <= ended->tv_nsec)
         return true;
@@ -260,16 +332,17 @@ bool catalog_glance(struct catalog *a, const struct manifest *run, const struct 
 
 /* ---- manifests ----------------------------------------------------------------------------- */
 
-static bool read_manifest(struct catalog *a, uint32_t run, struct manifest *ret)
+static bool read_manifest(struct catalog *a, const struct catalog_run *run, struct manifest *ret)
 {
     CLEANUP(buf_deinit) struct buf text = {0};
-    struct text path = path_of(a, run, MANIFEST_NAME);
+    struct text name = text_format("%s/" MANIFEST_NAME, run->name);
+    struct text path = place_path(&a->place, name.s);
     struct load load = {a, &text};
     struct stat st;
     int r;
 
-    if (!look_at(a, path.s, &st) || !load_begin(&load, path.s, (uint64_t)st.st_size) ||
-        !read_file(a, path.s, NULL, load_piece, &load))
+    if (!look_at(a, name.s, &st) || !load_begin(&load, path.s, (uint64_t)st.st_size) ||
+        !read_file(a, name.s, load_piece, &load))
         return false;
     r = manifest_parse(buf_slice(&text), ret);
     a->met_later_format |= r == MANIFEST_LATER;
@@ -280,30 +353,63 @@ static bool read_manifest(struct catalog *a, uint32_t run, struct manifest *ret)
         return catalog_fail(a, "out of memory");
     if (r < 0)
         return catalog_fail(a, "%s is cut off or changed", path.s);
-    return ret->run == run || catalog_fail(a, "%s belongs to run %" PRIu32, path.s, ret->run);
+    return ret->run == run->number ||
+           catalog_fail(a, "%s belongs to run %" PRIu32, path.s, ret->run);
+}
+
+size_t catalog_index_behind(const struct catalog *a, uint32_t run)
+{
+    size_t low = 0, high = a->n_runs;
+
+    while (low < high) {
+        size_t mid = low + (high - low) / 2;
+
+        if (a->runs[mid].number <= run)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low;
+}
+
+const struct catalog_run *catalog_run_of(const struct catalog *a, uint32_t run,
+                                         const struct checksum *sum)
+{
+    for (size_t i = catalog_index_behind(a, run); i-- > 0 && a->runs[i].number == run;) {
+        if (a->runs[i].manifest && checksum_equal(&a->runs[i].manifest->sum, sum))
+            return &a->runs[i];
+    }
+    return NULL;
 }
 
 const struct manifest *catalog_manifest(struct catalog *a, uint32_t run)
 {
-    struct catalog_run *found, wanted = {.number = run};
-    struct manifest *m;
+    size_t behind = run ? catalog_index_behind(a, run) : a->n_runs;
 
     if (a->n_runs == 0) {
         catalog_fail(a, "the folder %s holds no %sbackup%s", a->path,
                      a->unfinished ? "finished " : "",
-                     file_exists(a->path, MANIFEST_NAME) ? "; name the folder above it" : "");
+                     listing_find(&a->files, MANIFEST_NAME) ? "; name the folder above it"
+                     : a->place.remote ? "; on a crypt remote, a wrong password hides all files"
+                                       : "");
         return NULL;
     }
-    found = run ? bsearch(&wanted, a->runs, a->n_runs, sizeof(wanted), compare_runs)
-                : &a->runs[a->n_runs - 1];
-    if (!found) {
+    if (behind == 0 || (run && a->runs[behind - 1].number != run)) {
         catalog_fail(a, "the folder %s has no run %" PRIu32, a->path, run);
         return NULL;
     }
+    return catalog_at(a, behind - 1);
+}
+
+const struct manifest *catalog_at(struct catalog *a, size_t i)
+{
+    struct catalog_run *found = &a->runs[i];
+    struct manifest *m;
+
     if (found->manifest)
         return found->manifest;
     m = calloc(1, sizeof(*m));
-    if (m && read_manifest(a, found->number, m))
+    if (m && read_manifest(a, found, m))
         return found->manifest = m;
     if (m)
         manifest_deinit(m);

@@ -3,9 +3,15 @@
  *
  *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
  *     DIR/run-000008.unfinished/     still being written (staging.h); always ignored
+ *     DIR/run-000009-SUFFIX/         written to a remote (upload.h); ignored without CATALOG_COMPLETE
  *
- * The command never changes or removes a finished run, so readers take no lock. Entries with other
- * names are ignored. Manifests are loaded lazily, so a damaged run affects only what depends on it.
+ * A remote has no lock, so concurrent runs may share a number. They are ordered by their suffixes,
+ * which begin with the time, and a checksum tells which is a parent. A file may be stored in
+ * *pieces*: NAME has its start, and NAME.OFFSET continues it. A folder and a remote (place.h) are
+ * read alike, so each may be a copy of the other.
+ *
+ * A finished run never changes, so readers take no lock. Entries with other names are ignored.
+ * Manifests are loaded lazily, so a damaged run affects only what depends on it.
  *
  * The backup *as of* run N contains the buckets of the last all-buckets run up to N, plus those of
  * the single-bucket runs from there to N. Each bucket comes from the last of these runs that has
@@ -18,17 +24,26 @@
 #define QUOIT_CLIENT_BACKUP_CATALOG_H
 
 #include "client/command/backup/manifest.h"
+#include "client/command/backup/place.h"
 
+#define CATALOG_RUN_PREFIX "run-"
 #define CATALOG_UNFINISHED ".unfinished"
 #define CATALOG_LOCK "quoit-backup.lock"
+/* Markers in a run's folder. Only their names count, but some remotes refuse an empty file. */
+#define CATALOG_COMPLETE "complete"
+#define CATALOG_DELETED "deleted"
+#define CATALOG_MARK "\n"
 
 struct catalog_run {
     uint32_t number;
+    const char *name;          /* of its folder */
     struct manifest *manifest; /* NULL: not read yet */
 };
 
 struct catalog {
     const char *path;
+    struct place place;
+    struct listing files;     /* at the top; on a remote also those of the runs */
     struct catalog_run *runs; /* ascending */
     size_t n_runs;
     uint32_t unfinished;  /* the number of a run that is not finished; 0: there is none */
@@ -58,13 +73,23 @@ void links_deinit(struct links *links);
 bool catalog_open(struct catalog *a, const char *path);
 /* Accepts a catalog that is zeroed, or whose opening has failed. */
 void catalog_close(struct catalog *a);
-/* The path of a run's folder, with `suffix` behind it. */
+/* The path of the folder in which a local run is written, with `suffix` behind it. */
 struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix);
+struct text catalog_remote_run_name(uint32_t run, uint64_t began_ms, uint32_t nonce);
+/* The time in such a name; 0 for any other name. */
+uint64_t catalog_remote_run_ms(const char *name);
 /* Sets `why`, and returns false. */
 bool catalog_fail(struct catalog *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The manifest of a run; with 0, that of the newest. */
 const struct manifest *catalog_manifest(struct catalog *a, uint32_t run);
+/* The manifest of a->runs[i]. Unlike a number, an index reaches every run. */
+const struct manifest *catalog_at(struct catalog *a, size_t i);
+/* The run whose manifest is loaded and has this checksum, or NULL. */
+const struct catalog_run *catalog_run_of(const struct catalog *a, uint32_t run,
+                                         const struct checksum *sum);
+/* The index behind the last run whose number is at most `run`. */
+size_t catalog_index_behind(const struct catalog *a, uint32_t run);
 
 /* ---- chains: catalog_chain.c ---- */
 
@@ -89,6 +114,12 @@ uint32_t catalog_foreign_run(struct catalog *a);
 
 /* ---- files ---- */
 
+struct text catalog_piece_name(const char *name, uint64_t offset);
+/* For messages. With "", the path of the run's folder. */
+struct text catalog_file_path(const struct catalog *a, const struct manifest *run,
+                              const char *name);
+/* As place_expect. catalog_chain does this for the lines of its parts. */
+void catalog_expect(struct catalog *a, const struct manifest *run, const struct stored *file);
 /* Reads a file of a run to its end, and compares size and checksum. `take` may be NULL; it gets the
  * bytes piece by piece before they are known to be sound, and ends the reading by returning false,
  * after it has set `why`. Ctrl-C (progress.h) ends it too. */
@@ -97,7 +128,7 @@ bool catalog_read(struct catalog *a, const struct manifest *run, const struct st
 /* The same for a small file, whose bytes it appends to *out. */
 bool catalog_load(struct catalog *a, const struct manifest *run, const struct stored *file,
                   struct buf *out);
-/* A quick check: compares the size, and reads the file only if it was touched after its run. */
+/* A quick check: compares the size, and reads a local file if it was touched after its run. */
 bool catalog_glance(struct catalog *a, const struct manifest *run, const struct stored *file);
 
 #endif

@@ -43,7 +43,7 @@ bool catalog_wants(const struct catalog *a, const struct manifest *run)
 static bool lacks_bucket(struct catalog *a, const struct manifest *run, const char *name)
 {
     for (size_t i = a->n_runs; i-- > 0;) {
-        const struct manifest *m = catalog_manifest(a, a->runs[i].number);
+        const struct manifest *m = catalog_at(a, i);
 
         if (m && manifest_find(m, name))
             return catalog_fail(a,
@@ -62,7 +62,7 @@ bool catalog_find(struct catalog *a, const struct manifest *run, const char *nam
 
         if (a->runs[i].number > run->run)
             continue;
-        m = catalog_manifest(a, a->runs[i].number);
+        m = catalog_at(a, i);
         if (!m)
             return false;
         if (!catalog_wants(a, m))
@@ -88,10 +88,24 @@ bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *
     return catalog_find(a, run, name, ret) && (!name || ret->n > 0 || lacks_bucket(a, run, name));
 }
 
+/* Of several runs with the parent's number, the one that has its checksum. */
+static const struct manifest *parent_run(struct catalog *a, const struct part *part)
+{
+    size_t i = catalog_index_behind(a, part->parent);
+
+    while (i-- > 0 && a->runs[i].number == part->parent) {
+        const struct manifest *m = catalog_at(a, i);
+
+        if (m && checksum_equal(&m->sum, &part->parent_sum))
+            return m;
+    }
+    return catalog_manifest(a, part->parent);
+}
+
 bool catalog_parent(struct catalog *a, struct link child, struct link *ret)
 {
     const struct part *part = child.part;
-    const struct manifest *m = catalog_manifest(a, part->parent);
+    const struct manifest *m = parent_run(a, part);
     const struct part *parent = m ? manifest_find(m, part->bucket) : NULL;
 
     if (parent && checksum_equal(&m->sum, &part->parent_sum)) {
@@ -99,7 +113,7 @@ bool catalog_parent(struct catalog *a, struct link child, struct link *ret)
         return true;
     }
     if (m)
-        catalog_fail(a, "%s is another run with that number", catalog_run_path(a, m->run, "").s);
+        catalog_fail(a, "%s is another run with that number", catalog_file_path(a, m, "").s);
     return catalog_fail(a, "run %" PRIu32 " builds on run %" PRIu32 ", but %s", child.run->run,
                         part->parent, a->why.s);
 }
@@ -107,8 +121,11 @@ bool catalog_parent(struct catalog *a, struct link child, struct link *ret)
 bool catalog_chain(struct catalog *a, struct link last, struct links *ret)
 {
     while (insert(a, ret, 0, last)) {
-        if (last.part->parent == 0)
+        if (last.part->parent == 0) {
+            for (size_t i = 0; i < ret->n; i++)
+                catalog_expect(a, ret->at[i].run, &ret->at[i].part->lines);
             return true;
+        }
         if (!catalog_parent(a, last, &last))
             break;
     }
@@ -119,7 +136,7 @@ bool catalog_users(struct catalog *a, const struct manifest *run, const struct m
 {
     *ret = NULL;
     for (size_t i = a->n_runs; i-- > 0 && !*ret;) {
-        const struct manifest *m = catalog_manifest(a, a->runs[i].number);
+        const struct manifest *m = catalog_at(a, i);
 
         if (!m)
             return false;
@@ -134,7 +151,7 @@ uint32_t catalog_foreign_run(struct catalog *a)
     const struct manifest *newest = catalog_manifest(a, 0);
 
     for (size_t i = a->n_runs; newest && i-- > 0;) {
-        const struct manifest *m = catalog_manifest(a, a->runs[i].number);
+        const struct manifest *m = catalog_at(a, i);
 
         if (m && !manifest_same_cluster(m, newest))
             return m->run;

@@ -255,6 +255,8 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
     if (code != CLI_OK)
         return code;
     code = write_run(b, shares, &users);
+    if (code != CLI_OK && b->staging.may_count)
+        return report_exit(code, "backup: this run may be complete nevertheless; --list tells.");
     if (code != CLI_OK)
         return report_exit(code, "backup: %snothing of this run is kept%s.",
                            code == CLI_INTERRUPTED ? "interrupted; " : "",

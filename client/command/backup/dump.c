@@ -27,34 +27,52 @@ static int cannot_write(const struct dump *p)
     return staging_cannot_write(p->staging, p->part->lines.name);
 }
 
-static int begin(struct dump *p)
+static int open_frame(struct dump *p)
 {
     struct stored *file = &p->part->lines;
     int fd, code;
 
-    p->digest = p->part->bucket_id;
-    p->n_records = 0;
-    p->start_ns = p->tick_ns = clock_ns();
-    if (!p->summer)
-        return CLI_OK;
     progress_clear(p->progress);
     code = staging_open(p->staging, file->name, file->n_bytes > 0, &fd);
     if (code != CLI_OK)
         return code;
+    p->frame_offset = file->n_bytes;
     p->compressor = compressor_new(fd, p->summer, &file->n_bytes);
     return p->compressor ? CLI_OK : out_of_memory();
 }
 
+static int begin(struct dump *p)
+{
+    p->digest = p->part->bucket_id;
+    p->n_records = 0;
+    p->start_ns = p->tick_ns = clock_ns();
+    return p->summer ? open_frame(p) : CLI_OK;
+}
+
 static int end(struct dump *p, int code)
 {
+    struct stored *file = &p->part->lines;
+
     if (code == CLI_OK && p->compressor) {
         code = compressor_finish(p->compressor) < 0 ? cannot_write(p) : CLI_OK;
-        p->part->lines.sum = summer_sum(p->summer);
+        file->sum = summer_sum(p->summer);
     }
     compressor_free(p->compressor);
     p->compressor = NULL;
     progress_clear(p->progress);
+    if (code == CLI_OK && p->summer)
+        code = staging_offload(p->staging, file, file->n_bytes - p->frame_offset);
     return code;
+}
+
+static int end_piece_if_full(struct dump *p)
+{
+    int code;
+
+    if (!p->staging->upload || p->part->lines.n_bytes - p->frame_offset < STAGING_PIECE_BYTES)
+        return CLI_OK;
+    code = end(p, CLI_OK);
+    return code == CLI_OK ? open_frame(p) : code;
 }
 
 /* The outcome of a failure of the library. */
@@ -99,7 +117,8 @@ static int take_record(struct dump *p, const struct quoit_record *from, uint64_t
     *(is_delete ? &part->n_deletes : &part->n_puts) += 1;
     part->has_types |= type != QUOIT_TYPE_STRING;
     part->newest_ms = max_u64(part->newest_ms, from->version.hlc >> HLC_COUNTER_BITS);
-    return compressor_add(p->compressor, &record, is_delete) < 0 ? cannot_write(p) : CLI_OK;
+    return compressor_add(p->compressor, &record, is_delete) < 0 ? cannot_write(p)
+                                                                 : end_piece_if_full(p);
 }
 
 static bool is_tick(struct dump *p)

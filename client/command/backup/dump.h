@@ -30,6 +30,7 @@ struct dump {
 
     /* Private. */
     struct compressor *compressor;
+    uint64_t frame_offset; /* where its output begins in the file */
     uint64_t n_records, start_ns, tick_ns;
 };
 

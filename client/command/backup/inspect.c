@@ -133,7 +133,7 @@ static int open_runs(const struct cli *cli, struct catalog *a, const char *path)
     if (!catalog_open(a, path) || (a->n_runs == 0 && !catalog_manifest(a, 0)))
         return report_exit(CLI_ERROR, "backup: %s.", a->why.s);
     for (size_t i = a->n_runs; i-- > 0 && !is_there;) {
-        const struct manifest *run = catalog_manifest(a, a->runs[i].number);
+        const struct manifest *run = catalog_at(a, i);
 
         is_there = !run || manifest_find(run, name); /* a damaged one may hold it */
     }
@@ -213,7 +213,7 @@ static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_n
     int code = CLI_OK;
 
     for (size_t i = 0; i < a->n_runs; i++) {
-        const struct manifest *run = catalog_manifest(a, a->runs[i].number);
+        const struct manifest *run = catalog_at(a, i);
 
         if (!run)
             code = report_exit(CLI_ERROR, "backup: %s.", a->why.s);
@@ -283,7 +283,7 @@ static void note_fault(struct check *c)
 {
     const char *why = c->catalog.why.s;
 
-    if (interrupted() || !strcmp(why, c->last_fault.s))
+    if (interrupted() || c->catalog.place.is_down || !strcmp(why, c->last_fault.s))
         return;
     c->last_fault = c->catalog.why;
     c->n_faults++;
@@ -331,15 +331,28 @@ static void check_run(struct check *c, const struct manifest *run)
     }
 }
 
+static void expect_run(struct check *c, const struct manifest *run)
+{
+    if (!bucket_of(c->cli))
+        catalog_expect(&c->catalog, run, &run->users);
+    for (size_t i = 0; i < run->n_parts; i++) {
+        if (is_wanted(c->cli, &run->parts[i])) {
+            catalog_expect(&c->catalog, run, &run->parts[i].lines);
+            catalog_expect(&c->catalog, run, &run->parts[i].token);
+        }
+    }
+    c->n_bytes_all += totals_of(c->cli, run).n_bytes;
+}
+
 static void check_runs(struct check *c)
 {
     struct catalog *a = &c->catalog;
 
     for (size_t i = 0; i < a->n_runs; i++) {
-        const struct manifest *run = catalog_manifest(a, a->runs[i].number);
+        const struct manifest *run = catalog_at(a, i);
 
         if (run)
-            c->n_bytes_all += totals_of(c->cli, run).n_bytes;
+            expect_run(c, run);
         else
             note_fault(c);
     }
@@ -356,6 +369,9 @@ static int tell_check(struct check *c)
     struct restore_check r = restore_check_of(&c->catalog, bucket_of(c->cli), clock_wall_ms());
     int code = c->n_faults > 0 ? CLI_ERROR : CLI_OK;
 
+    if (c->catalog.place.is_down)
+        return report_exit(CLI_ERROR, "backup: the check is INCOMPLETE: %s.",
+                           c->catalog.place.why.s);
     if (c->n_faults > 0)
         report("backup: the backup in %s is DAMAGED: %s. `quoit backup --full` creates a full "
                "backup that needs no earlier run.",

@@ -49,17 +49,20 @@ bool place_open(struct place *p, const char *path);
 void place_close(struct place *p);
 /* The path of a file, for messages. That of a local file can also be opened. */
 struct text place_path(const struct place *p, const char *name);
+/* "a/b" for "a/b/c", and "" for "c". */
+struct text place_folder_of(const char *name);
 /* Sets `why`, and returns false. */
 bool place_fail(struct place *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Fills the empty *ret with the entries of `folder` ("": the top), sorted by name. Unless `descend`
  * is NULL, adds the entries of the subfolders whose names begin with it. A folder that does not
- * exist is empty, except for the top of a local place. */
+ * exist is empty, except for the top of a local place. Subfolders that do not begin with `descend`
+ * may be left out. */
 bool place_list(struct place *p, const char *folder, const char *descend, struct listing *ret);
 
 /* Passes a file to `take`, piece by piece. If `take` returns false, `why` is empty. */
 bool place_read(struct place *p, const char *name, place_take take, void *ctx);
-/* A hint that this file will be read once, after those announced before it. place_read then fetches
+/* A hint that this file will be read after those announced before it. place_read then fetches
  * many files with one process. */
 void place_expect(struct place *p, const char *name, uint64_t n_bytes);
 

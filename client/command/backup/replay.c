@@ -51,7 +51,7 @@ static bool fail(const struct player *p, int code, const char *why)
     if (code == -ERR_NO_MEMORY)
         return catalog_fail(p->catalog, "out of memory");
     return catalog_fail(p->catalog, "%s/%s is damaged at line %" PRIu64 ": %s",
-                        catalog_run_path(p->catalog, p->link->run->run, "").s,
+                        catalog_file_path(p->catalog, p->link->run, "").s,
                         p->link->part->lines.name, p->n_lines + 1, why);
 }
 

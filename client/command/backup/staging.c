@@ -9,7 +9,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/command/backup/upload.h"
+#include "client/command/progress.h"
 #include "proto/tls/secret_file.h"
+
+#define OFFLOAD_BYTES_MIN (4u << 20) /* less is not worth a process */
+
+static int failed(const struct text *why)
+{
+    return interrupted() ? CLI_INTERRUPTED : report_exit(CLI_ERROR, "backup: %s.", why->s);
+}
 
 static int cannot_write(const char *path)
 {
@@ -24,6 +33,10 @@ int staging_cannot_write(const struct staging *s, const char *name)
     int error = errno;
     struct text path = text_format("%s/%s", s->path.s, name);
 
+    if (s->upload)
+        return report_exit(CLI_ERROR,
+                           "backup: cannot write to %s: %s. Set TMPDIR to another folder.", path.s,
+                           strerror(error));
     errno = error;
     return cannot_write(path.s);
 }
@@ -51,14 +64,13 @@ static int remove_folder(const char *path)
 static int open_catalog(struct catalog *catalog, const char *path)
 {
     catalog_close(catalog);
-    return catalog_open(catalog, path) ? CLI_OK
-                                       : report_exit(CLI_ERROR, "backup: %s.", catalog->why.s);
+    return catalog_open(catalog, path) ? CLI_OK : failed(&catalog->why);
 }
 
 /* A folder that has never been locked is ours only if it is empty, or is a copy of runs. */
 static int check_owner(const struct catalog *catalog)
 {
-    if (!*catalog->stranger.s || catalog->n_runs > 0 || file_exists(catalog->path, CATALOG_LOCK))
+    if (!*catalog->stranger.s || catalog->n_runs > 0 || listing_find(&catalog->files, CATALOG_LOCK))
         return CLI_OK;
     return report_exit(
         CLI_SAFETY,
@@ -99,7 +111,31 @@ static int tidy(struct catalog *catalog, const char *path)
     return code;
 }
 
-int staging_begin(struct staging *s, struct catalog *catalog, const char *path)
+static uint32_t next_run(const struct catalog *catalog)
+{
+    return catalog->n_runs > 0 ? catalog->runs[catalog->n_runs - 1].number + 1 : 1;
+}
+
+static int begin_remote(struct staging *s, struct catalog *catalog, const char *path)
+{
+    int code = open_catalog(catalog, path);
+
+    if (code == CLI_OK)
+        code = check_owner(catalog);
+    if (code != CLI_OK)
+        return code;
+    s->run = next_run(catalog);
+    s->upload = calloc(1, sizeof(*s->upload));
+    if (!s->upload)
+        return report_exit(CLI_ERROR, "backup: out of memory");
+    if (!upload_begin(s->upload, path, s->run))
+        return failed(&s->upload->place.why);
+    s->path = s->upload->staged.path;
+    s->dir_fd = s->upload->staged.fd;
+    return CLI_OK;
+}
+
+static int begin_local(struct staging *s, struct catalog *catalog, const char *path)
 {
     int code = secret_file_make_folder(path) < 0 ? cannot_write(path) : open_catalog(catalog, path);
 
@@ -111,11 +147,16 @@ int staging_begin(struct staging *s, struct catalog *catalog, const char *path)
         code = tidy(catalog, path);
     if (code != CLI_OK)
         return code;
-    s->run = catalog->n_runs > 0 ? catalog->runs[catalog->n_runs - 1].number + 1 : 1;
+    s->run = next_run(catalog);
     s->path = catalog_run_path(catalog, s->run, CATALOG_UNFINISHED);
     if (mkdir(s->path.s, 0700) == 0)
         s->dir_fd = open(s->path.s, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return s->dir_fd < 0 ? cannot_write(path) : CLI_OK;
+}
+
+int staging_begin(struct staging *s, struct catalog *catalog, const char *path)
+{
+    return place_is_remote(path) ? begin_remote(s, catalog, path) : begin_local(s, catalog, path);
 }
 
 int staging_open(const struct staging *s, const char *name, bool appends, int *ret_fd)
@@ -133,6 +174,14 @@ static int put(const struct staging *s, const char *name, struct slice bytes)
     if (code == CLI_OK && file_close_after(fd, file_write_all(fd, bytes) < 0 ? -1 : fsync(fd)) < 0)
         return staging_cannot_write(s, name);
     return code;
+}
+
+int staging_offload(const struct staging *s, const struct stored *file, uint64_t n_written)
+{
+    if (!s->upload || n_written < OFFLOAD_BYTES_MIN)
+        return CLI_OK;
+    return upload_piece(s->upload, file) ? put(s, file->name, slice_str(""))
+                                         : failed(&s->upload->place.why);
 }
 
 int staging_put(const struct staging *s, struct stored *file, struct slice bytes)
@@ -153,6 +202,8 @@ int staging_get(const struct staging *s, const struct stored *file, struct buf *
 
 void staging_remove(const struct staging *s, struct stored *file)
 {
+    if (file->name && s->upload)
+        upload_forget(s->upload, file);
     if (file->name)
         unlinkat(s->dir_fd, file->name, 0);
     free(file->name);
@@ -170,6 +221,11 @@ int staging_finish(struct staging *s, const struct catalog *catalog, struct mani
     code = put(s, MANIFEST_NAME, buf_slice(&text));
     if (code != CLI_OK)
         return code;
+    if (s->upload) {
+        code = upload_finish(s->upload, catalog, m) ? CLI_OK : failed(&s->upload->place.why);
+        s->may_count = s->upload->may_be_complete;
+        return code;
+    }
     if (sync_folder(s->path.s) < 0 || rename(s->path.s, path.s) < 0)
         return cannot_write(s->path.s);
     if (sync_folder(catalog->path) < 0) {
@@ -184,7 +240,11 @@ int staging_finish(struct staging *s, const struct catalog *catalog, struct mani
 
 void staging_deinit(struct staging *s)
 {
-    if (s->dir_fd >= 0) {
+    if (s->upload) {
+        upload_deinit(s->upload);
+        free(s->upload);
+        s->upload = NULL;
+    } else if (s->dir_fd >= 0) {
         close(s->dir_fd);
         remove_folder(s->path.s);
     }
