@@ -76,6 +76,12 @@ def gateway() -> list[Task]:
                    "build/client/quoit") for name in ("languages", "nginx", "chromium")]
 
 
+def s3() -> list[Task]:
+    return [script(f"s3 {path.stem.removeprefix('test_')}", f"tests/s3/{path.name}",
+                   "build/server/quoitd", "build/client/quoit")
+            for path in sorted((ROOT / "tests/s3").glob("test_*.py"))]
+
+
 def listed(path: str) -> list[dict[str, str]]:
     lines = subprocess.check_output([*PYTHON, path, "--list"], cwd=ROOT, text=True).splitlines()
     return [json.loads(line) for line in lines]
@@ -130,6 +136,7 @@ GATE = {
         "browser"),
     "redis": Group([PLAIN], redis, "redis"),
     "gateway": Group([PLAIN], gateway, "gateway"),
+    "s3": Group([PLAIN], s3, "s3"),
     "fuzz": Group([FUZZ], lambda: [fuzz.SEEDS, fuzz.planted(), *map(fuzz.fixed, fuzz.TARGETS)]),
 }
 # Parts of the gate, for .ci/run.
