@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/command/backup/definition.h"
+#include "client/command/backup/retain.h"
 
 /* Passes that may find another bucket under the name; one switch costs one. */
 #define BUCKET_BACKUP_TRIES_MAX 4u
@@ -144,7 +145,7 @@ static struct text damaged(const struct bucket_backup *s)
 {
     const struct catalog *a = &s->backup->catalog;
 
-    if (!interrupted() && !a->met_later_format)
+    if (!interrupted() && !a->met_later_format && !a->place.is_down)
         report("backup: bucket %s: %s. The bucket is read in full; --verify checks the earlier "
                "runs.",
                s->part.bucket, a->why.s);
@@ -179,6 +180,8 @@ static struct text find_parent(struct bucket_backup *s, struct link *ret, struct
         return text_format("it had no change feed in run %" PRIu32, ret->run->run);
     if (!is_sound(a, *ret, ret_token))
         return damaged(s);
+    if (retain_ends_chain(s->backup->cli, a, ret->run))
+        return text_format("its chain is older than --retain");
     return (struct text){""};
 }
 
@@ -194,6 +197,8 @@ static int begin_first(struct bucket_backup *s, struct buf *ret_token)
         return CLI_INTERRUPTED;
     if (a->met_later_format)
         return report_exit(CLI_SAFETY, "backup: refused: %s.", a->why.s);
+    if (a->place.is_down)
+        return report_exit(CLI_ERROR, "backup: %s.", a->place.why.s);
     if (*why.s || !parent.run) {
         ret_token->len = 0;
         return begin(s, why.s, true);

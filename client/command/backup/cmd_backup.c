@@ -13,6 +13,7 @@
 #include "client/command/backup/backup_args.h"
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/inspect.h"
+#include "client/command/backup/retain.h"
 #include "client/command/backup/users.h"
 #include "proto/base/c_string.h"
 #include "proto/tls/secret_file.h"
@@ -267,7 +268,7 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
                backup_args_implied(cli));
     code = inspect_tell_run(cli, &b->manifest, users.s);
     inspect_report_restore_check(cli, path);
-    return code;
+    return code == CLI_OK ? retain_apply(cli, path) : code;
 }
 
 static int back_up(struct cli *cli, const char *path)
@@ -286,7 +287,7 @@ static int cmd_backup(struct cli *cli)
     const char *const *of = cli->opt.of;
     const char *path = cli->opt.args[1];
 
-    if (backup_args_check(cli) != CLI_OK)
+    if (backup_args_check(cli) != CLI_OK || retain_check(cli) != CLI_OK)
         return CLI_USAGE;
     if (!of[OPT_VERIFY] && !of[OPT_LIST])
         return back_up(cli, path);
@@ -309,14 +310,22 @@ const struct verb verb_backup = {
              "Ctrl-C, run the command again.\n\n"
              "When an administrator backs up all buckets, the run also includes users,\n"
              "password hashes, roles and revoked keys. The files are not encrypted.\n\n"
+             "DIR may be rclone:REMOTE/PATH, for object storage or another host. Define REMOTE\n"
+             "with `rclone config`; a crypt remote encrypts. Files pass through $TMPDIR or\n"
+             "/var/tmp, unencrypted: about 200 MiB, and up to 4 MiB for each bucket. RCLONE_*\n"
+             "variables tune retries and bandwidth.\n\n"
+             "--retain keeps what a restore to any time in that window needs, and the last\n"
+             "backup of each cluster and key range. It starts a new chain once per window, so\n"
+             "runs stay for up to twice that time. It deletes nothing from a damaged backup.\n\n"
              "Both a backup and --verify report anything that would block a restore. --list\n"
              "shows which runs can be deleted. --verify and --list work without a cluster.",
     .examples = "  quoit backup /backups/shop\n"
                 "  quoit backup /backups/orders -b orders --exact\n"
+                "  quoit backup rclone:s3/backups/shop --retain 14d\n"
                 "  quoit backup /backups/shop --verify\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_EXACT,
-                       OPT_NO_USERS, OPT_VERIFY, OPT_LIST),
+                       OPT_NO_USERS, OPT_RETAIN, OPT_VERIFY, OPT_LIST),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},

@@ -7,6 +7,7 @@
 
 #include "client/command/backup/backup_args.h"
 #include "client/command/backup/restorability.h"
+#include "client/command/backup/retain.h"
 #include "client/command/progress.h"
 
 static const char *bucket_of(const struct cli *cli)
@@ -156,7 +157,6 @@ static bool mark_needed(struct catalog *a, bool *is_needed)
 {
     CLEANUP(links_deinit) struct links last = {0};
     const struct manifest *newest = catalog_manifest(a, 0), *users;
-    struct link parent;
 
     if (!newest || !catalog_buckets(a, newest, NULL, &last))
         return false;
@@ -172,18 +172,7 @@ static bool mark_needed(struct catalog *a, bool *is_needed)
         return false;
     if (users)
         mark(a, users->run, is_needed);
-    for (size_t i = a->n_runs; i-- > 0;) {
-        const struct manifest *run = is_needed[i] ? a->runs[i].manifest : NULL;
-
-        for (size_t j = 0; run && j < run->n_parts; j++) {
-            if (run->parts[j].parent == 0)
-                continue;
-            if (!catalog_parent(a, (struct link){run, &run->parts[j]}, &parent))
-                return false;
-            mark(a, parent.run->run, is_needed);
-        }
-    }
-    return true;
+    return retain_mark_rest(a, is_needed);
 }
 
 static void add_row(struct table *table, const struct manifest *run, struct totals t,

@@ -62,6 +62,8 @@ struct manifest {
     uint64_t barrier_ms; /* it holds whole transactions, and none that began after this time */
     uint32_t pause_ms;   /* the longest time for which it held back commits */
     bool is_torn;        /* no barrier has held, so it may hold part of a transaction */
+    /* Of an archived period, else 0: the id of its mark, and the generation of its write fence. */
+    uint64_t archive_id, fence;
     struct stored users;
     struct part *parts;
     size_t n_parts;

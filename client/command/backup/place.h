@@ -56,8 +56,7 @@ bool place_fail(struct place *p, const char *format, ...) __attribute__((format(
 
 /* Fills the empty *ret with the entries of `folder` ("": the top), sorted by name. Unless `descend`
  * is NULL, adds the entries of the subfolders whose names begin with it. A folder that does not
- * exist is empty, except for the top of a local place. Subfolders that do not begin with `descend`
- * may be left out. */
+ * exist is empty, except for the top of a local place. */
 bool place_list(struct place *p, const char *folder, const char *descend, struct listing *ret);
 
 /* Passes a file to `take`, piece by piece. If `take` returns false, `why` is empty. */

@@ -104,7 +104,7 @@ bool remote_list(struct place *p, const char *folder, const char *descend, struc
 {
     CLEANUP(buf_deinit) struct buf text = {0};
     struct text path = remote_path(p, folder);
-    struct text filter = text_format("+ /*\n+ /%s*/*\n- **\n", descend ? descend : "");
+    struct text filter = text_format("+ /*\n+ /*/\n+ /%s*/*\n- **\n", descend ? descend : "");
     struct rclone r = {0};
     char *rest = NULL;
     bool is_listed = rclone_start(&r,

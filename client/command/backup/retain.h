@@ -1,0 +1,28 @@
+/* retain: `backup --retain TIME` deletes the runs that no restore to a time in that window needs.
+ *
+ * A run is *superseded* by a later one of the same cluster, buckets and key range that ended before
+ * the window. It is deleted unless a run that stays builds on it. So the last backup of anything
+ * stays, however old it is. Archives stay too. Nothing is deleted while a manifest is
+ * unreadable, or a run that stays is damaged.
+ *
+ * Each run is first hidden in one step, the newest first, and only then loses its files. After a
+ * crash all visible runs therefore have their chains, and the next --retain removes the rest.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_RETAIN_H
+#define QUOIT_CLIENT_BACKUP_RETAIN_H
+
+#include "client/command/backup/catalog.h"
+
+/* CLI_OK, or CLI_USAGE after a message. */
+int retain_check(const struct cli *cli);
+/* Call it after a run is complete. It does nothing without --retain. Returns an exit code. */
+int retain_apply(const struct cli *cli, const char *path);
+/* True if a run that built on `parent` would depend on one from before the window. It must then be
+ * full, or no chain would ever end. */
+bool retain_ends_chain(const struct cli *cli, struct catalog *a, const struct manifest *parent);
+
+/* `is_needed` has a flag for each run. Sets those of the archives, and of the last run of each key
+ * range; then those of all runs that the flagged ones build on. */
+bool retain_mark_rest(struct catalog *a, bool *is_needed);
+
+#endif
