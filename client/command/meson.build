@@ -81,6 +81,8 @@ quoit_sources = files(
   'range/stream.c', 'users/access_cmd.c', 'verbs.c',
   'query/result_table.c', 'query/printer.c', 'query/query_input.c', 'query/write_statement.c',
   'simulate/workload_reader.c', 'simulate/view.c',
+  'follow/background.c', 'follow/buckets.c', 'follow/follower.c', 'follow/log_writer.c',
+  'follow/runs.c',
   'watch/event_line.c', 'watch/feed_loop.c', 'watch/state_file.c',
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
   'copy/concurrent_copy_guard.c', 'copy/target_definition.c',
@@ -141,6 +143,7 @@ backup_lib = static_library('quoitbackup', [
     'backup/place.c', 'backup/remote.c', 'backup/rclone.c', 'backup/spool.c',
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/key_range.c',
+    'backup/instant.c', 'backup/log_reader.c', 'backup/segment.c',
     'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',
     'backup/definition_diff.c', 'backup/restorability.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)

@@ -118,6 +118,9 @@
     X(OPT_REDIS_TLS, 0, "redis-tls", "DIR", NULL, "certificates for rediss:// [the system's]")     \
     X(OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "stop after N bad lines")                        \
     X(OPT_REJECTS, 0, "rejects", "FILE", NULL, "write rejected lines to FILE")                     \
+    X(OPT_FOLLOW, 0, "follow", NULL, NULL, "keep running, and log each change for restore --at")   \
+    X(OPT_CONSISTENT_EVERY, 0, "consistent-every", "5m", NULL,                                     \
+      "with --follow: between runs, or off [5m]")                                                  \
     X(OPT_FULL, 0, "full", NULL, NULL, "full backup instead of an incremental one")                \
     X(OPT_CONSISTENT, 0, "consistent", NULL, NULL, "whole transactions: pauses them briefly")      \
     X(OPT_EXACT, 0, "exact", NULL, NULL, "snapshot: repeat until two passes agree")                \

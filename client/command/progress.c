@@ -127,6 +127,11 @@ void interrupt_second_exits(int code)
     second_exit_code = code;
 }
 
+void interrupt_forget(void)
+{
+    got_signal = false;
+}
+
 bool interrupted(void)
 {
     return got_signal;

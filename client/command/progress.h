@@ -31,6 +31,8 @@ void interrupt_catch(void);
 /* From now on SIGHUP sets the flag too, unless it is ignored, as under nohup(1). */
 void interrupt_catch_hangup(void);
 bool interrupted(void);
+/* Clears the flag, for a child process whose work must go on while its parent stops. */
+void interrupt_forget(void);
 /* The same, for quoit_stop_when. */
 bool interrupt_stops(void *unused);
 /* True once this time has passed since the first signal. Requests under way get a time-out to end

@@ -98,6 +98,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'order': [1, [quoitd, quoit_exe, proto_dir]],
     'order_faults': [2, [quoitd, quoit_exe, proto_dir]],
     'backup': [4, [quoitd, quoit_exe, meson.project_source_root()]],
+    'backup_follow': [3, [quoitd, quoit_exe]],
     'import_templates': [1, [quoitd, quoit_exe]],
     'redis_import': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
@@ -206,6 +207,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'sql_statements 2', 'sql_statements 3', 'sql_statements 4', 'gateway_server 2',
     'early_warnings', 'gateway_outcomes 2', 'gateway_retries', 'distant_move', 'sql_engine 3',
+    'backup_follow',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'gateway_rights 1',
@@ -246,6 +248,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     test(name + ' short', e2e_python, suite: ['e2e', 'nodes'], kwargs: e2e_test,
       args: ['-B', files('cluster/test_' + name + '.py'), e2e_tests[name][1], case])
   endforeach
+  test('backup_follow short', e2e_python, suite: ['e2e', 'medium'], kwargs: e2e_test,
+    args: ['-B', files('command/test_backup_follow.py'), quoitd, quoit_exe,
+      'each_restore_point_has_its_state_and_a_stop_loses_nothing'])
   # With sorted runs so small that flushes and compactions never stop.
   foreach part : range(1, e2e_tests['chaos'][0] + 1)
     test('chaos with runs @0@'.format(part), e2e_python, suite: ['e2e', 'nodes', 'long'],

@@ -185,6 +185,8 @@ ROOMS = {
                                       "client/command/limit/view.h", "client/command/backup",
                                       "client/command/admin/bucket_policy.h",
                                       "client/command/watch/feed_loop.h"),
+    "client/command/follow": COMMAND + (
+        "client/command/backup", "client/command/watch/feed_loop.h", "proto/tls/secret_file.h"),
     "client/command/gateway": COMMAND + ("client/command/users/view.h", "client/sql/no_sqlite.h",
                                          "proto/tls", "client/command/query/printer.h"),
     "client/command/import": COMMAND + ("proto/tls/tls_files.h",),

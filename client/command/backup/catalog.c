@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/command/backup/segment.h"
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
@@ -114,7 +115,7 @@ static bool note_entry(struct catalog *a, const struct place_entry *entry, size_
 
     if (unfinished)
         a->unfinished = unfinished;
-    else if (!number && is_stranger(name))
+    else if (!number && is_stranger(name) && !(a->place.remote && !strcmp(name, LOG_FOLDER)))
         a->stranger = text_safe(name);
     if (!number || is_deleted(a, entry) ||
         (has_suffix && !may_exist(a, text_format("%s/" CATALOG_COMPLETE, name).s)))
@@ -201,7 +202,7 @@ struct text catalog_file_path(const struct catalog *a, const struct manifest *ru
 
 void catalog_expect(struct catalog *a, const struct manifest *run, const struct stored *file)
 {
-    if (file->name)
+    if (file->name && !run->read)
         place_expect(&a->place, name_of(a, run, file->name).s, file->n_bytes);
 }
 
@@ -269,6 +270,8 @@ bool catalog_read(struct catalog *a, const struct manifest *run, const struct st
     uint64_t offset;
     bool is_read;
 
+    if (run->read)
+        return run->read(run, file, take, ctx);
     if (!has_its_size(a, name.s, file, &st))
         return false;
     r.summer = summer_new();

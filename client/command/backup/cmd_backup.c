@@ -12,6 +12,7 @@
 
 #include "client/command/backup/backup_args.h"
 #include "client/command/backup/bucket_backup.h"
+#include "client/command/backup/cmd_backup.h"
 #include "client/command/backup/inspect.h"
 #include "client/command/backup/retain.h"
 #include "client/command/backup/users.h"
@@ -98,9 +99,8 @@ static int list_buckets(struct backup *b, struct shares *ret)
     return bucket_backup_check_permissions(b, told.buckets + first, ret->n);
 }
 
-static int connect_to_cluster(struct backup *b)
+int backup_connect(struct cli *cli)
 {
-    struct cli *cli = b->cli;
     int code;
 
     if (cli->config.level == QUOIT_ONE && opt_is_typed(&cli->opt, OPT_CONSISTENCY))
@@ -116,7 +116,7 @@ static int connect_to_cluster(struct backup *b)
     interrupt_catch();
     interrupt_catch_hangup();
     quoit_stop_when(cli->q, interrupt_stops, NULL);
-    return ask_cluster(b);
+    return CLI_OK;
 }
 
 /* ---- the run ------------------------------------------------------------------------------- */
@@ -237,14 +237,16 @@ static int write_run(struct backup *b, const struct shares *shares, struct text 
     return code == CLI_OK ? staging_finish(&b->staging, &b->catalog, &b->manifest) : code;
 }
 
-static int add_run(struct backup *b, struct shares *shares, const char *path)
+static int add_run(struct backup *b, struct shares *shares, const char *path, struct run_id *ret)
 {
     struct cli *cli = b->cli;
     struct text users = {""};
     int code = backup_args_keys(cli, &b->manifest.keys);
 
     if (code == CLI_OK)
-        code = connect_to_cluster(b);
+        code = backup_connect(cli);
+    if (code == CLI_OK)
+        code = ask_cluster(b);
     b->manifest.began_ms = clock_wall_ms();
     b->manifest.is_exact = cli->opt.of[OPT_EXACT] != NULL;
     if (code == CLI_OK)
@@ -262,6 +264,7 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
         return report_exit(code, "backup: %snothing of this run is kept%s.",
                            code == CLI_INTERRUPTED ? "interrupted; " : "",
                            b->catalog.n_runs > 0 ? ", and the earlier runs are as they were" : "");
+    *ret = (struct run_id){b->manifest.run, b->manifest.sum};
     /* Also with --quiet: such a run would pass for a backup of all. */
     if (backup_args_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
@@ -271,11 +274,11 @@ static int add_run(struct backup *b, struct shares *shares, const char *path)
     return code == CLI_OK ? retain_apply(cli, path) : code;
 }
 
-static int back_up(struct cli *cli, const char *path)
+int backup_add_run(struct cli *cli, const char *path, struct run_id *ret)
 {
     struct backup b = {.cli = cli, .staging = STAGING_NONE};
     struct shares shares = {0};
-    int code = add_run(&b, &shares, path);
+    int code = add_run(&b, &shares, path, ret);
 
     shares_deinit(&shares);
     backup_deinit(&b);
@@ -289,8 +292,12 @@ static int cmd_backup(struct cli *cli)
 
     if (backup_args_check(cli) != CLI_OK || retain_check(cli) != CLI_OK)
         return CLI_USAGE;
+    if (of[OPT_FOLLOW])
+        return cmd_backup_follow(cli, path);
+    if (of[OPT_CONSISTENT_EVERY])
+        return report_usage(cli, "--consistent-every needs --follow");
     if (!of[OPT_VERIFY] && !of[OPT_LIST])
-        return back_up(cli, path);
+        return backup_add_run(cli, path, &(struct run_id){0});
     if (cli_check_options(cli, of[OPT_VERIFY] ? "backup --verify" : "backup --list",
                           OPTIONS(of[OPT_VERIFY] ? OPT_VERIFY : OPT_LIST)) != CLI_OK)
         return CLI_USAGE;
@@ -308,6 +315,9 @@ const struct verb verb_backup = {
              "run started. It may contain part of a transaction unless you give --exact, which\n"
              "needs writers to pause briefly. An incomplete run is ignored: after a failure or\n"
              "Ctrl-C, run the command again.\n\n"
+             "--follow keeps running. It turns on missing change feeds, logs a restore point\n"
+             "each second, and adds a --consistent run every 5 minutes; with\n"
+             "--consistent-every off, a plain one. It outlasts outages, and warns of lag.\n\n"
              "When an administrator backs up all buckets, the run also includes users,\n"
              "password hashes, roles and revoked keys. The files are not encrypted.\n\n"
              "DIR may be rclone:REMOTE/PATH, for object storage or another host. Define REMOTE\n"
@@ -324,8 +334,9 @@ const struct verb verb_backup = {
                 "  quoit backup rclone:s3/backups/shop --retain 14d\n"
                 "  quoit backup /backups/shop --verify\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_EXACT,
-                       OPT_NO_USERS, OPT_RETAIN, OPT_VERIFY, OPT_LIST),
+    .options =
+        OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_EXACT, OPT_FOLLOW,
+                OPT_CONSISTENT_EVERY, OPT_NO_USERS, OPT_RETAIN, OPT_VERIFY, OPT_LIST),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},

@@ -116,3 +116,16 @@ int compressor_finish(struct compressor *p)
 {
     return pack(p, ZSTD_e_end) < 0 ? -1 : fsync(p->fd);
 }
+
+int compressor_pack(struct slice lines, struct buf *out)
+{
+    size_t n = ZSTD_compressBound(lines.len);
+
+    if (buf_reserve(out, n) < 0)
+        return no_memory();
+    n = ZSTD_compress(out->data + out->len, n, lines.data, lines.len, 1);
+    if (ZSTD_isError(n))
+        return no_memory();
+    out->len += n;
+    return 0;
+}

@@ -17,4 +17,7 @@ int compressor_add(struct compressor *p, const struct line_record *record, bool 
 /* Ends the frame, and syncs the file. */
 int compressor_finish(struct compressor *p);
 
+/* Appends some lines to *out as one frame. */
+int compressor_pack(struct slice lines, struct buf *out);
+
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/command/backup/backup_args.h"
+#include "client/command/backup/log_reader.h"
 #include "client/command/backup/restorability.h"
 #include "client/command/backup/retain.h"
 #include "client/command/progress.h"
@@ -189,6 +190,30 @@ static void add_row(struct table *table, const struct manifest *run, struct tota
               text_count(t.n_lines).s, text_bytes(t.n_bytes).s, is_needed ? "yes" : "no");
 }
 
+static json_t *windows_json(const struct log *log)
+{
+    json_t *list = json_array();
+
+    for (const struct log_window *w = log->windows + log->n_windows; w > log->windows; w--)
+        json_array_append_new(
+            list, FIELDS({field_int("from_ms", w[-1].from_ms), field_int("to_ms", w[-1].to_ms)}));
+    return list;
+}
+
+static void print_windows(const struct log *log)
+{
+    if (log->n_windows > 0)
+        printf("Restore points, for `quoit restore --at`; they need the runs of their time:\n");
+    for (size_t i = log->n_windows; i-- > 0;) {
+        const struct log_window *w = &log->windows[i];
+
+        printf("  %s to %s%s\n", text_moment(w->from_ms).s, text_moment(w->to_ms).s,
+               w->is_damaged ? ", then DAMAGED" : "");
+        if (i > 0 && w[-1].from_ms > w->to_ms)
+            printf("  a gap of %s\n", text_seconds((w[-1].from_ms - w->to_ms) / 1000).s);
+    }
+}
+
 static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_needed)
 {
     struct table table = {.columns = {{"RUN", COLUMN_RIGHT | COLUMN_GROWS},
@@ -199,8 +224,11 @@ static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_n
                                       {"SIZE", COLUMN_RIGHT | COLUMN_GROWS},
                                       {"NEEDED", COLUMN_LEFT}}};
     json_t *list = cli_is_json(cli) ? json_array() : NULL;
+    CLEANUP(log_close) struct log log = {0};
     int code = CLI_OK;
 
+    if (!log_open(&log, a) || !log_find_windows(&log, SIZE_MAX))
+        code = report_exit(CLI_ERROR, "backup: %s.", a->why.s);
     for (size_t i = 0; i < a->n_runs; i++) {
         const struct manifest *run = catalog_at(a, i);
 
@@ -214,10 +242,15 @@ static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_n
         else
             add_row(&table, run, totals_of(cli, run), is_needed[i]);
     }
-    if (!cli_is_json(cli))
+    if (!cli_is_json(cli)) {
         table_print(&table);
-    else if (cli_json_print(cli, FIELDS({field_json("runs", list)})) != CLI_OK)
+        print_windows(&log);
+    } else if (cli_json_print(cli, FIELDS({field_json("runs", list),
+                                           FIELD_IF(log.n_windows > 0,
+                                                    field_json("windows", windows_json(&log)))})) !=
+               CLI_OK) {
         return CLI_ERROR;
+    }
     return code;
 }
 
@@ -352,6 +385,40 @@ static void check_runs(struct check *c)
     progress_clear(&c->progress);
 }
 
+/* Reads all that a restore point of the window could need. */
+static bool check_window(struct check *c, const struct log *log, const struct log_window *w)
+{
+    struct log_walk walk = {0};
+    size_t run, from = 0;
+
+    for (size_t i = w->last + 1; i-- > w->first;) {
+        if ((i == w->first || log->folders[i - 1].base != log->folders[i].base) &&
+            !log_find_base(log, i, &run, &from))
+            return false;
+    }
+    if (!log_walk(log, from, w->last, &walk))
+        return false;
+    c->n_files += walk.n_files;
+    c->n_bytes += walk.n_bytes;
+    if (walk.is_torn)
+        report("backup: the log has an incomplete block after %s, as a crash leaves it. A restore "
+               "ignores that block.",
+               text_moment(w->to_ms).s);
+    return true;
+}
+
+static void check_log(struct check *c)
+{
+    CLEANUP(log_close) struct log log = {0};
+
+    if (!log_open(&log, &c->catalog) || !log_find_windows(&log, SIZE_MAX))
+        note_fault(c);
+    for (size_t i = log.n_windows; i-- > 0 && !interrupted();) {
+        if (!check_window(c, &log, &log.windows[i]))
+            note_fault(c);
+    }
+}
+
 static int tell_check(struct check *c)
 {
     CLEANUP(restore_check_deinit)
@@ -392,6 +459,7 @@ int inspect_verify(const struct cli *cli, const char *path)
         interrupt_catch();
         progress_init(&c.progress, cli, "verify");
         check_runs(&c);
+        check_log(&c);
         code = interrupted() ? CLI_INTERRUPTED : tell_check(&c);
     }
     json_decref(c.faults);

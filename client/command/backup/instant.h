@@ -23,7 +23,8 @@ struct instant {
     const struct manifest *barrier; /* the run to which strong buckets go back; NULL: none does */
     bool may_split;  /* a strong bucket comes from the log, and may hold part of a transaction */
     bool is_refused; /* after a failure: the backup does not cover the time; nothing is damaged */
-    struct instant_log *log; /* private */
+    struct text without_feed; /* names of buckets that are only as new as `run`, or absent; or "" */
+    struct instant_log *log;  /* private */
 };
 
 /* Fills the zeroed *ret, which is to be ended also after a failure, for one bucket or with NULL for

@@ -83,7 +83,7 @@ static struct field field_stored(const char *name, const struct stored *file)
                               field_text("sha256", file->sum.hex)}));
 }
 
-static json_t *drops_json(const struct part *part)
+json_t *part_drops_json(const struct part *part)
 {
     json_t *list = json_array();
 
@@ -115,7 +115,7 @@ static json_t *part_json(const struct part *part)
         field_int("puts", part->n_puts),
         field_int("deletes", part->n_deletes),
         FIELD_IF(part->has_types, field_bool("types", true)),
-        field_json("drops", drops_json(part)),
+        field_json("drops", part_drops_json(part)),
         field_int("newest_ms", part->newest_ms),
         field_stored("lines", &part->lines),
         field_stored("token", &part->token),

@@ -68,6 +68,9 @@ struct manifest {
     struct part *parts;
     size_t n_parts;
     struct checksum sum; /* set by manifest_format and manifest_parse */
+    /* Set if it stands for a part of the log (instant.h): then this does catalog_read's work. */
+    bool (*read)(const struct manifest *run, const struct stored *file,
+                 bool (*take)(void *ctx, struct slice bytes), void *ctx);
 };
 
 void part_deinit(struct part *part);
@@ -79,6 +82,8 @@ bool manifest_same_cluster(const struct manifest *a, const struct manifest *b);
 const struct part *manifest_find(const struct manifest *m, const char *bucket);
 /* The bucket's definition, which the caller releases. NULL: no memory. */
 json_t *part_definition(const struct part *part);
+/* The array `drops`, which the caller releases. NULL: no memory. */
+json_t *part_drops_json(const struct part *part);
 /* Appends a drop with these bounds, behind the lines that the part has. 0 or -ERR_NO_MEMORY. */
 int part_add_drop(struct part *part, struct slice start, struct slice end, bool by_first_part);
 

@@ -121,7 +121,7 @@ static bool play_part(struct player *p)
     p->n_lines = 0;
     if (!catalog_read(p->catalog, p->link->run, &part->lines, play_bytes, p))
         return false;
-    if (!decompressor_is_whole(p->decompressor) || p->text.len > 0 ||
+    if ((part->lines.n_bytes > 0 && !decompressor_is_whole(p->decompressor)) || p->text.len > 0 ||
         p->n_lines != part->n_puts + part->n_deletes)
         return fail(p, -ERR_CORRUPT, "its line count differs from the manifest's");
     return true;

@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 
+#include "client/command/backup/log_reader.h"
 #include "client/command/progress.h"
 #include "proto/base/number.h"
 #include "proto/os/file.h"
@@ -216,6 +217,17 @@ static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
     return true;
 }
 
+/* The catalog is listed again, since it still has the runs that were just deleted. */
+static bool prune_log(struct catalog *a, const char *path)
+{
+    CLEANUP(log_close) struct log log = {0};
+
+    if (!listing_find(&a->files, LOG_FOLDER))
+        return true;
+    catalog_close(a);
+    return catalog_open(a, path) && log_open(&log, a) && log_prune(&log);
+}
+
 int retain_apply(const struct cli *cli, const char *path)
 {
     CLEANUP(catalog_close) struct catalog a = {0};
@@ -226,6 +238,7 @@ int retain_apply(const struct cli *cli, const char *path)
 
         is_done = is_needed ? prune(cli, &a, is_needed) : catalog_fail(&a, "out of memory");
         free(is_needed);
+        is_done = is_done && prune_log(&a, path);
     }
     if (is_done)
         return CLI_OK;

@@ -1,0 +1,391 @@
+/* instant: see instant.h.
+ *
+ * Replaying changes that the base already has does no harm. A run becomes a base only after the
+ * follower has caught up with its end, so a key's last change in the log is as new as the run's.
+ */
+#include "client/command/backup/instant.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/command/backup/json_members.h"
+#include "client/command/backup/log_reader.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
+
+/* Runs in a row that failed to hold whole transactions. An older barrier would cost more writes
+ * than whole transactions are worth. */
+#define TORN_RUNS_MAX 12u
+
+struct instant_log {
+    struct manifest run; /* has a part for each bucket of the log. First: read_lines casts it */
+    struct {
+        uint64_t reset; /* the block from which the log alone holds the bucket; 0: none */
+        bool is_strong, has_feed;
+    } of[LIMIT_BUCKETS_MAX]; /* by the index of the part */
+    struct log log;
+    size_t from, folder; /* the first folder to replay; that of the restore point */
+    uint64_t at_ms;
+    uint64_t last_block, caught_up_ms; /* of the restore point */
+    json_t *pending;                   /* headers since the last restore point */
+};
+
+void instant_deinit(struct instant *instant)
+{
+    links_deinit(&instant->lasts);
+    if (!instant->log)
+        return;
+    manifest_deinit(&instant->log->run);
+    log_close(&instant->log->log);
+    json_decref(instant->log->pending);
+    free(instant->log);
+    instant->log = NULL;
+}
+
+static bool is_set(const json_t *object, const char *name)
+{
+    return json_is_true(json_object_get(object, name));
+}
+
+/* ---- the lines of a part ------------------------------------------------------------------- */
+
+struct reading {
+    const struct instant_log *l;
+    size_t part;
+    place_take take;
+    void *ctx;
+};
+
+static bool pass_frame(struct log_walk *walk, const struct block *block)
+{
+    const struct reading *r = walk->ctx;
+    const json_t *entries = json_object_get(block->header, "buckets");
+    struct slice rest = block->frames, frame;
+
+    walk->is_done = walk->block == r->l->last_block;
+    for (size_t i = 0; walk->block >= r->l->of[r->part].reset && i < json_array_size(entries);
+         i++) {
+        const json_t *entry = json_array_get(entries, i);
+
+        if (slice_take(&rest, member_number(entry, "bytes"), &frame) && frame.len > 0 &&
+            !strcmp(member_text(entry, "name"), r->l->run.parts[r->part].bucket))
+            return r->take(r->ctx, frame);
+    }
+    return true;
+}
+
+static bool read_lines(const struct manifest *run, const struct stored *file, place_take take,
+                       void *ctx)
+{
+    struct reading r = {.l = (const struct instant_log *)run, .take = take, .ctx = ctx};
+    struct log_walk walk = {.take = pass_frame, .ctx = &r};
+
+    while (&run->parts[r.part].lines != file)
+        r.part++;
+    return !take || file->n_bytes == 0 || log_walk(&r.l->log, r.l->from, r.l->folder, &walk);
+}
+
+/* ---- from headers to parts ----------------------------------------------------------------- */
+
+static bool add_drop(struct part *part, const json_t *drop)
+{
+    CLEANUP(arena_deinit) struct arena arena;
+    struct slice start, end;
+
+    arena_init(&arena, SIZE_MAX);
+    if (!member_bytes(drop, "start", &arena, &start) || !member_bytes(drop, "end", &arena, &end) ||
+        part_add_drop(part, start, end, is_set(drop, "by_first_part")) < 0)
+        return false;
+    part->drops[part->n_drops - 1].n_lines_before += member_number(drop, "lines_before");
+    return true;
+}
+
+static bool add_entry(struct instant_log *l, uint64_t block, const json_t *entry)
+{
+    const json_t *definition = json_object_get(entry, "definition");
+    const json_t *drops = json_object_get(entry, "drops");
+    const struct part *known = manifest_find(&l->run, member_text(entry, "name"));
+    size_t i = known ? (size_t)(known - l->run.parts) : l->run.n_parts;
+    struct part *part = &l->run.parts[i];
+
+    if (is_set(entry, "gone")) {
+        if (known) {
+            part_deinit(part);
+            *part = l->run.parts[--l->run.n_parts];
+            l->of[i] = l->of[l->run.n_parts];
+        }
+        return true;
+    }
+    if (!known) {
+        if (i == LIMIT_BUCKETS_MAX)
+            return false;
+        *part = (struct part){.bucket = strdup(member_text(entry, "name")),
+                              .bucket_id = (uint32_t)member_number(entry, "id"),
+                              .lines.name = strdup("../" LOG_FOLDER)};
+        l->of[l->run.n_parts++].reset = is_set(entry, "new") ? block : 0;
+    }
+    if (definition) {
+        free(part->definition);
+        part->definition = json_dumps(definition, JSON_COMPACT);
+        l->of[i].is_strong = !strcmp(member_text(definition, "kind"), "strong");
+        l->of[i].has_feed = member_number(definition, "feed_ms") > 0;
+    }
+    for (size_t j = 0; j < json_array_size(drops); j++) {
+        if (!add_drop(part, json_array_get(drops, j)))
+            return false;
+    }
+    part->n_puts += member_number(entry, "puts");
+    part->n_deletes += member_number(entry, "deletes");
+    part->lines.n_bytes += member_number(entry, "bytes");
+    part->has_types |= is_set(entry, "types");
+    part->newest_ms = max_u64(part->newest_ms, member_number(entry, "newest_ms"));
+    return part->bucket && part->lines.name && part->definition;
+}
+
+static bool add_pending(struct instant_log *l)
+{
+    for (size_t i = 0; i < json_array_size(l->pending); i++) {
+        const json_t *header = json_array_get(l->pending, i);
+        const json_t *entries = json_object_get(header, "buckets");
+
+        l->last_block = member_number(header, "block");
+        l->run.ended_ms = member_number(header, "point_ms");
+        l->caught_up_ms = member_number(header, "caught_up_ms");
+        for (size_t j = 0; j < json_array_size(entries); j++) {
+            if (!add_entry(l, l->last_block, json_array_get(entries, j)))
+                return false;
+        }
+    }
+    return json_array_clear(l->pending) == 0;
+}
+
+/* The pass goes on to the first restore point after the time, which shows that none is missing. */
+static bool add_block(struct log_walk *walk, const struct block *block)
+{
+    struct instant_log *l = walk->ctx;
+    uint64_t point_ms = member_number(block->header, "point_ms");
+    bool is_early = walk->folder < l->folder;
+
+    walk->is_done = !is_early && point_ms >= l->at_ms;
+    if (!is_early && point_ms > l->at_ms)
+        return true;
+    return (json_array_append(l->pending, block->header) == 0 &&
+            (!(is_early || is_set(block->header, "point")) || add_pending(l))) ||
+           catalog_fail(l->log.catalog, "out of memory");
+}
+
+/* ---- choosing ------------------------------------------------------------------------------ */
+
+static bool refuse_time(const struct log *log, uint64_t at_ms)
+{
+    uint64_t before_ms = 0, after_ms = UINT64_MAX;
+    struct text at = text_moment(at_ms);
+
+    for (const struct log_window *w = log->windows; w < log->windows + log->n_windows; w++) {
+        before_ms = w->to_ms < at_ms ? max_u64(before_ms, w->to_ms) : before_ms;
+        after_ms = w->from_ms > at_ms ? min_u64(after_ms, w->from_ms) : after_ms;
+    }
+    if (log->n_windows == 0)
+        return catalog_fail(log->catalog,
+                            "%s holds no continuous backup, which `quoit backup --follow` writes; "
+                            "--run restores one of its runs",
+                            log->catalog->path);
+    if (before_ms == 0)
+        return catalog_fail(log->catalog, "%s is before the first restore point, %s", at.s,
+                            text_moment(after_ms).s);
+    if (after_ms == UINT64_MAX)
+        return catalog_fail(log->catalog, "%s is after the last restore point, %s", at.s,
+                            text_moment(before_ms).s);
+    return catalog_fail(log->catalog,
+                        "%s is in a gap of the backup; the nearest restore points are %s and %s",
+                        at.s, text_moment(before_ms).s, text_moment(after_ms).s);
+}
+
+/* If the clock was set back, a time has occurred twice. Only the first holds nothing later. */
+static const struct log_window *window_at(const struct log *log, uint64_t at_ms)
+{
+    for (size_t i = log->n_windows; i-- > 0;) {
+        if (log->windows[i].from_ms <= at_ms && at_ms <= log->windows[i].to_ms)
+            return &log->windows[i];
+    }
+    return NULL;
+}
+
+/* True if the log, as of caught_up_ms, has all that the run guarantees. Runs that seem to be out of
+ * order show that their clocks cannot be compared. */
+static bool covers(const struct manifest *base, uint64_t caught_up_ms, const struct manifest *run)
+{
+    return manifest_same_cluster(base, run) &&
+           (run->run <= base->run ||
+            (base->began_ms <= run->began_ms && run->began_ms <= caught_up_ms));
+}
+
+/* True if the window's end is of use for a restore of the latest state. */
+static bool is_latest(const struct log *log, const struct log_window *w, const char *bucket)
+{
+    struct catalog *a = log->catalog;
+    uint32_t number = log->folders[w->last].base;
+    const struct manifest *base = catalog_manifest(a, number);
+
+    if (!base || (bucket && !base->has_all_buckets && !manifest_find(base, bucket)))
+        return false;
+    for (size_t i = catalog_index_behind(a, number); i < a->n_runs; i++) {
+        const struct manifest *run = catalog_at(a, i);
+
+        if (run && catalog_wants(a, run) && !covers(base, w->caught_up_ms, run) &&
+            (run->has_all_buckets || !manifest_same_cluster(base, run) ||
+             (bucket && manifest_find(run, bucket))))
+            return false;
+    }
+    return true;
+}
+
+/* Adds what runs of the place hold and the log does not: other buckets, or later states. */
+static bool add_other_runs(struct catalog *a, struct instant *t, const struct manifest *newest)
+{
+    CLEANUP(links_deinit) struct links others = {0};
+    struct link *at;
+
+    if (!catalog_find(a, newest, NULL, &others))
+        return false;
+    at = realloc(t->lasts.at, (t->lasts.n + others.n + 1) * sizeof(*at));
+    if (!at)
+        return catalog_fail(a, "out of memory");
+    t->lasts.at = at;
+    for (size_t j = 0; j < others.n; j++) {
+        size_t i = 0;
+
+        while (i < t->lasts.n && strcmp(at[i].part->bucket, others.at[j].part->bucket) != 0)
+            i++;
+        if (covers(t->run, t->caught_up_ms, others.at[j].run) &&
+            (i < t->lasts.n || t->run->has_all_buckets))
+            continue;
+        at[i] = others.at[j];
+        t->lasts.n += i == t->lasts.n;
+    }
+    return true;
+}
+
+static const struct manifest *find_barrier(struct catalog *a, size_t base, const struct instant *t)
+{
+    const struct manifest *run;
+    size_t i = base;
+
+    while (i + 1 < a->n_runs && (run = catalog_at(a, i + 1)) && run->ended_ms <= t->ms &&
+           run->began_ms >= t->run->began_ms)
+        i++;
+    for (i++; i-- > 0 && i + TORN_RUNS_MAX >= base && (run = catalog_at(a, i));) {
+        if (run->barrier_ms && catalog_wants(a, run) && manifest_same_cluster(run, t->run) &&
+            (run->has_all_buckets || !t->run->has_all_buckets))
+            return run;
+        if (i <= base && !run->is_torn)
+            break;
+    }
+    return NULL;
+}
+
+/* The run's part of the very same bucket, or none. */
+static struct link link_in(const struct manifest *run, const struct part *like)
+{
+    const struct part *part = run ? manifest_find(run, like->bucket) : NULL;
+
+    return (struct link){run, part && part->bucket_id == like->bucket_id ? part : NULL};
+}
+
+static bool choose_part(struct catalog *a, struct instant *t, size_t i,
+                        const struct manifest *barrier)
+{
+    struct instant_log *l = t->log;
+    struct part *part = &l->run.parts[i];
+    struct link in_base = link_in(t->run, part), last = link_in(barrier, part);
+
+    if (l->of[i].is_strong && last.part) {
+        t->barrier = barrier;
+    } else if (!l->of[i].has_feed) {
+        text_append(&t->without_feed, "%s%s", *t->without_feed.s ? ", " : "", part->bucket);
+        last = in_base;
+    } else if (l->of[i].reset || in_base.part) {
+        part->parent = l->of[i].reset ? 0 : t->run->run;
+        part->parent_sum = t->run->sum;
+        t->may_split |= l->of[i].is_strong;
+        last = (struct link){&l->run, part};
+    } else {
+        return catalog_fail(a,
+                            "run %" PRIu32 " lacks the bucket %s, which was dropped meanwhile; "
+                                           "choose a time before that run or after the next",
+                            t->run->run, part->bucket);
+    }
+    if (last.part)
+        t->lasts.at[t->lasts.n++] = last;
+    return true;
+}
+
+static bool choose_parts(struct catalog *a, struct instant *t, const char *bucket,
+                         const struct manifest *barrier)
+{
+    const struct manifest *run = &t->log->run;
+
+    t->lasts.at = calloc(run->n_parts + 1, sizeof(*t->lasts.at));
+    if (!t->lasts.at)
+        return catalog_fail(a, "out of memory");
+    for (size_t i = 0; i < run->n_parts; i++) {
+        if ((!bucket || !strcmp(bucket, run->parts[i].bucket)) && !choose_part(a, t, i, barrier))
+            return false;
+    }
+    t->is_refused = t->lasts.n == 0;
+    return !t->is_refused ||
+           catalog_fail(a,
+                        "as of %s the backup has no bucket%s%s; --at or --run chooses another time",
+                        text_moment(t->ms).s, bucket ? " " : "", bucket ? bucket : "");
+}
+
+static bool read_window(struct instant *t, const struct log_window *w, size_t *ret_base)
+{
+    struct instant_log *l = t->log;
+    struct catalog *a = l->log.catalog;
+    struct log_walk walk = {.take = add_block, .ctx = l};
+
+    for (l->folder = w->last; l->log.folders[l->folder].first_ms > l->at_ms;)
+        l->folder--;
+    l->pending = json_array();
+    l->run.parts = calloc(LIMIT_BUCKETS_MAX, sizeof(*l->run.parts));
+    if (!l->run.parts)
+        return catalog_fail(a, "out of memory");
+    if (!log_find_base(&l->log, l->folder, ret_base, &l->from) ||
+        !log_walk(&l->log, l->from, w->last, &walk))
+        return catalog_fail(a, "%s; --run restores a run without the log", a->why.s);
+    t->run = catalog_at(a, *ret_base);
+    t->ms = l->run.began_ms = l->run.ended_ms;
+    t->caught_up_ms = l->caught_up_ms;
+    l->run.run = l->log.folders[l->folder].base;
+    l->run.read = read_lines;
+    return t->run != NULL;
+}
+
+bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *bucket,
+                  struct instant *ret)
+{
+    struct instant_log *l = ret->log = calloc(1, sizeof(*l));
+    const struct manifest *newest = NULL;
+    const struct log_window *w;
+    size_t base = 0;
+
+    if (!l)
+        return catalog_fail(a, "out of memory");
+    l->at_ms = at_ms;
+    if (!log_open(&l->log, a) || !log_find_windows(&l->log, at_ms == INSTANT_LATEST ? 1 : SIZE_MAX))
+        return false;
+    w = at_ms == INSTANT_LATEST ? l->log.windows : window_at(&l->log, at_ms);
+    if (!w) {
+        ret->is_refused = true;
+        return refuse_time(&l->log, at_ms);
+    }
+    if (at_ms == INSTANT_LATEST) {
+        ret->run = newest = catalog_manifest(a, 0);
+        if (!ret->run || l->log.n_windows == 0 || !is_latest(&l->log, w, bucket))
+            return ret->run && catalog_buckets(a, ret->run, bucket, &ret->lasts);
+    }
+    return read_window(ret, w, &base) &&
+           choose_parts(a, ret, bucket, per_key ? NULL : find_barrier(a, base, ret)) &&
+           (!newest || bucket || add_other_runs(a, ret, newest));
+}

@@ -1,0 +1,276 @@
+/* log_reader: see log_reader.h. */
+#include "client/command/backup/log_reader.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/command/backup/json_members.h"
+#include "proto/base/err.h"
+
+/* A segment is read whole. The writer's are a tenth of this, unless definitions are huge. */
+#define SEGMENT_BYTES_MAX (128u << 20)
+
+static bool place_failed(struct catalog *a)
+{
+    return *a->place.why.s && catalog_fail(a, "%s", a->place.why.s);
+}
+
+bool log_open(struct log *log, struct catalog *a)
+{
+    CLEANUP(listing_deinit) struct listing names = {0};
+
+    *log = (struct log){.catalog = a};
+    if (listing_find(&a->files, LOG_FOLDER) && !place_list(&a->place, LOG_FOLDER, NULL, &names))
+        return place_failed(a);
+    log->folders = calloc(names.n + 1, sizeof(*log->folders));
+    log->windows = calloc(names.n + 1, sizeof(*log->windows));
+    if (!log->folders || !log->windows)
+        return catalog_fail(a, "out of memory");
+    for (size_t i = 0; i < names.n; i++)
+        log->n_folders +=
+            log_folder_parse(basename(names.at[i].name), &log->folders[log->n_folders]);
+    return true;
+}
+
+void log_close(struct log *log)
+{
+    free(log->folders);
+    free(log->windows);
+    *log = (struct log){0};
+}
+
+static bool same_session(const struct log_folder *a, const struct log_folder *b)
+{
+    return a->session == b->session && a->nonce == b->nonce;
+}
+
+static size_t session_end(const struct log *log, size_t i)
+{
+    while (i + 1 < log->n_folders && same_session(&log->folders[i], &log->folders[i + 1]))
+        i++;
+    return i;
+}
+
+static bool has_base(const struct log *log, size_t folder)
+{
+    size_t behind = catalog_index_behind(log->catalog, log->folders[folder].base);
+
+    return behind > 0 && log->catalog->runs[behind - 1].number == log->folders[folder].base;
+}
+
+/* ---- blocks -------------------------------------------------------------------------------- */
+
+/* Unless `all` is set, leaves out files that are no segments, such as partial uploads. */
+static bool list_files(const struct log *log, size_t folder, bool all, struct listing *ret)
+{
+    CLEANUP(listing_deinit) struct listing names = {0};
+    struct text path = log_folder_path(&log->folders[folder]);
+
+    if (!place_list(&log->catalog->place, path.s, NULL, &names))
+        return place_failed(log->catalog);
+    for (size_t i = 0; i < names.n; i++) {
+        const char *name = basename(names.at[i].name);
+
+        if ((all || !name[strspn(name, "0123456789")]) &&
+            !listing_add(ret, text_format("%s/%s", path.s, name).s, names.at[i].n_bytes))
+            return catalog_fail(log->catalog, "out of memory");
+    }
+    return true;
+}
+
+static bool collect(void *ctx, struct slice bytes)
+{
+    struct buf *file = ctx;
+
+    return file->len <= SEGMENT_BYTES_MAX && buf_append_slice(file, bytes) == 0;
+}
+
+static bool damaged(struct catalog *a, const char *name, struct log_walk *walk, const char *how)
+{
+    walk->is_damaged = true;
+    return catalog_fail(a, "%s %s", place_path(&a->place, name).s, how);
+}
+
+static bool take_block(struct catalog *a, const char *name, struct log_walk *walk,
+                       const struct block *block)
+{
+    uint64_t number = member_number(block->header, "block");
+
+    if (member_number(block->header, "format") != LOG_FORMAT)
+        return damaged(a, name, walk, "needs a later version of quoit");
+    if (walk->block && number != walk->block + 1)
+        return damaged(a, name, walk, "follows a segment that is damaged or missing");
+    walk->block = number;
+    return !walk->take || walk->take(walk, block);
+}
+
+static bool walk_segment(struct catalog *a, const char *name, struct log_walk *walk)
+{
+    CLEANUP(buf_deinit) struct buf file = {0};
+    struct block block;
+    struct slice rest;
+    int r = 0;
+
+    if (!place_read(&a->place, name, collect, &file))
+        return *a->place.why.s ? place_failed(a) : damaged(a, name, walk, "does not fit in memory");
+    walk->n_files++;
+    walk->n_bytes += file.len;
+    rest = buf_slice(&file);
+    while (!walk->is_done && (r = segment_next(&rest, &block)) == 0) {
+        bool is_taken = take_block(a, name, walk, &block);
+
+        json_decref(block.header);
+        if (!is_taken)
+            return false;
+    }
+    walk->is_torn = r == SEGMENT_END && rest.len > 0;
+    if (r == -ERR_NO_MEMORY)
+        return catalog_fail(a, "out of memory");
+    return r >= 0 || damaged(a, name, walk, "is damaged: a block does not match its checksum");
+}
+
+bool log_walk(const struct log *log, size_t first, size_t last, struct log_walk *walk)
+{
+    struct catalog *a = log->catalog;
+
+    for (walk->folder = first; walk->folder <= last && !walk->is_done; walk->folder++) {
+        CLEANUP(listing_deinit) struct listing files = {0};
+
+        if (!list_files(log, walk->folder, false, &files))
+            return false;
+        for (size_t i = 0; i < files.n; i++)
+            place_expect(&a->place, files.at[i].name, files.at[i].n_bytes);
+        for (size_t i = 0; i < files.n && !walk->is_done; i++) {
+            if (!walk_segment(a, files.at[i].name, walk))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* ---- windows ------------------------------------------------------------------------------- */
+
+static bool note_end(struct log_walk *walk, const struct block *block)
+{
+    struct log_window *window = walk->ctx;
+
+    window->to_ms = member_number(block->header, "point_ms");
+    window->caught_up_ms = member_number(block->header, "caught_up_ms");
+    return true;
+}
+
+/* Leaves to_ms at 0 if a crash has left the window's last folder without a block. */
+static bool find_end(const struct log *log, struct log_window *window)
+{
+    CLEANUP(listing_deinit) struct listing files = {0};
+    struct log_walk walk = {.take = note_end, .ctx = window};
+
+    if (!list_files(log, window->last, false, &files))
+        return false;
+    for (size_t i = files.n; i-- > 0 && !window->to_ms;) {
+        if (!walk_segment(log->catalog, files.at[i].name, &walk) && !walk.is_damaged)
+            return false;
+    }
+    window->is_damaged = walk.is_damaged;
+    if (walk.is_damaged && !window->to_ms)
+        window->to_ms = log->folders[window->last].first_ms;
+    return true;
+}
+
+bool log_find_windows(struct log *log, size_t n_max)
+{
+    const struct log_folder *f = log->folders;
+
+    for (size_t i = log->n_folders; i-- > 0 && log->n_windows < n_max;) {
+        struct log_window window = {.last = i};
+
+        if (has_base(log, i) && !find_end(log, &window))
+            return false;
+        if (!window.to_ms)
+            continue;
+        while (i > 0 && same_session(&f[i - 1], &f[i]) && f[i - 1].window == f[i].window &&
+               has_base(log, i - 1))
+            i--;
+        window.first = i;
+        window.from_ms = f[i].first_ms;
+        log->windows[log->n_windows++] = window;
+    }
+    return true;
+}
+
+/* ---- bases --------------------------------------------------------------------------------- */
+
+static bool note_base(struct log_walk *walk, const struct block *block)
+{
+    *(json_t **)walk->ctx = json_incref(json_object_get(block->header, "base"));
+    walk->is_done = true;
+    return true;
+}
+
+static bool read_base(const struct log *log, size_t folder, json_t **ret)
+{
+    struct text name = text_format("%s/000001", log_folder_path(&log->folders[folder]).s);
+    struct log_walk walk = {.take = note_base, .ctx = ret};
+
+    return walk_segment(log->catalog, name.s, &walk) &&
+           (*ret || damaged(log->catalog, name.s, &walk, "is damaged at its start"));
+}
+
+bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret_from)
+{
+    const struct log_folder *f = &log->folders[i];
+    struct catalog *a = log->catalog;
+    struct text path = place_path(&a->place, log_folder_path(f).s);
+    json_auto_t *base = NULL;
+    json_auto_t *start = NULL;
+    uint64_t n_back;
+
+    if (!read_base(log, i, &base))
+        return false;
+    n_back = f->number - member_number(base, "from");
+    if (n_back > i || !same_session(f - n_back, f) || (f - n_back)->number != f->number - n_back)
+        return catalog_fail(a, "%s needs an earlier folder of the log, which is missing", path.s);
+    *ret_from = i - n_back;
+    if (!read_base(log, *ret_from, &start)) /* a walk would not miss its very first blocks */
+        return false;
+    catalog_fail(a, "%s builds on another run %" PRIu32, path.s, f->base);
+    for (*ret_run = 0; *ret_run < a->n_runs; ++*ret_run) {
+        const struct manifest *run =
+            a->runs[*ret_run].number == f->base ? catalog_at(a, *ret_run) : NULL;
+
+        if (run && !strcmp(run->sum.hex, member_text(base, "sha256")))
+            return true;
+    }
+    return false;
+}
+
+/* A folder serves its own base, and runs that began while it was written: at most the next two
+ * bases. In the last session, these may be yet to come. */
+static bool is_needed(const struct log *log, size_t i)
+{
+    size_t end = session_end(log, i);
+
+    for (unsigned n_later = 0; n_later <= 2; i++) {
+        if (has_base(log, i))
+            return true;
+        if (i == end)
+            return end + 1 == log->n_folders;
+        n_later += log->folders[i + 1].base != log->folders[i].base;
+    }
+    return false;
+}
+
+bool log_prune(const struct log *log)
+{
+    for (size_t i = 0; i < log->n_folders; i++) {
+        CLEANUP(listing_deinit) struct listing files = {0};
+
+        if (is_needed(log, i))
+            continue;
+        if (!list_files(log, i, true, &files))
+            return false;
+        if (!place_remove(&log->catalog->place, &files))
+            return place_failed(log->catalog);
+    }
+    return true;
+}

@@ -1,0 +1,55 @@
+/* segment: the format of the log that `backup --follow` writes beside its runs. Pure.
+ *
+ *     log/000002-9f3a11c0-000005-1-1798779780000-17/000001
+ *         session, nonce, folder, window, time, base   segment
+ *
+ * A *session* is an unbroken sequence of numbered blocks, split into folders and segment files. A
+ * *block* holds the changes that were read within one second of the wall clock:
+ *
+ *     "quoit log\n"  SHA-256 and length of the rest "\n"  JSON header "\n"  a zstd frame per bucket
+ *
+ * A block is a *restore point* if the follower had caught up shortly before its end. A *window* is
+ * a series of restore points in close succession. Each new window or base run starts a folder, so
+ * the names tell where to look for a time. A folder's first block names all buckets; other blocks
+ * name only those that changed.
+ *
+ *     {"format": 1, "block": 812, "point": true,
+ *      "point_ms": ..., "caught_up_ms": ...,    both of the last restore point so far
+ *      "base": {"sha256": "...", "from": 4},    in a folder's first block: where a replay starts
+ *      "buckets": [{"name": "old", "gone": true},
+ *                  {"name": "sales", "new": false, "bytes": 310, "puts": 7, ...}]}
+ *
+ * A `new` bucket needs no run. `bytes` is the size of its frame; the rest is as in a manifest.
+ */
+#ifndef QUOIT_CLIENT_BACKUP_SEGMENT_H
+#define QUOIT_CLIENT_BACKUP_SEGMENT_H
+
+#include "client/command/cli.h"
+
+#define LOG_FOLDER "log"
+#define LOG_FORMAT 1
+#define SEGMENT_END 1 /* an outcome of segment_next */
+
+struct log_folder {
+    uint32_t session, nonce; /* the nonce tells apart two followers of one remote */
+    uint32_t number, window; /* within the session. Window 0 precedes the first restore point */
+    uint64_t first_ms;       /* of its first block, which is a restore point unless window is 0 */
+    uint32_t base;           /* the run on which its restore points build */
+};
+
+struct block {
+    json_t *header;
+    struct slice frames;
+};
+
+/* The path within the place. */
+struct text log_folder_path(const struct log_folder *f);
+bool log_folder_parse(const char *name, struct log_folder *ret);
+
+/* Appends a block. False: no memory, and nothing was appended. */
+bool segment_append(struct buf *segment, const struct block *block);
+/* Takes the next block from *rest; the caller releases its header. 0; SEGMENT_END: what is left, if
+ * anything, is a block that a crash has torn; -ERR_CORRUPT; -ERR_NO_MEMORY. */
+int segment_next(struct slice *rest, struct block *ret);
+
+#endif

@@ -1,0 +1,424 @@
+/* follower: see follower.h. */
+#include "client/command/follow/follower.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "client/command/backup/backup_args.h"
+#include "client/command/backup/cmd_backup.h"
+#include "client/command/backup/log_reader.h"
+#include "client/command/backup/staging.h"
+#include "proto/base/number.h"
+#include "proto/tls/secret_file.h"
+
+#define SECOND_MS 1000u
+#define ROUND_LEAD_MS 300u /* a round begins this long before its block ends */
+/* Each round leaves a request per watch at every worker for 5 s, and a worker holds 1024. So rounds
+ * are a second further apart for each this many watches. */
+#define ROUND_WATCHES 64u
+#define POINT_LAG_MS 4000u /* beyond the time between rounds; a block with more is no point */
+#define GAP_MS 10000u      /* between two restore points, from which a window ends */
+#define BLOCK_BYTES (4u << 20)
+#define TURN_EVENTS 1024u
+#define BATCH_EVENTS 256u
+#define IDLE_MS 10
+#define RUN_EVERY_MS 300000u
+#define WARN_LAG_MS 30000u
+#define REPORT_EVERY_MS 60000u
+#define STOP_NS 5000000000ull  /* for a last round after a signal, and as much again to store it */
+#define REQUESTS_MAX 65536u    /* one waits for each bucket at each worker of each node */
+#define AHEAD_BYTES (4u << 20) /* that each watch reads ahead */
+#define FOLLOW_OVERFLOW (-2)   /* an outcome of follower_tick: the session ends */
+
+int follower_out_of_memory(void)
+{
+    return report_exit(CLI_ERROR, "backup: out of memory");
+}
+
+void follower_say(struct follower *f, struct text text)
+{
+    progress_clear(&f->progress);
+    if (cli_talks(f->cli))
+        screen_words("", 0, "%s", text.s);
+    fflush(stdout);
+}
+
+static uint64_t next_second_ms(uint64_t ms)
+{
+    return ms - ms % SECOND_MS + SECOND_MS;
+}
+
+static bool are_apart(uint64_t a_ms, uint64_t b_ms)
+{
+    return min_u64(a_ms - b_ms, b_ms - a_ms) > SECOND_MS;
+}
+
+static uint64_t round_every_ms(const struct session *s)
+{
+    return (s->feeds.n / ROUND_WATCHES + 1) * SECOND_MS;
+}
+
+/* ---- blocks -------------------------------------------------------------------------------- */
+
+static int write_block(struct follower *f, bool is_point, bool begins_folder)
+{
+    CLEANUP(buf_deinit) struct buf frames = {0};
+    struct session *s = &f->session;
+    json_auto_t *header =
+        json_pack("{si sI sb sI sI s[]}", "format", LOG_FORMAT, "block", (json_int_t)++s->n_blocks,
+                  "point", is_point, "point_ms", (json_int_t)s->point_ms, "caught_up_ms",
+                  (json_int_t)s->point_caught_up_ms, "buckets");
+    json_t *entries = json_object_get(header, "buckets");
+
+    if (!entries || !buckets_pack(s, begins_folder, entries, &frames))
+        return follower_out_of_memory();
+    if (!is_point && !begins_folder && json_array_size(entries) == 0) {
+        s->n_blocks--;
+        return CLI_OK;
+    }
+    if ((begins_folder && json_object_set_new(header, "base",
+                                              json_pack("{ss sI}", "sha256", s->base.sum.hex,
+                                                        "from", (json_int_t)s->base.from)) < 0) ||
+        !log_writer_add(&f->writer, &s->folder, begins_folder,
+                        &(struct block){header, buf_slice(&frames)}))
+        return follower_out_of_memory();
+    log_writer_pump(&f->writer, false);
+    return f->writer.n_waiting < LOG_WRITER_BYTES_MAX ? CLI_OK : FOLLOW_OVERFLOW;
+}
+
+/* `is_over`: the block has all that was read before block_ms. A run starts a folder if it can, so
+ * that a restore from it replays no more than it must. */
+static int end_block(struct follower *f, bool is_over)
+{
+    struct session *s = &f->session;
+    bool is_point = is_over && s->base.run && !s->is_listing &&
+                    s->block_ms <= s->caught_up_ms + round_every_ms(s) + POINT_LAG_MS;
+    bool begins_window = is_point && (s->is_window_over || s->block_ms > s->point_ms + GAP_MS);
+    bool begins_run = is_over && runs_is_due(f);
+    bool begins_folder = s->n_blocks == 0 || begins_window ||
+                         (is_point && (begins_run || s->base.run != s->folder.base));
+    int code;
+
+    if (is_point) {
+        s->point_ms = s->block_ms;
+        s->point_caught_up_ms = s->caught_up_ms;
+        s->is_window_over = false;
+    }
+    if (begins_folder) {
+        s->folder.number++;
+        s->folder.window += begins_window;
+        s->folder.first_ms = s->block_ms;
+        s->folder.base = s->base.run;
+    }
+    code = write_block(f, is_point, begins_folder);
+    return code == CLI_OK && begins_run ? runs_start(f) : code;
+}
+
+/* Returns the wall clock. After a step, no time that was noted before it counts. */
+static uint64_t read_clock(struct follower *f)
+{
+    struct session *s = &f->session;
+    uint64_t now_ms, steady_ms;
+
+    do { /* a pause between the readings is no step */
+        steady_ms = clock_ms();
+        now_ms = clock_wall_ms();
+    } while (clock_ms() > steady_ms + 1);
+    if (are_apart(now_ms - steady_ms, f->clock_offset_ms)) {
+        progress_clear(&f->progress);
+        report("backup: warning: this machine's clock has jumped from %s to %s.",
+               text_moment(steady_ms + f->clock_offset_ms).s, text_moment(now_ms).s);
+        s->is_window_over = true;
+        s->round_ms = s->next_round_ms = s->caught_up_ms = 0;
+        s->block_ms = next_second_ms(now_ms);
+    }
+    f->clock_offset_ms = now_ms - steady_ms;
+    return now_ms;
+}
+
+int follower_tick(struct follower *f)
+{
+    struct session *s = &f->session;
+    uint64_t now_ms = read_clock(f);
+    int code;
+
+    if (now_ms < s->block_ms)
+        return s->n_line_bytes < BLOCK_BYTES ? CLI_OK : end_block(f, false);
+    code = s->has_buckets ? end_block(f, true) : CLI_OK;
+    s->block_ms = next_second_ms(now_ms);
+    return code;
+}
+
+/* ---- rounds -------------------------------------------------------------------------------- */
+
+/* A round that takes long is not begun again, since it might never end. */
+static int begin_round(struct follower *f)
+{
+    struct session *s = &f->session;
+    uint64_t now_ms = read_clock(f);
+    int code;
+
+    if (s->round_ms || now_ms < s->next_round_ms)
+        return CLI_OK;
+    s->next_round_ms =
+        next_second_ms(now_ms + ROUND_LEAD_MS) - ROUND_LEAD_MS + round_every_ms(s) - SECOND_MS;
+    s->round_ms = now_ms;
+    code = buckets_refresh(f);
+    if (code != CLI_OK) {
+        s->round_ms = 0;
+        return code == FOLLOW_AGAIN ? CLI_OK : code;
+    }
+    feed_loop_sync(&s->feeds);
+    s->round_ends_listing = true;
+    if (s->ended.run)
+        s->awaited = s->ended;
+    s->ended.run = 0;
+    return CLI_OK;
+}
+
+static void end_round(struct follower *f)
+{
+    struct session *s = &f->session;
+
+    s->caught_up_ms = s->round_ms;
+    s->round_ms = 0;
+    s->is_listing &= !s->round_ends_listing;
+    if (s->awaited.run)
+        s->base = s->awaited;
+    s->awaited.run = 0;
+    f->trouble.s[0] = '\0';
+}
+
+/* ---- the lag ------------------------------------------------------------------------------- */
+
+/* Also with --quiet, and repeatedly: a backup must not stall in silence. */
+static void warn_of_lag(struct follower *f, uint64_t lag_ms)
+{
+    const struct log_writer *w = &f->writer;
+    const char *why = *w->why.s ? w->why.s : f->trouble.s;
+    bool is_overdue = f->has_run && clock_ms() - f->first_run_ms >= WARN_LAG_MS;
+    bool is_behind = *w->why.s || (w->point_ms ? lag_ms >= WARN_LAG_MS : *why || is_overdue);
+
+    if (is_behind ? f->warned_ms && clock_ms() - f->warned_ms < REPORT_EVERY_MS : !f->warned_ms)
+        return;
+    progress_clear(&f->progress);
+    f->warned_ms = is_behind ? clock_ms() : 0;
+    if (!*why)
+        why = w->upload.pid ? "the remote is slow" : "it has not caught up";
+    if (!is_behind)
+        report("backup: the backup is making progress again.");
+    else if (!w->point_ms)
+        report("backup: warning: there is no restore point yet: %s. Retrying.", why);
+    else
+        report("backup: warning: the backup is %s behind: %s. Retrying.",
+               text_seconds(lag_ms / SECOND_MS).s, why);
+}
+
+static void report_lag(struct follower *f)
+{
+    const struct log_writer *w = &f->writer;
+    uint64_t lag_ms = minus_u64(clock_wall_ms(), w->caught_up_ms);
+    struct text line;
+
+    warn_of_lag(f, lag_ms);
+    if (w->point_ms == f->said_point_ms)
+        return;
+    line = text_format("Restorable up to %s: lag %s, %s.", text_moment(w->point_ms).s,
+                       text_us(lag_ms * 1000).s, text_counted(f->n_changes, "change").s);
+    if (cli_is_json(f->cli)) {
+        (void)cli_json_print(
+            f->cli,
+            FIELDS({field_int("point_ms", w->point_ms), field_int("caught_up_ms", w->caught_up_ms),
+                    field_int("lag_ms", lag_ms), field_int("changes", f->n_changes)}));
+        fflush(stdout);
+    } else if (f->progress.shown) {
+        progress_text(&f->progress, -1, line.s);
+    } else if (!f->said_point_ms || clock_ms() - f->said_ms >= REPORT_EVERY_MS) {
+        follower_say(f, line);
+        f->said_ms = clock_ms();
+    }
+    f->said_point_ms = w->point_ms;
+}
+
+/* ---- sessions ------------------------------------------------------------------------------ */
+
+static int turn(struct follower *f)
+{
+    struct session *s = &f->session;
+    size_t n = 0;
+    int code = runs_poll(f);
+
+    if (code == CLI_OK)
+        code = begin_round(f);
+    if (code == CLI_OK)
+        code = feed_loop_take(&s->feeds, &buckets_sink, TURN_EVENTS, &n);
+    if (code == CLI_OK)
+        code = follower_tick(f);
+    if (code == CLI_OK && s->round_ms && feed_loop_is_ready(&s->feeds))
+        end_round(f);
+    log_writer_pump(&f->writer, interrupted());
+    report_lag(f);
+    /* Between rounds, a short sleep lets the nodes answer with many changes at once. */
+    if (s->round_ms ? n == 0 : n < BATCH_EVENTS)
+        (void)poll(&(struct pollfd){.fd = quoit_fd(f->cli->q), .events = POLLIN},
+                   s->round_ms ? 1 : 0, IDLE_MS);
+    return code;
+}
+
+static bool is_to_stop(void *follower)
+{
+    const struct follower *f = follower;
+
+    return interrupt_is_older(STOP_NS) || (interrupted() && !f->has_run);
+}
+
+/* After a signal it goes on until a restore point has all that was written before that. */
+static int run_session(struct follower *f, uint32_t number, uint64_t *stop_ms)
+{
+    struct session *s = &f->session;
+    int code = CLI_OK;
+
+    *s = (struct session){.folder.session = number, .is_stale = true};
+    if (getrandom(&s->folder.nonce, sizeof(s->folder.nonce), 0) < 0)
+        s->folder.nonce = (uint32_t)clock_ns();
+    f->wants_run = true;
+    while (code == CLI_OK && !is_to_stop(f) && s->point_caught_up_ms < *stop_ms) {
+        if (interrupted() && *stop_ms == UINT64_MAX)
+            *stop_ms = s->next_round_ms = clock_wall_ms();
+        code = turn(f);
+    }
+    progress_clear(&f->progress);
+    buckets_deinit(s);
+    return code;
+}
+
+/* Only if the command goes on afterwards does it wait for a place that fails. */
+static void drain(struct follower *f, bool goes_on)
+{
+    while (f->writer.n_waiting > 0 && !interrupt_is_older(2 * STOP_NS) &&
+           (goes_on || interrupted() || !*f->writer.why.s)) {
+        log_writer_pump(&f->writer, true);
+        report_lag(f);
+        poll(NULL, 0, IDLE_MS);
+    }
+    progress_clear(&f->progress);
+    background_stop(&f->run);
+}
+
+static int follow(struct follower *f, uint32_t session)
+{
+    uint64_t stop_ms = UINT64_MAX;
+    int code;
+
+    follower_say(f, text_format("Following the changes. Restore points begin after the next run."));
+    do {
+        code = run_session(f, session++, &stop_ms);
+        if (code == FOLLOW_OVERFLOW)
+            report(
+                "backup: warning: %s of changes are waiting for %s. The log will have a gap, and "
+                "goes on after a new run once they are stored.",
+                text_bytes(f->writer.n_waiting).s, f->path);
+        drain(f, code == FOLLOW_OVERFLOW);
+    } while (code == FOLLOW_OVERFLOW && !interrupted());
+    if (code > CLI_OK)
+        return code;
+    if (!f->writer.point_ms)
+        return report_exit(CLI_INTERRUPTED, "backup: interrupted before the first restore point.");
+    if (f->writer.caught_up_ms < stop_ms)
+        return report_exit(CLI_PARTIAL, "backup: stopped, but changes since %s may be missing.",
+                           text_moment(f->writer.caught_up_ms).s);
+    follower_say(f, text_format("Stopped. The last restore point is %s.",
+                                text_moment(f->writer.point_ms).s));
+    return CLI_OK;
+}
+
+/* ---- the start ----------------------------------------------------------------------------- */
+
+/* Child processes do not inherit this kind of lock, so it ends with the follower. */
+static int lock(const struct follower *f, int *ret_fd)
+{
+    if (secret_file_make_folder(place_path(&f->writer.place, LOG_FOLDER).s) == 0)
+        *ret_fd = open(place_path(&f->writer.place, LOG_FOLDER "/lock").s,
+                       O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (*ret_fd >= 0 && lockf(*ret_fd, F_TLOCK, 0) == 0)
+        return CLI_OK;
+    if (*ret_fd >= 0 && (errno == EAGAIN || errno == EACCES))
+        return report_exit(CLI_CONFLICT, "backup: another backup is writing to %s, with --follow.",
+                           f->path);
+    return report_exit(CLI_ERROR, "backup: cannot lock the folder %s: %s.", f->path,
+                       strerror(errno));
+}
+
+/* A run that is begun and given up refuses a wrong place before the log is written there. */
+static int open_place(struct follower *f, uint32_t *ret_session, int *ret_lock_fd)
+{
+    CLEANUP(catalog_close) struct catalog a = {0};
+    CLEANUP(staging_deinit) struct staging staging = STAGING_NONE;
+    CLEANUP(log_close) struct log log = {0};
+    const struct manifest *last;
+    int code;
+
+    backup_args_warn_of_place(f->path);
+    code = staging_begin(&staging, &a, f->path);
+    if (code != CLI_OK)
+        return code;
+    if (!log_open(&log, &a))
+        return report_exit(CLI_ERROR, "backup: %s.", a.why.s);
+    if (!place_open(&f->writer.place, f->path))
+        return report_exit(CLI_ERROR, "backup: %s.", f->writer.place.why.s);
+    last = catalog_manifest(&a, 0);
+    f->cluster = text_format("%s", last ? last->cluster : "");
+    *ret_session = log.n_folders > 0 ? log.folders[log.n_folders - 1].session + 1 : 1;
+    return f->writer.place.remote ? CLI_OK : lock(f, ret_lock_fd);
+}
+
+static int read_options(struct follower *f)
+{
+    const char *every = f->cli->opt.of[OPT_CONSISTENT_EVERY];
+
+    f->is_consistent = !every || strcmp(every, "off") != 0;
+    if (every && f->is_consistent &&
+        (text_duration_ms(every, &f->every_ms) < 0 || f->every_ms < SECOND_MS))
+        return report_usage(f->cli, "--consistent-every %s: a time from 1s, like 5m, or off",
+                            text_safe(every).s);
+    if (!f->is_consistent && f->cli->opt.of[OPT_CONSISTENT])
+        return report_usage(f->cli, "--consistent contradicts --consistent-every off");
+    return cli_check_options(f->cli, "backup --follow",
+                             OPTIONS(OPT_FOLLOW, OPT_CONSISTENT, OPT_CONSISTENT_EVERY, OPT_RETAIN,
+                                     OPT_FULL, OPT_NO_USERS));
+}
+
+int cmd_backup_follow(struct cli *cli, const char *path)
+{
+    struct follower f = {.cli = cli, .path = path, .writer.cli = cli, .every_ms = RUN_EVERY_MS};
+    int code = read_options(&f), lock_fd = -1;
+    struct quoit_config of_runs = cli->config;
+    uint32_t session = 0;
+
+    cli->config.max_requests = REQUESTS_MAX;
+    cli->config.max_bytes = AHEAD_BYTES;
+    if (code == CLI_OK)
+        code = backup_connect(cli);
+    cli->config = of_runs;
+    if (code == CLI_OK)
+        code = open_place(&f, &session, &lock_fd);
+    if (code == CLI_OK) {
+        if (quoit_time_ms(cli->q) && are_apart(quoit_time_ms(cli->q), clock_wall_ms()))
+            report("backup: warning: restore points go by this machine's clock, which shows %s, "
+                   "while the cluster's shows %s.",
+                   text_moment(clock_wall_ms()).s, text_moment(quoit_time_ms(cli->q)).s);
+        f.clock_offset_ms = clock_wall_ms() - clock_ms();
+        progress_init(&f.progress, cli, "backup");
+        interrupt_catch_all(true); /* timeout(1) sends its signal twice */
+        quoit_stop_when(cli->q, is_to_stop, &f);
+        code = follow(&f, session);
+        quoit_stop_when(cli->q, NULL, NULL);
+    }
+    log_writer_deinit(&f.writer);
+    if (lock_fd >= 0)
+        close(lock_fd);
+    return code;
+}

@@ -1,0 +1,391 @@
+#!/usr/bin/python3
+"""`quoit backup --follow` against three nodes with TLS, judged by what `quoit restore` brings back.
+
+    test_backup_follow.py QUOITD QUOIT        prints TAP
+"""
+
+import base64
+import datetime
+import functools
+import json
+import os
+import random
+import resource
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+import rig
+import faked_clock
+from harness import START_S, Skip, check, chosen, equal, has, run_all, wait_until
+
+ERROR, USAGE, CONFLICT, REFUSED, PARTIAL = 1, 2, 4, 9, 10
+
+
+def now_ms():
+    return time.time_ns() // 10**6 + 1
+
+
+def at(ms):
+    return "--at=" + datetime.datetime.fromtimestamp(
+        ms // 1000, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+class Follower(rig.Process):
+    def __init__(self, c, *args, user="root", env=None):
+        self.out = rig.scratch() / "follower.out"
+        with open(self.out, "w") as out:
+            super().__init__(c.line("backup", "--follow", "-o", "jsonl", *args, user=user),
+                             self.out.with_suffix(".log"), {**c.env, **(env or {})}, stdout=out)
+        c.followers.append(self)
+
+    def last(self):
+        lines = self.out.read_text().split("\n")[:-1]
+        return json.loads(lines[-1]) if lines else {"caught_up_ms": 0}
+
+    def point(self, skew_s=0):
+        """A stored restore point that has all writes until now, and no later ones."""
+        since = now_ms() + skew_s * 1000
+        wait_until("a restore point",
+                   lambda: since <= self.last()["caught_up_ms"] <= now_ms() + skew_s * 1000)
+        return self.last()["point_ms"]
+
+    def says(self, words):
+        wait_until(words, lambda: words in " ".join(self.log.read_text().split()))
+
+    def stop(self, code=0):
+        self.terminate()
+        equal(self.wait(), code, "exit code")
+
+
+class Shop(rig.Cluster):
+    place = env = followers = None  # of the case
+
+    def line(self, verb, *args, user="root"):
+        return [str(word) for word in (self.command, "-e", self.endpoints, "--tls",
+                                       self.folder_of(user), verb, self.place, *args)]
+
+    def do(self, verb, *args, ok=0):
+        p = subprocess.run(self.line(verb, "-t", "60s", *args), capture_output=True, text=True,
+                           env=self.env, timeout=START_S)
+        equal(p.returncode, ok, f"{verb} {args} said {p.stdout + p.stderr!r}; exit code")
+        return p.stdout if "json" in args else p.stdout + p.stderr
+
+    def listed(self):
+        return json.loads(self.do("backup", "--list", "-o", "json"))
+
+    def records(self, bucket="b"):
+        return sorted(self.run(f"export --jsonl -q -b {bucket}").splitlines())
+
+    def restores(self, expected, *args, bucket="b"):
+        said = self.do("restore", "-b", bucket, "--as", "back", *args)
+        check(self.records("back") == expected, f"{args} has restored other records: {said}")
+        self.run("admin bucket drop back --yes")
+        return said
+
+    def use_remote(self, folder):
+        if not shutil.which("rclone"):
+            raise Skip("there is no rclone")
+        self.place = "rclone:far/" + folder.name
+        self.env = {**rig.ENV, "RCLONE_CONFIG": os.devnull, "RCLONE_RETRIES": "1",
+                    "RCLONE_CONFIG_FAR_TYPE": "alias",
+                    "RCLONE_CONFIG_FAR_REMOTE": str(folder.parent)}
+
+
+def case(test):
+    """Gives it the path of a folder, and a bucket b with some records and no change feed."""
+    @functools.wraps(test)
+    def run(c):
+        c.place, c.env, c.followers = rig.scratch() / "shop", rig.ENV, []
+        c.create("b --by range --at m")
+        c.fill("b", "acme:", 20)
+        try:
+            test(c, c.place)
+        finally:
+            for follower in c.followers:
+                follower.end()
+            for bucket in c.told("admin bucket list")["buckets"][1:]:
+                c.run("admin bucket drop --yes", bucket["bucket"])
+    return run
+
+
+@case
+def each_restore_point_has_its_state_and_a_stop_loses_nothing(c, _):
+    f = Follower(c)
+    first, at_first = f.point(), c.records()
+    has(c.do("backup", "--follow", ok=CONFLICT), "another backup is writing")
+    c.run("put -b b zeta:1 --sort s --ttl 1d", 'a"\n')
+    c.run("del -b b acme:3")
+    second, at_second = f.point(), c.records()
+    c.run("del -b b --prefix acme: --yes")
+    f.stop()
+    c.restores(at_first, at(first))
+    c.restores(at_second, at(second))
+    c.restores(c.records())
+    has(c.do("restore", at(first - 60000), ok=REFUSED), "before the first restore point")
+    has(c.do("restore", at(second + 600000), ok=REFUSED), "after the last restore point")
+    has(c.do("backup", "--verify"), "intact")
+    c.run("put -b b later 1")
+    c.do("backup", "-b", "b")
+    latest = c.records()
+    c.restores(latest)
+    c.run("admin bucket drop b --yes")
+    c.do("restore")
+    equal(c.records(), latest)
+
+
+@case
+def mistakes_are_refused_before_anything_is_written(c, folder):
+    for args in ("--consistent-every 1m", "--follow --exact", "--follow --list",
+                 "--follow -b b --prefix a", "--follow --consistent-every 0s",
+                 "--follow --retain soon"):
+        c.do("backup", *args.split(), ok=USAGE)
+    (folder / "log").mkdir(parents=True)
+    has(c.do("backup", "--follow", ok=REFUSED), "and no backup")
+    equal(list(folder.rglob("*")), [folder / "log"])
+
+
+@case
+def buckets_and_partitions_may_come_and_go(c, _):
+    f, states = Follower(c), []
+
+    def note(bucket):
+        states.append((c.records(bucket), f.point(), bucket))
+    f.point()
+    c.create("t --by list --listed acme,zeta")
+    note("t")
+    c.fill("t", "acme:", 5)
+    c.fill("t", "zeta:", 5)
+    note("t")
+    c.run("admin partitions drop t acme --yes")
+    c.run("admin partitions open t acme --yes")
+    c.run("admin partitions open t beta --yes")
+    c.run("put -b t acme:new 1")
+    c.run("put -b t beta:new 1")
+    note("t")
+    c.run("admin bucket drop t --yes")
+    gone = f.point()
+    c.create("t --by hash")
+    c.fill("t", "other:", 3)
+    note("t")
+    c.run("admin bucket copy b b2 --by hash --switch --yes")
+    c.run("del -b b acme:1")
+    note("b")
+    c.run("admin bucket set b --feed off")
+    c.run("del -b b acme:2")
+    note("b")
+    f.stop()
+    for records, point, bucket in states:
+        c.restores(records, at(point), bucket=bucket)
+    has(c.do("restore", "-b", "t", at(gone), ok=REFUSED), "has no bucket t")
+
+
+@case
+def strong_buckets_go_back_to_the_last_barrier_and_users_get_a_run(c, _):
+    c.create("s --kind strong --by hash")
+    c.run("put -b s k 1")
+    f, before = Follower(c), c.records("s")
+    f.point()
+    c.run("put -b s k 2")
+    point = f.point()
+    c.add_user("ann")
+    wait_until("a second run", lambda: len(c.listed()["runs"]) > 1)
+    f.stop()
+    c.restores(before, at(point), bucket="s")
+    c.restores(c.records("s"), at(point), "--per-key", bucket="s")
+    c.restores(c.records("s"), bucket="s")
+
+
+@case
+def a_reader_follows_the_buckets_that_have_a_feed(c, _):
+    c.run("admin user add reading --role reader")
+    c.run("admin bucket set default --feed 1d")
+    c.settle()
+    f, before = Follower(c, "--no-users", user="reading"), c.records()
+    f.says("the bucket b has no change feed")
+    f.point()
+    c.run("put -b b k 1")
+    point = f.point()
+    c.run("admin bucket set b --feed 1d")
+    c.settle()
+    f.stop()
+    has(c.restores(before, at(point)), "no change feed")
+    c.restores(c.records())
+
+
+@case
+def a_kill_leaves_a_gap_and_a_torn_tail_is_no_damage(c, folder):
+    f = Follower(c)
+    f.point()
+    c.run("put -b b k 1")
+    point, before = f.point(), c.records()
+    f.point()
+    f.end()
+    segment = max(folder.glob("log/*/0*"))
+    os.truncate(segment, segment.stat().st_size - 7)
+    c.restores(before)
+    has(c.do("backup", "--verify"), "incomplete block")
+    c.run("del -b b k")
+    f = Follower(c)
+    f.point()
+    f.stop()
+    window = c.listed()["windows"][0]
+    has(c.do("backup", "--list"), "a gap of")
+    has(c.do("restore", at(window["to_ms"] + 1000), ok=REFUSED), "is in a gap")
+    c.restores(before, at(point))
+
+    whole = segment.read_bytes()
+    segment.write_bytes(whole.replace(b'"puts":1', b'"puts":2'))
+    has(c.do("backup", "--verify", ok=ERROR), "does not match its checksum")
+    segment.write_bytes(whole)
+    min(folder.glob("log/*/0*")).unlink()
+    has(c.do("backup", "--verify", ok=ERROR), "is missing")
+    has(c.do("restore", at(point), ok=ERROR), "is missing")
+    c.restores(c.records())
+
+
+@case
+def retention_leaves_all_that_the_listed_points_need(c, folder):
+    f, states = Follower(c, "--consistent-every", "1s", "--retain", "4s"), []
+    f.point()
+    oldest = min(folder.glob("log/0*"))
+
+    def is_pruned():
+        c.run(f"put -b b k {len(states)}")
+        states.append((c.records(), f.point()))
+        return not oldest.exists()
+    wait_until("the oldest log is deleted", is_pruned)
+    f.stop()
+    has(c.do("backup", "--verify"), "intact")
+    start = c.listed()["windows"][0]["from_ms"]
+    c.do("restore", at(start), "--overwrite", "--dry-run")
+    has(c.do("restore", at(start - 1000), ok=REFUSED), "before the first restore point")
+    for records, point in states:
+        if point >= start:
+            c.restores(records, at(point))
+
+
+@case
+def it_goes_on_with_a_node_down_and_outlasts_an_outage(c, _):
+    f = Follower(c)
+    f.point()
+    c.stop([2], signal.SIGKILL)
+    c.run("put -b b k 1")
+    point, before = f.point(), c.records()
+    c.stop([1], signal.SIGKILL)
+    f.says("behind")
+    during = now_ms()
+    c.start([1, 2])
+    c.settle()
+    c.run("put -b b k 2")
+    f.point()
+    f.stop()
+    has(c.do("restore", at(during), ok=REFUSED), "is in a gap")
+    c.restores(before, at(point))
+    c.restores(c.records())
+
+
+@case
+def the_successor_of_a_lost_cluster_is_not_followed(c, _):
+    c.do("backup")
+    with Shop(1, tls=True) as other:
+        other.place, other.env = c.place, c.env
+        has(other.do("backup", "--follow", ok=REFUSED), "another cluster")
+    c.restores(c.records())
+
+
+@case
+def a_clock_that_steps_begins_a_window(c, _):
+    if b"__tsan_init" in c.command.read_bytes():
+        raise Skip("TSan does not work with libfaketime")
+    clock, states = rig.scratch() / "clock", []
+    faked_clock.set_offset(clock, 0)
+    f = Follower(c, env=faked_clock.environment(clock))
+    for skew_s in 0, 600, -600:
+        faked_clock.set_offset(clock, skew_s)
+        c.run(f"put -b b k v{skew_s}")
+        states.append((c.records(), f.point(skew_s)))
+    f.says("clock has jumped")
+    f.stop()
+    for records, point in states:
+        c.restores(records, at(point))
+    has(c.do("restore", at(states[0][1] + 300000), ok=REFUSED), "is in a gap")
+    c.restores(c.records())
+
+
+@case
+def a_full_disk_is_reported_and_outlasted(c, folder):
+    def limit(n_bytes):
+        resource.prlimit(f.pid, resource.RLIMIT_FSIZE, (n_bytes, resource.RLIM_INFINITY))
+
+    def load(n):
+        c.run("put -b b -", stdin="".join(
+            f"k{i}\t{base64.b64encode(random.randbytes(500_000)).decode()}\n" for i in range(n)))
+    f = Follower(c)
+    f.point()
+    limit(100_000)
+    load(1)
+    f.says("File too large")
+    limit(resource.RLIM_INFINITY)
+    point, before = f.point(), c.records()
+    limit(100_000)
+    wait_until("the queue is full", lambda: load(20) or "are waiting" in f.log.read_text())
+    limit(resource.RLIM_INFINITY)
+    f.point()
+    f.stop()
+    equal(len({p.name[:6] for p in folder.glob("log/0*")}), 2, "sessions")
+    c.restores(before, at(point))
+    c.restores(c.records())
+
+
+@case
+def a_remote_that_fails_for_a_while_loses_no_restore_point(c, folder):
+    def refuse_writes():
+        link.unlink()
+        link.symlink_to(os.devnull)
+    link = rig.scratch() / "link"
+    link.symlink_to(folder.parent)
+    c.use_remote(link / "shop")
+    f = Follower(c)
+    f.point()
+    refuse_writes()
+    c.run("put -b b k 1")
+    f.says("Retrying")
+    c.run("del -b b acme:1")
+    (link.parent / "new").symlink_to(folder.parent)
+    (link.parent / "new").replace(link)
+    f.point()
+    c.run("put -b b k 2")
+    f.stop()
+    equal(len({p.name[:6] for p in folder.glob("log/0*")}), 1, "sessions")
+    has(c.do("backup", "--verify"), "intact")
+    c.restores(c.records())
+    f = Follower(c)
+    f.point()
+    refuse_writes()
+    f.stop(PARTIAL)
+    f.says("may be missing")
+
+
+TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
+         mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
+         strong_buckets_go_back_to_the_last_barrier_and_users_get_a_run,
+         a_reader_follows_the_buckets_that_have_a_feed,
+         a_kill_leaves_a_gap_and_a_torn_tail_is_no_damage,
+         retention_leaves_all_that_the_listed_points_need,
+         it_goes_on_with_a_node_down_and_outlasts_an_outage,
+         the_successor_of_a_lost_cluster_is_not_followed, a_clock_that_steps_begins_a_window,
+         a_full_disk_is_reported_and_outlasted,
+         a_remote_that_fails_for_a_while_loses_no_restore_point]
+
+
+def main():
+    with Shop(tls=True) as c:
+        c.settle()
+        return run_all(chosen(TESTS, sys.argv[3:]), c)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
