@@ -19,6 +19,7 @@ verbs = {
   'export': 'range/cmd_export.c',
   'backup': 'backup/cmd_backup.c',
   'restore': 'restore/cmd_restore.c',
+  'archive': 'archive/cmd_archive.c',
   'where': 'admin/cmd_where.c',
   'ping': 'admin/cmd_ping.c',
   'bench': 'bench/cmd_bench.c',
@@ -64,6 +65,8 @@ verbs = {
 
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
+  'archive/archive_period.c', 'archive/archive_reader.c', 'archive/period_cache.c',
+  'archive/period_page.c', 'backup/archived_copy.c',
   'admin/activity.c', 'admin/request_recorder.c',
   'admin/change.c', 'admin/cluster_mismatch.c', 'admin/job.c', 'admin/partition_options.c',
   'admin/plan_view.c',

@@ -95,6 +95,8 @@
     X(OPT_PAGE, 0, "page", "TOKEN", NULL, "continue from this page token")                         \
     X(OPT_DEADLINE, 0, "deadline", "TIME", NULL, "stop after TIME; report what is missing")        \
     X(OPT_PARALLEL, 0, "parallel", "N", NULL, "partitions at once [16]; grows if unset")           \
+    X(OPT_ARCHIVE, 0, "archive", "PLACE", "QUOIT_ARCHIVE", "read archived periods from here")      \
+    X(OPT_OLDER_THAN, 0, "older-than", "TIME", NULL, "periods that ended this long ago")           \
     X(OPT_MAX_TEMP, 0, "max-temp", "BYTES", NULL, "limit of temporary files [4GiB]")               \
     X(OPT_MAX_PARTITIONS, 0, "max-partitions", "N", NULL, "exit 9 if it would read more than N")   \
     X(OPT_INITIAL, 0, "initial", NULL, NULL, "print all existing records first")                   \

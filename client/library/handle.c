@@ -305,6 +305,11 @@ int handle_turn(struct quoit *q, uint64_t timeout_ms)
     int n;
 
     q->in_turn = true;
+    if (q->session.local.take) {
+        q->session.local.take(&q->session.local);
+        q->session.local.take = NULL;
+        timeout_ms = 0;
+    }
     n = client_uv_turn(q->edge, timeout_ms);
     q->in_turn = false;
     return n;

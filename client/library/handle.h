@@ -17,6 +17,7 @@
 #define HANDLE_WATCH_TEXT_BYTES 640u /* a node's sentence, and the partitions that it is about */
 #define HANDLE_IN_CALLBACK "a blocking call inside a callback: use the asynchronous one"
 
+struct local_source;
 struct reader;
 
 /* The records of one page of a scan, with the moment and the type of each. */
@@ -82,6 +83,8 @@ struct quoit {
     uint32_t small_bucket;   /* where the last gets of many keys found small values; 0: none */
     char watch_text[HANDLE_WATCH_TEXT_BYTES]; /* of the last failure of a watch or select */
     struct reader *kept_reader;               /* of the last quoit_count or quoit_del_range */
+    const struct local_source *local_source;  /* or NULL */
+    struct wire_response local_response;
 };
 
 bool handle_is_forked(const struct quoit *q);

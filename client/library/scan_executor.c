@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "client/library/local_reads.h"
 #include "proto/base/fnv.h"
 #include "proto/base/number.h"
 #include "proto/results/sized.h"
@@ -134,7 +135,8 @@ static int begin_subranges(struct reader *r)
     if (is_brisk(r) && walk_limit_is_small(r->walk.config.limit))
         map = NULL;
     if (r->subranges.n == 0)
-        e = subranges_cut(&r->query.token.subranges, map, r->query.range.reverse, &r->subranges);
+        e = local_reads_cut(r->q, r->query.bucket, &r->query.token.subranges, map,
+                            r->query.range.reverse, &r->subranges);
     if (e == 0)
         e = subranges_to_spans(&r->subranges, n_done, &todo);
     if (e == 0)
@@ -223,6 +225,8 @@ int reader_submit(struct reader *r, struct session_request *req)
     req->flags |= SESSION_FIXED;
     req->wire.trace_id = r->trace_id;
     req->wire.key.bucket = r->options.bucket;
+    if (req->take == take_page)
+        return local_reads_submit(r->q, req, req->ctx != walk_lane(&r->walk, 0));
     return session_submit(&r->q->session, client_uv_clock(), req);
 }
 
@@ -254,6 +258,8 @@ static int ask_pages(struct reader *r, uint64_t now_ms)
                                       .told = r};
         int e = reader_submit(r, &req);
 
+        if (e == LOCAL_READS_LATER)
+            break;
         if (e < 0)
             return e == -ERR_FULL && ask.request.is_ahead ? 0 : e;
         walk_sent(&r->walk, &ask);

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "client/library/local_reads.h"
 #include "client/select/select_state.h"
 #include "proto/base/bytes.h"
 #include "proto/base/c_string.h"
@@ -33,13 +34,16 @@ int select_fail(struct quoit_select *s, int code, const char *format, ...)
 
 int select_submit(struct quoit_select *s, struct session_request *req)
 {
+    int e;
+
     req->wire.level = (enum wire_level)s->options.level;
     req->wire.trace_id = s->trace_id;
     req->timeout_ms = s->options.timeout_ms;
     req->lane = s->options.lane;
     req->flags = s->options.flags | SESSION_BULK;
     req->told = s;
-    return session_submit(&s->q->session, client_uv_clock(), req);
+    e = local_reads_submit(s->q, req, false);
+    return e == LOCAL_READS_LATER ? -ERR_FULL : e;
 }
 
 void select_interrupt(struct quoit_select *s, int code, const char *text)

@@ -5,6 +5,7 @@
     join      all rows joined with 10,000, beside the plain query of the same columns
     large     all rows joined with as many: the client's peak memory
     top       the top ten of as many groups as rows
+    archive   queries of an archived period, in MB/s of keys and values
 
     tests/bench/sql.py [--build build] [--only join] [--rows 1000000]
 """
@@ -28,6 +29,7 @@ N_SENSORS = 100  # each has one reading a minute
 START_S = 1_767_225_600  # of 2026
 MOVED_GOAL = 0.02
 MEMORY_GOAL_MIB = 256
+ARCHIVE_GOAL_MB_S = 100
 
 
 class Site(Nodes):
@@ -120,7 +122,24 @@ def top(site: Site) -> None:
     print(f"top ten of {n:,} groups: {took.seconds:.2f} s, {took.peak_mib:.0f} MiB", flush=True)
 
 
-CASES = {"join": join, "large": large, "top": top, "rollup": rollup}
+def archive(site: Site) -> None:
+    n, place = site.args.rows, str(site.directory / "archive")
+    size = site.fill("events", ((f"2020-01:{i:09}", {
+        "customer": f"customer:{i % N_CUSTOMERS}", "total": i, "state": f"state {i % 5}",
+        "reference": f"{i * 7919:036}"}) for i in range(n)), "--by", "time", "--every", "month")
+    site.ms("archive", "-b", "events", "--older-than", "1d", place)
+    os.environ["QUOIT_ARCHIVE"] = place
+    for text, n_rows in [("SELECT _key FROM events WHERE total < 10", 10),
+                         ("SELECT state, avg(total) FROM events GROUP BY state", 5),
+                         ("SELECT * FROM events", n)]:
+        took = sorted((site.query(text, n_rows) for _ in range(site.args.rounds)),
+                      key=lambda t: t.seconds)[site.args.rounds // 2]
+        rate = size / took.seconds / 1e6
+        print(f"archive, {text}: {rate:.0f} MB/s, {took.peak_mib:.0f} MiB; goal: "
+              f"{ARCHIVE_GOAL_MB_S} MB/s, {verdict(rate >= ARCHIVE_GOAL_MB_S)}", flush=True)
+
+
+CASES = {"join": join, "large": large, "top": top, "rollup": rollup, "archive": archive}
 
 
 def main() -> None:
@@ -138,7 +157,7 @@ def main() -> None:
                                      dir=args.directory or args.build) as directory:
         try:
             site = Site(args, Path(os.path.realpath(directory)))
-            if args.only != "rollup":
+            if args.only not in ("rollup", "archive"):
                 site.fill_orders()
             for name in [args.only] if args.only else CASES:
                 CASES[name](site)

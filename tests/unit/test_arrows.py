@@ -176,6 +176,7 @@ ROOMS = {
     "client/command": ("proto/api", "proto/text", "proto/json", "client/command/text"),
     "client/command/admin": COMMAND + ("client/command/index/view.h",
                                        "client/command/limit/view.h",),
+    "client/command/archive": COMMAND + ("client/command/backup", "client/library/local_source.h"),
     "client/command/backup": COMMAND + (
         "client/command/watch/feed_loop.h",
         "client/command/import", "client/command/users/permissions.h", "proto/tls/secret_file.h"),
@@ -195,8 +196,9 @@ ROOMS = {
     "client/command/keys": COMMAND + ("client/command/import/text_file.h",),
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
-    "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
-    "client/command/range": COMMAND,
+    "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range",
+                                       "client/command/archive/archive_reader.h"),
+    "client/command/range": COMMAND + ("client/command/archive/archive_reader.h",),
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",
         "client/command/backup", "client/command/cert/cluster_requests.h",

@@ -152,6 +152,8 @@ static json_t *manifest_json(const struct manifest *m)
         FIELD_IF(m->barrier_ms > 0, field_int("barrier_ms", m->barrier_ms)),
         FIELD_IF(m->pause_ms > 0, field_int("pause_ms", m->pause_ms)),
         FIELD_IF(m->is_torn, field_text("torn", MANIFEST_TORN)),
+        FIELD_IF(m->archive_id > 0, field_int("archive_id", m->archive_id)),
+        FIELD_IF(m->archive_id > 0, field_int("fence", m->fence)),
         field_stored("users", &m->users),
         field_json("buckets", parts),
     });
@@ -335,6 +337,10 @@ static void take_manifest(int *r, const json_t *object, struct manifest *ret)
     if (json_object_get(object, "pause_ms"))
         ret->pause_ms = (uint32_t)take_number(r, object, "pause_ms", UINT32_MAX);
     ret->is_torn = json_object_get(object, "torn") != NULL;
+    if (json_object_get(object, "archive_id")) {
+        ret->archive_id = take_number(r, object, "archive_id", INT64_MAX);
+        ret->fence = take_number(r, object, "fence", INT64_MAX);
+    }
     take_stored(r, object, "users", &ret->users);
     ret->parts = take_room(r, parts, sizeof(*ret->parts), &ret->n_parts);
     for (size_t i = 0; i < ret->n_parts && *r == 0; i++) {

@@ -64,7 +64,9 @@ static bool play_line(struct player *p, struct slice line)
     struct json_names names = {.value = is_delete ? "deleted" : NULL};
     struct line_record record;
     const char *why = "";
-    int r = json_record(line, &names, &p->scratch, NULL, &p->warnings, &record, &why);
+    int r = line_read_own_json(line, &p->scratch, &record)
+                ? 0
+                : json_record(line, &names, &p->scratch, NULL, &p->warnings, &record, &why);
 
     if (r < 0)
         return fail(p, r, why);

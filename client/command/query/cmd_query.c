@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "client/command/archive/archive_reader.h"
 #include "client/command/query/printer.h"
 #include "client/command/query/query_input.h"
 #include "client/command/query/write_statement.h"
@@ -15,6 +16,7 @@
 struct run {
     struct cli *cli;
     struct sql_text sql_text;
+    struct archive_reader *archive;
     struct quoit_select *select;
     struct quoit_execute *execute; /* in its place, for UPDATE and DELETE */
     struct quoit_select_plan plan;
@@ -31,6 +33,7 @@ static void run_deinit(struct run *run)
 {
     quoit_select_close(run->select);
     quoit_execute_close(run->execute);
+    archive_reader_close(&run->archive);
     printer_deinit(&run->printer);
     sql_text_deinit(&run->sql_text);
 }
@@ -330,6 +333,10 @@ static int cmd_query(struct cli *cli)
     int code = open_statement(&run);
 
     run.scan_summary = scan_summary_of(cli, &run.selection);
+    if (code == CLI_OK && run.execute && !cli->in_shell && opt_is_typed(&cli->opt, OPT_ARCHIVE))
+        return report_usage(cli, "query: an archive is read-only, so --archive needs a SELECT");
+    if (code == CLI_OK && run.select)
+        code = archive_reader_open(cli, &run.archive);
     if (code == CLI_OK && run.execute && !run.sql_text.explains)
         return write_statement_run(cli, run.execute);
     if (code == CLI_OK)
@@ -375,7 +382,8 @@ const struct verb verb_query = {
     .outputs = "table|tsv|csv|json|jsonl|raw",
     .options = OPTIONS(OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
                        OPT_MAX_TEMP, OPT_NO_HEADER, OPT_YES, OPT_DRY_RUN),
-    .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_QUIET),
+    .common =
+        OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_ARCHIVE, OPT_QUIET),
     .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only show the query plan"},
                          {OPT_DRY_RUN, NULL, "UPDATE, DELETE: only count the rows"},
                          {OPT_NO_HEADER, NULL, "omit the header row of a table or CSV"}),

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/command/archive/archive_reader.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/range/explain_partitions.h"
@@ -326,10 +327,13 @@ static int export(struct cli *cli, const struct selection *selection)
 static int cmd_export(struct cli *cli)
 {
     CLEANUP(selection_deinit) struct selection selection = {0};
+    CLEANUP(archive_reader_close) struct archive_reader *archive = NULL;
     int code = selection_read(&selection, cli, NULL, NULL);
 
     if (code == CLI_OK)
         code = selection_connect(&selection, cli);
+    if (code == CLI_OK && !selection_is_shared(&selection))
+        code = archive_reader_open(cli, &archive);
     if (code != CLI_OK)
         return code;
     return cli->opt.of[OPT_EXPLAIN] ? explain(cli, &selection) : export(cli, &selection);
@@ -356,7 +360,7 @@ const struct verb verb_export = {
                 "  quoit export --jsonl | jq .key\n",
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_JSONL, OPT_START_KEY, OPT_END_KEY, OPT_EXPLAIN, OPT_PAGE, OPT_HEX),
-    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_ARCHIVE, OPT_QUIET),
     .exits = "0 all printed, 10 incomplete, 1 writing the output failed (a full disk, or\n"
              "      a reader like `head` has exited); if nothing could be read:\n"
              "      5 no node reachable, 6 timed out, 8 no quorum",

@@ -1,6 +1,7 @@
 /* lines: see lines.h. */
 #include "client/command/text/lines.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -186,4 +187,53 @@ int line_write_json_delete(const struct line_record *record, struct buf *out)
     int r = json_keys(record, out);
 
     return r < 0 ? r : buf_append_slice(out, slice_str(LINE_DELETED));
+}
+
+/* Takes a string up to its closing quote. The line ends with a newline, and *to has room for it. */
+static bool take_string(struct slice *line, uint8_t **to, struct slice *ret)
+{
+    const uint8_t *at = line->data;
+    uint8_t *out = *to;
+
+    for (uint8_t c; (c = *at++) != '"'; *out++ = c) {
+        if (c == '\\') {
+            c = *at++;
+            if (c != '"' && c != '\\')
+                return false;
+        } else if (c < 0x20) {
+            return false;
+        }
+    }
+    *ret = slice_of(*to, (size_t)(out - *to));
+    *to = out;
+    *line = slice_from(*line, (size_t)(at - line->data));
+    return true;
+}
+
+bool line_read_own_json(struct slice line, struct buf *scratch, struct line_record *ret)
+{
+    struct line_record record = {0};
+    uint8_t *to;
+
+    scratch->len = 0;
+    if (!slice_take_text(&line, "{\"key\":\"") || line.len == 0 ||
+        line.data[line.len - 1] != '\n' || buf_reserve(scratch, line.len) < 0)
+        return false;
+    to = scratch->data;
+    if (!take_string(&line, &to, &record.key) ||
+        (slice_take_text(&line, ",\"sort_key\":\"") &&
+         !take_string(&line, &to, &record.sort_key)) ||
+        !slice_take_text(&line, ",\"value\":\"") || !take_string(&line, &to, &record.value))
+        return false;
+    if (slice_take_text(&line, ",\"expires_ms\":")) {
+        for (; isdigit(*line.data) && record.expires_ms <= QUOIT_EXPIRES_MS_MAX;
+             line = slice_from(line, 1))
+            record.expires_ms = 10 * record.expires_ms + (uint64_t)(*line.data - '0');
+        if (record.expires_ms == 0 || record.expires_ms > QUOIT_EXPIRES_MS_MAX)
+            return false;
+    }
+    if (!slice_equal(line, slice_str("}\n")))
+        return false;
+    *ret = record;
+    return true;
 }

@@ -52,5 +52,8 @@ bool line_misleads(struct slice line);
  * or in the line. 0; -ERR_NO_MEMORY; -ERR_BAD_REQUEST with a static reason in *ret_why. */
 int line_read_raw(struct slice line, struct buf *scratch, struct line_record *ret,
                   const char **ret_why);
+/* A fast path for a line of line_write_json, with its newline. False: it needs a JSON parser, as
+ * for base64 or a type. The record's bytes are in `scratch`, and are not checked for UTF-8. */
+bool line_read_own_json(struct slice line, struct buf *scratch, struct line_record *ret);
 
 #endif

@@ -483,6 +483,8 @@ int session_submit(struct session *s, uint64_t now_ms, const struct session_requ
 
 void session_withdraw(struct session *s, const void *owner)
 {
+    if (s->local.told == owner)
+        s->local.take = NULL;
     for (uint32_t i = 0; i < s->n_used; i++) {
         struct session_slot *r = &s->slots[i];
 

@@ -279,6 +279,7 @@ struct session {
     uint64_t credentials; /* grows when the password or the files of TLS change */
     struct login login;
     struct buffer_pool buffer_pool; /* the edge uses them too */
+    struct session_done local;      /* see ../local_reads.h; without `take` there is none */
 };
 
 /* Whom a connection with TLS must reach: either a host or a name is set. */

@@ -123,6 +123,7 @@ admin bucket resume new
 backup {root}/backup -b new
 backup {root}/backup -b new --exact
 admin bucket drop new --yes
+archive -b daily --older-than 20d {root}/archive -c quorum -> No period is due
 restore {root}/backup -b new
 count -b new -> 2
 """

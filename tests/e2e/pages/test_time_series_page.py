@@ -7,7 +7,7 @@
 import re
 
 import rig  # noqa: F401
-from harness import equal
+from harness import check, equal
 from pages import examples
 from reader import SOURCE, main, no_example_was_left_out
 
@@ -53,8 +53,15 @@ def a_reading_from_python_is_in_the_next_result(reader):
     equal(reader.output(last_command(QUERY)).splitlines()[1].split(), ["north", "25", "11.0"])
 
 
+def archived_days_are_read_only_with_the_option(reader):
+    reader.follow(PAGE, "Archive old days")
+    equal(int(reader.output("quoit count -q -b readings $(date -u -d '-5 days' +%F)")), 2 * 24)
+    check(reader.type("quoit count -b readings")[0] != 0, "archived days read as empty")
+
+
 if __name__ == "__main__":
     main([the_cluster_of_the_tour_starts, a_week_is_imported_and_a_second_import_adds_nothing,
           a_reading_gets_the_keys_that_the_page_names, the_query_reads_only_recent_days,
-          a_reading_from_python_is_in_the_next_result, no_example_was_left_out],
+          a_reading_from_python_is_in_the_next_result, archived_days_are_read_only_with_the_option,
+          no_example_was_left_out],
          needing_python=[a_reading_from_python_is_in_the_next_result])

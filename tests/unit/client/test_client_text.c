@@ -546,6 +546,31 @@ static void test_any_bytes_survive_json_lines(void **state)
     round_trip(line_write_json, read_json, true);
 }
 
+static void test_the_fast_path_agrees_with_the_parser_or_declines(void **state)
+{
+    static const char whole[] = "{\"key\":\"k\",\"sort_key\":\"s\",\"value\":\"a\\\"\\\\\","
+                                "\"expires_ms\":1800000000000}";
+    struct buf line = {0}, scratch = {0}, other = {0};
+    struct line_record fast = {0}, parsed = {0};
+    const char *why;
+
+    for (size_t len = 0; len < sizeof(whole); len++) {
+        line.len = 0;
+        assert_int_equal(buf_append(&line, whole, len), 0);
+        assert_int_equal(buf_append(&line, "\n", 1), 0);
+        assert_int_equal(line_read_own_json(buf_slice(&line), &scratch, &fast), !whole[len]);
+    }
+    assert_int_equal(read_json(slice_str(whole), &other, &parsed, &why), 0);
+    assert_true(slice_equal(fast.key, parsed.key) && slice_equal(fast.sort_key, parsed.sort_key));
+    assert_true(slice_equal(fast.value, parsed.value));
+    assert_int_equal(fast.expires_ms, parsed.expires_ms);
+    assert_false(
+        line_read_own_json(slice_str("{\"key\":\"k\",\"value\":\"\\n\"}\n"), &scratch, &fast));
+    buf_deinit(&line);
+    buf_deinit(&scratch);
+    buf_deinit(&other);
+}
+
 static void test_bad_lines_say_what_is_wrong(void **state)
 {
     static const struct {
@@ -736,6 +761,7 @@ int main(void)
         cmocka_unit_test(test_utf8_is_what_json_may_carry),
         cmocka_unit_test(test_any_bytes_survive_the_raw_format),
         cmocka_unit_test(test_any_bytes_survive_json_lines),
+        cmocka_unit_test(test_the_fast_path_agrees_with_the_parser_or_declines),
         cmocka_unit_test(test_bad_lines_say_what_is_wrong),
         cmocka_unit_test(test_json_keeps_nul_and_unicode_escapes),
         cmocka_unit_test(test_a_moment_is_whole_milliseconds_since_1970),
