@@ -47,3 +47,15 @@ void wire_peer_copy(struct deep_copy *c, struct wire_peer *msg)
         wire_peer_copy_fields(c, msg);
     }
 }
+
+struct blob *wire_peer_keep(struct wire_peer *msg)
+{
+    struct deep_copy copier = {0};
+    struct blob *bytes;
+
+    wire_peer_copy(&copier, msg);
+    bytes = blob_new(copier.len);
+    if (bytes)
+        wire_peer_copy(&(struct deep_copy){.at = bytes->data}, msg);
+    return bytes;
+}

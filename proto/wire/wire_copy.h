@@ -8,6 +8,8 @@
 /* One of the two walks of deep_copy.h. */
 void wire_request_copy(struct deep_copy *c, struct wire_request *req);
 void wire_peer_copy(struct deep_copy *c, struct wire_peer *msg);
+/* Points the message to a copy of its bytes, and returns that. NULL: no memory. */
+struct blob *wire_peer_keep(struct wire_peer *msg);
 
 /* Generated: the walks over all that is a field of a schema. */
 void wire_request_copy_fields(struct deep_copy *c, struct wire_request *v);

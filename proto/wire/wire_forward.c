@@ -7,7 +7,7 @@
  * LEAD                                         LEAD_REPLY
  *     2  u8   1 gives_old, 2 keeps_life,           2  u8   1 done, 2 existed, 4 failed,
  *             4 forever, 8 waits, 16 vouched,              8 retryable, 16 of a step;
- *             32 any_type; bits 6, 7 the type              bits 6, 7 the type
+ *             32 any_type; bits 6, 7 the type              32 barrier; bits 6, 7 the type
  *     3  u8   level                               56  u32  replicas
  *    56  u8   kind, condition                     60  u64  hlc, actor, expires_ms, ttl_ms
  *    58  u32  length of if_value                  92       value
@@ -43,6 +43,7 @@
 #define REPLY_FAILED 4u
 #define REPLY_RETRYABLE 8u
 #define REPLY_OF_STEP 16u
+#define REPLY_BARRIER 32u
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
@@ -105,7 +106,8 @@ int wire_lead_pack_reply(const struct wire_peer *msg, struct buf *out)
         return r;
     to = put_head(to, msg, FORM_LEAD_REPLY,
                   (result->done ? REPLY_DONE : 0) | (result->existed ? REPLY_EXISTED : 0) |
-                      (is_of_step ? REPLY_OF_STEP : 0) | type_bits(result->type),
+                      (is_of_step ? REPLY_OF_STEP : 0) |
+                      (result->meets_barrier ? REPLY_BARRIER : 0) | type_bits(result->type),
                   0);
     to = put_version(put_u32(to, result->replicas), result->version);
     to = put_u64(put_u64(to, result->expires_ms), result->ttl_ms);
@@ -207,6 +209,7 @@ int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags
         return -ERR_BAD_REQUEST;
     result->done = flags & REPLY_DONE;
     result->existed = flags & REPLY_EXISTED;
+    result->meets_barrier = flags & REPLY_BARRIER;
     result->type = type_of_bits(flags);
     result->replicas = take_u32(&from);
     result->version = take_version(&from);

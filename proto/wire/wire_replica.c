@@ -7,7 +7,7 @@
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
  *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; bits 4 to 6 the kind of
- *             state; 128 intent
+ *             state; 128 intent. From level 6 on, 2 in a GET: validates; in a reply: meets_barrier
  *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome. Bits 6 and 7: the state's type
  *     4  u32  partition, slot, fence
  *    16  u64  incarnation, id, hlc, ring_epoch
@@ -45,6 +45,8 @@
 
 #define KIND_BITS 4u
 #define GET_BRIEF 1u
+#define GET_VALIDATES 2u
+#define REPLY_BARRIER 2u
 #define STATE_DELETED 1u
 #define PUT_FIRST_HAND 2u
 #define PUT_NEEDED 4u
@@ -122,7 +124,8 @@ static uint8_t *put_prefix(uint8_t *to, const struct wire_peer *msg, const struc
 
 static void put_get(uint8_t *to, const struct wire_peer *msg)
 {
-    to = put_head(to, msg, msg->term ? FORM_STRONG_GET : FORM_GET, msg->u.get.brief ? GET_BRIEF : 0,
+    to = put_head(to, msg, msg->term ? FORM_STRONG_GET : FORM_GET,
+                  (msg->u.get.brief ? GET_BRIEF : 0) | (msg->u.get.validates ? GET_VALIDATES : 0),
                   0);
     put_key(msg->term ? put_u64(to, msg->term) : to, &msg->u.get.key);
 }
@@ -134,7 +137,8 @@ static void put_get_reply(uint8_t *to, const struct wire_peer *msg, bool strong,
     const struct state *state = found == FOUND_ABSENT ? &nothing : &msg->u.get_reply.state;
     enum form form = moment ? FORM_TIMED_GET_REPLY : FORM_GET_REPLY;
 
-    to = put_head(to, msg, strong ? FORM_STRONG_GET_REPLY : form, state_flags(state),
+    to = put_head(to, msg, strong ? FORM_STRONG_GET_REPLY : form,
+                  state_flags(state) | (msg->u.get_reply.meets_barrier ? REPLY_BARRIER : 0),
                   found | type_bits(state->type));
     to = put_version(put_prefix(to, msg, state, strong, moment), state->version);
     to = put_u64(to, msg->u.get_reply.floor.hlc);
@@ -157,8 +161,8 @@ static void put_put(uint8_t *to, const struct wire_peer *msg, bool strong, uint6
 
 static void put_put_reply(uint8_t *to, const struct wire_peer *msg)
 {
-    to = put_head(to, msg, msg->term ? FORM_STRONG_PUT_REPLY : FORM_PUT_REPLY, 0,
-                  msg->u.put_reply.outcome);
+    to = put_head(to, msg, msg->term ? FORM_STRONG_PUT_REPLY : FORM_PUT_REPLY,
+                  msg->u.put_reply.meets_barrier ? REPLY_BARRIER : 0, msg->u.put_reply.outcome);
     if (msg->term)
         to = put_u64(to, msg->term);
     put_u64(put_version(to, msg->u.put_reply.version), msg->u.put_reply.missing_bytes);
@@ -230,6 +234,7 @@ static int take_get(const uint8_t *from, const uint8_t *end, unsigned flags, str
 
     ret->type = PEER_GET;
     ret->u.get.brief = flags & GET_BRIEF;
+    ret->u.get.validates = flags & GET_VALIDATES;
     return r < 0 || from != end ? -ERR_BAD_REQUEST : 0;
 }
 
@@ -244,6 +249,7 @@ static int take_get_reply(const uint8_t *from, const uint8_t *end, unsigned flag
     version = take_version(&from);
     ret->type = PEER_GET_REPLY;
     ret->u.get_reply.found = (enum wire_found)found;
+    ret->u.get_reply.meets_barrier = flags & REPLY_BARRIER;
     ret->u.get_reply.floor.hlc = take_u64(&from);
     if (found != FOUND_STATE && (size_t)(end - from) != head_bytes)
         return -ERR_BAD_REQUEST;
@@ -357,6 +363,7 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
         return take_put(from, end, flags, small, &prefix, ret);
     case FORM_PUT_REPLY:
     case FORM_STRONG_PUT_REPLY:
+        ret->u.put_reply.meets_barrier = flags & REPLY_BARRIER;
         return take_put_reply(from, end, body.data[3], ret);
     case FORM_LEAD:
         return wire_lead_take(from, end, flags, body.data[3], ret);

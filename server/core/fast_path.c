@@ -121,7 +121,7 @@ static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uin
 {
     const struct wire_replica *asked = &msg->replica, *own = &ret->replica;
 
-    if (msg->term || waited_ms >= msg->deadline_ms)
+    if (msg->term || msg->u.get.validates || waited_ms >= msg->deadline_ms)
         return false;
     if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))
         return false;

@@ -10,6 +10,7 @@ core_lib = static_library('core', [
   'activity/origins.c', 'activity/scan_counts.c', 'membership/size_skew.c', 'value/growth.c',
   'steward/steward_lead.c',
   'fast_path.c', 'forwarding.c', 'worker.c', 'worker_lifecycle.c',
+  'barrier/barrier.c', 'barrier/relay.c',
   'feed/changes.c', 'feed/feed.c', 'feed/long_poll.c', 'request/feed_catch_up.c',
   'request/feed_read.c',
   'request/internal_request.c', 'request/global_index_entry.c', 'request/scan_query.c',

@@ -7,6 +7,7 @@
  * timer, and work that needs the disk or a peer comes back as an event.
  */
 #include "proto/base/number.h"
+#include "server/core/barrier/barrier.h"
 #include "server/core/fast_path.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
@@ -72,6 +73,8 @@ static void recv_notice(struct worker *w, struct addr from, uint32_t node,
         epoch_read_recv_query(w, from, msg, out);
     else if (msg->type == PEER_EPOCH_REPORT)
         epoch_read_recv_report(w, node, msg);
+    else if (msg->type == PEER_BARRIER || msg->type == PEER_BARRIER_RESULT)
+        barrier_recv_peer(w, from, msg, out);
 }
 
 static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
@@ -191,7 +194,7 @@ static bool drain_timers(struct worker *w, struct effects *out)
 }
 
 /* Parts that have PART_deadline_ms, and PART_go_on, which does one unit of the work that is due. */
-#define TIMED_PARTS(X) X(feed) X(index) X(purge) X(sweeper)
+#define TIMED_PARTS(X) X(feed) X(index) X(purge) X(sweeper) X(barrier)
 
 #define DEFINE_DRAIN(part)                                                                         \
     static bool drain_##part(struct worker *w, struct effects *out)                                \
@@ -332,8 +335,8 @@ static int drain(struct worker *w, enum event_type step, struct effects *out)
                    drain_sweep(w, out) && drain_stamping(w, out) && heal_gap_drain(w, out) &&
                    heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
                    fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_sweeper(w, out) && drain_strong(w, out) && drain_epoch_read(w, out) &&
-                   list_empty(&w->gathered)
+                   drain_sweeper(w, out) && drain_barrier(w, out) && drain_strong(w, out) &&
+                   drain_epoch_read(w, out) && list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -465,6 +468,8 @@ static void recv_ring(struct worker *w, const struct event *in)
     sweeper_recv_ring(w);
     index_recv_ring(w);
     strong_recv_ring(w, held);
+    if (w->barriers)
+        barrier_recv_ring(w, held);
     ring_unref(held);
     start_sweep(w);
 }
@@ -595,6 +600,8 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         else if (in->u.request.request->op == OP_CHANGES)
             changes_recv_request(w, in->u.request.conn, in->u.request.request,
                                  in->u.request.waited_ms, out);
+        else if (in->u.request.request->op == OP_BARRIER)
+            barrier_recv_request(w, in->u.request.conn, in->u.request.request, out);
         else if (ready_is_needed(in->u.request.request))
             ready_recv_request(w, in->u.request.conn, in->u.request.request,
                                in->u.request.waited_ms, out);

@@ -1,6 +1,7 @@
 /* worker_lifecycle: creates and frees a worker, and reports its state to the edge. Its step
  * function is in worker.c. */
 #include "proto/base/bytes.h"
+#include "server/core/barrier/barrier.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/replica/recent_writes.h"
@@ -135,6 +136,7 @@ void worker_free(struct worker *w)
     sweeper_deinit(w);
     index_deinit(w);
     feed_deinit(w);
+    barrier_deinit(w);
     journal_deinit(w);
     floors_deinit(w);
     replica_deinit(w);
@@ -232,5 +234,6 @@ uint64_t worker_agreed_ms(const struct worker *w, uint64_t now_ms, bool *ret_is_
 
 bool worker_idle(const struct worker *w)
 {
-    return w->ops_used + w->n_forwarded == 0 && w->pendings_used == 0 && feed_n_waiting(w) == 0;
+    return w->ops_used + w->n_forwarded == 0 && w->pendings_used == 0 && feed_n_waiting(w) == 0 &&
+           barrier_deadline_ms(w) == UINT64_MAX;
 }

@@ -294,6 +294,9 @@ static const char *why_unsupported(const struct session_slot *r)
         return SESSION_NO_FEEDS;
     if (req->op == OP_SCAN && req->u.scan.question)
         return SESSION_NO_MATCHES;
+    if (req->op == OP_BARRIER)
+        return "the node runs an older quoitd, which has no commit barriers: upgrade every node, "
+               "then run `quoit admin upgrade 6`";
     if (since == LEVEL_STRONG)
         return SESSION_NO_UPDATES;
     if (req->op == OP_ACCESS && r->flags & SESSION_SECRET && !r->change)

@@ -506,7 +506,7 @@ static uint32_t choose_in_company(struct session *s, const struct session_slot *
     return primary;
 }
 
-/* For a request of a feed that names a node: the connection to it. POOL_NONE for any other request,
+/* For a request that names a node: the connection to it. POOL_NONE for any other request,
  * and while that connection is not good. */
 static uint32_t choose_followed(struct session *s, const struct session_slot *r, uint64_t now_ms)
 {
@@ -514,6 +514,8 @@ static uint32_t choose_followed(struct session *s, const struct session_slot *r,
 
     if (r->wire.op == OP_CHANGES)
         node = &r->wire.u.changes->node;
+    else if (r->wire.op == OP_BARRIER)
+        node = &r->wire.u.barrier->node;
     else if (r->wire.op == OP_SCAN && r->wire.u.scan.since)
         node = &r->wire.u.scan.since->node;
     for (uint32_t i = 0; node && i < route_ring(s->route)->n_members; i++) {
@@ -538,7 +540,8 @@ uint32_t session_choose(struct session *s, struct session_slot *r, uint64_t now_
 
     if (s->route && !s->config.direct) {
         partition = partition_of(s, r);
-        conn = r->flags & SESSION_PAGE ? choose_followed(s, r, now_ms) : POOL_NONE;
+        conn = r->flags & SESSION_PAGE || r->wire.op == OP_BARRIER ? choose_followed(s, r, now_ms)
+                                                                   : POOL_NONE;
         if (conn != POOL_NONE)
             return conn;
     }

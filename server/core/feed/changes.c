@@ -10,6 +10,7 @@
  * not hold up the others. If the followed worker is down or silent, all spans are lost.
  */
 #include "proto/base/number.h"
+#include "proto/wire/wire_copy.h"
 #include "server/core/feed/feed.h"
 #include "server/core/request/cutover_pause.h"
 #include "server/core/request/feed_read.h"
@@ -339,7 +340,7 @@ static void ask(struct worker *w, struct changes *c, const struct wire_changes_r
     }
     asked.wait_ms = (uint32_t)min_u64(min_u32(req->wait_ms, FEED_WAIT_MS), left_ms / 2);
     asked.only = (struct slice){0};
-    bytes = feed_keep(&msg);
+    bytes = wire_peer_keep(&msg);
     if (!bytes) {
         refuse(w, c, ERR_NO_MEMORY, out);
         return;
@@ -408,7 +409,7 @@ static bool is_sound(const struct changes *c, const struct wire_journal_reply *t
 static void take_entries(struct worker *w, struct changes *c, struct wire_peer msg,
                          struct effects *out)
 {
-    c->bytes = feed_keep(&msg);
+    c->bytes = wire_peer_keep(&msg);
     c->found = calloc(msg.u.journal_reply.n_noted + 1, sizeof *c->found);
     if (!c->bytes || !c->found) {
         refuse(w, c, ERR_NO_MEMORY, out);

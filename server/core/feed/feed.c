@@ -1,8 +1,6 @@
 /* feed: the state that changes.c and long_poll.c share, and the scheduling of their work. */
 #include "server/core/feed/feed.h"
 
-#include "proto/wire/wire_copy.h"
-
 #include <stdlib.h>
 
 struct feed *feed_open(struct worker *w)
@@ -30,18 +28,6 @@ void feed_deinit(struct worker *w)
     changes_deinit(w);
     listen_deinit(w);
     free(w->feed);
-}
-
-struct blob *feed_keep(struct wire_peer *msg)
-{
-    struct deep_copy copier = {0};
-    struct blob *bytes;
-
-    wire_peer_copy(&copier, msg);
-    bytes = blob_new(copier.len);
-    if (bytes)
-        wire_peer_copy(&(struct deep_copy){.at = bytes->data}, msg);
-    return bytes;
 }
 
 void feed_stir(struct worker *w)

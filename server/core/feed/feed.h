@@ -59,8 +59,6 @@ void listen_recv(struct worker *w, struct addr from, const struct wire_peer *msg
 
 /* Makes worker.feed if need be. NULL: no memory. */
 struct feed *feed_open(struct worker *w);
-/* Points the message to a copy of its bytes, and returns that. NULL: no memory. */
-struct blob *feed_keep(struct wire_peer *msg);
 /* These two answer one request. False: none is due, and *due_ms is lowered to the first that is. */
 bool changes_go_on(struct worker *w, uint64_t *due_ms, struct effects *out);
 bool listen_go_on(struct worker *w, uint64_t *due_ms, struct effects *out);

@@ -9,6 +9,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/order_span.h"
+#include "proto/wire/wire_copy.h"
 #include "server/core/feed/feed.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/feed_journal.h"
@@ -254,7 +255,7 @@ static bool answer(struct worker *w, struct listener *l, struct effects *out)
     told->position = l->reached;
     if (!reply.error && told->n_lost == 0)
         gather(w, l, told);
-    bytes = feed_keep(&reply);
+    bytes = wire_peer_keep(&reply);
     worker_bury(w, bytes);
     if (bytes)
         worker_send(w, l->from, &reply, bytes, out);
@@ -276,7 +277,7 @@ static int keep(struct worker *w, const struct listener *asked)
     if (!l)
         return ERR_NO_MEMORY;
     *l = *asked;
-    l->bytes = feed_keep(&l->msg);
+    l->bytes = wire_peer_keep(&l->msg);
     if (!l->bytes) {
         free(l);
         return ERR_NO_MEMORY;

@@ -37,6 +37,7 @@
  * of ours. A record that arrives as state is merged whatever its time, and moves no clock.
  */
 #include "server/core/replica/replica.h"
+#include "server/core/barrier/barrier.h"
 #include "server/core/record/intent.h"
 #include "server/core/replica/recent_writes.h"
 #include "server/core/report/gauge.h"
@@ -378,6 +379,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
     p->token = token;
     p->bucket = key->bucket;
     p->promise.term = msg->term;
+    p->meets_barrier = msg->u.get.validates && w->barriers && barrier_meet(w, key);
     p->until_ms = until_ms;
     e = worker_emit(out, EFFECT_GET);
     e->u.get.cookie = pending_cookie(w, p);
@@ -425,6 +427,7 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
     p->header.value.data = NULL;
     p->bucket = msg->u.put.key.bucket;
     p->counts = !is_filling(w, &msg->replica);
+    p->meets_barrier = state->intent && w->barriers && barrier_meet(w, &msg->u.put.key);
     if ((p->source && floor && state->version.hlc <= floor->opened.hlc) ||
         (w->has_feed && ring_bucket_has_stamps(w->ring, p->bucket))) {
         p->bytes = store_key_of(p->token, &msg->u.put.key);
@@ -680,6 +683,7 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
         return;
     replica_reply_init(w, &reply, PEER_GET_REPLY, p->id, &p->replica, 0);
     replica_show(w, &in->u.got.state, p->kind == PENDING_BRIEF, &reply);
+    reply.u.get_reply.meets_barrier = p->meets_barrier;
     replica_note_shown(w, &p->replica, p->token, &in->u.got.state, p->until_ms);
     err = in->u.got.lsn > w->durable_lsn ? gate_value(w, p, &reply) : 0;
     if (err)
@@ -806,6 +810,7 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
     replica_reply_init(w, &reply, PEER_PUT_REPLY, p->id, &p->replica, 0);
     reply.u.put_reply.outcome = done->outcome;
     reply.u.put_reply.version = done->version;
+    reply.u.put_reply.meets_barrier = p->meets_barrier;
     if (done->outcome == OUTCOME_SUPERSEDED &&
         recent_writes_has(w, &p->replica, p->token, p->header.version)) {
         reply.u.put_reply.outcome = OUTCOME_DUPLICATE;

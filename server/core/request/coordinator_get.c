@@ -57,6 +57,7 @@ static void get_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
     msg.type = PEER_GET;
     msg.u.get.key = op->key;
     msg.u.get.brief = !op->slots[slot].full;
+    msg.u.get.validates = op_validates(op);
     op_ask(w, op, slot, &msg, out);
 }
 
@@ -489,6 +490,8 @@ void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_
         op->slots[slot].phase = PHASE_DONE;
         get_decide(w, op, out);
     } else {
+        if (msg->u.get_reply.meets_barrier)
+            op->strong.meets_barrier = true;
         get_recv_read(w, op, slot, msg, out);
     }
     get_settle_held(w, op, generation, out);

@@ -102,7 +102,10 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
 void answer_result(struct worker *w, struct op *op, const struct wire_update_result *result,
                    struct effects *out)
 {
-    answer_with(w, op, &(struct wire_lead_reply){.result = *result}, out);
+    struct wire_lead_reply reply = {.result = *result};
+
+    reply.result.meets_barrier = op->strong.meets_barrier;
+    answer_with(w, op, &reply, out);
 }
 
 void answer_unknown(struct worker *w, struct op *op, const char *why, struct effects *out)

@@ -191,6 +191,7 @@ void quorum_read_review(struct worker *w, struct op *op, struct effects *out)
 {
     enum round_state state = round_go_on(w, op, UINT64_MAX, out);
 
+    op->strong.has_asked |= state == ROUND_WON;
     if (term_held(w, op->partition, op->entry.fence) != op->strong.term) {
         round_end(w, op);
     } else if (state == ROUND_LOST) {

@@ -48,6 +48,7 @@ static void ask(struct worker *w, struct op *op, uint32_t slot, struct effects *
         msg.type = PEER_GET;
         msg.term = s->term;
         msg.u.get.key = op->key;
+        msg.u.get.validates = op_validates(op);
         msg.u.get.brief =
             s->confirms || (!s->wants_values && op->entry.slots[slot].node != w->node);
     } else {
@@ -210,6 +211,9 @@ void round_recv(struct worker *w, struct op *op, uint32_t slot, const struct wir
                         w->now_ms - s->asked_ms);
         if (op->stage == STAGE_ELECT && msg->u.promise_reply_high > t->stamp)
             t->stamp = msg->u.promise_reply_high;
+        if (op->stage != STAGE_ELECT && op_validates(op))
+            op->strong.meets_barrier |= op->stage == STAGE_ACCEPT ? msg->u.put_reply.meets_barrier
+                                                                  : msg->u.get_reply.meets_barrier;
         s->maybe = op->stage == STAGE_ACCEPT;
         s->phase = PHASE_DONE;
     }

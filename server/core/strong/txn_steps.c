@@ -325,7 +325,8 @@ void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct 
         write_step(w, op, &verdict, known, out);
     else if (verdict.has_expired)
         leader_restamp(w, op, term, known, true, out);
-    else if (s->arrival > s->key->confirmed && !is_conflict(s))
+    else if ((s->arrival > s->key->confirmed && !is_conflict(s)) ||
+             (op_validates(op) && !s->has_asked))
         quorum_read_start(w, op, term, true, out);
     else
         evaluate_answer(w, op, out);

@@ -26,6 +26,12 @@
  * overload may be the pass's own doing, and a careful pass gets through. */
 #define TXN_SURE_KEYS 2u
 
+/* Time between two questions whether a commit barrier still holds. */
+#define TXN_PAUSE_MS 20u
+/* It waits here for this part of its time-out. A longer wait would look like overload. */
+#define TXN_PAUSE_PARTS (2u * ADMISSION_LATE_PART)
+
+#define TEXT_PAUSED "a backup has paused transactions, for 3 s at most; nothing was written"
 #define TEXT_CLOSED                                                                                \
     "the key is in a closed range of its bucket, which a transaction can neither read nor write: " \
     "leave it out. `quoit admin partitions BUCKET` shows what is open"
@@ -122,12 +128,15 @@ static void begin_check(struct worker *w, struct txn *txn)
     txn->commits = txn->writes && txn->shown.commands.len == 0;
     if (txn->shown.commands.len > 0)
         amend_prepare(w, txn, amendments);
+    for (uint32_t i = 0; i < txn->n_keys; i++)
+        txn->commits |= amendments[i] != NULL;
     for (uint32_t i = 0; i < txn->n_keys; i++) {
         struct wire_lead step = {.key = txn->keys[i].key, .update.kind = UPDATE_LOOK};
 
+        step.update.is_vouched = txn->commits;
         if (amendments[i]) {
             step = amend_step(txn, &txn->keys[i], amendments[i]);
-            txn->commits = txn->keys[i].sight.was_amended = true;
+            txn->keys[i].sight.was_amended = true;
         }
         if (!txn->trouble)
             ask_from(w, txn, &step, amendments[i] ? amendments[i] : txn->asker.home, i,
@@ -195,6 +204,34 @@ static void begin_finish(struct worker *w, struct txn *txn, uint8_t kind)
 
 /* ---- stages -------------------------------------------------------------------------------- */
 
+/* Waiting transactions must leave room for plain writes. The client retries the others. */
+static void pause_or_refuse(struct worker *w, struct txn *txn)
+{
+    struct wire_error error = {
+        .code = ERR_NOT_YET, .text = slice_str(TEXT_PAUSED), .retryable = true};
+    uint64_t begun_ms = txn->op->begun_ms;
+
+    if (w->stopping || w->n_writes > w->writes.limit / 2 ||
+        w->write_bytes > w->inflight_bytes_max / 4 ||
+        (w->now_ms + TXN_PAUSE_MS - begun_ms) * TXN_PAUSE_PARTS > txn->deadline_ms - begun_ms) {
+        reply_keep_error(txn, &error, 0);
+        return;
+    }
+    txn->stage = TXN_STAGE_PAUSE;
+    txn->n_begun = 0;
+    op_arm(w, txn->op, w->now_ms + TXN_PAUSE_MS);
+}
+
+/* A read is enough to find out, and is in nobody's way. */
+static void ask_barrier(struct worker *w, struct txn *txn)
+{
+    struct wire_lead step = {.key = txn->keys[txn->paused_key - 1].key,
+                             .update = {.kind = UPDATE_LOOK, .is_vouched = true}};
+
+    txn->trouble = TROUBLE_NONE;
+    ask(w, txn, &step, txn->paused_key - 1, txn->deadline_ms);
+}
+
 /* No commit has been sent for this pass, so its intents are ours to undo (X4). The next pass need
  * not wait for that: its intents have another name. */
 static void end_pass(struct worker *w, struct txn *txn, struct effects *out)
@@ -205,6 +242,10 @@ static void end_pass(struct worker *w, struct txn *txn, struct effects *out)
         return;
     }
     txn->stage = TXN_STAGE_OVER;
+    if (txn->op && txn->trouble == TROUBLE_BARRIER)
+        pause_or_refuse(w, txn);
+    if (txn->stage == TXN_STAGE_PAUSE)
+        return;
     if (txn->trouble)
         reply_trouble(w, txn, out);
     else
@@ -224,7 +265,9 @@ static void go_on(struct worker *w, struct txn *txn, struct effects *out)
             txn->stage = TXN_STAGE_OVER;
         } else if (txn->trouble || !txn->op || (txn->stage == TXN_STAGE_CHECK && !txn->commits)) {
             end_pass(w, txn, out);
-        } else if (txn->stage == TXN_STAGE_BAR) {
+            if (txn->stage == TXN_STAGE_PAUSE)
+                return;
+        } else if (txn->stage == TXN_STAGE_BAR || txn->stage == TXN_STAGE_PAUSE) {
             begin_pass(w, txn);
         } else if (txn->n_begun < txn->n_keys) {
             take_next(w, txn);
@@ -242,6 +285,14 @@ static void note_conflict(struct txn *txn)
 {
     if (!txn->trouble)
         txn->trouble = TROUBLE_CONFLICT;
+}
+
+static void note_barrier(struct worker *w, struct txn *txn, uint32_t place)
+{
+    w->stats.n_txn_paused += txn->paused_key == 0;
+    txn->paused_key = place + 1;
+    if (txn->trouble < TROUBLE_BARRIER)
+        txn->trouble = TROUBLE_BARRIER;
 }
 
 /* A key that is only read may lie in the period that the write of another key is opening. So from
@@ -389,6 +440,10 @@ static void recv_answer(struct worker *w, struct op_internal *asker, const struc
         recv_key_error(w, txn, key, reply->error);
     else if (txn->stage == TXN_STAGE_BAR)
         recv_bar(w, txn, reply->result.value, out);
+    else if (reply->result.meets_barrier)
+        note_barrier(w, txn, (uint32_t)step->id);
+    else if (txn->stage == TXN_STAGE_PAUSE)
+        txn->n_passes--; /* the pass that has met the barrier is made again */
     else if (key->sight.was_amended)
         recv_amended(txn, &key->sight, step->token, &reply->result);
     else if (txn->stage == TXN_STAGE_TAKE)
@@ -439,6 +494,10 @@ void txn_timer(struct worker *w, struct op *op, struct effects *out)
         else
             tell_taken(w, txn, UPDATE_LOOK);
         op_arm(w, op, w->now_ms + TXN_RENEW_MS);
+        if (txn->stage == TXN_STAGE_PAUSE && txn->n_asked == 0) {
+            ask_barrier(w, txn);
+            go_on(w, txn, out);
+        }
     } else if (txn->stage >= TXN_STAGE_COMMIT) {
         reply_unknown(w, txn, true, out);
     } else {

@@ -23,6 +23,9 @@
  *           -> the record's value; none only after a read
  *   CLOSE   -> the record is no longer COMMITTED
  *
+ * An AMEND, and a LOOK with is_vouched, *validate*: they meet commit barriers, and their answers
+ * have meets_barrier (../barrier/README.md, B1).
+ *
  * A mark that is far in the future gets the error CLOCK, unless is_vouched is set. A key's state
  * is: existed, version, type, value, expires_ms, time_ms. ../strong/txn_steps.c is the leader's
  * side.

@@ -15,12 +15,13 @@
 #define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
 
 /*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY or UNDO --> OVER
- *              ^---------'   after a conflict            any stage may lead here */
+ *              ^---------'   after a conflict or PAUSE   any stage may lead here */
 enum txn_stage {
     TXN_STAGE_BAR,     /* rules out the earlier attempts */
     TXN_STAGE_RESERVE, /* the only stage of a request that reserves keys */
     TXN_STAGE_TAKE,    /* round 1 */
     TXN_STAGE_CHECK,   /* round 2 */
+    TXN_STAGE_PAUSE,   /* it holds no key, and waits for the end of a commit barrier */
     TXN_STAGE_COMMIT,
     TXN_STAGE_APPLY,
     TXN_STAGE_UNDO, /* barred, but an earlier copy of the commit may have been forgotten */
@@ -31,6 +32,7 @@ enum txn_stage {
 enum txn_trouble {
     TROUBLE_NONE,
     TROUBLE_CONFLICT, /* a key is held, or has changed */
+    TROUBLE_BARRIER,  /* a backup holds commits back */
     TROUBLE_ERROR,
     TROUBLE_REFUSED /* by an item, at an instant within the request */
 };
@@ -79,6 +81,7 @@ struct txn {
     bool commits;     /* from round 2 on: the pass changes a key */
     uint32_t n_begun; /* keys that round 1 has asked for */
     enum txn_trouble trouble;
+    uint32_t paused_key;     /* 1 + the place of the last key that has met a barrier; 0: none */
     struct wire_error error; /* its text is static, or lies in op.strong.found */
     uint32_t refused;        /* the index of that item */
 
