@@ -141,6 +141,7 @@ int exit_of_code(int code)
     case QUOIT_ERR_NO_QUORUM:
         return CLI_NO_QUORUM;
     case QUOIT_ERR_REFUSED:
+    case QUOIT_ERR_ARCHIVED:
     case QUOIT_ERR_STALE_PLAN:
     case QUOIT_ERR_LEVEL:
     case QUOIT_ERR_LEVEL_LOW:
@@ -308,6 +309,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
             "space or a newline beside the digits is enough; `quoit get -o json` shows them.",
             head);
         break;
+    case QUOIT_ERR_ARCHIVED:
     case QUOIT_ERR_NOT_JSON:
     case QUOIT_ERR_WRONG_TYPE:
     case QUOIT_ERR_OVERFLOW:

@@ -83,11 +83,29 @@ int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy
                                 .tag = slice_of_text(p.tag),
                                 .lead = slice_of_text(p.lead),
                                 .replicas = p.n_replicas};
+    if (p.n_archived > LIMIT_ARCHIVE_MARKS_MAX)
+        return wrong("a policy has too many archive marks", ret_why);
     if (p.n_on_demand > LIMIT_ON_DEMAND_MAX)
         return wrong("a policy has too many entries in on_demand", ret_why);
     for (; ret->n_on_demand < p.n_on_demand; ret->n_on_demand++)
         ret->on_demand[ret->n_on_demand] = p.on_demand[ret->n_on_demand];
     return 0;
+}
+
+/* For a policy that partitions_read_policy has accepted. False: no memory. */
+static bool read_marks(const struct quoit_policy *theirs, struct arena *arena,
+                       struct wire_policy *ret)
+{
+    struct wire_archive_mark *list;
+    struct quoit_policy p;
+
+    if (!sized_read(&p, sizeof(p), theirs) || p.n_archived == 0)
+        return true;
+    ret->archived = list = arena_alloc(arena, p.n_archived * sizeof(*list));
+    for (size_t i = 0; list && i < p.n_archived; i++)
+        list[ret->n_archived++] = (struct wire_archive_mark){
+            .first = p.archived[i].first, .end = p.archived[i].end, .id = p.archived[i].id};
+    return list != NULL;
 }
 
 int partitions_read_layout(const struct quoit_layout *theirs, struct arena *arena,
@@ -117,6 +135,8 @@ int partitions_read_layout(const struct quoit_layout *theirs, struct arena *aren
         return -ERR_NO_MEMORY;
     if (l.policy && partitions_read_policy(l.policy, policy, ret_why) < 0)
         return -ERR_BAD_REQUEST;
+    if (l.policy && !read_marks(l.policy, arena, policy))
+        return -ERR_NO_MEMORY;
     *to = (struct wire_layout){.scheme = l.scheme,
                                .at = read_bounds(l.at, l.n_at, arena),
                                .n_at = l.n_at,

@@ -49,14 +49,20 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
     const struct wire_policy *p = policy_of(from);
     struct quoit_policy *to;
     uint32_t *on_demand;
+    struct quoit_archive_mark *marks;
 
     if (!bucket_is_own(from->id))
         return NULL;
-    to = arena_alloc(arena, sizeof(*to) + p->n_on_demand * sizeof(*on_demand));
+    to = arena_alloc(arena, sizeof(*to) + p->n_archived * sizeof(*marks) +
+                                p->n_on_demand * sizeof(*on_demand));
     *ok &= to != NULL;
     if (!to)
         return NULL;
-    on_demand = memcpy(to + 1, p->on_demand, p->n_on_demand * sizeof(*on_demand));
+    marks = (void *)(to + 1);
+    for (size_t i = 0; i < p->n_archived; i++)
+        marks[i] = (struct quoit_archive_mark){p->archived[i].first, p->archived[i].end,
+                                               p->archived[i].id};
+    on_demand = memcpy(marks + p->n_archived, p->on_demand, p->n_on_demand * sizeof(*on_demand));
     *to = (struct quoit_policy){.size = sizeof(*to),
                                 .is_manual = p->is_manual,
                                 .split_bytes = policy_split_bytes(p),
@@ -70,6 +76,8 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
                                 .n_replicas = p->replicas,
                                 .tag = status_text(arena, p->tag, ok),
                                 .lead = status_text(arena, p->lead, ok),
+                                .archived = marks,
+                                .n_archived = p->n_archived,
                                 .on_demand = on_demand,
                                 .n_on_demand = p->n_on_demand};
     return to;

@@ -95,6 +95,7 @@ core_lib = static_library('core', [
   'limits/census.c', 'limits/usage_estimate.c', 'limits/quota.c', 'limits/quota_map.c',
   'limits/quota_message.c', 'limits/rate_message.c',
   'ring/bucket_cutover.c', 'request/cutover_pause.c', 'rebalancer/rebalancer_cutover.c',
+  'ring/write_fence.c', 'ring/archive_marks.c', 'placement/fence_edit.c', 'request/fence_check.c',
   'membership/pending_work.c',
   'membership/trouble_pause.c', 'ring/indexes.c', 'placement/index_edit.c',
   'membership/trouble_index.c', 'report/index_state_summary.c', 'value/cluster_load.c',

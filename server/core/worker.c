@@ -19,6 +19,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/cutover_pause.h"
 #include "server/core/request/epoch_read.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/op.h"
 #include "server/core/request/slow_trace.h"
 #include "server/core/ring/bucket_cutover.h"
@@ -457,6 +458,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     w->has_switch = cutover_any(ring_wire(ring));
     if (w->has_switch && held)
         pause_recv_ring(w, held);
+    fence_check_recv_ring(w);
     note_zones(w);
     antientropy_recv_ring(w);
     purge_recv_ring(w);

@@ -50,6 +50,7 @@ bool page_retry_is_final(int code)
     case ERR_BAD_REQUEST:
     case ERR_UNSUPPORTED:
     case ERR_UNKNOWN_BUCKET:
+    case ERR_ARCHIVED:
     case ERR_SWITCHED:
     case ERR_UNREACHABLE:
     case ERR_CLOSED:

@@ -143,6 +143,7 @@ void watcher_lose(struct watcher *w, struct watch_span *s, uint64_t now_ms)
 static bool is_final(int code)
 {
     switch (-code) {
+    case ERR_ARCHIVED:
     case ERR_TOO_OLD:
     case ERR_UNKNOWN_BUCKET:
     case ERR_DENIED:

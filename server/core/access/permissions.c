@@ -176,6 +176,8 @@ struct need permissions_needed(const struct wire_request *req)
         return req->u.limits->order == LIMITS_LIST ? of_no_right(NEED_USER, "listing limits")
                                                    : of_cluster(RIGHT_ADMIN, "changing a limit");
     case OP_FENCE:
+        if (!bucket_is_own(req->u.fence->keys.bucket)) /* it ends the terms of shared partitions */
+            return of_cluster(RIGHT_ADMIN, "fencing a bucket on the shared ring");
         return (struct need){.scope = NEED_BUCKET,
                              .rights = RIGHT_ADMIN,
                              .bucket = req->u.fence->keys.bucket,

@@ -124,6 +124,10 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
         n_told += r > 0;
     }
     if (r >= 0 && n_told < LIMIT_PROBLEMS_MAX) {
+        r = trouble_of_fences(ring, arena, &out[n_told]);
+        n_told += r > 0;
+    }
+    if (r >= 0 && n_told < LIMIT_PROBLEMS_MAX) {
         r = trouble_of_regions(ring, arena, &out[n_told]);
         n_told += r > 0;
     }

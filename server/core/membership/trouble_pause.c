@@ -1,8 +1,10 @@
-/* trouble_pause: the status problem for a bucket that stays paused. See trouble.h. */
+/* trouble_pause: the status problems for a lasting pause and for write fences. See trouble.h. */
 #include "server/core/membership/trouble.h"
 
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
+#include "server/core/placement/key_bounds.h"
+#include "server/core/ring/buckets.h"
 
 #include <stdio.h>
 
@@ -54,4 +56,26 @@ int trouble_of_pause(const struct wire_status_result *status, const struct wire_
     snprintf(advice, sizeof(advice), "quoit admin bucket resume %.*s", (int)first->name.len,
              (const char *)first->name.data);
     return trouble_keep_problem(PROBLEM_PAUSED, text, advice, arena, ret);
+}
+
+int trouble_of_fences(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret)
+{
+    const struct wire_write_fence *f = ring && ring->n_write_fences ? ring->write_fences : NULL;
+    char text[TROUBLE_TEXT_BYTES] = "", advice[TROUBLE_TEXT_BYTES] = "";
+    struct key_bounds_text name;
+    struct cut cut;
+
+    if (!f)
+        return 0;
+    cut = (struct cut){f->bucket, f->low, f->high};
+    name = key_bounds_show(wire_ring_bucket(ring, (size_t)buckets_find(ring, f->bucket)).name);
+    chars_append(text, sizeof(text), "%s is read-only behind a write fence%s",
+                 f->low.len || f->high.len ? key_bounds_show_cut(ring, cut).s : name.s,
+                 f->is_confirmed ? "" : ", which too few replicas have confirmed");
+    if (ring->n_write_fences > 1)
+        chars_append(text, sizeof(text), " (and %zu more like it)", ring->n_write_fences - 1);
+    chars_append(advice, sizeof(advice),
+                 "let quoit archive finish, run it again, or: quoit admin partitions unfence %s",
+                 name.s);
+    return trouble_keep_problem(PROBLEM_FENCE, text, advice, arena, ret);
 }

@@ -8,6 +8,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/placement/choose_replicas.h"
+#include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/bucket_cutover.h"
@@ -15,6 +16,7 @@
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/lead.h"
 #include "server/core/ring/txn_homes.h"
+#include "server/core/ring/write_fence.h"
 
 #include <stdio.h>
 
@@ -110,6 +112,8 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
 
 static int fence_cut(struct partitions_edit *e, struct cut cut, struct slice name)
 {
+    if (write_fence_find(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}))
+        return key_bounds_refuse(e->why, WRITE_FENCE_BUSY);
     if (e->ring->n_drops == LIMIT_DROPS_MAX)
         return key_bounds_refuse(e->why, DROP_FENCE_FULL);
     return drop_fence_begin(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}, name,
@@ -505,7 +509,7 @@ int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket
     if (r == 0 && (order->order == BUCKET_CREATE_OWN || order->order == BUCKET_SET_POLICY))
         r = partitions_check_lead(e, key_bounds_policy(e->ring, *ret_id)->lead);
     if (r == 0 && order->order == BUCKET_CREATE_OWN)
-        return create(e, order->layout, *ret_id);
+        return fence_edit_check_marks(e) < 0 ? -ERR_REFUSED : create(e, order->layout, *ret_id);
     return r == 0 && order->order == BUCKET_SET_POLICY ? index_edit_check(e, *ret_id) : r;
 }
 

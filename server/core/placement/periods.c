@@ -135,14 +135,22 @@ static uint32_t number_at(enum period every, struct slice bound, uint32_t otherw
     return otherwise;
 }
 
+void periods_of_cut(enum period every, struct cut cut, uint32_t *ret_first, uint32_t *ret_end)
+{
+    *ret_first = number_at(every, cut.low, 0);
+    *ret_end = number_at(every, cut.high, ON_DEMAND_NO_END - 1) + 1;
+}
+
 int periods_set_on_demand(struct wire_ring *ring, struct cut cut, bool opens, struct arena *arena)
 {
     struct wire_policy p = *key_bounds_policy(ring, cut.bucket), *kept;
     struct bucket *list;
+    uint32_t first, end;
 
-    if (!p.every || ring->level < LEVEL_ON_DEMAND ||
-        !on_demand_set(&p, number_at(p.every, cut.low, 0),
-                       number_at(p.every, cut.high, ON_DEMAND_NO_END - 1) + 1, opens))
+    if (!p.every || ring->level < LEVEL_ON_DEMAND)
+        return 0;
+    periods_of_cut(p.every, cut, &first, &end);
+    if (!on_demand_set(&p, first, end, opens))
         return 0;
     list = arena_alloc(arena, ring->n_buckets * sizeof(*list));
     kept = arena_alloc(arena, sizeof(*kept));

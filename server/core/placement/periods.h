@@ -30,6 +30,8 @@ int periods_check_map(enum period every, struct key_bounds map, char why[CUTS_WH
  * (proto/wire/on_demand_periods.h). Returns 1 if that has changed the ring, 0, or
  * -ERR_NO_MEMORY. */
 int periods_set_on_demand(struct wire_ring *ring, struct cut cut, bool opens, struct arena *arena);
+/* The periods that the interval touches. *ret_end is exclusive; UINT32_MAX: there is no end. */
+void periods_of_cut(enum period every, struct cut cut, uint32_t *ret_first, uint32_t *ret_end);
 
 /* True if any key of the period is closed. */
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);

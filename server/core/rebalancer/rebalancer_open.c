@@ -1,5 +1,5 @@
 /* rebalancer_open: collects the members' confirmations that they have a ring, for the changes that
- * wait for those: drops, paused buckets and, at level 5, newly opened partitions.
+ * wait for those: drops, write fences, paused buckets and, at level 5, newly opened partitions.
  *
  *   the driver                             each member of the ring, the driver included
  *    |-- REACH (the epoch waited for) ------>|   repeated until it has answered
@@ -11,7 +11,7 @@
  * The wait is stored in the ring and the replies only in memory, so a new driver simply asks again.
  * A reply stays true, because a ring is on disk before a worker gets it.
  *
- * A drop needs a majority of its replicas (../ring/drop_fence.h). The others need all members. At
+ * A drop or a write fence needs a majority of its replicas. The others need all members. At
  * level 5 a node that has not heard of an open answers that the keys are closed and empty, or even
  * uses the dropped partitions, so the new ones accept no write until then.
  *
@@ -24,6 +24,7 @@
 #include "server/core/rebalancer/rebalancer_impl.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/drop_fence.h"
+#include "server/core/ring/write_fence.h"
 
 /* ---- the driver ---------------------------------------------------------------------------- */
 
@@ -62,7 +63,7 @@ static bool can_end_wait(const struct rebalancer *r)
         if (!drop_fence_blocker(w, &w->drops[i], r->opening.has_answered) ||
             (!w->drops[i].is_stalled && drop_fence_blocker(w, &w->drops[i], may_confirm)))
             return true;
-    return have_all_answered(r);
+    return have_all_answered(r) || write_fence_can_confirm(w, r->opening.has_answered);
 }
 
 bool open_drop_is_ending(const struct rebalancer *r, uint64_t epoch)
@@ -96,6 +97,7 @@ void open_ring(struct rebalancer *r, const struct ring *next)
     struct rebalancer_opening before = r->opening;
     uint64_t epoch = max_u64(partitions_awaited(w), cutover_awaited(w));
 
+    epoch = max_u64(epoch, write_fence_awaited(w));
     if (epoch != before.all.epoch) {
         r->opening = (struct rebalancer_opening){.all.epoch = epoch, .ask_ms = r->now_ms};
         return;
@@ -201,6 +203,8 @@ static int end_waits(const struct rebalancer *r, struct wire_ring *next, struct 
         rc = drop_fence_end(next, o->has_answered, may_confirm, &o->all, arena);
     else
         rc = partitions_end_wait(&(struct partitions_edit){.ring = next, .arena = arena}, &o->all);
+    if (rc >= 0)
+        rc = write_fence_confirm(next, o->has_answered, arena);
     return rc < 0 || !have_all_answered(r) ? rc : cutover_end_wait(next, o->all.epoch, arena);
 }
 

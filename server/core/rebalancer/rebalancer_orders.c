@@ -47,6 +47,7 @@
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "proto/wire/wire_copy.h"
+#include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/ring/action_log.h"
@@ -261,6 +262,15 @@ static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
     return rc < 0 ? rc : job_reopen(edit, &next);
 }
 
+static int edit_fence(struct job_edit *edit, const struct rebalancer *r)
+{
+    struct wire_ring next = edit->next;
+    struct partitions_edit e = {.ring = &next, .arena = edit->arena, .wall_ms = r->wall_ms};
+    int rc = fence_edit_change(&e, &r->order.fence);
+
+    return rc < 0 ? rc : job_reopen(edit, &next);
+}
+
 static int edit_index(struct job_edit *edit, struct rebalancer *r)
 {
     const struct wire_index_request *order = &r->order.index;
@@ -283,6 +293,8 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
         return edit_bucket(edit, r);
     if (o->order == ORDER_INDEX)
         return edit_index(edit, r);
+    if (o->order == ORDER_FENCE)
+        return edit_fence(edit, r);
     if (o->order == ORDER_HEAL)
         return self_healing_set(&edit->next, &o->heal, o->begun_ms, edit->arena, o->why) < 0
                    ? -ERR_NO_MEMORY
@@ -413,6 +425,15 @@ static int begin_index(struct rebalancer_order_held *o, const struct wire_index_
     return rc;
 }
 
+static int begin_fence(struct rebalancer_order_held *o, const struct wire_fence_request *order)
+{
+    struct wire_request copy = {.op = OP_FENCE, .u.fence = order};
+    int rc = keep_request(o, &copy);
+
+    o->fence = *copy.u.fence;
+    return rc;
+}
+
 static int begin_tenant(struct rebalancer_order_held *o, const struct wire_limits_request *order)
 {
     struct wire_request copy = {.op = OP_LIMITS, .u.limits = order};
@@ -435,7 +456,7 @@ static int begin_heal(struct rebalancer *r, const struct wire_heal_request *orde
 static bool is_of_definitions(const struct rebalancer_order_held *o)
 {
     return o->order == ORDER_BUCKET || o->order == ORDER_INDEX || o->order == ORDER_TENANT ||
-           o->order == ORDER_HEAL;
+           o->order == ORDER_FENCE || o->order == ORDER_HEAL;
 }
 
 static int judge_definitions(struct rebalancer *r)
@@ -454,6 +475,8 @@ static int judge_definitions(struct rebalancer *r)
         rc = self_healing_set(&ring, &o->heal, o->begun_ms, &arena, o->why);
     else if (o->order == ORDER_INDEX)
         rc = index_edit_judge(&e, &o->index);
+    else if (o->order == ORDER_FENCE)
+        rc = fence_edit_change(&e, &o->fence);
     else
         rc = partitions_judge_bucket(&e, &o->bucket);
     arena_deinit(&arena);
@@ -550,6 +573,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = begin_bucket(o, &in->u.order.bucket);
     else if (o->order == ORDER_INDEX)
         rc = begin_index(o, &in->u.order.index);
+    else if (o->order == ORDER_FENCE)
+        rc = begin_fence(o, in->u.order.fence);
     else if (o->order == ORDER_TENANT)
         rc = begin_tenant(o, in->u.order.limits);
     else if (o->order == ORDER_HEAL)

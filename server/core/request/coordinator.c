@@ -25,6 +25,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/coalesce.h"
 #include "server/core/request/cutover_pause.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
 #include "server/core/request/scan_global_index.h"
 #include "server/core/request/slow_trace.h"
@@ -177,6 +178,8 @@ static bool is_watch(const struct op *op)
 
 bool coordinator_prepare(struct worker *w, struct op *op, struct effects *out)
 {
+    if (w->has_fence && fence_check_ends_write(w, op, out))
+        return false;
     if (bucket_is_own(op->key.bucket) &&
         !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_begins(w, op, out)))
         return false;
@@ -242,6 +245,7 @@ static int take_own(const struct worker *w, struct op *op, const struct wire_req
 {
     op->placed_epoch = ring_epoch(w->ring);
     op->epoch_round = 0;
+    op->heeds_marks = !req->live_only && !req->is_inside && !req->is_handed;
     if (op->partition != RING_CLOSED)
         return 0;
     if (order_key_fault(&op->key))
@@ -542,6 +546,8 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
         return;
     if (bucket_is_own(op->key.bucket) &&
         !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_goes_on(w, op, out)))
+        return;
+    if (w->has_fence && fence_check_ends_write(w, op, out))
         return;
     op_follow_ring(w, op);
     if (op->kind == OP_GET)

@@ -25,6 +25,7 @@
 #include "server/core/request/coordinator.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/feed_catch_up.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
 #include "server/core/request/scan_confirm.h"
 #include "server/core/request/scan_global_index.h"
@@ -159,6 +160,9 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
                                 .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
                                 .gives = scan->gives,
                                 .is_range = scan->is_range};
+    /* Of a watch only the first listing: to a follower, archiving is a drop. */
+    op->heeds_marks = !req->live_only && !req->is_inside &&
+                      (!scan->since || (scan->since->lists && !scan->since->area));
     op->bytes = blob_new(
         range_at + range_bytes(&scan->range) + scan->only.len + keys.low.len + keys.high.len +
         (scan->question ? scan->question->program.len + scan->question->exact.len : 0));
@@ -250,7 +254,9 @@ bool scan_goes_on(struct worker *w, struct op *op, struct effects *out)
         scan_reply(w, op, out);
         return false;
     }
-    if (err)
+    if (err == ERR_ARCHIVED)
+        res.error = fence_check_archived(w, op->key.bucket, op->scan.aim->archived);
+    else if (err)
         res.error = (struct wire_error){.code = err,
                                         .text = slice_str(route_error_text(op, err)),
                                         .retryable = err_retryable(err)};

@@ -2,6 +2,7 @@
 #include "server/core/request/cutover_pause.h"
 
 #include "proto/base/number.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/indexes.h"
 
@@ -54,12 +55,19 @@ static struct wire_error txn_error(const struct worker *w, const struct wire_req
     return (struct wire_error){0};
 }
 
-struct wire_error pause_error(const struct worker *w, const struct wire_request *req)
+static struct wire_error request_error(const struct worker *w, const struct wire_request *req)
 {
     if (req->op == OP_TXN)
         return txn_error(w, req);
     return bucket_error(w, req, req->op == OP_CHANGES ? req->u.changes->bucket : req->key.bucket,
                         op_writes(req->op));
+}
+
+struct wire_error pause_error(const struct worker *w, const struct wire_request *req)
+{
+    struct wire_error error = request_error(w, req);
+
+    return error.code || !(w->has_fence || w->has_marks) ? error : fence_check_error(w, req);
 }
 
 bool pause_refuses(struct worker *w, uint64_t conn, const struct wire_request *req,

@@ -233,7 +233,7 @@ struct op {
     bool is_entry;     /* a write of an entry of a global index (global_index_entry.h) */
     bool any_type;     /* get: its client takes a hash or set too */
     bool is_stale;     /* its keys were retired or trashed since it began: pause_recv_ring */
-    bool heeds_marks;  /* an archived period fails it. Only in own buckets */
+    bool heeds_marks;  /* an archived period fails it. Only in scans and own buckets */
     uint8_t kind;      /* enum wire_op */
     uint8_t level;
     uint8_t stage; /* enum op_stage */

@@ -13,6 +13,7 @@
 #include "proto/level.h"
 #include "proto/wire/steward_policy.h"
 #include "server/core/request/epoch_read.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/period_demand.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
@@ -194,6 +195,9 @@ struct wire_error partition_state_error(struct worker *w, const struct op *op,
     err = partition_state_closed_refusal(w, op, 0);
     if (err)
         return error_of(err, partition_state_closed_text(err));
+    if ((need != PARTITION_STATE_NEEDS_NOTHING || (op->kind != OP_GET && op->heeds_marks)) &&
+        fence_check_marked(w, &op->key).end)
+        return error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
     if (need == PARTITION_STATE_NEEDS_NOTHING)
         return (struct wire_error){0};
     return closed_error(w, &op->key, need == PARTITION_STATE_NEEDS_ROOM, out);

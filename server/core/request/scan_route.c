@@ -1,6 +1,7 @@
 /* scan_route: see scan_route.h. */
 #include "server/core/request/scan_route.h"
 
+#include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
 
 #define NO_NUMBERS                                                                                 \
@@ -76,6 +77,7 @@ struct search {
     struct order_span part; /* what was found: the beginning of the rest, within one interval */
     uint32_t partition;     /* of that interval; 0: it is closed */
     bool is_over, met_closed, met_dropping;
+    struct period_range archived;
     bool turn;
     struct order_room rooms[2]; /* `part` borrows from rooms[turn], `rest` may from the other */
 };
@@ -142,6 +144,9 @@ static bool find_open(struct search *s)
         else
             s->is_over = (s->rest.low = s->part.high).len == 0;
         s->met_dropping |= partition_state_is_dropping(s->w, s->op, s->part);
+        if (s->w->has_marks && s->op->heeds_marks && !s->archived.end)
+            s->archived = archive_marks_within(fence_check_policy(s->w, s->op->key.bucket), s->part,
+                                               s->op->scan.keys);
         if (s->partition)
             return true;
         s->met_closed = true;
@@ -196,7 +201,7 @@ static void find_beyond(const struct worker *w, struct scan_route *aim, struct s
     s->met_closed = s->met_dropping = false;
     goes_on = find_open(s);
     aim->met_closed |= s->met_closed;
-    if (s->met_dropping ||
+    if (s->met_dropping || s->archived.end ||
         (s->met_closed && partition_state_closed_refusal(w, s->op, aim->client_epoch))) {
         goes_on = true;
     } else if (goes_on) {
@@ -223,6 +228,7 @@ static bool aim_at_keys(const struct worker *w, struct op *op)
     is_open = find_open(&s);
     met_closed = s.met_closed;
     op->scan.aim->is_dropping = s.met_dropping;
+    op->scan.aim->archived = s.archived;
     if (is_open) {
         take_part(w, op, &s);
         find_beyond(w, op->scan.aim, &s);
@@ -237,6 +243,7 @@ static bool aim_at_key(const struct worker *w, struct op *op)
     op->token = place.token;
     op->partition = place.partition;
     op->scan.aim->is_dropping = partition_state_key_is_dropping(w, op);
+    op->scan.aim->archived = fence_check_marked(w, &op->key);
     return place.partition == RING_CLOSED;
 }
 
@@ -258,6 +265,8 @@ int scan_route(const struct worker *w, struct op *op)
         op->scan.cursor.len = store_cursor_encode(token, &aim->at.key, aim->cursor_bytes);
     }
     aim->met_closed |= met_closed;
+    if (op->heeds_marks && aim->archived.end)
+        return aim->client_epoch > aim->epoch ? ERR_NOT_YET : ERR_ARCHIVED;
     if (aim->is_dropping)
         return ERR_NOT_YET;
     return met_closed ? partition_state_closed_refusal(w, op, aim->client_epoch) : 0;

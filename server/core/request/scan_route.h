@@ -20,6 +20,7 @@
 #include "proto/order_span.h"
 #include "proto/scan_cursor.h"
 #include "server/core/request/op.h"
+#include "server/core/ring/archive_marks.h"
 
 /* It lies in op.bytes. */
 struct scan_route {
@@ -35,6 +36,7 @@ struct scan_route {
     struct cursor beyond;    /* the cursor at the end of `asked` */
     bool met_closed;         /* before `part`, or between it and the next open partition */
     bool is_dropping;        /* keys up to the end of `part` are being dropped */
+    struct period_range archived; /* the first such periods up to there */
     /* What the rounds of one page keep (coordinator_scan.c). */
     uint32_t n_rounds, unheard;
     size_t charged, n_kept;
@@ -53,7 +55,7 @@ void scan_route_init(struct scan_route *aim, const struct wire_request *req);
 /* Lets the scan go on from a cursor, which is no CURSOR_NONE and lies outside the aim. */
 void scan_route_move(struct scan_route *aim, struct slice cursor);
 /* Sets op.partition and op.token by the present ring. RING_CLOSED: nothing is left to read. Returns
- * 0, or why the scan cannot be answered: ERR_UNKNOWN_BUCKET, ERR_NOT_YET with is_dropping, or as
+ * 0, or why the scan cannot be answered: ERR_UNKNOWN_BUCKET, ERR_ARCHIVED, ERR_NOT_YET with is_dropping, or as
  * partition_state_closed_refusal. */
 int scan_route(const struct worker *w, struct op *op);
 

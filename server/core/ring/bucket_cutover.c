@@ -3,10 +3,12 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "server/core/ring/archive_marks.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/tenant_limits.h"
+#include "server/core/ring/write_fence.h"
 #include "server/core/value/quorum.h"
 
 #define CUTOVER_LIMITED                                                                            \
@@ -185,6 +187,12 @@ int cutover_judge(const struct wire_ring *ring, const struct wire_bucket_request
         return -ERR_UNKNOWN_BUCKET;
     else if (!tenant_limits_can_exchange(ring, old->id, copy->id))
         fault = CUTOVER_LIMITED;
+    else if (write_fence_find(ring, old->id, (struct order_span){0}) ||
+             write_fence_find(ring, copy->id, (struct order_span){0}))
+        fault = WRITE_FENCE_BUSY;
+    else if (!archive_marks_equal(policy_of(old), policy_of(copy)))
+        fault = "the bucket and its copy differ in their archived periods: restore those, or "
+                "remove their marks with `quoit admin partitions forget`";
     else if (order->order == BUCKET_SWITCH)
         fault = switch_fault(old, order);
     else if (old->pause.copy == copy->id) /* a caller without a limit must not inherit one */
@@ -275,7 +283,7 @@ int cutover_end_wait(struct wire_ring *ring, uint64_t epoch, struct arena *arena
 
 /* ---- resuming without all members ---------------------------------------------------------- */
 
-static bool has_quorum(const struct wire_ring *ring, uint32_t partition, const bool *has_confirmed)
+bool cutover_has_quorum(const struct wire_ring *ring, uint32_t partition, const bool *has_confirmed)
 {
     uint32_t n_counted = 0, n_confirmed = 0;
 
@@ -293,14 +301,15 @@ static bool is_fenced(const struct wire_ring *ring, uint32_t bucket, const bool 
     if (bucket_is_own(bucket) && drop_fence_delays(ring, bucket, (struct order_span){0}))
         return false;
     for (uint32_t p = 0; !bucket_is_own(bucket) && p < wire_ring_n_shared(ring); p++)
-        if (!has_quorum(ring, p, has_confirmed))
+        if (!cutover_has_quorum(ring, p, has_confirmed))
             return false;
     for (size_t i = 0; i < ring->n_bounds; i++) {
         uint32_t p = ring->bounds[i].partition;
 
         if (ring->bounds[i].bucket != bucket || (p == 0 && ring->level >= LEVEL_DROP_FENCE))
             continue;
-        if (p == 0 || wire_own_row(ring, p)->waits_for || !has_quorum(ring, p, has_confirmed))
+        if (p == 0 || wire_own_row(ring, p)->waits_for ||
+            !cutover_has_quorum(ring, p, has_confirmed))
             return false;
     }
     return true;

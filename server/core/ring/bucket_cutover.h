@@ -70,6 +70,9 @@ int cutover_change(struct wire_ring *ring, const struct wire_bucket_request *ord
 uint64_t cutover_awaited(const struct wire_ring *ring);
 /* All members have reached this epoch. 0 or -ERR_NO_MEMORY. */
 int cutover_end_wait(struct wire_ring *ring, uint64_t epoch, struct arena *arena);
+/* True if these members hold a majority of the partition's replicas. */
+bool cutover_has_quorum(const struct wire_ring *ring, uint32_t partition,
+                        const bool *has_confirmed);
 /* C1 for a RESUME. has_confirmed: by member, whether it has reached the awaited epoch. */
 bool cutover_may_resume(const struct wire_ring *ring, const struct wire_bucket_request *order,
                         const bool *has_confirmed);

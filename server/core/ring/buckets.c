@@ -17,6 +17,7 @@
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
 #include "server/core/ring/tenant_limits.h"
+#include "server/core/ring/write_fence.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
 
@@ -237,6 +238,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     case BUCKET_DROP:
         if (cutover_involve(ring, ring->buckets[at]))
             return refuse(CUTOVER_BUSY, ret_why);
+        if (write_fence_find(ring, ring->buckets[at], (struct order_span){0}))
+            return refuse(WRITE_FENCE_BUSY, ret_why);
         if (ring->n_drops == LIMIT_DROPS_MAX)
             return refuse(DROP_FENCE_FULL, ret_why);
         return ring->buckets[at] == BUCKET_DEFAULT

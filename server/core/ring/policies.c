@@ -4,6 +4,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/time_period.h"
+#include "server/core/ring/archive_marks.h"
 
 /* What the administrator of a bucket may ask for. The longest retention of any feed holds for the
  * tombstones of all buckets with a feed; a week covers a reader's outage over a holiday. */
@@ -46,6 +47,8 @@ const char *policies_fault(enum scheme scheme, const struct wire_policy *p)
         return "--split-size is at least 64K";
     if (p->every > PERIOD_YEAR || (p->every && scheme != SCHEME_LIST))
         return "--every goes with --by time, and is hour, day, month or year";
+    if (!archive_marks_are_sound(p))
+        return "archive marks are ascending ranges of a time bucket's periods";
     if (p->every)
         return periods_fault(p);
     if (p->ahead || p->keep_ms || p->cold.len || p->cold_after_ms)
@@ -100,6 +103,10 @@ struct wire_policy policies_of_order(const struct wire_bucket_request *order,
     struct wire_policy p = held ? *held : (struct wire_policy){.every = asked->every};
 
     take_fields(&p, asked, held ? order->sets : UINT32_MAX);
+    if (!held) {
+        p.archived = asked->archived;
+        p.n_archived = asked->n_archived;
+    }
     if (l && p.every) {
         p.parts = l->parts ? l->parts : p.parts;
         p.replicas = l->replicas ? l->replicas : p.replicas;

@@ -231,7 +231,7 @@ struct worker {
     struct list runnable; /* operations for strong/, which takes each one step further */
     bool has_strong;      /* the ring has a strong bucket */
     bool has_feed;        /* the ring has a bucket with a feed, or one that indexes treat alike */
-    bool has_switch;      /* the ring has a paused or retired bucket, or trash */
+    bool has_switch;      /* the ring has a paused or retired bucket, trash, a fence or a mark */
     bool has_fence;       /* the ring has a write fence */
     bool has_marks;       /* the ring has an archive mark */
     uint32_t outcome_ms;  /* for which a transaction's outcome is kept */

@@ -16,6 +16,8 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "server/core/record/txn_items.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
 #include "server/core/strong/group_commit.h"
 #include "server/core/strong/redis_commands.h"
@@ -457,6 +459,29 @@ static bool fits_mark(struct worker *w, struct op *op, uint64_t term, struct eff
     return false;
 }
 
+static bool may_change_key(const struct op *op)
+{
+    struct txn_items_needs needs;
+
+    if (op->strong.update.kind == UPDATE_TAKE)
+        return txn_items_survey(op->strong.value, &needs) && needs.write;
+    return strong_writes(op) || op->strong.update.kind == UPDATE_AMEND;
+}
+
+/* For a key behind a write fence (../ring/write_fence.h, N2). True: the request has ended. */
+static bool ends_at_fence(struct worker *w, struct op *op, struct effects *out)
+{
+    if (!may_change_key(op)) {
+        op->strong.open = (struct version){0}; /* or it would answer the writes of its batch */
+        return false;
+    }
+    if (strong_is_open(op) || op->strong.attempt.doubt_last)
+        answer_unknown(w, op, FENCE_CHECK_UNKNOWN, out);
+    else
+        answer_with(w, op, &(struct wire_lead_reply){.error = fence_check_refusal(w)}, out);
+    return true;
+}
+
 void leader_step(struct worker *w, struct op *op, struct effects *out)
 {
     struct op_strong *s = &op->strong;
@@ -470,6 +495,8 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     }
     op_enter(w, op);
     s->epoch = ring_epoch(w->ring);
+    if (w->has_fence && fence_check_is_fenced(w, &op->key) && ends_at_fence(w, op, out))
+        return;
     op->need = (uint8_t)strong_majority(op);
     if (!reaches_majority(w, op) || op->round >= STRONG_ROUNDS_MAX) {
         route_pass(w, op, ERR_NO_QUORUM, out);

@@ -22,6 +22,7 @@
 #include "server/core/record/txn_items.h"
 #include "server/core/record/update_rule.h"
 #include "server/core/request/coordinator.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
 #include "server/core/ring/lead.h"
 #include "server/core/ring/txn_homes.h"
@@ -339,7 +340,9 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
 {
     struct wire_request req = request_of(w, msg, until_ms, worker_distance_ms(w, from.node));
     struct op *op = NULL;
-    int err = coordinator_admit(w, &req, 0, &op, out);
+    bool may_be_lifted =
+        w->has_fence && msg->ring_epoch > ring_epoch(w->ring) && fence_check_is_fenced(w, &req.key);
+    int err = may_be_lifted ? ERR_NOT_YET : coordinator_admit(w, &req, 0, &op, out);
 
     if (op && (!op->is_strong || op->partition != msg->replica.partition)) {
         op_free(w, op);

@@ -14,6 +14,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/order_key.h"
+#include "server/core/request/fence_check.h"
 #include "server/core/request/slow_trace.h"
 
 /* Passes of a read-only transaction before the careful one, which has to write. */
@@ -307,7 +308,8 @@ static void recv_key_error(const struct worker *w, struct txn *txn, const struct
     if (error.code == ERR_NOT_YET && txn->trouble == TROUBLE_ERROR &&
         txn->error.code == ERR_REFUSED && ring_wire(w->ring)->level >= LEVEL_ON_DEMAND)
         txn->trouble = TROUBLE_NONE;
-    if (error.code == ERR_REFUSED && !key->needs.space)
+    if (error.code == ERR_REFUSED && !key->needs.space &&
+        !slice_equal(error.text, slice_str(FENCE_CHECK_REFUSED)))
         error.text = slice_str(TEXT_CLOSED);
     reply_keep_error(txn, &error, key->first_item + 1);
 }

@@ -108,6 +108,7 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_NOT_STRONG:
     case ERR_REFUSED:
     case ERR_WRONG_TYPE:
+    case ERR_ARCHIVED:
     case ERR_NOT_JSON:
     case ERR_NOT_NUMBER:
     case ERR_OVERFLOW:

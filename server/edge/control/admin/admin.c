@@ -34,6 +34,7 @@
 
 #include "proto/base/err.h"
 #include "proto/level.h"
+#include "server/core/placement/fence_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/action_log.h"
@@ -266,6 +267,16 @@ static void answer_levels(struct admin *a, struct letter *letter)
     levels_answer(a->cluster, letter);
 }
 
+static void answer_fence(struct admin *a, struct letter *letter, const struct wire_keys *keys)
+{
+    struct wire_response res = {.type = RESULT_FENCE};
+
+    if (fence_edit_result(ring_wire(a->cluster->decided), keys, &res.u.fence) < 0)
+        question_refuse(a->cluster, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+    else
+        question_answer(a->cluster, letter, &res);
+}
+
 static void answer_list(struct admin *a, struct letter *letter)
 {
     struct slice body = blob_slice(letter->u.question.request);
@@ -275,6 +286,8 @@ static void answer_list(struct admin *a, struct letter *letter)
     arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
     if (wire_request_unpack(body, &arena, &req) < 0)
         question_refuse(a->cluster, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+    else if (req.op == OP_FENCE)
+        answer_fence(a, letter, &req.u.fence->keys);
     else if (req.op == OP_LIMITS)
         limit_list_answer(a->usage, letter, &req);
     else
@@ -633,6 +646,17 @@ static void take_limits(struct admin *a, const struct asked *asked)
         limit_list_answer(a->usage, asked->letter, &asked->req);
 }
 
+static void take_fence(struct admin *a, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_FENCE, .fence = asked->req.u.fence}};
+
+    if (a->cluster->serving)
+        order(a, asked, event, NULL, answer_list);
+    else
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+}
+
 static void answer_healing(struct admin *a, struct letter *letter)
 {
     const struct wire_ring *ring = ring_wire(a->cluster->decided);
@@ -701,6 +725,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct aske
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
     [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,         [OP_COMPACT] = take_compact,
+    [OP_FENCE] = take_fence,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

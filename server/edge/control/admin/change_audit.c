@@ -181,6 +181,16 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     say_policy(w, policy_of(&req->bucket), req->sets);
 }
 
+static void say_fence(struct words *w, const struct cluster *c,
+                      const struct wire_fence_request *req)
+{
+    static const char *const verbs[] = {"fence", "unfence", "archive", "mark", "forget"};
+    struct wire_change change = {.keys = req->keys};
+
+    say(w, "partitions %s %s", verbs[req->order],
+        key_bounds_show_change(c->decided ? ring_wire(c->decided) : NULL, &change).s);
+}
+
 static void say_index(struct words *w, const struct cluster *c,
                       const struct wire_index_request *req)
 {
@@ -332,6 +342,8 @@ static void say_change(struct words *w, const struct cluster *c, const struct wi
         say_bucket(w, req->u.bucket);
     else if (req->op == OP_INDEX)
         say_index(w, c, req->u.index);
+    else if (req->op == OP_FENCE)
+        say_fence(w, c, req->u.fence);
     else if (req->op == OP_LIMITS)
         say_limit(w, c, req->u.limits);
     else if (req->op == OP_HEAL)

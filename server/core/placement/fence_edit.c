@@ -1,0 +1,221 @@
+/* fence_edit: see fence_edit.h. */
+#include "server/core/placement/fence_edit.h"
+
+#include "proto/level.h"
+#include "server/core/placement/job.h"
+#include "server/core/placement/periods.h"
+#include "server/core/ring/archive_marks.h"
+#include "server/core/ring/bucket_cutover.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/indexes.h"
+#include "server/core/ring/write_fence.h"
+
+static struct order_span span_of(struct cut cut)
+{
+    return (struct order_span){cut.low, cut.high};
+}
+
+static int read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
+                     struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES])
+{
+    *ret = (struct cut){.bucket = keys->bucket};
+    if (buckets_find(ring, keys->bucket) < 0 || indexes_base_of(ring, keys->bucket))
+        return -ERR_UNKNOWN_BUCKET;
+    if (keys->partition) /* a repeated order might mean other keys */
+        return key_bounds_refuse(why, "name the keys, not the number of their partition");
+    return keys->prefix.len || keys->start.len || keys->end.len
+               ? key_bounds_of_keys(ring, keys, arena, ret, why)
+               : 0;
+}
+
+static const struct wire_policy *policy_at(const struct wire_ring *ring, struct cut cut)
+{
+    struct bucket b = wire_ring_bucket(ring, (size_t)buckets_find(ring, cut.bucket));
+
+    return policy_of(&b);
+}
+
+/* ---- fences -------------------------------------------------------------------------------- */
+
+static const struct wire_write_fence *find_exact(const struct wire_ring *ring, struct cut cut)
+{
+    const struct wire_write_fence *f = write_fence_find(ring, cut.bucket, span_of(cut));
+
+    return f && slice_equal(f->low, cut.low) && slice_equal(f->high, cut.high) ? f : NULL;
+}
+
+static const char *fence_fault(const struct wire_ring *ring, struct cut cut)
+{
+    if (write_fence_find(ring, cut.bucket, span_of(cut)))
+        return WRITE_FENCE_BUSY;
+    if (cutover_involve(ring, cut.bucket))
+        return CUTOVER_BUSY;
+    if (ring->n_write_fences == LIMIT_FENCES_MAX)
+        return "the cluster has too many write fences: `quoit admin status` names the oldest";
+    if (!order_span_is_all(span_of(cut)) &&
+        archive_marks_within(policy_at(ring, cut), span_of(cut), (struct order_span){0}).end)
+        return "some of these periods are archived already";
+    return NULL;
+}
+
+static int set_fence(struct partitions_edit *e, struct cut cut)
+{
+    struct wire_ring *w = e->ring;
+    struct wire_write_fence fence = {
+        .generation = w->epoch, .bucket = cut.bucket, .low = cut.low, .high = cut.high};
+    struct wire_write_fence *list = arena_alloc(e->arena, (w->n_write_fences + 1) * sizeof(*list));
+    uint32_t *versions = arena_alloc(e->arena, w->n_partitions * sizeof(*versions)), partition;
+    const char *fault = fence_fault(w, cut);
+
+    if (find_exact(w, cut))
+        return 0;
+    if (fault)
+        return key_bounds_refuse(e->why, "%s", fault);
+    if (!list || !versions)
+        return -ERR_NO_MEMORY;
+    w->fence = memcpy(versions, w->fence, w->n_partitions * sizeof(*versions));
+    for (size_t at = 0; write_fence_next_partition(w, &fence, &at, &partition);) {
+        if (bucket_is_own(cut.bucket) && wire_own_row(w, partition)->trashed)
+            return key_bounds_refuse(
+                e->why, "some of these keys are in the trash: undrop or erase them first");
+        versions[partition]++; /* N1 */
+    }
+    for (size_t i = 0; i < w->n_write_fences; i++)
+        list[i] = w->write_fences[i];
+    list[w->n_write_fences++] = fence;
+    w->write_fences = list;
+    return BUCKETS_TO_CHANGE;
+}
+
+static int lift(struct partitions_edit *e, struct cut cut, uint64_t generation)
+{
+    struct wire_ring *w = e->ring;
+    struct wire_write_fence *list = arena_alloc(e->arena, (w->n_write_fences + 1) * sizeof(*list));
+    size_t n = 0, n_before = w->n_write_fences;
+
+    if (!list)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < n_before; i++)
+        if (!write_fence_overlaps(&w->write_fences[i], cut.bucket, span_of(cut)) ||
+            (generation && generation != w->write_fences[i].generation))
+            list[n++] = w->write_fences[i];
+    w->write_fences = list;
+    w->n_write_fences = n;
+    return n < n_before ? BUCKETS_TO_CHANGE : 0;
+}
+
+/* ---- marks --------------------------------------------------------------------------------- */
+
+int fence_edit_check_marks(struct partitions_edit *e)
+{
+    size_t n = archive_marks_count(e->ring);
+
+    if (n > 0 && e->ring->level < LEVEL_FENCES)
+        return key_bounds_refuse(
+            e->why, "archived periods need cluster level %u: see `quoit admin upgrade`",
+            LEVEL_FENCES);
+    if (n > LIMIT_ARCHIVE_MARKS_MAX)
+        return key_bounds_refuse(e->why,
+                                 "a cluster has at most %u ranges of archived periods: `quoit "
+                                 "admin partitions forget` removes old ones",
+                                 LIMIT_ARCHIVE_MARKS_MAX);
+    return 0;
+}
+
+static int set_marks(struct partitions_edit *e, struct cut cut,
+                     const struct wire_fence_request *order)
+{
+    const struct wire_policy *old = policy_at(e->ring, cut);
+    struct wire_archive_mark mark = {.id = order->archive_id};
+    struct wire_policy *p = arena_alloc(e->arena, sizeof(*p));
+    struct bucket *list = buckets_copy(e->ring, e->arena);
+    bool is_marked = order->order != FENCE_FORGET;
+
+    if (!p || !list)
+        return -ERR_NO_MEMORY;
+    *p = *old;
+    periods_of_cut(p->every, cut, &mark.first, &mark.end);
+    if (is_marked && mark.end > period_at(p->every, e->wall_ms))
+        return key_bounds_refuse(e->why, "only periods that have ended can be archived");
+    if (archive_marks_set(p, mark, is_marked, e->arena) < 0)
+        return -ERR_NO_MEMORY;
+    if (archive_marks_equal(p, old))
+        return 0;
+    list[buckets_find(e->ring, cut.bucket)].policy = p;
+    if (is_marked && periods_set_on_demand(e->ring, cut, false, e->arena) < 0)
+        return -ERR_NO_MEMORY;
+    return fence_edit_check_marks(e) < 0 ? -ERR_REFUSED : BUCKETS_TO_CHANGE;
+}
+
+static bool is_closed(const struct wire_ring *ring, struct cut cut)
+{
+    size_t at, end = key_bounds_find(ring, cut, &at);
+
+    while (at < end && !ring->bounds[at].partition)
+        at++;
+    return at == end;
+}
+
+static int archive(struct partitions_edit *e, struct cut cut, uint64_t generation)
+{
+    const struct wire_write_fence *f = find_exact(e->ring, cut);
+    int r;
+
+    if (!f || f->generation != generation)
+        return key_bounds_refuse(e->why, "the write fence has ended, so the archive may lack "
+                                         "writes: archive these periods again");
+    if (!f->is_confirmed)
+        return key_bounds_refuse(e->why, "too few replicas have confirmed the write fence");
+    r = lift(e, cut, generation);
+    if (r >= 0)
+        r = partitions_drop(e, cut);
+    return r < 0 ? r : BUCKETS_TO_CHANGE;
+}
+
+/* ---- orders -------------------------------------------------------------------------------- */
+
+int fence_edit_change(struct partitions_edit *e, const struct wire_fence_request *order)
+{
+    struct cut cut;
+    int r = read_keys(e->ring, &order->keys, e->arena, &cut, e->why);
+
+    if (r < 0 || e->ring->level < LEVEL_FENCES)
+        return r < 0 ? r : -ERR_LEVEL_LOW;
+    if (order->order == FENCE_SET)
+        return set_fence(e, cut);
+    if (order->order == FENCE_LIFT)
+        return lift(e, cut, order->generation);
+    if (!policy_at(e->ring, cut)->every)
+        return key_bounds_refuse(
+            e->why, "only a bucket that was created with --by time has archived periods");
+    r = set_marks(e, cut, order);
+    if (r < 0 || order->order == FENCE_FORGET)
+        return r;
+    if (order->order == FENCE_ARCHIVE)
+        return r == 0 && is_closed(e->ring, cut) ? 0 : archive(e, cut, order->generation);
+    if (r > 0 && !is_closed(e->ring, cut))
+        return key_bounds_refuse(e->why,
+                                 "%s has partitions, so it cannot be marked as archived: erase "
+                                 "them with `quoit admin partitions drop --now`",
+                                 key_bounds_show_cut(e->ring, cut).s);
+    return r;
+}
+
+int fence_edit_result(const struct wire_ring *ring, const struct wire_keys *keys,
+                      struct wire_fence_result *ret)
+{
+    const struct wire_write_fence *f;
+    char why[CUTS_WHY_BYTES];
+    struct arena arena;
+    struct cut cut;
+    int r;
+
+    arena_init(&arena, JOB_ARENA_BUDGET);
+    r = read_keys(ring, keys, &arena, &cut, why);
+    f = r < 0 ? NULL : find_exact(ring, cut);
+    *ret = (struct wire_fence_result){.epoch = ring->epoch,
+                                      .generation = f ? f->generation : 0,
+                                      .is_confirmed = f && f->is_confirmed};
+    arena_deinit(&arena);
+    return r;
+}
