@@ -214,6 +214,8 @@ int cli_connect(struct cli *cli)
             return r;
     }
     (void)quoit_trace(cli->q, cli->opt.of[OPT_TRACE]);
+    /* A backup carries the archive marks. */
+    quoit_set_live_only(cli->q, cli->opt.of[OPT_LIVE] || (cli->verb && cli_is_verb(cli, "backup")));
     return CLI_OK;
 }
 

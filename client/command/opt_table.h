@@ -89,6 +89,7 @@
     X(OPT_ALL, 0, "all", NULL, NULL, "all records of KEY; all keys of BUCKET")                     \
     X(OPT_REVERSE, 0, "reverse", NULL, NULL, "highest key or sort key first")                      \
     X(OPT_LIMIT, 0, "limit", "N", NULL, "print at most N records")                                 \
+    X(OPT_LIVE, 0, "live", NULL, NULL, "leave out archived periods, instead of failing")           \
     X(OPT_KEYS_ONLY, 0, "keys-only", NULL, NULL, "omit values")                                    \
     X(OPT_VALUES, 0, "values", NULL, NULL, "include values")                                       \
     X(OPT_COUNT_ONLY, 0, "count", NULL, NULL, "print only the number of records")                  \

@@ -6,10 +6,15 @@
  */
 #include "client/command/admin/change.h"
 #include "client/command/admin/partition_options.h"
+#include "client/command/backup/archive_marks.h"
+#include "client/command/confirm.h"
 #include "client/command/partition_view.h"
 #include "client/command/tenant_args.h"
+#include "proto/bucket_definition.h"
 #include "proto/json/status_json.h"
 #include "proto/order_key.h"
+
+#include <unistd.h>
 
 #define LABEL_COLUMNS 9
 #define KEY_SHOWN_BYTES 100 /* of a key in the words of a request */
@@ -18,8 +23,9 @@
 
 static const struct action {
     const char *word;
-    enum quoit_change_kind kind; /* 0: it changes nothing */
+    enum quoit_change_kind kind; /* 0: it makes no plan */
     const enum opt_id *options;
+    enum quoit_fence_order order; /* in place of a plan; 0: none */
 } actions[] = {
     {"show", 0, NULL},
     {"split", QUOIT_CHANGE_SPLIT, OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_PARTS, OPTS_OF_PLAN)},
@@ -29,6 +35,9 @@ static const struct action {
     {"open", QUOIT_CHANGE_OPEN,
      OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN)},
     {"drop", QUOIT_CHANGE_DROP, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN)},
+    {"unfence", 0, OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_ALL, OPT_HEX, OPT_YES),
+     QUOIT_FENCE_LIFT},
+    {"forget", 0, OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_ALL, OPT_YES), QUOIT_FENCE_FORGET},
 };
 
 struct task {
@@ -55,10 +64,12 @@ static int find_bucket(struct task *t)
 
 /* ---- show -------------------------------------------------------------------------------- */
 
-static void print_bucket(struct quoit *q, const struct quoit_interval *const *list, size_t n)
+static void print_bucket(const struct quoit_buckets *told, const struct quoit_interval *const *list,
+                         size_t n)
 {
     struct bucket_view sum = bucket_view_sum(list, n, 0);
-    const char *scheme = partition_view_scheme(q, list[0]->bucket);
+    struct quoit_policy policy = marks_policy(told, list[0]->bucket);
+    const char *scheme = bucket_scheme_word(list[0]->bucket, &policy);
     size_t n_open = 0;
 
     for (size_t i = 0; i < n; i++)
@@ -70,6 +81,8 @@ static void print_bucket(struct quoit *q, const struct quoit_interval *const *li
     printf("\n\n");
     partition_view_print(list, n, scheme);
     partition_view_note_dead(&sum);
+    if (policy.n_archived > 0)
+        screen_words("Archived", LABEL_COLUMNS, "%s", marks_show(&policy).s);
     putchar('\n');
 }
 
@@ -98,26 +111,42 @@ static void print_waits(const struct quoit_map *map)
         screen_words("Tidy", LABEL_COLUMNS, "no node has records of a partition that has left it");
 }
 
-static void print_map(struct quoit *q, const struct quoit_map *map)
+static void print_map(const struct quoit_buckets *told, const struct quoit_map *map)
 {
     for (size_t first = 0, end = 0; first < map->n_intervals; first = end) {
         while (end < map->n_intervals &&
                map->intervals[end]->bucket == map->intervals[first]->bucket)
             end++;
-        print_bucket(q, map->intervals + first, end - first);
+        print_bucket(told, map->intervals + first, end - first);
     }
     print_waits(map);
+}
+
+static json_t *archived_json(const struct quoit_buckets *told, uint32_t bucket)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; all && i < told->n_buckets; i++) {
+        struct quoit_policy policy = marks_policy(told, told->buckets[i].id);
+
+        if (policy.n_archived > 0 && (!bucket || bucket_plain_id(bucket) == told->buckets[i].id))
+            json_array_append_new(all, FIELDS({field_text("bucket", told->buckets[i].name),
+                                               field_json("periods", marks_json(&policy))}));
+    }
+    return all;
 }
 
 static int show(struct task *t)
 {
     struct quoit_map map = {.size = sizeof(map)};
+    struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_result r;
     int code = find_bucket(t);
 
     if (code != CLI_OK)
         return code;
-    if (quoit_map(t->cli->q, t->edit.bucket, true, &map, &cli_at_once, &r) < 0)
+    if (quoit_map(t->cli->q, t->edit.bucket, true, &map, &cli_at_once, &r) < 0 ||
+        quoit_buckets(t->cli->q, QUOIT_BUCKET_LIST, NULL, &told, &cli_at_once, &r) < 0)
         return r.code == -QUOIT_ERR_UNSUPPORTED ? report_too_old(t->what.s, &r)
                                                 : report_request(t->cli, t->what.s, &r);
     if (cli_is_json(t->cli))
@@ -128,9 +157,10 @@ static int show(struct task *t)
                 field_json("partitions", partition_view_json(map.intervals, map.n_intervals)),
                 field_texts("unheard", map.unheard.names, map.unheard.n),
                 field_texts("untidy", map.untidy.names, map.untidy.n),
+                field_json("archived", archived_json(&told, t->edit.bucket)),
             }));
     if (map.n_intervals > 0)
-        print_map(t->cli->q, &map);
+        print_map(&told, &map);
     else if (bucket_is_own(t->edit.bucket))
         report("%s: you may read no key of %s. " CLI_SEE_RIGHTS, t->what.s, t->name);
     else
@@ -170,7 +200,8 @@ static int read_keys(struct task *t)
     const char *const *of = t->cli->opt.of;
     int n_ways = (t->n_keys > 0) + (of[OPT_START_KEY] || of[OPT_END_KEY]) + !!of[OPT_PARTITION] +
                  !!of[OPT_ALL];
-    bool needs_keys = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_MERGE;
+    bool needs_keys = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_MERGE ||
+                      t->action->order == QUOIT_FENCE_FORGET;
     uint64_t partition = 0;
 
     if (of[OPT_AT] && (n_ways > 0 || of[OPT_PARTS]))
@@ -241,6 +272,40 @@ static int read_cuts(struct task *t)
     return CLI_OK;
 }
 
+static int unfence_or_forget(const struct task *t, const struct quoit_edit *keys, const char *asked)
+{
+    struct quoit_fence_request request = {.size = sizeof(request),
+                                          .order = t->action->order,
+                                          .bucket = keys->bucket,
+                                          .prefix = keys->prefix,
+                                          .start = keys->start,
+                                          .end = keys->end};
+    bool forgets = request.order == QUOIT_FENCE_FORGET;
+    struct quoit_result r;
+    int code = CLI_OK;
+
+    if (forgets && !t->cli->opt.of[OPT_YES] && !isatty(STDIN_FILENO))
+        return report_usage(t->cli, "%s needs --yes without a terminal", t->what.s);
+    if (forgets)
+        code = confirm(
+            t->cli,
+            text_format("%s: reads will miss their archived records without an error. Go on?",
+                        asked)
+                .s);
+    if (code != CLI_OK)
+        return code;
+    if (quoit_fence(t->cli->q, &request, NULL, &cli_at_once, &r) < 0)
+        return r.code == -QUOIT_ERR_UNKNOWN_OUTCOME
+                   ? report_unknown_change(t->what.s, text_safe(r.text).s, NULL)
+                   : report_change(t->cli, t->what.s, &r);
+    if (cli_is_json(t->cli))
+        return cli_json_print(t->cli, FIELDS({field_text("bucket", t->name)}));
+    if (cli_talks(t->cli))
+        screen_words("", 0, "%s: these keys have no %s now.", asked,
+                     forgets ? "archive mark" : "write fence");
+    return CLI_OK;
+}
+
 /* Runs one plan for these prefixes; without any, for the keys that the options name. */
 static int plan(const struct task *t, const struct slice *prefixes, size_t n)
 {
@@ -256,7 +321,7 @@ static int plan(const struct task *t, const struct slice *prefixes, size_t n)
         text_append(&c.asked, " %s", text_shown(prefixes[i], KEY_SHOWN_BYTES).s);
     }
     text_append(&c.asked, "%s", t->asked.s);
-    return change_run(&c);
+    return t->action->order ? unfence_or_forget(t, edits, c.asked.s) : change_run(&c);
 }
 
 static int plan_one(void *ctx, struct slice prefix)
@@ -271,7 +336,8 @@ static int plan_all(struct task *t)
     CLEANUP(tenant_args_deinit) struct tenant_args keys = {.cli = t->cli, .what = t->what.s};
     int code;
 
-    keys.never_splits = t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_OPEN;
+    keys.never_splits =
+        t->action->order || t->edit.kind == QUOIT_CHANGE_DROP || t->edit.kind == QUOIT_CHANGE_OPEN;
     code = tenant_args_read(&keys, o->n_args - t->n_keys, t->edit.bucket);
     for (size_t i = 0; i < keys.n && code == CLI_OK; i++)
         code = check_key(t, "KEYS", keys.names[i].len);
@@ -326,7 +392,7 @@ static int cmd_admin_partitions(struct cli *cli)
         .name = o->n_args > at ? o->args[at] : NULL,
         .n_keys = o->n_args > at ? o->n_args - at - 1 : 0};
 
-    if (!t.action->kind && t.n_keys > 0)
+    if (t.action == actions && t.n_keys > 0)
         return report_usage(
             cli, "admin partitions takes one BUCKET, or show, split, merge, pin, open or drop "
                  "in front of it");
@@ -334,16 +400,16 @@ static int cmd_admin_partitions(struct cli *cli)
         return CLI_USAGE;
     if (opt_is_typed(o, OPT_BUCKET))
         return report_usage(cli, "%s does not take --bucket; BUCKET is an argument", t.what.s);
-    if (t.action->kind && !t.name)
+    if (t.action != actions && !t.name)
         return report_usage(cli, "%s needs the name of the BUCKET", t.what.s);
     if (t.name && cli_bucket_name(cli, t.name) != CLI_OK)
         return CLI_USAGE;
-    return t.action->kind ? change(&t) : show(&t);
+    return t.action != actions ? change(&t) : show(&t);
 }
 
 const struct verb verb_admin_partitions = {
     .name = "admin partitions",
-    .usage = "[show|split|merge|pin|open|drop] [BUCKET] [KEYS]",
+    .usage = "[show|split|merge|pin|open|drop|...] [BUCKET] [KEYS]",
     .summary = "Show, split, merge, pin, open and drop partitions.",
     .about = "Manages the partitions of a bucket that was created with --by.\n"
              "  show   lists each partition's key range, size, tag, requests and nodes. The\n"
@@ -365,6 +431,8 @@ const struct verb verb_admin_partitions = {
              "--partition, or --all. Without any of these, `split`, `pin` and `open` apply to\n"
              "all keys. Give several KEYS as separate arguments: `pin` makes one plan for all\n"
              "of them, and the other actions make one plan each.\n\n"
+             "`unfence` lifts the write fences that an interrupted `quoit archive` has left.\n"
+             "`forget` removes the marks of archived periods, which then read as empty.\n\n"
              "A global index contains keys from all partitions. So if a `pin` leaves\n"
              "partitions with different tags, --index-on must say where the index is stored.\n"
              "You can also give --index-on alone.",

@@ -1,6 +1,7 @@
 /* definition: see definition.h. */
 #include "client/command/backup/definition.h"
 
+#include "client/command/backup/archive_marks.h"
 #include "client/command/backup/json_members.h"
 #include "client/command/backup/limit_json.h"
 #include "client/command/login.h"
@@ -105,6 +106,7 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
     struct quoit_limits limits;
     uint32_t n_shared = policy ? shared_replicas(q) : 0;
     size_t n_on_demand = policy ? policy->n_on_demand : 0;
+    size_t n_archived = policy ? policy->n_archived : 0;
     json_t *json;
 
     if (policy && quoit_map(q, bucket->id, true, &map, NULL, ret_result) < 0)
@@ -123,11 +125,13 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
         FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
         FIELD_IF(n_on_demand > 0, field_json("on_demand", on_demand_json(policy))),
+        FIELD_IF(n_archived > 0, field_json("archived", marks_json(policy))),
         FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
         FIELD_IF(limits.n_limits > 0, field_json("limits", limits_json(&limits))),
     });
     if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals &&
         json_array_size(json_object_get(json, "on_demand")) == n_on_demand &&
+        json_array_size(json_object_get(json, "archived")) == n_archived &&
         json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes &&
         json_array_size(json_object_get(json, "limits")) == limits.n_limits) {
         *ret = json;
@@ -260,6 +264,7 @@ bool definition_read(json_t *json, struct definition *d)
     return !strcmp(kind, kind_word(d)) && !strcmp(scheme, scheme_word(d)) &&
            read_intervals(json_object_get(json, "intervals"), d) &&
            read_on_demand(json_object_get(json, "on_demand"), d) &&
+           marks_read(json_object_get(json, "archived"), &d->arena, &d->policy) &&
            read_indexes(json_object_get(json, "indexes"), d) &&
            read_limits(json_object_get(json, "limits"), d);
 }

@@ -130,6 +130,9 @@ static unsigned lowest_format(const struct manifest *m)
         return MANIFEST_FORMAT;
     for (size_t i = 0; i < m->n_parts; i++)
         has_types |= m->parts[i].has_types;
+    for (size_t i = 0; i < m->n_parts; i++) /* within a JSON string, quotes are escaped */
+        if (m->parts[i].definition && strstr(m->parts[i].definition, "\"archived\":"))
+            return MANIFEST_FORMAT;
     return has_types ? MANIFEST_FORMAT_TYPES : MANIFEST_FORMAT_STRINGS;
 }
 

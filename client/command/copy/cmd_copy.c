@@ -333,6 +333,8 @@ static int copy_all(struct task *t)
         copy_say(c, "Copied", text_counted(c->n_copied, "record"));
         code = t->switches ? cutover_run(c) : compare_buckets(c);
     }
+    if (code == CLI_OK && !t->switches) /* the nodes check them before a cutover */
+        code = target_carry_marks(c);
     follow_end(c);
     quoit_stop_when(c->cli->q, NULL, NULL);
     progress_clear(&c->progress);
@@ -382,8 +384,10 @@ static void tell_how_to_go_on(const struct task *t, int code)
 static int run(struct task *t)
 {
     struct copy *c = &t->copy;
-    int code = check(t);
+    int code;
 
+    quoit_set_live_only(c->cli->q, true); /* the target gets the marks */
+    code = check(t);
     if (code != CLI_OK)
         return code;
     if (cli_talks(c->cli))
@@ -399,6 +403,8 @@ static int run(struct task *t)
         code = begin_feed(t);
     if (code == CLI_OK && defines_target(t))
         code = make_target(t);
+    if (code == CLI_OK)
+        code = target_carry_marks(c);
     if (code == CLI_OK)
         code = indexes_carry(c);
     if (code == CLI_OK)

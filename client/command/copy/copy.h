@@ -98,6 +98,8 @@ void target_tell_differences(const struct copy *c);
 struct quoit_layout target_layout(const struct copy *c, const struct copy_asked *asked);
 /* Refuses a switch that would undo a change of the source since the plan. */
 int target_check_source(struct copy *c);
+/* Gives the target the source's archive marks, and fails unless both then have the same. */
+int target_carry_marks(struct copy *c);
 void target_deinit(struct copy *c);
 
 /* ---- key_sync.c: writing the target ---- */

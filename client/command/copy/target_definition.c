@@ -6,6 +6,7 @@
  * only if all old partitions agree on it; otherwise an option must specify it.
  */
 #include "client/command/admin/bucket_policy.h"
+#include "client/command/backup/archive_marks.h"
 #include "client/command/backup/definition_diff.h"
 #include "client/command/backup/json_members.h"
 #include "client/command/copy/copy.h"
@@ -274,6 +275,39 @@ static bool find_difference(const struct copy *c, enum property property, struct
     return differs;
 }
 
+static int refuse_marks(const struct copy *c, const struct quoit_policy *from,
+                        const struct quoit_policy *to)
+{
+    return report_exit(CLI_SAFETY,
+                       "%s: refused: the archived periods of %s (%s) would differ from those of %s "
+                       "(%s). Copy into a new time bucket with the same --every; or first restore "
+                       "these periods, or use `quoit admin partitions forget`.",
+                       c->what.s, c->target.bucket.name, marks_show(to).s, c->source.bucket.name,
+                       marks_show(from).s);
+}
+
+int target_carry_marks(struct copy *c)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_policy from, to;
+    struct quoit_result r;
+
+    if (!c->original.policy.every && !c->planned.policy.every)
+        return CLI_OK;
+    for (bool has_carried = false;; has_carried = true) {
+        if (quoit_buckets(c->cli->q, QUOIT_BUCKET_FIND, &c->target.bucket, &told, NULL, &r) < 0)
+            return copy_failed(c, r.code, r.text);
+        from = marks_policy(&told, c->source.bucket.id);
+        to = marks_policy(&told, c->target.bucket.id);
+        if (marks_equal(&from, &to))
+            return CLI_OK;
+        if (has_carried)
+            return refuse_marks(c, &from, &to);
+        if (marks_carry(c->cli->q, c->target.bucket.id, &from, &to, &r) < 0)
+            return copy_failed(c, r.code, r.text);
+    }
+}
+
 int target_plan(struct copy *c, const struct copy_asked *asked)
 {
     struct text redis;
@@ -287,6 +321,8 @@ int target_plan(struct copy *c, const struct copy_asked *asked)
         code = take_options(c, asked);
     if (code != CLI_OK)
         return code;
+    if (c->original.policy.n_archived > 0 && c->planned.policy.every != c->original.policy.every)
+        return refuse_marks(c, &c->original.policy, &(struct quoit_policy){0});
     c->differences = json_array();
     for (enum property p = 0; p < N_PROPERTIES; p++) {
         struct difference d;

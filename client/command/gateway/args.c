@@ -285,6 +285,7 @@ struct quoit_options args_options(struct args *a)
     struct quoit_options o = {.timeout_ms = args_timeout_ms(a)};
     const char *level = args_text(a, "consistency");
 
+    o.flags = args_bool(a, "live") ? QUOIT_LIVE_ONLY : 0;
     if (!level)
         return o;
     if (!strcmp(level, "one"))

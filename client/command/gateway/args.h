@@ -45,7 +45,7 @@ struct slice args_bytes(struct args *a, const char *name);
 /* Only for a query. */
 struct slice args_path_key(struct args *a);
 uint32_t args_timeout_ms(struct args *a);
-struct quoit_options args_options(struct args *a); /* `timeout` and `consistency` */
+struct quoit_options args_options(struct args *a); /* `timeout`, `consistency` and `live` */
 
 /* Only for JSON. */
 struct slice args_json(struct args *a, const char *name);  /* any value, byte for byte */

@@ -382,7 +382,7 @@ const struct verb verb_del = {
                 "  quoit del --hex 00ff10              a key that is not text\n",
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_SORT, OPT_SPREAD, OPT_FROM, OPT_TO, OPT_PREFIX, OPT_START_KEY,
-                       OPT_END_KEY, OPT_ALL, OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_HEX,
+                       OPT_END_KEY, OPT_ALL, OPT_YES, OPT_DRY_RUN, OPT_EXPLAIN, OPT_LIVE, OPT_HEX,
                        OPT_IF_ABSENT, OPTS_OF_CONDITION, OPTS_OF_WHERE, OPT_HEX_VALUE, OPT_GET,
                        OPT_WITH_VERSION, OPT_REPEAT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),

@@ -78,7 +78,7 @@ const struct verb verb_count = {
     .outputs = "raw|json|jsonl",
     .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_EXPLAIN, OPT_PAGE,
                        OPT_DEADLINE, OPT_HEX),
-    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_LIVE, OPT_QUIET),
     .exits = SCAN_SUMMARY_EXITS,
     .see_also = "quoit ls, quoit scan, quoit admin bucket",
     .max_args = 1,

@@ -55,13 +55,13 @@ PyObject *native_open(PyObject *self, PyObject *args)
     char why[QUOIT_WHY_BYTES];
     const char *zone;
     PyObject *tls;
-    int direct, r;
+    int direct, live_only, r;
 
     quoit_config_init(&config);
     config.client = "quoit-python " QUOIT_VERSION;
-    if (!PyArg_ParseTuple(args, "sIipOzzz:connect", &config.endpoints, &config.timeout_ms,
-                          &config.level, &direct, &tls, &security.user, &security.password,
-                          &zone) ||
+    if (!PyArg_ParseTuple(args, "sIipOzzzp:connect", &config.endpoints, &config.timeout_ms,
+                          &config.level, &direct, &tls, &security.user, &security.password, &zone,
+                          &live_only) ||
         (tls != Py_None && !PyArg_Parse(tls, "y", &security.tls_dir)))
         return NULL;
     if (h->answers)
@@ -76,8 +76,10 @@ PyObject *native_open(PyObject *self, PyObject *args)
     if (!h->endpoints || !h->answers)
         return NULL;
     r = quoit_new_secure(&config, &security, why, &h->q);
-    if (r == 0)
+    if (r == 0) {
         quoit_stop_when(h->q, is_to_stop, h);
+        quoit_set_live_only(h->q, live_only);
+    }
     /* The general sentence adds nothing to the code. */
     return Py_BuildValue("iN", r, native_text(strcmp(why, quoit_error_text(r)) != 0 ? why : ""));
 }

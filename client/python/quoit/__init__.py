@@ -20,9 +20,9 @@ from ._blocking_bucket import Bucket, Cache, Lease, Transaction, Tx
 from ._blocking_client import Client, connect
 from ._blocking_iterators import Query, Scan, Watch
 from ._codecs import Codec
-from ._errors import (Aborted, Conflict, Denied, Error, Incomplete, Invalid, LockLost, LockTimeout,
-                      NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched, Throttled,
-                      TooOld, Unavailable, WrongType)
+from ._errors import (Aborted, Archived, Conflict, Denied, Error, Incomplete, Invalid, LockLost,
+                      LockTimeout, NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched,
+                      Throttled, TooOld, Unavailable, WrongType)
 from ._events import Delete, Drop, Event, Idle, Put, Ready
 from ._indexes import IndexInfo
 from ._limits import Limit, LimitUse
@@ -36,8 +36,8 @@ from ._types import Hash, Set
 
 __version__ = _native.VERSION
 __all__ = [
-    "FOREVER", "Aborted", "Activity", "Bucket", "BucketInfo", "Cache", "Client", "Codec",
-    "Conflict",
+    "FOREVER", "Aborted", "Activity", "Archived", "Bucket", "BucketInfo", "Cache", "Client",
+    "Codec", "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
     "Hash", "Healing", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo",
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",

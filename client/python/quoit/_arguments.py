@@ -66,6 +66,7 @@ class Config(NamedTuple):
     user: str | None
     password: str | None
     zone: str | None
+    live_only: bool
 
     def __repr__(self) -> str:  # without the password: error reports show local variables
         return f"Config({self.endpoints!r})"
@@ -73,7 +74,7 @@ class Config(NamedTuple):
 
 def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
            password: str | None, consistency: Consistency, timeout: Seconds,
-           direct: bool, zone: str | None) -> Config:
+           direct: bool, zone: str | None, live_only: bool) -> Config:
     level = options(consistency, None)[0]
     timeout_ms = to_ms(timeout, "timeout", _native.TIMEOUT_MS_MAX)
     parts: list[Any] = list(endpoints) if isinstance(endpoints, Iterable) else [endpoints]
@@ -92,7 +93,7 @@ def config(endpoints: str | Iterable[str], tls: Folder | None, user: str | None,
     # Handles are opened later too, when the process may have another working directory.
     folder = None if tls is None else os.fsencode(os.path.abspath(tls))
     return Config(endpoints if isinstance(endpoints, str) else ",".join(parts), timeout_ms,
-                  level, direct, folder, user, password, zone)
+                  level, direct, folder, user, password, zone, live_only)
 
 
 def to_bytes(data: Any, what: str) -> bytes:

@@ -292,7 +292,8 @@ class Client(Bucket[bytes, Data]):
 def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | None = None,
             user: str | None = None, password: str | None = None,
             consistency: Consistency = "quorum", timeout: Seconds = 5, direct: bool = False,
-            zone: str | None = None, pool_size: int = SIZE_DEFAULT) -> Client:
+            zone: str | None = None, pool_size: int = SIZE_DEFAULT,
+            live_only: bool = False) -> Client:
     """Returns a client. It connects with its first call, and again whenever that is needed.
 
     endpoints: any nodes of the cluster, as "host:port,host:port" or as a list. Name two or three,
@@ -304,6 +305,8 @@ def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | 
     zone: ask this zone's replicas first, instead of the nearest. "any" asks a key's primary.
     pool_size: the most threads that are in a call at once, each with connections of its own. Others
         wait for up to their timeout. In asyncio it limits only many keys, scans and ranges.
+    live_only: archived periods read as empty, instead of raising Archived.
     """
-    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct, zone)
+    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct, zone,
+                               live_only)
     return Client(Pool(config, pool_size), _handle.DEFAULT, None)

@@ -11,6 +11,7 @@
         Invalid           correct the call
           WrongType       the key holds a hash or set
         TooOld            forget what the watch has told, and begin anew
+        Archived          the period is stored outside the cluster
         Switched          begin the scan anew, without its page token
       OutcomeUnknown      the write may have been done, or may still be
       ResultsLost         the transaction was done; do not repeat it
@@ -88,6 +89,11 @@ class WrongType(Invalid):
     gives it."""
 
 
+class Archived(Refused):
+    """The call needs a period that `quoit archive` has moved out of the cluster. Name later keys,
+    or connect with `live_only`."""
+
+
 class TooOld(Refused):
     """A watch cannot go on from its token: deletes since then are forgotten, or the token is of
     another cluster, bucket or feed, as after a switch to a copy. Forget what you have, and begin
@@ -143,6 +149,7 @@ _CLASSES: dict[str, type[Error]] = {
     "UNKNOWN_OUTCOME": OutcomeUnknown,
     "UNKNOWN_BUCKET": NoSuchBucket,
     "TOO_OLD": TooOld,
+    "ARCHIVED": Archived,
     "WRONG_TYPE": WrongType,
     "SWITCHED": Switched,
     **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),

@@ -156,7 +156,7 @@ class Handle:
     second; an exception of it, or of a signal handler, stops the call and is raised by it."""
 
     def open(self, endpoints: str, timeout_ms: int, level: int, direct: bool, tls: bytes | None,
-             user: str | None, password: str | None, zone: str | None,
+             user: str | None, password: str | None, zone: str | None, live_only: bool,
              /) -> tuple[int, str]: ...
 
     def close(self) -> None:

@@ -619,8 +619,10 @@ class Client(Bucket[bytes, Data]):
 def connect(endpoints: str | Iterable[str] = "127.0.0.1:7400", *, tls: Folder | None = None,
             user: str | None = None, password: str | None = None,
             consistency: Consistency = "quorum", timeout: Seconds = 5, direct: bool = False,
-            zone: str | None = None, pool_size: int = SIZE_DEFAULT) -> Client:
-    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct, zone)
+            zone: str | None = None, pool_size: int = SIZE_DEFAULT,
+            live_only: bool = False) -> Client:
+    config = _arguments.config(endpoints, tls, user, password, consistency, timeout, direct, zone,
+                               live_only)
     return Client(Drivers(Pool(config, pool_size)), _handle.DEFAULT, None)
 
 

@@ -42,7 +42,7 @@ int execute_submit(struct quoit_execute *x, struct session_request *req)
     req->wire.trace_id = x->trace_id;
     req->timeout_ms = x->options.timeout_ms;
     req->lane = x->options.lane;
-    req->flags |= x->options.flags & QUOIT_FAIL_FAST;
+    req->flags |= x->options.flags & (QUOIT_FAIL_FAST | QUOIT_LIVE_ONLY);
     req->told = x;
     e = session_submit(&x->q->session, client_uv_clock(), req);
     x->n_asked += e == 0;

@@ -144,6 +144,18 @@ _Static_assert(offsetof(struct blob, data) % _Alignof(struct scan_route) == 0 &&
                    offsetof(struct blob, data) % _Alignof(struct op_match) == 0,
                "the bytes of a blob are aligned for an aim and a match");
 
+/* True if a watch asks for keys that it has heard nothing of. To a follower, archiving is a drop,
+ * after which it lists the dropped periods again. Only that span reaches from a bare key prefix to
+ * the end of one, also in released clients (client/library/watch/watcher_drop.c). */
+static bool is_listing(const struct wire_scan_request *scan)
+{
+    const struct wire_selection *s = scan->select;
+    bool follows_drop = s && s->low.len && s->high.len && s->high.data[s->high.len - 1] == 1 &&
+                        s->low.data[s->low.len - 1] != 1 && !memchr(s->low.data, 0, s->low.len);
+
+    return scan->since->lists && !scan->since->area && !follows_drop;
+}
+
 static int take_scan(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_scan_request *scan = &req->u.scan;
@@ -160,9 +172,7 @@ static int take_scan(struct worker *w, struct op *op, const struct wire_request 
                                 .limit = at_most(scan->limit, LIMIT_SCAN_PAGE_RECORDS),
                                 .gives = scan->gives,
                                 .is_range = scan->is_range};
-    /* Of a watch only the first listing: to a follower, archiving is a drop. */
-    op->heeds_marks = !req->live_only && !req->is_inside &&
-                      (!scan->since || (scan->since->lists && !scan->since->area));
+    op->heeds_marks = !req->live_only && !req->is_inside && (!scan->since || is_listing(scan));
     op->bytes = blob_new(
         range_at + range_bytes(&scan->range) + scan->only.len + keys.low.len + keys.high.len +
         (scan->question ? scan->question->program.len + scan->question->exact.len : 0));

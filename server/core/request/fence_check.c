@@ -8,7 +8,8 @@
 #include "server/core/ring/write_fence.h"
 
 #define TEXT_KEY                                                                                   \
-    "the key's period is archived: `quoit query --archive` reads it, and `quoit restore` brings "  \
+    "the key's period is archived: `quoit query --archive PLACE` reads it, and `quoit restore` "   \
+    "brings "                                                                                      \
     "it back"
 #define TEXT_INDEX                                                                                 \
     "the bucket has archived periods, which its global indexes do not cover: ask for the live "    \
@@ -97,7 +98,7 @@ struct wire_error fence_check_archived(struct worker *w, uint32_t bucket,
                      period_name(every, periods.first).s, period_name(every, periods.end - 1).s);
     chars_append(
         text, sizeof(text),
-        " archived: ask for the live periods only (--live), or use `quoit query --archive`");
+        " archived: ask for the live periods only (--live), or use `quoit query --archive PLACE`");
     kept = blob_copy(slice_str(text));
     worker_bury(w, kept);
     if (kept)
