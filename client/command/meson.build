@@ -90,7 +90,7 @@ quoit_sources = files(
   'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
   'copy/concurrent_copy_guard.c', 'copy/target_definition.c',
   'copy/indexes.c', 'copy/key_sync.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',
-  'limit/view.c', 'restore/limits.c',
+  'limit/view.c', 'restore/limits.c', 'restore/delta.c', 'restore/reopen.c',
   'restore/load.c', 'restore/preflight.c', 'restore/outcome.c', 'restore/users.c',
   'keys/patch_parse.c', 'keys/spread_counter.c',
   'keys/update_parse.c', 'txn/script.c', 'txn/script_file.c', 'txn/txn_subcommands.c',
@@ -147,6 +147,7 @@ backup_lib = static_library('quoitbackup', [
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/key_range.c', 'backup/archive_marks.c',
     'backup/instant.c', 'backup/log_reader.c', 'backup/segment.c',
+    'restore/record_diff.c', 'restore/target_time.c',
     'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',
     'backup/definition_diff.c', 'backup/restorability.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)

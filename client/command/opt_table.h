@@ -174,6 +174,9 @@
     X(OPT_VNODES, 0, "vnodes", NULL, NULL, "with -o json: each partition's nodes")                 \
     X(OPT_SWITCH, 0, "switch", NULL, NULL, "copy: cut over to the copy when done")                 \
     X(OPT_BACK, 0, "back", NULL, NULL, "copy: cut back over to the old bucket")                    \
+    X(OPT_MISSING, 0, "missing", NULL, NULL, "write only the records that are absent")             \
+    X(OPT_REPLACE, 0, "replace", NULL, NULL, "overwrite, and delete all other records")            \
+    X(OPT_PER_KEY, 0, "per-key", NULL, NULL, "newest values; may split transactions")              \
     X(OPT_OVERWRITE, 0, "overwrite", NULL, NULL, "overwrite existing data")                        \
     X(OPT_AS, 0, "as", "NAME", NULL, "restore under this name [the original]")                     \
     X(OPT_RUN, 0, "run", "N", NULL, "restore as of this run [the newest]")                         \

@@ -12,18 +12,9 @@
 
 #include "proto/api/quoit.h"
 #include "proto/base/err.h"
+#include "proto/os/file.h"
 
 #define SECTOR_BYTES 4096
-
-/* /tmp is often in memory. */
-static const char *directory(void)
-{
-    const char *named = secure_getenv("TMPDIR");
-
-    if (named && named[0])
-        return named;
-    return access("/var/tmp", W_OK | X_OK) == 0 ? "/var/tmp" : "/tmp";
-}
 
 static int fail(struct temp_vfs *vfs)
 {
@@ -150,7 +141,6 @@ static int open_file(sqlite3_vfs *base, const char *name, sqlite3_file *file, in
                      int *ret_flags)
 {
     struct temp_vfs *vfs = (struct temp_vfs *)base;
-    char path[PATH_MAX];
     int fd;
 
     file->pMethods = NULL;
@@ -160,11 +150,9 @@ static int open_file(sqlite3_vfs *base, const char *name, sqlite3_file *file, in
         vfs->is_over_limit = true;
         return SQLITE_FULL;
     }
-    snprintf(path, sizeof(path), "%s/quoit-sql-XXXXXX", directory());
-    fd = mkostemp(path, O_CLOEXEC); /* not every file system has O_TMPFILE */
+    fd = file_open_temporary();
     if (fd < 0)
         return fail(vfs);
-    unlink(path);
     *(struct temp_file *)file = (struct temp_file){.base.pMethods = &methods, .vfs = vfs, .fd = fd};
     if (ret_flags)
         *ret_flags = flags;
@@ -245,6 +233,6 @@ int temp_vfs_failure(const struct temp_vfs *vfs, char *text, size_t size)
     snprintf(text, size,
              "the statement cannot keep its temporary files in %s on this machine (%s): set TMPDIR "
              "to a directory with free space",
-             directory(), strerror(vfs->error));
+             file_temporary_dir(), strerror(vfs->error));
     return -ERR_IO;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 int file_path(const char *dir, const char *name, char ret[FILE_PATH_BYTES])
@@ -79,6 +80,28 @@ int file_sync_above(const char *dir)
     char above[FILE_PATH_BYTES];
 
     return file_path(dir, "..", above) < 0 ? -1 : file_sync_dir(above);
+}
+
+const char *file_temporary_dir(void)
+{
+    const char *named = secure_getenv("TMPDIR");
+
+    if (named && named[0])
+        return named;
+    return access("/var/tmp", W_OK | X_OK) == 0 ? "/var/tmp" : "/tmp";
+}
+
+int file_open_temporary(void)
+{
+    char path[FILE_PATH_BYTES];
+    int fd;
+
+    if (file_path(file_temporary_dir(), "quoit-XXXXXX", path) < 0)
+        return -1;
+    fd = mkostemp(path, O_CLOEXEC); /* not every file system has O_TMPFILE */
+    if (fd >= 0)
+        unlink(path);
+    return fd;
 }
 
 void file_fill_standard(int flags)

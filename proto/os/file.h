@@ -29,6 +29,11 @@ int file_sync_dir(const char *dir);
 /* The same for "DIR/..": a new directory's own entry must be as durable as its content. */
 int file_sync_above(const char *dir);
 
+/* $TMPDIR, or else /var/tmp, because /tmp is often in memory. */
+const char *file_temporary_dir(void);
+/* Returns the descriptor of a new file there that has no name, or -1. */
+int file_open_temporary(void);
+
 /* Opens /dev/null with these flags on each of the descriptors 0 to 2 that is closed. Otherwise the
  * next file or socket would get that number: what is printed would go into it, and libuv aborts
  * when it closes it. */

@@ -95,6 +95,8 @@ size_t catalog_index_behind(const struct catalog *a, uint32_t run);
 
 /* False if the run is passed over, because of a->keys. */
 bool catalog_wants(const struct catalog *a, const struct manifest *run);
+/* True if all runs are partial, with the same keys of the same bucket. */
+bool catalog_is_of_one_range(struct catalog *a);
 /* Fills the empty *ret with the last part of each bucket as of `run`; with a name, of that bucket
  * alone. For a bucket that had gone by then, `why` names the last run that holds it. */
 bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *name,

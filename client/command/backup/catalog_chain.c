@@ -40,17 +40,46 @@ bool catalog_wants(const struct catalog *a, const struct manifest *run)
            (!a->wants_same_keys || key_range_covers(a->keys, held));
 }
 
+bool catalog_is_of_one_range(struct catalog *a)
+{
+    const struct manifest *newest = catalog_manifest(a, 0);
+    bool is_alike = newest && newest->n_parts == 1 && !key_range_is_all(&newest->keys);
+
+    for (size_t i = 0; is_alike && i < a->n_runs; i++) {
+        const struct manifest *m = catalog_at(a, i);
+
+        is_alike = m && manifest_find(m, newest->parts[0].bucket) &&
+                   key_range_covers(key_range_span(&m->keys), key_range_span(&newest->keys)) &&
+                   key_range_covers(key_range_span(&newest->keys), key_range_span(&m->keys));
+    }
+    return is_alike;
+}
+
+static bool lacks_keys(struct catalog *a, const struct manifest *partial)
+{
+    return catalog_fail(a,
+                        "no run holds all these keys; run %" PRIu32
+                        " holds only those with %s. `quoit backup --list` shows the others",
+                        partial->run, key_range_text(&partial->keys).s);
+}
+
 static bool lacks_bucket(struct catalog *a, const struct manifest *run, const char *name)
 {
+    const struct manifest *partial = NULL;
+
     for (size_t i = a->n_runs; i-- > 0;) {
         const struct manifest *m = catalog_at(a, i);
 
-        if (m && manifest_find(m, name))
+        if (m && manifest_find(m, name) && !catalog_wants(a, m))
+            partial = partial ? partial : m;
+        else if (m && manifest_find(m, name))
             return catalog_fail(a,
                                 "as of run %" PRIu32 " the backup has no bucket %s; the last run "
                                 "that holds it is run %" PRIu32,
                                 run->run, name, m->run);
     }
+    if (partial)
+        return lacks_keys(a, partial);
     return catalog_fail(a, "no run in %s holds a bucket %s", a->path, name);
 }
 
@@ -85,7 +114,11 @@ bool catalog_find(struct catalog *a, const struct manifest *run, const char *nam
 bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *name,
                      struct links *ret)
 {
-    return catalog_find(a, run, name, ret) && (!name || ret->n > 0 || lacks_bucket(a, run, name));
+    if (!catalog_find(a, run, name, ret))
+        return false;
+    if (ret->n > 0)
+        return true;
+    return name ? lacks_bucket(a, run, name) : catalog_wants(a, run) || lacks_keys(a, run);
 }
 
 /* Of several runs with the parent's number, the one that has its checksum. */

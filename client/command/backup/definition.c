@@ -333,8 +333,7 @@ uint32_t definition_level(const struct definition *d)
     return d->kind == QUOIT_BUCKET_STRONG ? LEVEL_STRONG : LEVEL_BUCKETS;
 }
 
-/* The last interval that begins at or before the order key. */
-static size_t interval_at(const struct definition *d, struct slice order_key)
+size_t definition_interval_at(const struct definition *d, struct slice order_key)
 {
     size_t first = 0, end = d->n_intervals;
 
@@ -347,6 +346,59 @@ static size_t interval_at(const struct definition *d, struct slice order_key)
             end = middle;
     }
     return first;
+}
+
+struct order_span definition_span(const struct definition *d, size_t interval)
+{
+    struct order_span span = {.low = slice_of_bytes(d->intervals[interval]->low)};
+
+    if (interval + 1 < d->n_intervals)
+        span.high = slice_of_bytes(d->intervals[interval + 1]->low);
+    return span;
+}
+
+static bool may_hold(const struct definition *d, struct order_span interval, struct order_span keys)
+{
+    struct order_room room;
+    struct order_span span;
+    size_t at = 0;
+
+    while (order_span_next(bucket_id((enum scheme)d->scheme, 0), slice_str(""), keys, &at, &room,
+                           &span)) {
+        if (!order_span_is_empty(order_span_common(span, interval)))
+            return true;
+    }
+    return false;
+}
+
+static bool mark_may_hold(const struct definition *d, size_t i, struct order_span keys)
+{
+    struct period_name first =
+        period_name((enum period)d->policy.every, d->policy.archived[i].first);
+    struct text last = text_format(
+        "%s\1", period_name((enum period)d->policy.every, d->policy.archived[i].end - 1).s);
+
+    return may_hold(d, (struct order_span){slice_str(first.s), slice_str(last.s)}, keys);
+}
+
+void definition_narrow(struct definition *d, struct order_span keys)
+{
+    struct quoit_policy *p = &d->policy;
+    size_t n = 0;
+
+    for (size_t i = 0; i < d->n_intervals; i++) {
+        struct quoit_interval *v = d->intervals[i];
+
+        if (!may_hold(d, definition_span(d, i), keys))
+            *v = (struct quoit_interval){.low = v->low, .is_closed = true, .tag = "", .lead = ""};
+        if (n == 0 || !v->is_closed || !d->intervals[n - 1]->is_closed)
+            d->intervals[n++] = v;
+    }
+    d->n_intervals = n;
+    while (p->n_archived > 0 && !mark_may_hold(d, p->n_archived - 1, keys))
+        p->n_archived--;
+    for (; p->n_archived > 0 && !mark_may_hold(d, 0, keys); p->n_archived--)
+        p->archived++;
 }
 
 /* The bucket that is to get the records of `wanted`. */
@@ -373,7 +425,8 @@ static struct text find_misfit(struct fitting f, misfit is_misfit)
 
         if (i + 1 < wanted->n_intervals)
             high = slice_of_bytes(wanted->intervals[i + 1]->low);
-        for (size_t k = interval_at(there, low); !v->is_closed && k < there->n_intervals; k++) {
+        for (size_t k = definition_interval_at(there, low); !v->is_closed && k < there->n_intervals;
+             k++) {
             if (high.len && slice_compare(slice_of_bytes(there->intervals[k]->low), high) >= 0)
                 break;
             if (is_misfit(&f, v, there->intervals[k]))
@@ -448,7 +501,7 @@ bool definition_closes(const struct definition *d, struct slice key)
     uint8_t room[ORDER_KEY_BYTES];
 
     return d->n_intervals > 0 &&
-           d->intervals[interval_at(d,
-                                    order_key(bucket_id((enum scheme)d->scheme, 0), key, 0, room))]
+           d->intervals[definition_interval_at(
+                            d, order_key(bucket_id((enum scheme)d->scheme, 0), key, 0, room))]
                ->is_closed;
 }

@@ -16,6 +16,7 @@
 #define QUOIT_CLIENT_BACKUP_DEFINITION_H
 
 #include "client/command/cli.h"
+#include "proto/order_span.h"
 
 /* Open and closed intervals with which a bucket can be created. A node has no memory to unpack an
  * order with more. */
@@ -52,6 +53,12 @@ void definition_deinit(struct definition *d);
  * that the backup has. This gives such parts to their open neighbours. Call it once at most. False:
  * no memory. */
 bool definition_open_hashes(struct definition *d);
+
+/* Closes the intervals that can hold none of these keys, and leaves out their archive marks. */
+void definition_narrow(struct definition *d, struct order_span keys);
+/* The index of the interval that holds an order key, and the order keys of an interval. */
+size_t definition_interval_at(const struct definition *d, struct slice order_key);
+struct order_span definition_span(const struct definition *d, size_t interval);
 
 /* The lowest level of a cluster that can have the bucket. */
 uint32_t definition_level(const struct definition *d);

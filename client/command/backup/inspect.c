@@ -70,6 +70,7 @@ static json_t *run_json(const struct cli *cli, const struct manifest *run)
         field_int("began_ms", run->began_ms),
         field_int("ended_ms", run->ended_ms),
         field_bool("all_buckets", run->has_all_buckets),
+        FIELD_IF(!key_range_is_all(&run->keys), field_json("keys", key_range_json(&run->keys))),
         field_bool("exact", run->is_exact),
         field_bool("users", run->users.name != NULL),
         field_int("bytes", totals_of(cli, run).n_bytes),
@@ -119,6 +120,8 @@ int inspect_tell_run(const struct cli *cli, const struct manifest *run, const ch
     printf("Run %" PRIu32 " is complete%s:\n", run->run, run->is_exact ? " and exact" : "");
     for (size_t i = 0; i < run->n_parts; i++)
         screen_words("", 2, "%s", part_text(&run->parts[i]).s);
+    if (!key_range_is_all(&run->keys))
+        screen_words("", 0, "It holds only the keys with %s", key_range_text(&run->keys).s);
     if (*users)
         screen_words("", 0, "%s", users);
     return CLI_OK;
@@ -179,11 +182,14 @@ static bool mark_needed(struct catalog *a, bool *is_needed)
 static void add_row(struct table *table, const struct manifest *run, struct totals t,
                     bool is_needed)
 {
+    struct text bucket = text_format("%s", t.last_bucket);
     char began[CLOCK_TEXT_BYTES];
 
+    if (!key_range_is_all(&run->keys))
+        text_append(&bucket, " %s", key_range_text(&run->keys).s);
     table_row(table, "%" PRIu32 "\t%s\t%s\t%s\t%s\t%s\t%s", run->run,
               clock_text(run->began_ms, false, began),
-              t.n_parts == 1 && !run->has_all_buckets ? t.last_bucket : text_count(t.n_parts).s,
+              t.n_parts == 1 && !run->has_all_buckets ? bucket.s : text_count(t.n_parts).s,
               t.n_full == t.n_parts ? "full"
               : t.n_full == 0       ? "changes"
                                     : "both",

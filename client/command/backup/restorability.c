@@ -101,6 +101,8 @@ struct restore_check restore_check_of(struct catalog *a, const char *bucket, uin
     struct demand all = {.tags = json_object()};
     const struct manifest *newest = catalog_manifest(a, 0);
 
+    if (newest && !key_range_is_all(&newest->keys) && (!bucket || manifest_find(newest, bucket)))
+        a->keys = key_range_span(&newest->keys);
     if (!newest || !catalog_buckets(a, newest, bucket, &lasts))
         add(r.warnings, text_format("a restore without --run is refused: %s", a->why.s));
     for (size_t i = 0; i < lasts.n; i++)
@@ -108,6 +110,7 @@ struct restore_check restore_check_of(struct catalog *a, const char *bucket, uin
     check_demand(&r, &all);
     if (newest && !bucket)
         check_users(&r, a, newest);
+    a->keys = (struct order_span){0};
     json_decref(all.tags);
     return r;
 }

@@ -23,6 +23,7 @@ struct flight {
     uint64_t expires_ms; /* the record's own moment, or 0 */
     enum value_type type;
     bool is_delete;
+    bool is_reading;   /* its request is the get before a guarded put */
     bool maybe_stored; /* an attempt had an unknown outcome */
 };
 
@@ -179,6 +180,11 @@ static bool may_succeed_later(struct sender *s, const struct flight *f, int code
 
 static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx);
 
+static bool reads_first(const struct sender *s, const struct flight *f)
+{
+    return !f->is_delete && (s->guard == SENDER_READS_FIRST || (s->guard && f->type));
+}
+
 static int put(struct sender *s, struct flight *f)
 {
     const uint8_t *bytes = f->bytes.data;
@@ -191,6 +197,20 @@ static int put(struct sender *s, struct flight *f)
 
     if (f->is_delete)
         return quoit_del_async(s->q, bytes, f->key_len, &options, on_outcome, f);
+    if (f->is_reading) {
+        options.flags = QUOIT_BULK | QUOIT_ANY_TYPE;
+        return quoit_get_async(s->q, bytes, f->key_len, &options, on_outcome, f);
+    }
+    if (s->guard && !reads_first(s, f)) {
+        struct quoit_update update = {.size = sizeof(update),
+                                      .condition = QUOIT_IF_ABSENT,
+                                      .value = bytes + value_at,
+                                      .value_len = f->value_len,
+                                      .life = f->expires_ms ? &own : &s->life};
+
+        options.flags = QUOIT_BULK;
+        return quoit_update_async(s->q, bytes, f->key_len, &update, &options, on_outcome, f);
+    }
     if (f->type)
         options.flags |= f->type == TYPE_HASH ? QUOIT_AS_HASH : QUOIT_AS_SET;
     return quoit_put_timed_async(s->q, bytes, f->key_len, bytes + value_at, f->value_len,
@@ -281,7 +301,16 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
     (void)q;
     f->maybe_stored = f->maybe_stored || r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
     s->n_doubted += r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
-    if (r->code == 0) {
+    if (f->is_reading && r->code == QUOIT_NOT_FOUND) {
+        f->is_reading = false;
+        f->ready = s->ready;
+        s->ready = f;
+        return;
+    }
+    if (r->code == (f->is_reading ? 0 : QUOIT_CONFLICT)) {
+        s->n_spared++;
+        s->stored_ns = clock_ns();
+    } else if (r->code == 0) {
         count_stored(s, f);
         count_life(s, f, r);
         window_widen(s);
@@ -397,6 +426,7 @@ static void add(struct sender *s, uint64_t line, const struct line_record *recor
     f->line = line;
     f->hash = hash;
     f->is_delete = is_delete;
+    f->is_reading = reads_first(s, f);
     first = under_way(s, hash);
     if (first) {
         hold_behind(s, first, f);

@@ -41,11 +41,20 @@
 
 struct flight;
 
+/* How a put spares a record that exists. */
+enum sender_guard {
+    SENDER_OVERWRITES,
+    SENDER_READS_FIRST, /* a write between the get and the put is overwritten */
+    SENDER_IF_ABSENT    /* in a strong bucket. Hashes and sets take no condition, and read first */
+};
+
 struct sender {
     struct quoit *q;
     struct rejects *rejects;
     uint32_t bucket;        /* id; 0: the default */
     struct quoit_life life; /* of records without a moment */
+    enum sender_guard guard;
+    uint64_t n_spared; /* records that the guard has kept from being stored */
     uint64_t timeout_ns;
     struct flight *flights, *free;
     struct flight *ready;    /* to be put as soon as the library takes them */

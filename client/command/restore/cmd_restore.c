@@ -9,31 +9,31 @@
 #include "client/command/backup/backup_args.h"
 #include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
+#include "client/command/restore/target_time.h"
 #include "proto/base/number.h"
 #include "proto/tls/secret_file.h"
+
+#define LAG_NOTED_MS 5000u /* a follower catches up every second or so */
 
 static void restore_deinit(struct restore *r)
 {
     for (size_t i = 0; i < r->n_targets; i++) {
         links_deinit(&r->targets[i].chain);
         definition_deinit(&r->targets[i].definition);
+        definition_deinit(&r->targets[i].there);
+        json_decref(r->targets[i].closed);
+        delta_deinit(&r->targets[i].delta);
     }
     free(r->targets);
     users_deinit(&r->users);
     json_decref(r->blockers);
     json_decref(r->notes);
+    instant_deinit(&r->instant);
+    key_range_deinit(&r->keys);
     catalog_close(&r->catalog);
 }
 
 /* ---- the backup ---------------------------------------------------------------------------- */
-
-static int unreadable(struct restore *r)
-{
-    progress_clear(&r->progress);
-    if (interrupted())
-        return CLI_INTERRUPTED;
-    return report_exit(CLI_ERROR, "restore: %s. Nothing was changed.", r->catalog.why.s);
-}
 
 static bool choose_target(struct restore *r, struct link last, struct target *t)
 {
@@ -54,12 +54,54 @@ static bool choose_target(struct restore *r, struct link last, struct target *t)
                         last.part->bucket, last.run->run);
 }
 
+/* Without --prefix, a partial run stands for its own keys if no other run can be meant. */
+static bool adopt_keys(struct restore *r, bool is_named)
+{
+    const struct manifest *run = r->run;
+
+    if (restore_is_partial(r) || key_range_is_all(&run->keys) || run->n_parts != 1 ||
+        (r->bucket && !manifest_find(run, r->bucket)) ||
+        !(is_named || catalog_is_of_one_range(&r->catalog)))
+        return true;
+    r->bucket = run->parts[0].bucket;
+    outcome_note(r, "run %" PRIu32 " holds only the keys with %s of the bucket %s", run->run,
+                 key_range_text(&run->keys).s, r->bucket);
+    return key_range_init(&r->keys, slice_str(""), key_range_span(&run->keys)) ||
+           catalog_fail(&r->catalog, "out of memory");
+}
+
+/* Sets r->run, and the last part of each bucket. `number` is that of --run, or 0. */
+static bool choose_state(struct restore *r, uint32_t number)
+{
+    struct catalog *a = &r->catalog;
+    const struct links *lasts = &r->instant.lasts;
+
+    if (!catalog_open(a, r->cli->opt.args[1]))
+        return false;
+    if (r->at_ms == INSTANT_LATEST) {
+        r->run = catalog_manifest(a, number);
+        if (!r->run || !adopt_keys(r, number > 0))
+            return false;
+    }
+    a->keys = key_range_span(&r->keys);
+    if (number ? !catalog_buckets(a, r->run, r->bucket, &r->instant.lasts)
+               : !instant_find(a, r->at_ms, r->cli->opt.of[OPT_PER_KEY] != NULL, r->bucket,
+                               &r->instant))
+        return false;
+    if (!number)
+        r->run = r->instant.run;
+    if (lasts->n > 0 && !catalog_wants(a, r->run)) {
+        outcome_note(r, "run %" PRIu32 " is not used, since it holds only the keys with %s",
+                     r->run->run, key_range_text(&r->run->keys).s);
+        r->run = lasts->at[0].run;
+    }
+    return true;
+}
+
 static bool choose_buckets(struct restore *r)
 {
-    CLEANUP(links_deinit) struct links lasts = {0};
+    struct links lasts = r->instant.lasts;
 
-    if (!catalog_buckets(&r->catalog, r->run, r->cli->opt.of[OPT_BUCKET], &lasts))
-        return false;
     r->targets = calloc(lasts.n + 1, sizeof(*r->targets));
     if (!r->targets)
         return catalog_fail(&r->catalog, "out of memory");
@@ -75,7 +117,7 @@ static bool choose_users(struct restore *r)
     CLEANUP(secret_file_forget) struct buf text = {0};
     const struct manifest *run;
 
-    if (r->cli->opt.of[OPT_BUCKET] || r->cli->opt.of[OPT_NO_USERS])
+    if (r->bucket || r->cli->opt.of[OPT_NO_USERS])
         return true;
     if (!catalog_users(&r->catalog, r->run, &run) ||
         (run && !catalog_load(&r->catalog, run, &run->users, &text)))
@@ -108,6 +150,40 @@ static void note_choice(struct restore *r)
                      foreign, foreign);
 }
 
+static void note_instant(struct restore *r)
+{
+    const struct instant *at = &r->instant;
+
+    if (at->barrier)
+        outcome_note(r,
+                     "strong buckets go back to %s, the last point with whole transactions; "
+                     "--per-key takes %s instead",
+                     text_moment(at->barrier->barrier_ms).s, text_moment(at->ms).s);
+    if (at->without_feed.s[0])
+        outcome_note(r, "buckets without a change feed are as of run %" PRIu32 ", or absent: %s",
+                     at->run->run, at->without_feed.s);
+    if (at->may_split)
+        outcome_note(r, "strong buckets " MANIFEST_TORN);
+    if (at->ms > at->caught_up_ms + LAG_NOTED_MS)
+        outcome_note(r, "the backup was lagging at that time, and may lack writes after %s",
+                     text_moment(at->caught_up_ms).s);
+}
+
+/* `admin partitions` takes such a word for one tenant, and `ls` for the start of any name. */
+static int check_prefix(const struct restore *r)
+{
+    const struct definition *d = &r->targets[0].definition;
+    const char *prefix = r->cli->opt.of[OPT_PREFIX];
+
+    if (!prefix || r->cli->opt.of[OPT_HEX] || d->scheme != QUOIT_SCHEME_LIST || d->policy.every ||
+        strchr(prefix, ORDER_PART_END))
+        return CLI_OK;
+    return report_usage(r->cli,
+                        "restore: --prefix %s would also select tenants with longer names: write "
+                        "`--prefix %s:` for one tenant, or --start and --end for several",
+                        text_safe(prefix).s, text_safe(prefix).s);
+}
+
 struct checking {
     struct progress *progress;
     uint64_t n_bytes, n_read;
@@ -133,13 +209,47 @@ static int check_files(struct restore *r)
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
         for (const struct link *link = t->chain.at; link < t->chain.at + t->chain.n; link++) {
             if (!catalog_read(&r->catalog, link->run, &link->part->lines, on_checked, &c))
-                return unreadable(r);
+                return outcome_unreadable(r);
         }
     }
     return CLI_OK;
 }
 
 /* ---- the cluster --------------------------------------------------------------------------- */
+
+/* With the wrong prefix or run, a restore would seem to succeed, and --replace would only delete. */
+static int check_keys(struct restore *r, struct target *t)
+{
+    const uint64_t *n = t->delta.counts;
+    int code = delta_make(r, t);
+
+    if (code != CLI_OK)
+        return code;
+    if (t->definition.policy.n_archived > 0)
+        outcome_note(
+            r, "the backup lacks the periods that were archived: restore those from their archive");
+    if (n[DIFF_MISSING] + n[DIFF_CHANGED] + n[DIFF_SAME] == 0 && !t->archived.s[0])
+        outcome_blocker(r,
+                        "at that point the backup has no record with %s: check the keys, or choose "
+                        "an earlier point with --run or --at",
+                        key_range_text(&r->keys).s);
+    else
+        code = reopen_check(r, t);
+    progress_clear(&r->progress);
+    return code == CLI_OK ? outcome_refuse(r) : code;
+}
+
+static int count_changes(struct restore *r)
+{
+    int code = CLI_OK;
+
+    for (struct target *t = r->targets; t < r->targets + r->n_targets && code == CLI_OK; t++) {
+        if (delta_is_needed(r, t) && !t->delta.is_made)
+            code = delta_make(r, t);
+        delta_deinit(&t->delta);
+    }
+    return code;
+}
 
 static int check(struct restore *r)
 {
@@ -152,12 +262,15 @@ static int check(struct restore *r)
     interrupt_catch();
     interrupt_catch_hangup();
     quoit_stop_when(r->cli->q, interrupt_stops, NULL);
+    quoit_set_live_only(r->cli->q, true);
     code = preflight_check(r);
     if (code == CLI_OK)
         code = outcome_refuse(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         load_note_omissions(r, &r->targets[i]);
-    return code == CLI_OK ? check_files(r) : code;
+    if (code != CLI_OK)
+        return code;
+    return restore_is_partial(r) ? check_keys(r, r->targets) : check_files(r);
 }
 
 static int change(struct restore *r)
@@ -186,12 +299,41 @@ static int change(struct restore *r)
 
 /* ---- the verb ------------------------------------------------------------------------------ */
 
+static int read_mode(struct restore *r)
+{
+    const char *const *of = r->cli->opt.of;
+
+    if (of[OPT_MISSING] && (of[OPT_OVERWRITE] || of[OPT_REPLACE]))
+        return report_usage(
+            r->cli, "--missing changes no record, so it excludes --overwrite and --replace");
+    r->mode = of[OPT_MISSING]     ? RESTORE_MISSING
+              : of[OPT_REPLACE]   ? RESTORE_REPLACE
+              : of[OPT_OVERWRITE] ? RESTORE_OVERWRITE
+                                  : RESTORE_IF_EMPTY;
+    return CLI_OK;
+}
+
+static int read_time(struct restore *r)
+{
+    const char *const *of = r->cli->opt.of;
+    const char *why = of[OPT_AT] ? target_time_read(of[OPT_AT], clock_wall_ms(), &r->at_ms) : NULL;
+
+    if (of[OPT_RUN] && (of[OPT_AT] || of[OPT_PER_KEY]))
+        return report_usage(r->cli,
+                            "--run restores a run as it is, and excludes --at and --per-key");
+    if (why)
+        return report_usage(r->cli, "--at: the time '%s' %s. It is now %s",
+                            text_shown(slice_str(of[OPT_AT]), CLI_REASON_BYTES).s, why,
+                            text_moment(clock_wall_ms()).s);
+    return CLI_OK;
+}
+
 static int read_options(struct restore *r, uint64_t *ret_run)
 {
     struct cli *cli = r->cli;
     const char *as = cli->opt.of[OPT_AS];
 
-    if (backup_args_check(cli) != CLI_OK)
+    if (backup_args_check(cli) != CLI_OK || read_mode(r) != CLI_OK || read_time(r) != CLI_OK)
         return CLI_USAGE;
     if (as && !cli->opt.of[OPT_BUCKET])
         return report_usage(cli, "--as gives one bucket another name: say which, with -b NAME");
@@ -204,14 +346,15 @@ static int read_options(struct restore *r, uint64_t *ret_run)
         cli_number(cli, OPT_IN_FLIGHT, 1, SENDER_IN_FLIGHT_MAX, &r->in_flight) != CLI_OK)
         return CLI_USAGE;
     cli->config.max_requests = (uint32_t)max_u64(r->in_flight, SENDER_IN_FLIGHT_DEFAULT);
-    return CLI_OK;
+    return backup_args_keys(cli, &r->keys);
 }
 
 static int cmd_restore(struct cli *cli)
 {
     CLEANUP(restore_deinit)
     struct restore r = {.cli = cli,
-                        .overwrites = cli->opt.of[OPT_OVERWRITE] != NULL,
+                        .bucket = cli->opt.of[OPT_BUCKET],
+                        .at_ms = INSTANT_LATEST,
                         .who = {.size = sizeof(r.who), .user = ""},
                         .access.size = sizeof(r.access),
                         .blockers = json_array(),
@@ -223,14 +366,15 @@ static int cmd_restore(struct cli *cli)
     if (code != CLI_OK)
         return code;
     progress_init(&r.progress, cli, "restore");
-    if (catalog_open(&r.catalog, cli->opt.args[1]))
-        r.run = catalog_manifest(&r.catalog, (uint32_t)run);
-    if (!r.run || !choose_buckets(&r) || !choose_users(&r))
-        return unreadable(&r);
+    if (!choose_state(&r, (uint32_t)run) || !choose_buckets(&r) || !choose_users(&r))
+        return outcome_unreadable(&r);
+    if (check_prefix(&r) != CLI_OK)
+        return CLI_USAGE;
+    note_instant(&r);
     note_choice(&r);
     code = check(&r);
-    if (code == CLI_OK && !cli->opt.of[OPT_DRY_RUN])
-        code = change(&r);
+    if (code == CLI_OK)
+        code = cli->opt.of[OPT_DRY_RUN] ? count_changes(&r) : change(&r);
     return outcome_end(&r, code);
 }
 
@@ -245,27 +389,38 @@ const struct verb verb_restore = {
              "periods, but no retention (--keep). Users always come from the newest run.\n"
              "Indexes are restored too; global ones are built after the restore finishes.\n"
              "Bucket and user limits are set last, so that they do not reject any record.\n\n"
-             "A bucket that has records or a different definition needs --overwrite. It then\n"
-             "keeps its definition, and any keys that are not in the backup. Users and roles\n"
-             "that differ are also replaced, except your own. To get exactly the backup's\n"
-             "records, drop the bucket first or use --as. After Ctrl-C or a failure, run the\n"
-             "same command with --overwrite.\n\n"
+             "A bucket that has records or a different definition needs --as, or a mode:\n"
+             "  --missing     writes only absent records, which undoes a delete\n"
+             "  --overwrite   also changed ones; keeps keys that the backup does not know\n"
+             "  --replace     also deletes those keys\n"
+             "It keeps its definition. The last two also replace users and roles that differ,\n"
+             "except your own. --dry-run counts each kind of record. A restore is not atomic:\n"
+             "after Ctrl-C or a failure, run the same command with its mode, or --overwrite.\n\n"
+             "--prefix, --start and --end restore only some keys of one bucket, and need\n"
+             "permissions only for those. A dropped tenant or period is opened with its pin.\n\n"
+             "--at restores a continuous backup to the last point at or before TIME, which is\n"
+             "like '2027-01-05 14:03Z', '2027-01-05 15:03+01:00', @1799157780 or '10m ago'.\n"
+             "Strong buckets go back further, to whole transactions, unless --per-key is set.\n\n"
              "Stop all lock holders before a restore, which cannot know their fencing tokens.\n"
              "If a clock was once far ahead, a strong bucket needs --reset-fencing-tokens, and\n"
              "its new fencing tokens are then lower than the old ones.",
     .examples = "  quoit restore /backups/shop --dry-run\n"
                 "  quoit restore /backups/shop\n"
-                "  quoit restore /backups/shop -b orders --as orders-old --run 5\n",
+                "  quoit restore /backups/shop -b orders --as orders-old --run 5\n"
+                "  quoit restore /backups/shop -b users --prefix acme: --at '10m ago' --missing\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_AS, OPT_RUN, OPT_OVERWRITE, OPT_NO_USERS, OPT_DRY_RUN, OPT_IN_FLIGHT,
-                       OPT_RESET_FENCING),
+    .options = OPTIONS(OPT_AS, OPT_RUN, OPT_AT, OPT_PER_KEY, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY,
+                       OPT_HEX, OPT_MISSING, OPT_OVERWRITE, OPT_REPLACE, OPT_NO_USERS, OPT_DRY_RUN,
+                       OPT_IN_FLIGHT, OPT_RESET_FENCING),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
+                         {OPT_AT, "TIME", "the state at this time [the latest]"},
+                         {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},
                          {OPT_DRY_RUN, NULL, "check cluster and files, change nothing"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 10 incomplete; nothing was changed: 1 a file is damaged or\n"
              "      missing, 5 no node reachable, 7 permission denied, 8 no quorum,\n"
-             "      9 the cluster lacks something",
+             "      9 the cluster lacks something, or the backup lacks that time or those keys",
     .see_also = "quoit backup, quoit import",
     .min_args = 1,
     .max_args = 1,

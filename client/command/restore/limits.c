@@ -53,7 +53,7 @@ static int put(struct restore *r, const struct quoit_limits *held, const struct 
     if (*l->user && !strcmp(l->user, r->who.user))
         outcome_note(r, "the %s does not get the backup's limit, since that is you",
                      limit_subject(l).s);
-    else if (old && !(*l->user && r->overwrites))
+    else if (old && !(*l->user && restore_overwrites(r)))
         outcome_note(r, "the %s keeps its own limit, which differs from the backup's",
                      limit_subject(l).s);
     else if (interrupted() ||

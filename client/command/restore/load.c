@@ -4,6 +4,7 @@
  * what an earlier run stored under its key. The change feed is enabled last, because it slows down
  * puts, and no consumer can have a resume token for it yet.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 
@@ -22,6 +23,7 @@ struct filling {
     struct sender sender;
     struct rejects rejects;
     uint64_t n_lines, n_closed;
+    int error; /* errno of the walk for deletes, or 0 */
 };
 
 /* ---- the bucket ---------------------------------------------------------------------------- */
@@ -81,7 +83,7 @@ void load_note_omissions(struct restore *r, const struct target *t)
                      "the bucket %s keeps all its periods, so that none is dropped at once; `quoit "
                      "admin bucket set %s --keep %s` restores the retention",
                      t->name, t->name, typed_time(t->definition.policy.keep_ms).s);
-    if (!t->existed && r->cli->opt.of[OPT_BUCKET] && cli_logs_in(r->cli))
+    if (!t->existed && r->bucket && cli_logs_in(r->cli))
         outcome_note(r,
                      "-b restores no roles, so the bucket %s gets none of its former grants: "
                      "`quoit admin role grant` gives them",
@@ -129,13 +131,14 @@ static bool on_line(void *ctx, const struct line_record *record, bool is_delete)
 {
     struct filling *f = ctx;
     struct restore *r = f->r;
+    const struct delta *delta = &f->t->delta;
 
     f->n_lines++;
     if (definition_closes(&f->t->definition, record->key))
         f->n_closed += !is_delete;
-    else if (is_delete)
+    else if (is_delete && !delta->is_made)
         sender_del(&f->sender, f->n_lines, record);
-    else
+    else if (!delta->is_made || delta_has_line(delta, f->n_lines))
         sender_add(&f->sender, f->n_lines, record, (struct slice){0});
     if (f->n_lines % LOAD_SHOW_LINES == 0) {
         uint64_t n = r->n_passed + f->n_lines;
@@ -143,6 +146,17 @@ static bool on_line(void *ctx, const struct line_record *record, bool is_delete)
         progress_show(&r->progress, (double)n / (double)r->n_lines, n,
                       (double)n * 1e3 / (double)(clock_ms() - r->start_ms + 1));
     }
+    return !f->sender.stopped && !interrupted();
+}
+
+static bool on_compared(void *ctx, enum diff_kind kind, uint64_t line,
+                        const struct line_record *key)
+{
+    struct filling *f = ctx;
+
+    (void)line;
+    if (delta_deletes(f->r, kind))
+        sender_del(&f->sender, ++f->n_lines, key);
     return !f->sender.stopped && !interrupted();
 }
 
@@ -161,6 +175,11 @@ static int judge(struct filling *f, bool is_read)
                            name, f->sender.stop_text);
     if (!is_read)
         return report_exit(CLI_ERROR, "restore: %s.", r->catalog.why.s);
+    if (f->error)
+        return delta_failed(r, f->error);
+    if (f->sender.n_spared > 0)
+        outcome_note(r, "the bucket %s keeps %s written during the restore", name,
+                     text_counted(f->sender.n_spared, "record").s);
     if (f->n_closed > 0)
         outcome_note(
             r, "%s of the bucket %s were skipped: their partitions were dropped during the backup",
@@ -181,7 +200,14 @@ static int send_lines(struct filling *f)
     f->sender.q = r->cli->q;
     f->sender.bucket = t->id;
     f->sender.life.forever = t->has_ttl;
-    is_read = replay(&r->catalog, &t->chain, on_line, f);
+    if (r->mode == RESTORE_MISSING)
+        f->sender.guard = (t->existed ? t->there.kind : t->definition.kind) == QUOIT_BUCKET_STRONG
+                              ? SENDER_IF_ABSENT
+                              : SENDER_READS_FIRST;
+    is_read =
+        (t->delta.is_made && t->delta.n_puts == 0) || replay(&r->catalog, &t->chain, on_line, f);
+    if (is_read && t->delta.n_deletes > 0 && !record_diff_walk(t->delta.diff, on_compared, f))
+        f->error = errno;
     sender_finish(&f->sender);
     r->n_passed += t->n_lines;
     t->n_puts = f->sender.stored - f->sender.n_deleted;
@@ -198,6 +224,11 @@ int load_bucket(struct restore *r, struct target *t)
 
     r->progress.what = t->name;
     wait_for_time(r, t);
+    code = delta_is_needed(r, t) && !t->delta.is_made ? delta_make(r, t) : CLI_OK;
+    if (code == CLI_OK)
+        code = reopen_keys(r, t);
+    if (code != CLI_OK)
+        return code;
     if (rejects_init(&f.rejects, 1) < 0 ||
         sender_init(&f.sender, r->in_flight, r->cli->config.timeout_ms, &f.rejects) < 0)
         code = report_exit(CLI_ERROR, "restore: out of memory");
@@ -205,6 +236,9 @@ int load_bucket(struct restore *r, struct target *t)
         code = interrupted() ? CLI_INTERRUPTED : send_lines(&f);
     sender_deinit(&f.sender);
     rejects_deinit(&f.rejects);
+    delta_deinit(&t->delta);
+    if (code == CLI_OK && t->n_failed == 0)
+        code = reopen_forget_mark(r, t);
     if (code != CLI_OK)
         return code;
     outcome_of_bucket(r, t);

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "client/command/restore/restore.h"
+#include "proto/base/number.h"
 
 __attribute__((format(printf, 2, 0))) static struct text keep(json_t *list, const char *format,
                                                               va_list args)
@@ -48,6 +49,15 @@ int outcome_failed(struct restore *r, const char *doing, const struct quoit_resu
     return report_request(r->cli, text_format("restore: %s", doing).s, result);
 }
 
+int outcome_unreadable(struct restore *r)
+{
+    progress_clear(&r->progress);
+    if (interrupted())
+        return CLI_INTERRUPTED;
+    return report_exit(r->instant.is_refused ? CLI_SAFETY : CLI_ERROR, "restore: %s.%s",
+                       r->catalog.why.s, r->start_ms ? "" : " Nothing was changed.");
+}
+
 int outcome_refuse(const struct restore *r)
 {
     if (r->n_blockers == 0)
@@ -57,6 +67,48 @@ int outcome_refuse(const struct restore *r)
         screen_words_to(stderr, "  -", 4,
                         text_format("%s.", json_string_value(json_array_get(r->blockers, i))).s);
     return r->lacks_right ? CLI_DENIED : CLI_SAFETY;
+}
+
+/* The instant of a continuous backup to which the bucket goes back; 0 if it comes from a plain run. */
+static uint64_t instant_of(const struct restore *r, const struct target *t)
+{
+    const struct manifest *run = target_last(t).run;
+
+    if (run == r->instant.barrier && t->definition.kind == QUOIT_BUCKET_STRONG)
+        return run->barrier_ms;
+    return run == r->instant.run ? 0 : r->instant.ms;
+}
+
+/* A single bucket may go back further than the log does. */
+static uint64_t instant_of_all(const struct restore *r)
+{
+    uint64_t ms = 0;
+
+    for (size_t i = 0; i < r->n_targets; i++)
+        ms = max_u64(ms, instant_of(r, &r->targets[i]));
+    return ms;
+}
+
+static void print_delta(const struct target *t)
+{
+    const uint64_t *n = t->delta.counts;
+
+    screen_words("", 0,
+                 "Bucket %s: %s missing, %s changed, %s unchanged, %s not in the backup. The "
+                 "restore would write %s and delete %s.",
+                 t->name, text_count(n[DIFF_MISSING]).s, text_count(n[DIFF_CHANGED]).s,
+                 text_count(n[DIFF_SAME]).s, text_count(n[DIFF_DELETED] + n[DIFF_EXTRA]).s,
+                 text_counted(t->delta.n_puts, "record").s, text_count(t->delta.n_deletes).s);
+}
+
+static json_t *delta_json(const struct delta *delta)
+{
+    const uint64_t *n = delta->counts;
+
+    return FIELDS({field_int("missing", n[DIFF_MISSING]), field_int("changed", n[DIFF_CHANGED]),
+                   field_int("unchanged", n[DIFF_SAME]),
+                   field_int("extra", n[DIFF_DELETED] + n[DIFF_EXTRA]),
+                   field_int("puts", delta->n_puts), field_int("deletes", delta->n_deletes)});
 }
 
 void outcome_of_bucket(struct restore *r, const struct target *t)
@@ -69,7 +121,12 @@ void outcome_of_bucket(struct restore *r, const struct target *t)
         text_append(&line, " (%s expired)", text_count(t->n_expired).s);
     if (t->n_deletes > 0)
         text_append(&line, ", %s", text_counted(t->n_deletes, "delete").s);
-    if (run != r->run)
+    if (r->mode == RESTORE_MISSING && t->delta.counts[DIFF_CHANGED] > 0)
+        text_append(&line, ", %s kept",
+                    text_counted(t->delta.counts[DIFF_CHANGED], "changed record").s);
+    if (instant_of(r, t))
+        text_append(&line, ", as of %s", text_moment(instant_of(r, t)).s);
+    else if (run != r->run || r->instant.ms)
         text_append(&line, ", as of run %" PRIu32 " of %s", run->run, text_moment(run->began_ms).s);
     if (cli_talks(r->cli))
         printf("%s.\n", line.s);
@@ -81,17 +138,20 @@ static json_t *buckets_json(const struct restore *r)
     json_t *list = json_array();
 
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++)
-        json_array_append_new(list, FIELDS({
-                                        field_text("bucket", t->name),
-                                        field_text("from", target_last(t).part->bucket),
-                                        field_int("run", target_last(t).run->run),
-                                        field_bool("existed", t->existed),
-                                        field_bool("complete", t->is_done),
-                                        field_int("puts", t->n_puts),
-                                        field_int("deletes", t->n_deletes),
-                                        field_int("expired", t->n_expired),
-                                        field_int("failed", t->n_failed),
-                                    }));
+        json_array_append_new(
+            list, FIELDS({
+                      field_text("bucket", t->name),
+                      field_text("from", target_last(t).part->bucket),
+                      field_int("run", target_last(t).run->run),
+                      field_bool("existed", t->existed),
+                      field_bool("complete", t->is_done),
+                      field_int("puts", t->n_puts),
+                      field_int("deletes", t->n_deletes),
+                      field_int("expired", t->n_expired),
+                      field_int("failed", t->n_failed),
+                      FIELD_IF(instant_of(r, t), field_int("at_ms", instant_of(r, t))),
+                      FIELD_IF(t->delta.is_made, field_json("delta", delta_json(&t->delta))),
+                  }));
     return list;
 }
 
@@ -107,20 +167,28 @@ static void print_done(const struct restore *r, bool is_trial)
 {
     struct text run =
         text_format("Run %" PRIu32 " of %s", r->run->run, text_moment(r->run->began_ms).s);
-    struct text users = {""};
+    struct text users = {""}, what = text_counted(r->n_targets, "bucket");
 
+    if (instant_of_all(r))
+        run = text_format("The state of %s", text_moment(instant_of_all(r)).s);
+    if (restore_is_partial(r))
+        what = text_format("only the keys with %s", key_range_text(&r->keys).s);
+    else if (is_trial)
+        text_append(&what, " with %s", text_counted(r->n_lines, "line").s);
+    for (size_t i = 0; is_trial && i < r->n_targets; i++) {
+        if (r->targets[i].delta.is_made)
+            print_delta(&r->targets[i]);
+    }
     if (r->users_run)
         users = text_format("; %s, %s and %s of run %" PRIu32,
                             text_counted(is_trial ? r->users.n_users : r->n_users, "user").s,
                             text_counted(is_trial ? r->users.n_roles : r->n_roles, "role").s,
                             text_counted(r->users.n_revoked, "revoked key").s, r->users_run->run);
     if (is_trial)
-        screen_words("", 0, "%s can be restored: %s with %s%s. Nothing was changed.", run.s,
-                     text_counted(r->n_targets, "bucket").s, text_counted(r->n_lines, "line").s,
+        screen_words("", 0, "%s can be restored: %s%s. Nothing was changed.", run.s, what.s,
                      users.s);
     else
-        screen_words("", 0, "%s is restored: %s%s.", run.s, text_counted(r->n_targets, "bucket").s,
-                     users.s);
+        screen_words("", 0, "%s is restored: %s%s.", run.s, what.s, users.s);
 }
 
 int outcome_end(struct restore *r, int code)
@@ -132,7 +200,7 @@ int outcome_end(struct restore *r, int code)
     if (code != CLI_OK && r->start_ms > 0)
         report("restore: %s. To complete it, run the same command %s.",
                code == CLI_INTERRUPTED ? "interrupted" : "it is incomplete",
-               r->overwrites ? "again" : "with --overwrite");
+               r->mode ? "again" : "with --overwrite");
     else if (code == CLI_INTERRUPTED)
         report("restore: interrupted; nothing was changed.");
     if (code == CLI_OK && cli_talks(r->cli))
@@ -143,6 +211,8 @@ int outcome_end(struct restore *r, int code)
                                              field_int("began_ms", r->run->began_ms),
                                              field_bool("complete", code == CLI_OK && !is_trial),
                                              field_json("buckets", buckets_json(r)),
+                                             FIELD_IF(restore_is_partial(r),
+                                                      field_json("keys", key_range_json(&r->keys))),
                                              field_json("users", users_json(r)),
                                              field_json("missing", json_incref(r->blockers)),
                                              field_json("notes", json_incref(r->notes)),

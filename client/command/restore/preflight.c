@@ -21,17 +21,22 @@ bool preflight_has_permission(const struct restore *r, enum quoit_right right, u
 
 /* ---- buckets that exist -------------------------------------------------------------------- */
 
-static int find_record(struct restore *r, struct target *t)
+int preflight_scan(struct restore *r, const struct target *t, const struct quoit_query *query,
+                   bool (*take)(void *ctx, const struct line_record *record), void *ctx)
 {
-    struct quoit_query query = {.size = sizeof(query), .keys_only = true, .limit = 1};
     struct quoit_progress progress = {.size = sizeof(progress), .text = ""};
     struct quoit_options options = {.flags = QUOIT_BULK, .bucket = t->id};
     struct quoit_record record;
     struct quoit_iter *it = NULL;
-    int found = quoit_iter_new(r->cli->q, &query, &options, &it), code = CLI_OK;
+    int found = quoit_iter_new(r->cli->q, query, &options, &it), code = CLI_OK;
 
-    if (found == 0)
-        found = quoit_iter_next(it, &record);
+    while (found == 0 && (found = quoit_iter_next(it, &record)) == 0) {
+        struct line_record line =
+            line_record_of(&record, quoit_iter_expires_ms(it), quoit_iter_type(it));
+
+        if (!take(ctx, &line))
+            break;
+    }
     if (found < 0 && it)
         quoit_iter_progress(it, &progress);
     if (found < 0)
@@ -41,8 +46,14 @@ static int find_record(struct restore *r, struct target *t)
                                    .text = *progress.text ? progress.text : quoit_error_text(found),
                                    .node = ""});
     quoit_iter_free(it);
-    t->has_records = found == 0;
     return code;
+}
+
+static bool on_first_record(void *ctx, const struct line_record *record)
+{
+    (void)record;
+    ((struct target *)ctx)->has_records = true;
+    return false;
 }
 
 /* Indexes, and a feed or a --keep that the bucket lacks, are dealt with elsewhere. */
@@ -58,6 +69,36 @@ static void note_differences(struct restore *r, const struct target *t,
             outcome_note(r, "the bucket %s keeps its own %s: %s (the backup has %s)", t->name,
                          d.property, d.to.s, d.from.s);
     }
+}
+
+/* The bucket belongs to other tenants too, so it gains no property. One of --as may lack some,
+ * because an earlier attempt was interrupted. */
+static void compare_partly(struct restore *r, struct target *t, const struct definition *there)
+{
+    struct text difference = definition_difference(&t->definition, there);
+
+    t->has_ttl = there->ttl_ms > 0;
+    if (r->cli->opt.of[OPT_AS])
+        t->gets_feed = t->definition.feed_ms && !there->feed_ms &&
+                       preflight_has_permission(r, QUOIT_RIGHT_ADMIN, t->id);
+    else
+        t->definition.n_indexes = t->definition.n_limits = 0;
+    indexes_compare(r, t, there);
+    limits_compare(r, t, there);
+    if (t->has_records && !r->mode)
+        outcome_blocker(r,
+                        "the bucket %s has records with %s: --missing writes only absent records, "
+                        "--overwrite also those that differ, and --replace also deletes the "
+                        "others; --as NAME restores beside it",
+                        t->name, key_range_text(&r->keys).s);
+    if (difference.s[0] && !r->mode)
+        outcome_blocker(
+            r, "the bucket %s has another definition (%s): add --overwrite to fill it as it is",
+            t->name, difference.s);
+    else if (difference.s[0])
+        outcome_note(r, "the bucket %s keeps its own definition: %s", t->name, difference.s);
+    if (there->kind == QUOIT_BUCKET_STRONG && !r->cli->opt.of[OPT_AS])
+        outcome_note(r, "a transaction that also wrote other keys is undone only in part");
 }
 
 static void compare(struct restore *r, struct target *t, struct definition *there)
@@ -80,17 +121,18 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
     indexes_compare(r, t, there);
     limits_compare(r, t, there);
     difference = definition_difference(&t->definition, there);
-    if (t->has_records && !r->overwrites)
-        outcome_blocker(r,
-                        "the bucket %s has records: %srestore it under another name (-b %s --as "
-                        "NAME), or write over it with --overwrite",
-                        t->name, drop, target_last(t).part->bucket);
-    if (difference.s[0] && !r->overwrites)
+    if (t->has_records && !r->mode)
+        outcome_blocker(
+            r,
+            "the bucket %s has records: %srestore it under another name (-b %s --as "
+            "NAME), or write over it with --overwrite (see also --missing and --replace)",
+            t->name, drop, target_last(t).part->bucket);
+    if (difference.s[0] && !r->mode)
         outcome_blocker(r,
                         "the bucket %s exists with another definition (%s): %sadd "
                         "--overwrite to fill it as it is",
                         t->name, difference.s, drop);
-    else if (r->overwrites || !t->has_records)
+    else if (r->mode || !t->has_records)
         note_differences(r, t, there);
     if (closed.s[0])
         outcome_blocker(r,
@@ -102,18 +144,18 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
 static int check_existing(struct restore *r, struct target *t, const struct quoit_buckets *told,
                           size_t index)
 {
-    CLEANUP(definition_deinit) struct definition there = {0};
+    struct quoit_query query = key_range_query(&r->keys, true);
     struct quoit_result result;
     json_t *json;
     int code;
 
     t->existed = true;
     t->id = told->states[index]->request_id;
-    if (!preflight_has_permission(r, QUOIT_RIGHT_READ, t->id) ||
-        !preflight_has_permission(r, QUOIT_RIGHT_WRITE, t->id)) {
+    if (!key_range_is_granted(&r->keys, &r->who, QUOIT_RIGHT_READ, bucket_plain_id(t->id)) ||
+        !key_range_is_granted(&r->keys, &r->who, QUOIT_RIGHT_WRITE, bucket_plain_id(t->id))) {
         r->lacks_right = true;
-        outcome_blocker(r, "you need the read and write permissions for the whole bucket %s",
-                        t->name);
+        outcome_blocker(r, "you need the read and write permissions for %s bucket %s",
+                        restore_is_partial(r) ? "all these keys of the" : "the whole", t->name);
         return CLI_OK;
     }
     if (told->states[index]->pause && told->states[index]->paused_for)
@@ -123,13 +165,18 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
                         t->name, t->name);
     if (definition_fetch(r->cli->q, told, index, &json, &result) < 0)
         return outcome_failed(r, text_format("inspecting the bucket %s", t->name).s, &result);
-    if (!definition_read(json, &there))
+    if (!definition_read(json, &t->there))
         return report_exit(CLI_ERROR, "restore: the bucket %s is from a later version of quoit.",
                            t->name);
-    code = find_record(r, t);
-    if (code == CLI_OK)
-        compare(r, t, &there);
-    return code;
+    query.limit = 1;
+    code = preflight_scan(r, t, &query, on_first_record, t);
+    if (code != CLI_OK)
+        return code;
+    if (restore_is_partial(r))
+        compare_partly(r, t, &t->there);
+    else
+        compare(r, t, &t->there);
+    return reopen_check_marks(r, t);
 }
 
 /* ---- buckets to be made -------------------------------------------------------------------- */
@@ -347,10 +394,14 @@ static int check_buckets(struct restore *r)
     if (quoit_buckets(r->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &result) < 0)
         return outcome_failed(r, "listing the buckets", &result);
     for (struct target *t = r->targets; t < r->targets + r->n_targets && code == CLI_OK; t++) {
-        for (size_t i = 0; i < told.n_buckets && !t->existed; i++) {
-            if (!strcmp(told.buckets[i].name, t->name))
-                code = check_existing(r, t, &told, i);
-        }
+        size_t i = 0;
+
+        while (i < told.n_buckets && strcmp(told.buckets[i].name, t->name) != 0)
+            i++;
+        if (restore_is_partial(r) && (i < told.n_buckets || r->cli->opt.of[OPT_AS]))
+            definition_narrow(&t->definition, key_range_span(&r->keys));
+        if (i < told.n_buckets)
+            code = check_existing(r, t, &told, i);
         n_new += !t->existed;
         check_time(r, t);
     }

@@ -7,8 +7,28 @@
 
 #include "client/command/backup/catalog.h"
 #include "client/command/backup/definition.h"
+#include "client/command/backup/instant.h"
 #include "client/command/backup/users.h"
 #include "client/command/progress.h"
+#include "client/command/restore/record_diff.h"
+#include "proto/time_period.h"
+
+/* What happens to the records that a bucket has. */
+enum restore_mode {
+    RESTORE_IF_EMPTY,
+    RESTORE_MISSING,
+    RESTORE_OVERWRITE,
+    RESTORE_REPLACE
+};
+
+/* The result of comparing a chain with its bucket. Without one, all lines are sent. */
+struct delta {
+    bool is_made;
+    uint64_t counts[DIFF_KINDS], n_puts, n_deletes;
+    struct record_diff *diff;
+    uint8_t *chosen; /* a bit for each line of the replay, from 1 to n_lines */
+    uint64_t n_lines;
+};
 
 /* A bucket to restore. */
 struct target {
@@ -22,6 +42,10 @@ struct target {
     bool existed, has_records, has_ttl;
     bool gets_ttl, gets_feed; /* from the definition */
     bool lacks_keep;          /* the definition drops old periods, and the bucket does not */
+    struct definition there;
+    json_t *closed; /* a set: the tenants, periods or starts of ranges to open; or NULL */
+    struct period_name archived; /* that the restore brings back; or "" */
+    struct delta delta;
     /* What was done. */
     uint64_t n_puts, n_deletes, n_expired, n_failed;
     bool lacks_index, is_done;
@@ -29,7 +53,11 @@ struct target {
 
 struct restore {
     struct cli *cli;
-    bool overwrites;
+    enum restore_mode mode;
+    const char *bucket; /* in the backup; NULL: all */
+    struct key_range keys;
+    uint64_t at_ms; /* of --at, or INSTANT_LATEST */
+    struct instant instant;
     struct catalog catalog;
     const struct manifest *run;
     struct target *targets;
@@ -52,12 +80,51 @@ static inline struct link target_last(const struct target *t)
     return t->chain.at[t->chain.n - 1];
 }
 
+static inline bool restore_overwrites(const struct restore *r)
+{
+    return r->mode == RESTORE_OVERWRITE || r->mode == RESTORE_REPLACE;
+}
+
+/* A partial restore has one target. */
+static inline bool restore_is_partial(const struct restore *r)
+{
+    return !key_range_is_all(&r->keys);
+}
+
 /* ---- preflight.c ---- */
 
 /* Notes the lacks of the buckets, and what the cluster has of each. Changes nothing. */
 int preflight_check(struct restore *r);
 /* True if the user has the right for a whole bucket, or with 0 for the cluster. */
 bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket);
+/* Gives the bucket's records to `take`, until that returns false. */
+int preflight_scan(struct restore *r, const struct target *t, const struct quoit_query *query,
+                   bool (*take)(void *ctx, const struct line_record *record), void *ctx);
+
+/* ---- delta.c ---- */
+
+bool delta_is_needed(const struct restore *r, const struct target *t);
+/* Reads and verifies the chain, and scans the bucket. Changes nothing. */
+int delta_make(struct restore *r, struct target *t);
+/* The counts stay. */
+void delta_deinit(struct delta *delta);
+bool delta_has_line(const struct delta *delta, uint64_t line);
+/* Whether the mode deletes records of this kind. */
+bool delta_deletes(const struct restore *r, enum diff_kind kind);
+/* Reports the errno of a record_diff. */
+int delta_failed(struct restore *r, int error);
+
+/* ---- reopen.c ---- */
+
+/* Notes that this key is to be written, in case it is closed. False: no memory. */
+bool reopen_note_key(const struct restore *r, struct target *t, struct slice key);
+/* These two add blockers: for archived periods, and for noted keys that cannot be opened. */
+int reopen_check_marks(struct restore *r, struct target *t);
+int reopen_check(struct restore *r, struct target *t);
+/* Before the records are stored, and after all of them are. */
+int reopen_keys(struct restore *r, const struct target *t);
+int reopen_forget_mark(struct restore *r, const struct target *t);
+bool reopen_is_archived(const struct definition *d, struct slice key);
 
 /* ---- load.c ---- */
 
@@ -100,6 +167,8 @@ void outcome_blocker(struct restore *r, const char *format, ...)
 void outcome_note(struct restore *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Reports a request that has failed while the restore was `doing` something. */
 int outcome_failed(struct restore *r, const char *doing, const struct quoit_result *result);
+/* Reports the catalog's failure. */
+int outcome_unreadable(struct restore *r);
 /* Prints the lacks, and returns their exit code; CLI_OK if there are none. */
 int outcome_refuse(const struct restore *r);
 void outcome_of_bucket(struct restore *r, const struct target *t);

@@ -157,12 +157,12 @@ static bool replaces(struct restore *r, const char *kind, const char *name, bool
                      "the %s %s differs from the backup's, and stays as it is, so that you are not "
                      "locked out",
                      kind, name);
-    else if (!r->overwrites)
+    else if (!restore_overwrites(r))
         outcome_note(r,
                      "the %s %s differs from the backup's, and stays as it is; --overwrite "
                      "replaces it",
                      kind, name);
-    return r->overwrites && !is_own;
+    return restore_overwrites(r) && !is_own;
 }
 
 /* Gives the grants their buckets' ids, and returns their number. */
