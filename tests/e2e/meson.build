@@ -102,6 +102,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'archive': [2, [quoitd, quoit_exe]],
     'import_templates': [1, [quoitd, quoit_exe]],
     'redis_import': [1, [quoitd, quoit_exe]],
+    'restore_keys': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
@@ -211,7 +212,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'backup_follow',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
-    'gateway_rights 1',
+    'gateway_rights 1', 'restore_keys',
     'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']

@@ -287,6 +287,7 @@ unit_tests = {
     'client_cutover': client_dep,
     'client_text': import_dep,
     'backup_segment': [backup_dep, client_dep],
+    'restore_parts': [backup_dep, client_dep],
     'backup_definition': [backup_dep, client_dep],
     'client_unread_key_ranges': client_dep,
     'client_token': client_dep,
