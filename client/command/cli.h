@@ -167,6 +167,9 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
 int report_unknown_change(const char *what, const char *text, const char *advice);
 /* Says that the node does not know partitions of buckets or tags. Returns CLI_SAFETY. */
 int report_too_old(const char *what, const struct quoit_result *result);
+/* For the failure of an administrative request that came with level 6, and may be repeated. */
+int report_level_6(const struct cli *cli, const char *what, bool is_change,
+                   const struct quoit_result *r);
 /* Says that no bucket has the name, and what to do. `meant` is a similar name, or NULL. */
 void report_no_bucket(const struct cli *cli, const char *name, const char *meant);
 /* Says that `what` needs a strong bucket, and how to get one. */

@@ -34,6 +34,7 @@ verbs = {
   'admin_index': 'index/cmd_index.c',
   'admin_limit': 'limit/cmd_limit.c',
   'admin_partitions': 'admin/cmd_partitions.c',
+  'admin_trash': 'admin/cmd_trash.c',
   'admin_add': 'admin/cmd_change.c',
   'admin_drain': 'admin/cmd_change.c',
   'admin_remove': 'admin/cmd_change.c',

@@ -161,7 +161,7 @@
     X(OPT_SPARE, 0, "spare", NULL, NULL, "add as a spare, which stores no data yet")               \
     X(OPT_NOW, 0, "now", NULL, NULL, "drop: erase at once, bypassing the trash")                   \
     X(OPT_GRACE, 0, "grace", "TIME|off", NULL, "keep dropped data for this long")                  \
-    X(OPT_DROP_ID, 0, "id", "N", NULL, "only this drop, as `quoit admin trash` numbers it")        \
+    X(OPT_DROP_ID, 0, "id", "N", NULL, "only this drop of `quoit admin trash`")                    \
     X(OPT_ACCEPT_LOSS, 0, "accept-loss", NULL, NULL, "even if commit records may be lost")         \
     X(OPT_AFTER, 0, "after", "TIME", NULL, "rebuild a node that is down this long")                \
     X(OPT_FOR, 0, "for", "TIME", NULL, "duration of the maintenance")                              \

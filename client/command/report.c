@@ -364,6 +364,19 @@ int report_unknown_change(const char *what, const char *text, const char *advice
     return CLI_UNKNOWN;
 }
 
+int report_level_6(const struct cli *cli, const char *what, bool is_change,
+                   const struct quoit_result *r)
+{
+    if (r->code == -QUOIT_ERR_UNSUPPORTED)
+        return report_exit(CLI_SAFETY,
+                           "%s: refused, nothing was changed: %s runs an older quoitd. Start the "
+                           "new one on all nodes, and then run `quoit admin upgrade 6`.",
+                           what, *r->node ? r->node : "the node");
+    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
+        return report_unknown_change(what, text_safe(r->text).s, NULL);
+    return is_change ? report_change(cli, what, r) : report_request(cli, what, r);
+}
+
 int report_too_old(const char *what, const struct quoit_result *r)
 {
     report("%s: refused, nothing was changed: %s runs an older quoitd. Start the new one on all "

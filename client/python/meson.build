@@ -5,6 +5,7 @@ python_dep = dependency('python3', version: '>= 3.11', method: 'pkg-config', req
 if python_dep.found()
   native_sources = files(
     'native/activity.c', 'native/indexes.c', 'native/select.c', 'native/tenants.c',
+    'native/trash.c',
     'native/execute.c', 'native/partitions.c',
     'native/handle.c', 'native/lease.c', 'native/many.c', 'native/module.c', 'native/patch.c',
   'native/process.c',

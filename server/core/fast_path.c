@@ -35,6 +35,7 @@
 #include "server/core/request/cutover_pause.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/slow_trace.h"
+#include "server/core/ring/trash.h"
 #include "server/core/seam/forwarding.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -104,7 +105,7 @@ static bool serves_client(const struct worker *w, const struct event *in, struct
 
     if (req->is_watch || waited_ms >= worker_patience_ms(req))
         return false;
-    if (w->has_switch && pause_error(w, req).code)
+    if (w->has_switch && (pause_error(w, req).code || trash_of_key(w->ring, &req->key)))
         return false;
     ret->left_ms = worker_patience_ms(req) - waited_ms;
     if (!find_slot(w, &req->key, known_place(w, in), req->level, ret))

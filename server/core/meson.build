@@ -41,6 +41,7 @@ core_lib = static_library('core', [
   'placement/choose_replicas.c', 'placement/partitions_split_merge.c',
   'placement/partitions_working_copy.c',
   'placement/periods.c', 'placement/plan_edits.c', 'placement/plan_split_points.c',
+  'ring/trash.c', 'placement/trash_edit.c', 'steward/steward_trash.c',
   'placement/plan_partition_replicas.c', 'placement/plan.c', 'placement/plan_settle.c',
   'placement/plan_steps.c', 'placement/balance.c', 'placement/balance_shares.c',
   'placement/balance_overrides.c', 'placement/plan_balance.c', 'placement/plan_balance_overrides.c',

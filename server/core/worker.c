@@ -455,7 +455,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     }
     w->ring = ring_ref(ring);
     w->has_strong = ring_has_strong_bucket(ring);
-    w->has_switch = cutover_any(ring_wire(ring));
+    w->has_switch = cutover_any(ring_wire(ring)) || ring_wire(ring)->n_trash > 0;
     if (w->has_switch && held)
         pause_recv_ring(w, held);
     fence_check_recv_ring(w);

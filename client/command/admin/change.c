@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "client/command/admin/balance_view.h"
+#include "client/command/admin/cmd_trash.h"
 #include "client/command/admin/job.h"
 #include "client/command/admin/plan_view.h"
 #include "client/command/confirm.h"
@@ -248,6 +249,8 @@ static int show_and_ask(const struct change *c, const struct quoit_plan *plan)
         code = plan_print(plan, c->asked.s, c->n > 0 ? c->edits[0].kind : QUOIT_CHANGE_WEIGHT);
     if (code != CLI_OK || c->cli->opt.of[OPT_DRY_RUN] || balance_is_empty(plan))
         return code;
+    if (drops)
+        trash_advise(c->cli, plan->trash_ms);
     code = plan->is_at_once ? CLI_OK : refuse_unnamed(c, plan);
     return code == CLI_OK ? confirm(c->cli, drops ? "Drop these records?" : "Commit this plan?")
                           : code;

@@ -4,6 +4,7 @@
  * name while the prompt is open is not dropped. A set sends the id too, because the admin
  * permission on a single bucket is granted by id.
  */
+#include "client/command/admin/cmd_trash.h"
 #include "client/command/admin/partition_options.h"
 #include "client/command/confirm.h"
 #include "client/command/index/view.h"
@@ -78,6 +79,8 @@ static int give(struct task *t, enum wire_bucket_order order, uint32_t id)
                                 &cli_at_once, &r);
     else if (order == BUCKET_SET_FEED)
         quoit_bucket_set_feed(t->cli->q, &bucket, t->feed_ms, &t->told, &cli_at_once, &r);
+    else if (order == BUCKET_DROP && t->cli->opt.of[OPT_NOW])
+        quoit_buckets(t->cli->q, QUOIT_BUCKET_DROP_NOW, &bucket, &t->told, &cli_at_once, &r);
     else if (order == BUCKET_RESUME)
         quoit_bucket_switch(t->cli->q, QUOIT_SWITCH_RESUME, &bucket, 0, 0, &t->told, &cli_at_once,
                             &r);
@@ -448,9 +451,20 @@ static int resume(struct task *t)
 
 /* ---- drop -------------------------------------------------------------------------------- */
 
-static void print_loss(const struct bucket_view *v)
+static uint64_t grace_of(const struct task *t)
 {
-    if (v->is_counted)
+    return t->cli->opt.of[OPT_NOW] ? 0 : t->told.trash_ms;
+}
+
+static void print_loss(const struct bucket_view *v, uint64_t grace_ms)
+{
+    if (grace_ms)
+        screen_words("", 0,
+                     "Dropping bucket %s moves %s record%s to the trash. For %s, `quoit admin "
+                     "bucket undrop %s` brings it back.",
+                     v->bucket.name, v->is_counted ? show_records(v).s : "its",
+                     text_plural(v->n_records), ttl_show(grace_ms).s, v->bucket.name);
+    else if (v->is_counted)
         screen_words("", 0, "Dropping bucket %s permanently deletes %s record%s (%s).",
                      v->bucket.name, show_records(v).s, text_plural(v->n_records),
                      text_bytes(v->n_bytes).s);
@@ -483,13 +497,14 @@ static int drop(struct task *t)
     count(t, &bucket, 1);
     v = view(t, &bucket, t->policy, t->state);
     if (talks) {
-        print_loss(&v);
+        print_loss(&v, grace_of(t));
         fetch_indexes(t, bucket.id, false);
     }
     if (t->indexes.n_indexes > 0)
         screen_words("", 0, "It also drops %s.", index_names(&t->indexes).s);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return json ? drop_json(t, &v, false) : CLI_OK;
+    trash_advise(t->cli, grace_of(t));
     code = confirm(t->cli, text_format("Drop bucket %s?", t->name).s);
     if (code == CLI_OK)
         code = give(t, BUCKET_DROP, bucket.id);
@@ -498,6 +513,11 @@ static int drop(struct task *t)
     if (talks)
         printf("Bucket %s is dropped.\n", t->name);
     return json ? drop_json(t, &v, true) : CLI_OK;
+}
+
+static int undrop(struct task *t)
+{
+    return trash_undrop_bucket(t->cli, t->what, t->name);
 }
 
 /* ---- copy -------------------------------------------------------------------------------- */
@@ -533,7 +553,8 @@ static const struct action {
     {"set", set, OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
     {"copy", copy, OPTIONS(OPTS_OF_COPY)},
     {"resume", resume, NULL},
-    {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN)},
+    {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_NOW)},
+    {"undrop", undrop, OPTIONS(OPT_AS, OPT_DROP_ID)},
 };
 
 static const struct action *find_action(const char *word)
@@ -606,7 +627,8 @@ static int cmd_admin_bucket(struct cli *cli)
 
     if (!action)
         return report_usage(
-            cli, "admin bucket %s: choose create, list, show, copy, resume, set or drop", word);
+            cli, "admin bucket %s: choose create, list, show, copy, resume, undrop, set or drop",
+            word);
     snprintf(t.what, sizeof(t.what), "admin bucket %s%s%s", word, t.name ? " " : "",
              t.name ? t.name : "");
     code = check_line(&t, action);
@@ -628,7 +650,7 @@ static int cmd_admin_bucket(struct cli *cli)
 
 const struct verb verb_admin_bucket = {
     .name = "admin bucket",
-    .usage = "[list|create|show|set|copy|resume|drop] [NAME [NEW]]",
+    .usage = "[list|create|show|set|copy|resume|drop|undrop] [NAME [NEW]]",
     .summary = "Create, list, change, copy and drop buckets (keyspaces).",
     .about = "A bucket is a separate keyspace. Commands use the bucket `default` unless\n"
              "--bucket or QUOIT_BUCKET names another. A name has up to 64 letters, digits,\n"
@@ -639,6 +661,8 @@ const struct verb verb_admin_bucket = {
              "`set` changes only the options you give; a new --ttl affects only later puts. It\n"
              "asks for confirmation if a new --keep would delete existing records.\n"
              "`drop` shows how many records it will delete and asks for confirmation.\n"
+             "`undrop` brings a bucket back from `quoit admin trash`, with its indexes, limits\n"
+             "and permissions.\n"
              "`list` and `show` report SIZE (keys and values, without replication) and DISK\n"
              "(the bucket's share of all nodes' data files). Until the next purge, counts\n"
              "include expired records and sizes also include tombstones; * marks a bucket that\n"
@@ -687,8 +711,9 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket set cache --ttl never\n"
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPTS_OF_COPY), /* which has those of all others */
+    .options = OPTIONS(OPTS_OF_COPY, OPT_NOW, OPT_AS, OPT_DROP_ID),
     .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace everything in NEW"},
+                         {OPT_AS, "NAME", "undrop: under this name"},
                          {OPT_INDEX_ON, "TAG", "copy: node tag for its global indexes"}),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = "0 done, 1 not confirmed, 3 no such bucket, 5 no node reachable,\n"

@@ -62,19 +62,6 @@ static int print_members(const struct cli *cli)
 
 /* ---- the request --------------------------------------------------------------------------- */
 
-static int report_failure(const struct cli *cli, bool is_change, const struct quoit_result *r)
-{
-    if (r->code == -QUOIT_ERR_UNSUPPORTED)
-        return report_exit(CLI_SAFETY,
-                           "%s: refused, nothing was changed: %s runs an older quoitd. Start the "
-                           "new one on all nodes, and then run `quoit admin upgrade 6`.",
-                           cli->verb->name, *r->node ? r->node : "the node");
-    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
-        return report_unknown_change(cli->verb->name, text_safe(r->text).s, NULL);
-    return is_change ? report_change(cli, cli->verb->name, r)
-                     : report_request(cli, cli->verb->name, r);
-}
-
 static int run(struct cli *cli, const struct quoit_heal_request *request)
 {
     struct quoit_heal_settings settings = {.size = sizeof(settings)};
@@ -84,7 +71,7 @@ static int run(struct cli *cli, const struct quoit_heal_request *request)
     if (code != CLI_OK)
         return code;
     if (quoit_heal(cli->q, request, &settings, &cli_at_once, &r) < 0)
-        return report_failure(cli, request->order != QUOIT_HEAL_LOOK, &r);
+        return report_level_6(cli, cli->verb->name, request->order != QUOIT_HEAL_LOOK, &r);
     if (cli_is_json(cli))
         return cli_json_print(cli, settings_json(&settings));
     if (cli->quiet)

@@ -5,6 +5,7 @@
  * change must be alone in its plan, so each of the KEYS gets its own.
  */
 #include "client/command/admin/change.h"
+#include "client/command/admin/cmd_trash.h"
 #include "client/command/admin/partition_options.h"
 #include "client/command/backup/archive_marks.h"
 #include "client/command/confirm.h"
@@ -34,7 +35,9 @@ static const struct action {
      OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_INDEX_ON, OPTS_OF_PLAN, OPT_DETACH)},
     {"open", QUOIT_CHANGE_OPEN,
      OPTIONS(OPTS_OF_KEYS, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_PARTS, OPTS_OF_PLAN)},
-    {"drop", QUOIT_CHANGE_DROP, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN)},
+    {"drop", QUOIT_CHANGE_DROP, OPTIONS(OPTS_OF_KEYS, OPTS_OF_PLAN, OPT_NOW)},
+    /* It names keys as a drop does, but makes no plan. */
+    {"undrop", QUOIT_CHANGE_DROP, OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_ALL, OPT_HEX)},
     {"unfence", 0, OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_ALL, OPT_HEX, OPT_YES),
      QUOIT_FENCE_LIFT},
     {"forget", 0, OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_ALL, OPT_YES), QUOIT_FENCE_FORGET},
@@ -321,6 +324,8 @@ static int plan(const struct task *t, const struct slice *prefixes, size_t n)
         text_append(&c.asked, " %s", text_shown(prefixes[i], KEY_SHOWN_BYTES).s);
     }
     text_append(&c.asked, "%s", t->asked.s);
+    if (!strcmp(t->action->word, "undrop"))
+        return trash_undrop_keys(t->cli, c.asked.s, edits);
     return t->action->order ? unfence_or_forget(t, edits, c.asked.s) : change_run(&c);
 }
 
@@ -355,6 +360,7 @@ static int change(struct task *t)
     int code;
 
     t->edit = (struct quoit_edit){.size = sizeof(t->edit), .kind = t->action->kind};
+    t->edit.is_now = t->cli->opt.of[OPT_NOW] != NULL;
     code = read_keys(t);
     if (code == CLI_OK)
         code = read_placing(t);
@@ -420,8 +426,10 @@ const struct verb verb_admin_partitions = {
              "  pin    moves KEYS to nodes with a tag, or sets their replication factor.\n"
              "         If that needs a node that is down, the job is pending, and it exits 10.\n"
              "         --lead puts their primaries on a tag or region, and copies no data\n"
-             "  drop   permanently deletes the records in KEYS and closes that key range:\n"
-             "         reads find nothing, and puts are refused\n"
+             "  drop   deletes the records in KEYS and closes that key range:\n"
+             "         reads find nothing, and puts are refused. That is permanent, unless\n"
+             "         `quoit admin trash` has a grace period\n"
+             "  undrop brings back those of KEYS that are in the trash, without a plan\n"
              "  open   creates partitions for closed keys, and waits until they accept\n"
              "         writes. Below level 6, all nodes must be up\n"
              "Each change shows a plan and asks for confirmation. Reads and writes continue.\n\n"
@@ -448,7 +456,7 @@ const struct verb verb_admin_partitions = {
                 "  quoit admin partitions open events --start 2026-11-01 --end 2026-12-01\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPTS_OF_KEYS, OPT_AT, OPT_ON, OPT_LEAD, OPT_REPLICAS, OPT_INDEX_ON,
-                       OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH),
+                       OPT_PARTS, OPTS_OF_PLAN, OPT_DETACH, OPT_NOW),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),
     .exits = CHANGE_EXITS ", 3 no such bucket",
     .see_also = "quoit admin bucket, quoit admin tag, quoit admin job",

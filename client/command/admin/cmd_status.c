@@ -102,6 +102,8 @@ static void print_cluster(const struct quoit_status *s)
         printf("the cluster rebalances itself %s\n", balance_show_auto(&s->auto_balance).s);
     if (s->level >= LEVEL_HEALING && s->heal_after_ms == 0)
         printf("self-healing is off: see quoit admin heal\n");
+    if (s->n_trashed > 0)
+        printf("%s can be undone: see quoit admin trash\n", text_counted(s->n_trashed, "drop").s);
 }
 
 /* A line for each set of tags, with the members that have it: "eu ssd: n4 n5". */

@@ -12,6 +12,7 @@
 #include "client/command/admin/balance_view.h"
 #include "client/command/admin/job.h"
 #include "client/command/partition_view.h"
+#include "client/command/text/ttl.h"
 #include "proto/json/region_json.h"
 #include "proto/json/status_json.h"
 
@@ -157,6 +158,13 @@ static void print_loss(const struct quoit_plan *p)
 
     if (p->n_intervals == 0) {
         screen_words("Deletes", LABEL_COLUMNS, "nothing: these keys are closed already");
+        return;
+    }
+    if (p->trash_ms) {
+        screen_words("Drops", LABEL_COLUMNS,
+                     "%s into the trash. These keys then read as empty, and accept no writes. For "
+                     "%s, `quoit admin partitions undrop` brings them back",
+                     sum.is_counted ? what.s : "all their records", ttl_show(p->trash_ms).s);
         return;
     }
     screen_words("Deletes", LABEL_COLUMNS,

@@ -122,7 +122,7 @@ PyObject *native_scan_begin(PyObject *self, PyObject *args);
 PyObject *native_scan_next(PyObject *self, PyObject *unused);
 PyObject *native_scan_end(PyObject *self, PyObject *unused);
 
-/* ---- select.c, execute.c, indexes.c, tenants.c, partitions.c ---- */
+/* ---- select.c, execute.c, indexes.c, tenants.c, trash.c, partitions.c ---- */
 
 /* The texts point into the tuple. NULL with an exception set; free it with PyMem_Free. */
 struct quoit_value *native_read_parameters(PyObject *tuple, size_t n);
@@ -132,6 +132,7 @@ PyObject *native_select_next(PyObject *self, PyObject *unused);
 PyObject *native_mistake(int code, const struct quoit_mistake *m);
 PyObject *native_execute(PyObject *self, PyObject *args);
 PyObject *native_index(PyObject *self, PyObject *args);
+PyObject *native_trash(PyObject *self, PyObject *args);
 PyObject *native_limit(PyObject *self, PyObject *args);
 PyObject *native_plan(PyObject *self, PyObject *args);
 PyObject *native_partitions(PyObject *self, PyObject *args);

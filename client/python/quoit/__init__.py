@@ -30,6 +30,7 @@ from ._periods import period
 from ._query import QueryPlan, Row
 from ._results import (BucketInfo, Explanation, Healing, Item, Node, Partition, Policy, Problem,
                        Record, RegionLoss, RowCounts, Status)
+from ._trash import Trashed
 from ._trace import trace
 from ._txn import ticket_of
 from ._types import Hash, Set
@@ -43,7 +44,8 @@ __all__ = [
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",
     "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan",
     "Ready", "Record", "Refused", "RegionLoss", "ResultsLost", "Row", "RowCounts", "Scan", "Set",
-    "SlowRequest", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction", "Tx",
+    "SlowRequest", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction",
+    "Trashed", "Tx",
     "Unavailable", "Watch", "WrongType", "connect", "period", "ticket_of", "trace",
 ]
 

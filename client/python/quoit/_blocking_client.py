@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any, Literal, TypeVar, overload
 
 from . import (_arguments, _codecs, _execute, _handle, _indexes, _limits, _native, _query, _results,
-               _tenants, _txn)
+               _tenants, _trash, _txn)
 from ._activity import Activity, activity
 from ._arguments import By, Consistency, Data, Folder, Kind, Seconds, bucket_order, layout, options
 from ._blocking_bucket import Bucket
@@ -17,6 +17,7 @@ from ._limits import Limit
 from ._pool import SIZE_DEFAULT, Pool
 from ._query import Parameter, QueryPlan
 from ._results import BucketInfo, Policy, Status
+from ._trash import Trashed
 
 V = TypeVar("V")
 
@@ -118,10 +119,34 @@ class Client(Bucket[bytes, Data]):
         level 5 of the cluster."""
         self._call(_arguments.feed_order(timeout, name, feed))
 
-    def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
-        """Drops a bucket with all its records, for good."""
-        self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
+    def drop_bucket(self, name: str, *, now: bool = False,
+                    timeout: Seconds | None = None) -> None:
+        """Drops a bucket with all its records. That is permanent with `now`, or if the trash has
+        no grace period."""
+        order = _native.BUCKET_DROP_NOW if now else _native.BUCKET_DROP
+        self._call(bucket_order(order, timeout, name))
         self._pool.forget_buckets()
+
+    def undrop_bucket(self, name: str, *, new_name: str | None = None, id: int | None = None,
+                      timeout: Seconds | None = None) -> None:
+        """Brings a bucket back from the trash. Raises Invalid unless exactly one there has this
+        name, and this Trashed.id if that is given."""
+        self._pool.run(self._name, _trash.undrop, _trash.task(timeout, name, id, new_name))
+        self._pool.forget_buckets()
+
+    def trash(self, *, timeout: Seconds | None = None) -> list[Trashed]:
+        """The drops that can still be undone, oldest first."""
+        return self._pool.run(self._name, _trash.listing, (None, options(None, timeout)))
+
+    def set_trash(self, grace: Seconds | None, *, timeout: Seconds | None = None) -> None:
+        """Sets the time for which later drops can be undone: a second to 366 days, or None. Needs
+        level 6 of the cluster."""
+        self._pool.run(self._name, _trash.set_grace, (grace, options(None, timeout)))
+
+    def empty_trash(self, bucket: str, *, id: int | None = None,
+                    timeout: Seconds | None = None) -> int:
+        """Erases the drops of this bucket name, or one of them. Returns their number."""
+        return self._pool.run(self._name, _trash.empty, _trash.task(timeout, bucket, id))
 
     def query(self, text: str, *parameters: Parameter, page: str | None = None,
               deadline: Seconds | None = None, parallel: int | None = None,

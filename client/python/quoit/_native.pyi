@@ -106,6 +106,11 @@ BUCKET_FIND: int
 BUCKET_CREATE: int
 BUCKET_SET: int
 BUCKET_DROP: int
+BUCKET_DROP_NOW: int
+TRASH_SET_GRACE: int
+TRASH_UNDROP_BUCKET: int
+TRASH_ERASE: int
+TRASH_MS_MAX: int
 SCHEME_SHARED: int
 SCHEME_RANGE: int
 SCHEME_LIST: int
@@ -210,6 +215,11 @@ class Handle:
         """Creates an index; without a path drops it; without a name lists those of the bucket, or
         with 0 all. Returns the code, and the failure's sentence or a list of (bucket, name, path,
         is_global, tag, state, permille, lag_ms)."""
+
+    def trash(self, options: Options, order: int = ..., bucket: int = ..., drop: int = ...,
+              name: str = ..., grace_ms: int = ..., /) -> tuple[int, Any]:
+        """Returns the code, and the failure's sentence or a list of (bucket's id, drop, name,
+        is_bucket, by, dropped_ms, until_ms)."""
 
     def limit(self, options: Options, bucket: str = ..., first_part: bytes = ..., user: str = ...,
               quota: int = ..., rate: int = ..., byte_rate: int = ..., /) -> tuple[int, Any]:

@@ -24,7 +24,7 @@ from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
 from . import (_arguments, _cache, _codecs, _events, _execute, _handle, _indexes, _limits, _native,
-               _patch, _query, _results, _tenants, _txn)
+               _patch, _query, _results, _tenants, _trash, _txn)
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
@@ -38,6 +38,7 @@ from ._loop import Drivers, readable, to_its_end, waker
 from ._pool import SIZE_DEFAULT, Pool
 from ._query import BaseQuery, Parameter, QueryPlan, Row
 from ._results import BucketInfo, Explanation, Policy, Record, Status
+from ._trash import Trashed
 from ._scan import BaseScan, Task
 from ._types import Hash, Set
 from ._watch import BaseWatch
@@ -532,9 +533,26 @@ class Client(Bucket[bytes, Data]):
                        timeout: Seconds | None = None) -> None:
         await self._call(_arguments.feed_order(timeout, name, feed))
 
-    async def drop_bucket(self, name: str, *, timeout: Seconds | None = None) -> None:
-        await self._call(bucket_order(_native.BUCKET_DROP, timeout, name))
+    async def drop_bucket(self, name: str, *, now: bool = False,
+                          timeout: Seconds | None = None) -> None:
+        order = _native.BUCKET_DROP_NOW if now else _native.BUCKET_DROP
+        await self._call(bucket_order(order, timeout, name))
         self._drivers.forget_buckets()
+
+    async def undrop_bucket(self, name: str, *, new_name: str | None = None, id: int | None = None,
+                            timeout: Seconds | None = None) -> None:
+        await self._run_in(self._name, _trash.undrop, _trash.task(timeout, name, id, new_name))
+        self._drivers.forget_buckets()
+
+    async def trash(self, *, timeout: Seconds | None = None) -> list[Trashed]:
+        return await self._run_in(self._name, _trash.listing, (None, options(None, timeout)))
+
+    async def set_trash(self, grace: Seconds | None, *, timeout: Seconds | None = None) -> None:
+        await self._run_in(self._name, _trash.set_grace, (grace, options(None, timeout)))
+
+    async def empty_trash(self, bucket: str, *, id: int | None = None,
+                          timeout: Seconds | None = None) -> int:
+        return await self._run_in(self._name, _trash.empty, _trash.task(timeout, bucket, id))
 
     def query(self, text: str, *parameters: Parameter, page: str | None = None,
               deadline: Seconds | None = None, parallel: int | None = None,

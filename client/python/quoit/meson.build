@@ -30,6 +30,7 @@ foreach name : [
   '_results.py',
   '_scan.py',
   '_tenants.py',
+  '_trash.py',
   '_trace.py',
   '_txn.py',
   '_types.py',

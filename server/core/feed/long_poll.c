@@ -12,6 +12,7 @@
 #include "proto/wire/wire_copy.h"
 #include "server/core/feed/feed.h"
 #include "server/core/replica/replica.h"
+#include "server/core/ring/trash.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "storage/merge.h"
 
@@ -134,6 +135,7 @@ static size_t find_lost(struct worker *w, const struct listener *l, bool is_idle
                               : journal_tenure(w, req->partitions[i]);
 
         if (tenure == UINT64_MAX || tenure > max_u64(position_of(req, i), l->reached) || hangs ||
+            trash_of_row(ring_wire(w->ring), req->partitions[i]) ||
             (is_idle && !worker_reaches_majority(w, req->partitions[i])))
             w->feed->lost[n++] = i;
     }

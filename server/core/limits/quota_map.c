@@ -4,6 +4,7 @@
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "proto/order_span.h"
+#include "server/core/ring/trash.h"
 
 /* Ample for the largest map: LIMIT_PIECES_MAX pieces, and all grants of all users. */
 #define MAP_ARENA_BYTES (512u << 20)
@@ -102,10 +103,11 @@ static struct quota_cover cover_of(struct work *w, const struct wire_limit *limi
     size_t len = limit->first_part.len;
 
     *slice_put(prefix, limit->first_part) = ORDER_PART_END;
-    if (limit->bucket)
+    if (limit->bucket && !trash_of_bucket(w->ring, limit->bucket))
         add_prefix(w, limit->bucket, slice_of(prefix, len ? len + 1 : 0));
     for (size_t i = 0; u && i < w->ring->n_buckets; i++)
         if (!ring_hides(w->map->ring, w->ring->buckets[i]) &&
+            !trash_of_bucket(w->ring, w->ring->buckets[i]) &&
             !add_grants(w, u, w->ring->buckets[i]))
             cover.why = WHY_PREFIX;
     cover.n = (uint32_t)w->n_cuts - cover.first;
@@ -219,7 +221,8 @@ static void make_pieces(struct work *w)
         m->regions[r].first = m->n_pieces;
         m->n_shared_regions += !is_own;
         for (end = places_of(w, m->regions[r].cut, &at); at < end; at++)
-            if (!is_own || w->ring->bounds[at].partition)
+            if (!is_own || (w->ring->bounds[at].partition &&
+                            !trash_of_row(w->ring, w->ring->bounds[at].partition)))
                 add_piece(m, r, is_own ? w->ring->bounds[at].partition : (uint32_t)at);
     }
     qsort((void *)m->by_id, m->n_pieces, sizeof(struct quota_piece *), compare_ids);

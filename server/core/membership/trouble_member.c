@@ -18,6 +18,7 @@ struct subject {
     struct slice spare;     /* a candidate that could replace it */
     struct slice here;      /* name of the reporting node */
     struct slice here_peer; /* peer address of the reporting node */
+    bool has_trash;
     char since[TROUBLE_DURATION_BYTES];
 };
 
@@ -164,6 +165,8 @@ static void advise_room(const struct subject *s, char *advice)
                  : "make room in the file system of %.*s, or of its log if it has one of its own "
                    "(--log-dir), add a node, or delete what is not needed",
              s->name_len, s->name);
+    if (s->has_trash)
+        chars_append(advice, TROUBLE_TEXT_BYTES, ", such as what `quoit admin trash` lists");
 }
 
 static void tell_full(const struct subject *s, char *text, char *advice)
@@ -550,6 +553,7 @@ int trouble_of_member(size_t kind, const struct wire_status_result *status, size
                         .peer = (const char *)m->member.peer_address.data,
                         .peer_len = (int)m->member.peer_address.len,
                         .spare = spare_of(status),
+                        .has_trash = status->n_trashed > 0,
                         .here = teller.name,
                         .here_peer = teller.peer_address};
 

@@ -33,7 +33,7 @@ static bool tell_closed(const struct seen *b, uint32_t number, const char *when,
 {
     struct period_name period = period_name(b->p->every, number);
 
-    if (!periods_is_closed(b->ring, b->id, number))
+    if (!periods_is_closed(b->ring, b->id, number) && !periods_is_trashed(b->ring, b->id, number))
         return false;
     snprintf(w->text, sizeof(w->text), "%s refuses writes for %s, the %s %s: it is not open%s",
              b->name.s, period.s, when, period_word(b->p->every),
@@ -157,7 +157,7 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
         struct seen b = {ring, d->id, key_bounds_show(d->name), policy_of(d),
                          policy_of(d)->every ? now_ms : 0};
 
-        n += bucket_is_own(d->id) && tellers[kind](&b, n ? &other : &w);
+        n += bucket_is_own(d->id) && !d->trashed && tellers[kind](&b, n ? &other : &w);
     }
     if (n == 0)
         return 0;

@@ -7,6 +7,7 @@
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/trash.h"
 
 #define ANY slice_str("any")
 
@@ -273,7 +274,7 @@ int index_edit_judge(struct partitions_edit *e, const struct wire_index_request 
     struct bucket b;
 
     e->why[0] = '\0';
-    if (at < 0)
+    if (at < 0 || trash_of_bucket(ring, order->bucket))
         return -ERR_UNKNOWN_BUCKET;
     if (ring->level < LEVEL_QUERIES)
         return -ERR_LEVEL_LOW;

@@ -8,6 +8,7 @@
 #include "server/core/placement/periods.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/trash.h"
 #include "server/core/ring/txn_homes.h"
 
 #include <stdarg.h>
@@ -120,13 +121,17 @@ struct key_bounds_text key_bounds_show_drop(const struct wire_ring *ring, size_t
 {
     const struct bucket *base = NULL;
     const struct bucket_index *x = indexes_held_by(ring, ring->bounds[index].bucket, &base);
+    uint64_t trashed = trash_of_bucket(ring, ring->bounds[index].bucket);
     struct key_bounds_text t = {0};
 
-    if (x)
+    if (trashed)
+        chars_append(t.s, sizeof(t.s), "trash empty --id %llu", (unsigned long long)trashed);
+    else if (x)
         chars_append(t.s, sizeof(t.s), "index drop %s -b %s", key_bounds_show(x->name).s,
                      key_bounds_show(base->name).s);
     else
-        chars_append(t.s, sizeof(t.s), "partitions drop %s", key_bounds_show_keys(ring, index).s);
+        chars_append(t.s, sizeof(t.s), "partitions drop %s%s", key_bounds_show_keys(ring, index).s,
+                     ring->trash_ms || ring->n_trash ? " --now" : "");
     return t;
 }
 
@@ -135,6 +140,8 @@ struct key_bounds_text key_bounds_show_unpin(const struct wire_ring *ring, size_
     uint32_t base = indexes_base_of(ring, ring->bounds[index].bucket);
     struct key_bounds_text t = {0};
 
+    if (trash_of_bucket(ring, ring->bounds[index].bucket))
+        return key_bounds_show_drop(ring, index);
     if (base)
         chars_append(t.s, sizeof(t.s), "partitions pin %s --index-on any", name_of(ring, base).s);
     else
@@ -200,6 +207,7 @@ struct key_bounds_text key_bounds_show_change(const struct wire_ring *ring,
     show_option(&t, " --index-on ", change->index_on);
     show_number(&t, " --replicas ", change->replicas);
     show_number(&t, " --parts ", change->parts);
+    show_option(&t, " ", slice_str(change->is_now ? "--now" : ""));
     return t;
 }
 
@@ -508,7 +516,7 @@ int key_bounds_of_keys(const struct wire_ring *ring, const struct wire_keys *key
     bool has_ends = keys->start.len || keys->end.len;
 
     *ret = (struct cut){.bucket = keys->bucket};
-    if (buckets_find(ring, keys->bucket) < 0)
+    if (buckets_find(ring, keys->bucket) < 0 || trash_of_bucket(ring, keys->bucket))
         return key_bounds_refuse(why,
                                  "there is no such bucket: `quoit admin bucket list` lists them");
     if (!bucket_is_own(keys->bucket))

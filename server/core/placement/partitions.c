@@ -11,6 +11,7 @@
 #include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
+#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
@@ -107,10 +108,10 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
     }
     w->bounds = map.bounds;
     w->n_bounds = map.n;
-    return table_end_steps(e);
+    return trash_prune(w, e->arena) < 0 ? -ERR_NO_MEMORY : table_end_steps(e);
 }
 
-static int fence_cut(struct partitions_edit *e, struct cut cut, struct slice name)
+int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice name)
 {
     if (write_fence_find(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}))
         return key_bounds_refuse(e->why, WRITE_FENCE_BUSY);
@@ -127,7 +128,7 @@ int partitions_drop(struct partitions_edit *e, struct cut cut)
         b && b->pause.epoch ? key_bounds_refuse(e->why, CUTOVER_BUSY) : partitions_cut_out(e, cut);
 
     if (r >= 0)
-        r = fence_cut(e, cut, (struct slice){0});
+        r = table_fence_drop(e, cut, (struct slice){0});
     return r < 0 ? r : close_cut(e, cut, false);
 }
 
@@ -478,7 +479,7 @@ static int drop_one(struct partitions_edit *e, uint32_t id)
 {
     struct bucket b = wire_ring_bucket(e->ring, (size_t)buckets_find(e->ring, id));
     struct wire_bucket_request order = {.order = BUCKET_DROP, .bucket.name = b.name};
-    int r = b.base ? 0 : fence_cut(e, (struct cut){.bucket = id}, b.name);
+    int r = b.base ? 0 : table_fence_drop(e, (struct cut){.bucket = id}, b.name);
 
     if (r == 0)
         r = buckets_change(e->ring, &order, e->arena, &id);
@@ -493,7 +494,7 @@ int partitions_drop_bucket(struct partitions_edit *e, uint32_t id)
     for (size_t k = 0; k < b.n_indexes && r == 0; k++)
         if (b.indexes[k].entries)
             r = drop_one(e, b.indexes[k].entries);
-    return r;
+    return r < 0 ? r : trash_prune(e->ring, e->arena);
 }
 
 int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket_request *order,
@@ -503,7 +504,8 @@ int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket
 
     if (order->order == BUCKET_DROP) {
         *ret_id = e->ring->buckets[wire_ring_find_bucket(e->ring, order->bucket.name)];
-        return partitions_drop_bucket(e, *ret_id);
+        return e->ring->trash_ms && !order->is_now ? trash_edit_drop_bucket(e, *ret_id)
+                                                   : partitions_drop_bucket(e, *ret_id);
     }
     r = buckets_change(e->ring, order, e->arena, ret_id);
     if (r == 0 && (order->order == BUCKET_CREATE_OWN || order->order == BUCKET_SET_POLICY))
@@ -566,6 +568,9 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
     uint32_t id;
 
     snprintf(e->why, sizeof(e->why), "%s", why);
+    if (r > 0 && order->order == BUCKET_DROP && ring->trash_ms && !order->is_now &&
+        ring->n_trash == LIMIT_TRASH_MAX)
+        return key_bounds_refuse(e->why, TRASH_FULL);
     if (r < 0 || (order->order != BUCKET_CREATE_OWN && order->order != BUCKET_SET_POLICY))
         return r;
     if (r == 0)

@@ -219,6 +219,8 @@ const char *partitions_apart(const struct wire_ring *ring, size_t index)
     left = b->low.len ? wire_ring_row(ring, b[-1].partition) : NULL;
     if (!left || !right)
         return "one side has no partition";
+    if (left->trashed != right->trashed || left->feed_area != right->feed_area)
+        return "one of them is in the trash, or has been";
     if (left->area != right->area)
         return "`create` or `open` created them separately, and only the parts of a split can be "
                "merged. For other bounds, copy the records to a new bucket";

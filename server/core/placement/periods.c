@@ -7,6 +7,7 @@
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/policies.h"
+#include "server/core/ring/trash.h"
 
 #include <inttypes.h>
 
@@ -162,7 +163,7 @@ int periods_set_on_demand(struct wire_ring *ring, struct cut cut, bool opens, st
     return 1;
 }
 
-bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
+static bool has_gap(const struct wire_ring *ring, uint32_t bucket, uint32_t number, bool is_trash)
 {
     enum period every = key_bounds_policy(ring, bucket)->every;
     struct period_name room[2];
@@ -170,9 +171,20 @@ bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t n
                       bound_in(every, number, true, &room[1])};
     size_t at, end = key_bounds_find(ring, cut, &at);
 
-    while (at < end && ring->bounds[at].partition)
+    while (at < end && (is_trash ? !trash_of_row(ring, ring->bounds[at].partition)
+                                 : ring->bounds[at].partition != 0))
         at++;
     return at < end;
+}
+
+bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
+{
+    return has_gap(ring, bucket, number, false);
+}
+
+bool periods_is_trashed(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
+{
+    return has_gap(ring, bucket, number, true);
 }
 
 /* A bound that names no period counts as the newest: nothing is ever due for it. */
@@ -194,7 +206,7 @@ struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, ui
     for (; at < end; at++) {
         uint32_t number;
 
-        if (ring->bounds[at].partition == 0)
+        if (ring->bounds[at].partition == 0 || trash_of_row(ring, ring->bounds[at].partition))
             continue;
         number = periods_of_bound(p->every, &ring->bounds[at]);
         if (number >= oldest)

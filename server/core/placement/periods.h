@@ -35,6 +35,8 @@ void periods_of_cut(enum period every, struct cut cut, uint32_t *ret_first, uint
 
 /* True if any key of the period is closed. */
 bool periods_is_closed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);
+/* True if some of its keys are in the trash. */
+bool periods_is_trashed(const struct wire_ring *ring, uint32_t bucket, uint32_t number);
 /* The number of the period in which a bound of a partition lies. */
 uint32_t periods_of_bound(enum period every, const struct wire_bound *bound);
 /* The periods below the result ended at least age_ms before now_ms. */

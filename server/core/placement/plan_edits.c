@@ -10,6 +10,7 @@
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
+#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
@@ -209,7 +210,9 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
     int r;
 
     x->e.up = x->up;
-    r = partitions_open(&x->e, cut, change);
+    r = trash_edit_check_open(&x->e, cut);
+    if (r == 0)
+        r = partitions_open(&x->e, cut, change);
     if (r == 0)
         r = check_placed(x, cut, change);
     if (r == 0)
@@ -249,20 +252,26 @@ static int warn_of_fence(struct edits *x)
     return warn(x, text);
 }
 
-static int drop_cut(struct edits *x, struct cut cut)
+static int drop_cut(struct edits *x, struct cut cut, bool is_now)
 {
+    uint64_t grace_ms = is_now ? 0 : x->e.ring->trash_ms;
     int r = partitions_cut_out(&x->e, cut);
 
     if (r < 0)
         return r;
     name(x, cut, 0);
+    for (uint32_t p = 0; !is_now && p < x->e.ring->n_partitions; p++)
+        x->is_named[p] &= !trash_of_row(x->e.ring, p);
     show(x);
     if (periods_would_reopen(key_bounds_policy(x->e.ring, cut.bucket), cut, x->e.wall_ms) &&
-        warn(x, "the steward will open the current period and those ahead again, empty") < 0)
+        warn(x, grace_ms
+                    ? "the current period and those ahead refuse writes while they are in the "
+                      "trash. With --now the steward opens them again, empty"
+                    : "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
     r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);
     if (r >= 0)
-        r = partitions_drop(&x->e, cut);
+        r = is_now ? partitions_drop(&x->e, cut) : trash_edit_drop(&x->e, cut, grace_ms);
     return r < 0 ? r : warn_of_fence(x);
 }
 
@@ -380,7 +389,7 @@ static int edit_cut(struct edits *x, const struct wire_change *change)
                                  "an open, drop, split or merge cannot be combined with other "
                                  "changes: run it separately");
     if (change->kind == CHANGE_DROP)
-        return drop_cut(x, cut);
+        return drop_cut(x, cut, change->is_now);
     if (change->kind == CHANGE_SPLIT)
         return split_cut(x, cut, change);
     if (change->kind == CHANGE_MERGE)
@@ -472,7 +481,10 @@ static bool changes_move(const struct plan_input *in)
 int plan_edits(struct plan_work *w)
 {
     struct edits x = {.w = w,
-                      .e = {.ring = &w->plan.edited, .arena = w->arena, .wall_ms = w->in->wall_ms},
+                      .e = {.ring = &w->plan.edited,
+                            .arena = w->arena,
+                            .wall_ms = w->in->wall_ms,
+                            .by = w->in->by},
                       .moves = changes_move(w->in)};
     int r = 0;
 

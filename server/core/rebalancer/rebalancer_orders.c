@@ -50,6 +50,7 @@
 #include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
@@ -250,8 +251,11 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
 static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
 {
     struct wire_ring next = edit->next;
-    struct partitions_edit e = {
-        .ring = &next, .arena = edit->arena, .up = r->up, .wall_ms = r->wall_ms};
+    struct partitions_edit e = {.ring = &next,
+                                .arena = edit->arena,
+                                .up = r->up,
+                                .wall_ms = r->wall_ms,
+                                .by = slice_str(r->order.by)};
     int rc;
 
     if (r->order.bucket.order == BUCKET_SET_FEED)
@@ -267,6 +271,16 @@ static int edit_fence(struct job_edit *edit, const struct rebalancer *r)
     struct wire_ring next = edit->next;
     struct partitions_edit e = {.ring = &next, .arena = edit->arena, .wall_ms = r->wall_ms};
     int rc = fence_edit_change(&e, &r->order.fence);
+
+    return rc < 0 ? rc : job_reopen(edit, &next);
+}
+
+static int edit_trash(struct job_edit *edit, const struct rebalancer *r)
+{
+    struct wire_ring next = edit->next;
+    struct partitions_edit e = {
+        .ring = &next, .arena = edit->arena, .up = r->up, .wall_ms = r->wall_ms};
+    int rc = trash_edit_order(&e, &r->order.trash);
 
     return rc < 0 ? rc : job_reopen(edit, &next);
 }
@@ -291,6 +305,8 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 
     if (o->order == ORDER_BUCKET)
         return edit_bucket(edit, r);
+    if (o->order == ORDER_TRASH)
+        return edit_trash(edit, r);
     if (o->order == ORDER_INDEX)
         return edit_index(edit, r);
     if (o->order == ORDER_FENCE)
@@ -434,6 +450,15 @@ static int begin_fence(struct rebalancer_order_held *o, const struct wire_fence_
     return rc;
 }
 
+static int begin_trash(struct rebalancer_order_held *o, const struct wire_trash_request *order)
+{
+    struct wire_request copy = {.op = OP_TRASH, .u.trash = order};
+    int rc = keep_request(o, &copy);
+
+    o->trash = *copy.u.trash;
+    return rc;
+}
+
 static int begin_tenant(struct rebalancer_order_held *o, const struct wire_limits_request *order)
 {
     struct wire_request copy = {.op = OP_LIMITS, .u.limits = order};
@@ -456,7 +481,7 @@ static int begin_heal(struct rebalancer *r, const struct wire_heal_request *orde
 static bool is_of_definitions(const struct rebalancer_order_held *o)
 {
     return o->order == ORDER_BUCKET || o->order == ORDER_INDEX || o->order == ORDER_TENANT ||
-           o->order == ORDER_FENCE || o->order == ORDER_HEAL;
+           o->order == ORDER_TRASH || o->order == ORDER_FENCE || o->order == ORDER_HEAL;
 }
 
 static int judge_definitions(struct rebalancer *r)
@@ -477,6 +502,8 @@ static int judge_definitions(struct rebalancer *r)
         rc = index_edit_judge(&e, &o->index);
     else if (o->order == ORDER_FENCE)
         rc = fence_edit_change(&e, &o->fence);
+    else if (o->order == ORDER_TRASH)
+        rc = trash_edit_order(&e, &o->trash);
     else
         rc = partitions_judge_bucket(&e, &o->bucket);
     arena_deinit(&arena);
@@ -571,6 +598,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = level_begin(r);
     else if (o->order == ORDER_BUCKET)
         rc = begin_bucket(o, &in->u.order.bucket);
+    else if (o->order == ORDER_TRASH)
+        rc = begin_trash(o, in->u.order.trash);
     else if (o->order == ORDER_INDEX)
         rc = begin_index(o, &in->u.order.index);
     else if (o->order == ORDER_FENCE)

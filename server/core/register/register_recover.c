@@ -36,6 +36,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/trash.h"
 
 #include <stdlib.h>
 
@@ -221,6 +222,8 @@ static int make_next(struct wire_ring *ring, const uint32_t *voter, uint32_t jum
             jumped(indexes_next_id(ring), jumps, REGISTER_RECOVER_INDEXES, INDEXES_ID_END);
     if (r == 0)
         r = renew_buckets(ring, ring->epoch + wall_ms, arena);
+    if (r == 0)
+        r = trash_renew(ring, wall_ms, arena);
     if (ring->level >= LEVEL_BUCKETS)
         ring->next_bucket = jumped(buckets_next_id(ring), jumps, REGISTER_RECOVER_BUCKETS,
                                    1u << BUCKET_NUMBER_BITS);

@@ -42,6 +42,7 @@
 #include "server/core/replica/recent_writes.h"
 #include "server/core/report/gauge.h"
 #include "server/core/ring/bucket_cutover.h"
+#include "server/core/ring/trash.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/fill.h"
@@ -334,6 +335,16 @@ static bool may_miss_switch(const struct worker *w, const struct wire_peer *msg)
                               msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg));
 }
 
+/* True if the sender does not know that these keys are in the trash, so it may serve a client. */
+static bool misses_drop(const struct worker *w, const struct wire_peer *msg)
+{
+    const struct wire_ring *ring = ring_wire(w->ring);
+    uint32_t bucket = msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg);
+
+    return msg->ring_epoch < trash_of_bucket(ring, bucket) ||
+           (bucket_is_own(bucket) && msg->ring_epoch < trash_of_row(ring, msg->replica.partition));
+}
+
 int pending_check_read(const struct worker *w, const struct pending *p, int error)
 {
     if (ring_has_dropped(w->ring, p->bucket))
@@ -502,6 +513,8 @@ bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *
         err = ERR_NOT_YET;
     if (!err && ring_has_dropped(w->ring, bucket_of(msg)))
         err = ERR_UNKNOWN_BUCKET;
+    if (!err && w->has_switch && misses_drop(w, msg))
+        err = ERR_NOT_YET;
     if (!err && may_miss_switch(w, msg))
         err = ERR_NOT_YET;
     if (!err && is_barred(w, msg))

@@ -5,6 +5,7 @@
 #include "server/core/request/fence_check.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/trash.h"
 
 #define TEXT_PAUSED                                                                                \
     "the bucket is paused for a cutover to its copy; nothing was written. If this lasts, `quoit "  \
@@ -38,6 +39,10 @@ static struct wire_error bucket_error(const struct worker *w, const struct wire_
         error.text = slice_str(TEXT_NOT_RETIRED);
     if (is_wrong)
         return error;
+    if (b && b->trashed && req->ring_epoch > ring->epoch) /* it may know of an undrop */
+        return not_yet(err_text(ERR_NOT_YET));
+    if (b && b->trashed)
+        return (struct wire_error){.code = ERR_UNKNOWN_BUCKET, .text = slice_str(TRASH_HAS_BUCKET)};
     return holds_back(b, writes, req->op == OP_TXN) ? not_yet(TEXT_PAUSED) : (struct wire_error){0};
 }
 
@@ -107,10 +112,19 @@ static bool reads_retired(const struct worker *w, const struct ring *held, const
     return false;
 }
 
+/* A transaction finds out at its next step. */
+static bool is_newly_trashed(const struct worker *w, const struct ring *held, const struct op *op)
+{
+    if (op->stage == STAGE_TXN ||
+        trash_last_of(ring_wire(w->ring), op->key.bucket) <= ring_epoch(held))
+        return false;
+    return op->kind == OP_SCAN || trash_of_key(w->ring, &op->key) > ring_epoch(held);
+}
+
 void pause_recv_ring(struct worker *w, const struct ring *held)
 {
     for (struct op *op = w->ops; op < w->ops + w->ops_high; op++)
-        if (op->used && reads_retired(w, held, op))
+        if (op->used && (reads_retired(w, held, op) || is_newly_trashed(w, held, op)))
             op->is_stale = true;
 }
 

@@ -9,6 +9,7 @@
  *   ending    No transaction at all, as it might see the retired bucket next to a later write.
  *   retired   SWITCHED, unless the request explicitly means this bucket. A read in flight ends
  *             with NOT_YET, and its retry gets SWITCHED.
+ *   trashed   UNKNOWN_BUCKET (../ring/trash.h). Requests in flight fail, also for trashed rows.
  *
  * Only for a worker with has_switch. Private to server/core.
  */

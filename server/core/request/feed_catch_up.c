@@ -146,7 +146,10 @@ void catch_up_choose(const struct worker *w, struct op *op)
 
 static uint32_t area_of(const struct op *op)
 {
-    return op->scan.aim ? order_area(op->token) : 0;
+    if (!op->scan.aim)
+        return 0;
+    return op->scan.aim->feed_area && !op->is_inside ? op->scan.aim->feed_area
+                                                     : order_area(op->token);
 }
 
 bool catch_up_probes(const struct op *op)

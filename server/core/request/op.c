@@ -488,6 +488,11 @@ static struct subject subject_of(const struct op *op)
                             .is_write = is_write};
 }
 
+static bool op_writes_key(const struct op *op)
+{
+    return op_table[op->kind].access == OP_WRITES_KEY;
+}
+
 static void answer(struct worker *w, const struct op *op, const struct op *asker,
                    struct wire_response *res, struct effects *out)
 {
@@ -498,8 +503,9 @@ static void answer(struct worker *w, const struct op *op, const struct op *asker
         refusal = (struct wire_response){.error = op_error(w, op, ERR_WRONG_TYPE)};
         res = &refusal;
     }
-    if (op->is_stale) {
-        refusal = (struct wire_response){.error = op_error(w, op, ERR_NOT_YET)};
+    if (op->is_stale && !(op_writes_key(op) && res->error.code)) {
+        refusal = (struct wire_response){
+            .error = op_error(w, op, op_writes_key(op) ? ERR_UNKNOWN_OUTCOME : ERR_NOT_YET)};
         res = &refusal;
     }
     res->id = op->id;

@@ -336,6 +336,14 @@ struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms);
  * over that blob. NULL: the table is full, and the blob stays the caller's. */
 struct op *op_new_internal(struct worker *w, struct blob *store_key, uint64_t cookie,
                            uint64_t deadline_ms);
+
+/* True for a step that decides a transaction or frees its keys. Overload does not refuse it,
+ * because other requests wait for it. */
+static inline bool strong_frees(const struct wire_update *update)
+{
+    return update->kind >= UPDATE_APPLY && update->kind <= UPDATE_CLOSE;
+}
+
 /* Sets the operation's timer to at_ms, or to its deadline if that is earlier. */
 void op_arm(struct worker *w, struct op *op, uint64_t at_ms);
 /* Copies the partition's entry from the current ring, and resets all slots. */

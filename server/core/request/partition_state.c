@@ -22,6 +22,10 @@
     "the key's partition was just opened, and accepts writes once other nodes confirm that: "      \
     "try again. `quoit admin partitions` names the nodes that it waits for"
 
+#define TEXT_TRASHED                                                                               \
+    "the key was dropped, and is in the trash: `quoit admin partitions undrop` brings it back, "   \
+    "and `quoit admin trash empty` erases it"
+
 static bool hears_majority(const struct worker *w)
 {
     size_t n_members = ring_wire(w->ring)->n_members, n_up = 0;
@@ -92,6 +96,31 @@ const char *partition_state_closed_text(int err)
 
 /* ---- places -------------------------------------------------------------------------------- */
 
+bool partition_state_enters_trash(const struct op *op)
+{
+    if (op->is_inside || !op->is_strong)
+        return op->is_inside;
+    if (op->strong.asker == ASKER_TXN)
+        return op->kind == OP_SCAN || strong_frees(&op->strong.update);
+    return op->strong.asker != ASKER_CLIENT;
+}
+
+struct ring_place partition_state_locate(const struct worker *w, const struct op *op)
+{
+    struct ring_place place = ring_locate(w->ring, &op->key);
+
+    if (trash_of_row(ring_wire(w->ring), place.partition) && !partition_state_enters_trash(op))
+        return (struct ring_place){order_token(0, 0, place.token), RING_CLOSED};
+    return place;
+}
+
+/* An operation gets its first place without regard to the trash. */
+static bool is_placed(const struct worker *w, const struct op *op)
+{
+    return op->placed_epoch == ring_epoch(w->ring) &&
+           !(w->has_switch && trash_of_row(ring_wire(w->ring), op->partition));
+}
+
 /* A row that is freed and used again may have the key once more, so its number tells nothing. */
 static enum partition_state_change change_to(const struct worker *w, const struct op *op,
                                              struct ring_place place)
@@ -108,9 +137,9 @@ static enum partition_state_change change_to(const struct worker *w, const struc
 
 enum partition_state_change partition_state_change_of(const struct worker *w, const struct op *op)
 {
-    if (op->placed_epoch == ring_epoch(w->ring))
+    if (is_placed(w, op))
         return PARTITION_STATE_SAME;
-    return change_to(w, op, ring_locate(w->ring, &op->key));
+    return change_to(w, op, partition_state_locate(w, op));
 }
 
 enum partition_state_change partition_state_relocate(const struct worker *w, struct op *op)
@@ -118,9 +147,9 @@ enum partition_state_change partition_state_relocate(const struct worker *w, str
     struct ring_place place;
     enum partition_state_change change;
 
-    if (op->placed_epoch == ring_epoch(w->ring))
+    if (is_placed(w, op))
         return PARTITION_STATE_SAME;
-    place = ring_locate(w->ring, &op->key);
+    place = partition_state_locate(w, op);
     change = change_to(w, op, place);
     op->token = place.token;
     op->partition = place.partition;
@@ -198,6 +227,9 @@ struct wire_error partition_state_error(struct worker *w, const struct op *op,
     if ((need != PARTITION_STATE_NEEDS_NOTHING || (op->kind != OP_GET && op->heeds_marks)) &&
         fence_check_marked(w, &op->key).end)
         return error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
+    if ((op->kind != OP_GET || need != PARTITION_STATE_NEEDS_NOTHING) &&
+        trash_of_key(w->ring, &op->key))
+        return error_of(ERR_REFUSED, TEXT_TRASHED);
     if (need == PARTITION_STATE_NEEDS_NOTHING)
         return (struct wire_error){0};
     return closed_error(w, &op->key, need == PARTITION_STATE_NEEDS_ROOM, out);

@@ -6,6 +6,7 @@
  *   closed   No partition covers the key. It reads as absent and can be deleted, without asking
  *            any slot, but from level 6 on after asking the voters. Other writes are refused,
  *            or open their period of a time bucket (period_demand.h).
+ *   trashed  Closed to clients, who cannot delete it either (../ring/trash.h).
  *   dropping Nodes with an older ring may still serve the key (../ring/drop_fence.h). Only a read
  *            at `one` is answered.
  *   waiting  The partition accepts no write yet. From level 6 on it waits for a drop. At level 5 it
@@ -24,6 +25,7 @@
 #define QUOIT_CORE_PARTITION_STATE_H
 
 #include "server/core/request/op.h"
+#include "server/core/ring/trash.h"
 
 #define PARTITION_STATE_DROPPING                                                                   \
     "these keys are being dropped, and a majority of their replicas has yet to confirm that: try " \
@@ -43,6 +45,11 @@ int partition_state_closed_refusal(const struct worker *w, const struct op *op,
                                    uint64_t client_epoch);
 /* The sentence for that error; static. */
 const char *partition_state_closed_text(int err);
+
+/* True if the operation reaches records in the trash. A leader leaves that check to the sender. */
+bool partition_state_enters_trash(const struct op *op);
+/* The place of the operation's key; closed if it is in the trash, and the operation is kept out. */
+struct ring_place partition_state_locate(const struct worker *w, const struct op *op);
 
 static inline bool op_is_own(const struct op *op)
 {

@@ -7,6 +7,7 @@
 #include "server/core/request/slow_trace.h"
 
 #include "server/core/record/records.h"
+#include "server/core/ring/trash.h"
 
 struct patch_place {
     uint32_t record; /* index into the page */
@@ -221,6 +222,8 @@ static bool is_given(struct worker *w, const struct op *op, const struct patch_p
 {
     if (!op->scan.match)
         return found->existed;
+    if (!op_sieves(op) && trash_of_key(w->ring, &place->key)) /* its entry stays, for an undrop */
+        return false;
     if (!op_sieves(op) && !scan_lookup_judge(w, op, &patch_of(op)->records[place->record], found))
         return false;
     return found->existed && scan_query_takes(op, &place->key, found->value);

@@ -139,6 +139,8 @@ static bool find_open(struct search *s)
 
         s->part = order_span_common(s->part, interval);
         s->partition = s->ring->bounds[at].partition;
+        if (trash_of_row(s->ring, s->partition) && !partition_state_enters_trash(s->op))
+            s->partition = 0;
         if (s->op->scan.range.reverse)
             s->is_over = (s->rest.high = s->part.low).len == 0;
         else
@@ -238,7 +240,7 @@ static bool aim_at_keys(const struct worker *w, struct op *op)
 
 static bool aim_at_key(const struct worker *w, struct op *op)
 {
-    struct ring_place place = ring_locate(w->ring, &op->key);
+    struct ring_place place = partition_state_locate(w, op);
 
     op->token = place.token;
     op->partition = place.partition;
@@ -257,6 +259,7 @@ int scan_route(const struct worker *w, struct op *op)
         return ERR_UNKNOWN_BUCKET;
     aim->epoch = ring_epoch(w->ring);
     met_closed = op->scan.range.key.len > 0 ? aim_at_key(w, op) : aim_at_keys(w, op);
+    aim->feed_area = op->partition == RING_CLOSED ? 0 : ring_row(w->ring, op->partition)->feed_area;
     op->scan.cursor = slice_of(aim->cursor_bytes, 0);
     if (aim->at.kind == CURSOR_RECORD && op->partition != RING_CLOSED) {
         uint64_t token = order_token(order_band(op->token), order_area(op->token),

@@ -30,12 +30,13 @@ struct scan_route {
     uint64_t client_epoch;
     bool probes;
     /* What follows from that and a ring. op.scan.cursor is `at` as a store key. */
-    uint64_t epoch;          /* of that ring; 0: the scan has to be aimed again */
-    struct order_span part;  /* the order keys that are read; empty for the scan of one key */
-    struct order_span asked; /* the same as store keys */
-    struct cursor beyond;    /* the cursor at the end of `asked` */
-    bool met_closed;         /* before `part`, or between it and the next open partition */
-    bool is_dropping;        /* keys up to the end of `part` are being dropped */
+    uint64_t epoch;               /* of that ring; 0: the scan has to be aimed again */
+    uint32_t feed_area;           /* of the partition's row */
+    struct order_span part;       /* the order keys that are read; empty for the scan of one key */
+    struct order_span asked;      /* the same as store keys */
+    struct cursor beyond;         /* the cursor at the end of `asked` */
+    bool met_closed;              /* before `part`, or between it and the next open partition */
+    bool is_dropping;             /* keys up to the end of `part` are being dropped */
     struct period_range archived; /* the first such periods up to there */
     /* What the rounds of one page keep (coordinator_scan.c). */
     uint32_t n_rounds, unheard;

@@ -17,6 +17,7 @@
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/policies.h"
 #include "server/core/ring/tenant_limits.h"
+#include "server/core/ring/trash.h"
 #include "server/core/ring/write_fence.h"
 
 /* ---- rules --------------------------------------------------------------------------------- */
@@ -137,6 +138,10 @@ _Static_assert(LIMIT_BUCKETS_MAX == 256, "the sentence below names the limit");
 
 static int judge_new(const struct wire_ring *ring, const char **ret_why)
 {
+    if (ring->n_buckets == LIMIT_BUCKETS_MAX && (ring->n_trash || ring->trash_ms))
+        return refuse(
+            "a cluster has at most 256 buckets, with those in `quoit admin trash`: erase one first",
+            ret_why);
     if (ring->n_buckets == LIMIT_BUCKETS_MAX)
         return refuse("a cluster has at most 256 buckets: drop one first", ret_why);
     /* Each bucket may need a range of its own when it is dropped. */
@@ -206,6 +211,9 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 {
     int at = find_ordered(ring, order);
 
+    if (!creates(order) &&
+        (trash_of_bucket(ring, order->bucket.id) || trash_of_bucket(ring, order->copy)))
+        return order->order == BUCKET_DROP && !order->is_now ? 0 : -ERR_UNKNOWN_BUCKET;
     if (order->order >= BUCKET_PAUSE)
         return indexes_base_of(ring, order->bucket.id) || indexes_base_of(ring, order->copy)
                    ? refuse(INDEXES_HIDDEN, ret_why)
@@ -215,6 +223,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
                           ? "the entries of a global index have this name: choose another"
                           : INDEXES_HIDDEN,
                       ret_why);
+    if (at >= 0 && wire_ring_bucket(ring, (size_t)at).trashed)
+        return refuse(TRASH_HAS_BUCKET, ret_why);
     if (creates(order) && creation_fault(order))
         return refuse(creation_fault(order), ret_why);
     if (at < 0 && creates(order))

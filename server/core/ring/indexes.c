@@ -73,7 +73,7 @@ size_t indexes_list_shown(const struct wire_ring *ring, struct bucket *out)
 
     for (size_t i = 0; i < ring->n_buckets; i++) {
         out[n] = wire_ring_bucket(ring, i);
-        n += out[n].base == 0;
+        n += out[n].base == 0 && !out[n].trashed;
     }
     return n;
 }

@@ -34,7 +34,7 @@ uint32_t indexes_base_of(const struct wire_ring *ring, uint32_t bucket);
 /* The index whose entries this bucket holds, and that index's bucket; NULL if it is not hidden. */
 const struct bucket_index *indexes_held_by(const struct wire_ring *ring, uint32_t bucket,
                                            const struct bucket **ret_base);
-/* Writes the buckets that are not hidden to out[ring->n_buckets]. Returns their number. */
+/* Writes the buckets that clients see to out[ring->n_buckets]. Returns their number. */
 size_t indexes_list_shown(const struct wire_ring *ring, struct bucket *out);
 
 /* Gives a bucket a copy of its indexes in the arena, with room for one more. NULL: no memory. */

@@ -110,6 +110,8 @@ static size_t strings_bytes(const struct wire_ring *w)
     for (size_t i = 0; i < w->n_placed; i++)
         n += w->placed[i].extra.len;
     n += w->auto_balance.extra.len;
+    for (size_t i = 0; i < w->n_trash; i++)
+        n += w->trash[i].name.len + w->trash[i].by.len + w->trash[i].extra.len;
     for (size_t i = 0; i < w->n_drops; i++)
         n += w->drops[i].low.len + w->drops[i].high.len + w->drops[i].name.len +
              w->drops[i].nodes.len + w->drops[i].extra.len;
@@ -163,6 +165,17 @@ static void copy_deeds(struct wire_ring *w, struct wire_deed *to, uint8_t **text
         to[i].extra = slice_keep(text, to[i].extra);
     }
     w->deeds = to;
+}
+
+static void copy_trash(struct wire_ring *w, struct wire_trashed *to, uint8_t **text)
+{
+    for (size_t i = 0; i < w->n_trash; i++) {
+        to[i] = w->trash[i];
+        to[i].name = slice_keep(text, to[i].name);
+        to[i].by = slice_keep(text, to[i].by);
+        to[i].extra = slice_keep(text, to[i].extra);
+    }
+    w->trash = to;
 }
 
 static void copy_limits(struct wire_ring *w, struct wire_limit *to, uint8_t **text)
@@ -327,6 +340,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t policies = reserve(&l, w->n_buckets, sizeof(struct wire_policy));
     size_t indexes = reserve(&l, indexes_count(w), sizeof(struct bucket_index));
     size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
+    size_t trash = reserve(&l, w->n_trash, sizeof(struct wire_trashed));
     size_t limits = reserve(&l, w->n_limits, sizeof(struct wire_limit));
     size_t placed = reserve(&l, w->n_placed, sizeof(struct wire_placed));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
@@ -369,6 +383,7 @@ static struct ring *ring_copy(const struct wire_ring *w)
     copy_indexes(ring, (struct bucket *)(base + definitions),
                  (struct bucket_index *)(base + indexes), &strings);
     copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
+    copy_trash(&ring->wire, (struct wire_trashed *)(base + trash), &strings);
     copy_limits(&ring->wire, (struct wire_limit *)(base + limits), &strings);
     copy_balance(&ring->wire, (struct wire_placed *)(base + placed), &strings);
     copy_drops(&ring->wire, (struct wire_drop *)(base + drops), (uint32_t *)(base + quorums),

@@ -4,6 +4,7 @@
 #include "proto/level.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/trash.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,7 +103,8 @@ int tenant_limits_judge(const struct wire_ring *ring, const struct wire_limits_r
 
     if (ring->level < LEVEL_LIMITS)
         return -ERR_LEVEL_LOW;
-    if (next.bucket && (buckets_find(ring, next.bucket) < 0 || indexes_base_of(ring, next.bucket)))
+    if (next.bucket && (buckets_find(ring, next.bucket) < 0 || indexes_base_of(ring, next.bucket) ||
+                        trash_of_bucket(ring, next.bucket)))
         return -ERR_UNKNOWN_BUCKET;
     rc = next.bucket ? 0 : judge_user(ring, next.user, arena, why);
     if (rc < 0)

@@ -70,7 +70,7 @@ bool steward_has_work(const struct ring *ring)
     for (size_t i = 0; i < w->n_buckets; i++)
         if (bucket_is_own(w->buckets[i]) && !policy_of(&w->definitions[i])->is_manual)
             return true;
-    return w->auto_balance.by != BALANCE_BY_NONE;
+    return w->auto_balance.by != BALANCE_BY_NONE || w->n_trash > 0;
 }
 
 int steward_round(struct steward *s, const struct ring *ring, const struct steward_report *report,
@@ -96,6 +96,7 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
     r.e = (struct partitions_edit){.ring = &r.next,
                                    .arena = arena,
                                    .up = can_take,
+                                   .by = slice_str("steward"),
                                    .wall_ms = report->time_ms ? report->time_ms : wall_ms};
     for (size_t i = 0; i < w->n_members; i++) {
         r.are_all_up &= up[i] || standby_is_idle(w, (uint32_t)i);
@@ -104,6 +105,8 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
     for (size_t i = 0; i < w->n_buckets && rc == 0; i++)
         if (bucket_is_own(w->buckets[i]) && !w->definitions[i].pause.epoch) /* its copy is final */
             rc = round_periods(&r, w->buckets[i]);
+    if (rc == 0)
+        rc = round_trash(&r);
     if (rc == 0)
         rc = round_cuts(&r);
     if (rc == 0)

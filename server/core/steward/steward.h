@@ -6,6 +6,7 @@
  * thresholds. In this order:
  *
  *     steward_periods.c       open a time bucket's periods ahead, pin old ones to cold nodes, drop
+ *     steward_trash.c         erase what has been in the trash for its grace period
  *     steward_split_merge.c   split large or busy partitions, and merge small ones
  *     steward_lead.c          with --lead auto, move a primary to the region of its clients
  *     steward_balance.c       if enabled, relieve a member that has long been above its share

@@ -60,6 +60,7 @@ int round_can_relieve(struct round *r, const struct wire_bound *b, uint64_t requ
 
 /* Each returns 0 or -ERR_NO_MEMORY. What the ring refuses is left undone: status tells of it. */
 int round_periods(struct round *r, uint32_t bucket);
+int round_trash(struct round *r);
 int round_cuts(struct round *r);
 int round_leads(struct round *r);
 int round_balance(struct round *r);

@@ -12,6 +12,7 @@
 #include "proto/base/c_string.h"
 #include "proto/wire/on_demand_periods.h"
 #include "server/core/placement/periods.h"
+#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/policies.h"
 
@@ -26,6 +27,15 @@ static struct key_bounds_text show_periods(enum period every, uint32_t first, ui
     return t;
 }
 
+/* At most one period, so that retention still bounds the space. A full trash does not stop it. */
+static uint64_t grace_of(const struct wire_ring *ring, uint32_t bucket, uint32_t number)
+{
+    enum period every = key_bounds_policy(ring, bucket)->every;
+    uint64_t period_ms = period_begin_ms(every, number + 1) - period_begin_ms(every, number);
+
+    return ring->n_trash < LIMIT_TRASH_MAX ? min_u64(ring->trash_ms, period_ms) : 0;
+}
+
 /* Does the change to the periods from `first` to `last`. 1: it is done; 0: it was refused. */
 static int try_change(struct round *r, uint32_t bucket, uint32_t first, uint32_t last,
                       const struct wire_change *change)
@@ -36,9 +46,10 @@ static int try_change(struct round *r, uint32_t bucket, uint32_t first, uint32_t
                          r->e.arena, &cut);
 
     if (rc == 0)
-        rc = change->kind == CHANGE_OPEN   ? partitions_open(&r->e, cut, change)
-             : change->kind == CHANGE_DROP ? partitions_drop(&r->e, cut)
-                                           : partitions_pin(&r->e, cut, change);
+        rc = change->kind == CHANGE_OPEN ? partitions_open(&r->e, cut, change)
+             : change->kind == CHANGE_DROP
+                 ? trash_edit_drop(&r->e, cut, grace_of(&before, bucket, last))
+                 : partitions_pin(&r->e, cut, change);
     if (rc != -ERR_REFUSED)
         return rc < 0 ? rc : 1;
     r->next = before;
@@ -149,7 +160,7 @@ int round_periods(struct round *r, uint32_t bucket)
     const struct wire_policy *p = key_bounds_policy(&r->next, bucket);
     int rc = 0;
 
-    if (!p->every || p->is_manual || r->report->time_ms == 0)
+    if (!p->every || p->is_manual || r->report->time_ms == 0 || trash_of_bucket(&r->next, bucket))
         return 0;
     if (r->report->is_steady && round_has_room(r))
         rc = drop_old(r, bucket, p);
@@ -217,7 +228,7 @@ int steward_open_demanded(const struct ring *ring, const struct wire_demand *dem
         const struct bucket *b = cutover_bucket(&r.next, (uint32_t)(*at >> 32));
         struct slice tag;
 
-        if (!b || !policy_of(b)->every || b->pause.epoch || !steward_has_work(ring))
+        if (!b || !policy_of(b)->every || b->pause.epoch || b->trashed || !steward_has_work(ring))
             continue;
         tag = cold_tag(&r, b->policy, (uint32_t)*at);
         while (at + n < end && at[n] >> 32 == b->id &&

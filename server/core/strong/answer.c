@@ -88,7 +88,10 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
         tell_client(w, op, reply, out);
         return;
     }
-    if (op->strong.asker == ASKER_PEER && op->is_stale)
+    if (op->strong.asker == ASKER_PEER && op->is_stale && strong_writes(op))
+        tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0,
+                  &(struct wire_lead_reply){.error = op_error(w, op, ERR_UNKNOWN_OUTCOME)}, out);
+    else if (op->strong.asker == ASKER_PEER && op->is_stale)
         answer_not_begun(w, op->strong.from, op->id, &op->strong.replica, ERR_NOT_YET, out);
     else if (op->strong.asker == ASKER_PEER)
         tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0, reply, out);

@@ -157,6 +157,11 @@ void route_choose(struct worker *w, struct op *op, struct effects *out)
 {
     int slot;
 
+    if (w->has_switch && trash_of_bucket(ring_wire(w->ring), op->key.bucket) &&
+        !partition_state_enters_trash(op)) {
+        answer_error(w, op, ERR_UNKNOWN_BUCKET, out);
+        return;
+    }
     if (op_is_own(op) && !finds_row(w, op, out))
         return;
     op_enter(w, op);

@@ -45,13 +45,6 @@ static inline bool strong_is_step(const struct op *op)
     return op->strong.update.kind >= UPDATE_LOOK && op->strong.update.kind <= UPDATE_CLOSE;
 }
 
-/* True for a step that decides a transaction or frees its keys. Overload does not refuse it,
- * because other requests wait for it. */
-static inline bool strong_frees(const struct wire_update *update)
-{
-    return update->kind >= UPDATE_APPLY && update->kind <= UPDATE_CLOSE;
-}
-
 /* The reservation that a TAKE passes, or that a LOOK makes or renews; else 0. */
 static inline uint64_t strong_reservation(const struct op *op)
 {

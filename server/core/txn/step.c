@@ -1,6 +1,7 @@
 /* step: see step.h. To the rest of the worker a step is a get of a strong key, which ../strong/
  * takes to the leader and may send again. */
 #include "server/core/txn/step.h"
+#include "server/core/ring/trash.h"
 
 bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *bytes,
                 uint64_t deadline_ms, struct op_internal *asker, uint32_t number)
@@ -22,7 +23,8 @@ bool step_begin(struct worker *w, const struct wire_lead *step, struct blob *byt
     op->strong.update = step->update;
     op->strong.value = step->value;
     op->strong.attempt = step->attempt;
-    if (step->update.kind == UPDATE_LOOK && !step->attempt.id)
+    if (step->update.kind == UPDATE_LOOK && !step->attempt.id &&
+        !(w->has_switch && trash_of_key(w->ring, &step->key)))
         list_append(&w->runnable,
                     &op->strong.link); /* the slots may agree: ../request/txn_quorum_read.h */
     else

@@ -89,7 +89,10 @@ static void tell_feed(struct logger *log, const struct bucket *now, uint64_t epo
 static void tell_switch(struct logger *log, const struct bucket *old, const struct bucket *now,
                         uint64_t epoch)
 {
-    if (!slice_equal(old->name, now->name))
+    if (old->trashed != now->trashed)
+        tell(log, now->trashed ? "a bucket was dropped into the trash" : "a bucket was undropped",
+             now, epoch);
+    else if (!slice_equal(old->name, now->name))
         log_info(log, "a bucket was renamed by a cutover", "bucket=%s was=%s id=%u epoch=%" PRIu64,
                  LOG_SLICE(now->name), LOG_SLICE(old->name), now->id, epoch);
     if (!old->pause.epoch && now->pause.epoch)

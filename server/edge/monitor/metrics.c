@@ -498,6 +498,10 @@ static void write_healing(struct prometheus *p, const struct wire_status_result 
 {
     size_t n = status ? status->n_members : 0;
 
+    prom_real(p, METRIC_GAUGE, "quoit_trash_grace_seconds", "Time for which a drop can be undone.",
+              status ? (double)status->trash_ms / 1e3 : 0);
+    prom_real(p, METRIC_GAUGE, "quoit_trash_drops", "Drops in the trash.",
+              status ? status->n_trashed : 0);
     prom_real(p, METRIC_GAUGE, "quoit_heal_after_seconds",
               "Time for which a member is down before its replicas are rebuilt; 0: never.",
               status ? (double)status->heal_after_ms / 1e3 : 0);

@@ -6,6 +6,7 @@
  *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
  *     OP_MAP                 --> partition_list.c --> answered at once
  *     OP_INDEX, to look      --> index_list.c --> answered at once
+ *     OP_TRASH, to look      --> trash_list.c --> answered at once
  *     OP_LIMITS, to look     --> limit_list.c --> answered at once
  *     OP_HEAL, to look       --> answered at once
  *     OP_COMPACT             --> ../usage/store_upkeep.c --> answered at once
@@ -41,6 +42,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
+#include "server/core/ring/trash.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/control/admin/answers.h"
@@ -50,6 +52,7 @@
 #include "server/edge/control/admin/limit_list.h"
 #include "server/edge/control/admin/partition_list.h"
 #include "server/edge/control/admin/planner.h"
+#include "server/edge/control/admin/trash_list.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -257,6 +260,7 @@ static void answer_buckets(struct admin *a, struct letter *letter)
     if (a->node->config.redis_listen.host[0])
         res.u.bucket.redis_bucket = slice_str(a->node->config.redis_bucket);
     res.u.bucket.epoch = ring->epoch;
+    res.u.bucket.trash_ms = ring->trash_ms;
     res.u.bucket.buckets = shown;
     res.u.bucket.n_buckets = indexes_list_shown(ring, shown);
     question_answer(a->cluster, letter, &res);
@@ -475,6 +479,12 @@ static void await_sizes(struct admin *a, const struct asked *asked, struct wire_
         question_refuse(a->cluster, asked->letter, ERR_NO_MEMORY, (struct slice){0});
 }
 
+/* A grace period is counted from this node's wall clock, so a slow clock would shorten it. */
+static bool lacks_clock(const struct admin *a, uint64_t grace_ms)
+{
+    return grace_ms && (a->usage->load.now.flags & LOAD_CLOCK);
+}
+
 static void make_plan(struct admin *a, const struct asked *asked)
 {
     const struct wire_plan_request *plan = &asked->req.u.plan;
@@ -483,7 +493,8 @@ static void make_plan(struct admin *a, const struct asked *asked)
     struct rebalancer_event event = {.u.order.order = ORDER_COMMIT};
     struct planned *planned = NULL;
     char by[LIMIT_JOB_BY_BYTES + 1];
-    int rc = planner_make(a, plan, asked->sizes, &planned);
+    struct slice who = requester(&letter->u.question.asker, plan->by, by);
+    int rc = planner_make(a, plan, who, asked->sizes, &planned);
     const struct wire_job *rival =
         rc == 0 && commit && !planned->plan.at_once ? find_rival(planned->ring, commit) : NULL;
 
@@ -507,10 +518,12 @@ static void make_plan(struct admin *a, const struct asked *asked)
         /* admin_look retries it */
     } else if (commit && planned->told.n_refusals > 0) {
         question_refuse(a->cluster, letter, ERR_REFUSED, planned->told.refusals[0]);
+    } else if (commit && lacks_clock(a, planned->told.trash_ms)) {
+        question_refuse(a->cluster, letter, ERR_CLOCK, (struct slice){0});
     } else if (commit) {
         event.u.order.plan = &planned->plan;
         event.u.order.text = planned->text;
-        event.u.order.by = requester(&letter->u.question.asker, plan->by, by);
+        event.u.order.by = who;
         order(a, asked, event, planned, NULL);
         return;
     } else {
@@ -592,7 +605,8 @@ static bool shows_bucket(const struct ring *ring, struct slice name)
 {
     int at = wire_ring_find_bucket(ring_wire(ring), name);
 
-    return at >= 0 && !ring_hides(ring, ring_wire(ring)->buckets[at]);
+    return at >= 0 && !ring_hides(ring, ring_wire(ring)->buckets[at]) &&
+           !trash_of_bucket(ring_wire(ring), ring_wire(ring)->buckets[at]);
 }
 
 /* The client has seen a newer ring than ours, and plans its queries by the answer. */
@@ -614,6 +628,9 @@ static void take_bucket(struct admin *a, const struct asked *asked)
              (req->order == BUCKET_FIND && shows_bucket(a->cluster->decided, req->bucket.name) &&
               !may_lack_index(a->cluster, asked)))
         answer_buckets(a, asked->letter);
+    else if (req->order == BUCKET_DROP && !req->is_now &&
+             lacks_clock(a, ring_wire(a->cluster->decided)->trash_ms))
+        question_refuse(a->cluster, asked->letter, ERR_CLOCK, (struct slice){0});
     else
         order(a, asked, event, NULL, answer_buckets);
 }
@@ -631,6 +648,26 @@ static void take_index(struct admin *a, const struct asked *asked)
         await_sizes(a, asked, (struct wire_sizes){.indexes = true});
     else
         index_list_answer(a->cluster, asked->letter, &asked->req, asked->sizes);
+}
+
+static void answer_trash(struct admin *a, struct letter *letter)
+{
+    trash_list_answer(a, letter, NULL);
+}
+
+static void take_trash(struct admin *a, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_TRASH, .trash = asked->req.u.trash}};
+
+    if (!a->cluster->serving)
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+    else if (asked->req.u.trash->order != TRASH_LIST)
+        order(a, asked, event, NULL, answer_trash);
+    else if (!asked->sizes && ring_wire(a->cluster->decided)->n_trash > 0)
+        await_sizes(a, asked, (struct wire_sizes){0});
+    else
+        trash_list_answer(a, asked->letter, asked->sizes);
 }
 
 static void take_limits(struct admin *a, const struct asked *asked)
@@ -725,7 +762,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct aske
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
     [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,         [OP_COMPACT] = take_compact,
-    [OP_FENCE] = take_fence,
+    [OP_FENCE] = take_fence,   [OP_TRASH] = take_trash,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

@@ -164,6 +164,7 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
     say_word(w, verbs[req->order], req->bucket.name);
+    say(w, "%s", req->is_now ? " --now" : "");
     if (creates && req->bucket.kind == BUCKET_STRONG)
         say(w, " strong");
     if (req->order == BUCKET_SET || (creates && req->bucket.ttl_ms))
@@ -234,6 +235,22 @@ static void say_limit(struct words *w, const struct cluster *c,
         say(w, " rate %" PRIu64, l->rate);
     if (req->sets & SETS_BYTE_RATE)
         say(w, " byte-rate %" PRIu64, l->byte_rate);
+}
+
+static void say_trash(struct words *w, const struct cluster *c,
+                      const struct wire_trash_request *req)
+{
+    struct key_bounds_text keys = key_bounds_show_change(c->decided ? ring_wire(c->decided) : NULL,
+                                                         &(struct wire_change){.keys = req->keys});
+
+    if (req->order == TRASH_SET_GRACE)
+        say(w, "trash grace %s", req->grace_ms ? format_units_time(req->grace_ms).s : "off");
+    else if (req->order == TRASH_ERASE)
+        say(w, "trash empty %s --id %" PRIu64, keys.s, req->drop);
+    else if (req->order == TRASH_UNDROP_KEYS)
+        say(w, "partitions undrop %s", keys.s);
+    else
+        say(w, "bucket undrop %s id %u", key_bounds_show(req->name).s, req->keys.bucket);
 }
 
 static void say_heal(struct words *w, const struct wire_heal_request *req)
@@ -344,6 +361,8 @@ static void say_change(struct words *w, const struct cluster *c, const struct wi
         say_index(w, c, req->u.index);
     else if (req->op == OP_FENCE)
         say_fence(w, c, req->u.fence);
+    else if (req->op == OP_TRASH)
+        say_trash(w, c, req->u.trash);
     else if (req->op == OP_LIMITS)
         say_limit(w, c, req->u.limits);
     else if (req->op == OP_HEAL)

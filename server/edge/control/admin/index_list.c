@@ -51,7 +51,7 @@ static enum sight sight_of(const struct work *w, const struct bucket *b)
 {
     struct need some = {.scope = NEED_SOME_KEYS, .rights = RIGHT_READ, .bucket = b->id};
 
-    if (b->n_indexes == 0 || (w->bucket && w->bucket != b->id))
+    if (b->n_indexes == 0 || b->trashed || (w->bucket && w->bucket != b->id))
         return SEES_NOTHING;
     if (has(w, RIGHT_READ, b->id) || has(w, RIGHT_MONITOR, 0))
         return SEES_ALL;

@@ -3,6 +3,7 @@
 
 #include "server/core/access/permissions.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/trash.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/usage/usage_tracker.h"
 
@@ -66,7 +67,7 @@ static int make(struct work *w, struct wire_limits_result *ret)
         enum limit_sight sight = sight_of(w, l);
         struct wire_limit_status *s;
 
-        if (sight == SIGHT_NONE)
+        if (sight == SIGHT_NONE || trash_of_bucket(ring, l->bucket))
             continue;
         s = &list[ret->n_limits++];
         *s = (struct wire_limit_status){.limit = *l};

@@ -7,6 +7,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/trash.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
@@ -152,6 +153,14 @@ static int add_cut(struct work *w, struct cut cut, const struct sizes *sizes)
 
         *v = w->request->details ? partition_list_interval(w->ring, i, sizes)
                                  : interval_at(w->ring, i);
+        if (trash_of_row(w->ring, v->partition))
+            *v = (struct wire_interval){
+                .bucket = v->bucket, .low = v->low, .high = v->high, .name = v->name};
+        if (i > first && !v->partition && !v[-1].partition) { /* as after a plain drop */
+            v[-1].high = v->high;
+            v--;
+            w->n--;
+        }
         if (i == first)
             v->low = cut.low;
         if (i + 1 == end)
@@ -241,7 +250,8 @@ static int make(struct work *w, const struct ring *ring, struct wire_map_result 
     if (rc == 0 && w->request->details)
         rc = list_targets(w);
     for (size_t i = 0; i < w->ring->n_buckets && rc == 0; i++)
-        if (is_asked_for(w->request, w->ring->buckets[i]))
+        if (is_asked_for(w->request, w->ring->buckets[i]) &&
+            !trash_of_bucket(w->ring, w->ring->buckets[i]))
             rc = add_bucket(w, w->ring->buckets[i]);
     ret->intervals = w->intervals;
     ret->n_intervals = w->n;
@@ -258,7 +268,8 @@ void partition_list_answer(struct cluster *c, struct letter *letter, const struc
 
     arena_init(&w.arena, PARTITION_LIST_ARENA_BYTES);
     find_user(&w, c, letter);
-    if (req->u.map.bucket == 0 || ring_has_bucket(c->decided, req->u.map.bucket))
+    if (req->u.map.bucket == 0 || (ring_has_bucket(c->decided, req->u.map.bucket) &&
+                                   !trash_of_bucket(w.ring, req->u.map.bucket)))
         rc = make(&w, c->decided, &map);
     if (rc < 0)
         question_refuse(c, letter, rc, (struct slice){0});

@@ -617,6 +617,8 @@ static int tell(struct work *w)
     int rc = tell_refusals(w);
 
     told->n_bytes = plan->bytes;
+    if (w->in.n_edits > 0 && w->edits[0].kind == CHANGE_DROP && !w->edits[0].is_now)
+        told->trash_ms = ring_wire(w->out->ring)->trash_ms;
     told->cross_zone_bytes = move_cross_zone_bytes(plan);
     told->latency_ms = w->c->membership.core ? move_latency_ms(plan, rtt_ms, w->c) : 0;
     told->lower_bound = plan->lower_bound;
@@ -693,6 +695,7 @@ static int prepare(struct work *w)
                                 .changes = w->changes,
                                 .edits = w->edits,
                                 .is_by_operator = true,
+                                .by = slice_str(w->out->by),
                                 .states = w->states,
                                 .partition_bytes = w->partition_bytes,
                                 .sizes = w->row_sizes,
@@ -716,7 +719,7 @@ static int make(struct work *w)
     return rc < 0 ? rc : tell(w);
 }
 
-int planner_make(struct admin *admin, const struct wire_plan_request *request,
+int planner_make(struct admin *admin, const struct wire_plan_request *request, struct slice by,
                  const struct sizes *sizes, struct planned **ret)
 {
     struct planned *p = admin->cluster->serving ? calloc(1, sizeof(*p)) : NULL;
@@ -728,6 +731,7 @@ int planner_make(struct admin *admin, const struct wire_plan_request *request,
     load_look(&admin->usage->load); /* so that a plan after an import sees the imported data */
     arena_init(&p->arena, PLANNER_ARENA_BYTES);
     p->ring = ring_ref(admin->cluster->decided);
+    chars_copy(p->by, sizeof(p->by), by);
     rc = make(&w);
     if (rc < 0) {
         planned_free(p);

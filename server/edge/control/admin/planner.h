@@ -18,7 +18,8 @@ struct planned {
     struct wire_plan_result told;
     struct slice text; /* "add n4 n5": at most LIMIT_JOB_TEXT_BYTES */
     struct slice warnings[5];
-    size_t n_missing; /* refusals that only say that a new node is not up yet */
+    char by[LIMIT_JOB_BY_BYTES + 1]; /* the requester */
+    size_t n_missing;                /* refusals that only say that a new node is not up yet */
 };
 
 /* What the members are to be asked before the request is planned. Its bytes lie in the request or
@@ -27,7 +28,7 @@ struct wire_sizes planner_question(const struct wire_ring *ring,
                                    const struct wire_plan_request *request, struct arena *arena);
 /* Plans the changes against the ring that is served; `sizes` may be NULL. 0, -ERR_NOT_READY without
  * one, -ERR_NO_MEMORY. Give it back with planned_free, which accepts NULL. */
-int planner_make(struct admin *admin, const struct wire_plan_request *request,
+int planner_make(struct admin *admin, const struct wire_plan_request *request, struct slice by,
                  const struct sizes *sizes, struct planned **ret);
 void planned_free(struct planned *p);
 

@@ -232,6 +232,8 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
                                     .level = wire->level,
                                     .level_possible = levels_possible(admin->cluster)};
     ret->heal_after_ms = wire->heal_after_ms;
+    ret->trash_ms = wire->trash_ms;
+    ret->n_trashed = (uint32_t)wire->n_trash;
     ret->lead = wire->lead;
     if (regions_list_losses(wire, arena, &ret->region_losses, &ret->n_region_losses) < 0)
         return -ERR_NO_MEMORY;
@@ -291,7 +293,7 @@ int status_list_buckets(const struct cluster *c, const struct letter *letter, st
     }
     ret->n_buckets = 0;
     for (size_t i = 0; i < ring->n_buckets; i++)
-        if (!buckets[i].bucket.base)
+        if (!buckets[i].bucket.base && !buckets[i].bucket.trashed)
             buckets[ret->n_buckets++] = buckets[i];
     return 0;
 }
