@@ -42,6 +42,8 @@ while [ $# -gt 0 ]; do
                 admin:partitions:show | admin:partitions:pin) verb=bucket-named ;;
                 admin:partitions:split | admin:partitions:merge) verb=bucket-named ;;
                 admin:partitions:open | admin:partitions:drop) verb=bucket-named ;;
+                admin:partitions:undrop) verb=bucket-named ;;
+                admin:bucket:undrop | admin:trash:empty) verb=trash-named ;;
                 admin:partitions:*) exit 0 ;;
                 admin:limit:list | admin:limit:set | admin:limit:remove) verb=bucket-named ;;
                 admin:limit:*) exit 0 ;;
@@ -92,10 +94,12 @@ case $group:$verb:$((n_args % 2)) in
         ;;
     admin:tag:* | admin:untag:*) [ "$n_args" -gt 0 ] || ask status 'nodes|candidates' node ;;
     admin:partitions:*)
-        printf '%s\n' show split merge pin open drop
+        printf '%s\n' show split merge pin open drop undrop
         ask bucket buckets bucket
         ;;
-    admin:bucket:*) printf '%s\n' create list show set copy resume drop ;;
+    admin:bucket:*) printf '%s\n' create list show set copy resume drop undrop ;;
+    admin:trash:*) printf '%s\n' list empty ;;
+    admin:trash-named:*) ask trash trash bucket ;;
     admin:bucket-named:*) ask bucket buckets bucket ;;
     admin:index:*) printf '%s\n' list create show rebuild drop ;;
     admin:index-named:*) ask index indexes index ;;

@@ -143,6 +143,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_tests += {
     'pushdown': [1, [quoitd, quoit_exe, programs['library_sql'], proto_dir, quoitd_4[0]]]}
   e2e_tests += {'regions': [1, [quoitd, quoit_exe, quoitd_4[0]]]}
+  e2e_tests += {'trash': [1, [quoitd, quoit_exe, quoitd_4[0]]]}
   e2e_tests += {'dead_node': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
   # Programs of users cannot load a library that a sanitizer has changed.
   if get_option('b_sanitize') == 'none'
@@ -199,7 +200,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'patch', 'python_cache', 'python_dbapi', 'http_page',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
-    'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
+    'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',

@@ -23,6 +23,7 @@
  *   --majority                    as --partitions, at level 6: drops and opens wait for majorities
  *   --patches                     as --majority --strong, also with --txn: updates are patches
  *   --homes                       as --majority --txn: decisions follow pins and leads
+ *   --trash                       as --majority, also with --strong or --txn: drops are undone
  *   --week                        alone: one node is dead for a week, while periods open and drop
  *   --twice                       each seed twice; the event hashes must agree
  *   --quiet                       no table
@@ -365,6 +366,8 @@ static int count_unseen(const struct report *r)
     if (r->options.regions && r->options.majority && r->options.scans)
         return r->n_seeds >= COVERS_MAJORITY &&
                !(covers[COVER_FAR_ROOT] && covers[COVER_FAR_PAGE] && covers[COVER_FAR_CUT]);
+    if (r->options.trash) /* its mutants show what it reaches */
+        return 0;
     if (r->options.homes)
         return r->n_seeds >= COVERS_MAJORITY && !covers[COVER_HOME];
     if (r->options.majority)
@@ -443,7 +446,8 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
+          "           [--queries] [--timelines] [--balance] [--trash] [--skew] [--cutover] "
+          "[--healing]\n"
           "           [--majority] [--week] [--busy] [--regions] [--homes] [--patches]\n",
           stderr);
     return 2;
@@ -494,6 +498,8 @@ static int setting(struct report *r, char **argv, int left)
     if (strcmp(argv[0], "--patches") == 0)
         return r->options.patches = r->options.majority = r->options.partitions =
                    r->options.strong = true;
+    if (strcmp(argv[0], "--trash") == 0)
+        return r->options.trash = r->options.majority = r->options.partitions = true;
     if (strcmp(argv[0], "--majority") == 0)
         return r->options.majority = r->options.partitions = true;
     if (strcmp(argv[0], "--week") == 0)

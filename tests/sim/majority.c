@@ -80,7 +80,7 @@ static bool is_hiding(const struct world *w)
 
 bool majority_delays_ring(struct world *w, const struct item *item)
 {
-    if (!is_hiding(w) || item->a < w->parts->hidden_ring)
+    if ((!is_hiding(w) || item->a < w->parts->hidden_ring) && !trash_delays_ring(w, item))
         return false;
     sim_push(w, w->now_us + 100 * MS, *item);
     return true;
@@ -266,7 +266,8 @@ void majority_check_reply(struct world *w, const struct node *n, uint32_t worker
         c->era == parts_era(w, c->key))
         sim_fail(w, "%s answers call %" PRIu64 " as if key %u were still closed", n->name, id,
                  c->key);
-    if (c->op == OP_GET && !c->task && !res->u.get.found && is_dropping(w, ring, c->key, false))
+    if (c->op == OP_GET && !c->task && !res->u.get.found && !w->options.trash &&
+        is_dropping(w, ring, c->key, false))
         sim_fail(w, "%s answers call %" PRIu64 " while key %u is being dropped", n->name, id,
                  c->key);
 }

@@ -1,6 +1,6 @@
 # A few hundred fixed seeds and all that ever failed; fresh ones: sim --minutes. See README.md.
 sim_sources = files('ambush.c', 'balance.c', 'check.c', 'client.c', 'copies.c', 'disk.c',
-  'cutover.c', 'expiry.c', 'fault.c', 'majority.c', 'week.c',
+  'cutover.c', 'expiry.c', 'fault.c', 'majority.c', 'trash.c', 'week.c',
   'heap.c', 'linear.c', 'main.c', 'members.c', 'net.c', 'node.c', 'orders.c', 'rings.c',
   'edits.c', 'parts.c', 'parts_check.c', 'parts_cuts.c', 'parts_orders.c', 'parts_slots.c',
   'scans.c', 'scans_check.c', 'scans_delete.c', 'scans_keys.c', 'search.c', 'stages.c',
@@ -68,6 +68,8 @@ sim_runs = {
   'patches': [[sim_command, '--patches'], '2', ['3..20']],
   'patches txn': [[sim_command, '--patches', '--txn'], '2', ['3..15']],
   'majority txn': [[sim_command, '--majority', '--txn'], '1', ['1..10']],
+  'trash seeds': [[sim_command, '--trash'], '1', ['1..20']],
+  'trash txn': [[sim_command, '--trash', '--txn'], '1', ['1..10']],
   'majority queries': [[sim_command, '--majority', '--queries'], '2', ['1..6']],
   'majority cutover': [[sim_command, '--majority', '--cutover'], '1', ['1..15']],
   'cutover seeds': [[sim_command, '--cutover'], '1..3', ['1..40']],

@@ -105,7 +105,7 @@ FEED_MUTANTS = {
         ("a replica serves a node that has missed the cutover", CORE,
          "if (!err && may_miss_switch(w, msg))", "if (false)", 3),
         ("a read goes on after its node has heard of the cutover", CORE,
-         "    if (op->is_stale) {", "    if (false) {", 4),
+         "    if (op->is_stale && !(", "    if (false && !(", 4),
     ],
 }
 

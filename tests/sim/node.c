@@ -53,20 +53,21 @@ int node_read_fact(const struct world *w, const struct node *n, struct floor_fac
 
 static void reply(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
 {
-    const struct wire_response *res = &e->u.reply.response;
+    struct wire_response screened = e->u.reply.response, *res = &screened;
     struct item item = {.type = ITEM_ANSWER, .a = e->u.reply.conn};
 
+    trash_screen_reply(w, worker_ring(n->workers[worker]), item.a, res);
     if (res->type != RESULT_TXN || res->u.txn.outcome != TXN_RESERVED) { /* it touches no record */
         feed_pause_check_reply(w, n, item.a, res);
         cutover_check_reply(w, n, item.a, res);
     }
-    majority_check_reply(w, n, worker, item.a, &e->u.reply.response);
+    majority_check_reply(w, n, worker, item.a, res);
     if (w->history.calls[item.a].reader)
-        feed_check_reply(w, n, worker, item.a, &e->u.reply.response);
+        feed_check_reply(w, n, worker, item.a, res);
     else if (!w->history.calls[item.a].querier)
-        check_reply(w, n, worker, item.a, &e->u.reply.response);
+        check_reply(w, n, worker, item.a, res);
     w->scratch.len = 0;
-    if (wire_response_pack(&e->u.reply.response, &w->scratch) < 0) {
+    if (wire_response_pack(res, &w->scratch) < 0) {
         sim_fail(w, "%s made an answer that cannot be packed", n->name);
         return;
     }

@@ -76,7 +76,9 @@ void parts_init(struct world *w)
         return;
     all->pause_us = (sim_chance(w, 500) ? 1 : 4) * SECOND;
     all->pause_us /= w->options.homes ? 2 : 1;
-    all->dropping = w->is_calm || sim_chance(w, 250) ? 0 : 100 + (uint32_t)sim_below(w, 400);
+    all->dropping = w->is_calm || w->options.trash || sim_chance(w, 250)
+                        ? 0
+                        : 100 + (uint32_t)sim_below(w, 400);
     all->leaves_closed = sim_chance(w, 400);
     sim_push(w, SECOND + sim_below(w, SECOND), (struct item){.type = ITEM_OPERATOR});
     sim_push(w, SECOND, (struct item){.type = ITEM_REACH});
@@ -251,6 +253,7 @@ void parts_decided(struct world *w)
     for (uint32_t key = 0; key < w->n_keys; key++)
         follow(w, key);
     majority_decided(w);
+    trash_decided(w);
 }
 
 bool parts_have_room(const struct world *w, const struct wire_member *members, size_t n)

@@ -61,6 +61,12 @@ struct parts {
     uint32_t hidden_ring, hidden_key; /* the ring has opened the key; 0: none was hidden yet */
     uint64_t hidden_until_us;
     const struct node *wiped; /* the voter that has lost that ring, or NULL */
+    struct sim_trash {
+        uint64_t until_us, confirmed_us, back_us; /* of the last drop */
+        bool is_confirmed;
+        uint32_t late_node; /* it gets no ring before late_until_us */
+        uint64_t late_until_us;
+    } trash;
 };
 
 /* ---- parts.c ---- */
@@ -89,6 +95,13 @@ void majority_decided(struct world *w);
 void majority_end_drops(struct world *w);
 /* Reads each key that was just dropped or opened through every node. It may hide an open. */
 void majority_probe(struct world *w);
+
+/* ---- trash.c ---- */
+
+/* Drops the key's partition or bucket, or undoes the last drop if that is due. */
+void trash_act(struct world *w, uint32_t key);
+void trash_decided(struct world *w);
+bool trash_delays_ring(const struct world *w, const struct item *item);
 
 /* ---- parts_check.c ---- */
 

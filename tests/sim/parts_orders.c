@@ -258,6 +258,8 @@ bool parts_strike(struct world *w, uint32_t key)
 
 void parts_act(struct world *w)
 {
+    if (w->options.trash)
+        trash_act(w, parts_some_key(w));
     if (w->healed) {
         for (uint32_t p = 0; p < ring_wire(rings_newest(w))->n_partitions; p++)
             if (!edits_have_room(ring_wire(rings_newest(w)), p))
@@ -340,5 +342,5 @@ uint32_t parts_unfinished(const struct world *w)
         n += ring->slot_state[at] != SLOT_NONE &&
              !edits_allow(ring, (uint32_t)(at / ring->n_slots),
                           &ring->members[ring->slot_member[at]]);
-    return n + (partitions_awaited(ring) > 0);
+    return n + (partitions_awaited(ring) > 0) + (uint32_t)ring->n_trash;
 }

@@ -547,6 +547,7 @@ struct sim_options {
     bool homes;      /* as majority and txn: transactions are decided in homes */
     bool majority;   /* as partitions, at level 6 */
     bool patches;    /* as majority and strong: updates are patches of documents */
+    bool trash;      /* as majority: drops go into the trash, and are undone */
     bool regions;    /* nodes lie in three distant regions */
     bool busy;       /* clients leave no time for background work */
     bool week;       /* as majority and feed: the story of a node that is dead for a week */
@@ -923,6 +924,10 @@ bool homes_hold_step(const struct world *w, const struct wire_lead *step);
 void homes_follow(const struct world *w, struct wire_ring *next, struct arena *arena);
 /* False: the operator gives one of its usual orders. */
 bool homes_draw_order(struct world *w, struct wire_change *ret);
+
+/* trash.c. Judges the answer of a worker with this ring, and turns "dropped" into NOT_YET. */
+void trash_screen_reply(struct world *w, const struct ring *ring, uint64_t id,
+                        struct wire_response *res);
 
 /* majority.c. These do nothing, and draw nothing, below level 6 or without partitions. */
 void majority_init(struct world *w);

@@ -27,6 +27,9 @@
  *   WIPED      after OPEN, node 4 may come back without what it had accepted
  *   STALLS     the drop may stall at any time, since the failure detector may be wrong. With
  *              LINEARIZABLE the run must fail, which shows that the exception is needed
+ *   UNDROP     the key is in the trash (server/core/ring/trash.h). OPEN is an undrop, which may
+ *              also follow a pending drop. The old replicas then serve both OLD and OPEN, and each
+ *              read that begins afterwards shows a write that was acknowledged under OLD
  *   DEAD=n     node n does nothing. With REACH the run must fail, which shows that a read of the
  *              closed key and a write to the opened one both complete
  *
@@ -45,6 +48,8 @@
  *   BUG_COUNT_FILLING  with REPLACING: the replica that is being filled counts
  *   BUG_EARLY_ABSENT   DROPPING reads as absent
  *   BUG_OPEN_STALLED   with STALLS: OPEN may follow STALLED
+ *   BUG_EARLY_WIPE     with UNDROP: a replica erases its records in the trash
+ *   BUG_SERVES_OLD     with UNDROP: a replica in the trash serves a sender that lacks the drop
  *   BUG_LAST_STAMP     `born` comes from the last confirmation, not the highest */
 #define OLD 0
 #define DROPPING 1
@@ -64,13 +69,28 @@ byte accepted, confirmed; /* sets of nodes: have accepted OPEN; have confirmed t
 byte old_put, new_put;    /* sets of nodes that have stored the write under OLD; under OPEN */
 bool old_acked, old_late, born, said_closed, is_wiped;
 byte read_ring = NONE, asked; /* the read: its coordinator's ring, and who has answered */
-bool must_show, is_late, has_seen;
+bool must_show, wants_old, is_late, has_seen;
 
 #define IS_PENDING (decided == DROPPING || decided == STALLED)
 #define READS_CLOSED (read_ring == STALLED || read_ring == CLOSED)
 #define GONE(n) (is_wiped && (n) == 4)
 #define HOLDS(n, r) ((r) == OLD && (n) <= 2 || (r) == OPEN && HAS(NEW_NODES, n))
+#ifdef UNDROP
+#ifdef BUG_SERVES_OLD
+#define TAKES_OLD(n) true
+#else
+#define TAKES_OLD(n) (ring[n] == OLD || decided == OPEN)
+#endif
+#define SERVES(n, r) ((n) <= 2 && ((r) == OLD && TAKES_OLD(n) || (r) == OPEN && decided == OPEN))
+#define IS_BACK (decided == OPEN)
+#define TAKE(n, r) skip
+#else
+#define IS_BACK false
+#define TAKE(n, r) ring[n] = r
 #define SERVES(n, r) (ring[n] <= (r) && (r) <= decided && !GONE(n) && HOLDS(n, r))
+#endif
+/* What a read must show: the later write once that is acknowledged, else the undropped one. */
+#define SHOWS(n) (HAS(new_put, n) || wants_old && HAS(old_put, n))
 
 #if defined(BUG_ANY_MAJORITY)
 #define CONFIRMERS 31
@@ -110,7 +130,9 @@ bool must_show, is_late, has_seen;
 #else
 #define IS_VOTER(n) ((n) >= 2)
 #endif
-#ifdef BUG_OPEN_STALLED
+#if defined(UNDROP)
+#define MAY_OPEN (IS_PENDING || decided == CLOSED)
+#elif defined(BUG_OPEN_STALLED)
 #define MAY_OPEN (decided == STALLED || decided == CLOSED)
 #else
 #define MAY_OPEN (decided == CLOSED)
@@ -130,11 +152,13 @@ bool must_show, is_late, has_seen;
 
 inline begin_read(r) {
     d_step { read_ring == NONE && r <= decided ->
-        read_ring = r; must_show = COUNT(new_put) >= 2; is_late = said_closed }
+        wants_old = IS_BACK && old_acked && COUNT(new_put) < 2;
+        read_ring = r; must_show = wants_old || COUNT(new_put) >= 2; is_late = said_closed }
 }
 
 inline end_read() {
-    read_ring = NONE; asked = 0; must_show = false; is_late = false; has_seen = false
+    read_ring = NONE; asked = 0; must_show = false; is_late = false; has_seen = false;
+    wants_old = false
 }
 
 #define N _pid
@@ -146,15 +170,16 @@ active [5] proctype node() provided (N != DEAD) {
     :: d_step { SERVES(N, OLD) && !old_acked ->
         old_late = (old_put == 0 -> said_closed : old_late);
         old_put = old_put | 1 << N; old_acked = COUNT(old_put) >= 2;
-        assert(!(old_acked && old_late)) }
+        assert(IS_BACK || !(old_acked && old_late)) }
     :: d_step { SERVES(N, OPEN) && COUNT(new_put) < 2 ->
-        ring[N] = OPEN; new_put = new_put | 1 << N }
+        TAKE(N, OPEN); new_put = new_put | 1 << N }
     :: d_step { SERVES(N, read_ring) && !HAS(asked, N) ->
-        ring[N] = read_ring;
-        has_seen = has_seen || (must_show && HAS(new_put, N));
+        TAKE(N, read_ring);
+        has_seen = has_seen || (must_show && SHOWS(N));
         if
         :: asked == 0 -> asked = 1 << N
-        :: else -> assert(has_seen || !must_show); assert(read_ring == OPEN || !is_late); end_read()
+        :: else -> assert(has_seen || !must_show);
+            assert(IS_BACK || read_ring == OPEN || !is_late); end_read()
         fi }
     :: d_step { READS_CLOSED && IS_VOTER(N) && NO_NEWER(N) && COUNT(asked) < 2 ->
         asked = asked | 1 << N }
@@ -171,13 +196,16 @@ active proctype cluster() {
     :: begin_read(OPEN)
     :: d_step { READS_CLOSED && COUNT(asked) >= NEEDED ->
         assert(!must_show); said_closed = said_closed || IS_FINAL; end_read() }
-    :: d_step { decided >= CLOSED && old_acked && !born -> assert(born) }
+    :: d_step { decided >= CLOSED && !IS_BACK && old_acked && !born -> assert(born) }
 #ifdef STALLS
     :: d_step { decided == DROPPING -> decided = STALLED }
     :: begin_read(STALLED)
 #endif
 #ifdef WIPED
     :: d_step { decided == OPEN -> is_wiped = true }
+#endif
+#ifdef BUG_EARLY_WIPE
+    :: d_step { decided == CLOSED && old_acked -> old_put = old_put & 6 }
 #endif
 #ifdef BUG_CACHED
     :: d_step { read_ring == CLOSED -> must_show = COUNT(new_put) >= 2 }

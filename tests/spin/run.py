@@ -270,6 +270,13 @@ RUNS = [
      ["STALLS", "BUG_OPEN_STALLED"], False),
     *((f"reached: a drop, an open and a write while node {n} is dead", "open_quorum",
        [f"DEAD={n}", "REACH"], False) for n in range(5)),
+    ("an undrop brings back each acknowledged write", "open_quorum", ["UNDROP", "STALLS"], True),
+    ("reached: an undrop and a write while a node is dead", "open_quorum",
+     ["UNDROP", "DEAD=2", "REACH"], False),
+    *((f"mistake: {text}", "open_quorum", ["UNDROP", bug], False) for text, bug in (
+        ("the trash is wiped early", "BUG_EARLY_WIPE"),
+        ("the trash serves an older ring", "BUG_SERVES_OLD"),
+        ("closed after an undrop, by the node's own ring", "BUG_NO_CHECK"))),
     ("mistake: closed by the node's own ring", "open_quorum", ["BUG_NO_CHECK"], False),
     ("mistake: a report from before the request counts", "open_quorum", ["BUG_CACHED"], False),
     ("mistake: one voter is enough", "open_quorum", ["BUG_ONE_VOTER"], False),

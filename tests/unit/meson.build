@@ -204,6 +204,7 @@ unit_tests = {
     'steward_balance': rigs['job'],
     'steward_split_merge': rigs['job'],
     'steward_periods': rigs['job'],
+    'trash': rigs['job'],
     'key_bounds': core_dep,
     'rate': core_dep,
     'redis_request': core_dep,

@@ -45,8 +45,8 @@ __all__ = [
     "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan",
     "Ready", "Record", "Refused", "RegionLoss", "ResultsLost", "Row", "RowCounts", "Scan", "Set",
     "SlowRequest", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction",
-    "Trashed", "Tx",
-    "Unavailable", "Watch", "WrongType", "connect", "period", "ticket_of", "trace",
+    "Trashed", "Tx", "Unavailable", "Watch", "WrongType", "connect", "period", "ticket_of",
+    "trace",
 ]
 
 # Tracebacks and pickles use the public names.

@@ -328,18 +328,23 @@ static bool is_barred(const struct worker *w, const struct wire_peer *msg)
             (move && move->incarnation == filling_of(msg)));
 }
 
+/* As bucket_of, but also for a request to the leader. */
+static uint32_t bucket_served(const struct wire_peer *msg)
+{
+    return msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg);
+}
+
 static bool may_miss_switch(const struct worker *w, const struct wire_peer *msg)
 {
     return w->has_switch && msg->ring_epoch < ring_epoch(w->ring) &&
-           cutover_is_retired(ring_wire(w->ring),
-                              msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg));
+           cutover_is_retired(ring_wire(w->ring), bucket_served(msg));
 }
 
 /* True if the sender does not know that these keys are in the trash, so it may serve a client. */
 static bool misses_drop(const struct worker *w, const struct wire_peer *msg)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
-    uint32_t bucket = msg->type == PEER_LEAD ? msg->u.lead.key.bucket : bucket_of(msg);
+    uint32_t bucket = bucket_served(msg);
 
     return msg->ring_epoch < trash_of_bucket(ring, bucket) ||
            (bucket_is_own(bucket) && msg->ring_epoch < trash_of_row(ring, msg->replica.partition));

@@ -126,6 +126,17 @@ admin bucket drop new --yes
 archive -b daily --older-than 20d {root}/archive -c quorum -> No period is due
 restore {root}/backup -b new
 count -b new -> 2
+admin trash --grace 1h
+admin partitions drop new --all --yes
+admin partitions undrop new --all
+admin bucket drop new --yes
+admin trash list -> new
+admin bucket undrop new
+count -b new -> 2
+admin bucket create trashed
+admin bucket drop trashed --yes
+admin trash empty trashed --yes
+admin trash --grace off
 """
 ACCESS = """
 admin role add app read --bucket shared

@@ -286,6 +286,10 @@ def of_balance(kind, commits, **balance):
     return make
 
 
+def trash(order, **fields):
+    return {"trash": {"order": "TRASH_" + order, **fields}}
+
+
 def heal(order, **fields):
     return {"heal": {"order": "HEAL_" + order, **fields}}
 
@@ -377,6 +381,13 @@ CLUSTER = [
     Row("upgrade, level", ADMINS, lambda root: {"upgrade": {"level": root.call(upgrade={}).level}}),
     Row("compact, look", MONITORS, {"compact": {}}),
     Row("compact, begin", ADMINS, {"compact": {"epoch": 1}}),
+    Row("trash, list", MONITORS, trash("LIST")),
+    Row("trash, set the grace period", ADMINS, trash("SET_GRACE", grace_ms=0)),
+    Row("trash, undrop", ADMINS, trash("UNDROP_BUCKET", keys={"bucket": 1}, name=b"b"), REFUSED),
+    Row("trash, undrop keys", ADMINS, trash("UNDROP_KEYS", keys={"bucket": 1}), REFUSED),
+    Row("trash, erase", ADMINS, trash("ERASE", keys={"bucket": 1}, drop=1)),
+    Row("bucket, drop now", ADMINS,
+        {"bucket": {**bucket("DROP", name=b"default")["bucket"], "is_now": True}}, REFUSED),
     Row("heal, look", MONITORS, heal("LOOK")),
     Row("heal, set the delay", ADMINS, lambda _: heal("SET_DELAY", ms=10**6 + next(NUMBERS))),
     Row("heal, maintenance of a node", ADMINS, heal("MAINTENANCE", nodes=[b"n0"], ms=10**6)),
@@ -470,6 +481,7 @@ PARTITIONS_OF_BUCKETS = [
         of_a_list_bucket("DROP", False, {"start": b"a", "end": b"z", "partition": 0})),
     Row("plan, commit PIN", ADMINS, of_a_list_bucket("PIN", True, {"prefix": b"eu"}, tag=b"any")),
     Row("plan, commit DROP", ADMINS, of_a_list_bucket("DROP", True, {"prefix": b"eu"})),
+    Row("plan, DROP now", ADMINS, of_a_list_bucket("DROP", False, {"prefix": b"eu"}, is_now=True)),
     Row("plan, commit OPEN", ADMINS,
         of_a_list_bucket("OPEN", True, {"prefix": b"us"}, parts=2, replicas=1)),
     Row("plan, SPLIT", ADMINS, of_a_list_bucket("SPLIT", False, {}, at=[b"eu"])),
@@ -668,7 +680,7 @@ LEFT_OUT = {
     **{name: "no order reads it" for name in (
         "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
         "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Pause.limit_ms",
-        "Bucket.indexes", "Bucket.base_bucket", "Bucket.dropped_hlc",
+        "Bucket.indexes", "Bucket.base_bucket", "Bucket.dropped_hlc", "Bucket.trashed",
         "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on", "Limit.id")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",

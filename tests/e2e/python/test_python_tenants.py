@@ -311,6 +311,23 @@ def leads_are_set_and_shown(c, db):
 
 
 @TESTS.append
+def a_dropped_bucket_comes_back(_):
+    for connect in CONNECTS:
+        with rig.Cluster(1) as c, contextlib.closing(connect(c.endpoints, timeout=30)) as db:
+            db.set_trash(3600)
+            for value in "012":
+                db.create_bucket("b").put("k", value)
+                db.drop_bucket("b", now=value == "0")
+            first, _ = db.trash()
+            equal((first.bucket, first.whole, first.until - first.dropped),
+                  ("b", True, timedelta(hours=1)))
+            raises(quoit.Invalid, "several", db.undrop_bucket, "b")
+            db.undrop_bucket("b", new_name="c", id=first.id)
+            equal((db.empty_trash("b"), db.bucket("c").get("k")), (1, b"1"))
+            raises(quoit.Invalid, "not in the trash", db.undrop_bucket, "b")
+
+
+@TESTS.append
 def the_status_has_the_loss_of_each_region(_):
     class Regions(rig.Cluster):
         def options(self, i):
