@@ -8,6 +8,7 @@
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/trash.h"
 #include "server/core/ring/write_fence.h"
 
 static struct order_span span_of(struct cut cut)
@@ -19,7 +20,8 @@ static int read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
                      struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES])
 {
     *ret = (struct cut){.bucket = keys->bucket};
-    if (buckets_find(ring, keys->bucket) < 0 || indexes_base_of(ring, keys->bucket))
+    if (buckets_find(ring, keys->bucket) < 0 || indexes_base_of(ring, keys->bucket) ||
+        trash_of_bucket(ring, keys->bucket))
         return -ERR_UNKNOWN_BUCKET;
     if (keys->partition) /* a repeated order might mean other keys */
         return key_bounds_refuse(why, "name the keys, not the number of their partition");

@@ -44,7 +44,7 @@ class Cluster(rig.Cluster):
         return self.told("admin trash")["trash"]
 
     def looked_up(self, bucket):
-        return sorted(self.run("query -o csv", f"SELECT key FROM {bucket} WHERE n = 1").split()[1:])
+        return sorted(self.run("query -q", f"SELECT _key FROM {bucket} WHERE n = 1").split())
 
 
 BOTH = ["eu:a", "us:b"]
