@@ -38,24 +38,41 @@ static uint32_t shared_replicas(struct quoit *q)
     return r.status->n_replicas;
 }
 
+/* The map of a user who may read only some keys has holes. They count as closed, since their pins
+ * are not known. */
+static int add_hole(json_t *list, struct slice from, struct slice to)
+{
+    if (slice_equal(from, to))
+        return 0;
+    return json_array_append_new(list,
+                                 FIELDS({field_bytes("low", from), field_bool("closed", true)}));
+}
+
 static json_t *intervals_json(const struct quoit_map *map, uint32_t n_shared)
 {
     json_t *list = json_array();
+    struct slice end = {0};
+    int r = 0;
 
     for (size_t i = 0; list && i < map->n_intervals; i++) {
         const struct quoit_interval *v = map->intervals[i];
         bool has_own = v->has_own_replicas ||
                        (!v->is_closed && !v->has_shared_replicas && v->n_replicas != n_shared);
 
-        json_array_append_new(list, FIELDS({
-                                        field_bytes("low", slice_of_bytes(v->low)),
-                                        FIELD_IF(v->is_closed, field_bool("closed", true)),
-                                        FIELD_IF(*v->tag, field_text("tag", v->tag)),
-                                        FIELD_IF(*v->lead, field_text("lead", v->lead)),
-                                        FIELD_IF(has_own, field_int("replicas", v->n_replicas)),
-                                        FIELD_IF(v->is_auto, field_bool("auto", true)),
-                                    }));
+        r |= add_hole(list, end, slice_of_bytes(v->low));
+        end = slice_of_bytes(v->high);
+        r |=
+            json_array_append_new(list, FIELDS({
+                                            field_bytes("low", slice_of_bytes(v->low)),
+                                            FIELD_IF(v->is_closed, field_bool("closed", true)),
+                                            FIELD_IF(*v->tag, field_text("tag", v->tag)),
+                                            FIELD_IF(*v->lead, field_text("lead", v->lead)),
+                                            FIELD_IF(has_own, field_int("replicas", v->n_replicas)),
+                                            FIELD_IF(v->is_auto, field_bool("auto", true)),
+                                        }));
     }
+    if (r < 0 || add_hole(list, end, slice_str("")) < 0)
+        json_array_clear(list);
     return list;
 }
 
@@ -129,7 +146,7 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
         FIELD_IF(limits.n_limits > 0, field_json("limits", limits_json(&limits))),
     });
-    if (json && json_array_size(json_object_get(json, "intervals")) == map.n_intervals &&
+    if (json && json_array_size(json_object_get(json, "intervals")) >= map.n_intervals &&
         json_array_size(json_object_get(json, "on_demand")) == n_on_demand &&
         json_array_size(json_object_get(json, "archived")) == n_archived &&
         json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes &&
