@@ -177,6 +177,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'spread': [2, [quoitd, quoit_exe, python_folder, programs['library_spread']]],
         'types': [1, [quoitd, quoit_exe, python_folder, programs['library_types']]],
         'python_tenants': [1, [quoitd, quoit_exe, python_folder]],
+        'fences': [1, [quoitd, quoit_exe, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],
         'python_txn': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python_waits': [1, [quoitd, quoit_exe, python_folder]],
@@ -204,7 +205,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
-    'gateway_streams_long',
+    'gateway_streams_long', 'fences',
     'archive 2', 'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',

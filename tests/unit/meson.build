@@ -197,6 +197,7 @@ unit_tests = {
     'rebalancer_open': rigs['job'],
     'rebalancer_cutover': rigs['job'],
     'cutover_pause': rigs['txn'],
+    'write_fence': rigs['txn'],
     'txn_home_edit': rigs['job'],
     'plan_partitions': rigs['job'],
     'plan_regions': rigs['job'],

@@ -89,6 +89,8 @@ admin partitions open listed us --yes
 put -b daily {earlier}:late overdue
 admin partitions split ranged --at t --yes
 admin partitions merge ranged --start m --yes
+admin partitions unfence ranged
+admin partitions forget daily --all --yes
 admin partitions pin ranged --all --on eu --yes
 10 admin partitions pin single --all --on last --yes -> is pending
 admin status -> cannot move yet

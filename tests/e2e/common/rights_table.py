@@ -451,8 +451,23 @@ def create_timed(root, every):
     wait_open(root)
     made = create_own(scheme=2)
     made["bucket"]["bucket"]["policy"] = {"every": "PERIOD_" + every, "ahead": 1, "is_manual": True,
-                                          "on_demand": [1]}
+                                          "on_demand": [1],
+                                          "archived": [{"first": 0, "end": 1, "id": 1}]}
     return made
+
+
+def of_a_fence(order):
+    """The period is closed, so no replica has to confirm anything."""
+    def make(root):
+        keys = {"bucket": of_a_policy([])(root)["bucket"]["bucket"]["id"], "prefix": b"2001"}
+        asked = {"order": "FENCE_" + order, "keys": keys, "archive_id": 1}
+        if order in ("SET", "LIFT", "ARCHIVE"):
+            wait_until("it is confirmed", lambda: root.call(fence={"keys": keys}).is_confirmed)
+            asked["generation"] = root.call(fence={"keys": keys}).generation
+        if order == "FORGET":
+            root.call(fence={**asked, "order": "FENCE_MARK"})
+        return {"fence": asked}
+    return make
 
 
 def of_tags(kind, commits):
@@ -501,6 +516,10 @@ PARTITIONS_OF_BUCKETS = [
     Row("bucket, set the lead of periods", ADMINS, of_a_policy(["LEAD"], lead=b"auto")),
     Row("plan, commit LEAD", ADMINS, lambda root: {"plan": {
         "changes": [{"kind": "CHANGE_LEAD", "lead": b"any"}], "commit_epoch": root.ring().epoch}}),
+    *(Row(f"fence, {order}", ADMINS | {"bucket_admin"}, of_a_fence(order))
+      for order in ("SET", "LIFT", "ARCHIVE", "MARK", "FORGET")),
+    Row("fence, on the shared ring", ADMINS,
+        {"fence": {"order": "FENCE_LIFT", "keys": {"bucket": STRONG}}, "live_only": True}),
     Row("map", LOGGED_IN, map_of_all),
 ]
 

@@ -160,6 +160,8 @@ Bucket.base_bucket Index.id Limit.id Limit.bucket Limit.user Grant.bucket Bound.
 Bound.is_leaving Row.band Row.area Row.waits_for Row.born_hlc Row.open_epoch Row.cut_epoch
 Row.obstacle Row.is_warm Row.fact Row.first_band Policy.on_demand Bucket.dropped_hlc
 Drop.epoch Drop.bucket Drop.low Drop.high Drop.name Drop.nodes Drop.quorums Drop.is_stalled
+Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id WriteFence.generation
+WriteFence.bucket WriteFence.low WriteFence.high WriteFence.is_confirmed
 Row.lead_moved_ms Row.loss_epoch
 Bucket.trashed Row.trashed Row.feed_area Trashed.epoch Trashed.bucket Trashed.name Trashed.at_ms
 Trashed.until_ms Trashed.by Trashed.formers

@@ -194,6 +194,13 @@ static void field_numbers_never_change(void **state)
                    {"next_index", 32}, {"placed", 33}, {"auto_balance", 34}, {"limits", 35},
                    {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50}, {"has_regions", 55},
                    {"lead", 56}, {"write_fences", 65}, {"trash_ms", 60}, {"trash", 61});
+    ASSERT_NUMBERS(quoit__write_fence__descriptor, {"generation", 1}, {"bucket", 2}, {"low", 3},
+                   {"high", 4}, {"is_confirmed", 5});
+    ASSERT_NUMBERS(quoit__archive_mark__descriptor, {"first", 1}, {"end", 2}, {"id", 3});
+    ASSERT_NUMBERS(quoit__fence_request__descriptor, {"order", 1}, {"keys", 2}, {"generation", 3},
+                   {"archive_id", 4});
+    ASSERT_NUMBERS(quoit__fence_result__descriptor, {"epoch", 1}, {"generation", 2},
+                   {"is_confirmed", 3});
     ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
                    {"name", 5}, {"nodes", 6}, {"quorums", 7}, {"is_stalled", 8});
     ASSERT_NUMBERS(quoit__peer__epoch_report__descriptor, {"epoch", 1});
