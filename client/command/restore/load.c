@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
+#include "client/command/backup/archive_marks.h"
 #include "client/command/backup/replay.h"
 #include "client/command/fencing_token_check.h"
 #include "client/command/import/sender.h"
@@ -217,6 +218,17 @@ static int send_lines(struct filling *f)
     return judge(f, is_read);
 }
 
+/* A new bucket has got the archive marks with its definition. */
+static int carry_marks(struct restore *r, const struct target *t)
+{
+    struct quoit_result result;
+
+    if (t->existed && key_range_is_all(&r->keys) &&
+        marks_carry(r->cli->q, t->id, &t->definition.policy, &t->there.policy, &result) < 0)
+        return outcome_failed(r, "marking the archived periods", &result);
+    return CLI_OK;
+}
+
 int load_bucket(struct restore *r, struct target *t)
 {
     struct filling f = {.r = r, .t = t};
@@ -239,6 +251,8 @@ int load_bucket(struct restore *r, struct target *t)
     delta_deinit(&t->delta);
     if (code == CLI_OK && t->n_failed == 0)
         code = reopen_forget_mark(r, t);
+    if (code == CLI_OK)
+        code = carry_marks(r, t);
     if (code != CLI_OK)
         return code;
     outcome_of_bucket(r, t);

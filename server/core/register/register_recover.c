@@ -142,6 +142,7 @@ static int renew_waits(struct wire_ring *ring, struct arena *arena)
         drops[i].epoch = ring->epoch;
     }
     ring->drops = drops;
+    ring->n_write_fences = 0; /* a lost ring may have lifted them, so they prove nothing */
     for (size_t i = 0; i < ring->n_rows; i++) {
         rows[i] = ring->rows[i];
         if (rows[i].waits_for)

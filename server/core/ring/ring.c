@@ -16,6 +16,7 @@
 
 #include "proto/level.h"
 #include "proto/wire/steward_policy.h"
+#include "server/core/ring/archive_marks.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring_check.h"
@@ -110,6 +111,12 @@ static size_t strings_bytes(const struct wire_ring *w)
     for (size_t i = 0; i < w->n_placed; i++)
         n += w->placed[i].extra.len;
     n += w->auto_balance.extra.len;
+    for (size_t i = 0; i < w->n_write_fences; i++)
+        n +=
+            w->write_fences[i].low.len + w->write_fences[i].high.len + w->write_fences[i].extra.len;
+    for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
+        for (size_t k = 0; k < policy_of(&w->definitions[i])->n_archived; k++)
+            n += w->definitions[i].policy->archived[k].extra.len;
     for (size_t i = 0; i < w->n_trash; i++)
         n += w->trash[i].name.len + w->trash[i].by.len + w->trash[i].extra.len;
     for (size_t i = 0; i < w->n_drops; i++)
@@ -176,6 +183,33 @@ static void copy_trash(struct wire_ring *w, struct wire_trashed *to, uint8_t **t
         to[i].extra = slice_keep(text, to[i].extra);
     }
     w->trash = to;
+}
+
+static void copy_fences(struct wire_ring *w, struct wire_write_fence *to, uint8_t **text)
+{
+    for (size_t i = 0; i < w->n_write_fences; i++) {
+        to[i] = w->write_fences[i];
+        to[i].low = slice_keep(text, to[i].low);
+        to[i].high = slice_keep(text, to[i].high);
+        to[i].extra = slice_keep(text, to[i].extra);
+    }
+    w->write_fences = to;
+}
+
+/* After copy_buckets. */
+static void copy_marks(const struct wire_ring *w, struct wire_policy *policies,
+                       struct wire_archive_mark *to, uint8_t **text)
+{
+    for (size_t i = 0; w->definitions && i < w->n_buckets; i++) {
+        size_t n = policy_of(&w->definitions[i])->n_archived;
+
+        for (size_t k = 0; k < n; k++) {
+            to[k] = policies[i].archived[k];
+            to[k].extra = slice_keep(text, to[k].extra);
+        }
+        policies[i].archived = to;
+        to += n;
+    }
 }
 
 static void copy_limits(struct wire_ring *w, struct wire_limit *to, uint8_t **text)
@@ -342,6 +376,8 @@ static struct ring *ring_copy(const struct wire_ring *w)
     size_t deeds = reserve(&l, w->n_deeds, sizeof(struct wire_deed));
     size_t trash = reserve(&l, w->n_trash, sizeof(struct wire_trashed));
     size_t limits = reserve(&l, w->n_limits, sizeof(struct wire_limit));
+    size_t write_fences = reserve(&l, w->n_write_fences, sizeof(struct wire_write_fence));
+    size_t marks = reserve(&l, archive_marks_count(w), sizeof(struct wire_archive_mark));
     size_t placed = reserve(&l, w->n_placed, sizeof(struct wire_placed));
     size_t dropped = reserve(&l, 2 * w->dropped.n, sizeof(uint32_t));
     size_t members = reserve(&l, w->n_members, sizeof(struct wire_member));
@@ -380,6 +416,9 @@ static struct ring *ring_copy(const struct wire_ring *w)
     ring->wire.buckets = memcpy(base + buckets, w->buckets, w->n_buckets * sizeof(uint32_t));
     copy_buckets(&ring->wire, (struct bucket *)(base + definitions),
                  (struct wire_policy *)(base + policies), (uint32_t *)(base + dropped), &strings);
+    copy_marks(&ring->wire, (struct wire_policy *)(base + policies),
+               (struct wire_archive_mark *)(base + marks), &strings);
+    copy_fences(&ring->wire, (struct wire_write_fence *)(base + write_fences), &strings);
     copy_indexes(ring, (struct bucket *)(base + definitions),
                  (struct bucket_index *)(base + indexes), &strings);
     copy_deeds(&ring->wire, (struct wire_deed *)(base + deeds), &strings);
