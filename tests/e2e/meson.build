@@ -104,6 +104,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_import': [1, [quoitd, quoit_exe]],
     'restore_keys': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
+    'backup_remote': [3, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
@@ -214,6 +215,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'backup_follow',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
+    'backup_remote 2', 'backup_remote 3',
     'gateway_rights 1', 'restore_keys',
     'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.

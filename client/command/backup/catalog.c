@@ -91,23 +91,16 @@ static bool is_stranger(const char *name)
     return *name != '.' && chars_find(known, sizeof(known) / sizeof(known[0]), name) < 0;
 }
 
-/* Some remotes keep the empty folder of a deleted run. */
-static bool is_deleted(const struct catalog *a, const struct place_entry *run)
+static bool is_deleted(const struct catalog *a, const char *run)
 {
-    struct text inside = text_format("%s/", run->name);
-    struct text marker = text_format("%s" CATALOG_DELETED, inside.s);
+    struct text marker = text_format("%s/" CATALOG_DELETED, run);
 
-    if (!a->place.remote)
-        return access(place_path(&a->place, marker.s).s, F_OK) == 0;
-    while (run < a->files.at + a->files.n && strcmp(run->name, inside.s) < 0)
-        run++;
-    return run == a->files.at + a->files.n ||
-           !slice_begins(slice_str(run->name), slice_str(inside.s)) || may_exist(a, marker.s);
+    return a->place.remote ? may_exist(a, marker.s)
+                           : access(place_path(&a->place, marker.s).s, F_OK) == 0;
 }
 
-static bool note_entry(struct catalog *a, const struct place_entry *entry, size_t *cap)
+static bool note_entry(struct catalog *a, const char *name, size_t *cap)
 {
-    const char *name = entry->name;
     bool has_suffix = catalog_remote_run_ms(name) > 0;
     uint32_t number = run_named(name, has_suffix ? strrchr(name, '-') : "");
     uint32_t unfinished = run_named(name, CATALOG_UNFINISHED);
@@ -117,7 +110,7 @@ static bool note_entry(struct catalog *a, const struct place_entry *entry, size_
         a->unfinished = unfinished;
     else if (!number && is_stranger(name) && !(a->place.remote && !strcmp(name, LOG_FOLDER)))
         a->stranger = text_safe(name);
-    if (!number || is_deleted(a, entry) ||
+    if (!number || is_deleted(a, name) ||
         (has_suffix && !may_exist(a, text_format("%s/" CATALOG_COMPLETE, name).s)))
         return true;
     runs = array_grow(a->runs, cap, a->n_runs + 1, sizeof(*runs));
@@ -154,7 +147,7 @@ bool catalog_open(struct catalog *a, const char *path)
         !place_list(&a->place, "", a->place.remote ? CATALOG_RUN_PREFIX : NULL, &a->files))
         return place_failed(a);
     for (size_t i = 0; i < a->files.n; i++) {
-        if (!strchr(a->files.at[i].name, '/') && !note_entry(a, &a->files.at[i], &cap))
+        if (!strchr(a->files.at[i].name, '/') && !note_entry(a, a->files.at[i].name, &cap))
             return catalog_fail(a, "out of memory");
     }
     if (a->n_runs == 0)

@@ -27,6 +27,7 @@
 #define LOG_TAIL_BYTES 4096
 #define MESSAGE_BYTES 600u /* leaves room for a path in a struct text */
 #define LOG_TIME "2??[0-9]/[01]?/[0-3]? ??:??:?? "
+#define LOG_TIME_BYTES 20
 
 /* ---- starting ------------------------------------------------------------------------------ */
 
@@ -161,7 +162,7 @@ static struct text last_message(int log_fd)
         start += strcspn(tail, " \n"); /* not within a URL */
     for (char *c = start; *c; c++) {
         if (fnmatch(LOG_TIME "*", c, 0) == 0)
-            start = c + strlen(LOG_TIME);
+            start = c + LOG_TIME_BYTES;
         if (strchr("\n\r\t", *c))
             *c = ' ';
     }

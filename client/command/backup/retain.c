@@ -180,7 +180,8 @@ static bool is_garbage(const struct listing *all, const char *folder, uint64_t a
             !listing_find(all, text_format("%s/" CATALOG_COMPLETE, folder).s));
 }
 
-/* Removes the files of hidden runs and of abandoned uploads. What hides a run goes last. */
+/* Removes the files of hidden runs and of abandoned uploads. What hides a run goes last. In a
+ * run that was copied to a remote it stays: an empty folder would look like a damaged run. */
 static bool sweep(struct place *p, uint64_t abandoned_ms)
 {
     CLEANUP(listing_deinit) struct listing all = {0}, files = {0}, markers = {0};
@@ -189,9 +190,13 @@ static bool sweep(struct place *p, uint64_t abandoned_ms)
         return false;
     for (size_t i = 0; i < all.n; i++) {
         const char *name = all.at[i].name;
+        struct text folder = place_folder_of(name);
+        bool is_marker = fnmatch("*/" CATALOG_DELETED, name, 0) == 0;
 
-        if (!all.at[i].is_folder && is_garbage(&all, place_folder_of(name).s, abandoned_ms) &&
-            !listing_add(fnmatch("*/" CATALOG_DELETED, name, 0) == 0 ? &markers : &files, name, 0))
+        if (all.at[i].is_folder || !is_garbage(&all, folder.s, abandoned_ms) ||
+            (is_marker && catalog_remote_run_ms(folder.s) == 0))
+            continue;
+        if (!listing_add(is_marker ? &markers : &files, name, 0))
             return place_fail(p, "out of memory");
     }
     return place_remove(p, &files) && place_remove(p, &markers);
