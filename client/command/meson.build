@@ -76,6 +76,7 @@ quoit_sources = files(
   'admin/member_view.c', 'admin/bucket_policy.c',
   'backup/inspect.c', 'backup/compressor.c', 'backup/dump.c', 'backup/bucket_backup.c',
   'backup/staging.c', 'backup/upload.c', 'backup/retain.c',
+  'backup/consistent.c', 'backup/recopy.c', 'backup/last_backup.c',
   'backup/backup_args.c',
   'confirm.c', 'bench/bench_run.c', 'bench/bench_account_total.c', 'help.c', 'lock/process_tree.c',
   'lock/supervisor.c', 'many/cmd_many.c', 'quoit.c', 'range/cmd_del_range.c',

@@ -269,6 +269,21 @@ int quoit_bucket_set_feed(struct quoit *q, const struct quoit_bucket *bucket, ui
     return handle_wait_for(q, r, ret);
 }
 
+int quoit_note_backup(struct quoit *q, const uint32_t *ids, size_t n_ids, uint64_t age_ms,
+                      const struct quoit_options *options, struct quoit_result *ret)
+{
+    bool forgets = age_ms == QUOIT_BACKUP_FORGET;
+    struct wire_bucket_request asked = {.order =
+                                            forgets ? BUCKET_FORGET_BACKUP : BUCKET_NOTE_BACKUP,
+                                        .ids = ids,
+                                        .n_ids = n_ids,
+                                        .backup_age_ms = forgets ? 0 : age_ms};
+    struct wire_request req = {.op = OP_BUCKET, .u.bucket = &asked};
+
+    return handle_wait_for(
+        q, handle_submit_admin(q, &req, NULL, 0, options, handle_on_waited, NULL), ret);
+}
+
 int quoit_bucket_switch(struct quoit *q, enum quoit_switch_step step,
                         const struct quoit_bucket *bucket, uint32_t copy, uint64_t pause,
                         struct quoit_buckets *told, const struct quoit_options *options,

@@ -129,7 +129,7 @@ bool status_is_note(const struct quoit_problem *p)
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
            p->kind == PROBLEM_STANDBY ||
-           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_FENCE);
+           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_BACKUP_OLD);
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)
@@ -424,6 +424,7 @@ json_t *status_json(const struct quoit_status *s, const struct quoit_map *map,
         field_int("partitions", s->n_partitions),
         field_int("own_partitions", s->n_own_partitions),
         field_json("auto_balance", status_auto_balance_json(&s->auto_balance)),
+        field_known("backup_ms", s->backup_ms > 0, s->backup_ms),
         field_known("heal_after_ms", s->heal_after_ms > 0, s->heal_after_ms),
         field_known("trash_ms", s->trash_ms > 0, s->trash_ms),
         field_int("trash_drops", s->n_trashed),

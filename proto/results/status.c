@@ -354,6 +354,7 @@ static int fill_healing(const struct wire_status_result *from, struct arena *are
         list[i] = &all[i];
     }
     to->healing = list;
+    to->backup_ms = from->backup_ms;
     to->heal_after_ms = from->heal_after_ms;
     to->trash_ms = from->trash_ms;
     to->n_trashed = from->n_trashed;

@@ -381,7 +381,8 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
         (b && b->policy &&
          ((unsigned int)b->policy->every > PERIOD_YEAR || b->policy->base.n_unknown_fields)))
         pb_fail(r, -ERR_UNSUPPORTED);
-    if (r->error || ret->order == BUCKET_LIST)
+    if (r->error || ret->order == BUCKET_LIST || ret->order == BUCKET_NOTE_BACKUP ||
+        ret->order == BUCKET_FORGET_BACKUP)
         return;
     if (b) {
         Quoit__Bucket with_id = *b; /* a reader that has failed leaves the policy out */

@@ -134,6 +134,15 @@ groups:
             {{ $value | humanizePercentage }} of the scans and queries of {{ $labels.bucket }} read
             all partitions
           description: Name a key or prefix, or use a global index. `--explain` shows what is read.
+      - alert: QuoitBackupOld
+        expr: min by (job, bucket) (quoit_backup_age_seconds) > 2 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Bucket {{ $labels.bucket }} was last backed up {{ $value | humanizeDuration }} ago
+          description: >-
+            Check the backup job. If it was stopped on purpose, run `quoit backup --unmonitor`.
       - alert: QuoitQuotaForecast
         expr: >-
           min by (job, limit, bucket, first_part, user) (quoit_limit_full_in_seconds) <= 14 * 86400

@@ -98,6 +98,7 @@ core_lib = static_library('core', [
   'ring/bucket_cutover.c', 'request/cutover_pause.c', 'rebalancer/rebalancer_cutover.c',
   'ring/write_fence.c', 'ring/archive_marks.c', 'placement/fence_edit.c', 'request/fence_check.c',
   'membership/pending_work.c',
+  'ring/backup_times.c', 'membership/trouble_backup.c',
   'membership/trouble_pause.c', 'ring/indexes.c', 'placement/index_edit.c',
   'membership/trouble_index.c', 'report/index_state_summary.c', 'value/cluster_load.c',
   ],

@@ -16,9 +16,11 @@
 #include "client/command/admin/round_trip_view.h"
 #include "client/command/cli.h"
 #include "client/command/text/shell_quote.h"
+#include "proto/base/number.h"
 #include "proto/json/region_json.h"
 #include "proto/json/status_json.h"
 #include "proto/level.h"
+#include "proto/os/clocks.h"
 #include "proto/text/text.h"
 
 #define COUNT_TIMEOUT_MS 1500u /* a node counts for one second at most */
@@ -100,6 +102,9 @@ static void print_cluster(const struct quoit_status *s)
                text_counted(s->n_own_partitions, "partition").s);
     if (s->auto_balance.by)
         printf("the cluster rebalances itself %s\n", balance_show_auto(&s->auto_balance).s);
+    if (s->backup_ms)
+        printf("last backup: %s ago\n",
+               text_seconds(minus_u64(clock_wall_ms(), s->backup_ms) / 1000).s);
     if (s->level >= LEVEL_HEALING && s->heal_after_ms == 0)
         printf("self-healing is off: see quoit admin heal\n");
     if (s->n_trashed > 0)

@@ -11,10 +11,32 @@
 /* Passes that may find another bucket under the name; one switch costs one. */
 #define BUCKET_BACKUP_TRIES_MAX 4u
 #define NO_FEED "it has no change feed"
+/* A node that does not know a name asks a majority of the others for their newest ring. */
+#define UNKNOWN_NAME "no-such-bucket.asked-by-backup"
 
 static int out_of_memory(void)
 {
     return report_exit(CLI_ERROR, "backup: out of memory");
+}
+
+int bucket_backup_list(const struct cli *cli, struct quoit_buckets *told, struct quoit_result *ret)
+{
+    struct quoit_bucket one = {.name = cli->opt.of[OPT_BUCKET]};
+
+    if (one.name)
+        return quoit_buckets(cli->q, QUOIT_BUCKET_FIND, &one, told, NULL, ret);
+    (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &one.id, &cli_at_once, NULL);
+    return quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, told, NULL, ret);
+}
+
+struct bucket_backup *bucket_backup_add(struct backup *b, struct shares *shares,
+                                        const struct quoit_bucket *bucket)
+{
+    struct bucket_backup *s = &shares->at[shares->n++];
+
+    *s = (struct bucket_backup){.backup = b, .place = (unsigned)shares->n};
+    s->part.bucket = strdup(bucket->name);
+    return s->part.bucket ? s : NULL;
 }
 
 void bucket_backup_deinit(struct bucket_backup *s)
@@ -67,6 +89,7 @@ static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_i
     if (found == 0 && i < told.n_buckets) {
         wanted.id = *ret_id = told.buckets[i].id;
         s->request_id = told.states[i]->request_id;
+        s->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
         s->has_feed = told.states[i]->feed != 0 && !s->backup->ignores_feeds;
         if (is_written && wanted.id == s->part.bucket_id)
             found = definition_fetch(cli->q, &told, i, &definition, &r);
@@ -225,6 +248,7 @@ static int run_pass(struct bucket_backup *s, bool writes, struct buf *token, str
                         .keys = &b->manifest.keys,
                         .request_id = s->request_id,
                         .summer = writes ? s->summer : NULL,
+                        .hook = b->hook,
                         .has_digest = b->manifest.is_exact,
                         .horizon_ms = b->horizon_ms};
     int code;
@@ -295,6 +319,19 @@ int bucket_backup_write(struct bucket_backup *s)
         s->digest = 0;
     }
     return code;
+}
+
+int bucket_backup_append(struct bucket_backup *s, const struct quoit_event *events, size_t n)
+{
+    struct progress progress;
+    struct dump dump = {.cli = s->backup->cli,
+                        .progress = &progress,
+                        .staging = &s->backup->staging,
+                        .part = &s->part,
+                        .summer = s->summer};
+
+    progress_init(&progress, dump.cli, "backup");
+    return dump_events(&dump, events, n);
 }
 
 int bucket_backup_digest(struct bucket_backup *s)

@@ -13,7 +13,9 @@
 #include "client/command/backup/backup_args.h"
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/cmd_backup.h"
+#include "client/command/backup/consistent.h"
 #include "client/command/backup/inspect.h"
+#include "client/command/backup/last_backup.h"
 #include "client/command/backup/retain.h"
 #include "client/command/backup/users.h"
 #include "proto/base/c_string.h"
@@ -24,13 +26,6 @@
 /* A record that expires between two passes is no write. So a round does not compare those that
  * expire within twice the time of the last one, and this allowance for the nodes' clocks. */
 #define EXACT_SLACK_MS 2000u
-/* A node that does not know a name asks a majority of the others for their newest ring. */
-#define UNKNOWN_NAME "no-such-bucket.asked-by-backup"
-
-struct shares {
-    struct bucket_backup *at;
-    size_t n;
-};
 
 static void shares_deinit(struct shares *shares)
 {
@@ -77,23 +72,16 @@ static int list_buckets(struct backup *b, struct shares *ret)
     size_t first = 0;
 
     b->manifest.has_all_buckets = !one.name;
-    if (!one.name)
-        (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &one.id, &cli_at_once, NULL);
-    if (quoit_buckets(cli->q, one.name ? QUOIT_BUCKET_FIND : QUOIT_BUCKET_LIST,
-                      one.name ? &one : NULL, &told, NULL, &r) < 0)
+    if (bucket_backup_list(cli, &told, &r) < 0)
         return failed(cli, "backup: listing the buckets", &r);
     ret->at = calloc(told.n_buckets + 1, sizeof(*ret->at));
     if (!ret->at)
         return out_of_memory();
     for (size_t i = 0; i < told.n_buckets; i++) {
-        struct bucket_backup *s = &ret->at[ret->n];
-
         if (one.name && strcmp(one.name, told.buckets[i].name) != 0)
             continue;
         first = one.name ? i : 0;
-        *s = (struct bucket_backup){.backup = b, .place = (unsigned)++ret->n};
-        s->part.bucket = strdup(told.buckets[i].name);
-        if (!s->part.bucket)
+        if (!bucket_backup_add(b, ret, &told.buckets[i]))
             return out_of_memory();
     }
     return bucket_backup_check_permissions(b, told.buckets + first, ret->n);
@@ -223,14 +211,25 @@ static int collect(struct backup *b, const struct shares *shares)
     return m->n_parts > 0 ? CLI_OK : CLI_ERROR;
 }
 
-static int write_run(struct backup *b, const struct shares *shares, struct text *said)
+static void suggest_consistent(const struct backup *b, const struct shares *shares)
+{
+    bool has_strong = false;
+
+    for (size_t i = 0; i < shares->n; i++)
+        has_strong |= shares->at[i].is_strong;
+    if (has_strong && !b->manifest.is_exact && !b->cli->opt.of[OPT_CONSISTENT] && cli_talks(b->cli))
+        printf("Strong buckets " MANIFEST_TORN ": --consistent prevents that.\n");
+}
+
+static int write_run(struct backup *b, struct shares *shares, struct text *said)
 {
     int code = check_last_run(b);
 
     if (code == CLI_OK && b->manifest.has_all_buckets && !b->cli->opt.of[OPT_NO_USERS])
         code = write_users(b, said);
     if (code == CLI_OK)
-        code = write_buckets(b, shares);
+        code =
+            b->cli->opt.of[OPT_CONSISTENT] ? consistent_write(b, shares) : write_buckets(b, shares);
     if (code == CLI_OK)
         code = interrupted() ? CLI_INTERRUPTED : collect(b, shares);
     interrupt_catch_all(true); /* the exit code must tell whether the run counts */
@@ -269,7 +268,9 @@ static int add_run(struct backup *b, struct shares *shares, const char *path, st
     if (backup_args_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
                backup_args_implied(cli));
+    last_backup_report(cli, &b->manifest);
     code = inspect_tell_run(cli, &b->manifest, users.s);
+    suggest_consistent(b, shares);
     inspect_report_restore_check(cli, path);
     return code == CLI_OK ? retain_apply(cli, path) : code;
 }
@@ -290,6 +291,12 @@ static int cmd_backup(struct cli *cli)
     const char *const *of = cli->opt.of;
     const char *path = cli->opt.args[1];
 
+    if (of[OPT_UNMONITOR])
+        return last_backup_forget(cli);
+    if (cli->opt.n_args < 2)
+        return report_usage(cli, "backup needs %s", cli->verb->usage);
+    if (of[OPT_CONSISTENT] && of[OPT_EXACT])
+        return report_usage(cli, "backup: give either --consistent or --exact");
     if (backup_args_check(cli) != CLI_OK || retain_check(cli) != CLI_OK)
         return CLI_USAGE;
     if (of[OPT_FOLLOW])
@@ -312,7 +319,8 @@ const struct verb verb_backup = {
              "run is an incremental backup for buckets that have a change feed\n"
              "(`quoit admin bucket set NAME --feed 2d`), and a full backup for the others.\n\n"
              "The backup contains every write that was acknowledged at quorum before its last\n"
-             "run started. It may contain part of a transaction unless you give --exact, which\n"
+             "run started. It may contain part of a transaction unless you give --consistent,\n"
+             "which holds back transactions briefly and needs `admin`; or --exact, which\n"
              "needs writers to pause briefly. An incomplete run is ignored: after a failure or\n"
              "Ctrl-C, run the command again.\n\n"
              "--follow keeps running. It turns on missing change feeds, logs a restore point\n"
@@ -334,9 +342,9 @@ const struct verb verb_backup = {
                 "  quoit backup rclone:s3/backups/shop --retain 14d\n"
                 "  quoit backup /backups/shop --verify\n",
     .outputs = "table|json|jsonl",
-    .options =
-        OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_EXACT, OPT_FOLLOW,
-                OPT_CONSISTENT_EVERY, OPT_NO_USERS, OPT_RETAIN, OPT_VERIFY, OPT_LIST),
+    .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_CONSISTENT,
+                       OPT_EXACT, OPT_FOLLOW, OPT_CONSISTENT_EVERY, OPT_NO_USERS, OPT_RETAIN,
+                       OPT_UNMONITOR, OPT_VERIFY, OPT_LIST),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},
@@ -346,7 +354,6 @@ const struct verb verb_backup = {
              "      running, or writes kept interrupting --exact, 5 no node reachable,\n"
              "      7 permission denied, 9 DIR is not a backup, 10 a partition was unreadable",
     .see_also = "quoit restore, quoit export",
-    .min_args = 1,
     .max_args = 1,
     .run = cmd_backup,
 };

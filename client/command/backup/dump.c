@@ -128,6 +128,8 @@ static bool is_tick(struct dump *p)
     if (now_ns - p->tick_ns < DUMP_TICK_MS * 1000000ull)
         return false;
     p->tick_ns = now_ns;
+    if (p->hook.call)
+        p->hook.call(p->hook.ctx);
     return true;
 }
 
@@ -188,6 +190,15 @@ static int take_event(struct dump *p, const struct quoit_event *e)
                : CLI_OK;
 }
 
+int dump_events(struct dump *p, const struct quoit_event *events, size_t n)
+{
+    int code = begin(p);
+
+    for (size_t i = 0; i < n && code == CLI_OK; i++)
+        code = take_event(p, &events[i]);
+    return end(p, code);
+}
+
 static int feed_failed(struct dump *p, const char *token, const struct quoit_result *r)
 {
     const char *advice;
@@ -214,9 +225,8 @@ static int follow(struct dump *p, struct quoit_watch *watch, const char *token)
         if (r < 0)
             return feed_failed(p, token, &result);
         code = interrupted() ? CLI_INTERRUPTED : r == 0 ? take_event(p, &event) : CLI_OK;
-        if (code == CLI_OK && p->progress->shown &&
-            (r != 0 || p->n_records % DUMP_TICK_RECORDS == 0) && is_tick(p) &&
-            quoit_watch_progress(watch, &told) == 0)
+        if (code == CLI_OK && (r != 0 || p->n_records % DUMP_TICK_RECORDS == 0) && is_tick(p) &&
+            p->progress->shown && quoit_watch_progress(watch, &told) == 0)
             show(p, &told);
     }
     return code;

@@ -14,6 +14,12 @@ enum {
     DUMP_BUCKET_GONE = -3    /* dropped, or switched */
 };
 
+/* Called about ten times a second during a pass. It may send requests. */
+struct dump_hook {
+    void (*call)(void *ctx); /* NULL: there is none */
+    void *ctx;
+};
+
 struct dump {
     struct cli *cli;
     struct progress *progress;
@@ -22,6 +28,7 @@ struct dump {
     const struct key_range *keys;
     uint32_t request_id;   /* of the bucket, as in struct quoit_bucket_state */
     struct summer *summer; /* of the part's lines so far; NULL: nothing is written */
+    struct dump_hook hook;
     bool has_digest;
     uint64_t horizon_ms; /* the digest leaves out records that expire before this time */
 
@@ -39,5 +46,7 @@ struct dump {
 int dump_feed(struct dump *p, const char *token);
 /* The same for all records, without a token. */
 int dump_scan(struct dump *p);
+/* Appends events that the caller has read. */
+int dump_events(struct dump *p, const struct quoit_event *events, size_t n);
 
 #endif

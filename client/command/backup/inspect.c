@@ -72,6 +72,9 @@ static json_t *run_json(const struct cli *cli, const struct manifest *run)
         field_bool("all_buckets", run->has_all_buckets),
         FIELD_IF(!key_range_is_all(&run->keys), field_json("keys", key_range_json(&run->keys))),
         field_bool("exact", run->is_exact),
+        field_bool("consistent", run->barrier_ms > 0),
+        field_bool("torn", run->is_torn),
+        field_int("pause_ms", run->pause_ms),
         field_bool("users", run->users.name != NULL),
         field_int("bytes", totals_of(cli, run).n_bytes),
         field_json("buckets", buckets),
@@ -117,11 +120,17 @@ int inspect_tell_run(const struct cli *cli, const struct manifest *run, const ch
         return cli_json_print(cli, run_json(cli, run));
     if (cli->quiet)
         return CLI_OK;
-    printf("Run %" PRIu32 " is complete%s:\n", run->run, run->is_exact ? " and exact" : "");
+    printf("Run %" PRIu32 " is complete%s:\n", run->run,
+           run->is_exact     ? " and exact"
+           : run->barrier_ms ? " and consistent"
+           : run->is_torn    ? ", but " MANIFEST_TORN
+                             : "");
     for (size_t i = 0; i < run->n_parts; i++)
         screen_words("", 2, "%s", part_text(&run->parts[i]).s);
     if (!key_range_is_all(&run->keys))
         screen_words("", 0, "It holds only the keys with %s", key_range_text(&run->keys).s);
+    if (run->pause_ms > 0)
+        printf("Transactions were paused for %" PRIu32 " ms.\n", run->pause_ms);
     if (*users)
         screen_words("", 0, "%s", users);
     return CLI_OK;
@@ -187,12 +196,15 @@ static void add_row(struct table *table, const struct manifest *run, struct tota
 
     if (!key_range_is_all(&run->keys))
         text_append(&bucket, " %s", key_range_text(&run->keys).s);
-    table_row(table, "%" PRIu32 "\t%s\t%s\t%s\t%s\t%s\t%s", run->run,
+    table_row(table, "%" PRIu32 "\t%s\t%s\t%s%s\t%s\t%s\t%s", run->run,
               clock_text(run->began_ms, false, began),
               t.n_parts == 1 && !run->has_all_buckets ? bucket.s : text_count(t.n_parts).s,
               t.n_full == t.n_parts ? "full"
               : t.n_full == 0       ? "changes"
                                     : "both",
+              run->barrier_ms ? ", consistent"
+              : run->is_torn  ? ", torn"
+                              : "",
               text_count(t.n_lines).s, text_bytes(t.n_bytes).s, is_needed ? "yes" : "no");
 }
 
@@ -264,7 +276,7 @@ int inspect_list(const struct cli *cli, const char *path)
 {
     CLEANUP(catalog_close) struct catalog a = {0};
     int code = open_runs(cli, &a, path);
-    bool *is_needed, is_known, has_spare = false;
+    bool *is_needed, is_known, has_spare = false, has_torn = false;
     uint32_t foreign;
 
     if (code != CLI_OK)
@@ -280,6 +292,10 @@ int inspect_list(const struct cli *cli, const char *path)
         has_spare |= !is_needed[i];
     }
     code = print_runs(cli, &a, is_needed);
+    for (size_t i = 0; i < a.n_runs; i++)
+        has_torn |= a.runs[i].manifest && a.runs[i].manifest->is_torn;
+    if (has_torn && cli_talks(cli))
+        printf("A torn run " MANIFEST_TORN ": its --consistent has failed.\n");
     if (has_spare && cli_talks(cli))
         screen_words("", 0,
                      "The latest backup does not depend on the runs marked as not needed. To "

@@ -133,6 +133,28 @@ static bool choose_users(struct restore *r)
     return true;
 }
 
+/* Strong buckets fit together only if they come from the same consistent run. */
+static void note_torn(struct restore *r)
+{
+    const struct manifest *other = NULL;
+
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        const struct manifest *run = target_last(t).run;
+
+        if (t->definition.kind != QUOIT_BUCKET_STRONG)
+            continue;
+        if (run->is_torn) {
+            outcome_note(r, "run %" PRIu32 " " MANIFEST_TORN, run->run);
+            return;
+        }
+        if (other && other != run && (other->barrier_ms || run->barrier_ms)) {
+            outcome_note(r, "the strong buckets come from different runs, so they " MANIFEST_TORN);
+            return;
+        }
+        other = run;
+    }
+}
+
 /* Where the restore may take less, or older records, than the operator expects. A timer that has
  * backed up the empty successor of a lost cluster has made the newest run. */
 static void note_choice(struct restore *r)
@@ -164,6 +186,8 @@ static void note_instant(struct restore *r)
                      at->run->run, at->without_feed.s);
     if (at->may_split)
         outcome_note(r, "strong buckets " MANIFEST_TORN);
+    else
+        note_torn(r);
     if (at->ms > at->caught_up_ms + LAG_NOTED_MS)
         outcome_note(r, "the backup was lagging at that time, and may lack writes after %s",
                      text_moment(at->caught_up_ms).s);

@@ -105,12 +105,12 @@ static PyObject *status_tuple(const struct quoit_status *s)
             native_append(problems, Py_BuildValue("zNN", p->member ? p->member->name : NULL,
                                                   native_text(p->text), native_text(p->advice)));
     }
-    return Py_BuildValue("ssIINNNKsNN", WORD(verdicts, s->verdict), s->text, s->level,
-                         s->n_replicas, nodes, problems,
-                         nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
-                         (unsigned long long)s->heal_after_ms, s->lead,
-                         nodes && problems ? region_loss_list(s) : NULL,
-                         nodes && problems ? round_trip_list(s) : NULL);
+    return Py_BuildValue(
+        "ssIINNNKsNNK", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas, nodes,
+        problems, nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
+        (unsigned long long)s->heal_after_ms, s->lead,
+        nodes && problems ? region_loss_list(s) : NULL,
+        nodes && problems ? round_trip_list(s) : NULL, (unsigned long long)s->backup_ms);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

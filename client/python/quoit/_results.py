@@ -213,6 +213,7 @@ class Status:
     lead: the tag or region of the shared ring's primaries, or None.
     region_losses: one for each region, if zones like "eu/a" name at least two.
     round_trips: (zone, other zone, time) for each pair of zones that has been measured.
+    last_backup: when the oldest of the buckets' last backups began; None if there was none.
     """
 
     verdict: str
@@ -226,6 +227,7 @@ class Status:
     lead: str | None = None
     region_losses: tuple[RegionLoss, ...] = ()
     round_trips: tuple[tuple[str, str, timedelta], ...] = ()
+    last_backup: datetime | None = None
 
 
 def version(hlc: int, actor: int) -> str:
@@ -289,7 +291,8 @@ def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int,
     return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
                   tuple(told[6]), told[7] * _MS or None, told[8] or None,
                   tuple(RegionLoss(*loss) for loss in told[9]),
-                  tuple((a, b, timedelta(microseconds=us)) for a, b, us in told[10]))
+                  tuple((a, b, timedelta(microseconds=us)) for a, b, us in told[10]),
+                  moment(told[11]) if told[11] else None)
 
 
 @dataclass(frozen=True)

@@ -75,9 +75,10 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_PAUSE:
     case BUCKET_SWITCH: /* it changes grants */
         return of_cluster(RIGHT_ADMIN, "cutting over a bucket");
-    case BUCKET_NOTE_BACKUP:
+    case BUCKET_NOTE_BACKUP: /* admission also checks `read` for each bucket */
+        return of_no_right(NEED_USER, "recording a backup");
     case BUCKET_FORGET_BACKUP:
-        return of_cluster(RIGHT_ADMIN, "recording a backup");
+        return of_cluster(RIGHT_ADMIN, "ending the monitoring of backups");
     case BUCKET_RESUME:
         need.what = "resuming a bucket";
         return need;

@@ -131,6 +131,10 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
         r = trouble_of_regions(ring, arena, &out[n_told]);
         n_told += r > 0;
     }
+    if (r >= 0 && ring && n_told < LIMIT_PROBLEMS_MAX) {
+        r = trouble_of_backup(ring, status->now_ms, arena, &out[n_told]);
+        n_told += r > 0;
+    }
     return r < 0 ? r : (int)n_told;
 }
 
@@ -142,7 +146,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
            list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind != PROBLEM_STANDBY &&
-           (list[n_faults].kind < PROBLEM_COMPACTION || list[n_faults].kind > PROBLEM_FENCE) &&
+           (list[n_faults].kind < PROBLEM_COMPACTION || list[n_faults].kind > PROBLEM_BACKUP_OLD) &&
            (list[n_faults].kind < PROBLEM_INDEX_PAUSED || list[n_faults].kind > PROBLEM_CAPACITY) &&
            (list[n_faults].kind < PROBLEM_NEXT_PERIOD || list[n_faults].kind > PROBLEM_SKEW))
         n_faults++;

@@ -28,6 +28,9 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
 int trouble_of_regions(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret);
 /* trouble_pause.c: the same for the oldest write fence. ring: may be NULL. */
 int trouble_of_fences(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret);
+/* trouble_backup.c: the same for PROBLEM_BACKUP_OLD. */
+int trouble_of_backup(const struct wire_ring *ring, uint64_t now_ms, struct arena *arena,
+                      struct wire_problem *ret);
 /* trouble_pause.c: the same for a bucket whose pause lasts. */
 int trouble_of_pause(const struct wire_status_result *status, const struct wire_ring *ring,
                      struct arena *arena, struct wire_problem *ret);

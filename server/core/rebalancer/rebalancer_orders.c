@@ -52,6 +52,7 @@
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/trash_edit.h"
 #include "server/core/ring/action_log.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
@@ -106,6 +107,8 @@ _Static_assert(LIMIT_JOB_TEXT_BYTES <= LIMIT_DEED_TEXT_BYTES, "an order's text f
 /* The ring that makes a change also records it, so the history has it exactly once. */
 static int record(struct job_edit *edit, const struct rebalancer_order_held *o, uint64_t wall_ms)
 {
+    if (o->order == ORDER_BUCKET && o->bucket.order == BUCKET_NOTE_BACKUP)
+        return 0; /* these would displace the operators' changes */
     return action_log_add_change(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
                                  edit->arena);
 }
@@ -303,6 +306,10 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
 
+    if (o->order == ORDER_BUCKET && backup_times_is_order(&o->bucket))
+        return backup_times_change(&edit->next, &o->bucket, r->wall_ms, edit->arena) < 0
+                   ? -ERR_NO_MEMORY
+                   : 0;
     if (o->order == ORDER_BUCKET)
         return edit_bucket(edit, r);
     if (o->order == ORDER_TRASH)
@@ -425,7 +432,7 @@ static int begin_bucket(struct rebalancer_order_held *o, const struct wire_bucke
     struct wire_request copy = {.op = OP_BUCKET, .u.bucket = order};
     int rc = keep_request(o, &copy);
 
-    assert(bucket_name_is_valid(order->bucket.name));
+    assert(backup_times_is_order(order) || bucket_name_is_valid(order->bucket.name));
     if (rc == 0)
         o->bucket = *copy.u.bucket;
     return rc;
@@ -504,6 +511,8 @@ static int judge_definitions(struct rebalancer *r)
         rc = fence_edit_change(&e, &o->fence);
     else if (o->order == ORDER_TRASH)
         rc = trash_edit_order(&e, &o->trash);
+    else if (backup_times_is_order(&o->bucket))
+        rc = backup_times_change(&ring, &o->bucket, r->wall_ms, &arena);
     else
         rc = partitions_judge_bucket(&e, &o->bucket);
     arena_deinit(&arena);

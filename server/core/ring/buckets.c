@@ -12,6 +12,7 @@
 
 #include "proto/base/array.h"
 #include "proto/level.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
@@ -271,6 +272,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 
 uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
+    if (backup_times_is_order(order))
+        return LEVEL_BACKUP_TIMES;
     if (order->order >= BUCKET_CREATE_OWN)
         return LEVEL_PARTITIONS;
     return order->order == BUCKET_CREATE ? level_of_kind(order->bucket.kind) : LEVEL_BUCKETS;

@@ -224,6 +224,21 @@ static int check_free(struct auth *d, const struct wire_request *req)
     return 0;
 }
 
+/* Only a user who could have taken a backup may report one. */
+static int check_backup(struct auth *d, const struct wire_bucket_request *order, struct need *need,
+                        const struct ring *ring)
+{
+    for (size_t i = 0; i < order->n_ids; i++) {
+        *need = (struct need){.scope = NEED_BUCKET,
+                              .rights = RIGHT_READ,
+                              .bucket = order->ids[i],
+                              .what = need->what};
+        if (permissions_lacking(d->user, need))
+            return refuse_right(d, need, RIGHT_READ, ring);
+    }
+    return 0;
+}
+
 static int check_user(struct auth *d, struct wire_request *req, struct need *need,
                       const struct ring *ring)
 {
@@ -244,6 +259,8 @@ static int check_user(struct auth *d, struct wire_request *req, struct need *nee
         return narrow_changes(d, req, need);
     if (req->op == OP_TXN)
         return check_txn(d, &req->u.txn, need, ring);
+    if (req->op == OP_BUCKET && req->u.bucket->order == BUCKET_NOTE_BACKUP)
+        return check_backup(d, req->u.bucket, need, ring);
     return op_writes(req->op) && !may_read(d, &req->key) ? AUTH_BLIND : 0;
 }
 

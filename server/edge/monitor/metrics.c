@@ -14,6 +14,7 @@
 #include "proto/json/status_json.h"
 #include "proto/os/clocks.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
@@ -423,6 +424,20 @@ static void write_ring(struct prometheus *p, const struct control *c)
               (double)c->usage.load.now.pause_us / 1e6);
 }
 
+static void write_backups(struct prometheus *p, const struct wire_ring *ring, uint64_t wall_ms)
+{
+    prom_head(p, METRIC_GAUGE, "quoit_backup_age_seconds",
+              "Time since each bucket's last backup began, plus up to 10 minutes.");
+    for (size_t i = 0; ring && i < ring->n_buckets; i++) {
+        uint64_t ms = backup_times_at(ring, i);
+
+        if (ms)
+            prom_series(p, "{bucket=\"%s\"} %" PRIu64,
+                        prom_escape(wire_ring_bucket(ring, i).name).s,
+                        minus_u64(wall_ms, ms) / 1000);
+    }
+}
+
 static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
 {
     uint64_t n = 0, n_unsplit = 0;
@@ -561,6 +576,8 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     write_scrub(&p, &c->scrub);
     write_ring(&p, c);
     write_partitions(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL);
+    write_backups(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL,
+                  loop_wall_ms(c->admin.loop));
     write_capacity(&p, c);
     arena_init(&arena, STATUS_ARENA_BYTES);
     metrics_write_buckets(&p, c, &arena);

@@ -124,6 +124,8 @@ admin bucket copy new copied --by range --yes
 admin bucket resume new
 backup {root}/backup -b new
 backup {root}/backup -b new --exact
+backup {root}/backup -b new --consistent
+backup --unmonitor
 admin bucket drop new --yes
 archive -b daily --older-than 20d {root}/archive -c quorum -> No period is due
 restore {root}/backup -b new

@@ -11,6 +11,7 @@
 #include "server/core/access/access_change.h"
 #include "server/core/access/permissions.h"
 #include "server/core/placement/key_bounds.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/value/format_units.h"
 #include "server/edge/control/cluster/cluster.h"
@@ -155,14 +156,20 @@ static void say_layout(struct words *w, const struct wire_layout *layout, enum p
 static void say_bucket(struct words *w, const struct wire_bucket_request *req)
 {
     static const char *const verbs[] = {
-        [BUCKET_CREATE] = "bucket create ",  [BUCKET_SET] = "bucket set ",
-        [BUCKET_DROP] = "bucket drop ",      [BUCKET_CREATE_OWN] = "bucket create ",
-        [BUCKET_SET_POLICY] = "bucket set ", [BUCKET_SET_FEED] = "bucket set ",
-        [BUCKET_NOTE_BACKUP] = "backup ",    [BUCKET_FORGET_BACKUP] = "backup forget ",
-        [BUCKET_PAUSE] = "bucket pause ",    [BUCKET_SWITCH] = "bucket switch ",
+        [BUCKET_CREATE] = "bucket create ",     [BUCKET_SET] = "bucket set ",
+        [BUCKET_DROP] = "bucket drop ",         [BUCKET_CREATE_OWN] = "bucket create ",
+        [BUCKET_SET_POLICY] = "bucket set ",    [BUCKET_SET_FEED] = "bucket set ",
+        [BUCKET_NOTE_BACKUP] = "backup of ids", [BUCKET_FORGET_BACKUP] = "backup unmonitor ids",
+        [BUCKET_PAUSE] = "bucket pause ",       [BUCKET_SWITCH] = "bucket switch ",
         [BUCKET_RESUME] = "bucket resume "};
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
+    if (backup_times_is_order(req)) {
+        say(w, "%s", verbs[req->order]);
+        for (size_t i = 0; i < req->n_ids; i++)
+            say(w, " %u", req->ids[i]);
+        return;
+    }
     say_word(w, verbs[req->order], req->bucket.name);
     say(w, "%s", req->is_now ? " --now" : "");
     if (creates && req->bucket.kind == BUCKET_STRONG)

@@ -10,6 +10,7 @@
 #include "server/core/membership/size_skew.h"
 #include "server/core/membership/trouble.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/regions.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/txn_homes.h"
@@ -231,6 +232,7 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
                                     .n_candidates = look_for_candidates(admin->cluster, candidates),
                                     .level = wire->level,
                                     .level_possible = levels_possible(admin->cluster)};
+    ret->backup_ms = backup_times_oldest(wire);
     ret->heal_after_ms = wire->heal_after_ms;
     ret->trash_ms = wire->trash_ms;
     ret->n_trashed = (uint32_t)wire->n_trash;
