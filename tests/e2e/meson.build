@@ -203,6 +203,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'gateway_keys', 'gateway_outcomes 1', 'nearest', 'pushdown',
     'backup_consistent 1',
     'patch', 'python_cache', 'python_dbapi', 'http_page',
+    'backup_remote 1',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',

@@ -38,6 +38,8 @@ class ObjectStore:
                     **remote("s3", type="s3", provider="SeaweedFS", env_auth="false",
                              access_key_id=KEY, secret_access_key=SECRET, region="us-east-1",
                              endpoint=f"http://{HOST}:{self.ports['s3.port']}")}
+        # Like any S3 server, a healthy one sometimes answers 500.
+        self.env.update(RCLONE_RETRIES="3", RCLONE_LOW_LEVEL_RETRIES="2")
 
     def __enter__(self):
         self.start()

@@ -153,7 +153,7 @@ bool catalog_open(struct catalog *a, const char *path)
     if (a->n_runs == 0)
         return true;
     qsort(a->runs, a->n_runs, sizeof(*a->runs), compare_runs);
-    expect_matching(a, a->runs[a->n_runs - 1].name, MANIFEST_NAME);
+    expect_matching(a, a->runs[a->n_runs - 1].name, "*.json");
     expect_matching(a, a->runs[a->n_runs - 1].name, "*.token");
     expect_matching(a, "*", MANIFEST_NAME);
     return true;
