@@ -67,7 +67,7 @@ verbs = {
 # All of the command that is neither a verb's file nor in one of the libraries below.
 quoit_sources = files(
   'archive/archive_period.c', 'archive/archive_reader.c', 'archive/period_cache.c',
-  'archive/period_page.c', 'backup/archived_copy.c',
+  'archive/period_page.c', 'backup/archived_copy.c', 'restore/archived.c',
   'admin/activity.c', 'admin/request_recorder.c',
   'admin/change.c', 'admin/cluster_mismatch.c', 'admin/job.c', 'admin/partition_options.c',
   'admin/plan_view.c',

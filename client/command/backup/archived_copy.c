@@ -17,32 +17,34 @@ uint64_t archived_copy_id(const struct quoit_policy *policy, uint32_t period)
 }
 
 /* Concurrent attempts may share an id. Only one under the last fence can have set the mark. */
-bool archived_copy_open(struct archived_copy *ret, const char *place, const char *period,
-                        uint64_t id)
+const struct manifest *archived_copy_find(struct catalog *c, const char *period, uint64_t id)
 {
-    struct catalog *c = &ret->catalog;
-    struct text damage = {""};
+    const struct manifest *found = NULL;
+    struct text why = text_format("%s holds %s", c->path, c->n_runs == 0 ? "no copy of it" : "only an older copy, or one of another bucket or cluster");
 
-    ret->path = archived_copy_path(place, period);
-    if (!catalog_open(c, ret->path.s))
-        return false;
     for (size_t i = 0; i < c->n_runs; i++) {
         const struct manifest *m = catalog_at(c, i);
 
         if (!m)
-            damage = c->why;
+            why = c->why;
         else if (id && m->archive_id == id && m->n_parts == 1 &&
                  slice_equal(buf_slice(&m->keys.start), slice_str(period)) &&
-                 (!ret->link.run || m->fence > ret->link.run->fence))
-            ret->link = (struct link){m, m->parts};
+                 (!found || m->fence > found->fence))
+            found = m;
     }
-    if (ret->link.run)
-        return true;
-    if (*damage.s)
-        return catalog_fail(c, "%s", damage.s);
-    return catalog_fail(c, "%s holds %s", c->path,
-                        c->n_runs == 0 ? "no copy of it"
-                                       : "only an older copy, or one of another bucket or cluster");
+    if (!found)
+        c->why = why;
+    return found;
+}
+
+bool archived_copy_open(struct archived_copy *ret, const char *place, const char *period,
+                        uint64_t id)
+{
+    ret->path = archived_copy_path(place, period);
+    if (catalog_open(&ret->catalog, ret->path.s))
+        ret->link.run = archived_copy_find(&ret->catalog, period, id);
+    ret->link.part = ret->link.run ? ret->link.run->parts : NULL;
+    return ret->link.run != NULL;
 }
 
 void archived_copy_close(struct archived_copy *copy)

@@ -16,6 +16,8 @@ struct archived_copy {
 struct text archived_copy_path(const char *place, const char *period);
 /* The id of the period's mark, or 0. `policy` may be NULL. */
 uint64_t archived_copy_id(const struct quoit_policy *policy, uint32_t period);
+/* In the catalog of PLACE/PERIOD. NULL with its `why`. */
+const struct manifest *archived_copy_find(struct catalog *c, const char *period, uint64_t id);
 /* Fills the zeroed *ret, which is to be closed also after a failure. False with catalog.why. */
 bool archived_copy_open(struct archived_copy *ret, const char *place, const char *period,
                         uint64_t id);

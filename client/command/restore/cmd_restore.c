@@ -76,10 +76,17 @@ static bool choose_state(struct restore *r, uint32_t number)
     struct catalog *a = &r->catalog;
     const struct links *lasts = &r->instant.lasts;
 
-    if (!catalog_open(a, r->cli->opt.args[1]))
+    if (!catalog_open(a, r->cli->opt.args[1]) || !archived_enter(r))
         return false;
     if (r->at_ms == INSTANT_LATEST) {
+        const struct manifest *copy;
+
         r->run = catalog_manifest(a, number);
+        copy = r->run && !number ? archived_choose(r) : NULL;
+        if (copy) {
+            r->run = copy;
+            number = copy->run;
+        }
         if (!r->run || !adopt_keys(r, number > 0))
             return false;
     }

@@ -59,6 +59,7 @@ struct restore {
     uint64_t at_ms; /* of --at, or INSTANT_LATEST */
     struct instant instant;
     struct catalog catalog;
+    struct text period_path; /* the catalog's, after archived_enter */
     const struct manifest *run;
     struct target *targets;
     size_t n_targets;
@@ -174,5 +175,12 @@ int outcome_refuse(const struct restore *r);
 void outcome_of_bucket(struct restore *r, const struct target *t);
 /* Prints the result of a restore that ends with `code`, and returns the exit code. */
 int outcome_end(struct restore *r, int code);
+
+/* ---- archived.c ---- */
+
+/* If the catalog has no runs and --prefix names a period, opens that period's folder instead. */
+bool archived_enter(struct restore *r);
+/* If r->run is one of several copies of a period: the one that the cluster's mark names, or NULL. */
+const struct manifest *archived_choose(struct restore *r);
 
 #endif
