@@ -154,7 +154,9 @@ int archive_reader_open(struct cli *cli, struct archive_reader **ret)
     struct archive_reader *a;
     struct quoit_result r;
 
-    if (!cli->opt.of[OPT_ARCHIVE])
+    if (cli->opt.of[OPT_LIVE] && !cli->in_shell && opt_is_typed(&cli->opt, OPT_ARCHIVE))
+        return report_usage(cli, "--live leaves out what --archive reads: give one of them");
+    if (!cli->opt.of[OPT_ARCHIVE] || cli->opt.of[OPT_LIVE])
         return CLI_OK;
     if (!*cli->opt.of[OPT_ARCHIVE])
         return report_usage(cli, "%s: the name of the archive is empty", cli->verb->name);

@@ -106,8 +106,8 @@ def pages(c, options):
 
 def queries_and_exports_give_the_same_rows_before_and_after(c):
     b = Bucket(c, "e", [], "--parts 2 --feed 1h")
-    c.run("admin index create e by_tag .tag")
-    c.run("admin index create e by_next .next --global")
+    c.run("admin index create -b e by_tag .tag")
+    c.run("admin index create -b e by_next .next --global")
     file = c.root / "e.jsonl"
     file.write_text("".join(json.dumps(r) + "\n" for r in records()))
     c.run(f"import -b e {file}")
@@ -233,9 +233,9 @@ def a_slow_rival_does_not_replace_the_copy_that_counts(c):
 def a_dead_node_needs_quorum_and_a_user_needs_all_keys(_):
     with rig.cluster(3, tls=True) as c:
         b = Bucket(c, "down", [FIRST])
-        c.run("admin user add ann")
-        c.run("admin user grant ann admin -b down")
-        c.run(f"admin user grant ann read -b down --prefix {FIRST}:k1")
+        c.run("admin role add some admin -b down")
+        c.run(f"admin role grant some read -b down --prefix {FIRST}:k1")
+        c.run("admin user add ann --role some")
         equal(c.quoit(0, *b.line.split(), user="ann").returncode, DENIED)
         c.stop([2], signal.SIGKILL)
         has(" ".join(b.archive("-t", "5s", ok=PARTIAL).split()), "`-c quorum` works")

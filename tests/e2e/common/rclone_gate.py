@@ -15,7 +15,8 @@ exec {rclone} "$@"
 """
 # Conditions for sh. {calls} is a file with a line for each call so far, including this one.
 UPLOAD = '[ "$1" = move ]'
-READ_BACK = '[ "$1" = lsf ] && grep -q ^move {calls}'
+COMPLETE = "grep -q complete$ {calls}"
+READ_BACK = '[ "$1" = lsf ] && ' + COMPLETE
 
 
 def call_number(n):
