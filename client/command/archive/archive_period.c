@@ -109,6 +109,8 @@ static int give_up(const struct attempt *a, int code)
                            a->what.s, a->cli->opt.of[OPT_BUCKET], a->period->name.s);
     if (is_marked(a))
         return report_exit(ARCHIVE_PERIOD_TAKEN, "%s has been archived meanwhile.", a->what.s);
+    if (code == CLI_UNKNOWN)
+        return code;
     return report_exit(code, "%s was not archived, and nothing of it was erased.", a->what.s);
 }
 

@@ -137,10 +137,11 @@ static int cmd_archive(struct cli *cli)
     if (code != CLI_OK || !policy)
         return code;
     if (policy->keep_ms && policy->keep_ms <= age_ms)
-        return report_exit(CLI_SAFETY,
-                           "archive: refused: the bucket's --keep %s drops periods before they "
-                           "are due. `quoit admin bucket set %s --keep forever` ends that.",
-                           ttl_show(policy->keep_ms).s, cli->opt.of[OPT_BUCKET]);
+        return report_exit(
+            CLI_SAFETY,
+            "archive: refused: the bucket's retention of %s drops periods before they "
+            "are due. `quoit admin bucket set %s --keep forever` ends that.",
+            ttl_show(policy->keep_ms).s, cli->opt.of[OPT_BUCKET]);
     code = find_due(cli, policy, age_ms, &due);
     return code == CLI_OK ? archive_all(cli, &due) : code;
 }

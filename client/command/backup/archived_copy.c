@@ -20,7 +20,10 @@ uint64_t archived_copy_id(const struct quoit_policy *policy, uint32_t period)
 const struct manifest *archived_copy_find(struct catalog *c, const char *period, uint64_t id)
 {
     const struct manifest *found = NULL;
-    struct text why = text_format("%s holds %s", c->path, c->n_runs == 0 ? "no copy of it" : "only an older copy, or one of another bucket or cluster");
+    struct text why =
+        text_format("%s holds %s", c->path,
+                    c->n_runs == 0 ? "no copy of it"
+                                   : "only an older copy, or one of another bucket or cluster");
 
     for (size_t i = 0; i < c->n_runs; i++) {
         const struct manifest *m = catalog_at(c, i);

@@ -6,7 +6,6 @@
 
 import itertools
 import json
-import os
 import shutil
 import signal
 import sys
@@ -38,7 +37,7 @@ SELECT a._key, b.n FROM e a LEFT JOIN e b ON a.next = b._key WHERE a.tag = 't0'
 SELECT a._key, b.n + 1 FROM e a JOIN e b ON a.next = b._key ORDER BY 1
 SELECT count(*), sum(a.n * b.n) FROM e a JOIN e b ON a.tag = b.tag
 SELECT substr(_key, 1, 10), count(DISTINCT n) FROM e GROUP BY 1 HAVING count(*) > 1
-SELECT _key FROM e USE INDEX (by_next) WHERE next = '{LAST}:k5' ORDER BY _key
+SELECT _key FROM e WHERE next = '{LAST}:k5' ORDER BY _key
 """.strip().splitlines()
 
 
@@ -56,7 +55,7 @@ class Bucket:
 
     def held(self, condition):
         return Held([self.c.command, "-e", self.c.address(0), *self.line.split()],
-                    {"PATH": os.environ["PATH"], **rig.ENV}, condition)
+                    rig.ENV, condition)
 
     def count(self, where="", place=None):
         return int(self.c.run(f"query --archive {place or self.place}",
@@ -111,7 +110,6 @@ def queries_and_exports_give_the_same_rows_before_and_after(c):
     file = c.root / "e.jsonl"
     file.write_text("".join(json.dumps(r) + "\n" for r in records()))
     c.run(f"import -b e {file}")
-    wait_until("the index has caught up", lambda: len(c.run("query", QUERIES[-1]).split()) == 4)
     lines = [["query", "-o", "jsonl", q] for q in QUERIES] + [
         f"export -b e --jsonl {more}".split() for more in ("", f"--start {FIRST}:k3 --end {LAST}")]
     before, paged = [c.run(*line) for line in lines], pages(c, "")
@@ -122,6 +120,8 @@ def queries_and_exports_give_the_same_rows_before_and_after(c):
         check(rows and c.run(*line, "--archive", b.place) == rows, f"{line} has other rows")
     check(pages(c, f"--archive {b.place}") == paged, "the pages differ")
     check(c.quoit(0, "query", QUERIES[0]).returncode > 0, "it reads without the archive")
+    indexed = QUERIES[-1].replace("WHERE", "USE INDEX (by_next) WHERE")
+    has(c.run(f"query --archive {b.place}", indexed, ok=REFUSED), "global indexes")
     equal(b.archive(), "No period is due.\n")
     with Terminal([c.command, "-e", c.address(0), "--archive", b.place]) as shell:
         shell.until(PROMPT)
@@ -169,7 +169,7 @@ def what_would_lose_or_leak_records_is_refused(c):
     c.run("admin tag n0 eu tag n1 eu tag n2 eu --yes")
     b, kept = Bucket(c, "pinned", [FIRST], "--on eu"), Bucket(c, "kept", [], "--keep 30d")
     c.refuses([(b.line, REFUSED, "is pinned to eu"), (b.line + " --on e,u", REFUSED, "pinned"),
-               (kept.line, REFUSED, "--keep 30d drops periods"),
+               (kept.line, REFUSED, "retention of 30 d drops periods"),
                (b.line.replace("-b pinned", "-b default"), REFUSED, "has no periods"),
                (b.line.replace("30d", "30"), USAGE, "with its unit"),
                (b.line + " -c one", USAGE, "may lack writes"),

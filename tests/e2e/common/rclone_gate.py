@@ -4,37 +4,32 @@ import shutil
 import subprocess
 
 from harness import START_S, wait_until
+from remote_site import SCRIPT
 from rig.folders import scratch
 
-SCRIPT = """#!/bin/sh
-echo "$*" >>{folder}/calls
-if {condition} && mkdir {folder}/reached 2>/dev/null; then
-    while [ -e {folder}/closed ]; do sleep 0.02; done
-fi
-exec {rclone} "$@"
-"""
-# Conditions for sh. {calls} is a file with a line for each call so far, including this one.
+# Conditions for sh.
 UPLOAD = '[ "$1" = move ]'
-COMPLETE = "grep -q complete$ {calls}"
+COMPLETE = "grep -q complete$ calls"
 READ_BACK = '[ "$1" = lsf ] && ' + COMPLETE
 
 
 def call_number(n):
-    return f"[ $(wc -l <{{calls}}) = {n} ]"
+    return f"[ $N = {n} ]"
 
 
 class Held:
-    """Returns once the command is held, or has ended."""
+    """Returns once the command is held, or has ended. Several may be held at a time."""
 
     def __init__(self, command, env, condition):
         self.folder = folder = scratch()
         (folder / "closed").touch()
-        (folder / "rclone").write_text(SCRIPT.format(
-            folder=folder, condition=condition.format(calls=folder / "calls"),
-            rclone=shutil.which("rclone", path=env["PATH"])))
+        (folder / "rclone").write_text(SCRIPT)
         (folder / "rclone").chmod(0o700)
-        self.process = subprocess.Popen(command, env={**env, "PATH": f"{folder}:{env['PATH']}"},
-                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        env = {**env, "PATH": f"{folder}:{env['PATH']}", "CALLS": "calls",
+               "REAL": shutil.which("rclone", path=env["PATH"]),
+               "HOOK": f"{condition} && touch reached && while [ -e closed ]; do sleep 0.02; done"}
+        self.process = subprocess.Popen(command, env=env, cwd=folder, text=True,
+                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         wait_until("the command is held",
                    lambda: (folder / "reached").exists() or self.process.poll() is not None)
 
