@@ -145,7 +145,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 
 # The files of a backup.
 backup_lib = static_library('quoitbackup', [
-    'backup/place.c', 'backup/remote.c', 'backup/rclone.c', 'backup/spool.c',
+    'place/place.c', 'place/remote.c', 'place/rclone.c', 'place/spool.c',
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
     'backup/key_range.c', 'backup/archive_marks.c',
     'backup/instant.c', 'backup/log_reader.c', 'backup/segment.c',

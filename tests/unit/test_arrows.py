@@ -178,8 +178,11 @@ ROOMS = {
     "client/command": ("proto/api", "proto/text", "proto/json", "client/command/text"),
     "client/command/admin": COMMAND + ("client/command/index/view.h",
                                        "client/command/limit/view.h",),
-    "client/command/archive": COMMAND + ("client/command/backup", "client/library/local_source.h"),
+    "client/command/archive": COMMAND + ("client/command/backup", "client/library/local_source.h",
+                                         "client/command/place"),
+    "client/command/place": COMMAND + ("proto/tls/secret_file.h",),
     "client/command/backup": COMMAND + (
+        "client/command/place",
         "client/command/watch/feed_loop.h",
         "client/command/import", "client/command/users/permissions.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
@@ -189,6 +192,7 @@ ROOMS = {
                                       "client/command/admin/bucket_policy.h",
                                       "client/command/watch/feed_loop.h"),
     "client/command/follow": COMMAND + (
+        "client/command/place",
         "client/command/backup", "client/command/watch/feed_loop.h", "proto/tls/secret_file.h"),
     "client/command/gateway": COMMAND + ("client/command/users/view.h", "client/sql/no_sqlite.h",
                                          "proto/tls", "client/command/query/printer.h"),

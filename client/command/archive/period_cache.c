@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "client/command/backup/spool.h"
+#include "client/command/place/spool.h"
 #include "proto/base/fnv.h"
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"

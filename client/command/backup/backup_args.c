@@ -6,7 +6,7 @@
 #include <libgen.h>
 #include <unistd.h>
 
-#include "client/command/backup/place.h"
+#include "client/command/place/place.h"
 
 static bool is_missing(const char *path)
 {

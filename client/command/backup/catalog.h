@@ -3,7 +3,7 @@
  *
  *     DIR/run-000007/manifest.json, 001-orders.jsonl.zst, 001-orders.token, users.json
  *     DIR/run-000008.unfinished/     still being written (staging.h); always ignored
- *     DIR/run-000009-SUFFIX/         written to a remote (upload.h); ignored without CATALOG_COMPLETE
+ *     DIR/run-000009-SUFFIX/         written to a remote (upload.h); needs CATALOG_COMPLETE
  *
  * A remote has no lock, so concurrent runs may share a number. They are ordered by their suffixes,
  * which begin with the time, and a checksum tells which is a parent. A file may be stored in
@@ -24,7 +24,7 @@
 #define QUOIT_CLIENT_BACKUP_CATALOG_H
 
 #include "client/command/backup/manifest.h"
-#include "client/command/backup/place.h"
+#include "client/command/place/place.h"
 
 #define CATALOG_RUN_PREFIX "run-"
 #define CATALOG_UNFINISHED ".unfinished"

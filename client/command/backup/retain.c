@@ -207,7 +207,7 @@ static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
     size_t n_hidden = 0;
 
     if (!mark_window(a, time_ago(window_ms(cli)), is_needed) ||
-        (memchr(is_needed, false, a->n_runs) && !are_intact(a, is_needed)))
+        (memchr(is_needed, 0, a->n_runs) && !are_intact(a, is_needed)))
         return false;
     for (size_t i = a->n_runs; i-- > 0;) {
         if (!is_needed[i] && !hide(&a->place, a->runs[i].name))

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/command/backup/remote.h"
+#include "client/command/place/remote.h"
 #include "proto/os/clocks.h"
 
 bool upload_begin(struct upload *u, const char *path, uint32_t run)

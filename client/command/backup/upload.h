@@ -9,8 +9,8 @@
 #define QUOIT_CLIENT_BACKUP_UPLOAD_H
 
 #include "client/command/backup/catalog.h"
-#include "client/command/backup/rclone.h"
-#include "client/command/backup/spool.h"
+#include "client/command/place/rclone.h"
+#include "client/command/place/spool.h"
 
 #define UPLOADS_MAX 2u /* at a time; each is a process, and a piece in the spool */
 

@@ -6,9 +6,9 @@
 #ifndef QUOIT_CLIENT_FOLLOW_LOG_WRITER_H
 #define QUOIT_CLIENT_FOLLOW_LOG_WRITER_H
 
-#include "client/command/backup/place.h"
 #include "client/command/backup/segment.h"
 #include "client/command/follow/background.h"
+#include "client/command/place/place.h"
 
 /* The caller adds no more blocks once this much is waiting. */
 #define LOG_WRITER_BYTES_MAX (64u << 20)

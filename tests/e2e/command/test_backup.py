@@ -413,7 +413,7 @@ def damage_is_found_and_not_built_upon(c, folder):
     flip(first / "users.json")
     has(c.backup("--verify", ok=ERROR).stderr, "users.json is changed")
     c.backup("--verify", "-b", "a")
-    rewrite_manifest(folder, 3, lambda m: m.update(format=3))
+    rewrite_manifest(folder, 3, lambda m: m.update(format=4))
     for args, code in [([], REFUSED), (["--full"], REFUSED), (["--verify"], ERROR),
                        (["--list"], ERROR)]:
         has(c.backup(*args, ok=code).stderr, "has the format of a later version of quoit")

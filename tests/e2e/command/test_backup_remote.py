@@ -189,6 +189,8 @@ def retain_keeps_what_the_window_needs(c):
             ([(40, "-b default", {}), (30, "", {}), (20, "--full", {})], [1, 3, 4]),
             ([(50, "--prefix a", {}), (40, "--prefix a --full", {}), (30, "", {}),
               (20, "--prefix b", {})], [2, 3, 4, 5]),
+            ([(40, "--prefix a", {"archive_id": 1, "fence": 1}), (30, "--prefix a --full", {}),
+              (20, "", {})], [1, 2, 3, 4]),
             ([(40, "", barrier), (30, "--full", barrier), (20, "--full", {}), (1, "", barrier)],
              [2, 3, 4, 5])]):
         folder = c.home / str(n)

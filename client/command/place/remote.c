@@ -1,12 +1,12 @@
 /* remote: see remote.h. It uses only commands and flags that rclone 1.60 has. */
-#include "client/command/backup/remote.h"
+#include "client/command/place/remote.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 
-#include "client/command/backup/rclone.h"
-#include "client/command/backup/spool.h"
+#include "client/command/place/rclone.h"
+#include "client/command/place/spool.h"
 #include "client/command/progress.h"
 #include "proto/tls/secret_file.h"
 

@@ -4,12 +4,12 @@
  * reach it and it cannot ask for a password. It dies with the thread that started it. One that is
  * silent for twice its own idle time-out (RCLONE_TIMEOUT) counts as hung, and is killed.
  */
-#ifndef QUOIT_CLIENT_BACKUP_RCLONE_H
-#define QUOIT_CLIENT_BACKUP_RCLONE_H
+#ifndef QUOIT_CLIENT_PLACE_RCLONE_H
+#define QUOIT_CLIENT_PLACE_RCLONE_H
 
 #include <sys/types.h>
 
-#include "client/command/backup/place.h"
+#include "client/command/place/place.h"
 
 #define RCLONE_ARGS(...) ((const char *const[]){"rclone", __VA_ARGS__, NULL})
 

@@ -1,5 +1,5 @@
 /* spool: see spool.h. */
-#include "client/command/backup/spool.h"
+#include "client/command/place/spool.h"
 
 #include <dirent.h>
 #include <errno.h>

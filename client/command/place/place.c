@@ -1,5 +1,5 @@
 /* place: see place.h. This file serves local folders, and leaves remotes to remote.c. */
-#include "client/command/backup/place.h"
+#include "client/command/place/place.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/command/backup/remote.h"
+#include "client/command/place/remote.h"
 #include "client/command/progress.h"
 #include "proto/base/array.h"
 #include "proto/tls/secret_file.h"

@@ -1,7 +1,7 @@
 /* spool: a private temporary folder, in $TMPDIR or /var/tmp, for files on their way to or from a
  * remote. Its process holds a lock on it, so the next one can remove what a crash has left. */
-#ifndef QUOIT_CLIENT_BACKUP_SPOOL_H
-#define QUOIT_CLIENT_BACKUP_SPOOL_H
+#ifndef QUOIT_CLIENT_PLACE_SPOOL_H
+#define QUOIT_CLIENT_PLACE_SPOOL_H
 
 #include "client/command/cli.h"
 

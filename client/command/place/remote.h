@@ -1,8 +1,8 @@
 /* remote: the operations of place.h on an rclone remote. Only place.c and upload.c use it. */
-#ifndef QUOIT_CLIENT_BACKUP_REMOTE_H
-#define QUOIT_CLIENT_BACKUP_REMOTE_H
+#ifndef QUOIT_CLIENT_PLACE_REMOTE_H
+#define QUOIT_CLIENT_PLACE_REMOTE_H
 
-#include "client/command/backup/place.h"
+#include "client/command/place/place.h"
 
 bool remote_open(struct place *p);
 void remote_free(struct remote *r);

@@ -1,5 +1,5 @@
 /* rclone: see rclone.h. */
-#include "client/command/backup/rclone.h"
+#include "client/command/place/rclone.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -8,8 +8,8 @@
  * leaves a message in `why`, without a full stop. Ctrl-C (progress.h) ends a read at once, and
  * other calls after a few seconds. A place belongs to one thread of one process.
  */
-#ifndef QUOIT_CLIENT_BACKUP_PLACE_H
-#define QUOIT_CLIENT_BACKUP_PLACE_H
+#ifndef QUOIT_CLIENT_PLACE_PLACE_H
+#define QUOIT_CLIENT_PLACE_PLACE_H
 
 #include "client/command/cli.h"
 
