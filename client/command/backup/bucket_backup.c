@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/backup/archive_marks.h"
 #include "client/command/backup/definition.h"
 #include "client/command/backup/retain.h"
 
@@ -71,6 +72,14 @@ int bucket_backup_check_permissions(const struct backup *b, const struct quoit_b
     return CLI_OK;
 }
 
+static void count_archived(struct bucket_backup *s, struct quoit_policy policy)
+{
+    s->is_by_time = policy.every != QUOIT_PERIOD_NONE;
+    s->n_archived = 0;
+    for (size_t i = 0; i < policy.n_archived; i++)
+        s->n_archived += policy.archived[i].end - policy.archived[i].first;
+}
+
 /* Finds the bucket that has the name now. *ret_id is 0 if none has. If it is the part's bucket and
  * its lines are written, fetches the definition: an earlier one could close keys that they have. */
 static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_id)
@@ -88,6 +97,7 @@ static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_i
         i++;
     if (found == 0 && i < told.n_buckets) {
         wanted.id = *ret_id = told.buckets[i].id;
+        count_archived(s, marks_policy(&told, wanted.id));
         s->request_id = told.states[i]->request_id;
         s->is_strong = told.buckets[i].kind == QUOIT_BUCKET_STRONG;
         s->has_feed = told.states[i]->feed != 0 && !s->backup->ignores_feeds;
@@ -108,6 +118,21 @@ static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_i
                    ? CLI_INTERRUPTED
                    : report_request(cli, text_format("backup: bucket %s", wanted.name).s, &r);
     return *ret_id ? bucket_backup_check_permissions(s->backup, &wanted, 1) : CLI_OK;
+}
+
+/* A definition takes two requests. A period that is archived between them would be closed without a mark. */
+static int find_definition(struct bucket_backup *s, uint32_t *ret_id)
+{
+    uint64_t n_archived;
+    int code;
+
+    do {
+        code = find_bucket(s, true, ret_id);
+        n_archived = s->n_archived;
+        if (code == CLI_OK && s->is_by_time && *ret_id == s->part.bucket_id)
+            code = find_bucket(s, false, ret_id);
+    } while (code == CLI_OK && s->n_archived != n_archived);
+    return code;
 }
 
 /* ---- where the part begins ----------------------------------------------------------------- */
@@ -294,13 +319,15 @@ int bucket_backup_write(struct bucket_backup *s)
     int code = find_bucket(s, false, &id);
 
     for (unsigned n = 0; code == CLI_OK && id != 0; n++) {
+        uint64_t n_archived = s->n_archived; /* one that comes back meanwhile was read in part */
         bool is_written;
 
         if (n == BUCKET_BACKUP_TRIES_MAX)
-            return report_exit(CLI_PARTIAL,
-                               "backup: bucket %s: INCOMPLETE: it was dropped or cut over each "
-                               "time it was read. Run the command again.",
-                               s->part.bucket);
+            return report_exit(
+                CLI_PARTIAL,
+                "backup: bucket %s: INCOMPLETE: it was dropped, cut over or restored each "
+                "time it was read. Run the command again.",
+                s->part.bucket);
         if (id != s->part.bucket_id)
             clear(s);
         s->part.bucket_id = id;
@@ -309,8 +336,8 @@ int bucket_backup_write(struct bucket_backup *s)
         if (code == DUMP_BUCKET_GONE)
             clear(s);
         if (is_written || code == DUMP_BUCKET_GONE)
-            code = find_bucket(s, is_written, &id);
-        if (is_written && id == s->part.bucket_id)
+            code = is_written ? find_definition(s, &id) : find_bucket(s, false, &id);
+        if (is_written && id == s->part.bucket_id && s->n_archived >= n_archived)
             break;
     }
     s->is_gone = code == CLI_OK && id == 0;

@@ -26,6 +26,8 @@ struct bucket_backup {
     struct part part;      /* `bucket` is set by the caller */
     struct summer *summer; /* of its lines; NULL: none were written */
     uint32_t request_id;   /* these three of the bucket that had the name when it was last found */
+    uint64_t n_archived;   /* periods */
+    bool is_by_time;
     bool has_feed, is_strong;
     bool is_gone;    /* the bucket was dropped during the run */
     uint64_t digest; /* of the last pass */

@@ -380,10 +380,10 @@ const struct verb verb_query = {
                 "  quoit query \"UPDATE shop SET price = price * 2 WHERE stock < 5\" --dry-run\n"
                 "  quoit query --explain @report.sql\n",
     .outputs = "table|tsv|csv|json|jsonl|raw",
-    .options = OPTIONS(OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
-                       OPT_MAX_TEMP, OPT_NO_HEADER, OPT_YES, OPT_DRY_RUN),
-    .common = OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_ARCHIVE, OPT_LIVE,
-                      OPT_QUIET),
+    .options = OPTIONS(OPT_LIVE, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL,
+                       OPT_MAX_PARTITIONS, OPT_MAX_TEMP, OPT_NO_HEADER, OPT_YES, OPT_DRY_RUN),
+    .common =
+        OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_ARCHIVE, OPT_QUIET),
     .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only show the query plan"},
                          {OPT_DRY_RUN, NULL, "UPDATE, DELETE: only count the rows"},
                          {OPT_NO_HEADER, NULL, "omit the header row of a table or CSV"}),

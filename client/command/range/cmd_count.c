@@ -76,9 +76,9 @@ const struct verb verb_count = {
                 "  quoit count -b orders --start h     of the keys from h on\n"
                 "  quoit count room: --from 2026-12    by sort key, in all rooms\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_EXPLAIN, OPT_PAGE,
-                       OPT_DEADLINE, OPT_HEX),
-    .common = OPTIONS(OPTS_OF_RECORDS, OPT_LIVE, OPT_QUIET),
+    .options = OPTIONS(OPT_LIVE, OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_EXPLAIN,
+                       OPT_PAGE, OPT_DEADLINE, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = SCAN_SUMMARY_EXITS,
     .see_also = "quoit ls, quoit scan, quoit admin bucket",
     .max_args = 1,

@@ -359,8 +359,9 @@ const struct verb verb_export = {
                 "  quoit export -b orders --jsonl --start h --end p > h-to-o.jsonl\n"
                 "  quoit export --jsonl | jq .key\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_JSONL, OPT_START_KEY, OPT_END_KEY, OPT_EXPLAIN, OPT_PAGE, OPT_HEX),
-    .common = OPTIONS(OPTS_OF_RECORDS, OPT_ARCHIVE, OPT_LIVE, OPT_QUIET),
+    .options =
+        OPTIONS(OPT_LIVE, OPT_JSONL, OPT_START_KEY, OPT_END_KEY, OPT_EXPLAIN, OPT_PAGE, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_ARCHIVE, OPT_QUIET),
     .exits = "0 all printed, 10 incomplete, 1 writing the output failed (a full disk, or\n"
              "      a reader like `head` has exited); if nothing could be read:\n"
              "      5 no node reachable, 6 timed out, 8 no quorum",

@@ -277,9 +277,9 @@ const struct verb verb_watch = {
                 "  quoit watch -b orders --state orders.token -o jsonl | ./send\n"
                 "  quoit watch -b orders --state orders.token --once    new changes, then exit\n",
     .outputs = "raw|json|jsonl",
-    .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO, OPT_INITIAL,
-                       OPT_STATE, OPT_ONCE, OPT_KEYS_ONLY, OPT_HEX),
-    .common = OPTIONS(OPTS_OF_RECORDS, OPT_VERBOSE, OPT_LIVE, OPT_QUIET),
+    .options = OPTIONS(OPT_LIVE, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_FROM, OPT_TO,
+                       OPT_INITIAL, OPT_STATE, OPT_ONCE, OPT_KEYS_ONLY, OPT_HEX),
+    .common = OPTIONS(OPTS_OF_RECORDS, OPT_VERBOSE, OPT_QUIET),
     .wordings = WORDINGS({OPT_PREFIX, "TEXT", "prefix of the keys, or of KEY's sort keys"}),
     .exits = "0 --once has caught up; 4 the --state file is in use; 9 no change feed, or\n"
              "      the resume token is too old; 10 --once is incomplete; 130 Ctrl-C",

@@ -19,6 +19,7 @@
  * requests beyond MEMBERSHIP_RING_BYTES in a second.
  */
 #include "server/core/membership/membership_impl.h"
+#include "server/core/ring/archive_marks.h"
 
 #include <assert.h>
 
@@ -273,7 +274,7 @@ static uint64_t bytes_of(const struct wire_ring *wire)
         n += 48 + wire->deeds[i].what.len + wire->deeds[i].why.len;
     for (size_t i = 0; i < wire->n_limits; i++)
         n += 32 + wire->limits[i].first_part.len + wire->limits[i].user.len;
-    n += wire->n_placed * 28;
+    n += wire->n_placed * 28 + archive_marks_count(wire) * 20;
     return n + (uint64_t)wire->n_partitions * (2 + 6 * wire->n_slots);
 }
 

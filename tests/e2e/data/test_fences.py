@@ -59,7 +59,8 @@ def a_fence_refuses_writes_and_drops_until_it_is_lifted(c):
     c.run("admin partitions split held 2020-02 --parts 3 --yes")
     c.refuses([(line, REFUSED, "write fence") for line in (
         "put -b held 2020-02:b 1", "del -b held 2020-02:a", "put -b held 2020-02 1",
-        "admin partitions drop held --all --yes", "admin bucket drop held --yes")])
+        "admin partitions drop held --all --yes")])
+    has(c.run("admin bucket drop held --yes", ok=REFUSED), "write fence")
     check(c.total("quoit_fenced_writes_total") >= 3, "refusals are counted")
     c.run("admin partitions merge held 2020-02 --yes")
     has(c.run("txn -b held", stdin="del 2020-01:a\ndel 2020-02:a\n", ok=REFUSED), "write fence")
@@ -85,7 +86,7 @@ def retention_waits_for_a_fence(c):
     c.create("kept --by time --every year")
     c.run("put -b kept 2020:a 1")
     fence(c, "kept", "2020")
-    c.run("admin bucket set kept --keep 400d")
+    c.run("admin bucket set kept --keep 400d --yes")
     c.let_the_steward_work()
     c.run("get -b kept 2020:a")
     c.run("admin partitions unfence kept 2020")
@@ -99,11 +100,12 @@ def an_archived_period_never_reads_as_empty(c):
     has(c.run("admin partitions old"), "2020-02 through 2020-03")
     c.refuses([(f"{line} -b old", REFUSED, "archived") for line in (
         "get 2020-02:a", "get -c one 2020-02:a", "put 2020-02:a 1", "del 2020-03", "scan 2020-02:a",
-        "ls 2020-02:", "count 2020-03", "del --prefix 2020-02 --yes")])
+        "ls 2020-02:", "count 2020-03")])
+    has(c.run("del -b old --prefix 2020-02 --yes", ok=REFUSED), "archived")
     has(c.run("txn -b old", stdin="get 2020-01:a\nget 2020-02:a\n", ok=REFUSED), "archived")
-    has(c.run("get -b old -", stdin="2020-01:a\n2020-02:a\n", ok=INCOMPLETE), "archived")
+    has(c.run("get -b old 2020-01:a 2020-02:a", ok=INCOMPLETE), "archived")
     lines = [f"{line} -b old".split() for line in (
-        "ls", "count", "export", "watch --initial --once", "del --all --dry-run")]
+        "ls", "count", "export", "watch --initial --once", "del --prefix 2020 --dry-run")]
     lines += [["query", "--yes", sql] for sql in (
         "SELECT count(*) FROM old", "SELECT * FROM old WHERE _key IN ('2020-01:a', '2020-02:a')",
         "SELECT * FROM old USE INDEX (by_n) WHERE n = 1", "SELECT n FROM old UNION SELECT 2",
@@ -228,6 +230,7 @@ def a_period_is_fenced_and_archived_while_the_driver_is_dead(c):
     for kind in "lww", "strong":
         order(c, "ARCHIVE", kind, "2020-02", generation=fence_under_writes(c, kind))
     c.start([driver])
+    c.wait_healthy()
     c.asked = driver
     has(c.run("get --direct -b lww 2020-02:a", ok=REFUSED), "archived")
 
