@@ -7,7 +7,7 @@
 
 /* CLI_OK, or CLI_USAGE after a message. */
 int backup_args_check(const struct cli *cli);
-/* Fills the zeroed *ret from --prefix, --start and --end. CLI_OK, or an exit code after a message. */
+/* Fills the zeroed *ret from --prefix, --start and --end. Returns an exit code. */
 int backup_args_keys(const struct cli *cli, struct key_range *ret);
 /* Before a run is written: warns if the folder may lie elsewhere than the user thinks. */
 void backup_args_warn_of_place(const char *path);

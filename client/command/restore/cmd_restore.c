@@ -248,7 +248,7 @@ static int check_files(struct restore *r)
 
 /* ---- the cluster --------------------------------------------------------------------------- */
 
-/* With the wrong prefix or run, a restore would seem to succeed, and --replace would only delete. */
+/* A wrong prefix or run would seem to succeed, and --replace would only delete. */
 static int check_keys(struct restore *r, struct target *t)
 {
     const uint64_t *n = t->delta.counts;

@@ -69,7 +69,7 @@ int outcome_refuse(const struct restore *r)
     return r->lacks_right ? CLI_DENIED : CLI_SAFETY;
 }
 
-/* The instant of a continuous backup to which the bucket goes back; 0 if it comes from a plain run. */
+/* The instant of a continuous backup to which the bucket goes back; 0 for a plain run. */
 static uint64_t instant_of(const struct restore *r, const struct target *t)
 {
     const struct manifest *run = target_last(t).run;

@@ -183,7 +183,10 @@ def permissions_on_the_keys_suffice(c):
     equal(c.records("t"), saved)
     c.run(f"restore {folder} -b t --prefix acme: --as t2")
     equal((c.records("t2"), c.pins("t2")), (c.records("t", "acme:"), {"acme": "eu"}))
+    c.run("admin trash --grace 1h")
     c.run("admin partitions drop t acme --yes")
+    c.run("admin trash --grace off")
+    has(c.says(restore + " --prefix acme:", ok=REFUSED), "undrop")
     has(c.says(restore + " --prefix acme:", user="ann", ok=DENIED),
         "must run `quoit admin partitions open t acme --on eu")
 
