@@ -8,12 +8,13 @@
  *   kept out  a call that began after the drop was confirmed neither reads nor writes the record
  *   back      no node says "closed" to a call that began after the undrop
  *
- * One node gets both rings late.
+ * One node gets both rings late. A key whose intents are jammed (txn.c) is dropped first.
  */
 #include "tests/sim/parts.h"
 
 #include "server/core/placement/job.h"
 #include "server/core/placement/trash_edit.h"
+#include "tests/sim/txn.h"
 
 #include <inttypes.h>
 
@@ -59,10 +60,11 @@ void trash_act(struct world *w, uint32_t key)
     struct arena arena;
     struct partitions_edit e = {.ring = &next, .arena = &arena};
 
-    if (!w->options.trash || w->is_calm ||
-        (is_full ? !w->healed && w->now_us < w->parts->trash.until_us
-                 : w->healed || w->lurks || !rings_have_room(w) ||
-                       w->now_us < w->parts->trash.back_us + SECOND))
+    if (w->txn && w->now_us < w->txn->jammed_us)
+        key = w->txn->jammed;
+    if (w->is_calm || (is_full ? !w->healed && w->now_us < w->parts->trash.until_us
+                               : w->healed || w->lurks || !rings_have_room(w) ||
+                                     w->now_us < w->parts->trash.back_us + SECOND))
         return;
     rings_open_edit(w, &edit, &arena);
     next = edit.next;

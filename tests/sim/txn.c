@@ -116,6 +116,10 @@ void txn_init(struct world *w)
     x->late_us = (sim_chance(w, 500) ? 150 : 2500) * MS;
     if (w->is_duel)
         init_duel(w);
+    if (w->options.trash && !w->lurks && w->options.seed % 3 == 1) { /* sweepers meet the trash */
+        x->jamming = 1000;
+        x->outcome_ms = 400;
+    }
     if (w->options.homes) { /* so that many commit, and their outcomes are looked up */
         x->share = 800;
         x->unheard = 400;

@@ -110,7 +110,7 @@ def a_tenant_is_closed_until_it_comes_back():
             has(c.run(f"admin partitions open {b} us --yes", ok=REFUSED), "trash empty")
             equal([(t["keys"], t["records"]) for t in c.trash()], [("us", 1)])
             if b == "strong":
-                c.admin(f"index rebuild by_n -b {b}")
+                c.admin(f"index rebuild by_n -b {b} --yes")
                 has(c.run(f"txn -b {b} -", stdin="put eu:c 1\nput us:c 1\n", ok=REFUSED), "trash")
             for _ in range(2):
                 c.admin(f"partitions undrop {b} us")
@@ -166,6 +166,19 @@ def incremental_backups_follow_an_undrop():
                 equal(c.keys(f"r{i}"), keys, line)
 
 
+def either_side_of_a_cutover_comes_back():
+    with Cluster() as c:
+        c.filled("b")
+        c.admin("bucket copy b old --by range --switch --yes")
+        before = c.quoit(0, "admin", "bucket", "list").stderr
+        has(before, "old is retired")
+        for dropped, other in ("b", "old"), ("old", "b"):
+            c.admin(f"bucket drop {dropped} --yes")
+            equal(c.keys(other), BOTH)
+            c.admin(f"bucket undrop {dropped}")
+            equal((c.keys(dropped), c.quoit(0, "admin", "bucket", "list").stderr), (BOTH, before))
+
+
 def the_trash_counts_for_no_quota():
     with Cluster() as c:
         c.filled("b", "--by list")
@@ -198,5 +211,5 @@ if __name__ == "__main__":
     main([a_bucket_comes_back_with_its_indexes_and_limits,
           drops_of_one_name_are_told_apart_after_a_restart, a_tenant_is_closed_until_it_comes_back,
           watchers_get_the_drop_and_then_the_keys_again, incremental_backups_follow_an_undrop,
-          the_trash_counts_for_no_quota, the_steward_erases_what_is_due, it_needs_level_6],
-         sys.argv[4:])
+          either_side_of_a_cutover_comes_back, the_trash_counts_for_no_quota,
+          the_steward_erases_what_is_due, it_needs_level_6], sys.argv[4:])

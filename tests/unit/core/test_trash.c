@@ -153,9 +153,24 @@ static void a_bucket_is_erased_with_its_trashed_partitions(void **state)
     assert_int_equal(ring_wire(rig.ring)->n_trash + ring_wire(rig.ring)->n_bounds, 0);
 }
 
+static void a_recovery_starts_the_grace_period_again(void **state)
+{
+    struct wire_ring ring;
+    struct arena memory;
+
+    begin_trash(0);
+    drop("a", "b");
+    ring = *ring_wire(rig.ring);
+    arena_init(&memory, 1u << 20);
+    assert_int_equal(trash_renew(&ring, ring.trash->at_ms + 7 * DAY_MS, &memory), 0);
+    assert_int_equal(ring.trash->until_ms, ring.trash->at_ms + 9 * DAY_MS);
+    arena_deinit(&memory);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_recovery_starts_the_grace_period_again, end),
         cmocka_unit_test_teardown(only_a_steady_clock_erases, end),
         cmocka_unit_test_teardown(what_came_back_outlives_its_grace_period, end),
         cmocka_unit_test_teardown(a_wider_drop_leaves_an_earlier_one_as_it_is, end),

@@ -53,7 +53,7 @@ static void no_message_is_recursive(void **state)
     assert_true(n_request >= 7);
     assert_true(n_response >= 7);
     assert_true(n_peer >= 10);
-    assert_int_equal(n_ring, 12);
+    assert_int_equal(n_ring, 14);
 }
 
 /* The walk finds a cycle where there is one: a message of our own making that holds itself. */
@@ -82,7 +82,7 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 
 static void repeated_fields_are_the_known_ones(void **state)
 {
-    assert_int_equal(count_repeated(&quoit__ring__descriptor), 22);
+    assert_int_equal(count_repeated(&quoit__ring__descriptor), 24);
     assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
     assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
