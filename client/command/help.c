@@ -65,6 +65,8 @@ void verb_help(const struct verb *verb)
     snprintf(usage, sizeof(usage), "quoit %s %s", verb->name, verb->usage);
     if (strlen(usage) + strlen(verb->summary) < 60)
         printf("Usage: %-24s %s\n\n", usage, verb->summary);
+    else if (strlen("Usage: ") + strlen(usage) > 80)
+        printf("Usage: quoit %s\n       %s\n%s\n\n", verb->name, verb->usage, verb->summary);
     else
         printf("Usage: %s\n%s\n\n", usage, verb->summary);
     printf("%s\n%s\n", verb->about, verb->examples);

@@ -13,7 +13,8 @@
 #include "tests/sim/parts.h"
 
 #include "server/core/placement/job.h"
-#include "server/core/placement/trash_edit.h"
+#include "server/core/placement/partitions.h"
+#include "server/core/ring/trash.h"
 #include "tests/sim/txn.h"
 
 #include <inttypes.h>

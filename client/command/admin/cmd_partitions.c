@@ -415,7 +415,7 @@ static int cmd_admin_partitions(struct cli *cli)
 
 const struct verb verb_admin_partitions = {
     .name = "admin partitions",
-    .usage = "[show|split|merge|pin|open|drop|...] [BUCKET] [KEYS]",
+    .usage = "[show|split|merge|pin|open|drop|undrop|unfence|forget] [BUCKET] [KEYS]",
     .summary = "Show, split, merge, pin, open and drop partitions.",
     .about = "Manages the partitions of a bucket that was created with --by.\n"
              "  show   lists each partition's key range, size, tag, requests and nodes. The\n"

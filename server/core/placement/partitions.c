@@ -11,11 +11,11 @@
 #include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
-#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/trash.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/ring/write_fence.h"
 

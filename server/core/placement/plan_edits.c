@@ -10,11 +10,11 @@
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
-#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/lead.h"
+#include "server/core/ring/trash.h"
 
 struct edits {
     struct plan_work *w;

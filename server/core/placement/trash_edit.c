@@ -1,16 +1,15 @@
-/* trash_edit: see trash_edit.h.
+/* trash_edit: puts drops into the trash (../ring/trash.h), and takes them out. See partitions.h.
  *
  * A trashed bucket is renamed, to "orders.trash-17" for the drop at epoch 17. That frees its name,
  * and tells it from a new bucket in logs, jobs and metrics.
  */
-#include "server/core/placement/trash_edit.h"
-
 #include "proto/level.h"
 #include "server/core/placement/partitions_impl.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
+#include "server/core/ring/trash.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -50,7 +50,6 @@
 #include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/trash_edit.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"

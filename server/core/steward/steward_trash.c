@@ -5,7 +5,7 @@
  */
 #include "server/core/steward/steward_impl.h"
 
-#include "server/core/placement/trash_edit.h"
+#include "server/core/ring/trash.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -247,7 +247,7 @@ def help_is_on_stdout_and_80_columns_wide(n):
              "add", "patch", "lock", "gateway",
              *(f"admin {v}" for v in ("status", "add", "drain", "remove", "replace", "weight",
                                       "balance", "job", "jobs", "bucket", "partitions", "tag",
-                                      "untag", "index", "heal", "maintenance"))]
+                                      "untag", "index", "heal", "maintenance", "trash"))]
     topics += [[*v.split(), "--help"] for v in verbs] + [["help", *v.split()] for v in verbs]
     topics += [["help", "admin"], ["admin", "--help"], ["help", "shell"]]
     for args in topics:

@@ -2,7 +2,8 @@
 #include "rounds.h"
 
 #include "proto/level.h"
-#include "server/core/placement/trash_edit.h"
+#include "server/core/placement/partitions.h"
+#include "server/core/ring/trash.h"
 
 #define DAY_MS 86400000ull
 
