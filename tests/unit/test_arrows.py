@@ -202,9 +202,8 @@ ROOMS = {
     "client/command/keys": COMMAND + ("client/command/import/text_file.h",),
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
-    "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range",
-                                       "client/command/archive/archive_reader.h"),
-    "client/command/range": COMMAND + ("client/command/archive/archive_reader.h",),
+    "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
+    "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",
         "client/command/backup", "client/command/cert/cluster_requests.h",

@@ -1,5 +1,5 @@
-/* archive_reader: see archive_reader.h. */
-#include "client/command/archive/archive_reader.h"
+/* archive_reader: see ../archive_reader.h. */
+#include "client/command/archive_reader.h"
 
 #include <stdlib.h>
 

@@ -13,11 +13,6 @@ struct due {
     size_t n;
 };
 
-static void due_deinit(struct due *due)
-{
-    free(due->at);
-}
-
 static int read_options(struct cli *cli, uint64_t *ret_age_ms)
 {
     const char *const *of = cli->opt.of;
@@ -125,7 +120,7 @@ static int archive_all(struct cli *cli, const struct due *due)
 
 static int cmd_archive(struct cli *cli)
 {
-    CLEANUP(due_deinit) struct due due = {0};
+    struct due due = {0};
     const struct quoit_policy *policy = NULL;
     uint64_t age_ms = 0;
     int code = read_options(cli, &age_ms);
@@ -143,7 +138,10 @@ static int cmd_archive(struct cli *cli)
             "are due. `quoit admin bucket set %s --keep forever` ends that.",
             ttl_show(policy->keep_ms).s, cli->opt.of[OPT_BUCKET]);
     code = find_due(cli, policy, age_ms, &due);
-    return code == CLI_OK ? archive_all(cli, &due) : code;
+    if (code == CLI_OK)
+        code = archive_all(cli, &due);
+    free(due.at);
+    return code;
 }
 
 const struct verb verb_archive = {
@@ -158,7 +156,8 @@ const struct verb verb_archive = {
              "Requests for an archived period fail. `quoit query` and `quoit export` read it\n"
              "with --archive PLACE, and unpack it in $TMPDIR (or /var/tmp) to do so. Nodes\n"
              "check no permissions on these files. Records still expire in the archive.\n\n"
-             "`quoit restore PLACE -b BUCKET --prefix PERIOD` brings a period back.",
+             "`quoit restore PLACE -b BUCKET --prefix PERIOD` brings a period back, and\n"
+             "`quoit backup PLACE/PERIOD --verify` checks its files.",
     .examples = "  quoit archive -b events --older-than 90d rclone:s3/events\n"
                 "  quoit archive -b events --older-than 90d /mnt/eu --on eu --dry-run\n"
                 "  quoit query --archive rclone:s3/events \"SELECT count(*) FROM events\"\n",

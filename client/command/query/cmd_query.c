@@ -2,7 +2,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "client/command/archive/archive_reader.h"
+#include "client/command/archive_reader.h"
 #include "client/command/query/printer.h"
 #include "client/command/query/query_input.h"
 #include "client/command/query/write_statement.h"

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/command/archive/archive_reader.h"
+#include "client/command/archive_reader.h"
 #include "client/command/login.h"
 #include "client/command/progress.h"
 #include "client/command/range/explain_partitions.h"

@@ -1,8 +1,8 @@
 /* archive_reader: `--archive PLACE` of query and export. It makes the handle read archived periods
  * from their files. The cluster's marks say which periods those are, and which copy counts; the
  * place is touched only for a period that is read. */
-#ifndef QUOIT_CLIENT_ARCHIVE_ARCHIVE_READER_H
-#define QUOIT_CLIENT_ARCHIVE_ARCHIVE_READER_H
+#ifndef QUOIT_CLIENT_ARCHIVE_READER_H
+#define QUOIT_CLIENT_ARCHIVE_READER_H
 
 #include "client/command/cli.h"
 
