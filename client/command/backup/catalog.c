@@ -85,8 +85,8 @@ uint64_t catalog_remote_run_ms(const char *name)
 
 static bool is_stranger(const char *name)
 {
-    static const char *const known[] = {CATALOG_LOCK, "lost+found", "Thumbs.db", "desktop.ini",
-                                        "@eaDir",     "#recycle",   "log"};
+    static const char *const known[] = {CATALOG_LOCK,  "lost+found", "Thumbs.db",
+                                        "desktop.ini", "@eaDir",     "#recycle"};
 
     return *name != '.' && chars_find(known, sizeof(known) / sizeof(known[0]), name) < 0;
 }

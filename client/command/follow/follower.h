@@ -3,7 +3,7 @@
  * Once a second it begins a *round*: it looks for changed buckets, and asks all watches to catch
  * up. When they have, the log holds what the followed replicas had stored as the round began.
  *
- * Functions return CLI_OK, or an exit code after printing a message. Failures that may pass, such as
+ * Functions return CLI_OK, or an exit code after printing a message. Transient failures, such as
  * an outage of the cluster or the place, end nothing: they are retried, and show as lag.
  */
 #ifndef QUOIT_CLIENT_FOLLOW_FOLLOWER_H

@@ -76,7 +76,7 @@ static uint64_t instant_of(const struct restore *r, const struct target *t)
 
     if (run == r->instant.barrier && t->definition.kind == QUOIT_BUCKET_STRONG)
         return run->barrier_ms;
-    return run == r->instant.run ? 0 : r->instant.ms;
+    return run->read ? r->instant.ms : 0;
 }
 
 /* A single bucket may go back further than the log does. */

@@ -125,7 +125,9 @@ def each_restore_point_has_its_state_and_a_stop_loses_nothing(c, _):
     c.restores(at_second, at(second))
     c.restores(c.records())
     has(c.do("restore", at(first - 60000), ok=REFUSED), "before the first restore point")
-    has(c.do("restore", at(second + 600000), ok=REFUSED), "after the last restore point")
+    late = f.last()["point_ms"] + 1000
+    wait_until("that time has come", lambda: now_ms() > late)
+    has(c.do("restore", at(late), ok=REFUSED), "after the last restore point")
     has(c.do("backup", "--verify"), "intact")
     c.run("put -b b later 1")
     c.do("backup", "-b", "b")
@@ -183,6 +185,52 @@ def buckets_and_partitions_may_come_and_go(c, _):
 
 
 @case
+def what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty(c, folder):
+    c.run("admin trash --grace 1h")
+    c.create("t --by list --listed acme,zeta")
+    c.create("e --by time --every day --ahead 1")
+    c.fill("t", "acme:", 5)
+    c.fill("e", "2020-01-01:", 5)
+    f, events = Follower(c), c.records("e")
+    first = f.point()
+    c.run("admin bucket drop b --yes")
+    c.run("admin partitions drop t acme --yes")
+    dropped = f.point()
+    c.run("admin bucket undrop b")
+    c.run("admin partitions undrop t acme")
+    c.run("admin trash --grace off")
+    c.run("archive -b e --older-than 30d", folder.parent / "archive")
+    f.point()
+    f.stop()
+    c.restores([], at(dropped), bucket="t")
+    c.restores(events, at(first), bucket="e")
+    for bucket in "b", "t":
+        c.restores(c.records(bucket), bucket=bucket)
+    c.do("restore", "-b", "e", "--as", "back")
+    has(c.quoit(0, "get", "-b", "back", "2020-01-01:1").stderr, "archive")
+
+
+@case
+def under_load_a_point_has_the_earlier_writes_and_no_later_one(c, _):
+    f, writes = Follower(c, "--consistent-every", "1s"), []
+    first = f.point()
+    while f.last()["point_ms"] < first + 8000:
+        began = now_ms()
+        c.run(f"put -c all -b b w{len(writes)} 1")
+        writes.append((began, now_ms()))
+        if len(writes) == 10:
+            c.run("admin partitions split b --at w2 --yes")
+    f.stop()
+    for told in map(json.loads, f.out.read_text().splitlines()):
+        c.do("restore", "-b", "b", "--as", "back", at(told["point_ms"]))
+        keys = {json.loads(line)["key"] for line in c.records("back")}
+        for i, (began, ended) in enumerate(writes):
+            check(began <= told["point_ms"] if f"w{i}" in keys else ended > told["caught_up_ms"],
+                  f"write {i} from {began} to {ended}, at {told}")
+        c.run("admin bucket drop back --yes")
+
+
+@case
 def strong_buckets_go_back_to_the_last_barrier_and_users_get_a_run(c, _):
     c.create("s --kind strong --by hash")
     c.run("put -b s k 1")
@@ -211,7 +259,7 @@ def a_reader_follows_the_buckets_that_have_a_feed(c, _):
     c.run("admin bucket set b --feed 1d")
     c.settle()
     f.stop()
-    has(c.restores(before, at(point)), "no change feed")
+    has(c.restores(before, at(point)), "without a change feed")
     c.restores(c.records())
 
 
@@ -301,9 +349,9 @@ def a_clock_that_steps_begins_a_window(c, _):
     if b"__tsan_init" in c.command.read_bytes():
         raise Skip("TSan does not work with libfaketime")
     clock, states = rig.scratch() / "clock", []
-    faked_clock.set_offset(clock, 0)
+    faked_clock.set_offset(clock, -600)
     f = Follower(c, env=faked_clock.environment(clock))
-    for skew_s in 0, 600, -600:
+    for skew_s in -600, 0, -1200:
         faked_clock.set_offset(clock, skew_s)
         c.run(f"put -b b k v{skew_s}")
         states.append((c.records(), f.point(skew_s)))
@@ -371,6 +419,8 @@ def a_remote_that_fails_for_a_while_loses_no_restore_point(c, folder):
 
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
+         what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
+         under_load_a_point_has_the_earlier_writes_and_no_later_one,
          strong_buckets_go_back_to_the_last_barrier_and_users_get_a_run,
          a_reader_follows_the_buckets_that_have_a_feed,
          a_kill_leaves_a_gap_and_a_torn_tail_is_no_damage,
