@@ -9,6 +9,7 @@ if python_dep.found()
     'native/execute.c', 'native/partitions.c',
     'native/handle.c', 'native/lease.c', 'native/many.c', 'native/module.c', 'native/patch.c',
   'native/process.c',
+    'native/barrier.c',
     'native/requests.c', 'native/results.c', 'native/scans.c', 'native/txn.c', 'native/watch.c')
   subdir('backend')
   subdir('quoit')

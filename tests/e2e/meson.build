@@ -168,6 +168,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'nearest': [1, [quoitd, quoit_exe, python_folder]],
         'python': [1, [quoitd, quoit_exe, python_folder]],
         'patch': [1, [quoitd, quoit_exe, python_folder, programs['library_patch'], quoitd_4[0]]],
+        'python_barrier': [1, [quoitd, quoit_exe, python_folder]],
         'python_cache': [1, [quoitd, quoit_exe, python_folder]],
         'python_dbapi': [1, [quoitd, quoit_exe, python_folder]],
         'python_examples': [1, [quoitd, quoit_exe, python_folder]],
@@ -194,6 +195,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # What scripts/test leaves out; a name means all its parts. The medium ones run in .ci/run, and
   # the long ones only in the whole gate.
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
+    'python_barrier',
     'gateway_streams',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',

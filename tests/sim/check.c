@@ -35,6 +35,7 @@
 #include "tests/sim/sim.h"
 
 #include "proto/base/err.h"
+#include "tests/sim/backups.h"
 #include "tests/sim/queries_values.h"
 
 #include <stdlib.h>
@@ -210,6 +211,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
     struct call *c;
 
     if (strong_has(w, key)) {
+        backups_note_stored(w, key, &op->state);
         txn_note_stored(w, node, key, &op->state);
         note_written(w, key, &op->state, strong_note_stored(w, key, &op->state));
         w->history.written[slot_of(&w->history, op->state.version, key)].nodes |= 1u << node;

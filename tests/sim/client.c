@@ -3,6 +3,7 @@
  * Each request is a call of its own with a value of its own; nothing that may have been sent is
  * sent again. A connection lives as long as the call: when the node goes down, or the client hangs
  * up, a write that was under way is of unknown outcome. */
+#include "tests/sim/backups.h"
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 
@@ -93,6 +94,10 @@ static void fill_request(struct world *w, uint64_t id, const struct call *c, cha
                                  .until = c->until,
                                  .op = c->op,
                                  .level = c->level};
+    if (c->backup) {
+        backups_fill_request(w, c, req);
+        return;
+    }
     if (c->reader) {
         feed_fill_request(w, c, req);
         return;
@@ -333,6 +338,10 @@ void client_answer(struct world *w, struct item *item)
         finish(w, item->a, CALL_DONE);
     else
         finish(w, item->a, code == ERR_UNKNOWN_OUTCOME ? CALL_UNKNOWN : CALL_REFUSED);
+    if (c->backup) {
+        backups_answer(w, item->a, &res);
+        return;
+    }
     if (c->reader) {
         feed_answer(w, item->a, &res);
         return;
@@ -357,6 +366,8 @@ void client_closed(struct world *w, uint64_t id)
     sim_trace(w, "call %llu: connection closed", (unsigned long long)id);
     if (w->history.calls[id].task)
         strong_answer(w, id, NULL);
+    else if (w->history.calls[id].backup)
+        backups_answer(w, id, NULL);
     else if (w->history.calls[id].reader)
         feed_answer(w, id, NULL);
     else if (w->history.calls[id].querier)

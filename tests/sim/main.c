@@ -22,6 +22,7 @@
  *   --healing                     alone: two of five nodes die an hour apart
  *   --majority                    as --partitions, at level 6: drops and opens wait for majorities
  *   --patches                     as --majority --strong, also with --txn: updates are patches
+ *   --barrier                     as --majority --txn, with backups under commit barriers
  *   --homes                       as --majority --txn: decisions follow pins and leads
  *   --trash                       as --majority, also with --strong or --txn: drops are undone
  *   --week                        alone: one node is dead for a week, while periods open and drop
@@ -194,6 +195,8 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "moves of a balance",
                                                     "drops that did not wait for all",
                                                     "decisions stored in homes",
+                                                    "backups with whole transactions",
+                                                    "those that left out a member",
                                                     "cutovers that did not wait for all",
                                                     "quorum watermarks from journals",
                                                     "pages that start from such a watermark",
@@ -366,6 +369,8 @@ static int count_unseen(const struct report *r)
     if (r->options.regions && r->options.majority && r->options.scans)
         return r->n_seeds >= COVERS_MAJORITY &&
                !(covers[COVER_FAR_ROOT] && covers[COVER_FAR_PAGE] && covers[COVER_FAR_CUT]);
+    if (r->options.barrier)
+        return r->n_seeds >= COVERS_MAJORITY && !covers[COVER_BACKUP_WITHOUT];
     if (r->options.trash) /* its mutants show what it reaches */
         return 0;
     if (r->options.homes)
@@ -416,6 +421,7 @@ static int summary(const struct report *r)
             (i >= COVER_BALANCE_PRIMARY && i < COVER_DROP_EARLY && !r->options.balance) ||
             (i >= COVER_FAR_ROOT && i <= COVER_FAR_CUT && !r->options.regions) ||
             (i == COVER_HOME && !r->options.homes) ||
+            ((i == COVER_BACKUP || i == COVER_BACKUP_WITHOUT) && !r->options.barrier) ||
             (i == COVER_DROP_EARLY && !r->options.majority) ||
             (i == COVER_CUTOVER_EARLY && !r->options.cutover) ||
             (is_of_timelines(i) && !(r->options.timelines && r->options.feed)) ||
@@ -446,8 +452,8 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--timelines] [--balance] [--trash] [--skew] [--cutover] "
-          "[--healing]\n"
+          "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
+          "           [--barrier] [--trash]\n"
           "           [--majority] [--week] [--busy] [--regions] [--homes] [--patches]\n",
           stderr);
     return 2;
@@ -492,6 +498,9 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.skew = true;
     if (strcmp(argv[0], "--healing") == 0)
         return r->options.healing = true;
+    if (strcmp(argv[0], "--barrier") == 0)
+        return r->options.barrier = r->options.majority = r->options.partitions = r->options.txn =
+                   r->options.strong = true;
     if (strcmp(argv[0], "--homes") == 0)
         return r->options.homes = r->options.majority = r->options.partitions = r->options.txn =
                    r->options.strong = true;

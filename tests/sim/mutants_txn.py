@@ -145,8 +145,7 @@ TXN_MUTANTS = {
          "        answer_recalled(w, op, chosen, out);", "        return false;", 14),
         # T8 and T14, for steps
         ("a step is answered from memory", CORE,
-         "known, true, out);\n    else if (s->arrival > s->key->confirmed && !is_conflict(s))",
-         "known, true, out);\n    else if (false)", 63),
+         "(s->arrival > s->key->confirmed && !is_conflict(s))", "false", 63),
         ("a take joins a batch of plain writes", CORE,
          "UPDATE_SETTLE || strong_is_step(op);",
          "UPDATE_SETTLE || (strong_is_step(op) && op->strong.update.kind != UPDATE_TAKE);", 35),

@@ -61,10 +61,11 @@ static void reply(struct world *w, struct node *n, uint32_t worker, const struct
         feed_pause_check_reply(w, n, item.a, res);
         cutover_check_reply(w, n, item.a, res);
     }
-    majority_check_reply(w, n, worker, item.a, res);
+    if (!w->history.calls[item.a].backup)
+        majority_check_reply(w, n, worker, item.a, res);
     if (w->history.calls[item.a].reader)
         feed_check_reply(w, n, worker, item.a, res);
-    else if (!w->history.calls[item.a].querier)
+    else if (!w->history.calls[item.a].querier && !w->history.calls[item.a].backup)
         check_reply(w, n, worker, item.a, res);
     w->scratch.len = 0;
     if (wire_response_pack(res, &w->scratch) < 0) {

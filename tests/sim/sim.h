@@ -252,8 +252,10 @@ enum cover {
     COVER_STORY_UNCHOSEN,
     COVER_BALANCE_PRIMARY, /* these two only in runs with --balance */
     COVER_BALANCE_MOVE,
-    COVER_DROP_EARLY,       /* only in runs with --majority */
-    COVER_HOME,             /* only in runs with --homes */
+    COVER_DROP_EARLY, /* only in runs with --majority */
+    COVER_HOME,       /* only in runs with --homes */
+    COVER_BACKUP,     /* these two only in runs with --barrier */
+    COVER_BACKUP_WITHOUT,
     COVER_CUTOVER_EARLY,    /* only in runs with --cutover */
     COVER_TIMELINE_ADVANCE, /* these four only in runs with --timelines and --feed */
     COVER_TIMELINE_USED,
@@ -327,7 +329,8 @@ enum item_type {
     ITEM_QUERIER,  /* a = querier */
     ITEM_BALANCE,  /* see balance.c */
     ITEM_INDEXER,  /* an index is created, dropped or rebuilt */
-    ITEM_CUTOVER   /* see cutover.c */
+    ITEM_CUTOVER,  /* see cutover.c */
+    ITEM_BACKUP    /* a = backup */
 };
 
 /* ---- nodes ------------------------------------------------------------------------------- */
@@ -434,6 +437,7 @@ struct call {
     uint32_t scanner;      /* 1 + the scanner that waits for it; 0: none */
     uint32_t task;         /* 1 + the task of which it is an attempt; 0: none */
     uint32_t reader;       /* 1 + the reader of a feed that waits for it; 0: none */
+    uint32_t backup;       /* 1 + the backup that waits for it; 0: none */
     uint32_t querier;      /* 1 + the querier that waits for it; 0: none */
     uint32_t kind;         /* put: of its value (queries_values.h) */
     uint64_t late_us;      /* it reaches its node this much later than others */
@@ -544,6 +548,7 @@ struct sim_options {
     bool skew;       /* the run begins with the story of a skewed cluster */
     bool healing;    /* the run is the story of two nodes that die */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
+    bool barrier;    /* as majority and txn, with backups under commit barriers */
     bool homes;      /* as majority and txn: transactions are decided in homes */
     bool majority;   /* as partitions, at level 6 */
     bool patches;    /* as majority and strong: updates are patches of documents */
@@ -591,6 +596,7 @@ struct world {
     struct client clients[SIM_CLIENT_QUERIES + 1];
     struct scans *scans;       /* NULL in other runs */
     struct strong_run *strong; /* the same */
+    struct backups *backups;   /* the same */
     struct copies *copies;     /* the same */
     struct txn_run *txn;       /* the same */
     struct parts *parts;       /* the same */

@@ -373,9 +373,11 @@ static void lose_answer(struct world *w, struct task *t, uint64_t pause_us)
 }
 
 /* True if a transaction may have to be repeated although nothing is wrong now: its mark is
- * too far ahead for one leader, or blind puts have replaced its intents. */
+ * too far ahead for one leader, blind puts have replaced its intents, or a backup pauses it. */
 static bool may_repeat(const struct world *w, const struct task *t, const struct wire_error *error)
 {
+    if (w->backups && !w->demanding && error->code == ERR_NOT_YET)
+        return t->txn && t->what.kind == UPDATE_PUT && error->retryable;
     return t->txn && (error->code == ERR_CLOCK
                           ? version_wall_ms(t->attempt.mark) > verdict_true_ms(w)
                           : error->code == ERR_OVERLOADED &&

@@ -120,6 +120,14 @@ void txn_init(struct world *w)
         x->jamming = 1000;
         x->outcome_ms = 400;
     }
+    if (w->options.barrier && w->options.seed % 4 != 0) { /* so that many commit beside a backup */
+        x->share = 950;
+        x->late = x->muting = x->jamming = x->unheard = 0;
+        w->strong->reading = 0;
+        w->strong->n_open_max = 3;
+        w->strong->pause_us = 15 * MS;
+        w->sync_us = 2 * MS;
+    }
     if (w->options.homes) { /* so that many commit, and their outcomes are looked up */
         x->share = 800;
         x->unheard = 400;

@@ -6,6 +6,7 @@
  *   each key read through each node, at quorum and all
  *   silence                                          nothing is in flight any more
  */
+#include "tests/sim/backups.h"
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 
@@ -194,6 +195,9 @@ static void dispatch_world(struct world *w, struct item *item)
     case ITEM_INDEXER:
         queries_order_index(w);
         return;
+    case ITEM_BACKUP:
+        backups_act(w, (uint32_t)item->a);
+        return;
     case ITEM_BALANCE:
         balance_act(w);
         return;
@@ -316,6 +320,7 @@ static void build(struct world *w)
     majority_init(w);
     parts_init(w);
     balance_init(w);
+    backups_init(w);
     fault_init(w);
     verdict_init(w);
     net_init(w);
@@ -505,6 +510,7 @@ static void demolish(struct world *w)
     scans_free(w);
     strong_free(w);
     feed_free(w);
+    backups_free(w);
     queries_free(w);
     free(w->copies);
     free(w->cutover);

@@ -145,6 +145,7 @@ unit_tests = {
     'txn_records': core_dep,
     'txn_items': rigs['txn'],
     'txn_commands': rigs['txn'],
+    'txn_barrier': rigs['txn'],
     'value_types': rigs['txn'],
     'txn_conflicts': rigs['txn'],
     'txn_contention': rigs['txn'],

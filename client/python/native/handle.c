@@ -97,6 +97,8 @@ static void release(struct native_handle *h)
     quoit_iter_free(h->it);
     quoit_select_close(h->select);
     h->select = NULL;
+    quoit_barrier_close(h->barrier);
+    h->barrier = NULL;
     quoit_watch_close(h->watch);
     h->watch = NULL;
     quoit_lease_free(h->lease);

@@ -63,6 +63,7 @@ struct native_handle {
     struct quoit_iter *it;          /* NULL: no scan is under way */
     struct quoit_select *select;    /* NULL: no query is under way */
     struct quoit_lease *lease;      /* NULL: none; while it is held, its thread has `q` */
+    struct quoit_barrier *barrier;  /* NULL: none */
     struct quoit_watch *watch;      /* NULL: none */
     struct quoit_buckets told;      /* its list is empty except while an answer is made of it */
     struct quoit_activity activity; /* likewise, its list of nodes */
@@ -160,6 +161,12 @@ PyObject *native_txn_call(struct native_handle *h, const struct native_txn *txn,
 PyObject *native_lease_take(PyObject *self, PyObject *args);
 PyObject *native_lease_is_held(PyObject *self, PyObject *unused);
 PyObject *native_lease_release(PyObject *self, PyObject *unused);
+
+/* ---- barrier.c ---- */
+
+PyObject *native_barrier_open(PyObject *self, PyObject *args);
+PyObject *native_barrier_next(PyObject *self, PyObject *holds);
+PyObject *native_barrier_release(PyObject *self, PyObject *unused);
 
 /* ---- watch.c ---- */
 

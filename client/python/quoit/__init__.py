@@ -16,6 +16,7 @@ from . import _native
 from ._activity import (Activity, Connection, Finding, HotBucket, HotKey, HotPartition,
                         SlowRequest, Traffic)
 from ._arguments import FOREVER, Data
+from ._barrier import Barrier
 from ._blocking_bucket import Bucket, Cache, Lease, Transaction, Tx
 from ._blocking_client import Client, connect
 from ._blocking_iterators import Query, Scan, Watch
@@ -37,8 +38,8 @@ from ._types import Hash, Set
 
 __version__ = _native.VERSION
 __all__ = [
-    "FOREVER", "Aborted", "Activity", "Archived", "Bucket", "BucketInfo", "Cache", "Client",
-    "Codec", "Conflict",
+    "FOREVER", "Aborted", "Activity", "Archived", "Barrier", "Bucket", "BucketInfo", "Cache",
+    "Client", "Codec", "Conflict",
     "Connection", "Data", "Delete", "Denied", "Drop", "Error", "Event", "Explanation", "Finding",
     "Hash", "Healing", "HotBucket", "HotKey", "HotPartition", "Idle", "Incomplete", "IndexInfo",
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",

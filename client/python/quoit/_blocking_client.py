@@ -9,6 +9,7 @@ from . import (_arguments, _codecs, _execute, _handle, _indexes, _limits, _nativ
                _tenants, _trash, _txn)
 from ._activity import Activity, activity
 from ._arguments import By, Consistency, Data, Folder, Kind, Seconds, bucket_order, layout, options
+from ._barrier import Barrier
 from ._blocking_bucket import Bucket
 from ._blocking_iterators import Query
 from ._codecs import Codec
@@ -285,6 +286,17 @@ class Client(Bucket[bytes, Data]):
         rate, byte_rate: most requests, and most bytes, in a second."""
         self._pool.run(_handle.DEFAULT, _limits.send, _limits.setting(
             timeout, bucket, first_part, user, quota=quota, rate=rate, byte_rate=byte_rate))
+
+    def barrier(self, *buckets: str, timeout: Seconds | None = None) -> Barrier:
+        """Lets you copy strong buckets with only whole transactions, as `quoit backup --consistent`
+        does. Needs level 6, and the permissions `admin` and `read` for all buckets.
+
+            with db.barrier("bank") as barrier:
+                copy_all()
+                copy_again(barrier.changed())  # until few keys come
+                copy_again(barrier.changed(hold=True))
+                barrier.release()"""
+        return Barrier(self._pool, buckets, options(None, timeout))
 
     def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         """Tells whether the transaction of a ticket was done. After False it never will be, so it

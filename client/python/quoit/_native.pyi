@@ -247,6 +247,14 @@ class Handle:
     def lease_release(self) -> tuple[str, str]:
         """Returns why the lease was lost, and why its key was not deleted; each may be empty."""
 
+    def barrier_open(self, ids: bytes, options: Options, /) -> Answer:
+        """ids: an array of uint32_t. The barrier ends with the handle."""
+
+    def barrier_next(self, holds: bool, /) -> Answer:
+        """With the code 0, the second item has the bucket, key and sort key, and is the last."""
+
+    def barrier_release(self) -> Answer: ...
+
     def watch_open(self, bucket: int, options: Options, query: Query, how: How,
                    /) -> Answer | None:
         """Returns why not, or None. The watch ends with the handle, which serves nothing else."""

@@ -28,6 +28,7 @@ from . import (_arguments, _cache, _codecs, _events, _execute, _handle, _indexes
 from ._activity import Activity, activity
 from ._arguments import (UNSET, By, Consistency, Data, Folder, IfVersion, Kind, Place, Seconds, Ttl,
                          Unset, bucket_order, layout, options, query)
+from ._barrier import Barrier as BlockingBarrier, Keys
 from ._base import BaseBucket, In, Out
 from ._codecs import Codec
 from ._errors import Error
@@ -43,14 +44,32 @@ from ._scan import BaseScan, Task
 from ._types import Hash, Set
 from ._watch import BaseWatch
 
-__all__ = ["Bucket", "Cache", "Client", "Lease", "Query", "Scan", "Transaction", "Tx", "Watch",
-           "connect"]
+__all__ = ["Barrier", "Bucket", "Cache", "Client", "Lease", "Query", "Scan", "Transaction", "Tx",
+           "Watch", "connect"]
 
 V = TypeVar("V")
 K = TypeVar("K", bound=Place)
 W = TypeVar("W")
 
 _EVENTS_IN_A_ROW = 100  # then a watch lets other tasks run, though it has more
+
+
+class Barrier:
+    def __init__(self, inner: BlockingBarrier) -> None:
+        self._inner = inner
+
+    async def __aenter__(self) -> "Barrier":
+        await asyncio.to_thread(self._inner.__enter__)
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await asyncio.to_thread(self._inner.__exit__)
+
+    async def changed(self, *, hold: bool = False) -> Keys:
+        return await asyncio.to_thread(self._inner.changed, hold=hold)
+
+    async def release(self) -> None:
+        await asyncio.to_thread(self._inner.release)
 
 
 class Scan(BaseScan[Out]):
@@ -617,6 +636,9 @@ class Client(Bucket[bytes, Data]):
                         byte_rate: int | None = None, timeout: Seconds | None = None) -> None:
         await self._run_in(_handle.DEFAULT, _limits.send, _limits.setting(
             timeout, bucket, first_part, user, quota=quota, rate=rate, byte_rate=byte_rate))
+
+    def barrier(self, *buckets: str, timeout: Seconds | None = None) -> Barrier:
+        return Barrier(BlockingBarrier(self._pool, buckets, options(None, timeout)))
 
     async def was_done(self, ticket: str, *, timeout: Seconds | None = None) -> bool:
         with _txn.asking_about(ticket):

@@ -7,6 +7,7 @@ foreach name : [
   '__init__.py',
   '_activity.py',
   '_arguments.py',
+  '_barrier.py',
   '_base.py',
   '_blocking_bucket.py',
   '_blocking_client.py',

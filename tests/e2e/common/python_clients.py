@@ -45,7 +45,7 @@ class Waited:
 
     def __exit__(self, *exception):
         self.wrapped(self.inner.__aexit__(*exception))
-        if type(self.inner).__name__ not in ("Lease", "Watch"):  # whose client goes on
+        if type(self.inner).__name__ not in ("Lease", "Barrier", "Watch"):  # whose client goes on
             self.loop.close()
 
     def __iter__(self):

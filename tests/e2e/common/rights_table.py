@@ -19,6 +19,7 @@ DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
 INSIDE, ELSEWHERE = b"in/", b"out/"  # prefixes
 PASSWORD = "correct horse"
 REFUSED, NO_JOB = 34, 35
+TOO_OLD = 45
 PATCH = {"kind": "UPDATE_PATCH", "value": b"\0\0" b"2"}
 MATCHES = {"condition": "IF_MATCHES", "if_value": b"\1" + bytes(13)}  # true of any value
 
@@ -379,6 +380,11 @@ CLUSTER = [
           NO_JOB) for order in ("LIMIT", "LEAST", "SLOTS")),
     Row("upgrade, report", MONITORS, {"upgrade": {}}),
     Row("upgrade, level", ADMINS, lambda root: {"upgrade": {"level": root.call(upgrade={}).level}}),
+    *(Row(f"barrier, {step}", {"root", "role_admin"}, lambda root, step=step: {"barrier": {
+        "step": "BARRIER_" + step, "id": next(NUMBERS), "worker": 0, "position": 1,
+        "buckets": [STRONG], **dict.fromkeys(("node", "nodes"), root.ring().members[0].id)}},
+        0 if step in ("LOOK", "OPEN") else TOO_OLD)
+      for step in ("LOOK", "OPEN", "READ", "HOLD", "RELEASE")),
     Row("compact, look", MONITORS, {"compact": {}}),
     Row("compact, begin", ADMINS, {"compact": {"epoch": 1}}),
     Row("trash, list", MONITORS, trash("LIST")),

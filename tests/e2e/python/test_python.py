@@ -381,7 +381,7 @@ def both_clients_have_the_same_methods(_):
         return {method: described(f) for method, f in found if not method.startswith("_")}
 
     equal(described(quoit.aio.connect), described(quoit.connect))
-    for name in "Client", "Query", "Transaction", "Tx", "Watch":
+    for name in "Client", "Barrier", "Query", "Transaction", "Tx", "Watch":
         equal(methods(quoit.aio, name), methods(quoit, name))
 
 
