@@ -152,7 +152,8 @@ bool period_cache_load(struct period_cache *c, struct cached_period *p, struct c
 static bool get(struct period_cache *c, void *to, size_t len)
 {
     c->at += len;
-    return fread_unlocked(to, 1, len, c->file) == len || file_failed(c);
+    /* The parentheses avoid a macro of glibc that -Wconversion warns of. */
+    return (fread_unlocked)(to, 1, len, c->file) == len || file_failed(c);
 }
 
 static bool get_record(struct period_cache *c, struct line_record *ret, uint64_t *ret_previous)
