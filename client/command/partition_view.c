@@ -1,12 +1,15 @@
 /* partition_view: see partition_view.h. */
 #include "client/command/partition_view.h"
 
+#include <inttypes.h>
+
 #include <stdlib.h>
 
 #include "client/command/text/partition_bounds.h"
 #include "proto/bucket_definition.h"
 #include "proto/json/status_json.h"
 #include "proto/order_key.h"
+#include "proto/time_period.h"
 
 #define KEYS_BYTES 200 /* of the bounds in a table; the JSON has them whole */
 
@@ -172,4 +175,58 @@ const char *partition_view_scheme(struct quoit *q, uint32_t bucket)
         if (told.buckets[i].id == bucket_plain_id(bucket))
             return bucket_scheme_word(bucket, told.policies[i]);
     return bucket_scheme_word(bucket, NULL);
+}
+
+/* ---- archived periods ------------------------------------------------------------------------ */
+
+/* More ranges would not fit a struct text. */
+#define RANGES_SHOWN 8u
+
+static struct period_name period_of(const struct quoit_policy *p, uint32_t number)
+{
+    return period_name((enum period)p->every, number);
+}
+
+struct quoit_policy marks_policy(const struct quoit_buckets *told, uint32_t bucket)
+{
+    for (size_t i = 0; i < told->n_buckets; i++)
+        if (told->buckets[i].id == bucket_plain_id(bucket) && told->policies[i])
+            return *told->policies[i];
+    return (struct quoit_policy){0};
+}
+
+json_t *marks_json(const struct quoit_policy *p)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; list && i < p->n_archived; i++) {
+        const struct quoit_archive_mark *m = &p->archived[i];
+
+        json_array_append_new(list, FIELDS({
+                                        field_text("first", period_of(p, m->first).s),
+                                        field_text("last", period_of(p, m->end - 1).s),
+                                        field_text("id", text_format("%016" PRIx64, m->id).s),
+                                    }));
+    }
+    return list;
+}
+
+struct text marks_show(const struct quoit_policy *p)
+{
+    struct text text = text_format("%s", p->n_archived ? "" : "none");
+    size_t i = 0;
+
+    for (size_t n = 0; i < p->n_archived && n < RANGES_SHOWN; n++) {
+        uint32_t first = p->archived[i].first, end = first;
+
+        while (i < p->n_archived && p->archived[i].first == end)
+            end = p->archived[i++].end;
+        text_append(&text, "%s%s", n ? ", " : "", period_of(p, first).s);
+        if (end - first > 1)
+            text_append(&text, " through %s", period_of(p, end - 1).s);
+    }
+    if (i < p->n_archived)
+        text_append(&text, ", and more up to %s",
+                    period_of(p, p->archived[p->n_archived - 1].end - 1).s);
+    return text;
 }

@@ -18,6 +18,13 @@ json_t *partition_view_json(const struct quoit_interval *const *list, size_t n);
 /* The scheme of a bucket as --by has it, or "shared". May ask a node for the buckets. */
 const char *partition_view_scheme(struct quoit *q, uint32_t bucket);
 
+/* The policy of a listed bucket; zeroed if there is none. */
+struct quoit_policy marks_policy(const struct quoit_buckets *told, uint32_t bucket);
+/* Its archived periods: [{"first", "last", "id"}]. Too short if memory has run out. */
+json_t *marks_json(const struct quoit_policy *p);
+/* "2026-01 through 2026-03, 2026-07", or "none". */
+struct text marks_show(const struct quoit_policy *p);
+
 /* "n2 n10", in that order. */
 struct text names_show(struct quoit_names names);
 

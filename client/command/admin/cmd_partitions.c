@@ -7,7 +7,6 @@
 #include "client/command/admin/change.h"
 #include "client/command/admin/cmd_trash.h"
 #include "client/command/admin/partition_options.h"
-#include "client/command/backup/archive_marks.h"
 #include "client/command/confirm.h"
 #include "client/command/partition_view.h"
 #include "client/command/tenant_args.h"

@@ -1,45 +1,10 @@
 /* archive_marks: see archive_marks.h. */
 #include "client/command/backup/archive_marks.h"
 
-#include <inttypes.h>
-
 #include "client/command/backup/json_members.h"
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
-#include "proto/bucket_definition.h"
 #include "proto/time_period.h"
-
-/* More ranges would not fit a struct text. */
-#define RANGES_SHOWN 8u
-
-static struct period_name name_of(const struct quoit_policy *p, uint32_t number)
-{
-    return period_name((enum period)p->every, number);
-}
-
-struct quoit_policy marks_policy(const struct quoit_buckets *told, uint32_t bucket)
-{
-    for (size_t i = 0; i < told->n_buckets; i++)
-        if (told->buckets[i].id == bucket_plain_id(bucket) && told->policies[i])
-            return *told->policies[i];
-    return (struct quoit_policy){0};
-}
-
-json_t *marks_json(const struct quoit_policy *p)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; list && i < p->n_archived; i++) {
-        const struct quoit_archive_mark *m = &p->archived[i];
-
-        json_array_append_new(list, FIELDS({
-                                        field_text("first", name_of(p, m->first).s),
-                                        field_text("last", name_of(p, m->end - 1).s),
-                                        field_text("id", text_format("%016" PRIx64, m->id).s),
-                                    }));
-    }
-    return list;
-}
 
 bool marks_read(const json_t *list, struct arena *arena, struct quoit_policy *p)
 {
@@ -69,26 +34,6 @@ bool marks_equal(const struct quoit_policy *a, const struct quoit_policy *b)
            (a->n_archived == 0 ||
             (a->every == b->every &&
              !memcmp(a->archived, b->archived, a->n_archived * sizeof(*a->archived))));
-}
-
-struct text marks_show(const struct quoit_policy *p)
-{
-    struct text text = text_format("%s", p->n_archived ? "" : "none");
-    size_t i = 0;
-
-    for (size_t n = 0; i < p->n_archived && n < RANGES_SHOWN; n++) {
-        uint32_t first = p->archived[i].first, end = first;
-
-        while (i < p->n_archived && p->archived[i].first == end)
-            end = p->archived[i++].end;
-        text_append(&text, "%s%s", n ? ", " : "", name_of(p, first).s);
-        if (end - first > 1)
-            text_append(&text, " through %s", name_of(p, end - 1).s);
-    }
-    if (i < p->n_archived)
-        text_append(&text, ", and more up to %s",
-                    name_of(p, p->archived[p->n_archived - 1].end - 1).s);
-    return text;
 }
 
 /* The first period from `number` on that has a mark or a partition; UINT32_MAX: none. */
@@ -125,7 +70,8 @@ int marks_carry(struct quoit *q, uint32_t bucket, const struct quoit_policy *wan
          m < wanted->archived + wanted->n_archived; m++) {
         for (uint32_t first = m->first; first < m->end; first++) {
             uint32_t end = min_u32(m->end, next_taken(there, &map, first));
-            struct period_name from = name_of(wanted, first), to = name_of(wanted, end);
+            struct period_name from = period_name((enum period)wanted->every, first),
+                               to = period_name((enum period)wanted->every, end);
             struct quoit_fence_request mark = {.size = sizeof(mark),
                                                .order = QUOIT_FENCE_MARK,
                                                .bucket = bucket,

@@ -120,7 +120,8 @@ static int find_bucket(struct bucket_backup *s, bool is_written, uint32_t *ret_i
     return *ret_id ? bucket_backup_check_permissions(s->backup, &wanted, 1) : CLI_OK;
 }
 
-/* A definition takes two requests. A period that is archived between them would be closed without a mark. */
+/* A definition takes two requests. A period that is archived between them would be closed without
+ * a mark. */
 static int find_definition(struct bucket_backup *s, uint32_t *ret_id)
 {
     uint64_t n_archived;

@@ -56,8 +56,8 @@ void scan_route_init(struct scan_route *aim, const struct wire_request *req);
 /* Lets the scan go on from a cursor, which is no CURSOR_NONE and lies outside the aim. */
 void scan_route_move(struct scan_route *aim, struct slice cursor);
 /* Sets op.partition and op.token by the present ring. RING_CLOSED: nothing is left to read. Returns
- * 0, or why the scan cannot be answered: ERR_UNKNOWN_BUCKET, ERR_ARCHIVED, ERR_NOT_YET with is_dropping, or as
- * partition_state_closed_refusal. */
+ * 0, or why the scan cannot be answered: ERR_UNKNOWN_BUCKET, ERR_ARCHIVED, ERR_NOT_YET with
+ * is_dropping, or as partition_state_closed_refusal. */
 int scan_route(const struct worker *w, struct op *op);
 
 #endif

@@ -53,7 +53,7 @@ struct period_range archive_marks_among(const struct wire_policy *p, struct peri
     return found;
 }
 
-/* The first of the periods whose name, with `tail` appended, sorts above the bound; else the end. */
+/* The first period whose name, with `tail` appended, sorts above the bound; else the end. */
 static uint32_t first_above(enum period every, struct period_range periods, struct slice tail,
                             struct slice bound, bool or_equal)
 {

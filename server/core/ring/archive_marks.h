@@ -22,7 +22,7 @@ size_t archive_marks_count(const struct wire_ring *ring);
 
 /* From the first to the last marked one among these periods. */
 struct period_range archive_marks_among(const struct wire_policy *p, struct period_range periods);
-/* The same among the periods that have some of these order keys, and some of these partition keys. */
+/* The same among the periods that have some of these order keys and partition keys. */
 struct period_range archive_marks_within(const struct wire_policy *p, struct order_span order_keys,
                                          struct order_span keys);
 

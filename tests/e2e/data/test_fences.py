@@ -61,7 +61,7 @@ def a_fence_refuses_writes_and_drops_until_it_is_lifted(c):
         "put -b held 2020-02:b 1", "del -b held 2020-02:a", "put -b held 2020-02 1",
         "admin partitions drop held --all --yes")])
     has(c.run("admin bucket drop held --yes", ok=REFUSED), "write fence")
-    check(c.total("quoit_fenced_writes_total") >= 3, "refusals are counted")
+    wait_until("refusals are counted", lambda: c.total("quoit_fenced_writes_total") >= 3)
     c.run("admin partitions merge held 2020-02 --yes")
     has(c.run("txn -b held", stdin="del 2020-01:a\ndel 2020-02:a\n", ok=REFUSED), "write fence")
     has(c.run("admin bucket copy held held2 --kind strong --switch --yes", ok=REFUSED), "fence")
@@ -80,17 +80,6 @@ def a_fence_refuses_writes_and_drops_until_it_is_lifted(c):
     equal(c.problems("fence"), [])
     raises(QuoitError, "have ended", order, c, "MARK", "held", "2999-01")
     raises(QuoitError, "has partitions", order, c, "MARK", "held", "2020-01")
-
-
-def retention_waits_for_a_fence(c):
-    c.create("kept --by time --every year")
-    c.run("put -b kept 2020:a 1")
-    fence(c, "kept", "2020")
-    c.run("admin bucket set kept --keep 400d --yes")
-    c.let_the_steward_work()
-    c.run("get -b kept 2020:a")
-    c.run("admin partitions unfence kept 2020")
-    wait_until("the period is dropped", lambda: c.deeds("kept", "drop"))
 
 
 def an_archived_period_never_reads_as_empty(c):
@@ -120,7 +109,7 @@ def an_archived_period_never_reads_as_empty(c):
 
     with quoit.connect(c.address(0)) as db, quoit.connect(c.address(0), live_only=True) as live:
         raises(quoit.Archived, "archived", db.bucket("old").get, KEYS[1])
-        raises(quoit.Error, "2020-02 through 2020-03", db.bucket("old").count)
+        raises(quoit.Incomplete, "2020-02 through 2020-03", db.bucket("old").count)
         equal((live.bucket("old").get(KEYS[1]), live.bucket("old").count()), (None, 2))
         raises(quoit.Archived, "archived", live.bucket("old").put, KEYS[1], "1")
     with Gateway(c) as http:
@@ -236,11 +225,11 @@ def a_period_is_fenced_and_archived_while_the_driver_is_dead(c):
 
 
 def main():
-    tests = [a_fence_refuses_writes_and_drops_until_it_is_lifted, retention_waits_for_a_fence,
+    tests = [a_fence_refuses_writes_and_drops_until_it_is_lifted,
              an_archived_period_never_reads_as_empty, a_mark_stays_until_it_is_forgotten,
              a_follower_sees_a_drop_and_goes_on, backups_and_copies_carry_the_marks,
              a_fence_is_set_during_a_move, a_period_is_fenced_and_archived_while_the_driver_is_dead]
-    with rig.cluster(3, monitors=True, steward_every="100ms") as c:
+    with rig.cluster(3, monitors=True) as c:
         return run_all(chosen(tests, sys.argv[4:]), c)
 
 

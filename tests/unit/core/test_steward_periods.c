@@ -385,6 +385,28 @@ static void late_writes_of_all_nodes_share_a_ring_and_the_next_one_waits(void **
     assert_int_not_equal(day(-8), RING_CLOSED);
 }
 
+static void order_fence(enum wire_fence_order order)
+{
+    struct wire_fence_request asked = {order, {the_bucket()}};
+
+    feed(
+        &rig, 1,
+        (struct rebalancer_event){
+            .type = REBALANCER_ORDER,
+            .u.order = {.order = ORDER_FENCE, .until_ms = rig.now_ms + UNTIL_MS, .fence = &asked}});
+    rounds(2);
+}
+
+static void retention_waits_for_a_write_fence(void **state)
+{
+    begin_demand(3, (struct wire_policy){.keep_ms = DAY_MS});
+    order_fence(FENCE_SET);
+    pass_days(3);
+    assert_int_not_equal(day(-3), RING_CLOSED);
+    order_fence(FENCE_LIFT);
+    assert_int_equal(day(-3), RING_CLOSED);
+}
+
 static void the_driver_opens_nothing_that_a_write_may_not(void **state)
 {
     begin_demand(3, (struct wire_policy){.keep_ms = 30 * DAY_MS});
@@ -441,6 +463,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(late_writes_of_all_nodes_share_a_ring_and_the_next_one_waits,
                                   end),
+        cmocka_unit_test_teardown(retention_waits_for_a_write_fence, end),
         cmocka_unit_test_teardown(the_driver_opens_nothing_that_a_write_may_not, end),
         cmocka_unit_test_teardown(after_an_upgrade_writes_open_only_what_was_not_past_then, end),
         cmocka_unit_test_teardown(an_old_period_is_born_on_the_cold_nodes, end),
