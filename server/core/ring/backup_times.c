@@ -3,7 +3,6 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/ring/bucket_cutover.h"
 
 /* A time in the future came from a wrong clock, and would hide a backup's age. */
 static uint64_t next_time(uint64_t held_ms, const struct wire_bucket_request *order,
@@ -47,7 +46,7 @@ uint64_t backup_times_at(const struct wire_ring *ring, size_t index)
 {
     struct bucket b = wire_ring_bucket(ring, index);
 
-    return b.backup_ms && !b.trashed && !cutover_is_retired(ring, b.id) ? b.backup_ms : 0;
+    return b.trashed ? 0 : b.backup_ms;
 }
 
 uint64_t backup_times_oldest(const struct wire_ring *ring)

@@ -22,7 +22,7 @@ static inline bool backup_times_is_order(const struct wire_bucket_request *order
  * -ERR_NO_MEMORY. */
 int backup_times_change(struct wire_ring *ring, const struct wire_bucket_request *order,
                         uint64_t wall_ms, struct arena *arena);
-/* The time of the bucket at this index. 0 if it has none, is retired, or is in the trash. */
+/* The time of the bucket at this index. 0 if it has none, or is in the trash. */
 uint64_t backup_times_at(const struct wire_ring *ring, size_t index);
 /* The lowest of those times that is not 0, or 0. */
 uint64_t backup_times_oldest(const struct wire_ring *ring);

@@ -217,6 +217,7 @@ static void exchange(const struct wire_ring *ring, struct bucket *old, struct bu
     old->name = copy->name;
     copy->name = name;
     copy->backup_ms = old->backup_ms; /* backups go by name */
+    old->backup_ms = 0;
     copy->switched = old->pause.epoch;
     old->pause = (struct bucket_pause){
         .epoch = ring->epoch, .since_ms = old->pause.since_ms, .limit_ms = old->pause.limit_ms};

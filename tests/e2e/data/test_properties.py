@@ -158,7 +158,8 @@ NO_PROPERTIES = """
 Bucket.id Bucket.name Bucket.policy Bucket.feed Bucket.pause Bucket.formers Bucket.switched
 Bucket.base_bucket Index.id Limit.id Limit.bucket Limit.user Grant.bucket Bound.bucket
 Bound.is_leaving Row.band Row.area Row.waits_for Row.born_hlc Row.open_epoch Row.cut_epoch
-Row.obstacle Row.is_warm Row.fact Row.first_band Policy.on_demand Bucket.dropped_hlc Bucket.backup_ms
+Row.obstacle Row.is_warm Row.fact Row.first_band Policy.on_demand Bucket.dropped_hlc
+Bucket.backup_ms
 Drop.epoch Drop.bucket Drop.low Drop.high Drop.name Drop.nodes Drop.quorums Drop.is_stalled
 Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id WriteFence.generation
 WriteFence.bucket WriteFence.low WriteFence.high WriteFence.is_confirmed
