@@ -11,6 +11,7 @@
 
 #define BUCKET_DEFAULT_NAME "default"
 #define BUCKET_REDIS_NAME "redis" /* of Redis clients, unless quoitd has --redis-bucket */
+#define BUCKET_REDIS_DATABASES 16u /* as Redis has by default: NAME, and NAME-1 to NAME-15 */
 
 /* Set in the id by which the library's programs name a retired bucket itself, since its plain id
  * leads to its successor. No bucket's number has this bit, and no message. */
@@ -50,6 +51,7 @@ struct bucket {
     uint64_t dropped_hlc;
     uint64_t backup_ms;
     uint64_t trashed;
+    bool is_redis;
 };
 
 /* A set of ids. */

@@ -65,6 +65,10 @@
 #define LEVEL_REGIONS LEVEL_HEALING
 /* And UPDATE_PATCH and IF_MATCHES. */
 #define LEVEL_PATCHES LEVEL_HEALING
+/* And scripts among the Redis commands for leaders and in transactions. */
+#define LEVEL_SCRIPTS LEVEL_HEALING
+/* And buckets that are marked as Redis databases. */
+#define LEVEL_DATABASES LEVEL_HEALING
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

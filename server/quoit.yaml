@@ -38,6 +38,13 @@ data: /var/lib/quoit
 # nodes.
 #redis-bucket: redis
 
+# Whether Redis clients may run Lua scripts. Use the same value on all nodes.
+#redis-scripts: on
+
+# Run an MSET, or a MULTI without WATCH, of more than 100 keys in atomic parts of 100 keys, instead
+# of refusing it. Other clients can then see a batch half applied, and a failure can leave it so.
+#redis-split-batches: off
+
 # Address advertised to clients; defaults to listen. Required when listen is 0.0.0.0 or [::].
 # Example:
 #advertise: 10.0.0.1:7400

@@ -53,6 +53,7 @@
     X(OPT_NO_WAIT, 0, "no-wait", NULL, NULL, "fail immediately if the lock is held")               \
     X(OPT_KIND, 0, "kind", "lww|strong", NULL, "last writer wins, or linearizable [lww]")          \
     X(OPT_FEED, 0, "feed", "TIME|off", NULL, "change feed retention [off]")                        \
+    X(OPT_REDIS_DATABASE, 0, "redis-database", "on|off", NULL, "let Redis clients use SELECT")     \
     X(OPT_BY, 0, "by", "range|list|hash|time", NULL, "partitioning scheme")                        \
     X(OPT_AT, 0, "at", "KEY,...", NULL, "start a partition at each of these keys")                 \
     X(OPT_LISTED, 0, "listed", "PREFIX,...", NULL, "key prefixes with their own partitions")       \

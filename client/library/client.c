@@ -563,7 +563,8 @@ static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
                                        .name = slice_str(bucket->name ? bucket->name : ""),
                                        .ttl_ms = bucket->ttl_ms,
                                        .policy = asked.bucket.policy,
-                                       .feed_ms = asked.bucket.feed_ms};
+                                       .feed_ms = asked.bucket.feed_ms,
+                                       .is_redis = asked.bucket.is_redis};
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -575,6 +576,9 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
 
     if (order == QUOIT_BUCKET_DROP_NOW)
         asked = (struct wire_bucket_request){.order = BUCKET_DROP, .is_now = true};
+    if (order == QUOIT_BUCKET_REDIS_ON || order == QUOIT_BUCKET_REDIS_OFF)
+        asked = (struct wire_bucket_request){.order = BUCKET_SET_REDIS,
+                                             .bucket.is_redis = order == QUOIT_BUCKET_REDIS_ON};
     return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 

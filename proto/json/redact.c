@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_BACKUP_OLD,
+static_assert(PROBLEM_LAST == PROBLEM_REDIS_DATABASES,
               "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */

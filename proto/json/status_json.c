@@ -10,14 +10,18 @@
 #include "proto/time_period.h"
 
 static const char *const problem_words[] = {
-    "other",          "down",        "stopped",      "never_came",  "no_space",  "clock",
-    "more",           "voters",      "behind",       "hangs",       "leaving",   "unfinished",
-    "unreached",      "low_space",   "uprooted",     "was_suspect", "expired",   "tls_files",
-    "expires",        "plain_text",  "user_expires", "pin_unkept",  "pin_unmet", "opening",
-    "no_period",      "next_period", "overdue",      "no_cold",     "unsplit",   "skew",
-    "paused",         "index_lag",   "index_paused", "quota",       "capacity",  "healing",
-    "standby",        "gap",         "compaction",   "regions",     "slow",      "disk_forecast",
-    "quota_forecast", "size_skew",   "fence",        "backup_old"};
+    "other",        "down",          "stopped",        "never_came",
+    "no_space",     "clock",         "more",           "voters",
+    "behind",       "hangs",         "leaving",        "unfinished",
+    "unreached",    "low_space",     "uprooted",       "was_suspect",
+    "expired",      "tls_files",     "expires",        "plain_text",
+    "user_expires", "pin_unkept",    "pin_unmet",      "opening",
+    "no_period",    "next_period",   "overdue",        "no_cold",
+    "unsplit",      "skew",          "paused",         "index_lag",
+    "index_paused", "quota",         "capacity",       "healing",
+    "standby",      "gap",           "compaction",     "regions",
+    "slow",         "disk_forecast", "quota_forecast", "size_skew",
+    "fence",        "backup_old",    "redis_refused",  "redis_databases"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {
@@ -129,7 +133,7 @@ bool status_is_note(const struct quoit_problem *p)
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
            p->kind == PROBLEM_STANDBY ||
-           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_BACKUP_OLD);
+           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_REDIS_DATABASES);
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)

@@ -98,6 +98,7 @@ const struct quoit_bucket_state *status_state(struct arena *arena, const struct 
                                           .successor = successor ? successor->id : 0,
                                           .request_id = status_request_id(from->id, successor),
                                           .is_successor = from->n_formers > 0,
+                                          .is_redis = from->is_redis,
                                           .pause_limit_ms = from->pause.limit_ms};
     return to;
 }

@@ -52,7 +52,10 @@ enum quoit_bucket_order {
     QUOIT_BUCKET_CREATE = 2,   /* succeeds too if the bucket exists with this definition */
     QUOIT_BUCKET_SET = 3,      /* a new ttl_ms, for later puts only */
     QUOIT_BUCKET_DROP = 4,     /* with all its records: permanently, unless the trash is on */
-    QUOIT_BUCKET_DROP_NOW = 32 /* permanently in any case. Since 0.4.0 */
+    QUOIT_BUCKET_DROP_NOW = 32, /* permanently in any case. Since 0.4.0 */
+    /* Set or clear is_redis of a strong bucket on the shared ring. Level 6; since 0.4.0. */
+    QUOIT_BUCKET_REDIS_ON = 33,
+    QUOIT_BUCKET_REDIS_OFF = 34
 };
 
 struct quoit_policy;
@@ -72,6 +75,9 @@ struct quoit_bucket_state {
     uint32_t request_id;
     bool is_successor;       /* a switch has given it the name of another bucket */
     uint32_t pause_limit_ms; /* since 0.4.0: the pause ends after this time; 0: it has no limit */
+    /* Since 0.4.0: it is a numbered Redis database. SELECT uses a bucket NAME-n only if that has
+     * this mark, and creates it only if NAME has. */
+    bool is_redis;
 };
 
 struct quoit_buckets {

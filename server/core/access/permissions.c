@@ -79,6 +79,8 @@ static struct need of_bucket(const struct wire_bucket_request *req)
         return of_no_right(NEED_USER, "recording a backup");
     case BUCKET_FORGET_BACKUP:
         return of_cluster(RIGHT_ADMIN, "ending the monitoring of backups");
+    case BUCKET_SET_REDIS: /* it lets clients create buckets */
+        return of_cluster(RIGHT_ADMIN, "changing the Redis databases");
     case BUCKET_RESUME:
         need.what = "resuming a bucket";
         return need;

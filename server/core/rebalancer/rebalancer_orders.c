@@ -262,7 +262,7 @@ static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
 
     if (r->order.bucket.order == BUCKET_SET_FEED)
         r->order.bucket.bucket.feed = prng_next(&r->prng) | 1;
-    rc = r->order.bucket.order >= BUCKET_PAUSE
+    rc = r->order.bucket.order >= BUCKET_PAUSE && r->order.bucket.order <= BUCKET_RESUME
              ? switch_edit(r, &next, edit->arena)
              : partitions_change_bucket(&e, &r->order.bucket, &r->order.bucket_id);
     return rc < 0 ? rc : job_reopen(edit, &next);

@@ -200,6 +200,8 @@ struct op_strong {
     struct wire_update_result result;    /* as it was judged */
     struct blob *shown;                  /* holds result.value */
     struct blob *found[LIMIT_SLOTS_MAX]; /* QUESTION: copies of the whole records that came */
+    bool has_verdict; /* of a script that wrote nothing, on the record `judged` */
+    struct version judged;
 };
 
 struct op_wait {

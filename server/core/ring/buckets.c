@@ -192,6 +192,18 @@ static int judge_policy(struct bucket held, const struct wire_bucket_request *or
     return policies_equal(policy_of(&held), &policy) ? 0 : BUCKETS_TO_CHANGE;
 }
 
+static bool suits_redis(uint32_t id, uint32_t kind)
+{
+    return kind == BUCKET_STRONG && !bucket_is_own(id);
+}
+
+static int judge_redis(struct bucket held, bool is_redis, const char **ret_why)
+{
+    if (is_redis && !suits_redis(held.id, held.kind))
+        return refuse("a Redis database must be a strong bucket on the shared ring", ret_why);
+    return held.is_redis == is_redis ? 0 : BUCKETS_TO_CHANGE;
+}
+
 static const char *creation_fault(const struct wire_bucket_request *order)
 {
     const struct wire_layout *l = order->layout;
@@ -215,7 +227,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     if (!creates(order) &&
         (trash_of_bucket(ring, order->bucket.id) || trash_of_bucket(ring, order->copy)))
         return order->order == BUCKET_DROP && !order->is_now ? 0 : -ERR_UNKNOWN_BUCKET;
-    if (order->order >= BUCKET_PAUSE)
+    if (order->order >= BUCKET_PAUSE && order->order < BUCKET_SET_REDIS)
         return indexes_base_of(ring, order->bucket.id) || indexes_base_of(ring, order->copy)
                    ? refuse(INDEXES_HIDDEN, ret_why)
                    : cutover_judge(ring, order, ret_why);
@@ -246,6 +258,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         return wire_ring_bucket(ring, (size_t)at).feed_ms == order->bucket.feed_ms
                    ? 0
                    : BUCKETS_TO_CHANGE;
+    case BUCKET_SET_REDIS:
+        return judge_redis(wire_ring_bucket(ring, (size_t)at), order->bucket.is_redis, ret_why);
     case BUCKET_DROP:
         if (cutover_involve(ring, ring->buckets[at]))
             return refuse(CUTOVER_BUSY, ret_why);
@@ -274,6 +288,8 @@ uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
     if (backup_times_is_order(order))
         return LEVEL_BACKUP_TIMES;
+    if (order->order == BUCKET_SET_REDIS)
+        return LEVEL_DATABASES;
     if (order->order >= BUCKET_CREATE_OWN)
         return LEVEL_PARTITIONS;
     return order->order == BUCKET_CREATE ? level_of_kind(order->bucket.kind) : LEVEL_BUCKETS;
@@ -339,17 +355,22 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
     if (order->order == BUCKET_CREATE_OWN)
         policies_begin_on_demand(policy, order, ring->level);
     if (at < 0)
-        list[n++] = (struct bucket){.id = id,
-                                    .kind = order->bucket.kind,
-                                    .name = order->bucket.name,
-                                    .ttl_ms = order->bucket.ttl_ms,
-                                    .policy = bucket_is_own(id) ? policy : NULL};
+        list[n++] =
+            (struct bucket){.id = id,
+                            .kind = order->bucket.kind,
+                            .name = order->bucket.name,
+                            .ttl_ms = order->bucket.ttl_ms,
+                            .is_redis = order->bucket.is_redis && ring->level >= LEVEL_DATABASES &&
+                                        suits_redis(id, order->bucket.kind),
+                            .policy = bucket_is_own(id) ? policy : NULL};
     else if (order->order == BUCKET_DROP)
         ring->dropped = bucket_ids_add(ring->dropped, bucket_number(id), dropped);
     else if (order->order == BUCKET_SET_POLICY)
         list[at].policy = policy;
     else if (order->order == BUCKET_SET_FEED)
         set_feed(&list[at], &order->bucket);
+    else if (order->order == BUCKET_SET_REDIS)
+        list[at].is_redis = order->bucket.is_redis;
     else
         list[at].ttl_ms = order->bucket.ttl_ms;
     qsort(list, n, sizeof(*list), compare_ids);

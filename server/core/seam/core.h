@@ -212,6 +212,8 @@ struct worker {
     struct floors *floors;
     struct purge *purge;
     uint64_t keeps_expired_ms; /* monotonic: worker_keeps_expired holds until then */
+    uint64_t long_script_ms;   /* no long script runs before this time */
+    bool refuses_scripts;
     struct fills *fills;
     struct tidy *tidy;
     struct gauges *gauges;

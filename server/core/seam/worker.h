@@ -70,6 +70,7 @@ struct worker_config {
     /* This node's register_voted_epoch, or 0 while it is unknown. Another thread stores it before
      * the register's replies leave, which an event could not guarantee. Borrowed; may be NULL. */
     const _Atomic uint64_t *voted_epoch;
+    bool refuses_scripts; /* --redis-scripts off */
 };
 
 /* What a request to a strong bucket waits for. */

@@ -55,6 +55,12 @@
     OPTION("redis-bucket", bucket, redis_bucket, "NAME",                                           \
            "Bucket that stores the keys of Redis clients; created on first use",                   \
            .preset = BUCKET_REDIS_NAME)                                                            \
+    OPTION("redis-scripts", flag, redis_scripts, "on|off",                                         \
+           "Whether Redis clients may run Lua scripts", .preset = "on")                            \
+    OPTION("redis-split-batches", flag, redis_split_batches, "on|off",                             \
+           "Run an MSET, or a MULTI without WATCH, of more than 100 keys in atomic parts of 100 "  \
+           "keys, instead of refusing it",                                                         \
+           .preset = "off")                                                                        \
     OPTION("advertise", address, advertise, "HOST:PORT",                                           \
            "Address advertised to clients, if it differs from --listen")                           \
     OPTION("peer-advertise", address, peer_advertise, "HOST:PORT",                                 \

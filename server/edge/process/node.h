@@ -53,6 +53,7 @@ struct node {
     uint32_t clients_max;
     _Atomic uint64_t voted_epoch;                  /* as in worker_config; control stores it */
     atomic_size_t letter_bytes[LIMIT_WORKERS_MAX]; /* bytes of values in letters to each worker */
+    struct script_cache *scripts;                  /* thread-safe */
 };
 
 /* Memory for the buffers of one loop: half of the node's, divided among the workers and control. */

@@ -44,6 +44,9 @@ void redis_accept(void *worker_loop, int fd);
  * reply is appended. */
 void redis_conn_busy(struct redis_conn *rc, bool is_busy);
 
+/* Counts a refusal (server/core/redis/refusals.h) for status and metrics. */
+void redis_conn_count_refusal(struct redis_conn *rc, uint32_t refusal);
+
 /* True if the connection needs no login, or has one. Otherwise the error is appended to buf. */
 bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf);
 

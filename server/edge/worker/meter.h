@@ -3,6 +3,7 @@
 #define QUOIT_EDGE_METER_H
 
 #include "proto/wire/wire.h"
+#include "server/core/redis/refusals.h"
 #include "server/core/seam/worker.h"
 #include <stdatomic.h>
 
@@ -79,6 +80,9 @@ struct meters {
     meter clean_epoch;       /* the highest worker_clean_epoch so far */
     meter unsynced_ms;       /* start of the wait for the disk to confirm; 0: nothing waits */
     meter looked_ms;         /* time of the last copy; 0: never */
+
+    /* By the number of a refusal (refusals.h): its count, and the loop's time of the last one. */
+    meter redis_refused[REDIS_REFUSALS_MAX], redis_refused_ms[REDIS_REFUSALS_MAX];
 
     /* Private to the worker's thread. */
     uint64_t began_us; /* of this wake-up; 0: no request yet */

@@ -350,7 +350,7 @@ static void field_numbers_never_change(void **state)
         {"hot_permille", 22}, {"hot_key_permille", 23}, {"index_lag_s", 24}, {"lagging_index", 25},
         {"worker_partition", 26}, {"worker_permille", 27}, {"n_workers", 28}, {"runs", 29},
         {"stall_ms", 30}, {"sync_ms", 31}, {"slow", 32}, {"slow_ms", 33}, {"disk_full_hours", 40},
-        {"large_partition", 41}, {"large_percent", 42});
+        {"large_partition", 41}, {"large_percent", 42}, {"redis_refused", 43});
     ASSERT_NUMBERS(quoit__runs_load__descriptor, {"n_runs", 1}, {"logical_bytes", 2},
                    {"physical_bytes", 3}, {"debt_bytes", 4});
     ASSERT_NUMBERS(quoit__compact_request__descriptor, {"epoch", 1});
@@ -399,7 +399,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
                    {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20},
-                   {"trashed", 30}, {"backup_ms", 21});
+                   {"trashed", 30}, {"backup_ms", 21}, {"is_redis", 31});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
