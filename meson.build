@@ -52,6 +52,9 @@ endif
 lmdb_dep = dependency('lmdb')
 isal_dep = dependency('libisal')
 xxhash_dep = dependency('libxxhash')
+# server/core/redis/lua_layout.h describes this version.
+lua_dep = dependency('lua5.1', 'lua-5.1', version: '== 5.1.5', required: get_option('lua'),
+  include_type: 'system')
 zstd_dep = dependency('libzstd', version: '>= 1.4')
 
 subdir('proto/json')  # the Python package does not need it, nor jansson

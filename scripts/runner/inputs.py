@@ -16,7 +16,7 @@ from .task import ROOT, Task
 
 # What a test of real processes may read or build, besides its own folders and the pages.
 PRODUCT = ("client/", "proto/", "server/", "storage/", "docs/", "meson.build", "LICENSE",
-           "scripts/containers/", "scripts/debian/", "scripts/monitoring/")
+           "meson_options.txt", "scripts/containers/", "scripts/debian/", "scripts/monitoring/")
 
 
 @functools.cache

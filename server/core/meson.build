@@ -1,3 +1,14 @@
+core_deps = [base_dep, proto_dep, storage_pure_dep]
+interpreter_sources = ['redis/interpreter_absent.c']
+if lua_dep.found()
+  core_deps += [lua_dep.partial_dependency(link_args: true), cc.find_library('m')]
+  interpreter_sources = ['redis/interpreter.c', 'redis/lua_borrowed.c', 'redis/lua_globals.c',
+    'redis/lua_redis.c', 'redis/lua_resp.c', 'redis/lua_sandbox.c']
+endif
+# Only these files see Lua's headers.
+interpreter_lib = static_library('interpreter', interpreter_sources,
+  dependencies: [core_deps, lua_dep], include_directories: root_inc)
+
 # No libuv, no LMDB, no clock, no randomness, no thread, no socket, no log in here.
 core_lib = static_library('core', [
   'access/access_change.c', 'access/access_change_certs_tokens.c', 'access/access_change_roles.c',
@@ -20,7 +31,7 @@ core_lib = static_library('core', [
   'index/indexer.c', 'index/follow_journal.c', 'index/index.c', 'index/backfill.c',
   'index/checkpoint.c', 'index/build_complete_check.c',
   'limits/rate_leader.c', 'limits/rate.c',
-  'redis/request_parser.c',
+  'redis/request_parser.c', 'redis/sha1.c',
   'redis/command.c', 'redis/glob.c', 'redis/resp_writer.c',
   'redis/hashes_and_sets.c', 'redis/keys.c', 'redis/run.c',
   'redis/scan_args.c', 'redis/strings_set.c', 'redis/strings.c',
@@ -102,6 +113,5 @@ core_lib = static_library('core', [
   'membership/trouble_pause.c', 'ring/indexes.c', 'placement/index_edit.c',
   'membership/trouble_index.c', 'report/index_state_summary.c', 'value/cluster_load.c',
   ],
-  dependencies: [base_dep, proto_dep, storage_pure_dep], include_directories: root_inc)
-core_dep = declare_dependency(link_with: core_lib,
-  dependencies: [base_dep, proto_dep, storage_pure_dep])
+  link_whole: interpreter_lib, dependencies: core_deps, include_directories: root_inc)
+core_dep = declare_dependency(link_with: core_lib, dependencies: core_deps)

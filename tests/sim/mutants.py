@@ -101,10 +101,10 @@ def libraries():
                 "storage/libstorage_pure.a", "proto/libproto.a", "proto/libquoitpb.a",
                 "client/libquoitclient.a", "proto/libtls.a"]
     names = ["libprotobuf-c", "libmurmurhash", "libisal", "libxxhash", "lmdb", "cmocka",
-             "libcrypto", "libzstd"]
+             "libcrypto", "libzstd", "lua5.1"]
     flags = subprocess.run(["pkg-config", "--libs"] + names, check=True, stdout=subprocess.PIPE,
                            text=True).stdout.split()
-    return archives, flags + ["-lpthread"]
+    return archives, flags + ["-lpthread", "-lm"]
 
 
 @functools.cache

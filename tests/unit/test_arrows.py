@@ -266,6 +266,8 @@ THIRD_PARTY = {
     "zlib.h": r"(client/command/import/decompress\.c|tests/.*)",
     "hiredis/": r"client/command/import/redis_connection\.h",
     "sqlite3.h": r"(client/sql/sqlite\.h|tests/.*)",
+    "lauxlib.h": r"server/core/redis/lua_sandbox\.h",
+    "lualib.h": r"server/core/redis/lua_borrowed\.c",
     "histedit.h": r"client/command/shell/editor\.c",
     "curses.h": r"client/command/top/terminal\.c",
     "microhttpd.h": r"(server/edge/monitor/http\.c|client/command/gateway/http_library\.h)",

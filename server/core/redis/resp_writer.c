@@ -125,7 +125,8 @@ static bool skip_element(struct slice *rest, size_t *n_due)
         !slice_take_text(rest, "\r\n"))
         return false;
     type = line.data[0];
-    if (type == '+' || type == '-' || type == ':' || type == '_')
+    if (type == '+' || type == '-' || type == ':' || type == '_' || type == ',' || type == '#' ||
+        type == '(')
         return true;
     if (!resp_read_integer(slice_from(line, 1), &n) || n < -1 || n > (int64_t)rest->len)
         return false;

@@ -42,7 +42,7 @@ void resp_set(struct resp *out, size_t n);
 void resp_map(struct resp *out, size_t n_pairs);
 
 /* The length of the first reply in the bytes, with all its elements; 0: it is cut or malformed. It
- * knows the types that are written above, and is safe on any bytes. */
+ * knows the types that are written above or by scripts, and is safe on any bytes. */
 size_t resp_reply_bytes(struct slice replies);
 
 static inline uint8_t resp_lower(uint8_t c)
