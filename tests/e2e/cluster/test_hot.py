@@ -24,6 +24,7 @@ import doors
 from doors import READ, WRITE, grant, refused
 from fake_node import FakeNode
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from json_reference import documented
 from partition_nodes import ERROR, NOT_FOUND, USAGE, row
 
 QUOIT, PROTO, ROOT = (Path(a).resolve() for a in sys.argv[2:5])
@@ -83,10 +84,7 @@ def words(screen):
 
 
 def is_as_documented(told):
-    text = (ROOT / "docs/reference/json.md").read_text()
-    page = text.split("\n## Activity\n")[1].split("\n## ")[0]
-    rates, rows = (dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", table, re.M))
-                   for table in page.split("| name |")[1:])
+    rates, rows = documented(ROOT, "Rates"), documented(ROOT, "Activity")
     kinds = {str: "string", bool: "boolean", int: "integer", float: "number", list: "array"}
     check(set(told) <= set(rows), told)
     for part, entries in told.items():

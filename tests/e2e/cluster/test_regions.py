@@ -4,18 +4,18 @@
     test_regions.py QUOITD QUOIT QUOITD_4 [NAME...]       prints TAP
 """
 
-import re
 import signal
 import sys
+from pathlib import Path
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import rig
 from harness import check, equal, has, main, wait_until
+from json_reference import documented
 
 QUOITD, QUOIT, QUOITD_4 = sys.argv[1:4]
-JSON_PAGE = Path(__file__).resolve().parents[3] / "docs/reference/json.md"
+ROOT = Path(__file__).resolve().parents[3]
 USAGE, REFUSED = 2, 9
 
 
@@ -76,8 +76,8 @@ def of_two_regions_one_is_fatal():
         for line in "admin status", "admin balance --dry-run":
             has(c.says(line), "losing eu is fatal: 64 partitions and the voters would have no "
                               "majority losing us stops nothing")
-        page = JSON_PAGE.read_text().split("## Region losses")[1].split("\n## ")[0]
-        equal(list(c.told("admin status")["region_losses"][0]), re.findall(r"\| `(\w+)`", page))
+        equal(list(c.told("admin status")["region_losses"][0]),
+              list(documented(ROOT, "Region losses")))
         has(c.says("admin balance --lead us --yes"), "`quoit admin balance` moves replicas")
         equal((c.fatal(), c.fatal("admin balance --dry-run")), (["eu"], ["us"]))
 

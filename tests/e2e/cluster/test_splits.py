@@ -14,6 +14,7 @@ from pathlib import Path
 
 import rig
 from harness import check, chosen, equal, has, run_all, wait_until
+from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating, row
 
 ROOT = Path(sys.argv[3]).resolve()
@@ -130,8 +131,7 @@ def a_policy_is_set_field_by_field_and_leaves_the_time_to_live(c):
               "parts": 2, "ahead": 2, "keep_ms": 90 * DAY_MS, "cold": None, "cold_after_ms": None,
               "tag": None, "lead": None, "replicas": None}
     equal((first["scheme"], first["policy"]), ("time", policy))
-    page = (ROOT / "docs/reference/json.md").read_text().split("\n## Policy\n")[1].split("\n## ")[0]
-    equal(re.findall(r"^\| `(\w+)` \|", page, re.M), list(policy), "names on the page")
+    equal(list(documented(ROOT, "Policy")), list(policy), "names on the page")
     for options, changed in [
         ("--steward off --split-rate 70", {"steward": False, "split_rate": 70}),
         ("--cold big --cold-after 7d", {"cold": "big", "cold_after_ms": 7 * DAY_MS}),

@@ -2,7 +2,7 @@
 """What operators see of real nodes: `quoit admin status` as a screen, as JSON and for monitors;
 what /metrics, /healthz and /readyz say.
 
-Three nodes; one is killed, comes back, and is stopped politely. The table of docs/reference/json.md
+Three nodes; one is killed, comes back, and is stopped politely. The list in docs/reference/json.md
 is held against the JSON in both directions. The page of metrics is read line by line by a small
 parser that is strict about what Prometheus asks for; promtool reads it as well where there is one.
 The cases that share the three nodes are one story: they run in their order.
@@ -28,6 +28,7 @@ from pathlib import Path
 
 import rig
 from harness import START_S, Skip, check, chosen, equal, has, n_accepted, run_all, wait_until
+from json_reference import documented
 
 QUOITD, QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-status-")
@@ -188,8 +189,7 @@ def loads_travel_by_gossip(c):
 
 
 def the_json_is_what_the_page_says(c):
-    page = (ROOT / "docs/reference/json.md").read_text().split("## Status")[1].split("\n## ")[0]
-    rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
+    rows = documented(ROOT, "Status")
     check(len(rows) > 40, f"{len(rows)} rows read")
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array", dict: "object"}
     seen = set()

@@ -22,6 +22,7 @@ import rig  # noqa: F401
 from client import load_schemas
 from fake_node import CUT, NODE_ID, FakeNode
 from harness import START_S, check, equal, has, main
+from json_reference import documented
 
 QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:3])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-admin-")
@@ -778,7 +779,6 @@ def names_of_nodes_stay_text():
 
 
 def the_json_is_what_the_page_says():
-    page = (ROOT / "docs/reference/json.md").read_text()
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array", dict: "object"}
 
     def walk(rows, seen, value, path):
@@ -809,12 +809,10 @@ def the_json_is_what_the_page_says():
         plan = quoit(node, "add", "n4", "--dry-run", "-o", "json", ok=SAFETY).stdout
         told = {"plan": plan, "job": quoit(node, "job", "-o", "json").stdout,
                 "jobs": quoit(node, "jobs", "-o", "json").stdout}
-    told = {f"### {name}": text for name, text in told.items()}
     with Levels(n1=(1, 2, ""), n2=(0, 0, "")).node() as node:
-        told["## Levels"] = quoit(node, "upgrade", "-o", "json").stdout
+        told["Levels"] = quoit(node, "upgrade", "-o", "json").stdout
     for name, text in told.items():
-        table = re.split(r"\n##", page.split(f"\n{name}\n")[1])[0]
-        rows, seen = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", table, re.M)), set()
+        rows, seen = documented(ROOT, name), set()
         check(len(rows) > 5, f"{len(rows)} rows of {name}")
         for field, value in json.loads(text).items():
             walk(rows, seen, value, field)

@@ -9,7 +9,6 @@ import functools
 import json
 import os
 import random
-import re
 import resource
 import shutil
 import signal
@@ -21,6 +20,7 @@ import rig
 from backup_folder import (all_files, apply, file_of, lines, manifest, part, records,
                            rewrite_manifest, run_folder, stepped)
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from json_reference import documented
 from partition_nodes import row
 from terminal import CLEAN, PROMPT, Terminal
 
@@ -118,10 +118,7 @@ def a_run_holds_every_kind_of_bucket_to_the_byte(c, folder):
 
 @case
 def the_json_has_the_names_of_its_page(c, _):
-    text = (SOURCE / "docs/reference/json.md").read_text()
-    page = text.split("\n## Backups\n")[1].split("\n## ")[0]
-    of_run, of_verify = (re.findall(r"^\| `([^`]+)` \|", table, re.M)
-                         for table in page.split("\n### ")[:2])
+    of_run, of_verify = list(documented(SOURCE, "Backups")), list(documented(SOURCE, "verify"))
     told, listed, checked = (json.loads(c.backup(*args, "-o", "json").stdout)
                              for args in ([], ["--list"], ["--verify"]))
     equal([*told, *(f"buckets[].{name}" for name in told["buckets"][0])], of_run)

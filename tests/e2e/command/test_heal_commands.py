@@ -14,6 +14,7 @@ from pathlib import Path
 import rig
 from fake_node import FakeNode
 from harness import START_S, check, equal, has, main, wait_until
+from json_reference import documented
 
 QUOITD, QUOIT, QUOITD_4, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 USAGE, REFUSED = 2, 9
@@ -69,8 +70,7 @@ def a_maintenance_is_for_nodes_a_zone_or_all():
         c.wait_metric("n2", "maintenance", "maintenance")
         told = c.told("admin maintenance")
         check(3 * HOUR_MS < told["maintenance"][0]["left_ms"] <= 4 * HOUR_MS, told)
-        page = (SOURCE / "docs/reference/json.md").read_text().split("\n## Self-healing\n")[1]
-        equal(re.findall(r"^\| `([^`]+)`", page.split("\n## ")[0], re.M),
+        equal(list(documented(SOURCE, "Self-healing")),
               [*told, *(f"maintenance[].{name}" for name in told["maintenance"][0])])
 
         equal(c.in_maintenance("--zone a --for 1h"), ["n0", "n1", "n2"])

@@ -19,6 +19,7 @@ from pathlib import Path
 
 import rig
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from json_reference import documented
 from processes import suspend
 from terminal import CLEAN, CTRL_C, PROMPT, UP, Terminal
 
@@ -84,9 +85,7 @@ class Cluster(rig.Cluster):
 
 
 def like_the_page(told, heading):
-    text = (SOURCE / "docs/reference/json.md").read_text()
-    page = text.split(f"\n{heading}\n")[1].split("\n#")[0]
-    rows = dict(re.findall(r"^\| `([^`]+)` \| (\S+) \|", page, re.M))
+    rows = documented(SOURCE, heading)
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array"}
     equal(set(told), set(rows), "names")
     for name, value in told.items():
@@ -138,7 +137,7 @@ def no_cell_of_csv_is_a_formula(c):
 @TESTS.append
 def json_keeps_the_types(c):
     told = c.json("SELECT _key, admin, debt, tags FROM users ORDER BY _key")
-    like_the_page(told, "## Queries")
+    like_the_page(told, "Queries")
     equal(told["rows"], [{"_key": key, **{n: user.get(n) for n in told["columns"][1:]}}
                          for key, user in USERS.items()])
     equal((told["complete"], told["missing"], told["page"], told["read"]), (True, [], None, 4))
@@ -234,7 +233,7 @@ def a_wrong_command_line_says_what_to_do(c):
 def explain_tells_the_plan(c):
     asked = "SELECT count(*) FROM users WHERE age > 30"
     told = c.json("--explain", asked, "--parallel", "4", "-c", "one")
-    like_the_page(told, "### A plan")
+    like_the_page(told, "A plan")
     equal([told[name] for name in ("needed", "total", "parallel", "consistency", "streams")],
           [6, 6, 4, "one", False])
     equal(c.rows("/* why */ explain " + asked, "--parallel", "4", "-c", "one"), [told["text"]])
@@ -280,7 +279,7 @@ def computed_columns_are_escaped_and_named_apart(c):
     equal(c.json('SELECT 1 a, 2 a, 3 "a:2", 4 a')["rows"], [{"a": 1, "a:3": 2, "a:2": 3, "a:4": 4}])
     wide = "SELECT " + ", ".join(map(str, range(300)))
     equal(c.rows("-", stdin=wide.ljust(1 << 20).encode()), ["\t".join(map(str, range(300)))])
-    like_the_page(c.json("DELETE FROM users", "--dry-run"), "### UPDATE and DELETE")
+    like_the_page(c.json("DELETE FROM users", "--dry-run"), "UPDATE and DELETE")
 
 
 @FAULTS.append

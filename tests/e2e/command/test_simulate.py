@@ -8,7 +8,6 @@ import gzip
 import json
 import os
 import random
-import re
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,7 @@ from pathlib import Path
 
 import rig  # noqa: F401
 from harness import check, chosen, equal, has, run_all
+from json_reference import documented
 from terminal import Terminal
 
 QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[1:3])
@@ -130,10 +130,8 @@ def growing_few_and_refused_keys_are_warned_of(_):
     for reads, cure in ("10", "--spread"), ("90", "client-side"):
         hot = told("k\t60\n", "-", "hash", "--counts", "value", "--reads", reads)["warnings"][1]
         has(hot["text"], cure)
-    text = (ROOT / "docs/reference/json.md").read_text()
-    page = text.split("\n## Simulations\n")[1].split("\n## ")[0]
     equal({name.replace("schemes[].warnings[]", "warnings[]") for name in names_in(t)},
-          set(re.findall(r"^\| `([^`]+)` \|", page, re.M)))
+          set(documented(ROOT, "Simulations")))
 
 
 def bars_fit_any_terminal_and_keys_stay_text(scratch):

@@ -24,6 +24,7 @@ import rig
 from client import frame, load_schemas
 from fake_node import FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from json_reference import documented
 from terminal import CLEAN, CTRL_C, CTRL_D, PROMPT, UP, Terminal
 
 QUOIT, SCHEMAS, SOURCE = (Path(a).resolve() for a in sys.argv[2:5])
@@ -269,10 +270,8 @@ def the_json_is_what_the_page_says_and_has_versions_for_a_check(c):
     refused = told(again, REFUSED)
     equal((refused["outcome"], refused["refused"]["line"], refused["refused"]["version"]),
           ("refused", 1, timed["items"][1]["version"]))
-    text = (SOURCE / "docs/reference/json.md").read_text()
-    page = text.split("\n## Transactions\n")[1].split("\n## ")[0]
     equal(names_of(done) | names_of(timed) | names_of(refused) | {"ticket"},
-          set(re.findall(r"^\| `([^`]+)` \|", page, re.M)))
+          set(documented(SOURCE, "Transactions")))
 
 
 def single_writes_take_if_at_least(c):

@@ -21,6 +21,7 @@ import rig
 from client import load_schemas
 from fake_node import CUT, FakeNode
 from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from json_reference import documented
 
 QUOIT, ROOT = (Path(a).resolve() for a in sys.argv[2:4])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-buckets-")
@@ -207,10 +208,9 @@ def many_keys_and_bench_take_bucket_and_time(_, c):
 
 
 def the_json_is_what_the_page_says(one, _):
-    text = (ROOT / "docs/reference/json.md").read_text()
-    page = dict(part.split("\n", 1) for part in text.split("\n## "))
-    names = set(re.findall(r"^\| `buckets\[\]\.(\w+)` \|", page["Status"], re.M))
-    more = set(re.findall(r"^\| `(\w+)` \|", page["Buckets"], re.M))
+    names = {path.split(".")[1] for path in documented(ROOT, "Status")
+             if path.startswith("buckets[].")}
+    more = set(documented(ROOT, "Buckets"))
     equal(set(bucket(one, "create", "listed", "--ttl", "30d")), names)
     quoit(one, "put", "-b", "listed", "key", "value")
     wait_until("it is counted", lambda: bucket(one, "show", "listed")["records"] == 1)

@@ -17,6 +17,7 @@ from pathlib import Path
 import rig
 from backup_folder import manifest, part, rewrite_manifest
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from json_reference import documented
 from partition_nodes import NOT_FOUND, OK, REFUSED, USAGE, Repeating, row
 from terminal import CLEAN, CTRL_C, Terminal
 
@@ -126,9 +127,7 @@ def an_index_is_made_listed_rebuilt_and_dropped(c):
     equal(c.run("admin index list -b users"), "")
     has(c.run("admin index create by_age -b users age"), "Index by_age is ready.")
     made = c.told("admin index create by_city -b users .city --global")
-    text = (SOURCE / "docs/reference/json.md").read_text()
-    page = text.split("\n## Indexes\n")[1].split("\n## ")[0]
-    equal(set(made), {*re.findall(r"^\| `(\w+)` \|", page, re.M), "unheard"})
+    equal(set(made), {*documented(SOURCE, "Indexes"), "unheard"})
     equal((made["state"], made["percent"], made["bucket"]), ("ready", 100, "users"))
     equal(c.by_global("users"), c.stored("users"), "rows right after the create")
     equal(c.told("admin index create by_city -b users .city --global")["id"], made["id"])

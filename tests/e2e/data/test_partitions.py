@@ -17,6 +17,7 @@ from pathlib import Path
 import rig
 from fake_node import FakeNode
 from harness import check, chosen, equal, flip_where, has, run_all, wait_until
+from json_reference import documented
 from partition_nodes import ERROR, NOT_FOUND, REFUSED, USAGE, row
 from terminal import Terminal
 
@@ -204,9 +205,7 @@ def several_tenants_are_named_at_once_and_a_name_may_have_a_comma(c):
 
 
 def the_json_is_what_the_page_says(c):
-    text = (ROOT / "docs/reference/json.md").read_text()
-    page = text.split("\n## Partitions\n")[1].split("\n## ")[0]
-    rows = dict(re.findall(r"^\| `([^`]+)` \| (\w+\??) \|", page, re.M))
+    rows = documented(ROOT, "Partitions")
     kinds = {str: "string", bool: "boolean", int: "integer", list: "array"}
     for told in c.told("admin partitions users"), c.told("admin partitions odd"):
         for p in told["partitions"]:

@@ -6,7 +6,6 @@
 
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -15,12 +14,13 @@ from pathlib import Path
 
 import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from json_reference import documented
 from partition_nodes import ERROR, OK, REFUSED, USAGE
 from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-watch-")
 CONFLICT, DENIED, PARTIAL, INTERRUPTED = 4, 7, 10, 130
-JSON_PAGE = Path(__file__).resolve().parents[3] / "docs/reference/json.md"
+ROOT = Path(__file__).resolve().parents[3]
 CAUGHT_UP = "it has caught up"
 
 
@@ -163,9 +163,8 @@ def json_has_versions_and_values_stay_text(c):
         equal({name: json.loads(watch.lines()[3])[name] for name in members}, members)
         equal(told("admin partitions drop texts --start m --yes")[1],
               {"kind": "drop", "start": "m", "end": "", "by_first_part": False})
-        page = JSON_PAGE.read_text().split("\n## Watch\n")[1].split("\n## ")[0]
         equal({name.removesuffix("_b64") for line in watch.lines() for name in json.loads(line)},
-              set(re.findall(r"^\| `(\w+)` \|", page, re.M)))
+              set(documented(ROOT, "Watch")))
 
 
 def a_state_file_goes_on_without_gap_or_repeat(c):
