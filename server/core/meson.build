@@ -32,7 +32,7 @@ core_lib = static_library('core', [
   'index/checkpoint.c', 'index/build_complete_check.c',
   'limits/rate_leader.c', 'limits/rate.c',
   'redis/request_parser.c', 'redis/sha1.c',
-  'redis/command.c', 'redis/glob.c', 'redis/resp_writer.c',
+  'redis/command.c', 'redis/eval.c', 'redis/glob.c', 'redis/resp_writer.c',
   'redis/hashes_and_sets.c', 'redis/keys.c', 'redis/run.c',
   'redis/scan_args.c', 'redis/strings_set.c', 'redis/strings.c',
   'redis/context.c',

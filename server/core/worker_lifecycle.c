@@ -10,6 +10,7 @@
 #include "server/core/request/hedge.h"
 #include "server/core/request/op.h"
 #include "server/core/request/slow_trace.h"
+#include "server/core/seam/script_pause.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/strong/strong.h"
 #include "server/core/txn/sweeper.h"
@@ -71,6 +72,7 @@ struct worker *worker_new(const struct worker_config *config)
                            : WORKER_OPS_TABLE_MAX - w->ops_max;
     w->inflight_bytes_max = config->inflight_bytes_max ? config->inflight_bytes_max
                                                        : WORKER_INFLIGHT_BYTES(config->n_workers);
+    w->refuses_scripts = config->refuses_scripts;
     w->outcome_ms = config->outcome_ms ? config->outcome_ms : LIMIT_TXN_OUTCOME_MS;
     w->journal_bytes = config->journal_bytes ? config->journal_bytes : WORKER_JOURNAL_BYTES;
     prng_init(&w->prng, config->seed);
@@ -146,6 +148,11 @@ void worker_free(struct worker *w)
     free(w->ops);
     free(w->pendings);
     free(w);
+}
+
+uint64_t *worker_script_pause(struct worker *w)
+{
+    return &w->long_script_ms;
 }
 
 struct scheduler *worker_scheduler(struct worker *w)

@@ -53,7 +53,7 @@ edge_lib = static_library('edge', [
   'redis/multi_write_only.c', 'redis/connection.c', 'redis/conn_commands.c',
   'redis/info_commands.c', 'redis/memory_limits.c', 'redis/bucket_lookup.c', 'redis/fast_get.c',
   'redis/write_batch.c', 'redis/keyspace.c', 'redis/pipeline.c', 'redis/job.c',
-  'redis/key_dispatch.c',
+  'redis/key_dispatch.c', 'redis/script_cache.c', 'redis/scripts.c',
   'redis/multi_key.c', 'redis/multi.c', 'redis/retry.c', 'security/audit.c',
   'security/audit_file.c', 'security/audit_quota.c', 'security/login_throttle.c',
   'security/passwords.c',

@@ -24,6 +24,7 @@
 #include "server/edge/process/node_cert_check.h"
 #include "server/edge/process/test_env.h"
 #include "server/edge/redis/connection.h"
+#include "server/edge/redis/script_cache.h"
 #include "server/edge/security/audit.h"
 #include "server/edge/security/passwords.h"
 #include "server/edge/worker/worker_loop.h"
@@ -599,6 +600,7 @@ static void finish(struct daemon *d)
     directory_deinit(n->directory);
     user_conns_deinit(&n->user_conns);
     user_cert_expiry_deinit(&n->user_expiry);
+    script_cache_free(n->scripts);
     slow_history_deinit(&n->slow);
     access_cache_deinit(&n->access);
     limiter_cache_deinit(&n->limiters);
@@ -611,8 +613,10 @@ static struct daemon *daemon_new(const struct config *config)
 {
     struct daemon *d = calloc(1, sizeof(*d));
 
-    if (!d)
+    if (!d || !(d->node.scripts = script_cache_new())) {
+        free(d);
         return NULL;
+    }
     d->node.config = *config;
     d->node.directory = &d->directory;
     d->node.control_loop = &d->control.loop;

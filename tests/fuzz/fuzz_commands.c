@@ -23,7 +23,8 @@ static void check_key(const struct redis_key *key, const struct redis_needs *nee
         return;
     }
     FUZZ_CHECK(needs->write && state_is_sound(next) && next->value.len <= LIMIT_VALUE_BYTES);
-    FUZZ_CHECK(needs->space || next->value.len <= (key->present ? key->present->value.len : 0));
+    FUZZ_CHECK(needs->space || needs->script ||
+               next->value.len <= (key->present ? key->present->value.len : 0));
     if (was_sound && next->type != TYPE_STRING)
         FUZZ_CHECK(collection_is_sound(next->value, next->type == TYPE_HASH));
 }

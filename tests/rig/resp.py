@@ -36,6 +36,10 @@ class Set(list):
     pass
 
 
+class BigNumber(int):
+    pass
+
+
 class Verbatim(bytes):
     """With its format in front: b"txt:..."."""
 
@@ -119,6 +123,7 @@ class Resp:
             return (list if kind == b"*" else Set)([self._value() for _ in range(int(text))])
         if kind == b"%":
             return Map([(self._value(), self._value()) for _ in range(int(text))])
-        simple = {b"+": str, b"-": Error, b":": int, b",": float, b"#": lambda t: t == "t"}
+        simple = {b"+": str, b"-": Error, b":": int, b",": float, b"#": lambda t: t == "t",
+                  b"(": BigNumber}
         check(kind in simple, f"this is not RESP: {line!r:.200}")
         return simple[kind](text)

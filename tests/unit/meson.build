@@ -130,6 +130,7 @@ unit_tests = {
     'strong_commands': rigs['txn'],
     'strong_watch': rigs['txn'],
     'redis_commands': core_dep,
+    'redis_eval': [core_dep],
     'redis_run': [core_dep, wrap_malloc_dep],
     'redis_table': core_dep,
     'strong_patch': [rigs['txn'], rigs['query'],

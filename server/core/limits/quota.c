@@ -3,18 +3,45 @@
 
 #include "proto/base/number.h"
 #include "proto/query/patch.h"
+#include "server/core/limits/quota_growth.h"
 #include "server/core/redis/run.h"
 
 /* The longest value that an add writes: "-9223372036854775808". */
 #define SUM_BYTES 20u
 
+static uint64_t commands_cost(struct slice commands, int64_t allowance)
+{
+    struct redis_needs needs;
+
+    if (!redis_survey(commands, &needs) || allowance == REDIS_ALLOWANCE_NOTHING)
+        return 0;
+    if (needs.script)
+        return commands.len + max_u64((uint64_t)allowance, REDIS_ALLOWANCE_FIRST);
+    return needs.space ? commands.len + needs.gap_bytes : 0;
+}
+
+bool quota_has_script(struct slice commands)
+{
+    struct redis_needs needs;
+
+    return redis_survey(commands, &needs) && needs.script;
+}
+
+void quota_bound_growth(struct wire_update *update, bool has_script, uint64_t full_bytes)
+{
+    if (update->kind == UPDATE_PATCH && full_bytes)
+        update->amount = (int64_t)full_bytes;
+    if (update->kind == UPDATE_COMMANDS && has_script && update->amount >= 0 &&
+        update->amount <= REDIS_ALLOWANCE_FIRST)
+        update->amount = full_bytes ? REDIS_ALLOWANCE_NOTHING : REDIS_ALLOWANCE_FIRST;
+}
+
 uint64_t quota_cost(const struct key *key, struct slice value, const struct wire_update *update)
 {
     uint64_t key_bytes = key->partition.len + key->sort.len;
-    struct redis_needs needs;
 
     if (update->kind == UPDATE_COMMANDS)
-        return redis_survey(value, &needs) && needs.space ? value.len + needs.gap_bytes : 0;
+        return commands_cost(value, update->amount);
     if (update->kind == UPDATE_ADD)
         return key_bytes + SUM_BYTES;
     if (update->kind == UPDATE_PATCH)

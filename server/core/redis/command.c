@@ -91,7 +91,13 @@ void redis_refuse_arity(struct resp *out, const char *name)
 
 static bool check_keys(const struct redis_call *call, struct resp *out)
 {
-    for (size_t i = 0, n = redis_count_keys(call); i < n; i++) {
+    size_t n = redis_count_keys(call);
+
+    if (n > LIMIT_TXN_ITEMS && redis_is_script(call->command)) {
+        resp_error(out, "ERR a script takes up to %u keys, as one transaction", LIMIT_TXN_ITEMS);
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
         size_t len = redis_key_at(call, i).len;
 
         if (len == 0 || len > LIMIT_KEY_BYTES) {
@@ -130,10 +136,22 @@ void redis_refuse_length(struct resp *out)
                LIMIT_VALUE_BYTES >> 20);
 }
 
+/* Not inlined, so that the other commands do not pay for its stack frame. */
+static __attribute__((noinline)) size_t count_declared(const struct redis_call *call)
+{
+    int64_t n;
+
+    return resp_read_integer(call->args[2], &n) && (uint64_t)n <= call->n_args - REDIS_SCRIPT_WORDS
+               ? (size_t)n
+               : 0;
+}
+
 size_t redis_count_keys(const struct redis_call *call)
 {
     enum redis_keys keys = call->command->keys;
 
+    if (keys == REDIS_KEYS_COUNTED)
+        return count_declared(call);
     if (keys == REDIS_KEYS_PAIRS)
         return call->n_args / 2;
     return keys == REDIS_KEYS_ALL ? call->n_args - 1 : keys == REDIS_KEYS_ONE;
@@ -141,5 +159,7 @@ size_t redis_count_keys(const struct redis_call *call)
 
 struct slice redis_key_at(const struct redis_call *call, size_t i)
 {
+    if (redis_is_script(call->command))
+        return call->args[REDIS_SCRIPT_WORDS + i];
     return call->args[1 + (call->command->keys == REDIS_KEYS_PAIRS ? 2 * i : i)];
 }

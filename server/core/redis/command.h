@@ -14,10 +14,15 @@ enum redis_id {
 
 enum redis_keys {
     REDIS_KEYS_NONE,
-    REDIS_KEYS_ONE,  /* the word behind the name */
-    REDIS_KEYS_ALL,  /* all words behind the name */
-    REDIS_KEYS_PAIRS /* every second of them */
+    REDIS_KEYS_ONE,    /* the word behind the name */
+    REDIS_KEYS_ALL,    /* all words behind the name */
+    REDIS_KEYS_PAIRS,  /* every second of them */
+    REDIS_KEYS_COUNTED /* of a script: as many as its third word says; none if that is wrong */
 };
+
+/* The words before a script's keys: the command's name, the script, and the number of keys. */
+#define REDIS_SCRIPT_WORDS 3u
+#define REDIS_NO_SCRIPT "NOSCRIPT No matching script. Please use EVAL."
 
 enum redis_flag {
     REDIS_READS = 1,  /* reads keys, and never writes */
@@ -34,6 +39,7 @@ enum redis_by {
     REDIS_BY_RUN, /* run.h */
     REDIS_BY_CONNECTION,
     REDIS_BY_MULTI,
+    REDIS_BY_SCRIPT,
     REDIS_BY_WALK
 };
 
@@ -71,6 +77,11 @@ bool redis_fits_arity(const struct redis_call *call);
 void redis_refuse_arity(struct resp *out, const char *name);
 /* Writes the error for a value beyond LIMIT_VALUE_BYTES. */
 void redis_refuse_length(struct resp *out);
+
+static inline bool redis_is_script(const struct redis_command *command)
+{
+    return command->keys == REDIS_KEYS_COUNTED;
+}
 
 /* The keys of a call, in its order. One that it names twice counts twice. */
 size_t redis_count_keys(const struct redis_call *call);

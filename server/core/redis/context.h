@@ -36,7 +36,12 @@ struct redis_context {
     size_t n_args;
     struct redis_key *key; /* its first */
     size_t n_found;        /* context_find searches from here */
+    uint64_t script_work;  /* what counts as spent of the budget of this run's scripts */
+    bool has_short_budget; /* see eval.c */
 };
+
+/* Runs a call that has passed redis_check. */
+void context_run(struct redis_context *t, const struct redis_call *call);
 
 /* NULL only before the command runs: the key is not in the input. */
 struct redis_key *context_find(struct redis_context *t, struct slice name);
@@ -82,6 +87,7 @@ typedef void redis_run_fn(struct redis_context *t);
 redis_run_fn keys_del, keys_exists, keys_expire, keys_persist, keys_rename, keys_ttl, keys_type;
 redis_run_fn strings_append, strings_delex, strings_get, strings_getrange, strings_incr,
     strings_incrbyfloat, strings_mget, strings_mset, strings_setrange, strings_strlen;
+redis_run_fn eval_run;
 redis_run_fn setting_getex, setting_set;
 redis_run_fn hashes_count, hashes_get, hashes_incr, hashes_incrbyfloat, hashes_list, hashes_pop,
     hashes_put, hashes_remove, hashes_scan;

@@ -99,6 +99,7 @@ static void add_needs(const struct redis_call *call, struct redis_needs *needs)
     needs->write |= (flags & REDIS_WRITES) != 0;
     needs->space |= (flags & REDIS_GROWS) != 0;
     needs->time |= facts.names_time;
+    needs->script |= redis_is_script(call->command);
     needs->n_commands++;
 }
 
@@ -152,7 +153,7 @@ static int end(struct redis_context *t)
     return t->out.error;
 }
 
-static void run_call(struct redis_context *t, const struct redis_call *call)
+void context_run(struct redis_context *t, const struct redis_call *call)
 {
     for (size_t i = 0, n = redis_count_keys(call); i < n; i++) {
         struct redis_key *key = context_find(t, redis_key_at(call, i));
@@ -185,7 +186,7 @@ static void run_next(struct redis_context *t, struct slice *rest)
             t->out.error = -ERR_NO_MEMORY;
     }
     if (!t->out.error && redis_check(&call, &t->out))
-        run_call(t, &call);
+        context_run(t, &call);
     free(many);
 }
 
@@ -225,8 +226,17 @@ int redis_run_call(const struct redis_call *call, uint8_t resp_version,
 
     begin(&t, in, replies);
     t.out.version = resp_version;
-    run_call(&t, call);
+    context_run(&t, call);
     return end(&t);
+}
+
+uint64_t redis_key_growth(const struct redis_key *key)
+{
+    if (!key->changed || !context_exists(key))
+        return 0;
+    if (!key->present)
+        return key->name.len + key->next.value.len;
+    return minus_u64(key->next.value.len, key->present->value.len);
 }
 
 /* The replies that are the same whenever the command writes. False: this is none of them. */

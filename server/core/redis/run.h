@@ -28,9 +28,10 @@ size_t redis_call_bytes(const struct redis_call *call);
 uint8_t *redis_write_call(const struct redis_call *call, uint8_t *to);
 
 struct redis_needs {
-    bool write; /* a command may write */
-    bool space; /* one may add data */
-    bool time;  /* one names a time, or asks for one. With `space`, a bucket's ttl needs it too */
+    bool write;  /* a command may write */
+    bool space;  /* one may add data */
+    bool time;   /* one names a time, or asks for one. With `space`, a bucket's ttl needs it too */
+    bool script; /* one is a script, so only the result shows whether they add data */
     uint32_t n_commands;
     uint64_t gap_bytes; /* that SETRANGE and floats may store besides the bytes of their words */
 };
@@ -50,22 +51,46 @@ struct redis_key {
     struct blob *owned; /* the caller's to unref; may be NULL */
 };
 
+/* What scripts need of the worker that runs them. */
+struct redis_scripting {
+    bool is_off;
+    uint64_t now_ms;        /* monotonic */
+    uint64_t *pause_end_ms; /* of the pause after its last long run (eval.c); NULL: no pauses */
+};
+
 struct redis_input {
     struct redis_key *keys; /* each key that the commands name, once; others do no harm */
     size_t n_keys;
     uint64_t time_ms;       /* by which records expire */
     uint64_t bucket_ttl_ms; /* for a value that is stored without a time; 0: none */
+    struct redis_scripting scripting;
 };
 
 /* Appends one reply for each command. Safe on any bytes, in the commands and in the values.
  *
  * 0, or -ERR_BAD_REQUEST (malformed, or a key is not in the input), -ERR_FRAME_TOO_LARGE (the
- * replies would pass LIMIT_COMMANDS_BYTES, or the values REDIS_OWNED_BYTES_MAX), -ERR_NO_MEMORY.
+ * replies would pass LIMIT_COMMANDS_BYTES, or the values REDIS_OWNED_BYTES_MAX), -ERR_NO_MEMORY,
+ * -ERR_OVERLOADED (its scripts are too long to run during the worker's pause).
  * After a failure no key has changed or owns anything, and `replies` has its old length. */
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies);
 /* The same for one call that is not encoded and has no SPOP: the fast path of a read. */
 int redis_run_call(const struct redis_call *call, uint8_t resp_version,
                    const struct redis_input *in, struct buf *replies);
+
+/* After a run: the bytes by which the key's record has grown. */
+uint64_t redis_key_growth(const struct redis_key *key);
+
+/* A short script may store much, or only delete. So a quota grants its run an *allowance*, in the
+ * update's `amount`: the bytes that it may add beyond the length of its commands. 0: any. A run
+ * that needs more fails with ERR_OVERFLOW, and the connection asks the quota for more. */
+#define REDIS_ALLOWANCE_FIRST 256
+#define REDIS_ALLOWANCE_NOTHING (-1) /* the quota is full, and no key may grow at all */
+
+static inline bool redis_exceeds_allowance(int64_t allowance, struct slice commands,
+                                           uint64_t growth)
+{
+    return allowance && growth > (allowance < 0 ? 0 : commands.len + (uint64_t)allowance);
+}
 
 /* True for a SET, SETEX or PSETEX that a plain put does, after which the reply is OK. False for any
  * other call, and for one with an error, which a run then words. */

@@ -35,6 +35,11 @@
     X(DELIFEQ, "delifeq", 3, ONE, REDIS_WRITES, RUN, strings_delex, "As in Valkey 9.")             \
     X(DISCARD, "discard", 1, NONE, 0, MULTI, NULL, "")                                             \
     X(ECHO, "echo", 2, NONE, 0, CONNECTION, NULL, "")                                              \
+    X(EVAL, "eval", -3, COUNTED, REDIS_WRITES | REDIS_CLOCK, RUN, eval_run,                        \
+      "Uses only the keys that it declares, up to 100.")                                           \
+    X(EVAL_RO, "eval_ro", -3, COUNTED, REDIS_READS | REDIS_CLOCK, RUN, eval_run, "As EVAL.")       \
+    X(EVALSHA, "evalsha", -3, COUNTED, REDIS_WRITES | REDIS_CLOCK, RUN, eval_run, "As EVAL.")      \
+    X(EVALSHA_RO, "evalsha_ro", -3, COUNTED, REDIS_READS | REDIS_CLOCK, RUN, eval_run, "As EVAL.") \
     X(EXEC, "exec", 1, NONE, 0, MULTI, NULL, "")                                                   \
     X(EXISTS, "exists", -2, ALL, REDIS_READS, RUN, keys_exists, REDIS_IN_PARTS)                    \
     X(EXPIRE, "expire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)       \
@@ -93,6 +98,8 @@
     X(SCAN, "scan", -2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                            \
       "The cursor works on any node. A COUNT above 10,000 is taken as 10,000.")                    \
     X(SCARD, "scard", 2, ONE, REDIS_READS, RUN, hashes_count, "")                                  \
+    X(SCRIPT, "script", -2, NONE, REDIS_NO_MULTI, SCRIPT, NULL,                                    \
+      "Supports only LOAD, EXISTS and FLUSH. After FLUSH, other nodes keep their cached copies.")  \
     X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "There is only database 0.")                 \
     X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set,                           \
       "Supports IFEQ, as in Valkey 8.1. " REDIS_LATEST)                                            \
@@ -143,8 +150,7 @@
       "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "         \
       "unsubscribe",                                                                               \
       "follow changes of keys with `quoit watch`")                                                 \
-    X("scripts or functions", "eval eval_ro evalsha evalsha_ro fcall fcall_ro function script",    \
-      "use MULTI with WATCH, SET with NX or IFEQ, or DELIFEQ")                                     \
+    X("functions", "fcall fcall_ro function", "use EVAL")                                          \
     X("commands on bits", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit",              \
       "use GETRANGE and SETRANGE, or a set")                                                       \
     X("HyperLogLog", "pfadd pfcount pfdebug pfmerge pfselftest", "use a set, or a counter")        \

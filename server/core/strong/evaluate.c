@@ -39,6 +39,7 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     bool has_commands = s->update.kind == UPDATE_COMMANDS, needs_time;
 
     ret->made = NULL;
+    ret->has_script = false;
     ret->adds_data = update_rule_adds_data(&s->update);
     needs_time = has_commands ? commands_survey(&in, ret)
                               : update_rule_needs_time(&s->update, in.bucket_ttl_ms);
@@ -58,7 +59,7 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     if (ret->ruling.shrinks)
         ret->adds_data = !has_full_slot(w, op);
     if (has_commands && ret->ruling.result.done)
-        ret->error = -commands_run(&in, &op->key, ret);
+        ret->error = -commands_run(w, &in, &op->key, ret);
     ret->ruling.writes = ret->ruling.writes && !ret->error;
     if (!ret->ruling.writes && old && old->deleted && !version_is_none(old->version))
         ret->ruling.result.version = state_shown_version(old);
@@ -81,6 +82,7 @@ int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verd
         is_sum ? blob_copy(ruling->next.value) : blob_ref(verdict->made ? verdict->made : before);
     if (is_sum && !s->shown)
         return ERR_NO_MEMORY;
+    s->has_verdict = false;
     s->is_spared = !verdict->adds_data;
     s->changes = ruling->writes;
     s->error = verdict->error;

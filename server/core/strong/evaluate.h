@@ -15,6 +15,7 @@ struct evaluation {
     int error;        /* of update_rule_apply or commands_run: the request writes nothing; else 0 */
     bool adds_data;   /* full disks refuse its write */
     bool has_expired; /* the record has a value, and the ruling takes it for absent */
+    bool has_script;
     /* Holds the new value of a patch or of commands, and their replies. The caller unrefs it. */
     struct blob *made;
 };

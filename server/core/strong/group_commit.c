@@ -52,7 +52,7 @@ static bool suits_round(const struct op *first, const struct evaluation *verdict
 
 /* Judges the request on `before`. Returns a copy of the record after it; NULL: it does not join. */
 static struct blob *join(struct worker *w, const struct op *first, struct op *op,
-                         struct blob *before)
+                         struct blob *before, size_t *bytes)
 {
     struct evaluation verdict;
     bool joins;
@@ -63,6 +63,7 @@ static struct blob *join(struct worker *w, const struct op *first, struct op *op
         return NULL;
     joins = suits_round(first, &verdict) && evaluate_keep(w, op, &verdict, before) == 0;
     blob_unref(verdict.made);
+    *bytes += verdict.has_script ? BATCH_SCRIPT_BYTES : 0;
     if (!joins)
         return NULL;
     return op->strong.changes ? copy_new(&op->state) : blob_ref(before);
@@ -81,7 +82,7 @@ struct blob *batch_fill(struct worker *w, struct op *first)
     if (!record)
         return NULL;
     for (; op && n < BATCH_REQUESTS_MAX && bytes + op->strong.value.len < BATCH_BYTES_MAX; n++) {
-        struct blob *after = join(w, first, op, record);
+        struct blob *after = join(w, first, op, record, &bytes);
 
         if (!after)
             break;

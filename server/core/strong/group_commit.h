@@ -28,6 +28,8 @@
 /* A batch ends when its values have this many bytes together. Each is copied, and a write that
  * large costs more than its round. Commands also count the value before them, and their replies. */
 #define BATCH_BYTES_MAX (256u << 10)
+/* A request with scripts counts as this many bytes more, so that a batch runs 16 at most. */
+#define BATCH_SCRIPT_BYTES (BATCH_BYTES_MAX / 16)
 
 /* Lets requests join the first one of a queue, whose write is kept and not yet sent. Returns a copy
  * of the record to send in its place, or NULL: it goes alone. */

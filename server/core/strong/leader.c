@@ -371,6 +371,19 @@ static bool needs_restamp(const struct worker *w, const struct op *op, uint64_t 
             known->version.actor + version_hlc_from_ms(WATCH_SHARE_MS) < term_now(w));
 }
 
+/* A script's verdict is kept meanwhile, so that it does not run twice. */
+static void confirm_term(struct worker *w, struct op *op, uint64_t term,
+                         const struct evaluation *verdict, struct blob *known, struct effects *out)
+{
+    if (verdict->has_script) {
+        (void)evaluate_keep(w, op, verdict, known);
+        op->strong.result.replicas = strong_majority(op);
+        op->strong.has_verdict = true;
+        op->strong.judged = copy_state(known)->version;
+    }
+    quorum_read_start(w, op, term, true, out);
+}
+
 /* known: the chosen record; NULL only for a request that does not look at it. */
 static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                       struct effects *out)
@@ -378,6 +391,11 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
     const struct op_strong *s = &op->strong;
     struct evaluation verdict;
 
+    if (known && s->has_verdict && s->arrival <= s->key->confirmed &&
+        version_compare(s->judged, copy_state(known)->version) == 0) {
+        evaluate_answer(w, op, out);
+        return;
+    }
     if (!evaluate_find(w, op, known, &verdict)) {
         route_pass(w, op, ERR_CLOCK, out);
         return;
@@ -388,7 +406,7 @@ static void carry_out(struct worker *w, struct op *op, uint64_t term, struct blo
     else if (verdict.has_expired || needs_restamp(w, op, term, copy_state(known)))
         leader_restamp(w, op, term, known, verdict.has_expired, out);
     else if (s->arrival > s->key->confirmed)
-        quorum_read_start(w, op, term, true, out);
+        confirm_term(w, op, term, &verdict, known, out);
     else
         answer_unwritten(w, op, &verdict, known, out);
     blob_unref(verdict.made);

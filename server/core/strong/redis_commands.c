@@ -10,6 +10,7 @@ bool commands_survey(const struct update_rule_input *in, struct evaluation *ret)
     if (!redis_survey(in->value, &needs))
         return false; /* the run refuses them */
     ret->adds_data = needs.space;
+    ret->has_script = needs.script;
     return needs.time || (needs.space && in->bucket_ttl_ms);
 }
 
@@ -34,16 +35,34 @@ static int keep_run(const struct redis_key *key, struct slice replies, struct ev
     return 0;
 }
 
-int commands_run(const struct update_rule_input *in, const struct key *key, struct evaluation *ret)
+/* False if the key was only deleted, renewed or made smaller. */
+static bool adds_data(const struct redis_key *key)
+{
+    if (!key->changed || key->next.deleted)
+        return false;
+    return !key->present || (key->next.value.len >= key->present->value.len &&
+                             !slice_equal(key->next.value, key->present->value));
+}
+
+int commands_run(struct worker *w, const struct update_rule_input *in, const struct key *key,
+                 struct evaluation *ret)
 {
     struct redis_key one = {.name = key->partition, .present = in->present};
-    struct redis_input input = {
-        .keys = &one, .n_keys = 1, .time_ms = in->time_ms, .bucket_ttl_ms = in->bucket_ttl_ms};
+    struct redis_input input = {.keys = &one,
+                                .n_keys = 1,
+                                .time_ms = in->time_ms,
+                                .bucket_ttl_ms = in->bucket_ttl_ms,
+                                .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms}};
     struct buf replies;
     int r;
 
     buf_init(&replies);
     r = redis_run(in->value, &input, &replies);
+    if (r == 0 && ret->has_script) {
+        ret->adds_data = adds_data(&one);
+        if (redis_exceeds_allowance(in->update->amount, in->value, redis_key_growth(&one)))
+            r = -ERR_OVERFLOW;
+    }
     if (r == 0)
         r = keep_run(&one, buf_slice(&replies), ret);
     blob_unref(one.owned);

@@ -10,10 +10,12 @@
 
 #include "server/core/strong/evaluate.h"
 
-/* Sets the verdict's `adds_data`. True if the commands need the time. */
+/* Sets the verdict's `adds_data` and `has_script`. True if the commands need the time. */
 bool commands_survey(const struct update_rule_input *in, struct evaluation *ret);
-/* Runs the commands, whose condition holds. 0, or the negative error of redis_run. */
-int commands_run(const struct update_rule_input *in, const struct key *key, struct evaluation *ret);
+/* Runs the commands, whose condition holds. 0, the negative error of redis_run, or -ERR_OVERFLOW:
+ * they exceed their allowance. */
+int commands_run(struct worker *w, const struct update_rule_input *in, const struct key *key,
+                 struct evaluation *ret);
 /* The replies of commands that have written this record; NULL: they are lost. */
 struct blob *commands_recall(struct slice commands, const struct state *written);
 

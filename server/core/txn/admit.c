@@ -233,10 +233,10 @@ static void lay_out(const struct worker *w, struct txn *txn, const struct wire_t
             to = add_key(w, txn, asked, order[i], to);
         to = txn_items_write(as_taken(asked, item, &read), order[i], to);
         txn->keys[txn->n_keys - 1].items.len += txn_items_bytes(item);
-        shown[order[i]] =
-            (struct wire_txn_item){.key = txn->keys[txn->n_keys - 1].key,
-                                   .value = slice_of(to - item->value.len, item->value.len),
-                                   .update.kind = item->update.kind};
+        shown[order[i]] = (struct wire_txn_item){
+            .key = txn->keys[txn->n_keys - 1].key,
+            .value = slice_of(to - item->value.len, item->value.len),
+            .update = {.kind = item->update.kind, .amount = item->update.amount}};
     }
     for (struct txn_key *key = txn->keys; key < txn->keys + txn->n_keys; key++) {
         (void)txn_items_survey(key->items, &key->needs);

@@ -95,13 +95,31 @@ static bool write_amendments(struct worker *w, struct txn *txn, const struct red
     return true;
 }
 
+/* The keys under quotas that are not full share one allowance. */
+static bool exceeds_allowance(const struct txn *txn, const struct redis_key *keys)
+{
+    uint64_t shared = 0;
+
+    for (uint32_t i = 0; i < txn->n_keys; i++) {
+        int64_t allowance = txn->shown.items[txn->keys[i].first_item].update.amount;
+        uint64_t growth = redis_key_growth(&keys[i]);
+
+        shared += allowance > 0 ? growth : 0;
+        if (redis_exceeds_allowance(allowance, txn->shown.commands,
+                                    allowance > 0 ? shared : growth))
+            return true;
+    }
+    return false;
+}
+
 void amend_prepare(struct worker *w, struct txn *txn, struct blob *ret[LIMIT_TXN_ITEMS])
 {
     struct redis_key keys[LIMIT_TXN_ITEMS];
     struct state states[LIMIT_TXN_ITEMS];
     struct redis_input in = {.keys = keys,
                              .n_keys = txn->n_keys,
-                             .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, txn->keys[0].key.bucket)};
+                             .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, txn->keys[0].key.bucket),
+                             .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms}};
     struct redis_needs needs = {0};
     struct buf replies = {0};
     int rc;
@@ -116,6 +134,8 @@ void amend_prepare(struct worker *w, struct txn *txn, struct blob *ret[LIMIT_TXN
     rc = redis_run(txn->shown.commands, &in, &replies);
     if (rc < 0)
         fail(txn, -rc);
+    else if (exceeds_allowance(txn, keys))
+        fail(txn, ERR_OVERFLOW);
     else if (keep_replies(w, txn, slice_of(replies.data, replies.len)))
         write_amendments(w, txn, keys, ret);
     for (uint32_t i = 0; i < txn->n_keys; i++)

@@ -6,6 +6,7 @@
 #include "server/edge/front/auth_impl.h"
 
 #include "proto/base/c_string.h"
+#include "server/core/limits/quota_growth.h"
 #include "server/core/value/format_units.h"
 
 /* The bytes that the request may add under this bill's quota; 0: none, or it has no quota. Sets
@@ -28,7 +29,7 @@ static uint64_t cost_of(const struct auth *d, const struct wire_request *req,
             continue;
         if (item->update.kind != UPDATE_COMMANDS) {
             sum += quota_cost(&item->key, item->value, &item->update);
-        } else { /* once: the commands have all their keys in them */
+        } else if (item->update.amount >= 0) { /* once: the commands have all their keys in them */
             sum += quota_cost(&item->key, commands, &item->update);
             commands.len = 0;
         }
@@ -38,18 +39,21 @@ static uint64_t cost_of(const struct auth *d, const struct wire_request *req,
     return sum;
 }
 
-/* Only the key's leader knows whether a patch makes its document longer. So at a full quota the
- * patches are marked, and then cost nothing. */
-static void forbid_growth(struct wire_request *req, struct auth_bill *bill, uint64_t quota_bytes)
+/* Calls quota_bound_growth for the updates under this bill. */
+static void bound_growth(struct wire_request *req, const struct auth_bill *bill,
+                         uint64_t full_bytes)
 {
-    bill->is_full = true;
-    if (req->op == OP_UPDATE && req->u.update.kind == UPDATE_PATCH)
-        req->u.update.amount = (int64_t)quota_bytes;
+    bool has_script = req->op == OP_TXN && quota_has_script(req->u.txn.commands);
+
+    if (req->op == OP_UPDATE)
+        quota_bound_growth(&req->u.update,
+                           req->u.update.kind == UPDATE_COMMANDS && quota_has_script(req->value),
+                           full_bytes);
     for (uint32_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++) {
         struct wire_update *update = (struct wire_update *)(uintptr_t)&req->u.txn.items[i].update;
 
-        if (update->kind == UPDATE_PATCH && (bill->items[i / 8] >> i % 8 & 1))
-            update->amount = (int64_t)quota_bytes;
+        if (bill->items[i / 8] >> i % 8 & 1)
+            quota_bound_growth(update, has_script, full_bytes);
     }
 }
 
@@ -92,10 +96,13 @@ int auth_check_quotas(struct auth *d, struct wire_request *req, struct bills *b)
 
         if (cost_of(d, req, &b->list[i], &item) == 0)
             continue;
+        if (req->op != OP_PUT)
+            bound_growth(req, &b->list[i], 0);
         pthread_mutex_lock(&limiter->lock);
         verdict = quota_judge(&limiter->quota, limit->quota_bytes, req->attempt.doubt_last != 0);
         if (verdict == QUOTA_FULL) {
-            forbid_growth(req, &b->list[i], limit->quota_bytes);
+            b->list[i].is_full = true;
+            bound_growth(req, &b->list[i], limit->quota_bytes);
             item = 0;
             if (cost_of(d, req, &b->list[i], &item) == 0)
                 verdict = QUOTA_PASS;

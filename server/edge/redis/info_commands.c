@@ -25,7 +25,7 @@ static void write_info(const struct redis_command *c, struct resp *out)
                  {REDIS_GROWS, "denyoom"},
                  {REDIS_BEFORE_AUTH, "no_auth"},
                  {REDIS_NO_MULTI, "no_multi"}};
-    bool has_keys = c->keys != REDIS_KEYS_NONE;
+    bool has_keys = c->keys != REDIS_KEYS_NONE && !redis_is_script(c); /* at fixed places */
     size_t n_flags = 0;
 
     resp_array(out, 10);

@@ -67,6 +67,8 @@ void job_free(struct redis_job *job)
     list_remove(&job->link);
     job_release(job);
     job_wipe(&job->call);
+    if (job->script)
+        blob_unref(job->script);
     if (job->reply.data)
         buf_deinit(&job->reply);
     job->own_bytes = job->reply.len = 0;

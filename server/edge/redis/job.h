@@ -31,6 +31,7 @@ struct redis_job {
     size_t state_bytes;     /* what that has gathered for the reply */
     /* Frees `state` when the reply leaves or the connection closes. NULL: free() does. */
     void (*release)(void *state);
+    struct blob *script; /* its body from the cache, or NULL */
     bool has_failed;
     bool was_overloaded; /* a request has got OVERLOADED since the command last cleared this */
 
@@ -63,7 +64,9 @@ typedef void redis_then(struct redis_job *job, size_t tag, const struct wire_res
  * what it points to must stay until `then` is called, which is never before the present call has
  * returned. Its id, deadline, attempt and bucket are filled in here; its limits are not checked.
  * Requests run side by side, each with a deadline of its own, so the caller bounds their number.
- * A scan, and what belongs to a WATCH, goes to job->bucket only: else it ends with SWITCHED. */
+ * A scan, and what belongs to a WATCH, goes to job->bucket only: else it ends with SWITCHED.
+ * With is_handed it is the node's own: it keeps its bucket and skips the auth layer, and if it is
+ * empty, `then` gets NULL without waiting for a bucket. */
 void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_then *then,
                    size_t tag);
 

@@ -8,8 +8,12 @@
  *
  * A blind write is sent as a plain put or delete, which needs no read permission.
  */
+#include "server/core/seam/script_pause.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
+
+/* The longest time by which a script waits beyond the pause of its worker. */
+#define POSTPONE_MS 50u
 
 /* Gives a result to a run. It tells the time only as what is left of its value's life. */
 static void add_key(struct redis_input *in, struct slice name, const struct state *found,
@@ -44,6 +48,7 @@ bool keys_permits(struct redis_conn *rc, uint32_t rights, struct slice key)
 
 static void take_replies(struct redis_job *job, const struct slice *replies)
 {
+    scripts_note_reply(job->rc, &job->call, *replies);
     pipeline_job_replies(job);
     resp_raw(&job->out, *replies); /* it has no condition */
 }
@@ -95,7 +100,8 @@ void keys_batch_add(struct redis_batch *batch, const struct redis_call *call)
 
 static bool has_condition(const struct redis_batch *batch)
 {
-    return batch->items[0].update.condition != IF_ANY; /* watched keys come first */
+    /* Watched keys come first. */
+    return batch->n_items > 0 && batch->items[0].update.condition != IF_ANY;
 }
 
 void keys_batch_fail(struct redis_job *job, const struct wire_error *error)
@@ -115,13 +121,27 @@ void keys_batch_fail(struct redis_job *job, const struct wire_error *error)
         redis_job_fail(job, error, NULL);
 }
 
+/* The worker pauses long scripts. The jitter keeps those that wait from all trying at once. */
+static void postpone(struct redis_job *job)
+{
+    struct worker_loop *wl = job->rc->client.wl;
+
+    keys_batch_send(job);
+    if (!job->has_failed)
+        retry_delay(job->rc,
+                    *worker_script_pause(wl->core) + prng_below(&wl->loop.prng, POSTPONE_MS));
+}
+
 /* Runs commands that only read, on the result of a get or of a transaction. */
 static void run_batch(struct redis_job *job, const struct wire_response *res)
 {
     struct redis_batch *batch = job->state;
     struct state states[LIMIT_TXN_ITEMS];
     struct redis_key keys[LIMIT_TXN_ITEMS];
-    struct redis_input in = {.keys = keys};
+    struct worker_loop *wl = job->rc->client.wl;
+    struct redis_input in = {.keys = keys,
+                             .scripting = {.now_ms = loop_now_ms(&wl->loop),
+                                           .pause_end_ms = worker_script_pause(wl->core)}};
     struct buf replies = {0};
     int rc;
 
@@ -137,8 +157,12 @@ static void run_batch(struct redis_job *job, const struct wire_response *res)
         states[i] = state_of(got->value, got->type, got->expires_ms);
         add_key(&in, batch->items[i].key.partition, got->existed ? &states[i] : NULL, got->ttl_ms);
     }
+    if (!in.time_ms)
+        in.time_ms = loop_wall_ms(&wl->loop);
     rc = batch->commands.len > REDIS_HEAD_BYTES ? redis_run(batch->commands, &in, &replies) : 0;
-    if (rc < 0)
+    if (rc == -ERR_OVERLOADED)
+        postpone(job);
+    else if (rc < 0)
         keys_batch_fail(job, &(struct wire_error){.code = -rc});
     else
         batch->on_replies(job, &(struct slice){replies.data, replies.len});
@@ -168,9 +192,11 @@ void keys_batch_send(struct redis_job *job)
 {
     struct redis_batch *batch = job->state;
     struct wire_txn_request txn = {.items = batch->items, .n_items = batch->n_items};
-    struct wire_request req = {.key = batch->items[0].key, .level = LEVEL_QUORUM};
+    struct wire_request req = {.level = LEVEL_QUORUM}; /* stays empty for scripts without keys */
     bool writes = wire_txn_writes(&txn);
 
+    if (batch->n_items == 1)
+        req.key = batch->items[0].key;
     if (batch->n_items == 1 && writes) {
         req.op = OP_UPDATE;
         req.u.update = batch->items[0].update;
@@ -178,7 +204,7 @@ void keys_batch_send(struct redis_job *job)
     } else if (batch->n_items == 1 && !has_condition(batch)) {
         req.op = OP_GET;
         req.any_type = true;
-    } else {
+    } else if (batch->n_items > 0) {
         req = (struct wire_request){.op = OP_TXN, .u.txn = txn};
         if (writes)
             req.u.txn.commands = batch->commands;
@@ -290,9 +316,9 @@ void keys_begin(struct redis_job *job)
         return;
     if (command->id == REDIS_MSET)
         multi_key_begin_mset(job);
-    else if (!job->is_barrier)
+    else if (!job->is_barrier && !redis_is_script(command))
         begin_one(job);
-    else if (command->flags & REDIS_GROWS) /* MSETNX, RENAME, RENAMENX */
+    else if (command->flags & REDIS_GROWS || redis_is_script(command)) /* also MSETNX, RENAME */
         begin_batch(job);
     else
         multi_key_begin(job);

@@ -23,7 +23,8 @@ bool memory_limits_answers_with_value(const struct redis_call *call)
     for (size_t i = 3; id == REDIS_SET && i < call->n_args; i++)
         if (resp_is_word(call->args[i], "get"))
             return true;
-    return id == REDIS_GETSET || id == REDIS_GETDEL || id == REDIS_GETEX || id == REDIS_SPOP;
+    return id == REDIS_GETSET || id == REDIS_GETDEL || id == REDIS_GETEX || id == REDIS_SPOP ||
+           redis_is_script(call->command);
 }
 
 size_t memory_limits_expected_bytes(const struct redis_job *job)

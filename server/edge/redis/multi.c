@@ -294,7 +294,7 @@ void multi_refuse_size(struct redis_job *job)
 static void reply_exec(struct redis_job *job, const struct slice *replies)
 {
     struct list *jobs = &job->rc->pipeline.multi.jobs;
-    struct slice rest, reply;
+    struct slice rest, reply = {0};
     size_t n = 0;
 
     if (!replies) {
@@ -316,6 +316,7 @@ static void reply_exec(struct redis_job *job, const struct slice *replies)
             resp_raw(&job->out, reply);
         else
             job_lose_reply(job);
+        scripts_note_reply(job->rc, call, reply);
     }
 }
 
@@ -348,7 +349,7 @@ static void run_exec(struct redis_job *job, struct pipeline_multi *m)
             (is_blind ? multi_write_only_add : keys_batch_add)(batch, &job_at(at)->call);
     if (batch->n_items > LIMIT_TXN_ITEMS)
         redis_job_refuse(job, MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE);
-    else if (batch->n_items == 0)
+    else if (batch->n_items == 0 && batch->commands.len == REDIS_HEAD_BYTES)
         reply_exec(job, &(struct slice){0});
     else if (is_blind)
         multi_write_only_send(job);

@@ -168,10 +168,22 @@ static void dispatch(struct redis_job *job)
         multi_refused(job);
         return;
     }
+    if (redis_is_script(command) || command->by == REDIS_BY_SCRIPT)
+        scripts_prepare(job);
+    else
+        pipeline_job_route(job);
+}
+
+void pipeline_job_route(struct redis_job *job)
+{
+    const struct redis_command *command = job->call.command;
+
     if (multi_takes(job))
         return;
     if (command->by == REDIS_BY_RUN)
         keys_begin(job);
+    else if (command->by == REDIS_BY_SCRIPT)
+        scripts_begin_subcommand(job);
     else if (command->id == REDIS_FLUSHDB && job->rc->has_failed_select)
         redis_job_refuse(job, "ERR the last SELECT was refused, so this would flush database 0; "
                               "nothing was deleted. To flush database 0, send SELECT 0 first");
@@ -205,15 +217,19 @@ static bool begin(struct redis_job *job)
  * does. */
 static void begin_from(struct redis_conn *rc, struct list *at)
 {
-    bool is_behind_write = false;
+    bool is_behind_write = false, is_behind_eval = false;
 
     for (; at != &rc->pipeline.jobs && rc->pipeline.n_waiting > 0; at = at->next) {
         struct redis_job *job = job_at(at);
         bool is_due = job->is_barrier ? job_is_first(job)
                                       : !job->is_blocked && !(is_behind_write && job_is_read(job));
 
+        if (is_behind_eval && job->call.command == &redis_commands[REDIS_EVALSHA])
+            is_due = false; /* the EVAL may bring its script */
         if ((job->stage == REDIS_JOB_WAITING && is_due && !begin(job)) || job->is_barrier)
             return;
+        is_behind_eval |=
+            job->stage == REDIS_JOB_WAITING && job->call.command == &redis_commands[REDIS_EVAL];
         is_behind_write |= job->stage != REDIS_JOB_DONE && !job->is_refused && !job_is_read(job);
     }
 }
@@ -262,7 +278,7 @@ static inline bool note_job(struct pipeline *pipeline, struct redis_job *job)
     pipeline->has_only_reads &= job_is_read(job);
     if (job->is_barrier || job->is_refused)
         return false;
-    job->key_hash = hash_of(job->call.args[1]);
+    job->key_hash = hash_of(redis_key_at(&job->call, 0));
     word = &pipeline->seen_keys[(job->key_hash >> 48) % PIPELINE_SEEN_WORDS];
     bit = 1ull << (job->key_hash >> 58);
     is_seen = *word & bit;
@@ -367,7 +383,8 @@ void pipeline_command(struct redis_conn *rc, const struct slice *argv, size_t ar
     else if (redis_check(&call, &out) && fast_get_takes(rc, &call))
         return;
     else if (!error.len && !out.error && (job = job_new(rc, &call))) {
-        job->is_barrier = call.command->by != REDIS_BY_RUN || redis_count_keys(&call) != 1;
+        job->is_barrier = call.command->by != REDIS_BY_RUN || redis_count_keys(&call) != 1 ||
+                          (redis_is_script(call.command) && call.command->flags & REDIS_READS);
         job_wipe(&call);
         enqueue(rc, job);
         return;

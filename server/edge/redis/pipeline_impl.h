@@ -10,6 +10,8 @@
 /* ---- pipeline.c
  * ----------------------------------------------------------------------------------- */
 
+/* Hands a job that may begin to the file that answers its command. */
+void pipeline_job_route(struct redis_job *job);
 /* Call after each call of a job. Ends the job if it has no request left. */
 void pipeline_job_called(struct redis_job *job);
 /* Ends a job that has waited, and got its reply from the batch of an earlier one. */
@@ -90,6 +92,8 @@ bool retry_send(struct redis_conn *rc, uint64_t *turn_ns);
 void retry_answered(struct redis_conn *rc, const struct wire_response *res);
 /* The job's one request has been sent for it, with the last id. */
 void retry_note_sent(struct redis_job *job);
+/* Delays the request that was made last. */
+void retry_delay(struct redis_conn *rc, uint64_t until_ms);
 /* A request has succeeded. */
 void retry_note_served(struct redis_conn *rc);
 void retry_deinit(struct pipeline_requests *requests);
@@ -144,6 +148,14 @@ void multi_write_only_send(struct redis_job *job);
 
 /* For a write of one key. True: it has begun, together with some of those behind it. */
 bool write_batch_begins(struct redis_job *first);
+
+/* ---- scripts.c ------------------------------------------------------------------------------- */
+
+/* For a script or SCRIPT: refuses it, or finds its body and calls pipeline_job_route. */
+void scripts_prepare(struct redis_job *job);
+void scripts_begin_subcommand(struct redis_job *job);
+/* Counts it for status and metrics, if the call is a script and the reply a refusal. */
+void scripts_note_reply(struct redis_conn *rc, const struct redis_call *call, struct slice reply);
 
 /* ---- multi.c --------------------------------------------------------------------------------- */
 

@@ -21,6 +21,8 @@
 #define RETRY_QUICK 4u
 #define RETRY_PAUSE_MIN_MS 4u
 #define RETRY_PAUSE_MAX_MS 250u
+/* Factor by which a script's allowance grows: four steps reach the largest value. */
+#define ALLOWANCE_FACTOR 16
 
 struct redis_request {
     struct list link; /* in `unsent` or `sent` */
@@ -71,6 +73,11 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
     job->n_requests++;
 }
 
+void retry_delay(struct redis_conn *rc, uint64_t until_ms)
+{
+    request_at(rc->pipeline.requests.unsent.prev)->pause.retry_ms = until_ms;
+}
+
 /* ---- answers ------------------------------------------------------------------------------- */
 
 /* r is in no list. */
@@ -117,6 +124,8 @@ static bool may_pass(const struct redis_request *r, const struct wire_error *e)
     case ERR_UNKNOWN_BUCKET:
     case ERR_SWITCHED:
         return true; /* the next ring has the bucket's name */
+    case ERR_OVERFLOW:
+        return true; /* with a larger allowance */
     case ERR_NO_SPACE:
         return is_in_doubt(r);
     case ERR_NO_QUORUM:
@@ -143,13 +152,29 @@ static bool plan_retry(struct redis_request *r, const struct wire_error *e)
             r->deadline_ms = r->pause.retry_ms + RETRY_MS;
         else if (!is_in_doubt(r))
             return false;
-    } else if ((e->code == ERR_TERM || e->code == ERR_UNKNOWN_OUTCOME) &&
+    } else if ((e->code == ERR_TERM || e->code == ERR_UNKNOWN_OUTCOME || e->code == ERR_OVERFLOW) &&
                r->n_quick++ < RETRY_QUICK) {
         r->pause.retry_ms = now_ms;
     } else {
         backoff_failed(&r->pause, now_ms, &loop->prng, RETRY_PAUSE_MIN_MS, RETRY_PAUSE_MAX_MS);
     }
     return r->pause.retry_ms + RETRY_LAST_MS <= r->deadline_ms;
+}
+
+static void raise_allowance(struct wire_update *update)
+{
+    update->amount =
+        ALLOWANCE_FACTOR * (update->amount > 0 ? update->amount : REDIS_ALLOWANCE_FIRST);
+}
+
+/* A script would add more than its quota has granted (server/core/redis/run.h). */
+static void raise_allowances(struct wire_request *req)
+{
+    if (req->op == OP_UPDATE)
+        raise_allowance(&req->u.update);
+    for (size_t i = 0; req->op == OP_TXN && i < req->u.txn.n_items; i++)
+        if (req->u.txn.items[i].update.amount)
+            raise_allowance((struct wire_update *)(uintptr_t)&req->u.txn.items[i].update);
 }
 
 static void take_error(struct redis_request *r, const struct wire_error *e)
@@ -159,6 +184,8 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
         attempt_answered(&r->wire.attempt, r->wire.op, writes(&r->wire), e);
 
     r->job->was_overloaded |= e->code == ERR_OVERLOADED;
+    if (e->code == ERR_OVERFLOW)
+        raise_allowances(&r->wire);
     if (verdict == ATTEMPT_NEW_MARK)
         r->named = e->limit;
     if (verdict != ATTEMPT_UNKNOWN && may_pass(r, e) && !rc->client.wl->stopping &&
@@ -251,11 +278,11 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
     struct wire_request sent; /* auth changes it */
     struct wire_error error;
 
-    if (r->job->has_failed) {
+    if (r->job->has_failed || (r->wire.is_handed && !r->wire.op)) {
         finish(r, NULL);
     } else if (redis_bucket_find(&rc->pipeline.bucket, wl, &rc->client.auth, &error) < 0) {
         take_error(r, &error);
-    } else if (!aim(r, rc->pipeline.bucket.id)) {
+    } else if (!r->wire.is_handed && !aim(r, rc->pipeline.bucket.id)) {
         give_up(r, &(struct wire_error){.code = ERR_SWITCHED});
     } else if (!r->wire.op) {
         finish(r, &(struct wire_response){0});
@@ -266,7 +293,10 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
             mark(r, wl);
         list_append(&rc->pipeline.requests.sent, &r->link);
         sent = r->wire;
-        client_ask(&rc->client, &sent, (struct slice){0});
+        if (sent.is_handed) /* for stored scripts */
+            client_ask_unchecked(&rc->client, &sent);
+        else
+            client_ask(&rc->client, &sent, (struct slice){0});
         return;
     }
     rc->pipeline.has_news = true;

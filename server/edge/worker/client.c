@@ -178,6 +178,17 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
     return true;
 }
 
+void client_ask_unchecked(struct client *cl, const struct wire_request *req)
+{
+    struct event event = {.type = EVENT_REQUEST,
+                          .u.request = {.conn = cl->conn.id,
+                                        .request = req,
+                                        .tag = meter_tag(&cl->wl->meters, req->op)}};
+
+    conn_owe_answer(&cl->conn);
+    worker_loop_feed(cl->wl, &event);
+}
+
 /* ---- waking -------------------------------------------------------------------------------- */
 
 static void on_wake_timer(uv_timer_t *timer)

@@ -55,6 +55,8 @@ void client_closed(struct conn *c);
  * body: the packed request, or empty. Not from inside a step of the core. False: the auth layer has
  * refused it. */
 bool client_ask(struct client *cl, struct wire_request *req, struct slice body);
+/* The same without the auth layer, for a get or write that the node has composed itself. */
+void client_ask_unchecked(struct client *cl, const struct wire_request *req);
 
 /* As client_send_error, with a whole error or a sentence. The code may have either sign. */
 void client_refuse(struct conn *c, uint64_t id, struct wire_error error);

@@ -97,6 +97,8 @@ static void count_reply(struct worker_loop *wl, struct conn *c, const struct eff
     if (!tally_tab_fits(&wl->tally, tab, s)) {
         struct slice user = c ? client_user(c) : (struct slice){0};
 
+        if (s->bucket == BUCKET_DECISIONS) /* stored scripts are no keys of a client */
+            return;
         if (s->bucket == SUBJECT_TXN) { /* no tab fits it */
             uint32_t first = wl->tally.n_timed;
 

@@ -589,6 +589,7 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
                                    .software = slice_str("quoitd " QUOIT_VERSION),
                                    .compare_ms = WORKER_COMPARE_MS,
                                    .known_bytes = share < WORKER_KNOWN_BYTES ? (size_t)share : 0,
+                                   .refuses_scripts = !node->config.redis_scripts,
                                    .slow_ms = node->config.slow_ms,
                                    .round_ms = node->config.steward_every_ms,
                                    .purge_age_ms = node->config.purge_age_ms,

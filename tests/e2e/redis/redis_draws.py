@@ -13,6 +13,7 @@ import re
 from collections import namedtuple
 from pathlib import Path
 
+from redis_script_draws import CALLERS, NOT_CALLED, VALUES, sha
 from rig.resp import word
 
 Row = namedtuple("Row", "arity differs")
@@ -61,10 +62,14 @@ ON_KEYS = """
 ANYWHERE = ON_KEYS + """
     PING; PING value; ECHO value; SELECT database; CLIENT SETNAME name; CLIENT GETNAME; CLIENT ID
     TIME; ROLE; WAIT 0 0; INFO; CONFIG GET setting; COMMAND COUNT; COMMAND INFO command; UNWATCH
-    MULTI; WATCH keys; NO-SUCH members"""
+    MULTI; WATCH keys; NO-SUCH members
+    EVAL caller called; EVAL caller called; EVALSHA loaded called; EVALSHA loaded called
+    EVAL_RO caller called; EVALSHA_RO loaded called; EVAL returner declared
+    EVAL_RO returner declared; EVALSHA loaded called_to_read; EVALSHA_RO loaded called_to_read"""
 OUTSIDE_MULTI = """
     KEYS pattern; MGET many_keys; EXISTS many_keys; DEL many_keys; HELLO; HELLO version
-    HELLO version SETNAME name; AUTH value; EXEC; DISCARD"""
+    HELLO version SETNAME name; AUTH value; EXEC; DISCARD; SCRIPT LOAD returner
+    SCRIPT EXISTS loaded loaded"""
 # These run by themselves, because the twin does more for them than to compare one answer.
 ALONE = """
     SCAN 0 scan_options scan_type; HSCAN hash 0 scan_options; SSCAN set 0 scan_options; SPOP set
@@ -241,6 +246,34 @@ class Words:
 
     def setting(self):
         return self.one("databases", "maxmemory-policy", "no-such")
+
+    def caller(self):
+        return self.one(*CALLERS)
+
+    def loaded(self):
+        known = sha(self.caller())
+        return self.mostly([known], [known.upper(), sha("unknown"), known[1:]], 0.8)
+
+    def called(self, text=ON_KEYS):
+        """The keys of a command, and the command."""
+        command = self.fill(self.one(*(f for f in forms(text) if f[0] not in NOT_CALLED)))
+        keys = [w for w in command if w in KEYS] + self.mostly([[]], [[self.key()]])
+        return [len(keys), keys, command]
+
+    def called_to_read(self):
+        return self.called("GET string; MGET keys; TYPE key; HMGET hash members")
+
+    def lua_value(self):
+        if self.random.random() < 0.7:
+            return self.one(*VALUES)
+        return self.one("{%s, %s}", "{{map={k=%s}}, %s}") % (self.lua_value(), self.lua_value())
+
+    def returner(self):
+        return f"redis.setresp({self.one(2, 3)}) return {self.lua_value()}"
+
+    def declared(self):
+        keys = self.some(self.key, 0, 2)
+        return [self.mostly([len(keys)], [-1, 9, "x"]), keys, self.members()]
 
     def command(self):
         return self.one("no-such", *(name for name in TABLE if name not in NEWER))

@@ -10,6 +10,8 @@ from itertools import count
 import rig
 from harness import equal, has, main, wait_until
 
+DELETE = "return redis.call('del', unpack(KEYS))"
+
 
 def fill(r, prefix, value, *options):
     """Sets keys until the node refuses one; returns those that it took."""
@@ -44,6 +46,8 @@ def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
             equal([r("GET", keys[0]), r("MGET", *keys[:2])], [small, [small, small]])
             equal([r("DEL", keys[0]), r("DEL", *keys[:3], keys[2], "absent"),
                    r("UNLINK", *keys[:250]), r("EXISTS", *keys[:251])], [1, 2, 247, 1])
+            equal(r("EVALSHA", r("SCRIPT", "LOAD", DELETE), 1, keys[-1]), 1)
+            equal(r("EVAL", "redis.call('set', KEYS[1], 1)", 1, "new").prefix, "OOM")
             has(c.quoit(0, "admin", "status").stdout, "larger --map-size")
 
         restart("128MiB")
@@ -60,6 +64,9 @@ def a_full_node_serves_reads_and_deletes_and_takes_writes_again():
             equal(while_full("EXPIRE", "h", 10_000), 1)
             equal(while_full("DEL", *keys[250:252]), 2)
             equal([r("HGETALL", "h"), r("TTL", "h") > 0], [[b"b", b"2"], True])
+            call = while_full("SCRIPT", "LOAD", "return redis.call(unpack(ARGV))")
+            equal(while_full("EVALSHA", call, 1, "h", "PEXPIRE", "h", 10**7), 1)
+            equal(while_full("EVAL", DELETE, 2, *keys[252:254]), 2)
             equal([r("FLUSHDB"), r("DBSIZE")], ["OK", 0])
             for i in range(100):  # more than a recount could give back
                 wait_until("writes work again", lambda: r("SET", f"new{i}", large) == "OK")

@@ -20,6 +20,7 @@ from collections import Counter
 
 import rig
 from harness import check, equal, main, wait_until
+from redis_script_draws import sha
 from rig.resp import Error, encode
 
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 1))
@@ -30,6 +31,9 @@ N_LOGS = 24  # keys of one pipeline: each node leads some of them
 DONE, UNKNOWN, NOT_DONE = "done", "unknown", "not done"
 ACCOUNTS = [f"account:{i}" for i in range(16)]
 BALANCE = 1000
+COUNT = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n"
+TRANSFER = """redis.call('decrby', KEYS[1], ARGV[1]) redis.call('incrby', KEYS[2], ARGV[1])
+    return redis.call('append', KEYS[3], ARGV[2])"""
 
 
 def outcome_of(reply):
@@ -181,6 +185,11 @@ def tags_hold(outcomes, found):
 def counters_count_each_acknowledged_write_once():
     plain, field, window, moving = map(Count, ("INCR", "HINCRBY", "INCR with EXPIRE", "renamed"))
     logs, appended, renamed = [f"log:{i}" for i in range(N_LOGS)], {}, {}
+    scripted = Count("EVALSHA")
+
+    def by_script(k):
+        above = scripted.highest()
+        return scripted.note(*k.ask(["EVALSHA", sha(COUNT), 1, "scripted"]), above)
 
     def incr(k):
         above, good = plain.highest(), False
@@ -214,7 +223,10 @@ def counters_count_each_acknowledged_write_once():
         return renamed[tag] == DONE
 
     with rig.cluster(3, redis=True) as c:
-        under_kills(c, [incr, hincrby, incr_with_expire, append, incr_what_moves] * 2 + [rename])
+        read(c, "SCRIPT", "LOAD", COUNT)
+        under_kills(c, [incr, hincrby, incr_with_expire, append, incr_what_moves, by_script] * 2 +
+                    [rename])
+        scripted.is_unique(int(read(c, "GET", "scripted")))
         plain.is_unique(int(read(c, "GET", "plain")))
         field.is_unique(int(read(c, "HGET", "hash", "n")))
         window.is_unique(int(read(c, "GET", "window")))
@@ -252,6 +264,13 @@ def transfers_are_whole_and_readers_see_the_same_sum():
         return outcome_of(transfer(k, source, target, amount, ["SET", source, has - amount],
                                    ["SET", target, other + amount])) == DONE
 
+    def by_script(k):
+        tag = next(k.tags)
+        transfers[tag] = *k.random.sample(ACCOUNTS, 2), 7
+        outcomes[tag] = outcome_of(
+            *k.ask(["EVAL", TRANSFER, 3, *transfers[tag][:2], "log:0", 7, tag + " "]))
+        return outcomes[tag] == DONE
+
     def has_the_sum(reply):
         if outcome_of(reply) == DONE:
             equal(sum(map(int, reply)), BALANCE * len(ACCOUNTS), f"the sum of {reply}")
@@ -263,7 +282,7 @@ def transfers_are_whole_and_readers_see_the_same_sum():
     def sum_by_multi(k):
         return has_the_sum(k.ask(*multi(*(["GET", account] for account in ACCOUNTS)))[-1])
 
-    works = [without_watch, with_watch] * 2 + [sum_by_mget, sum_by_multi]
+    works = [without_watch, with_watch] * 2 + [sum_by_mget, sum_by_multi, by_script]
     with rig.cluster(3, redis=True) as c:
         read(c, "MSET", *(w for account in ACCOUNTS for w in (account, BALANCE)))
         under_kills(c, works)

@@ -21,7 +21,9 @@ import rig
 from harness import check, chosen, equal, run_all, wait_until
 from redis_draws import NEWER, TABLE, Draws
 from redis_nodes import TOOLS, RedisServer
+from redis_script_draws import CALLERS, conversions
 from redis_twin import Twin
+from rig.resp import word
 
 SEED = 1
 STEPS = 250  # of a round; a step is a command or a pipeline
@@ -50,6 +52,10 @@ def compare(n_nodes, n_rounds, newer=None, program=None, n_dead=0):
             with contextlib.closing(Twin(ports, server.port, 2 + seed % 2, not newer)) as twin:
                 try:
                     twin.both(0, [b"FLUSHDB"])
+                    twin.both(0, [b"SCRIPT", b"FLUSH"],
+                              *([b"SCRIPT", b"LOAD", word(script)] for script in CALLERS))
+                    if seed in seeds[:2] and not newer:
+                        twin.both(1, *([*map(word, command)] for command in conversions()))
                     for _ in range(STEPS):
                         twin.run(draws.step())
                     twin.compare_data()

@@ -179,6 +179,7 @@ def a_low_level_and_a_lost_majority_get_a_sentence():
             reply = r("SET", "a", 1)
             equal(reply.prefix, "ERR")
             has(reply, "could not create the bucket `redis`")
+            has(r("EVAL", "return 1", 1, "a"), "`quoit admin upgrade 6`")
             c.start([1])
             equal(settled(r, "GET", "a"), None)
 

@@ -1,0 +1,69 @@
+/* Scripts within a run: their keys, their shared budget, and the pause after a long one. A tab
+ * stands for a space in Lua. */
+#include "tests/unit/core/redis_scene.h"
+
+#define ENDLESS "while\t1\tdo\tend"
+#define LONG "for\ti=1,30000\tdo\tend"
+
+static void values_outlive_the_script_that_has_stored_them(void **state)
+{
+    expect("EVAL redis.call('mset','a','x'..1,'b',2) 3 a b a;MGET a b", "$-1 *2 $2 x1 $1 2", "ab");
+    expect("INCR b;INCR c;EVAL redis.call('rename','b','d')redis.call('expire','c',9) 3 b c d",
+           ":3 :1 $-1", "bcd");
+    expect("MGET b c d;TTL c", "*3 $-1 $1 1 $1 3 :9", "");
+}
+
+static void an_aborted_script_undoes_only_its_own_writes(void **state)
+{
+    run("APPEND a xx;EVAL redis.call('setrange','a',0,'y')redis.call('incr','b')" ENDLESS " 2 a b");
+    assert_string_equal(scene.changed, "a");
+    expect("GET a", "$2 xx", "");
+}
+
+static void writes_before_an_error_stay(void **state)
+{
+    assert_non_null(strstr(run("EVAL redis.call('incr','a')redis.call('incr','b') 1 a"),
+                           "'b', which is not among its KEYS"));
+    assert_string_equal(scene.changed, "a");
+}
+
+static void the_scripts_of_a_run_share_one_budget(void **state)
+{
+    run("EVAL " ENDLESS " 0;EVAL redis.call('incr','a') 1 a;INCR b");
+    assert_string_equal(scene.changed, "b");
+}
+
+static void commands_are_charged_for_the_bytes_that_they_touch(void **state)
+{
+    run("EVAL for\ti=1,20\tdo\tredis.call('del','a')redis.call('setrange','a',1e6,1)end 1 a");
+    assert_string_equal(scene.changed, "");
+}
+
+static void only_long_scripts_wait_for_the_pause_after_a_long_one(void **state)
+{
+    uint64_t pause_end_ms = 0;
+
+    scene.in.scripting = (struct redis_scripting){.now_ms = 100, .pause_end_ms = &pause_end_ms};
+    expect("EVAL return(1) 0", ":1", "");
+    assert_int_equal(pause_end_ms, 0);
+    run("EVAL " ENDLESS " 0");
+    assert_int_equal(try_run(encode("INCR a;EVAL " LONG " 0")), -ERR_OVERLOADED);
+    expect("EVAL return(redis.call('incr','a')) 1 a", ":1", "a");
+    assert_int_equal(pause_end_ms, 110);
+    scene.in.scripting.now_ms = pause_end_ms;
+    expect("EVAL " LONG " 0", "$-1", "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCENE_TEST(values_outlive_the_script_that_has_stored_them),
+        SCENE_TEST(an_aborted_script_undoes_only_its_own_writes),
+        SCENE_TEST(writes_before_an_error_stay),
+        SCENE_TEST(the_scripts_of_a_run_share_one_budget),
+        SCENE_TEST(commands_are_charged_for_the_bytes_that_they_touch),
+        SCENE_TEST(only_long_scripts_wait_for_the_pause_after_a_long_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
