@@ -44,11 +44,16 @@ const char *verb_hint(const char *word)
     static const char txn[] = "`quoit txn` runs several lines as one transaction. In the shell, "
                               "`txn` begins one, and `commit` or `discard` ends it.";
     static const char query[] = "`quoit query \"SELECT ...\"` runs an SQL query.";
+    static const char undo[] = "`quoit admin bucket undrop` and `quoit admin partitions undrop` "
+                               "undo a drop, and `quoit restore --missing` a delete.";
     static const struct {
         const char *word, *hint;
     } hints[] = {
         {"list", listing},
         {"keys", listing},
+        {"undo", undo},
+        {"undrop", undo},
+        {"undelete", undo},
         {"subscribe", "`quoit watch` prints the changes of a bucket as they come."},
         {"range", "`quoit scan KEY --from SORT --to SORT` prints records of a key, in order, and "
                   "`quoit ls --start KEY --end KEY` a range of keys."},

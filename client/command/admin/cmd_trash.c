@@ -78,16 +78,21 @@ static json_t *item_json(const struct quoit_trash_item *item)
     });
 }
 
-static int print_json(const struct task *t)
+static json_t *items_json(const struct task *t)
 {
     json_t *list = json_array();
 
     for (size_t i = 0; i < t->told.n_items; i++)
         if (is_meant(t, t->told.items[i]))
             json_array_append_new(list, item_json(t->told.items[i]));
+    return list;
+}
+
+static int print_json(const struct task *t)
+{
     return cli_json_print(t->cli,
                           FIELDS({field_known("trash_ms", t->told.grace_ms > 0, t->told.grace_ms),
-                                  field_json("trash", list)}));
+                                  field_json("trash", items_json(t))}));
 }
 
 static void print_items(const struct task *t)
@@ -211,10 +216,41 @@ static int list(struct task *t)
     return CLI_OK;
 }
 
+/* What is meant, without the counts, which change as records expire. */
+static json_t *meant_json(const struct task *t)
+{
+    json_t *list = items_json(t);
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_object_del(json_array_get(list, i), "records");
+        json_object_del(json_array_get(list, i), "bytes");
+    }
+    return list;
+}
+
+/* Nodes ignore the order to erase what has been undropped, so their answer would not tell. */
+static int check_unchanged(struct task *t)
+{
+    json_t *shown = meant_json(t);
+    int code = fetch(t);
+    json_t *now = code == CLI_OK ? meant_json(t) : NULL;
+
+    if (code == CLI_OK && !json_equal(shown, now))
+        code = report_exit(CLI_SAFETY,
+                           "%s: refused, nothing was erased: the trash has changed since it was "
+                           "listed. Run the command again.",
+                           t->what);
+    json_decref(shown);
+    json_decref(now);
+    return code;
+}
+
 static int erase(struct task *t)
 {
     int code = confirm(t->cli, "Erase this permanently?");
 
+    if (code == CLI_OK && !t->cli->opt.of[OPT_YES])
+        code = check_unchanged(t);
     for (size_t i = 0; i < t->told.n_items && code == CLI_OK; i++) {
         const struct quoit_trash_item *item = t->told.items[i];
         struct quoit_trash_request request = {

@@ -12,6 +12,7 @@
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
+#include "proto/time_period.h"
 
 #define RUN_NAME CATALOG_RUN_PREFIX "%06" PRIu32
 #define RUN_MAX 999999999u /* a run each second for thirty years; the next number cannot overflow */
@@ -378,16 +379,26 @@ const struct catalog_run *catalog_run_of(const struct catalog *a, uint32_t run,
     return NULL;
 }
 
+static const char *why_empty(const struct catalog *a)
+{
+    uint32_t number;
+
+    if (listing_find(&a->files, MANIFEST_NAME))
+        return "; name the folder above it";
+    for (enum period every = PERIOD_HOUR; every <= PERIOD_YEAR; every++) {
+        if (period_parse(every, slice_str(a->stranger.s), &number))
+            return "; if it is an archive, add /PERIOD, or restore with -b BUCKET --prefix PERIOD";
+    }
+    return a->place.remote ? "; on a crypt remote, a wrong password hides all files" : "";
+}
+
 const struct manifest *catalog_manifest(struct catalog *a, uint32_t run)
 {
     size_t behind = run ? catalog_index_behind(a, run) : a->n_runs;
 
     if (a->n_runs == 0) {
         catalog_fail(a, "the folder %s holds no %sbackup%s", a->path,
-                     a->unfinished ? "finished " : "",
-                     listing_find(&a->files, MANIFEST_NAME) ? "; name the folder above it"
-                     : a->place.remote ? "; on a crypt remote, a wrong password hides all files"
-                                       : "");
+                     a->unfinished ? "finished " : "", why_empty(a));
         return NULL;
     }
     if (behind == 0 || (run && a->runs[behind - 1].number != run)) {

@@ -194,8 +194,10 @@ static bool refuse_time(const struct log *log, uint64_t at_ms)
         return catalog_fail(log->catalog, "%s is before the first restore point, %s", at.s,
                             text_moment(after_ms).s);
     if (after_ms == UINT64_MAX)
-        return catalog_fail(log->catalog, "%s is after the last restore point, %s", at.s,
-                            text_moment(before_ms).s);
+        return catalog_fail(log->catalog,
+                            "%s is after the last restore point, %s; if the backup is still "
+                            "running, try again in a few seconds",
+                            at.s, text_moment(before_ms).s);
     return catalog_fail(log->catalog,
                         "%s is in a gap of the backup; the nearest restore points are %s and %s",
                         at.s, text_moment(before_ms).s, text_moment(after_ms).s);
@@ -312,7 +314,7 @@ static bool choose_part(struct catalog *a, struct instant *t, size_t i,
     } else {
         return catalog_fail(a,
                             "run %" PRIu32 " lacks the bucket %s, which was dropped meanwhile; "
-                                           "choose a time before that run or after the next",
+                            "choose a time before that run or after the next",
                             t->run->run, part->bucket);
     }
     if (last.part)

@@ -276,7 +276,9 @@ static int report_summary(struct run *run)
     if (p->n_gaps > 0)
         judge_gaps(run);
     code = scan_summary_report(&run->scan_summary);
-    if (run->printer.is_partial)
+    if (run->printer.is_partial && run->scan_summary.code == -QUOIT_ERR_ARCHIVED)
+        report("query: it stopped there, so the rows may lack live periods too.");
+    else if (run->printer.is_partial)
         report("query: the rows are computed from the other partitions alone.");
     if (cli->output != OUTPUT_JSON && (code != CLI_OK || !cli->quiet))
         scan_summary_report_page(&run->scan_summary,

@@ -191,6 +191,19 @@ static void print_done(const struct restore *r, bool is_trial)
         screen_words("", 0, "%s is restored: %s%s.", run.s, what.s, users.s);
 }
 
+/* The latest state may already include the mistake that the user wants to undo. */
+static void suggest_earlier(struct restore *r)
+{
+    if (r->at_ms != INSTANT_LATEST || r->cli->opt.of[OPT_RUN] || r->run->archive_id)
+        return;
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        if (!t->delta.is_made || t->delta.n_puts > 0 || t->delta.n_deletes > 0)
+            return;
+    }
+    outcome_note(r, "the backup's latest state has no record to bring back. To undo a mistake, "
+                    "choose a point before it with --at or --run");
+}
+
 int outcome_end(struct restore *r, int code)
 {
     bool is_trial = r->cli->opt.of[OPT_DRY_RUN] != NULL;
@@ -205,6 +218,8 @@ int outcome_end(struct restore *r, int code)
         report("restore: interrupted; nothing was changed.");
     if (code == CLI_OK && cli_talks(r->cli))
         print_done(r, is_trial);
+    if (code == CLI_OK && (r->mode == RESTORE_MISSING || r->mode == RESTORE_REPLACE))
+        suggest_earlier(r);
     if (cli_is_json(r->cli))
         printed = cli_json_print(r->cli, FIELDS({
                                              field_int("run", r->run->run),

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import rig
 from harness import check, equal, has, main, wait_until
+from terminal import Terminal
 
 QUOITD, QUOIT, QUOITD_4 = (Path(a).resolve() for a in sys.argv[1:4])
 USAGE, NOT_FOUND, REFUSED = 2, 3, 9
@@ -94,6 +95,21 @@ def drops_of_one_name_are_told_apart_after_a_restart():
         equal(len(c.trash()), 2)
         c.admin("trash empty b --yes")
         equal((c.trash(), c.run("get -b b k").strip()), ([], "2"))
+
+
+def what_is_undropped_during_the_prompt_is_not_reported_as_erased():
+    with Cluster() as c:
+        c.filled("b")
+        for code, words in (REFUSED, b"has changed"), (0, b"Erased"):
+            c.admin("bucket drop b --yes")
+            with Terminal([QUOIT, "admin", "trash", "empty", "b", "-e", c.address(0)]) as t:
+                t.until(b"permanently")
+                if code:
+                    c.admin("bucket undrop b")
+                t.type("yes\r")
+                t.until(words)
+                t.ends(code)
+        equal(c.trash(), [])
 
 
 def a_tenant_is_closed_until_it_comes_back():
@@ -210,6 +226,7 @@ def it_needs_level_6():
 if __name__ == "__main__":
     main([a_bucket_comes_back_with_its_indexes_and_limits,
           drops_of_one_name_are_told_apart_after_a_restart, a_tenant_is_closed_until_it_comes_back,
+          what_is_undropped_during_the_prompt_is_not_reported_as_erased,
           watchers_get_the_drop_and_then_the_keys_again, incremental_backups_follow_an_undrop,
           either_side_of_a_cutover_comes_back, the_trash_counts_for_no_quota,
           the_steward_erases_what_is_due, it_needs_level_6], sys.argv[4:])
