@@ -287,7 +287,7 @@ def _node(told: tuple[str, str, str, str, str, str | None, Any]) -> Node:
 
 
 def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int, str, list[Any],
-                       list[Any]]) -> Status:
+                       list[Any], int]) -> Status:
     return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
                   tuple(told[6]), told[7] * _MS or None, told[8] or None,
                   tuple(RegionLoss(*loss) for loss in told[9]),
