@@ -10,6 +10,7 @@
 #include "proto/base/number.h"
 #include "proto/order_key.h"
 #include "server/core/ring/bucket_cutover.h"
+#include "server/core/ring/trash.h"
 #include "storage/merge.h"
 
 #include <stdlib.h>
@@ -158,41 +159,32 @@ static int hand_over(struct worker *w, struct barrier *b, uint64_t position,
 
 /* ---- the members that are left out (B4) ---------------------------------------------------- */
 
-static bool has_quorum(const struct ring *ring, const bool *takes_part, uint32_t partition)
-{
-    struct ring_entry entry;
-    uint32_t n = 0;
-
-    ring_lookup(ring, partition, &entry);
-    for (uint32_t i = 0; i < entry.n_slots; i++)
-        n += entry.slots[i].state == SLOT_READY && !takes_part[entry.slots[i].member];
-    return n >= quorum_need(LEVEL_QUORUM, entry.n_counted);
-}
-
 /* True if they could commit a transaction, or decide a ring, by themselves. */
 static bool can_be_bypassed(const struct ring *ring, const struct barrier *b)
 {
     const struct wire_ring *wire = ring_wire(ring);
-    bool takes_part[LIMIT_MEMBERS_MAX] = {0}, has_shared = false;
+    bool is_left_out[LIMIT_MEMBERS_MAX], has_shared = false;
     size_t n_voters = 0;
 
+    memset(is_left_out, true, sizeof is_left_out);
     for (size_t i = 0; i < b->n_nodes; i++) {
         int member = ring_member_of(ring, &b->nodes[i]);
 
         if (member >= 0)
-            takes_part[member] = true;
+            is_left_out[member] = false;
     }
     for (size_t i = 0; i < b->n_buckets; i++)
         has_shared |= !bucket_is_own(b->buckets[i]);
     for (uint32_t p = 0; has_shared && p < wire_ring_n_shared(wire); p++)
-        if (has_quorum(ring, takes_part, p))
+        if (cutover_has_quorum(wire, p, is_left_out))
             return true;
     for (size_t i = 0; i < wire->n_bounds; i++)
-        if (wire->bounds[i].partition && has_quorum(ring, takes_part, wire->bounds[i].partition) &&
+        if (wire->bounds[i].partition &&
+            cutover_has_quorum(wire, wire->bounds[i].partition, is_left_out) &&
             has_bucket(b, wire->bounds[i].bucket))
             return true;
     for (size_t i = 0; i < wire->n_voters; i++)
-        n_voters += !takes_part[wire->voters[i]];
+        n_voters += is_left_out[wire->voters[i]];
     return 2 * n_voters > wire->n_voters;
 }
 
@@ -206,6 +198,21 @@ static bool is_cut_over(const struct worker *w, const struct ring *held, const s
     return false;
 }
 
+/* Keys in the trash read as absent, and come back unlisted. A worker may skip the drop's ring. */
+static bool meets_trash(const struct wire_ring *ring, const struct wire_ring *held,
+                        const struct barrier *b)
+{
+    for (size_t i = 0; i < ring->n_bounds; i++) {
+        const struct wire_row *row = wire_ring_row(ring, ring->bounds[i].partition);
+
+        if (row &&
+            (row->trashed > held->epoch || (row->feed_area && row->feed_area >= held->next_area)) &&
+            has_bucket(b, ring->bounds[i].bucket))
+            return true;
+    }
+    return false;
+}
+
 void barrier_recv_ring(struct worker *w, const struct ring *held)
 {
     for (uint32_t i = 0; i < BARRIERS_MAX; i++) {
@@ -214,7 +221,8 @@ void barrier_recv_ring(struct worker *w, const struct ring *held)
         if (!b || b->stage == STAGE_BROKEN ||
             (b->stage == STAGE_RELEASED && b->epoch <= ring_epoch(held)))
             continue;
-        if (can_be_bypassed(w->ring, b) || is_cut_over(w, held, b))
+        if (can_be_bypassed(w->ring, b) || is_cut_over(w, held, b) ||
+            meets_trash(ring_wire(w->ring), ring_wire(held), b))
             end(w, b, STAGE_BROKEN);
     }
 }

@@ -3,6 +3,7 @@
 
 #include "proto/level.h"
 #include "server/core/barrier/barrier.h"
+#include "server/core/placement/partitions.h"
 
 #define TRANSFER "add a -1; add b 1"
 
@@ -10,6 +11,7 @@ static uint64_t positions[BARRIERS_MAX + 2][CLUSTER_NODES]; /* by id */
 static struct wire_barrier_result result;                   /* the last; its keys are gone */
 static struct wire_id members[CLUSTER_NODES];
 static uint32_t n_members; /* the first nodes, which take part */
+static uint32_t bucket;    /* of new barriers */
 static void (*scene_reply)(struct cluster *c, const struct wire_response *res);
 
 static void on_reply(struct cluster *c, const struct wire_response *res)
@@ -26,7 +28,7 @@ static int step(struct txn_scene *s, uint32_t node, uint64_t id, enum wire_barri
                                          .id = id,
                                          .node = members[node],
                                          .position = positions[id][node],
-                                         .buckets = &s->strong->bucket,
+                                         .buckets = &bucket,
                                          .n_buckets = 1,
                                          .nodes =
                                              slice_of(members, n_members * sizeof(members[0]))};
@@ -58,6 +60,7 @@ static struct txn_scene *opened(void **state)
     for (uint32_t node = 0; node < CLUSTER_NODES; node++)
         members[node] = s->c->workers[node]->node_id;
     n_members = 2;
+    bucket = s->strong->bucket;
     scene_reply = s->c->on_reply;
     s->c->on_reply = on_reply;
     assert_int_equal(step(s, A, 1, BARRIER_OPEN), ERR_LEVEL_LOW);
@@ -200,6 +203,46 @@ static void a_ring_that_was_voted_for_is_checked_before_the_confirmation(void **
     assert_int_equal(step(s, A, 1, BARRIER_RELEASE), ERR_TOO_OLD);
 }
 
+/* Drops all keys of "own" into the trash, or brings them back. Publishes nothing. */
+static void toggle_trash(struct txn_scene *s)
+{
+    struct wire_trash_request undrop = {.order = TRASH_UNDROP_KEYS, .keys.bucket = s->own};
+    struct wire_ring next = *ring_wire(s->c->ring);
+    struct cut all = {.bucket = s->own};
+    struct arena arena;
+    struct partitions_edit e = {.ring = &next, .arena = &arena};
+
+    arena_init(&arena, SIZE_MAX);
+    next.epoch++;
+    assert_true((next.n_trash ? trash_edit_order(&e, &undrop)
+                              : trash_edit_drop(&e, all, LIMIT_TRASH_MS)) >= 0);
+    cluster_set_ring(s->c, &next);
+    arena_deinit(&arena);
+}
+
+/* A drop, an undrop, and both in rings that arrive as one. */
+static void keys_that_enter_or_leave_the_trash_end_it(void **state)
+{
+    struct txn_scene *s = opened(state);
+
+    bucket = s->own;
+    for (uint64_t id = 2; id <= 4; id++) {
+        struct wire_ring next = *ring_wire(s->c->ring);
+
+        step_all(s, id, BARRIER_OPEN);
+        next.epoch++;
+        cluster_set_ring(s->c, &next);
+        txn_publish(s);
+        step_all(s, id, BARRIER_READ);
+        toggle_trash(s);
+        if (id == 4)
+            toggle_trash(s);
+        txn_publish(s);
+        assert_int_equal(step(s, A, id, BARRIER_READ), ERR_TOO_OLD);
+    }
+    step_all(s, 1, BARRIER_READ);
+}
+
 static void list_many(struct txn_scene *s, uint32_t n)
 {
     uint32_t name[LIMIT_KEY_BYTES / sizeof(uint32_t)] = {0};
@@ -237,6 +280,7 @@ int main(void)
         TXN_TEST(a_late_open_does_not_hide_a_restart),
         TXN_TEST(a_silent_member_is_left_out_but_no_majority_is),
         TXN_TEST(a_ring_that_was_voted_for_is_checked_before_the_confirmation),
+        TXN_TEST(keys_that_enter_or_leave_the_trash_end_it),
         TXN_TEST(lists_and_barriers_are_bounded),
     };
 
