@@ -376,7 +376,8 @@ static void lose_answer(struct world *w, struct task *t, uint64_t pause_us)
  * too far ahead for one leader, blind puts have replaced its intents, or a backup pauses it. */
 static bool may_repeat(const struct world *w, const struct task *t, const struct wire_error *error)
 {
-    if (w->backups && !w->demanding && error->code == ERR_NOT_YET)
+    if (w->backups && !w->demanding && error->code == ERR_NOT_YET &&
+        slice_begins(error->text, slice_str("a backup has paused")))
         return t->txn && t->what.kind == UPDATE_PUT && error->retryable;
     return t->txn && (error->code == ERR_CLOCK
                           ? version_wall_ms(t->attempt.mark) > verdict_true_ms(w)
