@@ -17,15 +17,16 @@ SEEDS = Task("fuzz seeds", ["tests/fuzz/fuzz_corpus", "seeds"], cwd=FUZZ.path, n
 
 def fuzzer(name: str, limit: str, *corpora: str) -> str:
     """The command. New inputs go to the first corpus, and one that fails goes to found/."""
+    words = [*(f"-dict={path}" for path in SOURCES.glob(f"{name}.dict")), *corpora]
     return (f"mkdir -p found {corpora[0]} && tests/fuzz/fuzz_{name} {limit} -timeout=10 "
             f"-max_len={256 if name in SHORT_INPUTS else 8192} -rss_limit_mb=2048 "
-            f"-artifact_prefix={shlex.quote(str(FUZZ.path))}/found/{name}- {shlex.join(corpora)}")
+            f"-artifact_prefix={shlex.quote(str(FUZZ.path))}/found/{name}- {shlex.join(words)}")
 
 
 def task(name: str, program: str, line: str, seconds: int = 0) -> Task:
     def inputs() -> list[Path]:
         return [FUZZ.path / f"tests/fuzz/fuzz_{program}", FUZZ.path / SEEDS.command[0],
-                *SOURCES.glob(f"kept/{program}/*")]
+                *SOURCES.glob(f"kept/{program}/*"), *SOURCES.glob(f"{program}.dict")]
 
     return Task(name, ["bash", "-c", line], cwd=FUZZ.path, env=FUZZ.test_env,
                 inputs=None if seconds else inputs, needs=[FUZZ.name, SEEDS.name],

@@ -7,6 +7,7 @@
 #include "storage/log/log_group.h"
 #include "storage/log/log_record.h"
 #include "storage/record.h"
+#include "tests/unit/core/lua_scripts.h"
 #include "tests/unit/core/redis_rig.h"
 #include "tests/unit/proto/wire_sample.h"
 
@@ -324,6 +325,16 @@ static void write_commands(void)
     buf_deinit(&commands);
 }
 
+static void write_lua(void)
+{
+    size_t n = 0;
+
+    for (; n < sizeof lua_samples / sizeof *lua_samples; n++)
+        write_file("lua", n, (uint8_t)n, slice_str(lua_samples[n].script));
+    for (size_t i = 0; i < sizeof lua_endless / sizeof *lua_endless; i++)
+        write_file("lua", n + i, 0, slice_str(lua_endless[i]));
+}
+
 int main(int argc, char **argv)
 {
     struct wire_request requests[SAMPLE_REQUESTS];
@@ -373,6 +384,7 @@ int main(int argc, char **argv)
     write_resp();
     write_tls();
     write_commands();
+    write_lua();
     write_txn(requests);
     buf_deinit(&frame);
     buf_deinit(&stream);

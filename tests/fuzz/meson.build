@@ -19,6 +19,8 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_commands', 'fuzz_commands.c', dependencies: core_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
+  executable('fuzz_lua', 'fuzz_lua.c', dependencies: core_dep,
+    include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_import', 'fuzz_import.c', dependencies: import_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_http', 'fuzz_http.c', dependencies: gateway_dep,

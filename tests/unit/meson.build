@@ -132,6 +132,7 @@ unit_tests = {
     'redis_commands': core_dep,
     'redis_eval': [core_dep],
     'redis_run': [core_dep, wrap_malloc_dep],
+    'redis_interpreter': [core_dep, declare_dependency(link_args: '-Wl,--wrap=malloc')],
     'redis_table': core_dep,
     'strong_patch': [rigs['txn'], rigs['query'],
       declare_dependency(link_args: '-Wl,--wrap=patch_apply')],

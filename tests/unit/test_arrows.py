@@ -242,7 +242,7 @@ ROOMS = {
     "tests/fuzz": ("tests/unit/client/binder_rig.h", "client/command/gateway",
                    "tests/unit/proto", "proto/tls", "storage/*", "client/command/import",
                    "client/library/*", "client/select", *VALUES, "server/core/redis",
-                   "tests/unit/core/redis_rig.h"),
+                   "tests/unit/core/redis_rig.h", "tests/unit/core/lua_scripts.h"),
     "tests/bench": ("server/core/*", "storage/*", "proto/api"),
     "tests/browser": ("server/core/*", "server/edge/monitor", "proto/json", "proto/results"),
     "tests/e2e/library": ("proto/api",),

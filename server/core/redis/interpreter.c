@@ -37,7 +37,7 @@ static int note_place(lua_State *L)
 {
     lua_Debug *place = &sandbox_of(L)->error_place;
 
-    for (int level = 1; level <= 2 && lua_getstack(L, level, place); level++)
+    for (int level = 1; level <= 3 && lua_getstack(L, level, place); level++)
         if (lua_getinfo(L, "Sl", place) && place->what[0] != 'C')
             break;
     return 1;

@@ -6,11 +6,14 @@
 #include "server/core/redis/lua_sandbox.h"
 
 #include <lualib.h>
+#include <math.h>
+
+#define FORMAT_HUGE 1e20
 
 enum {
-    COST_BUILT_BYTE = 6,       /* luaL_Buffer takes one byte at a time */
-    COST_FORMATTED_BYTE = 100, /* of a number's digits */
-    COST_FMOD = 10000          /* one step for each power of two between the operands */
+    COST_BUILT_BYTE = 6, /* luaL_Buffer takes one byte at a time */
+    COST_FORMAT = 5000,  /* of a number below FORMAT_HUGE; ten times that above */
+    COST_FMOD = 10000    /* one step for each power of two between the operands */
 };
 
 /* luaL_Buffer makes a string of each piece, and joins these in several rounds. */
@@ -52,15 +55,9 @@ static void before_format(lua_State *L)
         charge_built(L, 2 * string_len(L, i));
         sandbox_charge_conversion(L, i, LUA_TNUMBER);
         if (lua_isnumber(L, i))
-            sandbox_charge(L, LUAI_MAXNUMBER2STR * COST_FORMATTED_BYTE);
+            sandbox_charge(L,
+                           fabs(lua_tonumber(L, i)) < FORMAT_HUGE ? COST_FORMAT : 10 * COST_FORMAT);
     }
-}
-
-/* With a base, it reads even a number as text. */
-static void before_tonumber(lua_State *L)
-{
-    if (lua_gettop(L) > 1)
-        sandbox_charge_conversion(L, 1, LUA_TSTRING);
 }
 
 static void before_fmod(lua_State *L)
@@ -137,7 +134,7 @@ static void before_remove(lua_State *L)
 static int compare(lua_State *L)
 {
     lua_pushvalue(L, lua_upvalueindex(1));
-    sandbox_charge_lookups(L, 3, 4);
+    sandbox_charge_lookups(L, 3, 6);
     if (lua_isnil(L, lua_upvalueindex(2))) {
         sandbox_charge_comparison(L, 1, 2);
         lua_pushboolean(L, lua_lessthan(L, 1, 2));
@@ -174,7 +171,6 @@ static const struct borrowed {
     {"_G", " rawget ", "-", before_rawget},
     {"_G", " rawset ", "-", before_rawset},
     {"_G", " select ", "n-"},
-    {"_G", " tonumber ", "n", before_tonumber},
     {"math",
      " abs acos asin atan atan2 ceil cos cosh deg exp floor frexp huge ldexp log log10 max min"
      " modf pi pow rad sin sinh sqrt tan tanh ",

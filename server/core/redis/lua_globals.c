@@ -14,6 +14,7 @@
 #include "server/core/redis/lua_sandbox.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 #define LIBRARIES " redis math string table "
 /* What Redis has and quoit has not. */
@@ -21,7 +22,7 @@
     " bit cjson cmsgpack struct os coroutine collectgarbage gcinfo load loadstring getfenv"        \
     " setfenv getmetatable setmetatable string.dump string.gfind string.gmatch string.gsub"        \
     " string.match table.foreach table.foreachi table.maxn table.setn redis.acl_check_cmd"         \
-    " redis.breakpoint redis.debug redis.set_repl "
+    " redis.breakpoint redis.debug redis.set_repl redis.REDIS_VERSION redis.REDIS_VERSION_NUM "
 
 enum {
     COST_MEMBER = 1000,
@@ -90,6 +91,32 @@ static int type(lua_State *L)
 {
     luaL_checkany(L, 1);
     sandbox_push(L, slice_str(luaL_typename(L, 1)));
+    return 1;
+}
+
+/* Most scripts call it, and opening Lua's base library for it would cost more than a new state. */
+static int tonumber(lua_State *L)
+{
+    int base = lua_isnoneornil(L, 2) ? 10 : sandbox_int(L, 2);
+    bool is_number;
+
+    luaL_checkany(L, 1);
+    sandbox_charge_conversion(L, 1, LUA_TNUMBER);
+    if (base == 10) {
+        is_number = lua_isnumber(L, 1);
+        lua_pushnumber(L, lua_tonumber(L, 1));
+    } else {
+        const char *text;
+        char *end;
+
+        sandbox_charge_conversion(L, 1, LUA_TSTRING);
+        text = luaL_checkstring(L, 1);
+        luaL_argcheck(L, base >= 2 && base <= 36, 2, "base out of range");
+        lua_pushnumber(L, (lua_Number)strtoul(text, &end, base));
+        is_number = end != text && !end[strspn(end, " \t\n\v\f\r")];
+    }
+    if (!is_number)
+        lua_pushnil(L);
     return 1;
 }
 
@@ -177,10 +204,11 @@ static int math_randomseed(lua_State *L)
     return 0;
 }
 
-static const luaL_Reg base_functions[] = {
-    {"ipairs", ipairs}, {"next", next},     {"pairs", pairs},
-    {"pcall", pcall},   {"type", type},     {"tostring", globals_tostring},
-    {"unpack", unpack}, {"xpcall", xpcall}, {0}};
+static const luaL_Reg base_functions[] = {{"ipairs", ipairs},     {"next", next},
+                                          {"pairs", pairs},       {"pcall", pcall},
+                                          {"type", type},         {"tostring", globals_tostring},
+                                          {"tonumber", tonumber}, {"unpack", unpack},
+                                          {"xpcall", xpcall},     {0}};
 static const luaL_Reg math_functions[] = {
     {"random", math_random}, {"randomseed", math_randomseed}, {0}};
 

@@ -18,6 +18,7 @@
 /* Slots of Lua's stack for one level. The API does not check them (CVE-2021-32626). */
 #define LEVEL_SLOTS 8
 #define COST_ELEMENT 50
+#define COST_LINE_BYTE 12 /* each may be a line end to replace */
 
 void convert_wrap(lua_State *L, const char *name)
 {
@@ -90,10 +91,16 @@ static void write_line(struct resp *out, const char *type, struct slice text)
             out->buf->data[out->buf->len - 2 - text.len + i] = ' ';
 }
 
+static struct slice line_text(lua_State *L)
+{
+    sandbox_charge(L, lua_objlen(L, -1) * COST_LINE_BYTE);
+    return sandbox_text(L, -1);
+}
+
 /* The string on top, up to its first zero byte. */
 static const char *c_string(lua_State *L)
 {
-    return (const char *)sandbox_text(L, -1).data;
+    return (const char *)line_text(L).data;
 }
 
 static void write_double(lua_State *L, struct resp *out)
@@ -177,7 +184,7 @@ static void write_table(lua_State *L, struct resp *out, unsigned depth)
     else if (sandbox_field(L, "double", LUA_TNUMBER))
         write_double(L, out);
     else if (sandbox_field(L, "big_number", LUA_TSTRING))
-        write_line(out, out->version == 3 ? "(" : "$", sandbox_text(L, -1));
+        write_line(out, out->version == 3 ? "(" : "$", line_text(L));
     else if (write_verbatim(L, out))
         return;
     else if (sandbox_field(L, "map", LUA_TTABLE))

@@ -19,13 +19,14 @@
 #define READ_ONLY "Attempt to modify a readonly table"
 
 enum {
-    COST_INSTRUCTION = 20,
+    COST_INSTRUCTION = 36,
     COST_ALLOCATION = 30, /* and 1 for each byte, which may be on a fresh page */
-    COST_ARITHMETIC = 20, /* subnormal numbers are slow */
-    COST_HASH_SLOT = 2,
+    COST_ARITHMETIC = 50, /* subnormal numbers are slow */
+    COST_POWER = 200,
+    COST_HASH_SLOT = 4,
     COST_CHAINED_STRING = 8,
-    COST_COMPARED_BYTE = 12, /* strcoll is called again after each zero byte */
-    COST_PARSED_NUMBER = 200,
+    COST_COMPARED_BYTE = 16, /* strcoll is called again after each zero byte */
+    COST_PARSED_NUMBER = 300,
     COST_PARSED_BYTE = 16,
     COST_PRINTED_NUMBER = 500,
     COST_PRINTED_EXPONENT = 2, /* for each power of two */
@@ -191,7 +192,8 @@ static uint64_t operands_cost(lua_State *L, const struct sandbox *s, uint32_t in
     case VM_SETLIST:
         return write_cost(L, 0, operand(vm, a), LUA_TNUMBER);
     case VM_ADD ... VM_POW:
-        return COST_ARITHMETIC + conversion_cost(s, operand(vm, b), LUA_TNUMBER) +
+        return (VM_OPCODE(instruction) == VM_POW ? COST_POWER : COST_ARITHMETIC) +
+               conversion_cost(s, operand(vm, b), LUA_TNUMBER) +
                conversion_cost(s, operand(vm, c), LUA_TNUMBER);
     case VM_UNM:
         return 2 * conversion_cost(s, operand(vm, b), LUA_TNUMBER);
@@ -271,7 +273,7 @@ bool sandbox_compile(lua_State *L, struct slice source)
         n_words += opens || (is_in_word && !was_in_word);
         was_in_word = opens || is_in_word;
     }
-    sandbox_charge(L, source.len * COST_SOURCE_BYTE + n_words * n_words);
+    sandbox_charge(L, source.len * COST_SOURCE_BYTE + n_words * n_words * 3 / 2);
     if (slice_begins(source, slice_of(LUA_SIGNATURE, 1))) { /* CVE-2015-4335 */
         lua_pushliteral(L, "user_script:1: bytecode is not accepted");
         return false;

@@ -17,8 +17,8 @@
 #include <setjmp.h>
 
 enum {
-    COST_CALL = 80, /* of a C function */
-    COST_VALUE = 12 /* for each of its arguments and results */
+    COST_CALL = 160, /* of a C function */
+    COST_VALUE = 12  /* for each of its arguments and results */
 };
 
 struct sandbox {
