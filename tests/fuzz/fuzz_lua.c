@@ -6,6 +6,19 @@
 #include "server/core/redis/interpreter.h"
 #include "tests/fuzz/fuzz_check.h"
 
+/* Each block costs more than 30 units of work. */
+static void *blocks[INTERPRETER_WORK_MAX / 30];
+static size_t n_blocks;
+
+void *__wrap_arena_alloc(struct arena *a, size_t len);
+
+/* An overflow from one block of an arena into the next would be invisible to ASan. */
+void *__wrap_arena_alloc(struct arena *a, size_t len)
+{
+    a->used += len;
+    return blocks[n_blocks++] = malloc(len);
+}
+
 /* The length of the command's name chooses the type of the reply. */
 static void call(void *context, const struct slice *args, size_t n_args, struct resp *out)
 {
@@ -42,6 +55,8 @@ static uint64_t run(uint8_t choice, struct slice body, struct buf *reply)
 
     FUZZ_CHECK(!out.error && reply->len > 0 && resp_reply_bytes(buf_slice(reply)) == reply->len);
     FUZZ_CHECK(has_ended ? work <= INTERPRETER_WORK_MAX : reply->data[0] == '-');
+    while (n_blocks > 0)
+        free(blocks[--n_blocks]);
     return work;
 }
 

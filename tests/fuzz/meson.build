@@ -20,7 +20,7 @@ if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
   executable('fuzz_commands', 'fuzz_commands.c', dependencies: core_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_lua', 'fuzz_lua.c', dependencies: core_dep,
-    include_directories: root_inc, link_args: '-fsanitize=fuzzer')
+    include_directories: root_inc, link_args: ['-fsanitize=fuzzer', '-Wl,--wrap=arena_alloc'])
   executable('fuzz_import', 'fuzz_import.c', dependencies: import_dep,
     include_directories: root_inc, link_args: '-fsanitize=fuzzer')
   executable('fuzz_http', 'fuzz_http.c', dependencies: gateway_dep,

@@ -12,6 +12,7 @@
 #include "server/core/redis/lua_sandbox.h"
 
 #include <assert.h>
+#include <math.h>
 
 /* Nesting of a reply. It bounds the C stack, since a table can contain itself. */
 #define DEPTH_MAX 100u
@@ -198,7 +199,7 @@ static void write_table(lua_State *L, struct resp *out, unsigned depth)
 /* Out of range it gives what Redis does on x86-64. */
 static int64_t to_integer(double number)
 {
-    return number >= -0x1p63 && number < 0x1p63 ? (int64_t)number : INT64_MIN;
+    return fabs(number) < -(double)INT64_MIN ? (int64_t)number : INT64_MIN;
 }
 
 void convert_to_resp(lua_State *L, unsigned depth)
