@@ -16,6 +16,8 @@
 #define MEMORY_BYTES_MAX (4u << 20)
 #define TOO_MUCH_MEMORY "allocated more than 4 MiB"
 #define TOO_MUCH_WORK "exceeded the work limit of a few milliseconds"
+/* Words of a script. Compiling more could use up its work. */
+#define WORDS_MAX 1500
 #define READ_ONLY "Attempt to modify a readonly table"
 
 enum {
@@ -273,7 +275,12 @@ bool sandbox_compile(lua_State *L, struct slice source)
         n_words += opens || (is_in_word && !was_in_word);
         was_in_word = opens || is_in_word;
     }
-    sandbox_charge(L, source.len * COST_SOURCE_BYTE + n_words * n_words * 3 / 2);
+    sandbox_charge(L, source.len * COST_SOURCE_BYTE);
+    if (n_words > WORDS_MAX) {
+        lua_pushfstring(L, "a script can have at most %d words, including comments", WORDS_MAX);
+        return false;
+    }
+    sandbox_charge(L, n_words * n_words * 3 / 2);
     if (slice_begins(source, slice_of(LUA_SIGNATURE, 1))) { /* CVE-2015-4335 */
         lua_pushliteral(L, "user_script:1: bytecode is not accepted");
         return false;

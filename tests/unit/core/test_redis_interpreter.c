@@ -207,7 +207,7 @@ static void compiling_is_bounded(void **state)
     fails(script + 1, "too many syntax levels");
     for (size_t i = 0; i < 4000; i++)
         snprintf(script + 5 * i, 6, "%s", i ? " or a" : "a = a");
-    fails(script, "work limit");
+    fails(script, "1500 words");
     assert_true(interpreter_check(slice_str("while true do end"), &out));
     assert_false(interpreter_check(slice_str(script), &out));
     assert_false(interpreter_check(slice_str("return ("), &out));
