@@ -245,7 +245,7 @@ static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_n
     CLEANUP(log_close) struct log log = {0};
     int code = CLI_OK;
 
-    if (!log_open(&log, a) || !log_find_windows(&log, SIZE_MAX))
+    if (!log_open(&log, a) || !log_find_windows(&log))
         code = report_exit(CLI_ERROR, "backup: %s.", a->why.s);
     for (size_t i = 0; i < a->n_runs; i++) {
         const struct manifest *run = catalog_at(a, i);
@@ -433,7 +433,7 @@ static void check_log(struct check *c)
 {
     CLEANUP(log_close) struct log log = {0};
 
-    if (!log_open(&log, &c->catalog) || !log_find_windows(&log, SIZE_MAX))
+    if (!log_open(&log, &c->catalog) || !log_find_windows(&log))
         note_fault(c);
     for (size_t i = log.n_windows; i-- > 0 && !interrupted();) {
         if (!check_window(c, &log, &log.windows[i]))

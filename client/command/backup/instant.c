@@ -203,14 +203,26 @@ static bool refuse_time(const struct log *log, uint64_t at_ms)
                         at.s, text_moment(before_ms).s, text_moment(after_ms).s);
 }
 
-/* If the clock was set back, a time has occurred twice. Only the first holds nothing later. */
-static const struct log_window *window_at(const struct log *log, uint64_t at_ms)
+/* True if the window's follower took this bucket, or with NULL all buckets. */
+static bool follows(const struct log *log, const struct log_window *w, const char *bucket)
 {
-    for (size_t i = log->n_windows; i-- > 0;) {
-        if (log->windows[i].from_ms <= at_ms && at_ms <= log->windows[i].to_ms)
-            return &log->windows[i];
+    const struct manifest *base = catalog_manifest(log->catalog, log->folders[w->last].base);
+
+    return base && (base->has_all_buckets || (bucket && manifest_find(base, bucket)));
+}
+
+/* If the clock was set back, a time has occurred twice. Only the first holds nothing later. Windows
+ * also overlap if followers share a remote, which has no lock. */
+static const struct log_window *window_at(const struct log *log, uint64_t at_ms, const char *bucket)
+{
+    const struct log_window *found = NULL;
+
+    for (const struct log_window *w = log->windows; w < log->windows + log->n_windows; w++) {
+        if (w->from_ms <= at_ms && at_ms <= w->to_ms &&
+            (!found || follows(log, w, bucket) || !follows(log, found, bucket)))
+            found = w;
     }
-    return NULL;
+    return found;
 }
 
 /* True if the log, as of caught_up_ms, has all that the run guarantees. Runs that seem to be out of
@@ -229,7 +241,7 @@ static bool is_latest(const struct log *log, const struct log_window *w, const c
     uint32_t number = log->folders[w->last].base;
     const struct manifest *base = catalog_manifest(a, number);
 
-    if (!base || (bucket && !base->has_all_buckets && !manifest_find(base, bucket)))
+    if (!base || (bucket && !follows(log, w, bucket)))
         return false;
     for (size_t i = catalog_index_behind(a, number); i < a->n_runs; i++) {
         const struct manifest *run = catalog_at(a, i);
@@ -240,6 +252,22 @@ static bool is_latest(const struct log *log, const struct log_window *w, const c
             return false;
     }
     return true;
+}
+
+/* Considers the last window of each session, since a follower may outlive one that began later. */
+static const struct log_window *latest_window(const struct log *log, const char *bucket)
+{
+    const struct log_window *found = NULL;
+
+    for (const struct log_window *w = log->windows; w < log->windows + log->n_windows; w++) {
+        if (w > log->windows && log->folders[w[-1].last].nonce == log->folders[w->last].nonce)
+            continue;
+        if ((!found ||
+             (w->to_ms > found->to_ms && !found->is_damaged && follows(log, w, bucket))) &&
+            is_latest(log, w, bucket))
+            found = w;
+    }
+    return found;
 }
 
 /* Adds what runs of the place hold and the log does not: other buckets, or later states. */
@@ -375,16 +403,17 @@ bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *b
     if (!l)
         return catalog_fail(a, "out of memory");
     l->at_ms = at_ms;
-    if (!log_open(&l->log, a) || !log_find_windows(&l->log, at_ms == INSTANT_LATEST ? 1 : SIZE_MAX))
+    if (!log_open(&l->log, a) || !log_find_windows(&l->log))
         return false;
-    w = at_ms == INSTANT_LATEST ? l->log.windows : window_at(&l->log, at_ms);
-    if (!w) {
+    w = at_ms == INSTANT_LATEST ? latest_window(&l->log, bucket)
+                                : window_at(&l->log, at_ms, bucket);
+    if (!w && at_ms != INSTANT_LATEST) {
         ret->is_refused = true;
         return refuse_time(&l->log, at_ms);
     }
     if (at_ms == INSTANT_LATEST) {
         ret->run = newest = catalog_manifest(a, 0);
-        if (!ret->run || l->log.n_windows == 0 || !is_latest(&l->log, w, bucket))
+        if (!ret->run || !w)
             return ret->run && catalog_buckets(a, ret->run, bucket, &ret->lasts);
     }
     return read_window(ret, w, &base) &&

@@ -177,11 +177,11 @@ static bool find_end(const struct log *log, struct log_window *window)
     return true;
 }
 
-bool log_find_windows(struct log *log, size_t n_max)
+bool log_find_windows(struct log *log)
 {
     const struct log_folder *f = log->folders;
 
-    for (size_t i = log->n_folders; i-- > 0 && log->n_windows < n_max;) {
+    for (size_t i = log->n_folders; i-- > 0;) {
         struct log_window window = {.last = i};
 
         if (has_base(log, i) && !find_end(log, &window))

@@ -39,8 +39,8 @@ struct log_walk {
 /* Lists the folders, of which there may be none. The log is to be closed also after a failure. */
 bool log_open(struct log *log, struct catalog *a);
 void log_close(struct log *log);
-/* Finds up to n_max windows. It leaves out restore points whose base has been deleted. */
-bool log_find_windows(struct log *log, size_t n_max);
+/* Finds the windows. It leaves out restore points whose base has been deleted. */
+bool log_find_windows(struct log *log);
 bool log_walk(const struct log *log, size_t first, size_t last, struct log_walk *walk);
 /* Reads the first block of folder i, whose window is not 0. Gives the catalog's index of the base,
  * and the index of the folder from which the log is replayed on top of it. */

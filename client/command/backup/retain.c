@@ -29,9 +29,11 @@ int retain_check(const struct cli *cli)
                         text_safe(cli->opt.of[OPT_RETAIN]).s);
 }
 
-static uint64_t time_ago(uint64_t ms)
+/* By the slower of two clocks: one that has jumped ahead would delete the whole history. */
+static uint64_t time_ago(const struct cli *cli, uint64_t ms)
 {
-    uint64_t now_ms = clock_wall_ms();
+    uint64_t cluster_ms = quoit_time_ms(cli->q);
+    uint64_t now_ms = min_u64(clock_wall_ms(), cluster_ms ? cluster_ms : UINT64_MAX);
 
     return now_ms - min_u64(now_ms, ms);
 }
@@ -105,7 +107,7 @@ bool retain_mark_rest(struct catalog *a, bool *is_needed)
 bool retain_ends_chain(const struct cli *cli, struct catalog *a, const struct manifest *parent)
 {
     bool *is_needed = window_ms(cli) > 0 ? calloc(a->n_runs, sizeof(bool)) : NULL, ends;
-    uint64_t start_ms = time_ago(window_ms(cli));
+    uint64_t start_ms = time_ago(cli, window_ms(cli));
 
     if (!is_needed)
         return false;
@@ -206,7 +208,7 @@ static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
 {
     size_t n_hidden = 0;
 
-    if (!mark_window(a, time_ago(window_ms(cli)), is_needed) ||
+    if (!mark_window(a, time_ago(cli, window_ms(cli)), is_needed) ||
         (memchr(is_needed, 0, a->n_runs) && !are_intact(a, is_needed)))
         return false;
     for (size_t i = a->n_runs; i-- > 0;) {
@@ -214,7 +216,7 @@ static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
             return catalog_fail(a, "%s", a->place.why.s);
         n_hidden += !is_needed[i];
     }
-    if (!sweep(&a->place, time_ago(max_u64(window_ms(cli), ABANDONED_MS))))
+    if (!sweep(&a->place, time_ago(cli, max_u64(window_ms(cli), ABANDONED_MS))))
         return catalog_fail(a, "%s", a->place.why.s);
     if (n_hidden > 0 && cli_talks(cli))
         printf("Deleted %s older than %s.\n", text_counted(n_hidden, "run").s,

@@ -11,7 +11,8 @@
  * A block is a *restore point* if the follower had caught up shortly before its end. A *window* is
  * a series of restore points in close succession. Each new window or base run starts a folder, so
  * the names tell where to look for a time. A folder's first block names all buckets; other blocks
- * name only those that changed.
+ * name only those that changed. A clean stop adds a last block, which is no restore point, in a
+ * segment of its own. Damage before it thus cannot pass for the torn end that a crash leaves.
  *
  *     {"format": 1, "block": 812, "point": true,
  *      "point_ms": ..., "caught_up_ms": ...,    both of the last restore point so far

@@ -221,7 +221,12 @@ static int update(struct follower *f, const struct quoit_buckets *told, size_t i
         b = b->next;
     if (!b)
         return add(f, told, i, definition);
-    b->is_redefined |= !json_equal(definition, b->definition);
+    if (json_equal(definition, b->definition))
+        return CLI_OK;
+    /* A period that has lost its archive mark must not count before all its records are read. */
+    if (told->policies[i] && told->policies[i]->every)
+        note_listing(&f->session);
+    b->is_redefined = true;
     json_decref(b->definition);
     b->definition = json_incref(definition);
     return CLI_OK;

@@ -75,7 +75,7 @@ static int write_block(struct follower *f, bool is_point, bool begins_folder)
 
     if (!entries || !buckets_pack(s, begins_folder, entries, &frames))
         return follower_out_of_memory();
-    if (!is_point && !begins_folder && json_array_size(entries) == 0) {
+    if (!is_point && !begins_folder && !s->has_stopped && json_array_size(entries) == 0) {
         s->n_blocks--;
         return CLI_OK;
     }
@@ -289,6 +289,11 @@ static int run_session(struct follower *f, uint32_t number, uint64_t *stop_ms)
         if (interrupted() && *stop_ms == UINT64_MAX)
             *stop_ms = s->next_round_ms = clock_wall_ms();
         code = turn(f);
+    }
+    if (code == CLI_OK && s->point_ms) {
+        s->has_stopped = true;
+        log_writer_seal(&f->writer);
+        code = write_block(f, false, false);
     }
     progress_clear(&f->progress);
     buckets_deinit(s);

@@ -35,7 +35,7 @@ struct session {
     uint64_t block_ms;   /* the end of the second whose changes are being collected */
     size_t n_line_bytes; /* collected so far */
     uint64_t point_ms, point_caught_up_ms; /* of the last restore point */
-    bool is_window_over;
+    bool is_window_over, has_stopped;
 
     uint64_t round_ms, next_round_ms; /* round_ms 0: none is under way */
     uint64_t caught_up_ms;            /* when the last complete round began */

@@ -20,7 +20,7 @@ struct queued {
     struct text name;
     struct buf bytes; /* those behind n_stored */
     size_t n_stored;
-    bool is_sealed; /* an upload has begun, and a second attempt must send the same bytes */
+    bool is_sealed; /* it grows no more, as when a second upload must send the same bytes */
     uint64_t point_ms, caught_up_ms;
 };
 
@@ -46,6 +46,12 @@ bool log_writer_add(struct log_writer *w, const struct log_folder *folder, bool 
     s->point_ms = member_number(block->header, "point_ms");
     s->caught_up_ms = member_number(block->header, "caught_up_ms");
     return true;
+}
+
+void log_writer_seal(struct log_writer *w)
+{
+    if (w->last)
+        w->last->is_sealed = true;
 }
 
 static void dequeue(struct log_writer *w)

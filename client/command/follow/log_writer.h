@@ -28,6 +28,8 @@ struct log_writer {
 /* False: no memory. */
 bool log_writer_add(struct log_writer *w, const struct log_folder *folder, bool begins_folder,
                     const struct block *block);
+/* Makes the next block begin a segment. */
+void log_writer_seal(struct log_writer *w);
 /* Stores what is due; with `hurries`, also a segment that could still grow. Call it often. */
 void log_writer_pump(struct log_writer *w, bool hurries);
 void log_writer_deinit(struct log_writer *w);

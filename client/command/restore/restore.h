@@ -180,7 +180,7 @@ int outcome_end(struct restore *r, int code);
 
 /* If the catalog has no runs and --prefix names a period, opens that period's folder instead. */
 bool archived_enter(struct restore *r);
-/* If r->run is one of several copies of a period: the one that the cluster's mark names, or NULL. */
+/* If r->run is one of several copies of a period: the one that its mark names, or NULL. */
 const struct manifest *archived_choose(struct restore *r);
 
 #endif

@@ -16,6 +16,7 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import rig
 import faked_clock
@@ -417,6 +418,88 @@ def a_remote_that_fails_for_a_while_loses_no_restore_point(c, folder):
     f.says("may be missing")
 
 
+@case
+def after_a_clean_stop_a_torn_tail_is_damage(c, folder):
+    f = Follower(c)
+    f.point()
+    c.run("put -b b k 1")
+    f.stop()
+    segment = max(p for p in folder.glob("log/*/0*") if b'"point":true' in p.read_bytes())
+    whole = segment.read_bytes()
+    for damaged in whole[:-1] + bytes([whole[-1] ^ 1]), whole[:whole.rindex(b"quoit log\n")]:
+        segment.write_bytes(damaged)
+        has(c.do("backup", "--verify", ok=ERROR), "DAMAGED")
+        has(c.do("restore", "-b", "b", "--as", "back", ok=ERROR), "damaged")
+
+
+@case
+def followers_of_one_remote_do_not_hide_each_other(c, folder):
+    c.use_remote(folder)
+    Follower(c, "-b", "default").point()
+    f = Follower(c)
+    f.point()
+    rival = Follower(c)
+    rival.point()
+    rival.stop()
+    c.run("put -b b zeta:1 1")
+    point, before = f.point(), c.records()
+    c.run("del -b b --prefix acme: --yes")
+    c.run("del -b b zeta:1")
+    f.stop()
+    c.restores([])
+    c.do("restore", "-b", "b", "--prefix", "acme:", at(point))
+    equal(c.records(), before[:-1])
+
+
+@case
+def a_clock_that_is_far_ahead_deletes_no_run(c, _):
+    if b"__tsan_init" in c.command.read_bytes():
+        raise Skip("TSan does not work with libfaketime")
+    c.do("backup")
+    c.do("backup", "--full")
+    clock = rig.scratch() / "clock"
+    faked_clock.set_offset(clock, 7200)
+    c.env = {**c.env, **faked_clock.environment(clock)}
+    c.do("backup", "--retain", "1h")
+    equal([run["run"] for run in c.listed()["runs"]], [1, 2, 3])
+
+
+@case
+def while_periods_are_archived_and_restored_each_is_whole_or_marked(c, folder):
+    days, archive, plain = ["2020-01-01", "2020-01-02"], folder.parent / "a", folder.parent / "p"
+
+    def move():
+        c.run("archive -b e --older-than 30d", archive)
+        f.point()
+        for day in days:
+            c.run(f"restore -b e --prefix {day}", archive)
+
+    def check_periods(*args):
+        c.run("restore -b e --as back", *args)
+        for day in days:
+            p = c.quoit(0, "ls", "-b", "back", f"{day}:")
+            check("archive" in p.stderr if p.returncode else len(p.stdout.splitlines()) == 200,
+                  f"{args} has restored a part of {day}: {p.stderr}")
+        c.run("admin bucket drop back --yes")
+    c.create("e --by time --every day --ahead 1")
+    for day in days:
+        c.fill("e", f"{day}:", 200)
+    f, n_runs = Follower(c), 0
+    f.point()
+    with ThreadPoolExecutor() as pool:
+        moving = pool.submit(move)
+        while not moving.done() and n_runs < 40:
+            c.run("backup -b e", plain, *["--full"] * (n_runs % 2))
+            n_runs += 1
+        moving.result()
+    f.stop()
+    for told in map(json.loads, f.out.read_text().splitlines()):
+        check_periods(folder, at(told["point_ms"]))
+    for run in range(1, n_runs + 1):
+        check_periods(plain, f"--run={run}")
+    c.restores(c.records("e"), bucket="e")
+
+
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
          what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
@@ -428,7 +511,10 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          it_goes_on_with_a_node_down_and_outlasts_an_outage,
          the_successor_of_a_lost_cluster_is_not_followed, a_clock_that_steps_begins_a_window,
          a_full_disk_is_reported_and_outlasted,
-         a_remote_that_fails_for_a_while_loses_no_restore_point]
+         a_remote_that_fails_for_a_while_loses_no_restore_point,
+         after_a_clean_stop_a_torn_tail_is_damage, followers_of_one_remote_do_not_hide_each_other,
+         a_clock_that_is_far_ahead_deletes_no_run,
+         while_periods_are_archived_and_restored_each_is_whole_or_marked]
 
 
 def main():
