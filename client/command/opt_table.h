@@ -90,7 +90,7 @@
     X(OPT_ALL, 0, "all", NULL, NULL, "all records of KEY; all keys of BUCKET")                     \
     X(OPT_REVERSE, 0, "reverse", NULL, NULL, "highest key or sort key first")                      \
     X(OPT_LIMIT, 0, "limit", "N", NULL, "print at most N records")                                 \
-    X(OPT_LIVE, 0, "live", NULL, NULL, "leave out archived periods, instead of failing")           \
+    X(OPT_LIVE, 0, "live", NULL, NULL, "skip archived periods instead of failing")                 \
     X(OPT_KEYS_ONLY, 0, "keys-only", NULL, NULL, "omit values")                                    \
     X(OPT_VALUES, 0, "values", NULL, NULL, "include values")                                       \
     X(OPT_COUNT_ONLY, 0, "count", NULL, NULL, "print only the number of records")                  \
@@ -122,7 +122,7 @@
     X(OPT_REDIS_TLS, 0, "redis-tls", "DIR", NULL, "certificates for rediss:// [the system's]")     \
     X(OPT_STOP_AFTER, 0, "stop-after", "N", NULL, "stop after N bad lines")                        \
     X(OPT_REJECTS, 0, "rejects", "FILE", NULL, "write rejected lines to FILE")                     \
-    X(OPT_FOLLOW, 0, "follow", NULL, NULL, "keep running, and log each change for restore --at")   \
+    X(OPT_FOLLOW, 0, "follow", NULL, NULL, "keep logging changes, for restore --at")               \
     X(OPT_CONSISTENT_EVERY, 0, "consistent-every", "5m", NULL,                                     \
       "with --follow: between runs, or off [5m]")                                                  \
     X(OPT_FULL, 0, "full", NULL, NULL, "full backup instead of an incremental one")                \
