@@ -10,6 +10,7 @@ from hashlib import sha1
 DESCRIBE = """
     local function describe(v)
         if type(v) ~= 'table' then return type(v) .. ' ' .. tostring(v) end
+        v.ignore_error_stats_update = nil -- internal to Redis
         local parts = {}
         for k, inner in pairs(v) do parts[#parts + 1] = describe(k) .. '=' .. describe(inner) end
         table.sort(parts)

@@ -142,7 +142,6 @@ class OneWithout(rig.Cluster):
 
 def a_node_with_scripts_off_runs_none_even_for_other_nodes():
     with OneWithout(3, redis=True) as c:
-        c.form()
         c.wait_bucket()
         with c.resp(0) as off, c.resp(1) as on:
             for command in ("EVAL", COUNT, 0), ("SCRIPT", "LOAD", COUNT), ("EVALSHA", sha(GET), 0):
