@@ -237,6 +237,7 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_known("feed_ms", v->state->feed_ms > 0, v->state->feed_ms),
         field_bool("paused", v->state->pause > 0),
         field_known("successor", v->state->successor > 0, v->state->successor),
+        field_bool("redis_database", v->state->is_redis),
     });
 }
 

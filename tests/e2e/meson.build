@@ -142,6 +142,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   quoitd_4 = custom_target(input: exe, kwargs: as_link)
   test_targets += quoitd_4
   e2e_tests += {'redis_walk': [4, [quoitd, quoit_exe, quoitd_4[0]]]}
+  e2e_tests += {'redis_databases': [2, [quoitd, quoit_exe, quoitd_4[0]]]}
   e2e_tests += {
     'heal_commands': [1, [quoitd, quoit_exe, quoitd_4[0], meson.project_source_root()]]}
   e2e_tests += {
@@ -207,7 +208,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'gateway_keys', 'gateway_outcomes 1', 'nearest', 'pushdown',
     'backup_consistent 1',
     'patch', 'python_cache', 'python_dbapi', 'http_page',
-    'backup_remote 1', 'redis_scripts 1',
+    'backup_remote 1', 'redis_scripts 1', 'redis_databases 1',
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
@@ -225,7 +226,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_scripts 2',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
-    'backup_remote 2', 'backup_remote 3',
+    'backup_remote 2', 'backup_remote 3', 'redis_databases 2',
     'gateway_rights 1', 'restore_keys',
     'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.

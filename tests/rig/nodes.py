@@ -364,10 +364,12 @@ class Cluster(Commands):
         for i in self.nodes(nodes):
             self.wait_node(i, f"sees the candidates {names}", lambda: seen(i) == names)
 
-    def wait_bucket(self):
+    def wait_bucket(self, database=0):
         """Until each node has the Redis bucket: making it may outlast a command."""
         for i in self.nodes(None):
             with self.resp(i) as r:
+                if database:
+                    check(r("SELECT", database) == "OK", "SELECT is refused")
                 wait_until(f"n{i} has the bucket", lambda: r("EXISTS", "absent") == 0)
 
 

@@ -32,6 +32,7 @@ struct task {
     enum quoit_bucket_kind kind;     /* of --kind */
     struct partition_options layout; /* of --by and its options */
     uint64_t feed_ms;                /* of --feed; 0: off */
+    unsigned redis_is_off;           /* of --redis-database */
     struct quoit_buckets told;
     const struct quoit_policy *policy;      /* of the bucket that was found, in `told` */
     const struct quoit_bucket_state *state; /* likewise */
@@ -79,6 +80,9 @@ static int give(struct task *t, enum wire_bucket_order order, uint32_t id)
                                 &cli_at_once, &r);
     else if (order == BUCKET_SET_FEED)
         quoit_bucket_set_feed(t->cli->q, &bucket, t->feed_ms, &t->told, &cli_at_once, &r);
+    else if (order == BUCKET_SET_REDIS)
+        quoit_buckets(t->cli->q, t->redis_is_off ? QUOIT_BUCKET_REDIS_OFF : QUOIT_BUCKET_REDIS_ON,
+                      &bucket, &t->told, &cli_at_once, &r);
     else if (order == BUCKET_DROP && t->cli->opt.of[OPT_NOW])
         quoit_buckets(t->cli->q, QUOIT_BUCKET_DROP_NOW, &bucket, &t->told, &cli_at_once, &r);
     else if (order == BUCKET_RESUME)
@@ -296,6 +300,8 @@ static int show(struct task *t)
         return cli_json_print(t->cli, listed_json(t, &v));
     print_buckets(t, &bucket, &t->policy, &t->state, 1);
     partition_view_note_dead(&v);
+    if (t->state->is_redis && fflush(stdout) == 0)
+        fputs("It is a Redis database.\n", stderr);
     if (t->policy) {
         putchar('\n');
         bucket_policy_print(t->policy);
@@ -326,6 +332,9 @@ static int end_definition(const struct task *t, const struct quoit_bucket *bucke
         printf("Its change feed is retained for %s.\n", show_feed(t->state->feed_ms).s);
     else if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED])
         printf("It has no change feed.\n");
+    if (cli_talks(t->cli) && t->cli->opt.of[OPT_REDIS_DATABASE])
+        printf("It is %s as a Redis database. Reconnect the clients that use SELECT.\n",
+               t->state->is_redis ? "marked" : "not marked");
     if (cli_talks(t->cli) && t->policy)
         bucket_policy_print(t->policy);
     return cli_is_json(t->cli) ? cli_json_print(t->cli, bucket_view_json(&v)) : CLI_OK;
@@ -352,6 +361,11 @@ static int create(struct task *t)
 
     if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
         code = create_feed(t, &bucket);
+    if (code == CLI_OK && t->cli->opt.of[OPT_REDIS_DATABASE] && !t->redis_is_off) {
+        snprintf(t->what, sizeof(t->what),
+                 "bucket %s was created, but not marked as a Redis database", t->name);
+        code = give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
+    }
     if (code != CLI_OK)
         return code;
     if (cli_talks(t->cli))
@@ -414,6 +428,8 @@ static int set(struct task *t)
         code = ask_about_old(t, &bucket);
     if (t->cli->opt.of[OPT_DRY_RUN])
         return code;
+    if (code == CLI_OK && t->cli->opt.of[OPT_REDIS_DATABASE])
+        code = give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
     if (code == CLI_OK && t->layout.fields)
         code = give_and_find(t, BUCKET_SET_POLICY, bucket.id, &bucket);
     if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
@@ -547,10 +563,12 @@ static const struct action {
     int (*run)(struct task *t);
     const enum opt_id *options;
 } actions[] = {
-    {"create", create, OPTIONS(OPT_TTL, OPT_KIND, OPT_FEED, OPTS_OF_LAYOUT, OPT_YES)},
+    {"create", create,
+     OPTIONS(OPT_TTL, OPT_KIND, OPT_FEED, OPTS_OF_LAYOUT, OPT_REDIS_DATABASE, OPT_YES)},
     {"list", list, NULL},
     {"show", show, NULL},
-    {"set", set, OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_YES, OPT_DRY_RUN)},
+    {"set", set,
+     OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_REDIS_DATABASE, OPT_YES, OPT_DRY_RUN)},
     {"copy", copy, OPTIONS(OPTS_OF_COPY)},
     {"resume", resume, NULL},
     {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_NOW)},
@@ -606,7 +624,8 @@ static int read_setting(struct task *t)
 {
     if (bucket_policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
         return CLI_USAGE;
-    if (!t->layout.fields && !t->cli->opt.of[OPT_TTL] && !t->cli->opt.of[OPT_FEED])
+    if (!t->layout.fields && !t->cli->opt.of[OPT_TTL] && !t->cli->opt.of[OPT_FEED] &&
+        !t->cli->opt.of[OPT_REDIS_DATABASE])
         return report_usage(
             t->cli, "admin bucket set needs --ttl with a time, like 30d, or --ttl "
                     "never; or --feed 2d; or an option of the steward, like --split-size 1GiB");
@@ -636,6 +655,11 @@ static int cmd_admin_bucket(struct cli *cli)
         code = cli_choice(cli, OPT_KIND, &t.kind);
     if (code == CLI_OK)
         code = read_feed(&t);
+    if (code == CLI_OK)
+        code = cli_choice(cli, OPT_REDIS_DATABASE, &t.redis_is_off);
+    if (code == CLI_OK && action->run == create && cli->opt.of[OPT_REDIS_DATABASE] &&
+        !t.redis_is_off && (t.kind != QUOIT_BUCKET_STRONG || cli->opt.of[OPT_BY]))
+        code = report_usage(cli, "--redis-database on needs --kind strong, and no --by");
     if (code == CLI_OK && (action->run != copy || names_scheme(cli)))
         code = action->run == set ? read_setting(&t) : partition_options_read(cli, &t.layout);
     if (code == CLI_OK && action->run == create)
@@ -679,6 +703,10 @@ const struct verb verb_admin_bucket = {
              "--feed TIME enables the change feed, which `quoit watch` and incremental backups\n"
              "need. A consumer can resume after a gap of up to TIME. Tombstones stay on disk\n"
              "for up to twice as long. --feed off invalidates all resume tokens.\n\n"
+             "--redis-database on, for the bucket NAME of `quoitd --redis-bucket`, lets Redis\n"
+             "clients select the databases 1 to 15: the buckets NAME-1 to NAME-15, created on\n"
+             "first use. An existing bucket of such a name is used only if it has the option\n"
+             "too. Clients that have ignored a refused SELECT leave their keys in database 0.\n\n"
              "By default, a bucket is hashed over the partitions of the shared ring. With --by\n"
              "it gets its own partitions, which can be pinned to nodes and dropped:\n"
              "  range  keeps keys in order, and splits them at the keys given in --at\n"
@@ -711,7 +739,7 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket set cache --ttl never\n"
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPTS_OF_COPY, OPT_NOW, OPT_AS, OPT_DROP_ID),
+    .options = OPTIONS(OPTS_OF_COPY, OPT_NOW, OPT_AS, OPT_DROP_ID, OPT_REDIS_DATABASE),
     .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace everything in NEW"},
                          {OPT_AS, "NAME", "undrop: under this name"},
                          {OPT_INDEX_ON, "TAG", "copy: node tag for its global indexes"}),

@@ -139,6 +139,7 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         field_text("scheme", bucket_scheme_word(bucket->id, policy)),
         field_int("ttl_ms", bucket->ttl_ms),
         field_int("feed_ms", told->states[index]->feed_ms),
+        FIELD_IF(told->states[index]->is_redis, field_bool("redis_database", true)),
         FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
         FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
         FIELD_IF(n_on_demand > 0, field_json("on_demand", on_demand_json(policy))),
@@ -272,6 +273,7 @@ bool definition_read(json_t *json, struct definition *d)
     arena_init(&d->arena, DEFINITION_BYTES_MAX);
     d->ttl_ms = member_number(json, "ttl_ms");
     d->feed_ms = member_number(json, "feed_ms");
+    d->is_redis = json_is_true(json_object_get(json, "redis_database"));
     if (!read_policy(json_object_get(json, "policy"), &d->policy))
         return false;
     d->kind = strcmp(kind, kind_word(d)) ? QUOIT_BUCKET_STRONG : QUOIT_BUCKET_LWW;

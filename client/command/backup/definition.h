@@ -34,6 +34,7 @@ struct definition {
     enum quoit_bucket_kind kind;
     enum quoit_scheme scheme;
     uint64_t ttl_ms, feed_ms;
+    bool is_redis;
     struct quoit_policy policy;
     struct quoit_interval **intervals; /* without `high` */
     size_t n_intervals;

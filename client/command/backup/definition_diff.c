@@ -174,6 +174,8 @@ static void describe(enum property property, const struct definition *d, struct 
         put(out, d->ttl_ms ? show_time(d->ttl_ms).s : "");
     else if (property == PROPERTY_FEED)
         put(out, d->feed_ms ? show_time(d->feed_ms).s : "");
+    else if (property == PROPERTY_REDIS)
+        put(out, d->is_redis ? "on" : "");
     else if (property == PROPERTY_INDEXES)
         put_indexes(out, d);
     else
@@ -192,6 +194,7 @@ static const struct {
     [PROPERTY_LEADS] = {"leads", "none"},
     [PROPERTY_TTL] = {"--ttl", "never"},
     [PROPERTY_FEED] = {"--feed", "off"},
+    [PROPERTY_REDIS] = {"--redis-database", "off"},
     [PROPERTY_INDEXES] = {"indexes", "none"},
     [PROPERTY_STEWARD] = {"--steward", ""},
     [PROPERTY_SPLIT_SIZE] = {"--split-size", ""},

@@ -260,6 +260,20 @@ static int check_redis(const struct copy *c, const char *name)
         c->what.s, name);
 }
 
+/* As check_redis, for the databases 1 to 15. */
+static int check_database(const struct copy *c, const char *base)
+{
+    for (uint32_t i = 1; *base && i < BUCKET_REDIS_DATABASES; i++) {
+        struct text name = text_format("%s-%u", base, i);
+        bool is_marked = !strcmp(name.s, c->source.bucket.name) ? c->source.state.is_redis
+                                                                : c->target.state.is_redis;
+
+        if (is_marked && ends_redis(c, name.s))
+            return check_redis(c, name.s);
+    }
+    return CLI_OK;
+}
+
 static bool find_difference(const struct copy *c, enum property property, struct difference *ret)
 {
     bool differs = definition_diff_find(property, &c->original, &c->planned, ret);
@@ -321,6 +335,11 @@ int target_plan(struct copy *c, const struct copy_asked *asked)
         code = take_options(c, asked);
     if (code != CLI_OK)
         return code;
+    if (has(c, OPT_SWITCH) && (code = check_database(c, redis.s)) != CLI_OK)
+        return code;
+    if (has(c, OPT_SWITCH) || !c->target.bucket.id) /* the mark stays with the name */
+        c->planned.is_redis =
+            c->original.is_redis && has(c, OPT_SWITCH) && serves_redis(&c->planned);
     if (c->original.policy.n_archived > 0 && c->planned.policy.every != c->original.policy.every)
         return refuse_marks(c, &c->original.policy, &(struct quoit_policy){0});
     c->differences = json_array();
@@ -393,7 +412,8 @@ static bool is_changed(enum property p, const struct definition *then, const str
                        struct difference *ret)
 {
     if (p == PROPERTY_PARTITIONS || p == PROPERTY_CLOSED || p == PROPERTY_INDEXES ||
-        p == PROPERTY_FEED || (p == PROPERTY_PINS && !*definition_difference(now, then).s))
+        p == PROPERTY_FEED || p == PROPERTY_REDIS ||
+        (p == PROPERTY_PINS && !*definition_difference(now, then).s))
         return false;
     return definition_diff_find(p, then, now, ret);
 }

@@ -456,17 +456,26 @@ static int open_redis(struct import *im, const char *url)
 {
     static const enum opt_id of_files[] = {OPTS_OF_FILES, OPT_END};
     struct cli *cli = im->cli;
+    bool has_bucket = cli->opt.of[OPT_BUCKET] != NULL;
+    uint64_t database;
+    int code;
 
     for (const enum opt_id *id = of_files; *id != OPT_END; id++)
         if (cli->opt.of[*id])
             return report_usage(cli, "--%s is for a file: leave it out to import from Redis",
                                 opt_find(*id)->name);
-    if (!cli->opt.of[OPT_BUCKET])
+    if (!has_bucket)
         cli->opt.of[OPT_BUCKET] = BUCKET_REDIS_NAME;
     cli->needs_strong = true;
     im->redis->link = (struct redis_connection){
         .cli = cli, .progress = &im->progress, .wait = wait_redis, .ctx = im};
-    return redis_keys_open(im->redis, url);
+    code = redis_keys_open(im->redis, url);
+    database = im->redis->link.database;
+    if (code == CLI_OK && !has_bucket && database > 0 && database < BUCKET_REDIS_DATABASES)
+        report("warning: these keys go to the bucket " BUCKET_REDIS_NAME ", which is database 0. "
+               "For clients that select database %u, add -b " BUCKET_REDIS_NAME "-%u.",
+               (unsigned)database, (unsigned)database);
+    return code;
 }
 
 static int cmd_import(struct cli *cli)

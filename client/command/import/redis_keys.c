@@ -408,9 +408,11 @@ void redis_keys_report(const struct redis_keys *r)
     report_fates(r, "keys that quoit cannot take:", FATE_LIST, FATE_CHANGING);
     report_losses(r);
     if (*r->first.others.s)
-        report("import: other databases have keys, and were not read: %s. Name one at the end of "
-               "the URL, and give it a bucket of its own with -b.",
-               r->first.others.s);
+        report(
+            "import: other databases have keys, and were not read: %s. Name one at the end of "
+            "the URL, and give it a bucket of its own with -b. Redis clients find database 1 in "
+            "the bucket of `quoit admin bucket create redis-1 --kind strong --redis-database on`.",
+            r->first.others.s);
     if (!r->info_ns)
         report("import: Redis refuses INFO, so other databases or nodes may have more keys, and "
                "evictions or a stale replica go unnoticed.");

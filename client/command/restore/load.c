@@ -48,19 +48,46 @@ static int create(struct quoit *q, const struct target *t, struct quoit_buckets 
     return quoit_bucket_create(q, &bucket, &layout, told, NULL, ret);
 }
 
+/* The mark changes what Redis clients see. So a bucket gets it only under its old name, and only
+ * while it is empty. */
+static int mark_for_redis(struct restore *r, const struct target *t)
+{
+    struct quoit_bucket bucket = {.id = t->id, .name = t->name};
+    struct quoit_result result;
+
+    if (!t->definition.is_redis || t->there.is_redis)
+        return CLI_OK;
+    if (!strcmp(t->name, target_last(t).part->bucket) &&
+        !(t->existed && (t->has_records || restore_is_partial(r)))) {
+        int rc = quoit_buckets(r->cli->q, QUOIT_BUCKET_REDIS_ON, &bucket, NULL, NULL, &result);
+
+        if (rc == 0)
+            return CLI_OK;
+        if (rc != -QUOIT_ERR_LEVEL_LOW && rc != -QUOIT_ERR_UNSUPPORTED && rc != -QUOIT_ERR_DENIED &&
+            rc != -QUOIT_ERR_REFUSED)
+            return outcome_failed(r, text_format("marking %s as a Redis database", t->name).s,
+                                  &result);
+    }
+    outcome_note(r,
+                 "the bucket %s is not marked as a Redis database, as it was in the backup: `quoit "
+                 "admin bucket set %s --redis-database on` marks it",
+                 t->name, t->name);
+    return CLI_OK;
+}
+
 int load_create_bucket(struct restore *r, struct target *t)
 {
     struct quoit_buckets told = {.size = sizeof(told)};
     struct quoit_result result;
 
     if (t->existed && !t->gets_ttl)
-        return CLI_OK;
+        return mark_for_redis(r, t);
     if (create(r->cli->q, t, &told, &result) < 0 ||
         quoit_bucket_id(r->cli->q, t->name, &t->id, NULL, &result) < 0)
         return outcome_failed(r, text_format("creating the bucket %s", t->name).s, &result);
     t->has_ttl = t->definition.ttl_ms > 0;
     t->gets_feed = t->definition.feed_ms > 0 && (t->gets_feed || !t->existed);
-    return CLI_OK;
+    return mark_for_redis(r, t);
 }
 
 /* "90d", as an option takes it. */

@@ -56,7 +56,7 @@ static bool on_first_record(void *ctx, const struct line_record *record)
     return false;
 }
 
-/* Indexes, and a feed or a --keep that the bucket lacks, are dealt with elsewhere. */
+/* Indexes, and a feed, a Redis mark or a --keep that the bucket lacks, are dealt with elsewhere. */
 static void note_differences(struct restore *r, const struct target *t,
                              const struct definition *there)
 {
@@ -65,6 +65,7 @@ static void note_differences(struct restore *r, const struct target *t,
 
         if (p != PROPERTY_INDEXES && !(p == PROPERTY_KEEP && t->lacks_keep) &&
             !(p == PROPERTY_FEED && !there->feed_ms) &&
+            !(p == PROPERTY_REDIS && !there->is_redis) &&
             definition_diff_find(p, &t->definition, there, &d))
             outcome_note(r, "the bucket %s keeps its own %s: %s (the backup has %s)", t->name,
                          d.property, d.to.s, d.from.s);

@@ -28,11 +28,12 @@ int trouble_of_steward(enum wire_problem_kind kind, const struct wire_ring *ring
 int trouble_of_regions(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret);
 /* trouble_pause.c: the same for the oldest write fence. ring: may be NULL. */
 int trouble_of_fences(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret);
-/* trouble_redis.c: the same for PROBLEM_REDIS_REFUSED and PROBLEM_REDIS_DATABASES. */
+/* trouble_redis.c: the same for PROBLEM_REDIS_REFUSED and PROBLEM_REDIS_DATABASES. base: the
+ * name in --redis-bucket. */
 int trouble_of_redis_refused(const struct wire_status_result *status, struct arena *arena,
                              struct wire_problem *ret);
 int trouble_of_redis_databases(const struct wire_status_result *status,
-                               const struct wire_ring *ring, struct arena *arena,
+                               const struct wire_ring *ring, const char *base, struct arena *arena,
                                struct wire_problem *ret);
 /* trouble_backup.c: the same for PROBLEM_BACKUP_OLD. */
 int trouble_of_backup(const struct wire_ring *ring, uint64_t now_ms, struct arena *arena,

@@ -186,6 +186,7 @@ static int undrop_bucket(struct partitions_edit *e, uint32_t id, struct slice na
                                  "another bucket has the name %s: choose a free one with --as NAME",
                                  key_bounds_show(name).s);
     restore_formers(w, &list[at]);
+    list[at].is_redis &= slice_equal(name, trash_find(w, id, list[at].trashed)->name);
     list[at].name = name;
     list[at].trashed = 0;
     return indexes_rename(w, list, e->arena) < 0 ? -ERR_NO_MEMORY : BUCKETS_TO_CHANGE;

@@ -10,6 +10,9 @@
 
 /* A command with up to this many words is decoded without an allocation. */
 #define FEW_ARGS 16u
+/* Bytes of the values that the commands after the first LIMIT_TXN_ITEMS work on, since each may
+ * copy its value. A long run then holds up its worker little longer than a short one can. */
+#define TOUCHED_BYTES_MAX (32u << 20)
 /* Steps for all patterns of one run, some tens of milliseconds: many times what a plain pattern
  * takes on the largest collection. */
 #define GLOB_STEPS_MAX (16u << 20)
@@ -113,7 +116,7 @@ bool redis_survey(struct slice commands, struct redis_needs *ret)
     if (!take_head(&commands, &t))
         return false;
     while (commands.len > 0) {
-        if (needs.n_commands == LIMIT_TXN_ITEMS || !take_call(&commands, args, FEW_ARGS, &call))
+        if (needs.n_commands == REDIS_COMMANDS_MAX || !take_call(&commands, args, FEW_ARGS, &call))
             return false;
         add_needs(&call, &needs);
     }
@@ -202,6 +205,7 @@ static size_t owned_bytes(const struct redis_input *in)
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies)
 {
     struct context_marks marks = {0};
+    size_t touched_bytes = 0;
     struct redis_context t;
 
     begin(&t, in, replies);
@@ -209,11 +213,14 @@ int redis_run(struct slice commands, const struct redis_input *in, struct buf *r
     if (!take_head(&commands, &t))
         t.out.error = -ERR_BAD_REQUEST;
     for (uint32_t n = 0; commands.len > 0 && !t.out.error; n++) {
-        if (n == LIMIT_TXN_ITEMS)
+        if (n == REDIS_COMMANDS_MAX)
             t.out.error = -ERR_BAD_REQUEST;
         else
             run_next(&t, &commands);
-        if (!t.out.error && owned_bytes(in) > REDIS_OWNED_BYTES_MAX)
+        if (n >= LIMIT_TXN_ITEMS && t.key)
+            touched_bytes += t.key->next.value.len;
+        if (!t.out.error &&
+            (owned_bytes(in) > REDIS_OWNED_BYTES_MAX || touched_bytes > TOUCHED_BYTES_MAX))
             t.out.error = -ERR_FRAME_TOO_LARGE;
     }
     return end(&t);

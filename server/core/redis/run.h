@@ -21,7 +21,10 @@
 /* Length of the values that a run has made, together: 100 SETRANGEs could make 800 MiB. */
 #define REDIS_OWNED_BYTES_MAX (2u * LIMIT_VALUE_BYTES)
 
-/* A run has at most LIMIT_TXN_ITEMS commands. Each returns the end of what it has written.
+/* Commands in a run: ten for each key of a transaction. Below level 6, LIMIT_TXN_ITEMS. */
+#define REDIS_COMMANDS_MAX 1000u
+
+/* Each returns the end of what it has written.
  * Only calls of REDIS_BY_RUN are encoded. */
 uint8_t *redis_write_head(uint8_t resp_version, uint64_t seed, uint8_t *to);
 size_t redis_call_bytes(const struct redis_call *call);
@@ -69,7 +72,8 @@ struct redis_input {
 /* Appends one reply for each command. Safe on any bytes, in the commands and in the values.
  *
  * 0, or -ERR_BAD_REQUEST (malformed, or a key is not in the input), -ERR_FRAME_TOO_LARGE (the
- * replies would pass LIMIT_COMMANDS_BYTES, or the values REDIS_OWNED_BYTES_MAX), -ERR_NO_MEMORY,
+ * replies would pass LIMIT_COMMANDS_BYTES, or the values REDIS_OWNED_BYTES_MAX, or too many
+ * commands work on large values), -ERR_NO_MEMORY,
  * -ERR_OVERLOADED (its scripts are too long to run during the worker's pause).
  * After a failure no key has changed or owns anything, and `replies` has its old length. */
 int redis_run(struct slice commands, const struct redis_input *in, struct buf *replies);

@@ -46,7 +46,7 @@
     X(EXPIREAT, "expireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)   \
     X(EXPIRETIME, "expiretime", 2, ONE, REDIS_READS, RUN, keys_ttl, "")                            \
     X(FLUSHALL, "flushall", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                   \
-      "The same as FLUSHDB: other buckets are kept.")                                              \
+      "Is not atomic, and needs permission for every database.")                                   \
     X(FLUSHDB, "flushdb", -1, NONE, REDIS_WRITES | REDIS_NO_MULTI, WALK, NULL,                     \
       "Is not atomic. After a refused SELECT, it is refused until a SELECT succeeds.")             \
     X(GET, "get", 2, ONE, REDIS_READS, RUN, strings_get, "")                                       \
@@ -81,7 +81,7 @@
     X(MSET, "mset", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                     \
     X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES, RUN, strings_mset, REDIS_ONE_TXN)                 \
     X(MULTI, "multi", 1, NONE, 0, MULTI, NULL,                                                     \
-      "Takes up to 100 keys, where each key of each command counts, and 4 MiB.")                   \
+      "Takes up to 100 distinct keys, 1,000 in all, and 4 MiB.")                                   \
     X(PERSIST, "persist", 2, ONE, REDIS_WRITES, RUN, keys_persist, "")                             \
     X(PEXPIRE, "pexpire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)     \
     X(PEXPIREAT, "pexpireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST) \
@@ -100,7 +100,7 @@
     X(SCARD, "scard", 2, ONE, REDIS_READS, RUN, hashes_count, "")                                  \
     X(SCRIPT, "script", -2, NONE, REDIS_NO_MULTI, SCRIPT, NULL,                                    \
       "Supports only LOAD, EXISTS and FLUSH. After FLUSH, other nodes keep their cached copies.")  \
-    X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "There is only database 0.")                 \
+    X(SELECT, "select", 2, NONE, 0, CONNECTION, NULL, "Cannot change the database in MULTI.")      \
     X(SET, "set", -3, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set,                           \
       "Supports IFEQ, as in Valkey 8.1. " REDIS_LATEST)                                            \
     X(SETEX, "setex", 4, ONE, REDIS_STORES | REDIS_CLOCK, RUN, setting_set, REDIS_LATEST)          \
@@ -173,7 +173,7 @@
     X("times of last use or encodings", "memory object touch", "use EXISTS, TYPE or STRLEN")       \
     X("dumps in the format of Redis", "dump migrate restore restore-asking",                       \
       "use `quoit export` and `quoit import`")                                                     \
-    X("further databases", "move swapdb", "use a prefix in the keys")                              \
+    X("commands across databases", "move swapdb", "use GET, SELECT and SET")                       \
     X("Redis Cluster or Sentinel", "asking cluster readonly readwrite sentinel",                   \
       "connect as to a single server, because every node takes every key")                         \
     X("replication by the protocol of Redis",                                                      \

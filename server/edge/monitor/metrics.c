@@ -269,6 +269,14 @@ static void write_redis(struct prometheus *p, const struct node *n)
              WORKERS_SUM(n, redis_commands));
     of_redis(p, n, METRIC_COUNTER, "quoit_redis_protocol_errors_total",
              "Redis connections closed because of a protocol error.", WORKERS_SUM(n, redis_broken));
+    prom_head(p, METRIC_COUNTER, "quoit_redis_refused_commands_total",
+              "Redis commands refused as unsupported, by name or reason.");
+    for (uint32_t i = 0; n->config.redis_listen.host[0] && i < REDIS_REFUSALS_MAX; i++) {
+        uint64_t count = workers_sum(n, offsetof(struct meters, redis_refused) + i * sizeof(meter));
+
+        if (count > 0 || i < REDIS_REFUSED_NAMED)
+            prom_series(p, "{command=\"%s\"} %" PRIu64, redis_refusal_name(i), count);
+    }
 }
 
 static void write_logins(struct prometheus *p, const struct node *n)

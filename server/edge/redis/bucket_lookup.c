@@ -5,6 +5,8 @@
 
 #include "proto/base/err.h"
 #include "proto/level.h"
+#include "server/core/redis/databases.h"
+#include "server/edge/redis/connection.h"
 #include "server/edge/worker/question.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -26,10 +28,11 @@ refuse(struct worker_loop *wl, struct wire_error *ret, int code, const char *for
 }
 
 /* Any refusal may pass: the name may have been taken in a ring that is on its way here. */
-static int create(struct worker_loop *wl, const char *name, struct wire_error *ret)
+static int create(struct worker_loop *wl, const char *name, bool is_marked, struct wire_error *ret)
 {
     const struct wire_bucket_request order = {
-        .order = BUCKET_CREATE, .bucket = {.name = slice_str(name), .kind = BUCKET_STRONG}};
+        .order = BUCKET_CREATE,
+        .bucket = {.name = slice_str(name), .kind = BUCKET_STRONG, .is_redis = is_marked}};
     struct wire_request req = {.op = OP_BUCKET, .deadline_ms = ORDER_MS, .u.bucket = &order};
 
     question_ask_own(wl, &req);
@@ -49,11 +52,44 @@ static const char *fault_of(const struct wire_ring *ring, const struct bucket *b
                : NULL;
 }
 
-static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct wire_error *ret)
+/* Grants name buckets by id, so only a grant on all buckets covers one that is still missing. */
+static int create_database(struct worker_loop *wl, struct auth *auth, uint32_t database,
+                           struct wire_error *ret)
 {
-    const char *name = wl->node->config.redis_bucket, *fault;
+    const char *base = wl->node->config.redis_bucket;
+    struct database_name name = database_name(base, database);
+    const struct key anywhere = {.partition = slice_str("")};
+
+    if (database > 0 && !auth_permits(auth, RIGHT_READ, &anywhere, NULL) &&
+        !auth_permits(auth, RIGHT_WRITE, &anywhere, NULL))
+        return refuse(wl, ret, ERR_DENIED,
+                      "database %u does not exist, and you lack the permission to create it. An "
+                      "operator can run `quoit admin bucket create %s --kind strong "
+                      "--redis-database on`, and grant you that bucket",
+                      database, name.s);
+    if (database_state(ring_wire(wl->ring), base, 0) == DATABASE_MISSING)
+        return create(wl, base, database_marks_base(base), ret);
+    return create(wl, name.s, true, ret);
+}
+
+static int refuse_database(struct worker_loop *wl, uint32_t database, struct wire_error *ret)
+{
+    char advice[LIMIT_ERROR_TEXT_BYTES] = "";
+
+    database_advise(ring_wire(wl->ring), wl->node->config.redis_bucket, database, advice,
+                    sizeof(advice));
+    redis_count_refusal(wl, REDIS_REFUSED_DATABASE);
+    return refuse(wl, ret, ERR_CONFIG, "database %u is not enabled. An operator can enable it: %s",
+                  database, advice);
+}
+
+static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
+                   struct wire_error *ret)
+{
+    const char *base = wl->node->config.redis_bucket, *fault;
+    struct database_name name = database_name(base, bucket->database);
     const struct wire_ring *ring = ring_wire(wl->ring);
-    int at = wire_ring_find_bucket(ring, slice_str(name));
+    enum database_state state = database_state(ring, base, bucket->database);
     struct bucket found;
 
     if (ring->level < LEVEL_TXN)
@@ -61,16 +97,19 @@ static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct w
                       "Redis clients need level %u, and the cluster has level %u. Upgrade all "
                       "nodes; then `quoit admin upgrade %u` raises it",
                       LEVEL_TXN, ring->level, LEVEL_TXN);
-    if (at < 0)
-        return create(wl, name, ret);
-    found = wire_ring_bucket(ring, (size_t)at);
+    if (state == DATABASE_MISSING)
+        return create_database(wl, auth, bucket->database, ret);
+    if (state != DATABASE_EXISTS)
+        return refuse_database(wl, bucket->database, ret);
+    found = wire_ring_bucket(ring, (size_t)wire_ring_find_bucket(ring, slice_str(name.s)));
     if ((fault = fault_of(ring, &found)))
         return refuse(wl, ret, ERR_CONFIG,
                       "the bucket `%s` %s, and Redis clients need a strong bucket on the shared "
                       "ring. Start quoitd with another name in --redis-bucket: the node creates "
                       "a bucket that is missing",
-                      name, fault);
-    *bucket = (struct redis_bucket){.epoch = ring->epoch, .id = found.id, .ttl_ms = found.ttl_ms};
+                      name.s, fault);
+    *bucket = (struct redis_bucket){
+        .epoch = ring->epoch, .id = found.id, .database = bucket->database, .ttl_ms = found.ttl_ms};
     return 0;
 }
 
@@ -86,7 +125,7 @@ int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struc
         return 0;
     rc = auth_admit_user(auth, "a command of Redis"); /* a stranger creates no bucket */
     if (rc == 0)
-        return look_up(bucket, wl, ret);
+        return look_up(bucket, wl, auth, ret);
     *ret = (struct wire_error){
         .code = -rc, .text = slice_str(wl->doorway.why), .retryable = err_retryable(rc)};
     return rc;

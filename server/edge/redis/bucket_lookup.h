@@ -2,7 +2,8 @@
  *
  * It is looked up by the name in --redis-bucket, once per connection and ring, so connections
  * follow a `bucket copy` that passes the name on. If no bucket has the name, even after a drop, the
- * node creates one, regardless of the permissions of the user who came first.
+ * node creates one, regardless of the permissions of the user who came first. The bucket of another
+ * database (server/core/redis/databases.h) is created only for a user who could then use it.
  *
  * Several workers and nodes may request it at once, and a node may request it because it does not
  * have the latest ring yet. The register creates only one bucket for all these requests.
@@ -12,10 +13,11 @@
 
 #include "server/edge/worker/worker_loop.h"
 
-/* What a connection knows of the bucket. Zeroed: nothing. */
+/* What a connection knows of the bucket. Zeroed: nothing, of database 0. */
 struct redis_bucket {
     uint64_t epoch; /* of the ring that gave the rest */
     uint32_t id;
+    uint32_t database; /* the one to look up; to change it, zero the rest */
     uint64_t ttl_ms; /* time to live of a write that names none; 0: for ever */
 };
 

@@ -214,6 +214,7 @@ static void run_reset(struct redis_conn *rc, struct resp *out)
     cl->tab = (struct tally_tab){0};
     rc->resp = 2;
     rc->has_failed_select = false;
+    rc->pipeline.bucket = (struct redis_bucket){0};
     set_name(rc, REDIS_NAME, (struct slice){0});
     resp_status(out, "RESET");
 }
@@ -262,12 +263,12 @@ static void client_info(struct redis_conn *rc, const struct redis_call *call, st
 
     auth_asker(&rc->client.auth, &who);
     snprintf(text, sizeof(text),
-             "id=%" PRIu64 " addr=%s name=%.*s age=%" PRIu64 " idle=0 flags=N db=0 sub=0 psub=0 "
+             "id=%" PRIu64 " addr=%s name=%.*s age=%" PRIu64 " idle=0 flags=N db=%u sub=0 psub=0 "
              "multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 "
              "cmd=client|info user=%s resp=%u lib-name=%.*s lib-ver=%.*s\n",
              rc->id, who.from, RESP_SHOWN(blob_slice(rc->names[REDIS_NAME]), NAME_BYTES_MAX),
              (loop_now_ms(rc->client.conn.loop) - rc->client.begun_ms) / 1000,
-             who.user[0] ? who.user : DEFAULT_USER, rc->resp,
+             rc->pipeline.bucket.database, who.user[0] ? who.user : DEFAULT_USER, rc->resp,
              RESP_SHOWN(blob_slice(rc->names[REDIS_LIB_NAME]), NAME_BYTES_MAX),
              RESP_SHOWN(blob_slice(rc->names[REDIS_LIB_VERSION]), NAME_BYTES_MAX));
     resp_text(out, slice_str(text));
@@ -291,25 +292,12 @@ void conn_commands_subcommand(struct redis_conn *rc, const struct redis_call *ca
     }
     for (const struct subcommand *s = list; s->name; s++)
         chars_append(text, sizeof(text), "%s%s", s == list ? "" : ", ", s->name);
+    redis_conn_count_refusal(rc, redis_refusal_of(call->args[0]));
     resp_error(out, "ERR unknown subcommand '%.*s'. Of '%s', quoit has: %s",
                RESP_SHOWN(call->args[1], CONN_COMMANDS_SHOWN_BYTES), call->command->name, text);
 }
 
 /* ---- the others ---------------------------------------------------------------------------- */
-
-static void run_select(struct redis_conn *rc, const struct redis_call *call, struct resp *out)
-{
-    int64_t index;
-    bool is_number = resp_read_integer(call->args[1], &index);
-
-    rc->has_failed_select = !is_number || index != 0;
-    if (!is_number)
-        resp_error(out, CONN_COMMANDS_NO_INTEGER);
-    else if (index != 0)
-        resp_error(out, "ERR DB index is out of range: quoit has only database 0");
-    else
-        resp_status(out, "OK");
-}
 
 static void run_ping(const struct redis_call *call, struct resp *out)
 {
@@ -343,7 +331,7 @@ static enum greeted run(struct redis_conn *rc, const struct redis_call *call, st
         conn_commands_subcommand(rc, call, of_client, out);
         break;
     case REDIS_SELECT:
-        run_select(rc, call, out);
+        select_run(rc, call, out);
         break;
     case REDIS_PING:
     case REDIS_ECHO:

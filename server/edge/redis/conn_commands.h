@@ -18,6 +18,9 @@
 
 /* Frees the connection's names, and sets what a new one has. */
 void conn_commands_forget(struct redis_conn *rc);
+/* select.c: whether a SELECT of this number would succeed, and the command itself. */
+bool select_is_enabled(const struct redis_conn *rc, int64_t database);
+void select_run(struct redis_conn *rc, const struct redis_call *call, struct resp *out);
 /* Takes the response with CONN_COMMANDS_LOGIN_ID. */
 void conn_commands_logged_in(struct redis_conn *rc, const struct wire_error *error);
 /* How the error begins with which the auth layer has refused a user. of_login: for ERR_LOGIN. */

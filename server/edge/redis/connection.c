@@ -123,10 +123,8 @@ static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual
 
 /* ---- commands ------------------------------------------------------------------------------ */
 
-void redis_conn_count_refusal(struct redis_conn *rc, uint32_t refusal)
+void redis_count_refusal(struct worker_loop *wl, uint32_t refusal)
 {
-    struct worker_loop *wl = rc->client.wl;
-
     meter_add(&wl->meters.redis_refused[refusal], 1);
     meter_set(&wl->meters.redis_refused_ms[refusal], loop_now_ms(&wl->loop));
 }

@@ -28,7 +28,7 @@ struct redis_conn {
     bool has_more; /* bytes have arrived behind the last command that was read */
     uint64_t id;   /* of CLIENT ID: small enough for JavaScript */
     /* Its last SELECT was refused. Clients go on regardless, and believe that they have left
-     * database 0. */
+     * their database. */
     bool has_failed_select;
     struct request_reader reader;
     const char *refusal;             /* the error of a command that the reader drops */
@@ -45,7 +45,12 @@ void redis_accept(void *worker_loop, int fd);
 void redis_conn_busy(struct redis_conn *rc, bool is_busy);
 
 /* Counts a refusal (server/core/redis/refusals.h) for status and metrics. */
-void redis_conn_count_refusal(struct redis_conn *rc, uint32_t refusal);
+void redis_count_refusal(struct worker_loop *wl, uint32_t refusal);
+
+static inline void redis_conn_count_refusal(struct redis_conn *rc, uint32_t refusal)
+{
+    redis_count_refusal(rc->client.wl, refusal);
+}
 
 /* True if the connection needs no login, or has one. Otherwise the error is appended to buf. */
 bool redis_conn_is_in(struct redis_conn *rc, struct buf *buf);

@@ -154,7 +154,7 @@ static void config_get(struct redis_conn *rc, const struct redis_call *call, str
     } settings[] = {{"appendfsync", "always"},
                     {"appendonly", "yes"},
                     {"cluster-enabled", "no"},
-                    {"databases", "1"},
+                    {"databases", NULL, select_is_enabled(rc, 1) ? BUCKET_REDIS_DATABASES : 1},
                     {"maxclients", NULL, node->clients_max},
                     {"maxmemory", "0"},
                     {"maxmemory-policy", "noeviction"},

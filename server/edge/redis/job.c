@@ -107,22 +107,31 @@ static void drop_reply(struct redis_job *job)
     job->has_failed = true;
 }
 
+#define PARTLY_WRITTEN "the batch was split, and only some parts are known to be written"
+
 void redis_job_refuse(struct redis_job *job, const char *text)
 {
     drop_reply(job);
-    resp_error(&job->out, "%s", text);
+    if (job->is_partly_written) /* what follows a semicolon may say that nothing was */
+        resp_error(&job->out, "UNKNOWN " PARTLY_WRITTEN ": %.*s", (int)strcspn(text, ";"), text);
+    else
+        resp_error(&job->out, "%s", text);
 }
 
 void redis_job_fail(struct redis_job *job, const struct wire_error *error, const char *before)
 {
     struct slice why = error->text.len ? error->text : slice_str(err_text(error->code));
-    const uint8_t *end = before ? memchr(why.data, ';', why.len) : NULL;
+    int code = job->is_partly_written ? ERR_UNKNOWN_OUTCOME : abs(error->code);
+    const uint8_t *end;
 
+    if (job->is_partly_written)
+        before = PARTLY_WRITTEN;
+    end = before ? memchr(why.data, ';', why.len) : NULL;
     if (end) /* what follows may say that nothing was written */
         why.len = (size_t)(end - why.data);
     drop_reply(job);
-    resp_error(&job->out, "%s %s%s%.*s", prefix_of(abs(error->code)), before ? before : "",
-               before ? ": " : "", RESP_SHOWN(why, LIMIT_ERROR_TEXT_BYTES));
+    resp_error(&job->out, "%s %s%s%.*s", prefix_of(code), before ? before : "", before ? ": " : "",
+               RESP_SHOWN(why, LIMIT_ERROR_TEXT_BYTES));
 }
 
 void job_fail_with(struct redis_job *job, int code)
@@ -136,6 +145,11 @@ void job_fail_with(struct redis_job *job, int code)
 
 void job_lose_reply(struct redis_job *job)
 {
+    job->is_partly_written = !list_empty(&job->rc->pipeline.multi.later);
+    if (job->is_partly_written) {
+        redis_job_refuse(job, "the reply to one part is lost");
+        return;
+    }
     redis_job_refuse(job, "UNKNOWN the write was done, but its answer is lost. Do not send it "
                           "again: read the keys");
 }

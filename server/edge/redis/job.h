@@ -33,6 +33,7 @@ struct redis_job {
     void (*release)(void *state);
     struct blob *script; /* its body from the cache, or NULL */
     bool has_failed;
+    bool is_partly_written; /* a part of its batch is, so any failure is UNKNOWN */
     bool was_overloaded; /* a request has got OVERLOADED since the command last cleared this */
 
     /* The rest is the queue's. */

@@ -288,23 +288,29 @@ static void begin_one(struct redis_job *job)
 
 /* ---- dispatch ------------------------------------------------------------------------------ */
 
-/* False, and the error is written: MSET or MSETNX cannot be one transaction. */
+/* False, and the error is written: MSET or MSETNX is malformed or too large. */
 static bool check_pairs(struct redis_job *job)
 {
     const struct redis_call *call = &job->call;
     size_t n_pairs = call->n_args / 2, bytes = 0;
+    bool is_mset = call->command->id == REDIS_MSET;
 
     for (size_t i = 2; i < call->n_args; i += 2)
         bytes += call->args[i].len;
-    if (call->n_args % 2 == 0)
+    if (call->n_args % 2 == 0) {
         redis_refuse_arity(&job->out, call->command->name);
-    else if (n_pairs > LIMIT_TXN_ITEMS || bytes > LIMIT_TXN_BYTES)
-        resp_error(&job->out,
-                   "ERR '%s' takes up to %u keys and 4 MiB, as one transaction; nothing was "
-                   "written. Send several, or a pipeline of SET",
-                   call->command->name, LIMIT_TXN_ITEMS);
-    else
+        return false;
+    }
+    if (bytes <= LIMIT_TXN_BYTES &&
+        (n_pairs <= LIMIT_TXN_ITEMS ||
+         (is_mset && job->rc->client.wl->node->config.redis_split_batches)))
         return true;
+    redis_conn_count_refusal(job->rc, REDIS_REFUSED_BATCH);
+    resp_error(&job->out,
+               "ERR '%s' takes up to %u keys and 4 MiB, as one transaction; nothing was "
+               "written. Send several, or a pipeline of SET%s",
+               call->command->name, LIMIT_TXN_ITEMS,
+               is_mset && bytes <= LIMIT_TXN_BYTES ? ". " MULTI_PARTS_ADVICE : "");
     return false;
 }
 

@@ -21,6 +21,7 @@
 #include "proto/base/array.h"
 #include "proto/base/err.h"
 #include "proto/scan_window.h"
+#include "server/core/redis/databases.h"
 #include "server/core/redis/glob.h"
 #include "server/core/redis/scan_args.h"
 #include "server/edge/front/cursor_encrypt.h"
@@ -72,6 +73,10 @@ struct lane {
 
 struct walk {
     struct scan_args words;
+    /* FLUSHALL selects one database after another on this connection; else NULL. */
+    struct redis_conn *rc;
+    uint32_t selected; /* the database to return to */
+    uint32_t flushed;  /* a bit for each database */
     uint64_t count; /* of a SCAN; else 0 */
     uint64_t until_ms;
     uint64_t from, end; /* positions */
@@ -146,6 +151,49 @@ static bool may_flush(struct redis_job *job)
     return rc == 0;
 }
 
+/* Selects a database that FLUSHALL has not visited. False: there is none, or the job has failed. */
+static bool select_next(struct redis_job *job, uint32_t *visited)
+{
+    struct redis_bucket *bucket = &job->rc->pipeline.bucket;
+    struct worker_loop *wl = loop_of(job);
+    struct wire_error error;
+
+    for (uint32_t i = 0; i < BUCKET_REDIS_DATABASES; i++) {
+        if (*visited >> i & 1 || database_state(ring_wire(wl->ring), wl->node->config.redis_bucket,
+                                                i) != DATABASE_EXISTS)
+            continue;
+        *visited |= 1u << i;
+        *bucket = (struct redis_bucket){.database = i};
+        if (redis_bucket_find(bucket, wl, &job->rc->client.auth, &error) < 0)
+            fail(job, &error);
+        job->bucket = bucket->id;
+        return !job->has_failed;
+    }
+    return false;
+}
+
+static void flush_next(struct redis_job *job, struct walk *w)
+{
+    if (w->rc && select_next(job, &w->flushed))
+        begin(job, 0);
+    else if (!job->has_failed)
+        resp_status(&job->out, "OK");
+}
+
+/* It deletes nothing unless the user may flush every database. */
+static void flush_all(struct redis_job *job, struct walk *w)
+{
+    uint32_t checked = 0;
+
+    w->rc = job->rc;
+    w->selected = job->rc->pipeline.bucket.database;
+    while (select_next(job, &checked))
+        if (!may_flush(job))
+            return;
+    if (!job->has_failed)
+        flush_next(job, w);
+}
+
 static bool is_given(const struct redis_job *job, const struct walk *w, struct slice key)
 {
     return w->end == POSITION_END || position_of_key(job, key) < w->end;
@@ -180,12 +228,12 @@ static void finish(struct redis_job *job, struct walk *w)
     else if (!is_flush(job))
         write_keys(job, w);
     else if (may_flush(job)) /* rights may have been taken meanwhile */
-        resp_status(&job->out, "OK");
+        flush_next(job, w);
 }
 
 static void follow_switch(struct redis_job *job)
 {
-    struct redis_bucket bucket = {0};
+    struct redis_bucket bucket = {.database = job->rc->pipeline.bucket.database};
     struct wire_error error = {.code = ERR_SWITCHED, .text = slice_str(err_text(ERR_SWITCHED))};
 
     if (redis_bucket_find(&bucket, loop_of(job), &job->rc->client.auth, &error) < 0 ||
@@ -461,6 +509,8 @@ static void release(void *state)
         buf_deinit(&w->lanes[i]->keys);
         free(w->lanes[i]);
     }
+    if (w->rc)
+        w->rc->pipeline.bucket = (struct redis_bucket){.database = w->selected};
     free(w->lanes);
     buf_deinit(&w->found);
     free(w);
@@ -500,6 +550,10 @@ void redis_walk_run(struct redis_job *job)
     list_init(&w->waiting);
     job->state = w;
     job->release = release;
-    if (read_words(job, w, &cursor))
+    if (!read_words(job, w, &cursor))
+        return;
+    if (job->call.command->id == REDIS_FLUSHALL)
+        flush_all(job, w);
+    else
         begin(job, (cursor & MARK_MAX) == mark_of(job) ? (cursor >> MARK_BITS) % POSITION_END : 0);
 }

@@ -86,7 +86,7 @@ void memory_limits_check_reply(struct redis_job *job)
     if (job->n_requests == 0)
         shed_reply(job);
     else if (job->reply.len + job->state_bytes > CONN_ANSWER_SMALL_BYTES &&
-             memory_limits_is_memory_short(job->rc))
+             memory_limits_is_memory_short(job->rc) && !job->has_writes)
         job_fail_with(job, ERR_NO_MEMORY);
 }
 

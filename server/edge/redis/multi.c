@@ -18,9 +18,16 @@
 #define MULTI_ADVICE                                                                               \
     "Send fewer commands at a time, or send them without MULTI: in Python, "                       \
     "pipeline(transaction=False)"
-#define MULTI_TOO_LARGE "a MULTI takes up to 100 keys and 4 MiB; nothing was written. " MULTI_ADVICE
+#define MULTI_TOO_LARGE                                                                            \
+    "a MULTI takes up to 100 keys and 4 MiB, and names keys up to 1,000 times (100 below cluster " \
+    "level 6); nothing was written. " MULTI_ADVICE ". " MULTI_PARTS_ADVICE                         \
+    ", without WATCH and up to 32 MiB"
 #define MULTI_ABORTED "EXECABORT Transaction discarded because of"
 #define MULTI_ERRORS MULTI_ABORTED " previous errors."
+#define MULTI_WRITE_ONLY                                                                           \
+    MULTI_ABORTED                                                                                  \
+    ": without the read permission, a MULTI names keys up to 100 times; nothing was "              \
+    "written. " MULTI_ADVICE
 #define MULTI_NO_MEMORY                                                                            \
     MULTI_ABORTED ": the node was short of memory, and this MULTI was the largest; nothing was "   \
                   "written. Send it again"
@@ -53,7 +60,7 @@ static void unwatch(struct pipeline_multi *m)
 {
     free(m->watches);
     m->watches = NULL;
-    m->n_watches = m->bucket = 0;
+    m->n_watches = m->bucket = m->databases = 0;
     m->is_broken = false;
 }
 
@@ -82,6 +89,7 @@ static void end_watch(void *state)
         m->n_watches = m->n_settled;
         note_failed_watch(job->rc);
     } else {
+        m->databases |= 1u << job->rc->pipeline.bucket.database;
         resp_status(&job->out, "OK");
     }
     m->bucket = m->n_watches > 0 ? job->bucket : 0;
@@ -207,10 +215,13 @@ void multi_end(struct redis_conn *rc)
 {
     struct pipeline_multi *m = &rc->pipeline.multi;
 
+    list_splice(&m->jobs, &m->later);
     drop_jobs(rc);
     unwatch(m);
+    free(m->keys);
     *m = (struct pipeline_multi){0};
     list_init(&m->jobs);
+    list_init(&m->later);
 }
 
 void multi_refused(struct redis_job *job)
@@ -256,6 +267,12 @@ static bool check_rights(struct redis_job *job)
     return rc == 0;
 }
 
+static void refuse_batch(struct redis_job *job, const char *text)
+{
+    redis_conn_count_refusal(job->rc, REDIS_REFUSED_BATCH);
+    redis_job_refuse(job, text);
+}
+
 /* The command that passes the limit is told so: python3-redis shows the first error of the queue,
  * and other clients that of EXEC. Once the MULTI is lost, nothing more is kept. */
 static void gather(struct redis_job *job)
@@ -264,16 +281,26 @@ static void gather(struct redis_job *job)
 
     if (job->call.command->flags & REDIS_NO_MULTI)
         redis_job_refuse(job, "ERR Command not allowed inside a transaction");
+    if (select_switches(job->rc, &job->call))
+        redis_job_refuse(job, SELECT_IN_MULTI);
+    if (job->has_failed)
+        redis_conn_count_refusal(job->rc, redis_refusal_of(slice_str("multi")));
     if (job->has_failed || !check_rights(job)) {
+        select_note_refused(job->rc, &job->call);
         abort_multi(m, MULTI_ERRORS);
         return;
     }
     if (!m->abort) {
-        m->n_items += max_u64(redis_count_keys(&job->call), 1);
-        m->bytes += redis_call_bytes(&job->call);
-        if (m->n_items > LIMIT_TXN_ITEMS || REDIS_HEAD_BYTES + m->bytes > LIMIT_TXN_BYTES) {
-            redis_job_refuse(job, "ERR " MULTI_TOO_LARGE);
+        int rc = multi_parts_admit(job);
+
+        if (rc == -ERR_FRAME_TOO_LARGE) {
+            refuse_batch(job, "ERR " MULTI_TOO_LARGE);
             abort_multi(m, MULTI_ABORTED ": " MULTI_TOO_LARGE);
+            return;
+        }
+        if (rc < 0) {
+            job_fail_with(job, rc);
+            abort_multi(m, MULTI_ERRORS);
             return;
         }
         job->is_kept = true;
@@ -287,23 +314,35 @@ static void gather(struct redis_job *job)
 
 void multi_refuse_size(struct redis_job *job)
 {
-    redis_job_refuse(job, "ERR the values of a MULTI's keys may have 4 MiB together; nothing was "
-                          "written. " MULTI_ADVICE);
+    refuse_batch(job, "ERR the values of a MULTI's keys may have 4 MiB together, or less with "
+                      "over 100 commands; nothing was written. " MULTI_ADVICE);
+}
+
+static redis_then run_part;
+
+static void begin_reply(struct redis_job *job)
+{
+    const struct list *jobs = &job->rc->pipeline.multi.jobs;
+    size_t n = 0;
+
+    for (const struct list *at = jobs->next; at != jobs; at = at->next)
+        n++;
+    resp_array(&job->out, n);
 }
 
 static void reply_exec(struct redis_job *job, const struct slice *replies)
 {
     struct list *jobs = &job->rc->pipeline.multi.jobs;
     struct slice rest, reply = {0};
-    size_t n = 0;
 
     if (!replies) {
         resp_null_array(&job->out);
         return;
     }
-    for (struct list *at = jobs->next; at != jobs; at = at->next)
-        n++;
-    resp_array(&job->out, n);
+    if (job->rc->pipeline.multi.is_split)
+        job->is_partly_written |= job->has_writes;
+    else
+        begin_reply(job);
     rest = *replies;
     for (struct list *at = jobs->next; at != jobs && !job->has_failed; at = at->next) {
         const struct redis_call *call = &job_at(at)->call;
@@ -313,11 +352,14 @@ static void reply_exec(struct redis_job *job, const struct slice *replies)
         else if (call->command->id == REDIS_UNWATCH)
             resp_status(&job->out, "OK");
         else if (slice_take(&rest, resp_reply_bytes(rest), &reply) && reply.len > 0)
-            resp_raw(&job->out, reply);
+            multi_parts_reply(job, reply);
         else
             job_lose_reply(job);
         scripts_note_reply(job->rc, call, reply);
     }
+    /* An empty request defers the next part, because this one's request still borrows its jobs. */
+    if (!job->has_failed && !job->out.error && !list_empty(&job->rc->pipeline.multi.later))
+        redis_job_ask(job, &(struct wire_request){0}, run_part, 0);
 }
 
 static void end_exec(void *state)
@@ -330,11 +372,13 @@ static void end_exec(void *state)
 
 static void run_exec(struct redis_job *job, struct pipeline_multi *m)
 {
+    void *previous = job->state; /* the batch of the part before */
     struct redis_batch *batch = keys_batch_new(job, m->n_watches + m->n_items, m->bytes);
     bool is_blind = multi_write_only_suits(job->rc);
 
     if (!batch)
         return;
+    free(previous);
     job->release = end_exec;
     job->bucket = m->bucket;
     batch->on_replies = reply_exec;
@@ -348,13 +392,32 @@ static void run_exec(struct redis_job *job, struct pipeline_multi *m)
         if (job_at(at)->call.command->by == REDIS_BY_RUN)
             (is_blind ? multi_write_only_add : keys_batch_add)(batch, &job_at(at)->call);
     if (batch->n_items > LIMIT_TXN_ITEMS)
-        redis_job_refuse(job, MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE);
+        refuse_batch(job, m->n_watches ? MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE
+                                       : MULTI_WRITE_ONLY);
     else if (batch->n_items == 0 && batch->commands.len == REDIS_HEAD_BYTES)
         reply_exec(job, &(struct slice){0});
     else if (is_blind)
         multi_write_only_send(job);
     else
         keys_batch_send(job);
+}
+
+static void run_part(struct redis_job *job, size_t tag, const struct wire_response *res)
+{
+    drop_jobs(job->rc);
+    if (res->error.code)
+        redis_job_fail(job, &res->error, NULL);
+    else if (!multi_parts_next(job))
+        job_fail_with(job, ERR_NO_MEMORY);
+    else
+        run_exec(job, &job->rc->pipeline.multi);
+}
+
+static void run_split(struct redis_job *job)
+{
+    begin_reply(job);
+    multi_parts_begin(job);
+    run_part(job, 0, &(struct wire_response){0});
 }
 
 static void exec(struct redis_job *job)
@@ -364,8 +427,12 @@ static void exec(struct redis_job *job)
     hold(job->rc, 0); /* its request borrows from the jobs, so nobody may abort it now */
     if (m->abort)
         redis_job_refuse(job, m->abort);
+    else if (m->databases & ~(1u << job->rc->pipeline.bucket.database))
+        redis_job_refuse(job, MULTI_ABORTED ": keys of another database are watched");
     else if (m->is_broken)
         resp_null_array(&job->out);
+    else if (m->is_split)
+        run_split(job);
     else
         run_exec(job, m);
     if (!job->state)

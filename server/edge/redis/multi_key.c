@@ -124,25 +124,31 @@ void multi_key_begin(struct redis_job *job)
 
 /* ---- MSET ---------------------------------------------------------------------------------- */
 
-static void on_mset(struct redis_job *job, size_t tag, const struct wire_response *res)
+/* n_done: the keys that are written if `res` is no error. */
+static void continue_mset(struct redis_job *job, size_t n_done, const struct wire_response *res)
 {
-    if (res->error.code)
+    const struct slice *pairs = job->call.args + 1 + 2 * n_done;
+    size_t n = min_u64(redis_count_keys(&job->call) - n_done, LIMIT_TXN_ITEMS);
+    struct multi_key *m = job->state;
+    struct wire_request req = {.op = OP_TXN, .u.txn = {.items = m->items, .n_items = n}};
+
+    if (res->error.code) {
         redis_job_fail(job, &res->error, NULL);
-    else
+        return;
+    }
+    if (n == 0) {
         resp_status(&job->out, "OK");
+        return;
+    }
+    job->is_partly_written = n_done > 0;
+    for (size_t i = 0; i < n; i++)
+        m->items[i] = (struct wire_txn_item){
+            .key.partition = pairs[2 * i], .value = pairs[2 * i + 1], .update.kind = UPDATE_PUT};
+    redis_job_ask(job, &req, continue_mset, n_done + n);
 }
 
 void multi_key_begin_mset(struct redis_job *job)
 {
-    const struct slice *pairs = job->call.args + 1;
-    struct wire_request req = {.op = OP_TXN, .u.txn.n_items = redis_count_keys(&job->call)};
-    struct multi_key *m = multi_key_new(job);
-
-    if (!m)
-        return;
-    for (size_t i = 0; i < req.u.txn.n_items; i++)
-        m->items[i] = (struct wire_txn_item){
-            .key.partition = pairs[2 * i], .value = pairs[2 * i + 1], .update.kind = UPDATE_PUT};
-    req.u.txn.items = m->items;
-    redis_job_ask(job, &req, on_mset, 0);
+    if (multi_key_new(job))
+        continue_mset(job, 0, &(struct wire_response){0});
 }

@@ -10,8 +10,8 @@
  * command waits for the previous one on the same key, or is batched with it (write_batch.c). A read
  * also waits for all earlier writes, as its reply would anyway. A command with several keys or none
  * is a *barrier*: it starts when it is first in the queue, and nothing behind it starts until it is
- * done. Only barriers change the user, the RESP version or the state of MULTI, so each command
- * reads these when it starts.
+ * done. Only barriers change the user, the database, the RESP version or the state of MULTI, so
+ * each command reads these when it starts.
  *
  * A job also waits for memory for its reply (memory_limits.c).
  *
@@ -151,11 +151,14 @@ static void begin_walk(struct redis_job *job, size_t tag, const struct wire_resp
         redis_walk_run(job);
 }
 
-/* For a refused command. `SELECT 0` before AUTH leaves the client where it wanted to be. */
-static bool selects_other_database(const struct redis_call *call)
+static void refuse_flush(struct redis_job *job)
 {
-    return call->command && call->command->id == REDIS_SELECT &&
-           !(call->n_args == 2 && slice_equal(call->args[1], slice_str("0")));
+    uint32_t database = job->rc->pipeline.bucket.database;
+
+    resp_error(&job->out,
+               "ERR the last SELECT was refused, so this would flush database %u; nothing was "
+               "deleted. To flush that database, send SELECT %u first",
+               database, database);
 }
 
 static void dispatch(struct redis_job *job)
@@ -164,7 +167,7 @@ static void dispatch(struct redis_job *job)
 
     if (job->is_refused ||
         (!(command->flags & REDIS_BEFORE_AUTH) && !redis_conn_is_in(job->rc, &job->reply))) {
-        job->rc->has_failed_select |= selects_other_database(&job->call);
+        select_note_refused(job->rc, &job->call);
         multi_refused(job);
         return;
     }
@@ -185,8 +188,9 @@ void pipeline_job_route(struct redis_job *job)
     else if (command->by == REDIS_BY_SCRIPT)
         scripts_begin_subcommand(job);
     else if (command->id == REDIS_FLUSHDB && job->rc->has_failed_select)
-        redis_job_refuse(job, "ERR the last SELECT was refused, so this would flush database 0; "
-                              "nothing was deleted. To flush database 0, send SELECT 0 first");
+        refuse_flush(job);
+    else if (command->id == REDIS_SELECT)
+        select_begin(job);
     else if (command->by == REDIS_BY_WALK) /* an empty request waits for the bucket */
         redis_job_ask(job, &(struct wire_request){0}, begin_walk, 0);
     else
@@ -361,6 +365,20 @@ static struct redis_job *new_refused(struct redis_conn *rc, const struct redis_c
     return job;
 }
 
+/* A wrong number of arguments is not counted: Redis refuses that too. */
+static void count_refusal(struct redis_conn *rc, const struct redis_call *call)
+{
+    if (!call->command) {
+        redis_conn_count_refusal(rc, redis_refusal_of(call->args[0]));
+        return;
+    }
+    for (size_t i = 0; redis_fits_arity(call) && i < redis_count_keys(call); i++)
+        if (redis_key_at(call, i).len > LIMIT_KEY_BYTES) {
+            redis_conn_count_refusal(rc, redis_refusal_of(slice_str("long_key")));
+            return;
+        }
+}
+
 void pipeline_refuse(struct redis_conn *rc, const char *error)
 {
     struct redis_job *job = new_refused(rc, NULL);
@@ -390,6 +408,7 @@ void pipeline_command(struct redis_conn *rc, const struct slice *argv, size_t ar
         return;
     }
     job_wipe(&call);
+    count_refusal(rc, &call);
     /* A WATCH without keys leaves nothing unguarded. */
     job = error.len > 0 ? new_refused(rc, argc > 1 ? call.command : NULL) : NULL;
     if (job)
@@ -437,6 +456,7 @@ void pipeline_init(struct redis_conn *rc)
     list_init(&pipeline->requests.unsent);
     list_init(&pipeline->requests.sent);
     list_init(&pipeline->multi.jobs);
+    list_init(&pipeline->multi.later);
     memory_limits_init(pipeline);
 }
 

@@ -17,6 +17,13 @@ struct pipeline_requests {
     bool lacks_quorum;  /* since then, one has waited for a majority until its deadline */
 };
 
+/* Whether the current part of a MULTI is a piece of one command. */
+enum multi_piece {
+    PIECE_NONE = 0,
+    PIECE_MORE,
+    PIECE_LAST
+};
+
 /* What MULTI has gathered, and what WATCH has seen (multi.c). */
 struct pipeline_multi {
     struct list jobs;
@@ -30,6 +37,15 @@ struct pipeline_multi {
     uint32_t n_watches;
     uint32_t n_settled; /* those of them from before the present WATCH */
     uint32_t bucket;    /* of the watches */
+    uint32_t databases; /* a bit for each in which keys are watched */
+
+    /* multi_parts.c */
+    struct key_set *keys; /* the distinct ones of `jobs`; or NULL */
+    bool is_split;        /* it is too large for one transaction */
+    struct list later;    /* the jobs after the current part */
+    size_t part_items_max;
+    enum multi_piece piece;
+    int64_t piece_sum; /* of the replies to the earlier pieces */
 };
 
 /* Size of the filter of keys in a queue: few false positives in a pipeline of some dozens. */

@@ -135,6 +135,31 @@ void keys_batch_fail(struct redis_job *job, const struct wire_error *error);
 void multi_key_begin(struct redis_job *job);
 void multi_key_begin_mset(struct redis_job *job);
 
+/* ---- select.c -------------------------------------------------------------------------------- */
+
+#define SELECT_IN_MULTI "ERR a MULTI cannot change the database: send SELECT before it"
+
+/* On a node without a ring it waits for one, and closes the connection if none comes. */
+void select_begin(struct redis_job *job);
+/* True for a SELECT that would change the database. */
+bool select_switches(const struct redis_conn *rc, const struct redis_call *call);
+/* Call for any command that is refused before it runs. */
+void select_note_refused(struct redis_conn *rc, const struct redis_call *call);
+
+/* ---- multi_parts.c --------------------------------------------------------------------------- */
+
+#define MULTI_PARTS_ADVICE "With quoitd --redis-split-batches on, more keys run in atomic parts"
+
+/* Counts a command that a MULTI is to keep, and sets is_split if that is needed. 0,
+ * -ERR_FRAME_TOO_LARGE or -ERR_NO_MEMORY. */
+int multi_parts_admit(struct redis_job *job);
+/* For the EXEC of a split MULTI: leaves all its jobs for later. */
+void multi_parts_begin(struct redis_job *exec);
+/* Moves the next part to the empty `jobs`. False: no memory. */
+bool multi_parts_next(struct redis_job *exec);
+/* Adds the reply to a command, or to a piece of one, to that of any EXEC. */
+void multi_parts_reply(struct redis_job *exec, struct slice reply);
+
 /* ---- multi_write_only.c
  * --------------------------------------------------------------------------------- */
 

@@ -407,6 +407,7 @@ CLUSTER = [
     Row("bucket, set a feed", ADMINS | {"bucket_admin"},
         of_a_new_bucket("SET_FEED", True, feed_ms=9000)),
     Row("bucket, set a long feed", ADMINS, of_a_new_bucket("SET_FEED", True, feed_ms=10**9)),
+    Row("bucket, unmark a Redis database", ADMINS, of_a_new_bucket("SET_REDIS", True)),
     Row("bucket, note a backup", EVERYWHERE | {"role_reader", "in_two_grants"},
         {"bucket": {"order": "BUCKET_NOTE_BACKUP", "ids": [STRONG], "backup_age_ms": 1}}),
     Row("bucket, note a backup of two", EVERYWHERE | {"role_reader"},

@@ -151,7 +151,8 @@ PROPERTIES = {
     "grants": Property("Grant.rights Grant.prefix",
                        r"Permissions\s+and\s+limits\s+are\s+not|its former",
                        lambda s: picked(s.grants, "rights prefix")),
-    "redis": Property("--redis-bucket", "Redis clients use", lambda s: s.by_redis),
+    # test_redis_databases.py follows the mark through copy, trash and restore.
+    "redis": Property("--redis-bucket Bucket.is_redis", "Redis clients use", lambda s: s.by_redis),
 }
 # Fields that no user sets: identities, references, and the state of what is under way.
 NO_PROPERTIES = """

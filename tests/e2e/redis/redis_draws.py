@@ -74,6 +74,7 @@ OUTSIDE_MULTI = """
 ALONE = """
     SCAN 0 scan_options scan_type; HSCAN hash 0 scan_options; SSCAN set 0 scan_options; SPOP set
     SPOP set few; DBSIZE; PEXPIRE key few"""
+DATABASES = 0, 1, 15
 RARE = "FLUSHDB flush_option; FLUSHALL flush_option; QUIT; RESET"
 # Newer servers answer other commands differently from Redis 7.0, so they get few of those.
 AROUND_NEWER = """
@@ -236,7 +237,8 @@ class Words:
         return self.one([], [], "SYNC", "async", "what", ["SYNC", "SYNC"])
 
     def database(self):
-        return self.one(0, 0, 1, -1, "x", 16)
+        """Those that exist are drawn by Draws.select."""
+        return self.one(-1, "x", 16, "01", "")
 
     def name(self):
         return self.one("app", "worker-1", "", "two words", "a\n")
@@ -328,6 +330,14 @@ class Draws(Words):
                  for form in self.some(lambda: next(self.inside), 1, 8) if form[0] != "MULTI"]
         return Step(connection, self.one([[b"MULTI"], *inner, [b"EXEC"]], inner), False)
 
+    def select(self, connection):
+        """A change of the database inside a pipeline. In quoit no transaction spans two."""
+        select = [b"SELECT", b"%d" % self.mostly([0], DATABASES)]
+        visit = [b"SELECT", b"%d" % self.one(*DATABASES)]
+        first, second = (self.on_one_key(connection).commands for _ in range(2))
+        return Step(connection, [*first, [b"UNWATCH"], visit, *second, [b"UNWATCH"], select,
+                                 [b"MULTI"], select, [b"EXEC"]], False)
+
     def step(self):
         connection, chance = self.random.randrange(len(self.n_queued)), self.random.random()
         if self.n_queued[connection] is None and chance < 0.15:
@@ -335,5 +345,7 @@ class Draws(Words):
                         True)
         if self.n_queued[connection] is None and chance < 0.3:
             return self.on_one_key(connection)
+        if self.n_queued[connection] is None and chance > 0.95:
+            return self.select(connection)
         return Step(connection, self.some(lambda: self.draw(connection), 1, self.one(1, 1, 4, 24)),
                     False)

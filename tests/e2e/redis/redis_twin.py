@@ -7,9 +7,10 @@ DIFFERENT holds the only exceptions, and each must be a difference in the manual
 
 import time
 from collections import Counter, deque
+from itertools import product
 
 from harness import check, wait_until
-from redis_draws import FIXED_MS, KEYS, TABLE
+from redis_draws import DATABASES, FIXED_MS, KEYS, TABLE
 from rig.resp import Error, Map, Resp, encode
 
 N_TOLD = 40  # commands before a difference that a failure prints
@@ -77,7 +78,7 @@ DIFFERENT = {"COMMAND": commands, "WAIT": lambda reply: reply >= 0,
                                     b"\r\nredis_version:" in reply]}
 check(all(TABLE[name].differs for name in DIFFERENT), "the manual has each exception")
 # These errors name a limit of Redis. quoit names its own, behind the same prefix.
-OWN_LIMITS = ("ERR string exceeds maximum allowed size", "ERR DB index is out of range")
+OWN_LIMITS = ("ERR string exceeds maximum allowed size",)
 
 
 def name_of(command):
@@ -206,7 +207,8 @@ class Twin:
         if name == "DBSIZE":  # Redis counts an expired key until a command has looked at it
             self.both(i, [b"EXISTS", *KEYS])
         if name == "FLUSHDB":  # quoit refuses it after a refused SELECT
-            self.both(i, [b"SELECT", b"0"])
+            info = self.connections[i][1]("CLIENT", "INFO")
+            self.both(i, [b"SELECT", info.split(b" db=")[1].split()[0]])
         self.both(i, command)
         if name == "PEXPIRE":
             for connection in self.connections[i]:
@@ -225,7 +227,7 @@ class Twin:
 
     def compare_data(self):
         """All keys, with their types, times and values, through each connection."""
-        for i in range(len(self.connections)):
-            _, keys = self.both(i, [b"RESET"], [b"KEYS", b"*"])
+        for i, database in product(range(len(self.connections)), DATABASES):
+            *_, keys = self.both(i, [b"RESET"], [b"SELECT", b"%d" % database], [b"KEYS", b"*"])
             self.both(i, *([name, key] for key in sorted({*keys, *KEYS}) for name in (
                 b"TYPE", b"PEXPIRETIME", b"GET", b"HGETALL", b"SMEMBERS")))

@@ -143,7 +143,7 @@ def a_client_names_itself_and_its_protocol(c, _):
         has(c.quoit(0, "admin", "clients", "-o", "json").stdout, "Redis client lib 1.2 shop")
         has(r("CLIENT", "KILL", "x"), "unknown subcommand 'KILL'")
         has(r("CLIENT", "SETNAME"), "'client|setname'")
-        has(r("SELECT", 1), "only database 0")
+        has(r("SELECT", 16), "out of range")
         has(r("AUTH", "secret"), "without any password configured")
         equal([r("RESET"), r("CLIENT", "GETNAME"), bytes(r.raw)], ["RESET", None, b"$-1\r\n"])
 

@@ -146,7 +146,7 @@ def commands_on_many_keys_take_any_number_and_count_twins_as_redis_does(c):
 
 
 def flushdb_deletes_nothing_after_a_refused_select(c):
-    selects = [["SELECT 1"], ["SELECT x"], ["SELECT 1 2"], ["MULTI", "SELECT 1", "EXEC"]]
+    selects = [["SELECT 16"], ["SELECT x"], ["SELECT 1 2"], ["MULTI", "SELECT 1", "EXEC"]]
     ways_back = ["SELECT 0", "RESET"] * 2
     with c.resp() as r:
         for lines, way_back in zip(selects, ways_back):

@@ -19,7 +19,7 @@ from pathlib import Path
 
 import rig
 from harness import check, chosen, equal, run_all, wait_until
-from redis_draws import NEWER, TABLE, Draws
+from redis_draws import DATABASES, NEWER, TABLE, Draws
 from redis_nodes import TOOLS, RedisServer
 from redis_script_draws import CALLERS, conversions
 from redis_twin import Twin
@@ -38,9 +38,10 @@ def compare(n_nodes, n_rounds, newer=None, program=None, n_dead=0):
     seeds = range(ARGS.seed, ARGS.seed + (ARGS.rounds or n_rounds))
     print(f"# seeds {seeds[0]} to {seeds[-1]}", flush=True)
     with tempfile.TemporaryDirectory(prefix="quoit-twin-") as scratch, \
-            RedisServer(scratch, "--databases", 1, program=program) as server, \
+            RedisServer(scratch, program=program) as server, \
             rig.cluster(n_nodes, redis=True, programs=(ARGS.quoitd, ARGS.quoit)) as c:
-        c.wait_bucket()
+        for database in DATABASES:
+            c.wait_bucket(database)
         alive = range(n_nodes - n_dead)
         if n_dead:
             c.stop(range(len(alive), n_nodes), signal.SIGKILL)
@@ -51,7 +52,7 @@ def compare(n_nodes, n_rounds, newer=None, program=None, n_dead=0):
             draws = Draws(seed, N_CONNECTIONS, newer)
             with contextlib.closing(Twin(ports, server.port, 2 + seed % 2, not newer)) as twin:
                 try:
-                    twin.both(0, [b"FLUSHDB"])
+                    twin.both(0, [b"FLUSHALL"])
                     twin.both(0, [b"SCRIPT", b"FLUSH"],
                               *([b"SCRIPT", b"LOAD", word(script)] for script in CALLERS))
                     if seed in seeds[:2] and not newer:

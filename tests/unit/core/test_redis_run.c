@@ -198,7 +198,7 @@ static void malformed_commands_change_nothing(void **state)
     static const char *const texts[] = {"", "SET a 1;PING", "SET a 1;NOPE a", "SET a 1;GET"};
     struct redis_needs needs;
     struct slice whole;
-    char many[1024] = "";
+    char many[8 * REDIS_COMMANDS_MAX] = "";
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         assert_fails(encode(texts[i]), ERR_BAD_REQUEST);
@@ -208,7 +208,7 @@ static void malformed_commands_change_nothing(void **state)
     whole = encode("SET a 1");
     for (size_t len = 0; len < whole.len; len++)
         assert_fails(slice_of(whole.data, len), ERR_BAD_REQUEST);
-    for (size_t i = 0; i < LIMIT_TXN_ITEMS; i++)
+    for (size_t i = 0; i < REDIS_COMMANDS_MAX; i++)
         test_note(many, sizeof many, "INCR a;");
     assert_int_equal(try_run(encode(many)), 0);
     test_note(many, sizeof many, "INCR a;");

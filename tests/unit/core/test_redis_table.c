@@ -1,6 +1,7 @@
 /* The table of the commands of Redis, the page of the manual that is made from it, the writer of
  * replies, and patterns. With QUOIT_REWRITE=1 the page is written instead of compared. */
 #include "server/core/redis/glob.h"
+#include "server/core/redis/refusals.h"
 #include "tests/unit/core/redis_scene.h"
 
 #include <ctype.h>
@@ -57,11 +58,26 @@ static void every_absent_command_gets_its_advice(void **state)
             size_t len = strcspn(at, " ");
 
             assert_non_null(strstr(check(slice_of(at, len)), absents[i].advice));
+            assert_int_not_equal(redis_refusal_of(slice_of(at, len)), REDIS_REFUSED_OTHER);
             at += len;
         }
     assert_string_equal(check(slice_str("PFADD a")),
                         "-ERR unknown command 'PFADD': quoit has no HyperLogLog; use a set, or a "
                         "counter");
+}
+
+static void gossip_has_the_most_frequent_refusals_under_fixed_numbers(void **state)
+{
+    static const char *const rising[] = {"zadd", "select", "BLMOVE", "multi", "cluster", "typo"};
+    uint64_t counts[REDIS_REFUSALS_MAX] = {0};
+
+    assert_int_equal(redis_refusals_pack(counts), 0);
+    counts[REDIS_REFUSED_DATABASE] = 1;
+    for (size_t i = 0; i < ARRAY_LEN(rising); i++)
+        counts[redis_refusal_of(slice_str(rising[i]))] = 2 + i;
+    assert_int_equal(redis_refusals_pack(counts), 0x070a0801);
+    assert_string_equal(redis_refusal_name(REDIS_REFUSED_SCRIPT_OFF), "scripts_disabled");
+    assert_string_equal(redis_refusal_name(REDIS_REFUSALS_MAX), "other");
 }
 
 static void unknown_names_and_wrong_arity_read_as_in_redis(void **state)
@@ -223,6 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SCENE_TEST(every_command_is_found_in_any_case),
         SCENE_TEST(every_absent_command_gets_its_advice),
+        SCENE_TEST(gossip_has_the_most_frequent_refusals_under_fixed_numbers),
         SCENE_TEST(unknown_names_and_wrong_arity_read_as_in_redis),
         SCENE_TEST(the_length_of_a_reply_covers_its_elements),
         SCENE_TEST(patterns_match_as_in_redis),

@@ -263,6 +263,11 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
     if (ret->n_problems < LIMIT_PROBLEMS_MAX)
         ret->n_problems +=
             size_skew_note(ret, admin->cluster->ring, arena, &problems[ret->n_problems]);
+    if (ret->n_problems < LIMIT_PROBLEMS_MAX)
+        ret->n_problems += trouble_of_redis_refused(ret, arena, &problems[ret->n_problems]) > 0;
+    if (ret->n_problems < LIMIT_PROBLEMS_MAX)
+        ret->n_problems += trouble_of_redis_databases(ret, wire, admin->node->config.redis_bucket,
+                                                      arena, &problems[ret->n_problems]) > 0;
     capacity = status_capacity(admin->cluster);
     n = capacity_notes(&capacity, arena, &problems[ret->n_problems],
                        LIMIT_PROBLEMS_MAX - ret->n_problems);

@@ -434,6 +434,23 @@ static void look_at_tls(struct load *l, const struct node *n)
         l->now.plain_left_s ? loop_count_plain(loop) + (uint32_t)WORKERS_SUM(n, plain_conns) : 0;
 }
 
+/* Status names a refused Redis command for this long: enough for a job that runs hourly. */
+#define REFUSAL_RECENT_MS 3600000u
+
+static void look_at_redis(struct load *l, const struct node *n, uint64_t now_ms)
+{
+    uint64_t counts[REDIS_REFUSALS_MAX] = {0};
+
+    for (uint32_t w = 0; w < n->n_workers; w++) {
+        const struct meters *m = &n->workers[w]->meters;
+
+        for (uint32_t i = 0; i < REDIS_REFUSALS_MAX; i++)
+            if (now_ms < meter_get(&m->redis_refused_ms[i]) + REFUSAL_RECENT_MS)
+                counts[i] += meter_get(&m->redis_refused[i]);
+    }
+    l->now.redis_refused = redis_refusals_pack(counts);
+}
+
 static void measure(struct load *l, bool ends_second)
 {
     struct usage_tracker *u = l->usage;
@@ -449,6 +466,8 @@ static void measure(struct load *l, bool ends_second)
     look_at_strong(l, u->node);
     look_at_tls(l, u->node);
     look_at_users(l, u->node);
+    if (u->node->config.redis_listen.host[0])
+        look_at_redis(l, u->node, loop_now_ms(u->loop));
     l->now.pause_us = pauses_p99_us(&l->pauses, loop_now_ms(u->loop));
     look_at_shares(l);
     index_stats_gossip(u, &l->now);
