@@ -203,6 +203,15 @@ static int tick(struct run *run)
     return r == 0 && is_output_closed() ? -QUOIT_ERR_IO : r;
 }
 
+/* A query stops at an archived period, so chance decides which live ones it has read by then. */
+static const struct quoit_gap *archived_gap(const struct run *run)
+{
+    for (size_t i = 0; i < run->progress.n_gaps; i++)
+        if (run->progress.gaps[i].code == -QUOIT_ERR_ARCHIVED)
+            return &run->progress.gaps[i];
+    return NULL;
+}
+
 static int begin_rows(struct run *run)
 {
     int r = look_at_progress(run);
@@ -232,6 +241,8 @@ static int print_rows(struct run *run)
         }
         if (code == 0 && run->printer.n_rows == 0)
             r = begin_rows(run);
+        if (run->printer.is_partial && archived_gap(run))
+            break;
         if (code == 0 && r == 0)
             r = printer_add(&run->printer, row);
         if (r == 0)
@@ -276,9 +287,7 @@ static int report_summary(struct run *run)
     if (p->n_gaps > 0)
         judge_gaps(run);
     code = scan_summary_report(&run->scan_summary);
-    if (run->printer.is_partial && run->scan_summary.code == -QUOIT_ERR_ARCHIVED)
-        report("query: it stopped there, so the rows may lack live periods too.");
-    else if (run->printer.is_partial)
+    if (run->printer.is_partial)
         report("query: the rows are computed from the other partitions alone.");
     if (cli->output != OUTPUT_JSON && (code != CLI_OK || !cli->quiet))
         scan_summary_report_page(&run->scan_summary,
@@ -300,6 +309,7 @@ static int report_cut_off(struct run *run)
 static int run_select(struct run *run)
 {
     struct scan_summary *e = &run->scan_summary;
+    const struct quoit_gap *gap;
     int r = print_rows(run), code;
     /* Partitions that were read before the lookup do not make that a partial result. */
     bool is_join_denied = *run->plan.joined && exit_of_code(e->code) == CLI_DENIED;
@@ -308,6 +318,8 @@ static int run_select(struct run *run)
         return CLI_INTERRUPTED;
     if (r == 0)
         r = look_at_progress(run);
+    if (r == 0 && run->printer.n_rows == 0 && (gap = archived_gap(run)))
+        return report_exit(exit_of_code(gap->code), "query: %s.", gap->text);
     if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
         return report_failure(run);
     if (r == 0 && e->code < 0 && run->progress.uses_sqlite)

@@ -103,6 +103,9 @@ def an_archived_period_never_reads_as_empty(c):
         done = c.quoit(0, *line)
         check(done.returncode in (REFUSED, INCOMPLETE) and "archived" in done.stderr, done)
         c.run("", *line, "--live")
+    for parallel in "1", "8":
+        done = c.quoit(0, "query", "SELECT count(*) FROM old", "--parallel", parallel)
+        equal((done.returncode, done.stdout), (REFUSED, ""), done.stderr)
     equal(c.run("ls -b old --live").split(), LIVE)
     equal((c.run("ls -b old --end 2020-02") + c.run("ls -b old --start 2020-04")).split(), LIVE)
     has(c.run("watch -b old --initial --once --start 2020-04"), KEYS[3])
