@@ -104,7 +104,6 @@ static void compare_partly(struct restore *r, struct target *t, const struct def
 
 static void compare(struct restore *r, struct target *t, struct definition *there)
 {
-    struct text closed = definition_closed(&t->definition, there, quoit_time_ms(r->cli->q));
     struct text difference;
     bool is_admin = preflight_has_permission(r, QUOIT_RIGHT_ADMIN, t->id);
     const char *drop = t->id == QUOIT_BUCKET_DEFAULT ? "" : "drop it, or ";
@@ -135,6 +134,12 @@ static void compare(struct restore *r, struct target *t, struct definition *ther
                         t->name, difference.s, drop);
     else if (r->mode || !t->has_records)
         note_differences(r, t, there);
+}
+
+static void check_closed(struct restore *r, const struct target *t)
+{
+    struct text closed = definition_closed(&t->definition, &t->there, quoit_time_ms(r->cli->q));
+
     if (closed.s[0])
         outcome_blocker(r,
                         "the bucket %s has closed keys that the backup needs (%s): open them with "
@@ -147,6 +152,7 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
 {
     struct quoit_query query = key_range_query(&r->keys, true);
     struct quoit_result result;
+    size_t n_blockers;
     json_t *json;
     int code;
 
@@ -177,7 +183,12 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
         compare_partly(r, t, &t->there);
     else
         compare(r, t, &t->there);
-    return reopen_check_marks(r, t);
+    n_blockers = r->n_blockers;
+    code = reopen_check_marks(r, t);
+    /* An archived period is closed too, but opening it would not help. */
+    if (!restore_is_partial(r) && r->n_blockers == n_blockers)
+        check_closed(r, t);
+    return code;
 }
 
 /* ---- buckets to be made -------------------------------------------------------------------- */

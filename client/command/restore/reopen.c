@@ -193,8 +193,9 @@ static bool check_mark(struct restore *r, struct target *t, struct period_name n
     if (target_last(t).run->archive_id != id)
         outcome_blocker(
             r,
-            "the period %s is archived, and this backup is not its archive: restore it from there, "
-            "or use --as. If the archive is lost, run `quoit admin partitions forget %s %s`",
+            "the period %s is archived, and this backup is not its archive: restore it from there "
+            "first, or use --as. If the archive is lost, run `quoit admin partitions forget %s "
+            "%s`",
             name.s, t->name, name.s);
     else if (!key_range_covers(keys, period))
         outcome_blocker(

@@ -201,6 +201,8 @@ def an_archived_period_is_unreadable_until_all_of_it_is_back(c):
     c.run(f"archive {place} -b old --older-than 90d")
     c.run(f"backup {after} -b old")
     has(c.says(f"restore {before} -b old --prefix 2020-03", ok=REFUSED), "is not its archive")
+    said = c.says(f"restore {before} -b old --replace", ok=REFUSED)
+    check("is not its archive" in said and "partitions open" not in said, said)
     has(c.says(f"restore {after} -b old --prefix 2020-03", ok=REFUSED), "from their archive")
     has(c.says(restore + ":1", ok=REFUSED), "only as a whole")
     with before_its_writes(c, restore, file_of(place / "2020-03", 1, "old"), -9) as group:
@@ -211,6 +213,8 @@ def an_archived_period_is_unreadable_until_all_of_it_is_back(c):
     equal(c.records("old"), saved)
     c.run(f"restore {after} -b old --replace")
     equal(c.records("old"), saved, "after a backup that lacks the period")
+    c.run(f"restore {before} -b old --replace")
+    equal(len(c.records("old")), len(saved) - 1)
 
 
 @contextlib.contextmanager
