@@ -216,13 +216,17 @@ static bool interpret(struct redis_context *t, size_t n_keys)
 static void interpret_paced(struct redis_context *t, size_t n_keys)
 {
     const struct redis_scripting *worker = &t->in->scripting;
+    bool is_first = t->script_work == 0;
 
-    if (t->script_work == 0 && worker->pause_end_ms && worker->now_ms < *worker->pause_end_ms) {
+    if (is_first && worker->pause_end_ms && worker->now_ms < *worker->pause_end_ms) {
         t->has_short_budget = true;
         t->script_work = INTERPRETER_WORK_MAX - SHORT_WORK;
     }
     if (!interpret(t, n_keys) && t->has_short_budget && !t->out.error)
         t->out.error = -ERR_OVERLOADED;
+    /* This script may be faultless, so its MULTI must not commit without it. */
+    if (!is_first && t->script_work > INTERPRETER_WORK_MAX && !t->out.error)
+        t->out.error = -ERR_FRAME_TOO_LARGE;
     if (worker->pause_end_ms && !t->has_short_budget && t->script_work > SHORT_WORK)
         *worker->pause_end_ms =
             worker->now_ms + min_u64(t->script_work, INTERPRETER_WORK_MAX) / WORK_PER_PAUSE_MS;

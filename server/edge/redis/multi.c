@@ -315,7 +315,8 @@ static void gather(struct redis_job *job)
 void multi_refuse_size(struct redis_job *job)
 {
     refuse_batch(job, "ERR the values of a MULTI's keys may have 4 MiB together, or less with "
-                      "over 100 commands; nothing was written. " MULTI_ADVICE);
+                      "over 100 commands, and its scripts share one work limit; nothing was "
+                      "written. " MULTI_ADVICE);
 }
 
 static redis_then run_part;

@@ -29,8 +29,11 @@ static void writes_before_an_error_stay(void **state)
 
 static void the_scripts_of_a_run_share_one_budget(void **state)
 {
-    run("EVAL " ENDLESS " 0;EVAL redis.call('incr','a') 1 a;INCR b");
+    run("EVAL " ENDLESS " 0;INCR b");
     assert_string_equal(scene.changed, "b");
+    assert_int_equal(try_run(encode("INCR b;EVAL " ENDLESS " 0;EVAL redis.call('incr','a') 1 a")),
+                     -ERR_FRAME_TOO_LARGE);
+    assert_string_equal(scene.changed, "");
 }
 
 static void commands_are_charged_for_the_bytes_that_they_touch(void **state)
