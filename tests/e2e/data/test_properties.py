@@ -389,7 +389,7 @@ def every_property_has_a_row_and_a_value(c: Site) -> None:
     check(all(set(row[1:]) <= set("=tr") for row in ROWS), "a cell holds a fault")
     kinds = c.pb.DESCRIPTOR.dependencies[0].message_types_by_name  # of ring.proto
     messages = [kinds["Bucket"], kinds["Policy"], kinds["Index"], kinds["Row"],
-                c.pb.Grant.DESCRIPTOR,
+                kinds["ArchiveMark"], c.pb.Grant.DESCRIPTOR,
                 *(m for m in kinds.values() if "bucket" in m.fields_by_name and m.name != "Deed")]
     options = subprocess.run([c.quoitd, "--help"], capture_output=True, text=True, check=True)
     stored = {f"{m.name}.{field.name}" for m in messages for field in m.fields}
