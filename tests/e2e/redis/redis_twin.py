@@ -126,6 +126,9 @@ class Twin:
             whole = self.texts and not theirs.startswith(OWN_LIMITS)
             return ours == theirs if whole else ours.prefix == theirs.prefix
         self.seen[name] += 1
+        if name.startswith("EVAL") and type(theirs) is list:  # it may hold errors of commands
+            return len(ours) == len(theirs) and all(
+                self.is_same(name, *pair) for pair in zip(ours, theirs))
         if name in UNIT_MS:
             return self.is_same_time(UNIT_MS[name], ours, theirs)
         essence = SAME.get(name) or DIFFERENT.get(name) or (lambda reply: reply)
