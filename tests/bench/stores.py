@@ -116,7 +116,8 @@ class Resp(Arm):
         if cli.returncode:
             sys.exit(f"bench: {self.label} did not store its keys")
 
-    def aim(self, case):
+    def aim(self, case, words=()):
+        """words: a command, in place of the one that redis-benchmark knows as case["op"]."""
         self.case = case
         if case["op"] == "mix":
             return
@@ -124,13 +125,14 @@ class Resp(Arm):
         self.command = ["redis-benchmark", "-p", self.port, "-d", str(value), "-r", str(keys),
                         "-c", str(case["clients"]), "-t", case["op"], "-P", str(case["depth"]),
                         "--csv"]
+        self.words = words
         self.n_least = n = case["clients"] * case["depth"]
         while n / self.load_n(n) < PROBE_S:
             n *= 4
 
     def load_n(self, n):
         """Returns the rate. The generator's clock counts milliseconds, so that may be infinite."""
-        text = run(self.command + ["-n", str(n)])
+        text = run([*self.command, "-n", str(n), *self.words])
         self.ops_per_s = float(text.splitlines()[-1].split(",")[1].strip('"'))
         return self.ops_per_s
 
