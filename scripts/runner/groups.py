@@ -66,6 +66,7 @@ def promise() -> list[Task]:
 def redis() -> list[Task]:
     programs = ["build/server/quoitd", "build/client/quoit"]
     return [script("redis clients", "tests/redis/test_clients.py", *programs),
+            script("redis libraries", "tests/redis/test_libraries.py", *programs),
             script("redis_twin, newer servers", "tests/e2e/redis/test_redis_twin.py", *programs,
                    "--newer", "ifeq_and_delifeq_answer_as_valkey",
                    "ifeq_and_delex_answer_as_redis_8")]

@@ -1,12 +1,7 @@
 <?php
 // PHP's extension as applications use it, also for PHP's sessions.      php phpredis.php PORT PORT
 
-function same($got, $expected)
-{
-    if ($got !== $expected) {
-        throw new Exception('got ' . json_encode($got) . ', expected ' . json_encode($expected));
-    }
-}
+require __DIR__ . '/same.php';
 
 [$redis, $other] = [new Redis(), new Redis()];
 $redis->connect('127.0.0.1', (int) $argv[1]);

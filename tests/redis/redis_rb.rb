@@ -1,9 +1,6 @@
 # Ruby's client as applications use it.        ruby redis_rb.rb PORT PORT
 require "redis"
-
-def same(got, expected)
-  raise "got #{got.inspect}, expected #{expected.inspect}" unless got == expected
-end
+require_relative "same"
 
 def connect(port)
   Redis.new(url: "redis://127.0.0.1:#{port}/0", id: "app", timeout: 120)

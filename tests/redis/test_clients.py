@@ -39,7 +39,7 @@ def cli(port, *args, **how):
 def emptied(c):
     """The ports of two nodes."""
     with c.resp() as r:
-        equal(r("FLUSHDB"), "OK")
+        equal(r("FLUSHALL"), "OK")
     return [c.redis[0], c.redis[1]]
 
 

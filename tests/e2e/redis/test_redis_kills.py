@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Counters and MULTI through the Redis door stay right on three nodes under kill -9.
+"""Counters, MULTI and locks through the Redis door stay right on three nodes under kill -9.
 
     test_redis_kills.py QUOITD QUOIT [CASE...]        prints TAP
 
@@ -8,6 +8,7 @@ connection broke. After any other error, and after an EXEC that answers nil, it 
 end each DONE write must be there once, each UNKNOWN one at most once, and no NOT_DONE one.
 """
 
+import contextlib
 import itertools
 import os
 import random
@@ -18,10 +19,12 @@ import time
 import traceback
 from collections import Counter
 
+import redis
+
 import rig
 from harness import check, equal, main, wait_until
 from redis_script_draws import sha
-from rig.resp import Error, encode
+from rig.resp import HOST, Error, encode
 
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 1))
 N_KILLS = 3 if os.environ.get("QUOIT_TEST_QUICK") else 6
@@ -295,6 +298,62 @@ def transfers_are_whole_and_readers_see_the_same_sum():
         equal([*map(int, read(c, "MGET", *ACCOUNTS))], [*expected.values()], "balances")
 
 
+class Contest:
+    """Clients compete for one lock of redis-py. Its TTL outlasts the test, so no clock matters."""
+
+    def __init__(self, name):
+        self.name, self.holders, self.n_taken = name, {}, 0
+        self.given_up = set()  # tokens that the key may still have, or get, after an error
+
+    def acquire(self, k, lock):
+        if (found := lock.redis.get(self.name)) in self.given_up:
+            with contextlib.suppress(redis.exceptions.LockNotOwnedError):
+                lock.do_release(found)
+        token = next(k.tags).encode()
+        try:
+            if lock.acquire(blocking=False, token=token):
+                self.holders[k] = token
+                equal([*self.holders.values()], [token], f"holders of {self.name}")
+                self.n_taken += 1
+        except redis.RedisError:
+            self.given_up.add(token)
+            raise
+
+    def hold(self, k, lock):
+        lock.local.token = token = self.holders[k]
+        lock.extend(1)
+        if k.random.randrange(4) == 0:
+            del self.holders[k]
+            try:
+                lock.release()
+            except redis.RedisError:
+                self.given_up.add(token)
+                raise
+
+    def compete(self, k):
+        try:
+            with redis.Redis(HOST, k.c.redis[k.random.randrange(3)]) as r:
+                step = self.hold if k in self.holders else self.acquire
+                step(k, r.lock(self.name, timeout=86400))
+            return True
+        except redis.ResponseError:  # LockNotOwnedError is none, and fails the test
+            k.n_errors += 1
+        except redis.ConnectionError:
+            pass
+        return False
+
+
+def a_lock_of_redis_py_never_has_two_holders():
+    contests = [Contest(f"lock:{i}") for i in range(4)]
+    with rig.cluster(3, redis=True) as c:
+        under_kills(c, [contest.compete for contest in contests] * 3)
+        for each in contests:
+            print(f"# {each.name}: taken {each.n_taken} times, {len(each.given_up)} in doubt")
+            check(each.n_taken > 1, f"{each.name} has changed hands")
+            check(read(c, "GET", each.name) in (each.holders.values() or {None, *each.given_up}),
+                  f"{each.name} has the same holder after all nodes were killed")
+
+
 def incr_with_expire_from_64_clients_always_ends():
     n_clients, n_rounds = 64, 20
     request = b"".join(encode(*c) for c in multi(["INCR", "rate"], ["EXPIRE", "rate", 86400]))
@@ -314,4 +373,5 @@ def incr_with_expire_from_64_clients_always_ends():
 if __name__ == "__main__":
     main([counters_count_each_acknowledged_write_once,
           transfers_are_whole_and_readers_see_the_same_sum,
+          a_lock_of_redis_py_never_has_two_holders,
           incr_with_expire_from_64_clients_always_ends], sys.argv[3:])
