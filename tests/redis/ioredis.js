@@ -56,9 +56,9 @@ const cases = (protocol) => {
       assert.deepEqual(found, new Set(keys));
       assert.equal(await redis.unlink(keys), 300);
     },
-    async function aScriptIsRefusedInWords() {
+    async function aScriptBecomesACommand() {
       redis.defineCommand('one', {numberOfKeys: 0, lua: 'return 1'});
-      await assert.rejects(redis.one(), /scripts/);
+      assert.deepEqual([await redis.one(), await redis.one()], [1, 1]);
       assert.deepEqual([await redis.quit(), await other.quit()], ['OK', 'OK']);
     },
   ];

@@ -126,9 +126,9 @@ def pythons_pipeline_is_a_transaction_unless_told(c):
         for i in range(n):
             p.set(f"item:{i}", "v" * 2000).get(f"item:{i}")
         return p.execute()
-    has(raised(redis.ResponseError, pipeline, 51), "transaction=False")
+    has(raised(redis.ResponseError, pipeline, 101), "--redis-split-batches")
     equal(other.dbsize(), 0)
-    equal(pipeline(50), [True, b"v" * 2000] * 50)
+    equal(pipeline(100), [True, b"v" * 2000] * 100)
     check(pipeline(5000, transaction=False) == [True, b"v" * 2000] * 5000, "the long pipeline")
     equal(other.delete(*other.keys("item:*")), 5000)
 
@@ -142,15 +142,6 @@ def pythons_transactions_lose_no_update(c):
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(lambda r: r.transaction(move, "left", "right"), clients * 30))
     equal(clients[0].mget("left", "right"), [b"-60", b"60"])
-
-
-def pythons_lock_needs_a_script_and_is_told_so(c):
-    r, _ = python_clients(c)
-    lock = r.lock("job", timeout=DAY_S)
-    check(lock.acquire(), "the lock is free")
-    token = lock.local.token
-    has(raised(redis.ResponseError, lock.release), "DELIFEQ")
-    equal(r.execute_command("DELIFEQ", "job", token), 1)
 
 
 def ioredis_works(c):
@@ -180,8 +171,7 @@ def keyv_works(c):
 TESTS = [redis_cli_runs_commands_in_both_protocols, redis_cli_pipes_and_scans,
          clients_use_tls_with_a_certificate_or_a_password, python_keeps_strings_hashes_and_sets,
          pythons_pipeline_is_a_transaction_unless_told, pythons_transactions_lose_no_update,
-         pythons_lock_needs_a_script_and_is_told_so, ioredis_works, node_redis_works,
-         phpredis_and_phps_sessions_work, rubys_client_works,
+         ioredis_works, node_redis_works, phpredis_and_phps_sessions_work, rubys_client_works,
          connect_redis_keeps_the_sessions_of_express, keyv_works]
 
 if __name__ == "__main__":

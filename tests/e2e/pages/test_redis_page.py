@@ -20,7 +20,7 @@ def a_redis_client_is_served(reader):
     exported = reader.output("quoit export -b redis --jsonl -q | grep user:7")
     check('"type":"hash"' in exported and '"value":"4:name,3:Ada,6:visits,1:2,"' in exported,
           exported)
-    reader.follow(PAGE, "Locks, queues and rate limits", "TLS and users")
+    reader.follow(PAGE, "Libraries", "TLS and users")
 
 
 if __name__ == "__main__":
