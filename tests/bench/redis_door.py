@@ -14,6 +14,7 @@ import statistics
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import servers
@@ -104,17 +105,25 @@ def compare(arms, args, title, case, goal):
           f"{'met' if ratio <= goal else 'NOT met'}", flush=True)
 
 
-def delay(door, name, script):
-    """From sending an endless script until it has ended and another client's GET is answered."""
+def longest_get_ms(r, until):
+    """Sends one GET after another until that future is done."""
     waits_ms = []
-    with door.connect() as runner, door.connect() as other:
+    while not waits_ms or not until.done():
+        began = time.monotonic()
+        if not isinstance(value := r("GET", f"{PREFIX}{0:012}"), bytes):
+            sys.exit(f"bench: a GET got {value!r}")
+        waits_ms.append((time.monotonic() - began) * 1e3)
+    return max(waits_ms)
+
+
+def delay(door, name, script):
+    waits_ms = []
+    with door.connect() as runner, door.connect() as other, ThreadPoolExecutor(1) as thread:
         for _ in range(DELAY_SAMPLES):
-            began = time.monotonic()
-            runner.send(resp.encode("EVAL", script, 1, "endless"))
-            value, end = other("GET", f"{PREFIX}{0:012}"), runner.read()
-            waits_ms.append((time.monotonic() - began) * 1e3)
-            if not isinstance(value, bytes) or "limit" not in str(end):
-                sys.exit(f"bench: the GET got {value!r}, and the script {end!r}")
+            end = thread.submit(runner, "EVAL", script, 1, "endless")
+            waits_ms.append(longest_get_ms(other, end))
+            if "limit" not in str(end.result()):
+                sys.exit(f"bench: an endless script got {end.result()!r}")
     print(f"an endless script that {name:9} delays a GET by {statistics.median(waits_ms):.1f} ms, "
           f"at most {max(waits_ms):.1f}, goal {DELAY_GOAL_MS} ms: "
           f"{'met' if max(waits_ms) <= DELAY_GOAL_MS else 'NOT met'}", flush=True)
