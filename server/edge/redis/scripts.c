@@ -22,6 +22,8 @@
 static const char shards[] = "0123456789abcdef";
 #define N_SHARDS (sizeof(shards) - 1)
 
+/* Scripts in one SCRIPT EXISTS. Each may cost a read of a shard, outside all rate limits. */
+#define EXISTS_MAX 256u
 /* An error repeats this many bytes of a subcommand. */
 #define SHOWN_BYTES 128u
 
@@ -213,12 +215,28 @@ static void begin_flush(struct redis_job *job)
         redis_job_refuse(job, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
 }
 
+/* Every script on a key needs the permission to read it. */
+static bool may_read_any_key(struct auth *auth)
+{
+    if (auth_admit_user(auth, "SCRIPT") < 0)
+        return false;
+    for (size_t i = 0; auth->user && i < auth->user->n_roles; i++)
+        for (size_t j = 0; j < auth->user->roles[i].n_grants; j++)
+            if (auth->user->roles[i].grants[j].rights & RIGHT_READ)
+                return true;
+    return auth->state == AUTH_FREE;
+}
+
 void scripts_begin_subcommand(struct redis_job *job)
 {
     const struct redis_call *call = &job->call;
     bool loads = resp_is_word(call->args[1], "load"), asks = resp_is_word(call->args[1], "exists");
 
-    if (loads && call->n_args == 3) {
+    if ((loads || asks) && !may_read_any_key(&job->rc->client.auth)) {
+        redis_job_refuse(job, "NOPERM SCRIPT needs the permission `read` for some key");
+    } else if (asks && call->n_args - 2 > EXISTS_MAX) {
+        resp_error(&job->out, "ERR SCRIPT EXISTS takes up to %u scripts", EXISTS_MAX);
+    } else if (loads && call->n_args == 3) {
         yield(job, load);
     } else if (asks && call->n_args > 2) {
         resp_array(&job->out, call->n_args - 2);

@@ -65,6 +65,7 @@ def eval_caches_its_script_and_both_cache_and_store_are_bounded():
         equal(multi(r, ("EVALSHA", sha(GET), 1, "a")), [b"2"])
         has(r("EVAL", "(", 0), "Error compiling")
         equal(r("SCRIPT", "EXISTS", sha("(")), [0])
+        has(r("SCRIPT", "EXISTS", *range(257)), "up to 256")
 
         # These share a shard of the store, and have more than it takes.
         large = [s for i in range(800) if sha(s := f"return {i}" + " " * 30000)[0] == "0"][:40]
@@ -98,6 +99,10 @@ def a_script_has_the_permissions_of_its_user():
         with c.resp(0, None) as stranger:
             for command in ("SCRIPT", "LOAD", COUNT), ("EVAL", COUNT, 0):
                 equal(stranger(*command).prefix, "NOAUTH")
+        c.add_user("wes", grant(WRITE))
+        with c.resp(0, "wes") as r, c.resp() as root:
+            equal(r("SCRIPT", "LOAD", GET).prefix, "NOPERM")
+            equal(root("SCRIPT", "LOAD", GET), sha(GET).encode())
         with c.resp(0, "ann") as r:
             equal(r("EVALSHA", r("SCRIPT", "LOAD", COUNT), 2, "own", "own2"), 1)
             for keys in ["other"], ["read"], ["write"], ["own", "read"]:
