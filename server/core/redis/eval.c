@@ -1,11 +1,11 @@
 /* eval: EVAL and EVAL_RO: gives a script (interpreter.h) its keys, and runs its commands.
  *
  * A script works on copies of the keys that it declares. They replace the run's keys when it ends,
- * so one that is aborted writes nothing, and one in a MULTI cannot reach the keys of its neighbours.
+ * so an aborted script writes nothing, and one in a MULTI cannot reach its neighbours' keys.
  *
  * All scripts of a run share one budget of work. So that many runs do not add up to a stall either,
- * a *long* run is followed by a pause, in which its worker gives each run only a short budget. A run
- * that needs more fails with OVERLOADED, and is retried. Short scripts never wait.
+ * a *long* run is followed by a pause, in which its worker gives each run only a short budget. A
+ * run that needs more fails with OVERLOADED, and is retried. Short scripts never wait.
  */
 #include "proto/base/err.h"
 #include "server/core/redis/context.h"
@@ -15,8 +15,9 @@
 
 /* The most work of a run that is not long: enough for the script of a lock or a rate limiter. */
 #define SHORT_WORK (INTERPRETER_WORK_MAX / 10)
-/* Work for which the next long run waits a millisecond, so that they take half a worker at most. */
-#define WORK_PER_PAUSE_MS 500000u
+/* Work for which the next long run waits a millisecond. The pause counts from the start of the
+ * run, so it must outlast that even on a machine that is several times slower than assumed. */
+#define WORK_PER_PAUSE_MS 200000u
 
 /* The work of commands, in the interpreter's units. */
 #define WORK_PER_WORD 200u /* to sort it among the fields of a hash */

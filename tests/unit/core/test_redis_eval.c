@@ -52,7 +52,7 @@ static void only_long_scripts_wait_for_the_pause_after_a_long_one(void **state)
     run("EVAL " ENDLESS " 0");
     assert_int_equal(try_run(encode("INCR a;EVAL " LONG " 0")), -ERR_OVERLOADED);
     expect("EVAL return(redis.call('incr','a')) 1 a", ":1", "a");
-    assert_int_equal(pause_end_ms, 110);
+    assert_int_equal(pause_end_ms, 125);
     scene.in.scripting.now_ms = pause_end_ms;
     expect("EVAL " LONG " 0", "$-1", "");
 }
