@@ -257,7 +257,9 @@ class Words:
         return self.mostly([known], [known.upper(), sha("unknown"), known[1:]], 0.8)
 
     def called(self, text=ON_KEYS):
-        """The keys of a command, and the command."""
+        """The keys of a command, and the command. No offset is beyond the largest value: each
+        server names its own limit, which the twin excuses only outside scripts."""
+        text = text.replace("offset", "few")
         command = self.fill(self.one(*(f for f in forms(text) if f[0] not in NOT_CALLED)))
         keys = [w for w in command if w in KEYS] + self.mostly([[]], [[self.key()]])
         return [len(keys), keys, command]
