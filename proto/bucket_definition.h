@@ -10,7 +10,7 @@
 #include "proto/state.h"
 
 #define BUCKET_DEFAULT_NAME "default"
-#define BUCKET_REDIS_NAME "redis" /* of Redis clients, unless quoitd has --redis-bucket */
+#define BUCKET_REDIS_NAME "redis"  /* of Redis clients, unless quoitd has --redis-bucket */
 #define BUCKET_REDIS_DATABASES 16u /* as Redis has by default: NAME, and NAME-1 to NAME-15 */
 
 /* Set in the id by which the library's programs name a retired bucket itself, since its plain id

@@ -47,11 +47,11 @@ QUOIT_API int quoit_bucket_id(struct quoit *q, const char *name, uint32_t *ret_i
 
 /* The action of quoit_buckets. */
 enum quoit_bucket_order {
-    QUOIT_BUCKET_LIST = 0,     /* as the answering node knows them; `bucket` may be NULL */
-    QUOIT_BUCKET_FIND = 1,     /* by name; finds a bucket that was just made through another node */
-    QUOIT_BUCKET_CREATE = 2,   /* succeeds too if the bucket exists with this definition */
-    QUOIT_BUCKET_SET = 3,      /* a new ttl_ms, for later puts only */
-    QUOIT_BUCKET_DROP = 4,     /* with all its records: permanently, unless the trash is on */
+    QUOIT_BUCKET_LIST = 0,   /* as the answering node knows them; `bucket` may be NULL */
+    QUOIT_BUCKET_FIND = 1,   /* by name; finds a bucket that was just made through another node */
+    QUOIT_BUCKET_CREATE = 2, /* succeeds too if the bucket exists with this definition */
+    QUOIT_BUCKET_SET = 3,    /* a new ttl_ms, for later puts only */
+    QUOIT_BUCKET_DROP = 4,   /* with all its records: permanently, unless the trash is on */
     QUOIT_BUCKET_DROP_NOW = 32, /* permanently in any case. Since 0.4.0 */
     /* Set or clear is_redis of a strong bucket on the shared ring. Level 6; since 0.4.0. */
     QUOIT_BUCKET_REDIS_ON = 33,

@@ -18,7 +18,7 @@ struct redis_bucket {
     uint64_t epoch; /* of the ring that gave the rest */
     uint32_t id;
     uint32_t database; /* the one to look up; to change it, zero the rest */
-    uint64_t ttl_ms; /* time to live of a write that names none; 0: for ever */
+    uint64_t ttl_ms;   /* time to live of a write that names none; 0: for ever */
 };
 
 /* Brings *bucket up to date with the worker's ring. auth: of the connection that wants data.

@@ -34,7 +34,7 @@ struct redis_job {
     struct blob *script; /* its body from the cache, or NULL */
     bool has_failed;
     bool is_partly_written; /* a part of its batch is, so any failure is UNKNOWN */
-    bool was_overloaded; /* a request has got OVERLOADED since the command last cleared this */
+    bool was_overloaded;    /* a request has got OVERLOADED since the command last cleared this */
 
     /* The rest is the queue's. */
     bool is_refused; /* it has its error from the start, and no words */

@@ -77,7 +77,7 @@ struct walk {
     struct redis_conn *rc;
     uint32_t selected; /* the database to return to */
     uint32_t flushed;  /* a bit for each database */
-    uint64_t count; /* of a SCAN; else 0 */
+    uint64_t count;    /* of a SCAN; else 0 */
     uint64_t until_ms;
     uint64_t from, end; /* positions */
     uint32_t page_bytes;
