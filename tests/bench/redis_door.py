@@ -63,7 +63,7 @@ class Server(Resp):
             while cursor != b"0":
                 cursor, keys = r("SCAN", cursor or 0, "COUNT", self.case["count"])
                 found.update(keys)
-        if len(found) != servers.KEYS:
+        if len(found) != self.case["keys"]:
             sys.exit(f"bench: a SCAN of {self.label} found {len(found)} keys")
         return {"ops": len(found), "ops_per_s": len(found) / (time.monotonic() - began)}
 
@@ -133,20 +133,20 @@ def run(args, directory):
     arms = [Server("redis"), Door()]
     for arm in arms:
         os.mkdir(f"{directory}/{arm.store}")
-        arm.start(args.build, {"durable": True}, f"{directory}/{arm.store}")
-        if servers.run(["redis-cli", "-p", arm.port, "dbsize"]).strip() != str(servers.KEYS):
+        arm.start(args.build, {"durable": True, "keys": args.keys}, f"{directory}/{arm.store}")
+        if servers.run(["redis-cli", "-p", arm.port, "dbsize"]).strip() != str(args.keys):
             sys.exit(f"bench: {arm.label} did not store its keys")
     time.sleep(servers.SETTLE_S)
     if "scan" in args.only:  # before other loads add keys
         for count in SCAN_COUNTS:
-            compare(arms, args, f"SCAN    COUNT {count}, per key", {"op": "scan", "count": count},
-                    SCAN_GOAL)
+            compare(arms, args, f"SCAN    COUNT {count}, per key",
+                    {"op": "scan", "count": count, "keys": args.keys}, SCAN_GOAL)
     if "endless" in args.only:
         for name, script in ENDLESS.items():
             delay(arms[1], name, script)
     for op, depth, goal in CASES:
         if op in args.only:
-            for keys in (servers.KEYS, 1):
+            for keys in (args.keys, 1):
                 compare(arms, args, f"{op.upper():7} depth {depth:<2} {keys:>7,} keys",
                         {"op": op, "clients": CLIENTS, "depth": depth, "keys": keys}, goal)
 
@@ -156,6 +156,7 @@ def main():
     parser.add_argument("--build", default="build", type=os.path.abspath)
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--seconds", type=float, default=1, help="of one turn")
+    parser.add_argument("--keys", type=int, default=servers.KEYS)
     loads = sorted({"scan", "endless", *(case[0] for case in CASES)})
     parser.add_argument("--only", nargs="+", choices=loads, default=loads)
     args = parser.parse_args()
