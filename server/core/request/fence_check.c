@@ -15,12 +15,6 @@
     "the bucket has archived periods, which its global indexes do not cover: ask for the live "    \
     "periods only (--live), or use no index"
 
-static struct wire_error error_of(int err, const char *text)
-{
-    return (struct wire_error){
-        .code = err, .text = slice_str(text), .retryable = err_retryable(err)};
-}
-
 /* ---- fences -------------------------------------------------------------------------------- */
 
 bool fence_check_is_fenced(const struct worker *w, const struct key *key)
@@ -45,12 +39,12 @@ bool fence_check_is_fenced(const struct worker *w, const struct key *key)
 struct wire_error fence_check_refusal(struct worker *w)
 {
     w->stats.n_fenced++;
-    return error_of(ERR_REFUSED, FENCE_CHECK_REFUSED);
+    return op_error_of(ERR_REFUSED, FENCE_CHECK_REFUSED);
 }
 
 bool fence_check_ends_write(struct worker *w, struct op *op, struct effects *out)
 {
-    struct wire_response res = {.error = error_of(ERR_UNKNOWN_OUTCOME, FENCE_CHECK_UNKNOWN)};
+    struct wire_response res = {.error = op_error_of(ERR_UNKNOWN_OUTCOME, FENCE_CHECK_UNKNOWN)};
 
     if (op->is_strong || !op_writes((enum wire_op)op->kind) || !fence_check_is_fenced(w, &op->key))
         return false;
@@ -87,7 +81,7 @@ struct wire_error fence_check_archived(struct worker *w, uint32_t bucket,
                                        struct period_range periods)
 {
     enum period every = fence_check_policy(w, bucket)->every;
-    struct wire_error error = error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
+    struct wire_error error = op_error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
     char text[LIMIT_ERROR_TEXT_BYTES] = "";
     struct blob *kept;
 
@@ -142,9 +136,9 @@ static struct wire_error key_error(const struct worker *w, const struct wire_req
         text = TEXT_INDEX;
     if (req->ring_epoch > ring_epoch(w->ring) &&
         (text || (op_writes(req->op) && fence_check_is_fenced(w, key))))
-        return error_of(ERR_NOT_YET, err_text(ERR_NOT_YET));
+        return op_error_of(ERR_NOT_YET, err_text(ERR_NOT_YET));
     if (text)
-        return error_of(ERR_ARCHIVED, text);
+        return op_error_of(ERR_ARCHIVED, text);
     return (struct wire_error){0};
 }
 

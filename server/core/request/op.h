@@ -398,6 +398,15 @@ uint64_t op_resend_ms(const struct worker *w, const struct op *op, uint32_t slot
 void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, char *text);
 /* The error with its text, which lasts until the next step. */
 struct wire_error op_error(struct worker *w, const struct op *op, int err);
+
+/* `text` is borrowed, or NULL for the code's own. */
+static inline struct wire_error op_error_of(int err, const char *text)
+{
+    return (struct wire_error){.code = err,
+                               .text = slice_str(text ? text : err_text(err)),
+                               .retryable = err_retryable(err)};
+}
+
 void op_reply_error(struct worker *w, struct op *op, int err, struct effects *out);
 /* Replies to the client, and to those of the gets that share this one. Ends all of them. */
 void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct effects *out);

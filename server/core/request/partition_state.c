@@ -179,12 +179,6 @@ static void word_interval(const struct bucket *bucket, struct slice keys, char *
         keys.len ? " " : "", (int)keys.len, (const char *)keys.data);
 }
 
-static struct wire_error error_of(int err, const char *text)
-{
-    return (struct wire_error){
-        .code = err, .text = slice_str(text), .retryable = err_retryable(err)};
-}
-
 static struct wire_error closed_error(struct worker *w, const struct key *key, bool may_open,
                                       struct effects *out)
 {
@@ -201,7 +195,7 @@ static struct wire_error closed_error(struct worker *w, const struct key *key, b
     else
         word_interval(&bucket, part, text);
     w->stats.n_closed += err == ERR_REFUSED;
-    error = error_of(err, err_text(err));
+    error = op_error_of(err, err_text(err));
     kept = text[0] ? blob_copy(slice_str(text)) : NULL;
     worker_bury(w, kept);
     if (kept)
@@ -216,20 +210,20 @@ struct wire_error partition_state_error(struct worker *w, const struct op *op,
     int err;
 
     if (!ring_has_bucket(w->ring, op->key.bucket))
-        return error_of(ERR_UNKNOWN_BUCKET, err_text(ERR_UNKNOWN_BUCKET));
+        return op_error_of(ERR_UNKNOWN_BUCKET, err_text(ERR_UNKNOWN_BUCKET));
     if (is_dropping || op->partition != RING_CLOSED) {
         w->stats.n_not_open++;
-        return error_of(ERR_NOT_YET, is_dropping ? PARTITION_STATE_DROPPING : TEXT_WAITS);
+        return op_error_of(ERR_NOT_YET, is_dropping ? PARTITION_STATE_DROPPING : TEXT_WAITS);
     }
     err = partition_state_closed_refusal(w, op, 0);
     if (err)
-        return error_of(err, partition_state_closed_text(err));
+        return op_error_of(err, partition_state_closed_text(err));
     if ((need != PARTITION_STATE_NEEDS_NOTHING || (op->kind != OP_GET && op->heeds_marks)) &&
         fence_check_marked(w, &op->key).end)
-        return error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
+        return op_error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
     if ((op->kind != OP_GET || need != PARTITION_STATE_NEEDS_NOTHING) &&
         trash_of_key(w->ring, &op->key))
-        return error_of(ERR_REFUSED, TEXT_TRASHED);
+        return op_error_of(ERR_REFUSED, TEXT_TRASHED);
     if (need == PARTITION_STATE_NEEDS_NOTHING)
         return (struct wire_error){0};
     return closed_error(w, &op->key, need == PARTITION_STATE_NEEDS_ROOM, out);

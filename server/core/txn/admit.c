@@ -28,13 +28,6 @@ _Static_assert(offsetof(struct blob, data) % _Alignof(struct txn) == 0,
 
 /* ---- refusals ------------------------------------------------------------------------------ */
 
-static struct wire_error error_of(int err, const char *text)
-{
-    return (struct wire_error){.code = err,
-                               .text = slice_str(text ? text : err_text(err)),
-                               .retryable = err_retryable(err)};
-}
-
 static struct wire_error check_items(const struct worker *w, const struct wire_request *req)
 {
     struct wire_request lone = {.op = OP_UPDATE, .ring_epoch = req->ring_epoch};
@@ -54,7 +47,7 @@ static struct wire_error check_items(const struct worker *w, const struct wire_r
             err = ERR_BAD_REQUEST;
         if (!err)
             continue;
-        error = error_of(err, err == ERR_NOT_STRONG ? TEXT_NOT_STRONG : text);
+        error = op_error_of(err, err == ERR_NOT_STRONG ? TEXT_NOT_STRONG : text);
         error.item = err == ERR_SHUTTING_DOWN || err == ERR_NOT_READY ? 0 : i + 1;
         return error;
     }
@@ -94,10 +87,10 @@ static struct wire_error check_home(const struct worker *w, const struct wire_re
     struct wire_error error = {0};
 
     if (best != asked->home) {
-        error = error_of(ERR_TERM, NULL);
+        error = op_error_of(ERR_TERM, NULL);
         error.actual = 1 + best;
     } else if (!is_known) {
-        error = error_of(ERR_NOT_YET, TEXT_NO_HOME);
+        error = op_error_of(ERR_NOT_YET, TEXT_NO_HOME);
     }
     return error;
 }
@@ -114,13 +107,13 @@ static struct wire_error check(const struct worker *w, const struct wire_request
     struct wire_error error;
 
     if (!req->attempt.mark)
-        return error_of(ERR_BAD_REQUEST, TEXT_NO_ATTEMPT);
+        return op_error_of(ERR_BAD_REQUEST, TEXT_NO_ATTEMPT);
     if (asked->n_items == 0 && !req->attempt.doubt_last)
-        return error_of(ERR_BAD_REQUEST, TEXT_NO_ITEMS);
+        return op_error_of(ERR_BAD_REQUEST, TEXT_NO_ITEMS);
     if (wire_txn_reserves(asked) && !has_reservations(w))
-        return error_of(ERR_LEVEL_LOW, TEXT_NO_RESERVATIONS);
+        return op_error_of(ERR_LEVEL_LOW, TEXT_NO_RESERVATIONS);
     if (wire_txn_bytes(asked) > LIMIT_TXN_BYTES) {
-        error = error_of(ERR_VALUE_TOO_LARGE, TEXT_TOO_LARGE);
+        error = op_error_of(ERR_VALUE_TOO_LARGE, TEXT_TOO_LARGE);
         error.limit = LIMIT_TXN_BYTES;
         error.actual = wire_txn_bytes(asked);
         return error;
@@ -133,9 +126,9 @@ static struct wire_error check(const struct worker *w, const struct wire_request
     if (error.code || asked->n_items == 0)
         return error;
     if (wire_txn_writes(asked) && !reaches_decision(w, decision))
-        return error_of(ERR_NO_QUORUM, TEXT_NO_DECISION);
+        return op_error_of(ERR_NO_QUORUM, TEXT_NO_DECISION);
     if (w->ops_used + asked->n_items > admission_share(w->ops_max) && w->ops_used > 0)
-        return error_of(ERR_OVERLOADED, NULL); /* each of its steps needs an operation */
+        return op_error_of(ERR_OVERLOADED, NULL); /* each of its steps needs an operation */
     return error;
 }
 
@@ -286,7 +279,7 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
     head.key = decision_key(&req->u.txn.id, req->u.txn.home, bytes);
     head.is_handed = true;
     err = coordinator_refusal(w, &head);
-    res.error = err ? error_of(err, NULL) : check(w, req, &head.key);
+    res.error = err ? op_error_of(err, NULL) : check(w, req, &head.key);
     if (res.error.code) {
         worker_reply(w, conn, &res, out);
         return;
