@@ -75,7 +75,7 @@ def verb_options(tables: Json, verb: Json) -> list[Json]:
 
 def scd(text: str) -> str:
     """Escapes what scdoc would take for markup."""
-    return re.sub(r"([\\*_])", r"\\\1", text)
+    return re.sub(r"([\\*_]|^`)", r"\\\1", text)
 
 
 def scd_literal(text: str) -> str:
