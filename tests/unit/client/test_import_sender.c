@@ -43,6 +43,21 @@ int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
                                  callback, ctx);
 }
 
+int quoit_get_async(struct quoit *q, const void *key, size_t key_len,
+                    const struct quoit_options *options, quoit_callback callback, void *ctx)
+{
+    return quoit_put_timed_async(q, key, key_len, "?", 1, &(struct quoit_life){0}, options,
+                                 callback, ctx);
+}
+
+int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
+                       const struct quoit_update *update, const struct quoit_options *options,
+                       quoit_callback callback, void *ctx)
+{
+    assert_int_equal(update->condition, QUOIT_IF_ABSENT);
+    return quoit_put_timed_async(q, key, key_len, "new", 3, update->life, options, callback, ctx);
+}
+
 static void answer(size_t i, int code)
 {
     struct quoit_result r = {.code = code,
@@ -133,6 +148,23 @@ static void test_records_of_other_keys_pass_one_that_waits_for_its_own(void **st
     sender_finish(&sender);
     assert_string_equal(said, "a=1 b=1 a=2 a=3 a=4 ");
     assert_int_equal(sender.stored, 5);
+    end();
+}
+
+static void test_a_guard_spares_records_that_exist(void **state)
+{
+    (void)state;
+    begin(8, 5000);
+    sender.guard = SENDER_READS_FIRST;
+    add(1, "a", "1");
+    add(2, "b", "1");
+    answer(0, 0);
+    answer(1, QUOIT_NOT_FOUND);
+    sender_finish(&sender);
+    sender.guard = SENDER_IF_ABSENT;
+    add(3, "c", "1");
+    sender_finish(&sender);
+    assert_string_equal(said, "a=? b=? b=1 c=new ");
     end();
 }
 
@@ -249,6 +281,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_of_other_keys_pass_one_that_waits_for_its_own),
+        cmocka_unit_test(test_a_guard_spares_records_that_exist),
         cmocka_unit_test(test_a_delete_keeps_its_place_among_the_puts_of_its_key),
         cmocka_unit_test(test_no_more_are_under_way_than_may_be),
         cmocka_unit_test(test_what_may_be_stored_is_never_called_refused),
