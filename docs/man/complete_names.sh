@@ -38,12 +38,12 @@ while [ $# -gt 0 ]; do
                 admin::*) verb=$1 ;;
                 admin:bucket:show | admin:bucket:set | admin:bucket:drop) verb=bucket-named ;;
                 admin:bucket:copy | admin:bucket:resume) verb=bucket-named ;;
+                admin:bucket:undrop | admin:trash:empty) verb=trash-named ;;
                 admin:bucket:* | admin:bucket-named:*) exit 0 ;;
                 admin:partitions:show | admin:partitions:pin) verb=bucket-named ;;
                 admin:partitions:split | admin:partitions:merge) verb=bucket-named ;;
                 admin:partitions:open | admin:partitions:drop) verb=bucket-named ;;
                 admin:partitions:undrop) verb=bucket-named ;;
-                admin:bucket:undrop | admin:trash:empty) verb=trash-named ;;
                 admin:partitions:*) exit 0 ;;
                 admin:limit:list | admin:limit:set | admin:limit:remove) verb=bucket-named ;;
                 admin:limit:*) exit 0 ;;
