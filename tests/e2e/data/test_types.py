@@ -130,7 +130,7 @@ def a_backup_with_a_hash_has_a_later_format_and_restores_it(c):
         c.run(f"restore {folder} -b {name} --as {name}2")
         equal(c.records(name + "2"), wanted)
     # What a reader of the first format meets: a run that it knows, on top of one that it does not.
-    backup_folder.rewrite_manifest(folder, 2, lambda m: m.update(format=3))
+    backup_folder.rewrite_manifest(folder, 2, lambda m: m.update(format=4))
     has(c.run(f"restore {folder} -b saved --as saved3", ok=ERROR), "format of a later version")
 
 
