@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import servers
-from feed import BUCKET, MEMORY_GOAL_MIB, SOON_SETTLED, Nodes
+from feed import BUCKET, MEMORY_GOAL_MIB, Nodes
 
 LAG_GOAL_S = {"folder": 2, "remote": 15}
 RATE_GOAL = 0.8
@@ -165,7 +165,7 @@ def main() -> None:
         with tempfile.TemporaryDirectory(prefix="quoit-backup-",
                                          dir=args.directory or args.build) as directory:
             try:
-                CASES[name](Nodes(args, Path(directory).resolve(), feed=True, options=SOON_SETTLED))
+                CASES[name](Nodes(args, Path(directory).resolve(), feed=True))
             finally:
                 servers.stop_all()
 
