@@ -22,7 +22,7 @@
 
 enum {
     COST_INSTRUCTION = 36,
-    COST_ALLOCATION = 30, /* and 1 for each byte, which may be on a fresh page */
+    COST_ALLOCATION = 80, /* and 1 for each byte, which may be on a fresh page */
     COST_ARITHMETIC = 50, /* subnormal numbers are slow */
     COST_POWER = 200,
     COST_HASH_SLOT = 4,
@@ -30,7 +30,7 @@ enum {
     COST_COMPARED_BYTE = 16, /* strcoll is called again after each zero byte */
     COST_PARSED_NUMBER = 300,
     COST_PARSED_BYTE = 16,
-    COST_PRINTED_NUMBER = 500,
+    COST_PRINTED_NUMBER = 900,
     COST_PRINTED_EXPONENT = 2, /* for each power of two */
     COST_SOURCE_BYTE = 50
 };
