@@ -78,9 +78,9 @@ def gateway() -> list[Task]:
 
 
 def s3() -> list[Task]:
-    return [script(f"s3 {path.stem.removeprefix('test_')}", f"tests/s3/{path.name}",
-                   "build/server/quoitd", "build/client/quoit")
-            for path in sorted((ROOT / "tests/s3").glob("test_*.py"))]
+    return [script(f"s3 {name} {part}", f"tests/s3/test_{name}.py", "build/server/quoitd",
+                   "build/client/quoit", f"{part}/{n_parts}")
+            for name, n_parts in (("backup", 2), ("archive", 1)) for part in range(1, n_parts + 1)]
 
 
 def listed(path: str) -> list[dict[str, str]]:
