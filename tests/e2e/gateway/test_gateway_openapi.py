@@ -132,6 +132,12 @@ def conflict(g, name):
         return call(g, name, bucket="redis", key="hash")
     if name == "query":
         return call(g, name, json={"sql": "SELECT a FROM docs USE INDEX (none) WHERE a = 1"})
+    if name == "scan":
+        g.cluster.run("admin bucket create events --by time --every month")
+        g.put(key_path("events", "2020-01:k"), "1", expect=200)
+        g.cluster.run(f"archive {g.cluster.root / 'archive'} -b events --older-than 1d")
+        call(g, name, bucket="events", query={"live": "true"}, expect=200)
+        return call(g, name, bucket="events")
     has_key = "{key}" in OPERATIONS[name]["path"]
     return call(g, name, bucket="plain", headers={"If-Match": "*"} if has_key else {})
 
@@ -229,7 +235,7 @@ def each_parameter_is_accepted(g):
     examples = {
         "sort": "s", "encoding": "base64url", "consistency": "quorum", "timeout": "30s",
         "ttl": "1h", "where": "none IS NULL", "key": "k", "prefix": "k", "start": "a", "end": "z",
-        "keys_only": "true", "reverse": "true", "limit": 10000, "initial": "true",
+        "keys_only": "true", "reverse": "true", "limit": 10000, "initial": "true", "live": "true",
         "page": call(g, "scan", query={"limit": 1}).json["page"], "If-Match": "*",
         "deadline": "30s", "If-None-Match": "*", "Last-Event-ID": resume_token(g, "docs")}
     for name, operation in OPERATIONS.items():
