@@ -188,8 +188,10 @@ int quoit_barrier_next(struct quoit_barrier *b, struct quoit_barrier_key *key,
 {
     struct quoit_barrier_key ours;
 
-    if (!key || !sized_valid(key))
+    if (!key || !sized_valid(key)) {
         note(b, -ERR_BAD_REQUEST, slice_str("the size of struct quoit_barrier_key was not set"));
+        return tell(b, ret);
+    }
     if (admits(b, b->is_in_pass || b->driver.step < BARRIER_HOLD) && !b->is_in_pass) {
         barrier_driver_begin(&b->driver, BARRIER_READ);
         b->is_in_pass = true;

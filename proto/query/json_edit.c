@@ -452,7 +452,7 @@ const char *json_edit_path_fault(struct slice path)
 
 static enum action action_at(struct slice path, size_t at)
 {
-    if (at == path.len)
+    if (at >= path.len)
         return ACTION_SET;
     return path.data[at] == PATH_MEMBER ? ACTION_ENTER_OBJECT : ACTION_ENTER_ARRAY;
 }

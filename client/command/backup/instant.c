@@ -274,15 +274,11 @@ static const struct log_window *latest_window(const struct log *log, const char 
 static bool add_other_runs(struct catalog *a, struct instant *t, const struct manifest *newest)
 {
     CLEANUP(links_deinit) struct links others = {0};
-    struct link *at;
 
     if (!catalog_find(a, newest, NULL, &others))
         return false;
-    at = realloc(t->lasts.at, (t->lasts.n + others.n + 1) * sizeof(*at));
-    if (!at)
-        return catalog_fail(a, "out of memory");
-    t->lasts.at = at;
     for (size_t j = 0; j < others.n; j++) {
+        struct link *at = t->lasts.at;
         size_t i = 0;
 
         while (i < t->lasts.n && strcmp(at[i].part->bucket, others.at[j].part->bucket) != 0)
@@ -290,6 +286,10 @@ static bool add_other_runs(struct catalog *a, struct instant *t, const struct ma
         if (covers(t->run, t->caught_up_ms, others.at[j].run) &&
             (i < t->lasts.n || t->run->has_all_buckets))
             continue;
+        at = realloc(at, (t->lasts.n + 1) * sizeof(*at));
+        if (!at)
+            return catalog_fail(a, "out of memory");
+        t->lasts.at = at;
         at[i] = others.at[j];
         t->lasts.n += i == t->lasts.n;
     }
@@ -355,7 +355,7 @@ static bool choose_parts(struct catalog *a, struct instant *t, const char *bucke
 {
     const struct manifest *run = &t->log->run;
 
-    t->lasts.at = calloc(run->n_parts + 1, sizeof(*t->lasts.at));
+    t->lasts = (struct links){.at = calloc(run->n_parts + 1, sizeof(*t->lasts.at))};
     if (!t->lasts.at)
         return catalog_fail(a, "out of memory");
     for (size_t i = 0; i < run->n_parts; i++) {

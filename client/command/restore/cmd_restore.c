@@ -346,15 +346,15 @@ static int read_mode(struct restore *r)
 
 static int read_time(struct restore *r)
 {
-    const char *const *of = r->cli->opt.of;
-    const char *why = of[OPT_AT] ? target_time_read(of[OPT_AT], clock_wall_ms(), &r->at_ms) : NULL;
+    const char *const *of = r->cli->opt.of, *at = of[OPT_AT];
+    const char *why = at ? target_time_read(at, clock_wall_ms(), &r->at_ms) : NULL;
 
-    if (of[OPT_RUN] && (of[OPT_AT] || of[OPT_PER_KEY]))
+    if (of[OPT_RUN] && (at || of[OPT_PER_KEY]))
         return report_usage(r->cli,
                             "--run restores a run as it is, and excludes --at and --per-key");
     if (why)
         return report_usage(r->cli, "--at: the time '%s' %s. It is now %s",
-                            text_shown(slice_str(of[OPT_AT]), CLI_REASON_BYTES).s, why,
+                            text_shown(slice_str(at), CLI_REASON_BYTES).s, why,
                             text_moment(clock_wall_ms()).s);
     return CLI_OK;
 }

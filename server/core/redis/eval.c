@@ -140,7 +140,7 @@ static void on_call(void *context, const struct slice *args, size_t n_args, stru
         s->run->script_work += REDIS_N_COMMANDS * WORK_PER_WORD;
     if (call.command && !redis_fits_arity(&call))
         resp_error(out, "ERR Wrong number of args calling Redis command from script");
-    else if (!redis_check(&call, out))
+    else if (!redis_check(&call, out) || !call.command)
         return;
     else if (call.command->by != REDIS_BY_RUN || redis_is_script(call.command))
         run_without_keys(s, &call, out);
