@@ -17,7 +17,7 @@
  *   BUG_NO_COMMIT        the target is promoted while the source only drains
  *   BUG_NOT_QUIET        the drain begins before the source is quiet
  *   BUG_NO_CHECK         a superseded switchover commits
- *   BUG_NO_RECHECK       a mirror checks its source only before its start
+ *   BUG_SOURCE_FIRST     a mirror reads the source's state before the target's
  *   BUG_ANY_COMMIT       the commit does not compare the generation
  *   BUG_ANY_UNDO         giving up does not compare the generation
  *   BUG_ANY_PROMOTE      the promotion does not compare the generation
@@ -44,8 +44,8 @@
 #ifndef BUG_NO_CHECK
 #define BUG_NO_CHECK 0
 #endif
-#ifndef BUG_NO_RECHECK
-#define BUG_NO_RECHECK 0
+#ifndef BUG_SOURCE_FIRST
+#define BUG_SOURCE_FIRST 0
 #endif
 #ifndef BUG_ANY_COMMIT
 #define BUG_ANY_COMMIT 0
@@ -76,7 +76,7 @@
 #define is_complete(side) (state[side] != PRIMARY || data[side] == acknowledged)
 
 mtype = { PRIMARY, STANDBY, DRAINING, DIVERGED,
-          IDLE, LOOK, CLAIM, RECHECK, READ, WRITE, DRAIN, FLUSH, SEAL, COMMIT, PROMOTE,
+          IDLE, LOOK, CLAIM, READ, WRITE, DRAIN, FLUSH, SEAL, COMMIT, PROMOTE,
           DEMOTE, EXPORT };
 
 mtype state[2];
@@ -118,8 +118,9 @@ end:
 
     /* A mirror, and a switchover until it stops the writes. */
     :: d_step { step == CLAIM && (target_holds || BUG_ANY_CLAIM) ->
-        set(to, STANDBY); at_target = generation[to]; step = RECHECK }
-    :: d_step { step == RECHECK && (state[from] == PRIMARY || BUG_NO_RECHECK) -> step = READ }
+        set(to, STANDBY); at_target = generation[to]; step = READ }
+    :: d_step { step == CLAIM && BUG_SOURCE_FIRST && state[to] == STANDBY ->
+        at_target = generation[to] }
     :: d_step { step == READ && target_holds && !FORCE -> data[to] = 0 } /* it replays a drop */
     :: d_step { step == READ -> copy = data[from]; step = WRITE }
     :: d_step { step == WRITE && target_holds -> data[to] = copy; copy = 0; step = READ }
