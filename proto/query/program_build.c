@@ -154,11 +154,6 @@ bool program_build_item_of(struct program_builder *b, uint8_t function, struct s
     return true;
 }
 
-bool program_build_group(struct program_builder *b, struct slice path)
-{
-    return program_build_group_of(b, SCALAR_NONE, path);
-}
-
 bool program_build_group_of(struct program_builder *b, uint8_t function, struct slice path)
 {
     uint8_t index;

@@ -39,7 +39,6 @@ bool program_build_test(struct program_builder *b, enum program_op op, struct sl
 bool program_build_logic(struct program_builder *b, enum program_op op);
 /* The path is ignored for a kind that has none. */
 bool program_build_item(struct program_builder *b, enum program_item_kind kind, struct slice path);
-bool program_build_group(struct program_builder *b, struct slice path);
 /* These two take a function of scalar.h. Such an item must also be a group. */
 bool program_build_item_of(struct program_builder *b, uint8_t function, struct slice path);
 bool program_build_group_of(struct program_builder *b, uint8_t function, struct slice path);

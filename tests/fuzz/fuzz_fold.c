@@ -4,6 +4,7 @@
 #include "proto/query/partial_result.h"
 #include "proto/query/program_build.h"
 #include "proto/query/row_codec.h"
+#include "proto/query/scalar.h"
 #include "tests/fuzz/fuzz_check.h"
 
 #define BYTES_MAX (32u << 10) /* an input can pass it */
@@ -19,7 +20,7 @@ static bool build(uint8_t choice, struct buf *out)
     program_build_item(&b, kind < ITEM_COUNT_ALL ? ITEM_PATH : ITEM_COUNT_ALL, path);
     program_build_item(&b, kind, path);
     if (choice & 8)
-        program_build_group(&b, path);
+        program_build_group_of(&b, SCALAR_NONE, path);
     if (choice & 16)
         b.limit = 3;
     program_build_order(&b, 1, false);

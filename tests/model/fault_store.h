@@ -14,7 +14,6 @@
 
 #define FAULT_VALUE_MAX 9000u
 #define FAULT_MAP_BYTES (64ull << 20)
-#define FAULT_QUEUES_MAX 8u
 
 /* How a child ends, besides 0 and by signal. */
 enum fault_exit {

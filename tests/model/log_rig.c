@@ -77,14 +77,6 @@ void log_rig_wait_durable(struct log_rig *rig, uint64_t lsn)
     assert_true(log_durable(rig->l) >= lsn);
 }
 
-void log_rig_wait_fatal(struct log_rig *rig)
-{
-    pthread_mutex_lock(&rig->lock);
-    while (!rig->n_fatal)
-        wait_more(rig, "fatal");
-    pthread_mutex_unlock(&rig->lock);
-}
-
 unsigned log_rig_n_room(struct log_rig *rig)
 {
     unsigned n;

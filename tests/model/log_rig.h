@@ -62,7 +62,6 @@ int log_rig_put(struct log_rig *rig, uint32_t queue, uint64_t number, size_t len
 /* The same, waiting for room as long as it takes. */
 uint64_t log_rig_must_put(struct log_rig *rig, uint32_t queue, uint64_t number, size_t len);
 void log_rig_wait_durable(struct log_rig *rig, uint64_t lsn);
-void log_rig_wait_fatal(struct log_rig *rig);
 unsigned log_rig_n_room(struct log_rig *rig);
 void log_rig_wait_room(struct log_rig *rig, unsigned n_before);
 /* Waits until a list of the given size is admitted (and gives it back). */

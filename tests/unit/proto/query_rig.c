@@ -2,6 +2,7 @@
 #include "tests/unit/proto/query_rig.h"
 
 #include "proto/base/c_string.h"
+#include "proto/query/scalar.h"
 
 #define KEPT_MAX 512u
 
@@ -90,7 +91,7 @@ static void build_part(struct program_builder *b, char *rest)
     else if (kind > 0)
         program_build_item(b, kind, second ? rig_path(second) : slice_str(""));
     else if (!strcmp(word, "group"))
-        program_build_group(b, rig_path(second));
+        program_build_group_of(b, SCALAR_NONE, rig_path(second));
     else if (!strcmp(word, "limit"))
         b->limit = strtoull(second, NULL, 10);
     else if (!strcmp(word, "asc") || !strcmp(word, "desc"))
