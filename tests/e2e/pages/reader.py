@@ -57,6 +57,10 @@ class Reader(Shell):
         self.wait_healthy()
         self.output("quoit put user:42 Ada")
 
+    def add_eu_nodes(self):
+        """n4 to n6 with the tag eu, for the pages that refer to this step of the tutorial."""
+        self.follow("docs/start/multi-tenant-service.md", "Set up two regions")
+
     def follow(self, page, *headings):
         """Types the `console` blocks under these headings, or else all of the page."""
         for example in [example for heading in headings or blocks(SOURCE / page, "console")

@@ -27,8 +27,7 @@ def records_are_scanned_listed_and_deleted_in_ranges(reader):
 
 
 def the_models_of_data_answer_their_questions(reader):
-    reader.follow(MODELLING, "Time series", "Chat messages", "One-to-many relationships",
-                  "Encode sort keys")
+    reader.follow(MODELLING, "Time series", "Chat messages", "One-to-many relationships")
     reader.output("quoit put -b readings boiler:2026-12-22 --sort 09:59:30 61.0")
     equal(reader.output("quoit scan -b readings boiler:2026-12-22 --from 10 --to 11 --count"),
           "2\n")

@@ -25,6 +25,7 @@ def partitions_are_split_and_merged_by_hand_or_not(reader):
 
 
 def the_records_of_a_region_are_pinned_to_its_nodes(reader):
+    reader.add_eu_nodes()
     reader.follow(PAGE, "Data residency")
     equal(reader.output("quoit ls -b orders --consistency all").split(),
           ["ada:1", "hal:1", "hal:2", "olga:1", "zoe:1"], "orders after nodes were added")
