@@ -152,14 +152,14 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
     struct quoit_share *shares = arena_alloc(arena, (from->n_shares + 1) * sizeof(*shares));
     struct quoit_step *steps = arena_alloc(arena, (from->n_steps + 1) * sizeof(*steps));
     struct quoit_job *replaces = arena_alloc(arena, sizeof(*replaces));
-    enum quoit_standby *standby = arena_alloc(arena, (from->n_shares + 1) * sizeof(*standby));
-    bool ok = to && shares && steps && replaces && standby;
+    enum quoit_parked *parked = arena_alloc(arena, (from->n_shares + 1) * sizeof(*parked));
+    bool ok = to && shares && steps && replaces && parked;
 
     if (!ok)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < from->n_shares; i++) {
         fill_share(&from->shares[i], arena, &ok, &shares[i]);
-        standby[i] = (enum quoit_standby)from->shares[i].member.standby;
+        parked[i] = (enum quoit_parked)from->shares[i].member.parked;
     }
     if (from->replaces)
         jobs_fill_one(from->replaces, arena, &ok, replaces);
@@ -196,7 +196,7 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .cross_zone_bytes = from->cross_zone_bytes,
         .trash_ms = from->trash_ms,
         .latency_ms = from->latency_ms,
-        .standby = standby,
+        .parked = parked,
         .region_losses =
             status_region_losses(arena, from->region_losses, from->n_region_losses, &ok),
         .n_region_losses = from->n_region_losses,

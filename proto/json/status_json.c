@@ -19,7 +19,7 @@ static const char *const problem_words[] = {
     "no_period",    "next_period",   "overdue",        "no_cold",
     "unsplit",      "skew",          "paused",         "index_lag",
     "index_paused", "quota",         "capacity",       "healing",
-    "standby",      "gap",           "compaction",     "regions",
+    "parked",       "gap",           "compaction",     "regions",
     "slow",         "disk_forecast", "quota_forecast", "size_skew",
     "fence",        "backup_old",    "redis_refused",  "redis_databases"};
 
@@ -96,11 +96,11 @@ const struct quoit_healing *status_healing_of(const struct quoit_status *s,
 #define WORD_OR_NULL(words, i)                                                                     \
     ((size_t)(i) < sizeof(words) / sizeof((words)[0]) ? (words)[i] : NULL)
 
-const char *status_standby_word(enum quoit_standby standby)
+const char *status_parked_word(enum quoit_parked parked)
 {
     static const char *const words[] = {NULL, "spare", "out"};
 
-    return WORD_OR_NULL(words, standby);
+    return WORD_OR_NULL(words, parked);
 }
 
 const char *status_healing_word(enum quoit_heal_state state)
@@ -132,7 +132,7 @@ bool status_is_note(const struct quoit_problem *p)
     return (p->kind >= PROBLEM_EXPIRES && p->kind <= PROBLEM_USER_EXPIRES) ||
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
-           p->kind == PROBLEM_STANDBY ||
+           p->kind == PROBLEM_PARKED ||
            (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_REDIS_DATABASES);
 }
 
@@ -317,7 +317,7 @@ static json_t *member_json(const struct quoit_status *s, const struct quoit_memb
         field_text("software", m->software),
         field_text("clients", m->client),
         field_text("peers", m->peer),
-        field_text("standby", status_standby_word(status_healing_of(s, m)->standby)),
+        field_text("parked", status_parked_word(status_healing_of(s, m)->parked)),
         field_json("healing", healing_json(status_healing_of(s, m))),
         field_json("load", m->has_load ? load_json(s, m) : json_null()),
     });

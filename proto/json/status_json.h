@@ -50,7 +50,7 @@ const struct quoit_runs *status_runs_of(const struct quoit_status *s, const stru
 const struct quoit_healing *status_healing_of(const struct quoit_status *s,
                                               const struct quoit_member *m);
 /* The names in JSON and metrics; NULL for none, or for a value of a newer version. */
-const char *status_standby_word(enum quoit_standby standby);
+const char *status_parked_word(enum quoit_parked parked);
 const char *status_healing_word(enum quoit_heal_state state);
 const char *status_guard_word(enum quoit_heal_guard guard);
 

@@ -296,7 +296,7 @@ static int fill_tags(const struct wire_status_result *from, struct arena *arena,
     return ok ? 0 : -ERR_NO_MEMORY;
 }
 
-static_assert((int)QUOIT_STANDBY_OUT == STANDBY_OUT && (int)QUOIT_GUARD_NO_MAJORITY == GUARD_LAST &&
+static_assert((int)QUOIT_PARKED_OUT == PARKED_OUT && (int)QUOIT_GUARD_NO_MAJORITY == GUARD_LAST &&
                   (int)QUOIT_HEALING_MAINTENANCE == HEAL_STATE_MAINTENANCE,
               "the states and guards of quoit.h are those of the wire");
 
@@ -346,7 +346,7 @@ static int fill_healing(const struct wire_status_result *from, struct arena *are
     for (size_t i = 0; ok && i < from->n_members; i++) {
         const struct wire_member_status *m = &from->members[i];
 
-        all[i] = (struct quoit_healing){.standby = (enum quoit_standby)m->member.standby,
+        all[i] = (struct quoit_healing){.parked = (enum quoit_parked)m->member.parked,
                                         .state = (enum quoit_heal_state)m->healing.state,
                                         .guard = (enum quoit_heal_guard)m->healing.guard,
                                         .left_ms = m->healing.left_ms,

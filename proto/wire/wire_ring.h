@@ -53,10 +53,10 @@ bool wire_tag_is_valid(struct slice tag);
 bool wire_tags_next(struct slice *tags, struct slice *ret);
 bool wire_member_has_tag(const struct wire_member *member, struct slice tag);
 
-/* The weight that the member has, or gets when its standby ends; 0: it is leaving. */
+/* The weight that the member has, or gets when it is put to use; 0: it is leaving. */
 static inline uint32_t wire_member_weight(const struct wire_member *member)
 {
-    return member->standby ? member->standby_weight : member->weight;
+    return member->parked ? member->parked_weight : member->weight;
 }
 
 /* NULL if the subject and the figures are possible, else a static sentence. */

@@ -80,7 +80,7 @@ core_lib = static_library('core', [
   'steward/steward_periods.c', 'rebalancer/rebalancer_steward.c', 'membership/trouble_steward.c',
   'self_healing/self_healing.c', 'self_healing/guards.c', 'self_healing/rebuild_plan.c',
   'self_healing/comeback.c', 'self_healing/settings.c', 'self_healing/status_text.c',
-  'rebalancer/rebalancer_heal.c', 'ring/standby.c',
+  'rebalancer/rebalancer_heal.c', 'ring/parked.c',
   'seam/emit.c', 'seam/strong_repair_queue.c',
   'strong/answer.c', 'strong/group_commit.c', 'strong/redis_commands.c', 'strong/key_table.c',
   'strong/leader.c', 'strong/quorum_read.c', 'strong/round.c', 'strong/route.c', 'strong/strong.c',

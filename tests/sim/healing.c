@@ -16,7 +16,7 @@
 
 #include "proto/level.h"
 #include "server/core/placement/job.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/self_healing/self_healing.h"
 
 #include <stdlib.h>
@@ -187,7 +187,7 @@ void healing_tell(struct world *w)
     if (w->n_rings != n_rings)
         sim_fail(w, "the ring has changed before the delay was over");
     go_on_until(w, first->disturbed_us + HOUR, QUARTER);
-    if (ring_job(rings_newest(w)) || !standby_is_idle(ring_wire(rings_newest(w)), first->index))
+    if (ring_job(rings_newest(w)) || !parked_is_idle(ring_wire(rings_newest(w)), first->index))
         sim_fail(w, "%s is not healed an hour after its death", first->name);
     check_old_keys(w);
     node_crash(w, some_alive(w));

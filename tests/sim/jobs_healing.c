@@ -17,7 +17,7 @@
 #include "proto/level.h"
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 
 #define DELAY_MS 8000u
 #define HOUR_MS 3600000u
@@ -47,7 +47,7 @@ static const struct wire_member *member_of(const struct world *w, uint32_t node)
 
 static uint32_t n_slots_of(const struct world *w, uint32_t node)
 {
-    return standby_count_slots(ring_wire(w->ring), node);
+    return parked_count_slots(ring_wire(w->ring), node);
 }
 
 /* It may go out once the delay has passed from now. */
@@ -85,7 +85,7 @@ static void await(struct world *w, bool (*is_so)(const struct world *w, uint32_t
 
 static bool is_out(const struct world *w, uint32_t node)
 {
-    return member_of(w, node)->standby == STANDBY_OUT;
+    return member_of(w, node)->parked == PARKED_OUT;
 }
 
 static bool is_out_and_done(const struct world *w, uint32_t node)
@@ -285,7 +285,7 @@ static void it_returns_half_way(struct world *w, uint32_t victim)
     if (n_slots_of(w, victim) == 0)
         failed("all replicas of node %u are replaced although it is back", victim);
     await(w, is_back, victim, "stays out");
-    if (member_of(w, victim)->standby != STANDBY_SPARE || n_slots_of(w, victim) > 0)
+    if (member_of(w, victim)->parked != PARKED_SPARE || n_slots_of(w, victim) > 0)
         failed("node %u has not become the spare", victim);
 }
 
@@ -388,7 +388,7 @@ void healings_form(struct world *w, struct wire_ring *ret, struct arena *arena)
                                           .tags = slice_str(story->roles[i] == 'e' ? "eu" : "us"),
                                           .weight = 1};
         if (story->roles[i] == 's')
-            standby_begin(&members[i], STANDBY_SPARE);
+            parked_begin(&members[i], PARKED_SPARE);
     }
     if (ring_form(&in, arena, ret) < 0)
         abort();
@@ -403,7 +403,7 @@ struct steward_report healings_report(const struct world *w, const struct sim_no
     static bool is_unfit[NODES_MAX];
 
     for (uint32_t i = 0; i < ring_wire(n->ring)->n_members; i++) {
-        uint64_t bytes = SLOT_BYTES * standby_count_slots(ring_wire(n->ring), i);
+        uint64_t bytes = SLOT_BYTES * parked_count_slots(ring_wire(n->ring), i);
 
         is_unfit[i] = w->healing.faulty == i + 1;
         disks[i] = (struct disk_use){DISK_BYTES, bytes, bytes, .is_faulty = is_unfit[i]};
@@ -452,7 +452,7 @@ void healings_check_ring(const struct world *w, const struct ring *decided)
     const struct wire_ring *before = ring_wire(w->ring), *next = ring_wire(decided);
 
     for (uint32_t i = 0; i < before->n_members; i++)
-        if (next->members[i].standby == STANDBY_OUT && before->members[i].standby != STANDBY_OUT &&
+        if (next->members[i].parked == PARKED_OUT && before->members[i].parked != PARKED_OUT &&
             w->now_us < w->healing.out_from_us[i])
             failed("node %u goes out %s", i,
                    w->healing.out_from_us[i] == NEVER ? "in spite of a guard" : "too early");

@@ -55,12 +55,12 @@ static bool is_filling(const struct quoit_member *m, const struct job_view *job)
 static const char *state_word(const struct quoit_status *s, const struct quoit_member *m,
                               const struct job_view *job)
 {
-    const char *standby = status_standby_word(status_healing_of(s, m)->standby);
+    const char *parked = status_parked_word(status_healing_of(s, m)->parked);
 
     if (m->candidate)
         return "candidate";
     if (status_is_up(m) && m->weight == 0)
-        return standby ? standby : "leaving";
+        return parked ? parked : "leaving";
     if (member_has_load(m) && m->hangs)
         return "hangs";
     if (status_is_up(m) && is_filling(m, job))

@@ -258,15 +258,15 @@ static void print_left(const struct quoit_plan *p)
 }
 
 /* Explains why these nodes get no slots. */
-static void print_standby(const struct quoit_plan *p)
+static void print_parked(const struct quoit_plan *p)
 {
     for (size_t i = 0; i < p->n_shares; i++) {
         const char *name = p->shares[i].name;
 
-        if (p->standby[i] == QUOIT_STANDBY_SPARE)
+        if (p->parked[i] == QUOIT_PARKED_SPARE)
             screen_words("Spare", LABEL_COLUMNS, "%s gets no data until it replaces a dead node",
                          name);
-        else if (p->standby[i] == QUOIT_STANDBY_OUT)
+        else if (p->parked[i] == QUOIT_PARKED_OUT)
             screen_words("Out", LABEL_COLUMNS, "%s was marked out, and gets no data", name);
     }
 }
@@ -403,7 +403,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
     if (p->balance)
         balance_print_outcome(p, LABEL_COLUMNS);
     if (!p->is_at_once || kind == QUOIT_CHANGE_ADD)
-        print_standby(p);
+        print_parked(p);
     print_warnings(p);
     if (balance_is_empty(p)) {
         screen_words("Moves", LABEL_COLUMNS, "none: there is nothing to commit");
@@ -435,7 +435,7 @@ int plan_print(const struct quoit_plan *p, const char *asked, enum quoit_change_
 
 /* ---- JSON -------------------------------------------------------------------------------- */
 
-static json_t *share_json(const struct quoit_share *s, enum quoit_standby standby)
+static json_t *share_json(const struct quoit_share *s, enum quoit_parked parked)
 {
     return FIELDS({
         field_text("node", s->name),
@@ -445,7 +445,7 @@ static json_t *share_json(const struct quoit_share *s, enum quoit_standby standb
         field_bool("joins", s->joins),
         field_bool("up", s->up),
         field_bool("leaving", s->leaving),
-        field_text("standby", status_standby_word(standby)),
+        field_text("parked", status_parked_word(parked)),
         field_int("slots_before", s->slots_before),
         field_int("slots_after", s->slots_after),
         field_int("bytes_before", s->bytes_before),
@@ -484,7 +484,7 @@ json_t *plan_json(const struct quoit_plan *p, const char *asked, bool is_committ
     json_t *nodes = json_array(), *steps = json_array();
 
     for (size_t i = 0; i < p->n_shares; i++)
-        json_array_append_new(nodes, share_json(&p->shares[i], p->standby[i]));
+        json_array_append_new(nodes, share_json(&p->shares[i], p->parked[i]));
     for (size_t i = 0; i < p->n_steps; i++)
         json_array_append_new(steps, step_json(&p->steps[i]));
     return FIELDS({

@@ -87,7 +87,7 @@ static PyObject *status_tuple(const struct quoit_status *s)
 {
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
     static const char *const states[] = {"unheard", "up", "suspect", "down", "stopped"};
-    static const char *const standbys[] = {NULL, "spare", "out"};
+    static const char *const parked[] = {NULL, "spare", "out"};
     PyObject *nodes = PyList_New(0), *problems = PyList_New(0);
 
     for (size_t i = 0; nodes && i < s->n_members; i++) {
@@ -95,7 +95,7 @@ static PyObject *status_tuple(const struct quoit_status *s)
 
         nodes = native_append(nodes, Py_BuildValue("ssssszN", m->name, WORD(states, m->state),
                                                    m->zone, m->client, m->software,
-                                                   WORD(standbys, s->healing[i]->standby),
+                                                   WORD(parked, s->healing[i]->parked),
                                                    healing_tuple(s->healing[i])));
     }
     for (size_t i = 0; nodes && problems && i < s->n_problems; i++) {

@@ -165,7 +165,7 @@ class Healing:
 class Node:
     """A member of the cluster. `state` is "up", "suspect", "down", "stopped" or "unheard".
 
-    standby: "spare" or "out" if it gets no replicas for that reason.
+    parked: "spare" or "out" if it gets no replicas for that reason.
     """
 
     name: str
@@ -173,7 +173,7 @@ class Node:
     zone: str
     address: str
     software: str
-    standby: str | None = None
+    parked: str | None = None
     healing: Healing | None = None
 
 

@@ -37,7 +37,7 @@ struct quoit_change {
 struct quoit_share {
     uint8_t id[16];
     const char *name, *zone;
-    uint32_t weight; /* requested weight; 0: the node leaves, or is on standby */
+    uint32_t weight; /* requested weight; 0: the node leaves, or is parked */
     bool joins, up;
     bool leaving;                       /* was already to leave; this plan does not name it */
     uint32_t slots_before, slots_after; /* replicas of partitions */
@@ -119,7 +119,7 @@ struct quoit_plan {
     /* Since 0.4.0: steps of a pin that wait for a member that is down. The job cannot end until
      * that member is back, or is replaced. */
     uint32_t n_pending;
-    const enum quoit_standby *standby; /* [n_shares], after this plan. Since 0.4.0 */
+    const enum quoit_parked *parked; /* [n_shares], after this plan. Since 0.4.0 */
     /* Since 0.4.0: after this plan, as in struct quoit_status. */
     const struct quoit_region_loss *const *region_losses;
     size_t n_region_losses;

@@ -117,12 +117,12 @@ struct quoit_auto_balance {
     uint64_t budget_bytes;    /* most bytes that it copies in an hour */
 };
 
-/* A member on standby has the weight 0, and gets no replicas and no vote, but it does not leave.
+/* A parked member has the weight 0, and gets no replicas and no vote, but it does not leave.
  * This list and the next two may get further values. */
-enum quoit_standby {
-    QUOIT_STANDBY_NONE = 0,
-    QUOIT_STANDBY_SPARE = 1, /* it takes the replicas of the next member that is marked out */
-    QUOIT_STANDBY_OUT = 2    /* it was down for the delay of self-healing */
+enum quoit_parked {
+    QUOIT_PARKED_NONE = 0,
+    QUOIT_PARKED_SPARE = 1, /* it takes the replicas of the next member that is marked out */
+    QUOIT_PARKED_OUT = 2    /* it was down for the delay of self-healing */
 };
 
 enum quoit_heal_state {
@@ -156,7 +156,7 @@ enum quoit_heal_guard {
 
 /* What self-healing does about a member. Since 0.4.0. */
 struct quoit_healing {
-    enum quoit_standby standby;
+    enum quoit_parked parked;
     enum quoit_heal_state state;
     enum quoit_heal_guard guard;
     uint64_t left_ms;

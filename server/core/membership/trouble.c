@@ -145,7 +145,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     /* Notes come last, so behind the first of them PROBLEM_MORE stands for notes too. */
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
-           list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind != PROBLEM_STANDBY &&
+           list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind != PROBLEM_PARKED &&
            (list[n_faults].kind < PROBLEM_COMPACTION ||
             list[n_faults].kind > PROBLEM_REDIS_DATABASES) &&
            (list[n_faults].kind < PROBLEM_INDEX_PAUSED || list[n_faults].kind > PROBLEM_CAPACITY) &&

@@ -12,7 +12,7 @@ int trouble_keep(struct arena *arena, const char *text, struct slice *ret);
 /* Out or spare, and without a replica: nothing is missing while it is down. */
 static inline bool trouble_is_unneeded(const struct wire_member_status *m)
 {
-    return m->member.standby && m->n_slots == 0;
+    return m->member.parked && m->n_slots == 0;
 }
 
 /* trouble_member.c. `kind` is an index below trouble_n_kinds: the gravest first, and notes last. */

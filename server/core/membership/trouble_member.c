@@ -315,7 +315,7 @@ static void tell_behind(const struct subject *s, char *text, char *advice)
 /* The member was being drained, and a later plan replaced that job without finishing it. */
 static bool stays(const struct wire_member_status *m)
 {
-    return verdict_is_up(m->state) && m->member.weight == 0 && !m->member.standby && m->n_slots > 0;
+    return verdict_is_up(m->state) && m->member.weight == 0 && !m->member.parked && m->n_slots > 0;
 }
 
 static void tell_stays(const struct subject *s, char *text, char *advice)
@@ -396,13 +396,13 @@ static void tell_bad_files(const struct subject *s, char *text, char *advice)
 static bool is_being_healed(const struct wire_member_status *m)
 {
     return m->healing.state == HEAL_STATE_REBUILDING ||
-           (m->healing.state == HEAL_STATE_HELD && (m->member.guard || m->member.standby));
+           (m->healing.state == HEAL_STATE_HELD && (m->member.guard || m->member.parked));
 }
 
-static bool is_on_standby(const struct wire_member_status *m)
+static bool is_parked(const struct wire_member_status *m)
 {
     return m->healing.state &&
-           (verdict_is_up(m->state) ? m->member.standby == STANDBY_OUT : trouble_is_unneeded(m));
+           (verdict_is_up(m->state) ? m->member.parked == PARKED_OUT : trouble_is_unneeded(m));
 }
 
 static void tell_healing(const struct subject *s, char *text, char *advice)
@@ -450,7 +450,7 @@ static const struct {
     {PROBLEM_BEHIND, is_behind, tell_behind},
     {PROBLEM_LEAVING, stays, tell_stays, .of_idleness = true},
     {PROBLEM_EXPIRES, expires, tell_expiry},
-    {PROBLEM_STANDBY, is_on_standby, tell_healing},
+    {PROBLEM_PARKED, is_parked, tell_healing},
     {PROBLEM_COMPACTION, compacts_late, tell_compaction},
     {PROBLEM_DISK_FORECAST, will_be_full, tell_forecast},
     {PROBLEM_SLOW, is_slow, tell_slow},
@@ -559,7 +559,7 @@ int trouble_of_member(size_t kind, const struct wire_status_result *status, size
 
     trouble_duration(m->state_ms, s.since);
     kinds[kind].tell(&s, text, advice);
-    if (heir && (kinds[kind].of_absence || kinds[kind].kind == PROBLEM_STANDBY))
+    if (heir && (kinds[kind].of_absence || kinds[kind].kind == PROBLEM_PARKED))
         tell_heir(&s, heir, advice);
     else if (m->is_foreign && kinds[kind].of_absence)
         tell_foreign(&s, text, advice);

@@ -4,7 +4,7 @@
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 #include "server/core/placement/choose_replicas.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/value/quorum.h"
 
@@ -51,7 +51,7 @@ static uint32_t count_wanted(const struct wire_ring *wire, struct slice tag, uin
     uint32_t n_fit = 0;
 
     for (size_t i = 0; i < wire->n_members && n_fit < n; i++)
-        n_fit += spread_fits(&wire->members[i], tag) && wire->members[i].standby != STANDBY_SPARE;
+        n_fit += spread_fits(&wire->members[i], tag) && wire->members[i].parked != PARKED_SPARE;
     return n_fit;
 }
 
@@ -106,7 +106,7 @@ void verdict_of(const struct ring *ring, const struct verdict_member *members, s
 
     *ret = (struct verdict){.n_members = (uint32_t)wire->n_members};
     for (size_t i = 0; i < wire->n_members; i++) {
-        if (!verdict_is_up(members[i].state) && standby_is_idle(wire, (uint32_t)i)) {
+        if (!verdict_is_up(members[i].state) && parked_is_idle(wire, (uint32_t)i)) {
             ret->n_members--;
             ret->n_unneeded++;
             continue;

@@ -31,7 +31,7 @@ struct verdict {
     uint32_t n_replicas;   /* that a partition of the shared ring should have */
     bool is_uneven;        /* a partition of a bucket should have another number */
     uint32_t n_members, n_up;
-    uint32_t n_unneeded; /* down, on standby and without a replica; not among n_members */
+    uint32_t n_unneeded; /* down, parked and without a replica; not among n_members */
     uint32_t n_awaited;  /* members that this node, just started, has not heard of yet */
     uint32_t n_full;     /* partitions all of whose replicas are live */
     uint32_t n_by_live[LIMIT_SLOTS_MAX + 1]; /* [i]: partitions with i live replicas */

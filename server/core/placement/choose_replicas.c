@@ -32,7 +32,7 @@ uint32_t spread_n_fit(const struct wire_member *members, size_t n_members, struc
 
 static bool fits_but_is_out(const struct wire_member *member, struct slice tag)
 {
-    return member->standby == STANDBY_OUT && member->standby_weight > 0 && spread_fits(member, tag);
+    return member->parked == PARKED_OUT && member->parked_weight > 0 && spread_fits(member, tag);
 }
 
 uint32_t spread_n_fit_or_out(const struct wire_member *members, size_t n_members, struct slice tag)

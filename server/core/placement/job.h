@@ -88,7 +88,7 @@ bool job_evens_pinned(const struct ring *ring);
 void job_set_addresses(struct job_edit *e, uint32_t member, struct slice client, struct slice peer);
 
 void job_vote(struct job_edit *e, struct voters_step change);
-/* Removes the members that have no weight, not even on standby, no slot and no vote, and are the
+/* Removes the members that have no weight, not even a parked one, no slot and no vote, and are the
  * target of no step. A voter of the base ring stays for one more ring, because it may be asked to
  * accept this one. Returns the number of members that stay only for that reason. */
 uint32_t job_drop_leavers(struct job_edit *e);

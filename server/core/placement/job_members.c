@@ -40,8 +40,8 @@ static void mark_needed(const struct job_edit *e, bool *needed)
     size_t n_flat = (size_t)e->next.n_partitions * e->next.n_slots;
 
     for (size_t i = 0; i < e->next.n_members; i++)
-        needed[i] = wire_member_weight(&e->members[i]) > 0 ||
-                    (e->members[i].standby && e->next.n_drops > 0);
+        needed[i] =
+            wire_member_weight(&e->members[i]) > 0 || (e->members[i].parked && e->next.n_drops > 0);
     for (size_t i = 0; i < e->next.n_voters; i++)
         needed[e->voters[i]] = true;
     for (size_t k = 0; k < n_flat; k++)

@@ -80,8 +80,8 @@ void job_restore_weights(struct job_edit *e, const bool *up)
     for (uint32_t i = 0; i < e->next.n_members; i++) {
         if (!find_weight(job->weights, &e->members[i].id, &weight) || !(up[i] || is_needed(e, i)))
             continue;
-        if (e->members[i].standby)
-            e->members[i].standby_weight = weight;
+        if (e->members[i].parked)
+            e->members[i].parked_weight = weight;
         else
             e->members[i].weight = weight;
     }

@@ -26,7 +26,7 @@
  * once*: they make no job, and leave the one under way alone. Any other plan ends the steward's
  * steps.
  *
- * A member on standby (../ring/standby.h) has weight 0. A change that names it ends its standby.
+ * A parked member (../ring/parked.h) has weight 0. A change that names it puts it to use.
  * Adding spares takes effect at once.
  *
  * Each refusal is a reason, with the member and the figure concerned. A plan with refusals is still

@@ -10,7 +10,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/placement/balance_overrides.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/value/cluster_load.h"
 
 /* A commit may copy this much more than was shown, besides a quarter: small partitions grow. */
@@ -38,8 +38,7 @@ static int check(struct plan_work *w, const struct wire_change *change, char *wh
             job->number);
     for (size_t i = 0; i < w->plan.n_members; i++)
         if (!w->plan.shares[i].up &&
-            !standby_is_idle(w->ring,
-                             (uint32_t)ring_member_of(w->in->ring, &w->plan.members[i].id)))
+            !parked_is_idle(w->ring, (uint32_t)ring_member_of(w->in->ring, &w->plan.members[i].id)))
             return key_bounds_refuse(
                 why,
                 "%s is down, and a balance needs metrics from all nodes: start that "

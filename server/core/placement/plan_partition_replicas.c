@@ -84,7 +84,7 @@ static enum urge urge_of(const struct rows *r, uint32_t partition, uint32_t slot
 
     if (member == PLAN_NONE)
         return URGE_STAYS;
-    if (w->plan.members[member].standby && !w->balances && !is_hollow &&
+    if (w->plan.members[member].parked && !w->balances && !is_hollow &&
         spread_fits(&w->plan.members[member], plan_tag(w, partition)))
         return URGE_STAYS; /* self-healing has left it there, and it must not block other plans */
     if (w->dead[member] || (w->plan.members[member].weight == 0 && (w->balances || is_hollow)))

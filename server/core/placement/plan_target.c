@@ -16,7 +16,7 @@
 #include "server/core/placement/claim_regions.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/plan_impl.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/ring/txn_homes.h"
 
 #include <assert.h>
@@ -212,8 +212,8 @@ static void apply_changes(struct plan_work *w)
     for (size_t i = 0; i < w->plan.n_members; i++) {
         const struct wire_member *m = &w->plan.members[i];
 
-        w->plan.shares[i].leaving = m->weight == 0 && !m->standby && is_member(w, &m->id);
-        w->dead[i] = m->standby == STANDBY_OUT && !w->plan.shares[i].up;
+        w->plan.shares[i].leaving = m->weight == 0 && !m->parked && is_member(w, &m->id);
+        w->dead[i] = m->parked == PARKED_OUT && !w->plan.shares[i].up;
     }
     for (size_t k = 0; k < w->in->n_changes; k++) {
         const struct plan_change *change = &w->in->changes[k];
@@ -222,11 +222,11 @@ static void apply_changes(struct plan_work *w)
         if (brings_member(change))
             w->plan.shares[plan_member_of(w, &change->member->id)].joins = true;
         if (change->is_spare)
-            standby_begin(&w->plan.members[plan_member_of(w, &change->member->id)], STANDBY_SPARE);
+            parked_begin(&w->plan.members[plan_member_of(w, &change->member->id)], PARKED_SPARE);
         if (change->kind == PLAN_CHANGE_ADD)
             continue;
         i = plan_member_of(w, &change->id);
-        standby_end(&w->plan.members[i]);
+        parked_end(&w->plan.members[i]);
         w->dead[i] &= change->kind != PLAN_CHANGE_WEIGHT;
         w->plan.members[i].weight = change->kind == PLAN_CHANGE_WEIGHT ? change->weight : 0;
         w->plan.shares[i].leaving = false;
@@ -330,7 +330,7 @@ static uint32_t *read_ring(struct plan_work *w)
 
 /* Enters newcomers in the slots of the members that they replace. Returns true if the table must be
  * claimed: the request has another kind of change, or no change at all, or it replaces a member on
- * standby, whose slots the others have taken. */
+ * parked, whose slots the others have taken. */
 static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
 {
     size_t n_flat = (size_t)w->ring->n_partitions * n_columns;
@@ -344,8 +344,7 @@ static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
             others = true;
             continue;
         }
-        others |=
-            w->ring->members[ring_member_of(w->in->ring, &change->id)].standby != STANDBY_NONE;
+        others |= w->ring->members[ring_member_of(w->in->ring, &change->id)].parked != PARKED_NONE;
         from = plan_member_of(w, &change->id);
         to = plan_member_of(w, &change->member->id);
         for (size_t i = 0; i < n_flat; i++)
@@ -363,7 +362,7 @@ static bool job_still_balances(const struct plan_work *w)
     bool balances = job && (job->replan == REPLAN_SHARES || job_evens_pinned(w->in->ring));
 
     for (size_t i = 0; i < w->plan.n_members; i++)
-        balances &= w->plan.shares[i].up || w->plan.members[i].standby;
+        balances &= w->plan.shares[i].up || w->plan.members[i].parked;
     return balances;
 }
 

@@ -286,7 +286,7 @@ static bool restores_voters(struct drive *d)
 static bool are_all_there(const struct drive *d)
 {
     for (uint32_t i = 0; i < d->edit.next.n_members; i++)
-        if (!d->is_there[i] && !d->edit.members[i].standby)
+        if (!d->is_there[i] && !d->edit.members[i].parked)
             return false;
     return true;
 }

@@ -15,7 +15,7 @@
 #include "server/core/rebalancer/rebalancer_impl.h"
 
 #include "proto/base/number.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 
 /* Interval at which a voter looks at the members that are down. */
 #define HEALING_LOOK_MS 250u
@@ -63,7 +63,7 @@ static bool is_overdue_here(const struct rebalancer *r, uint32_t member)
 {
     const struct wire_ring *w = ring_wire(r->ring);
 
-    return w->heal_after_ms && !r->up[member] && !w->members[member].standby &&
+    return w->heal_after_ms && !r->up[member] && !w->members[member].parked &&
            silence_ms(r, member, r->now_ms, r->wall_ms) >= w->heal_after_ms;
 }
 
@@ -185,7 +185,7 @@ static bool needs_looks(const struct rebalancer *r)
 
     for (size_t i = 0; i < w->n_members; i++)
         is_needed |= w->members[i].guard ||
-                     (w->heal_after_ms && (!r->up[i] || w->members[i].standby == STANDBY_OUT));
+                     (w->heal_after_ms && (!r->up[i] || w->members[i].parked == PARKED_OUT));
     return is_needed && find_voter(r, &r->self) >= 0;
 }
 
@@ -269,7 +269,7 @@ bool healing_lets_begin(const struct rebalancer *r, const struct wire_step *step
     if (!self_healing_owns_step(r->ring, step))
         return true;
     return r->now_ms < r->heal.approved_ms && w->heal_after_ms &&
-           !standby_in_maintenance(&w->members[holder], r->wall_ms) &&
+           !parked_in_maintenance(&w->members[holder], r->wall_ms) &&
            (ring_job(r->ring)->bounds.slots ||
             n_begun < HEALING_BEGUN_MAX * drive_begun_factor(r, step));
 }

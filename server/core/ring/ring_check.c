@@ -4,8 +4,8 @@
 #include "proto/level.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
+#include "server/core/ring/parked.h"
 #include "server/core/ring/partition_map.h"
-#include "server/core/ring/standby.h"
 #include "server/core/ring/tenant_limits.h"
 #include "server/core/ring/trash.h"
 #include "server/core/ring/write_fence.h"
@@ -158,6 +158,6 @@ bool ring_check_entry(const struct wire_ring *w, uint32_t partition)
 bool ring_check_whole(const struct wire_ring *w)
 {
     return counts_ok(w) && members_ok(w) && voters_ok(w) && buckets_are_sound(w) && jobs_ok(w) &&
-           placed_ok(w) && standby_is_sound(w) && partition_map_are_sound(w) && trash_is_sound(w) &&
+           placed_ok(w) && parked_is_sound(w) && partition_map_are_sound(w) && trash_is_sound(w) &&
            tenant_limits_are_sound(w) && drop_fence_are_sound(w) && write_fence_are_sound(w);
 }

@@ -18,17 +18,17 @@ bool healing_comeback_is_due(const struct wire_ring *w, const struct healing_vie
 {
     const struct wire_member *m = &w->members[member];
 
-    return w->heal_after_ms && m->standby == STANDBY_OUT && m->comeback != COMEBACK_NEVER &&
+    return w->heal_after_ms && m->parked == PARKED_OUT && m->comeback != COMEBACK_NEVER &&
            view->members[member].is_fit && view->members[member].for_ms >= w->heal_after_ms &&
-           !standby_in_maintenance(m, view->wall_ms);
+           !parked_in_maintenance(m, view->wall_ms);
 }
 
 /* A comeback waits for all members, so without this a second death would leave both idle. */
 bool healing_can_stand_in(const struct wire_ring *w, const struct healing_view *view,
                           uint32_t member)
 {
-    return w->members[member].standby == STANDBY_SPARE ||
-           (w->members[member].standby_weight > 0 && healing_comeback_is_due(w, view, member));
+    return w->members[member].parked == PARKED_SPARE ||
+           (w->members[member].parked_weight > 0 && healing_comeback_is_due(w, view, member));
 }
 
 /* The planner knows only whether a member is up. A move from a faulty store would never end. It
@@ -82,7 +82,7 @@ static int make_plan(struct healing_round *h, const struct plan_change *change, 
 static bool are_all_up(const struct healing_round *h)
 {
     for (size_t i = 0; i < h->w->n_members; i++)
-        if (!h->view->members[i].is_up && !h->w->members[i].standby)
+        if (!h->view->members[i].is_up && !h->w->members[i].parked)
             return false;
     return true;
 }
@@ -130,16 +130,16 @@ static int come_back(struct healing_round *h, uint32_t member)
 {
     const struct wire_member *m = &h->w->members[member];
     struct plan_change weigh = {
-        .kind = PLAN_CHANGE_WEIGHT, .id = m->id, .weight = m->standby_weight};
+        .kind = PLAN_CHANGE_WEIGHT, .id = m->id, .weight = m->parked_weight};
     struct plan plan;
     int rc = 0;
 
-    if (m->standby_weight == 0) { /* it was being drained, and is left to that */
-        standby_end(&h->edit.members[member]);
+    if (m->parked_weight == 0) { /* it was being drained, and is left to that */
+        parked_end(&h->edit.members[member]);
         return record_comeback(h, m, "is no longer out");
     }
-    if (m->comeback == COMEBACK_SPARE && standby_is_idle(h->w, member)) {
-        standby_begin(&h->edit.members[member], STANDBY_SPARE);
+    if (m->comeback == COMEBACK_SPARE && parked_is_idle(h->w, member)) {
+        parked_begin(&h->edit.members[member], PARKED_SPARE);
         return record_comeback(h, m, "becomes a spare");
     }
     if (m->comeback == COMEBACK_SPARE)

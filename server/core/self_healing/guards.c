@@ -26,7 +26,7 @@ static bool is_zone_down(const struct wire_ring *w, const struct healing_member 
             continue;
         if (seen[i].is_up)
             return false;
-        n_down += w->members[i].standby != STANDBY_SPARE;
+        n_down += w->members[i].parked != PARKED_SPARE;
     }
     return n_down >= 2;
 }
@@ -46,7 +46,7 @@ static bool has_many_down(const struct wire_ring *w, const struct healing_member
     uint32_t n = 0, n_down = 0;
 
     for (size_t i = 0; i < w->n_members; i++) {
-        if (w->members[i].standby == STANDBY_SPARE)
+        if (w->members[i].parked == PARKED_SPARE)
             continue;
         n++;
         n_down += !seen[i].is_up;
@@ -80,7 +80,7 @@ enum wire_heal_guard self_healing_guard(const struct ring *ring, const struct he
     const struct wire_ring *w = ring_wire(ring);
     const struct wire_job *job = ring_job(ring);
 
-    if (standby_in_maintenance(&w->members[member], view->wall_ms))
+    if (parked_in_maintenance(&w->members[member], view->wall_ms))
         return GUARD_MAINTENANCE;
     if (has_few_nodes(w, view, member))
         return GUARD_FEW_NODES;

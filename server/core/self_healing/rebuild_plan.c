@@ -210,7 +210,7 @@ static enum wire_heal_guard guard_of_target(const struct rebuild *b, size_t at, 
     bool is_unfit =
         !h->view->members[member].is_fit && !(is_full && healing_can_copy_from(h->view, member));
 
-    if (is_unfit || standby_in_maintenance(m, h->view->wall_ms) || has_replica(b, at, member))
+    if (is_unfit || parked_in_maintenance(m, h->view->wall_ms) || has_replica(b, at, member))
         return GUARD_NO_TARGET;
     if (!spread_fits(m, row ? row->tag : (struct slice){0}))
         return GUARD_PIN;
@@ -278,7 +278,7 @@ static uint32_t find_target(struct rebuild *b, size_t at, enum wire_heal_guard *
 static uint32_t count_takes(struct rebuild *b, uint32_t lost, uint32_t spare)
 {
     const struct wire_ring *w = b->h->w;
-    bool is_last_resort = w->members[lost].standby || healing_keeps_share(&w->members[spare]);
+    bool is_last_resort = w->members[lost].parked || healing_keeps_share(&w->members[spare]);
     enum wire_heal_guard guard;
     uint32_t n = 0;
 
@@ -296,7 +296,7 @@ static void choose_spare(struct rebuild *b, uint32_t lost)
     uint32_t most = 0;
 
     for (uint32_t i = 0; i < h->w->n_members; i++) {
-        bool is_free = h->edit.members[i].standby && healing_can_stand_in(h->w, h->view, i);
+        bool is_free = h->edit.members[i].parked && healing_can_stand_in(h->w, h->view, i);
         uint32_t n = is_free ? count_takes(b, lost, i) : 0;
 
         if (n > most) {
@@ -310,7 +310,7 @@ static void choose_spare(struct rebuild *b, uint32_t lost)
         c->spare = 0;
         c->guard = GUARD_FEW_NODES;
     } else if (c->spare) {
-        standby_end(&h->edit.members[c->spare - 1]);
+        parked_end(&h->edit.members[c->spare - 1]);
     }
 }
 

@@ -53,7 +53,7 @@ bool self_healing_owns_step(const struct ring *ring, const struct wire_step *ste
     const struct wire_job *job = ring_job(ring);
 
     return job && job->is_healing && step->kind == STEP_REPLACE && step->incarnation == 0 &&
-           holder_of(ring_wire(ring), step)->standby == STANDBY_OUT;
+           holder_of(ring_wire(ring), step)->parked == PARKED_OUT;
 }
 
 bool self_healing_has_work(const struct ring *ring, const struct healing_view *view)
@@ -65,9 +65,9 @@ bool self_healing_has_work(const struct ring *ring, const struct healing_view *v
     for (uint32_t i = 0; i < w->n_members; i++)
         if (w->members[i].guard || healing_comeback_is_due(w, view, i) ||
             (w->heal_after_ms &&
-             (w->members[i].standby == STANDBY_OUT ||
+             (w->members[i].parked == PARKED_OUT ||
               healing_is_gone(&w->members[i], &view->members[i])) &&
-             !standby_is_idle(w, i)))
+             !parked_is_idle(w, i)))
             return true;
     return false;
 }
@@ -77,11 +77,11 @@ bool self_healing_has_work(const struct ring *ring, const struct healing_view *v
 /* True if the member was held as part of a larger outage, from which another has just returned. */
 static bool is_outage_ending(const struct healing_round *h, const struct wire_member *m)
 {
-    if (m->standby || (m->guard != GUARD_ZONE_DOWN && m->guard != GUARD_MANY_DOWN))
+    if (m->parked || (m->guard != GUARD_ZONE_DOWN && m->guard != GUARD_MANY_DOWN))
         return false;
     for (size_t i = 0; i < h->w->n_members; i++)
         if (h->view->members[i].is_up && h->view->members[i].for_ms < h->w->heal_after_ms &&
-            !h->w->members[i].standby)
+            !h->w->members[i].parked)
             return true;
     return false;
 }
@@ -96,7 +96,7 @@ static void judge_members(struct healing_round *h)
         c->is_late = c->is_gone && c->guard == GUARD_NONE && is_outage_ending(h, &h->w->members[i]);
         c->is_gone &= !c->is_late;
         c->is_lost = c->is_gone && c->guard == GUARD_NONE;
-        c->is_back = h->w->members[i].standby == STANDBY_OUT && !c->is_gone &&
+        c->is_back = h->w->members[i].parked == PARKED_OUT && !c->is_gone &&
                      self_healing_guard(h->ring, h->view, i) == GUARD_NONE;
     }
 }
@@ -105,7 +105,7 @@ static int mark_out(struct healing_round *h, struct wire_member *m)
 {
     bool is_flapping = m->out_ms && minus_u64(h->view->wall_ms, m->out_ms) < FLAPPING_MS;
 
-    standby_begin(m, STANDBY_OUT);
+    parked_begin(m, PARKED_OUT);
     m->comeback = is_flapping ? COMEBACK_NEVER : COMEBACK_SHARE;
     m->out_ms = h->view->wall_ms;
     return healing_record(h, m->name, "is marked out", "it has been down for %s%s",
@@ -128,7 +128,7 @@ static int record_guard(struct healing_round *h, uint32_t member)
     struct wire_member *m = &h->edit.members[member];
     const struct healing_case *c = &h->cases[member];
     bool is_watched = h->w->heal_after_ms && !h->view->members[member].is_up &&
-                      !standby_in_maintenance(m, h->view->wall_ms);
+                      !parked_in_maintenance(m, h->view->wall_ms);
     enum wire_heal_guard guard = c->is_gone ? c->guard : m->guard;
 
     if (!is_watched || (c->is_gone && c->n_open == 0 && m->weight == 0))
@@ -150,7 +150,7 @@ static int mark_member(struct healing_round *h, uint32_t member)
 
     if (c->is_late)
         return restart_delay(h, m);
-    if (c->is_lost && !m->standby &&
+    if (c->is_lost && !m->parked &&
         (c->n_planned > 0 || c->spare || (c->n_open == 0 && m->weight > 0)))
         rc = mark_out(h, m);
     if (rc == 0 && c->spare) {
@@ -168,7 +168,7 @@ static int mark_member(struct healing_round *h, uint32_t member)
 
 static bool is_written_off(const struct healing_round *h, uint32_t member)
 {
-    return h->cases[member].is_lost && h->edit.members[member].standby == STANDBY_OUT;
+    return h->cases[member].is_lost && h->edit.members[member].parked == PARKED_OUT;
 }
 
 /* True if the step needs a member that nobody waits for any more. */
@@ -232,7 +232,7 @@ static int start_job(struct healing_round *h)
     for (uint32_t i = 0; i < h->w->n_members; i++) {
         struct slice name = h->w->members[i].name;
 
-        if (is_written_off(h, i) && (h->cases[i].n_planned > 0 || !h->w->members[i].standby))
+        if (is_written_off(h, i) && (h->cases[i].n_planned > 0 || !h->w->members[i].parked))
             chars_append(text, LIMIT_JOB_TEXT_BYTES + 1, " %.*s", (int)name.len,
                          (const char *)name.data);
     }
@@ -244,7 +244,7 @@ static int start_job(struct healing_round *h)
 static bool has_new_out(const struct healing_round *h)
 {
     for (uint32_t i = 0; i < h->w->n_members; i++)
-        if (is_written_off(h, i) && !h->w->members[i].standby)
+        if (is_written_off(h, i) && !h->w->members[i].parked)
             return true;
     return false;
 }

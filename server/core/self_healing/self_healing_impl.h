@@ -3,7 +3,7 @@
 #define QUOIT_CORE_SELF_HEALING_IMPL_H
 
 #include "server/core/placement/job.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/self_healing/self_healing.h"
 
 /* The requester of the jobs that self-healing starts. */
@@ -37,13 +37,13 @@ struct healing_round {
 static inline bool healing_is_gone(const struct wire_member *m, const struct healing_member *seen)
 {
     return !seen->is_up &&
-           (m->standby == STANDBY_OUT || (m->standby == STANDBY_NONE && seen->is_overdue));
+           (m->parked == PARKED_OUT || (m->parked == PARKED_NONE && seen->is_overdue));
 }
 
 /* True if the member is out, and no spare has taken its place. */
 static inline bool healing_keeps_share(const struct wire_member *m)
 {
-    return m->standby == STANDBY_OUT && m->comeback == COMEBACK_SHARE;
+    return m->parked == PARKED_OUT && m->comeback == COMEBACK_SHARE;
 }
 
 static inline bool healing_can_copy_from(const struct healing_view *view, uint32_t member)

@@ -76,17 +76,17 @@ static struct wire_healing judge_absent(const struct ring *ring, const struct he
     const struct wire_member *m = &w->members[member];
     enum wire_heal_guard guard;
 
-    if (standby_is_idle(w, member))
+    if (parked_is_idle(w, member))
         return (struct wire_healing){.state = HEAL_STATE_OUT};
-    if (!m->standby && m->weight == 0 && ring_job(ring) &&
-        (is_being_rebuilt(ring, member) || standby_count_slots(w, member) == 0))
+    if (!m->parked && m->weight == 0 && ring_job(ring) &&
+        (is_being_rebuilt(ring, member) || parked_count_slots(w, member) == 0))
         return (struct wire_healing){0}; /* an operator is removing it */
     guard = self_healing_guard(ring, view, member);
-    if (guard == GUARD_NONE && !(m->standby && is_being_rebuilt(ring, member)))
+    if (guard == GUARD_NONE && !(m->parked && is_being_rebuilt(ring, member)))
         guard = m->guard;
     if (guard != GUARD_NONE)
         return (struct wire_healing){.state = HEAL_STATE_HELD, .guard = guard};
-    if (m->standby)
+    if (m->parked)
         return (struct wire_healing){.state = HEAL_STATE_REBUILDING};
     return (struct wire_healing){.state = HEAL_STATE_COUNTDOWN,
                                  .left_ms =
@@ -102,15 +102,15 @@ static struct wire_healing judge(const struct ring *ring, const struct healing_v
 
     if (w->level < LEVEL_HEALING)
         return (struct wire_healing){0};
-    if (standby_in_maintenance(m, view->wall_ms))
+    if (parked_in_maintenance(m, view->wall_ms))
         return (struct wire_healing){.state = HEAL_STATE_MAINTENANCE,
                                      .guard = GUARD_MAINTENANCE,
                                      .left_ms = m->maintenance_ms - view->wall_ms};
-    if (m->standby == STANDBY_SPARE)
+    if (m->parked == PARKED_SPARE)
         return (struct wire_healing){.state = HEAL_STATE_SPARE};
     if (!seen->is_up)
         return judge_absent(ring, view, member);
-    if (!m->standby)
+    if (!m->parked)
         return (struct wire_healing){0};
     if (m->comeback == COMEBACK_NEVER || !w->heal_after_ms)
         return (struct wire_healing){.state = HEAL_STATE_OUT};
@@ -132,7 +132,7 @@ static void advise_on_guard(enum wire_heal_guard guard, struct words *t)
 static void describe_held(const struct wire_ring *w, uint32_t member, enum wire_heal_guard guard,
                           struct words *t)
 {
-    uint32_t p = w->members[member].guard_partition, n = standby_count_slots(w, member);
+    uint32_t p = w->members[member].guard_partition, n = parked_count_slots(w, member);
     const struct wire_row *row = p < w->n_partitions ? wire_ring_row(w, p) : NULL;
 
     SAY(t, "%u %s of %s %s not rebuilt, because %s", n, n == 1 ? "replica" : "replicas", t->name,
@@ -156,7 +156,7 @@ static void describe_out(const struct wire_member *m, bool is_up, struct words *
     SAY(t, "%s is up, but stays out because %s", t->name,
         m->comeback == COMEBACK_NEVER ? "it went out twice within a day" : guards[GUARD_OFF].text);
     ADVISE(t, "quoit admin weight %s %u puts it to use again", t->name,
-           m->standby_weight ? m->standby_weight : 1);
+           m->parked_weight ? m->parked_weight : 1);
 }
 
 static void describe_returning(const struct wire_member *m, uint64_t left_ms, struct words *t)
@@ -168,7 +168,7 @@ static void describe_returning(const struct wire_member *m, uint64_t left_ms, st
     else
         SAY(t, "once all nodes are up and have room, and no job is running");
     ADVISE(t, "quoit admin weight %s %u puts it to use now", t->name,
-           m->standby_weight ? m->standby_weight : 1);
+           m->parked_weight ? m->parked_weight : 1);
 }
 
 static void describe(const struct wire_ring *w, uint32_t member, bool is_up,

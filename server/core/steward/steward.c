@@ -5,7 +5,7 @@
 #include "proto/level.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/ring/voters.h"
 
 #include <stdarg.h>
@@ -99,7 +99,7 @@ int steward_round(struct steward *s, const struct ring *ring, const struct stewa
                                    .by = slice_str("steward"),
                                    .wall_ms = report->time_ms ? report->time_ms : wall_ms};
     for (size_t i = 0; i < w->n_members; i++) {
-        r.are_all_up &= up[i] || standby_is_idle(w, (uint32_t)i);
+        r.are_all_up &= up[i] || parked_is_idle(w, (uint32_t)i);
         can_take[i] = up[i] && !(report->is_unfit && report->is_unfit[i]);
     }
     for (size_t i = 0; i < w->n_buckets && rc == 0; i++)

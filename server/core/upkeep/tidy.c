@@ -45,7 +45,7 @@ bool tidy_awaits_rebuild(const struct worker *w, uint32_t partition)
     ring_lookup(w->ring, partition, &entry);
     for (uint32_t i = 0; entry.n_ready < entry.n_counted && i < ring->n_members; i++)
         if (ring_member_node(w->ring, i) == w->node)
-            return ring->members[i].standby == STANDBY_OUT;
+            return ring->members[i].parked == PARKED_OUT;
     return false;
 }
 

@@ -122,7 +122,7 @@ class Healing(moves.Moving):
     def wait_healed(self, node):
         wait_until(f"{node.name} has no replica", lambda: self.row(node)["slots"] == 0)
         self.wait_healthy()
-        equal((self.row(node)["standby"], self.row(node)["voter"]), ("out", False))
+        equal((self.row(node)["parked"], self.row(node)["voter"]), ("out", False))
         self.check_replicas()
 
     def check_replicas(self):
@@ -227,7 +227,7 @@ def a_node_that_returns_half_way_keeps_the_rest():
         t.check_replicas()
 
         t.admin(f"heal --after {DELAY_S}s")
-        wait_until("it is in use again", lambda: t.row(victim)["standby"] is None)
+        wait_until("it is in use again", lambda: t.row(victim)["parked"] is None)
         t.admin("heal --after 1h")
         t.wait_healthy()
         equal((t.slots(), t.row(victim)["healing"]), (before, None))

@@ -108,16 +108,16 @@ def a_spare_stays_empty_until_it_gets_a_weight():
         has(c.run("admin add n3 tag n3 eu --spare --yes"), "Done: add n3 as a spare, tag n3 eu.")
         c.settle()
         row = c.row("n3")
-        equal((row["standby"], row["slots"], row["voter"], row["tags"]),
+        equal((row["parked"], row["slots"], row["voter"], row["tags"]),
               ("spare", 0, False, ["eu"]))
         check(re.search(r"^n3 +spare ", c.run("admin status"), re.M), "it is not leaving")
-        equal([(n["standby"], n["leaving"], n["slots_after"])
+        equal([(n["parked"], n["leaving"], n["slots_after"])
                for n in c.told("admin balance --dry-run")["nodes"] if n["node"] == "n3"],
               [("spare", False, 0)])
         c.run("admin weight n3 1 --yes")
         c.settle()
         row = c.row("n3")
-        equal((row["standby"], row["healing"], row["slots"]), (None, None, c.n_partitions * 3 // 4))
+        equal((row["parked"], row["healing"], row["slots"]), (None, None, c.n_partitions * 3 // 4))
 
 
 def three_nodes_heal_once_they_get_a_spare():
@@ -165,7 +165,7 @@ def a_spare_replaces_a_dead_node_on_request():
         wait_until("all miss it", lambda: {c.status(i)["nodes_up"] for i in (0, 1, 3)} == {3})
         has(c.run("admin replace n2 n3 --yes"), "replace n2 by n3")
         c.wait_healthy([0, 1, 3])
-        equal({n["node"]: (n["slots"], n["standby"]) for n in c.status(0)["nodes"]},
+        equal({n["node"]: (n["slots"], n["parked"]) for n in c.status(0)["nodes"]},
               {name: (c.n_partitions, None) for name in ("n0", "n1", "n3")})
         equal(c.count("default", "k:"), 50)
 

@@ -294,7 +294,7 @@ def a_gap_never_looks_like_the_end(_):
             equal(db.status().verdict, "DEGRADED")
             equal(db.status().heal_after, timedelta(minutes=15))
             equal(db.status().round_trips, (), "without zones")
-            equal([(n.name, n.standby, n.healing.state, n.healing.guard)
+            equal([(n.name, n.parked, n.healing.state, n.healing.guard)
                    for n in db.status().nodes if n.healing], [("n2", None, "held", "few_nodes")])
             raises(quoit.Unavailable, "", db.put, "k", "v", consistency="all")
             db.put("gone", "v")

@@ -4,7 +4,7 @@
  * random belongs to the simulator.
  */
 #include "proto/level.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/tidy.h"
 #include "tests/unit/core/fill_scene.h"
@@ -372,7 +372,7 @@ static void a_node_that_is_out_keeps_its_old_copy_until_the_rebuild_ends(void **
 
     draft_begin(c, 0, &d);
     memcpy(members, d.wire.members, sizeof(members));
-    standby_begin(&members[s.from], STANDBY_OUT);
+    parked_begin(&members[s.from], PARKED_OUT);
     d.wire.members = members;
     d.wire.level = LEVEL_HEALING;
     draft_decide(c, &d);

@@ -58,9 +58,9 @@ static const struct wire_member *member(uint32_t n)
 static void assert_out_in(uint32_t n, uint64_t ms)
 {
     pass(&rig, ms - 1);
-    assert_int_equal(member(n)->standby, STANDBY_NONE);
+    assert_int_equal(member(n)->parked, PARKED_NONE);
     pass(&rig, SOON_MS);
-    assert_int_equal(member(n)->standby, STANDBY_OUT);
+    assert_int_equal(member(n)->parked, PARKED_OUT);
 }
 
 static void see(uint32_t at, uint32_t n, bool up)

@@ -7,7 +7,7 @@
 #include "server/core/placement/choose_replicas.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/ring/standby.h"
+#include "server/core/ring/parked.h"
 #include "server/core/self_healing/self_healing.h"
 
 #define MEMBERS 16u
@@ -82,7 +82,7 @@ static void form_with(const char *roles, const char *zones, uint32_t replicas)
             .tags = slice_str(roles[i] == 'e' ? "eu" : "us"),
             .weight = 1};
         if (roles[i] == 's')
-            standby_begin(&members[i], STANDBY_SPARE);
+            parked_begin(&members[i], PARKED_SPARE);
         revive(i, 0);
     }
     assert_int_equal(ring_form(&in, &arena, &first), 0);
@@ -171,7 +171,7 @@ static void heal(uint32_t member)
 {
     lose(member);
     assert_true(run_round());
-    assert_int_equal(w->members[member].standby, STANDBY_OUT);
+    assert_int_equal(w->members[member].parked, PARKED_OUT);
     finish_job();
 }
 
@@ -214,7 +214,7 @@ static void set(struct wire_heal_request request)
 
 static uint32_t n_slots(uint32_t member)
 {
-    return standby_count_slots(w, member);
+    return parked_count_slots(w, member);
 }
 
 static uint32_t n_steps_to(uint32_t member)
@@ -264,7 +264,7 @@ static void assert_held(uint32_t member, enum wire_heal_guard guard)
 {
     run_round();
     assert_int_equal(w->members[member].guard, guard);
-    assert_int_equal(w->members[member].standby, STANDBY_NONE);
+    assert_int_equal(w->members[member].parked, PARKED_NONE);
     assert_int_equal(w->n_steps, 0);
 }
 
@@ -306,7 +306,7 @@ static void a_spare_takes_all_and_the_member_comes_back_as_a_spare(void **state)
     assert_int_equal(w->members[3].weight, 1);
     revive(0, DELAY_MS);
     assert_true(run_round());
-    assert_int_equal(w->members[0].standby, STANDBY_SPARE);
+    assert_int_equal(w->members[0].parked, PARKED_SPARE);
     assert_null(ring_job(ring));
     heal(1);
     assert_int_equal(n_slots(0), Q);
@@ -359,7 +359,7 @@ static void a3_a_zone_that_is_down_holds_all(void **state)
     revive(1, 0);
     assert_int_equal(self_healing_round(ring, &view, &arena, &next), 1);
     decide(&next);
-    assert_int_equal(w->members[0].standby, STANDBY_NONE);
+    assert_int_equal(w->members[0].parked, PARKED_NONE);
     assert_int_equal(w->members[0].maintenance_ms, view.wall_ms); /* its delay starts again */
     view.wall_ms += DELAY_MS;
     heal(0);
@@ -376,7 +376,7 @@ static void a3_no_zone_gets_a_second_replica(void **state)
     revive(6, 0);
     heal(4);
     assert_int_equal(n_slots(6), Q);
-    assert_int_equal(w->members[5].standby, STANDBY_SPARE);
+    assert_int_equal(w->members[5].parked, PARKED_SPARE);
 }
 
 static void a3_a_region_that_is_down_holds_all(void **state)
@@ -733,7 +733,7 @@ static void it_stands_in_for_a_second_dead_member(void **state)
     revive(0, DELAY_MS);
     heal(1);
     assert_int_equal(n_slots(0), Q);
-    assert_int_equal(w->members[0].standby, STANDBY_NONE);
+    assert_int_equal(w->members[0].parked, PARKED_NONE);
     assert_int_equal(w->members[1].comeback, COMEBACK_SHARE);
 }
 
@@ -797,7 +797,7 @@ static void it_takes_its_share_back_after_the_delay_but_not_twice_a_day(void **s
     assert_false(run_round());
     assert_status("twice within a day: quoit admin weight n0 1", 0);
     commit(about(PLAN_CHANGE_WEIGHT, 0, 1));
-    assert_int_equal(w->members[0].standby, STANDBY_NONE);
+    assert_int_equal(w->members[0].parked, PARKED_NONE);
 }
 
 #define CASE(f) cmocka_unit_test_teardown(f, end)

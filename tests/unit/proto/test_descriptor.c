@@ -278,7 +278,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__peer__report_reply__descriptor, {"seal_ms", 1});
     ASSERT_NUMBERS(quoit__member__descriptor, {"id", 1}, {"name", 2}, {"client_address", 3},
                    {"peer_address", 4}, {"zone", 5}, {"weight", 6}, {"tags", 7}, {"is_only", 8},
-                   {"standby", 9}, {"standby_weight", 10}, {"comeback", 11}, {"out_ms", 12},
+                   {"parked", 9}, {"parked_weight", 10}, {"comeback", 11}, {"out_ms", 12},
                    {"maintenance_ms", 13}, {"guard", 14}, {"guard_partition", 15});
     ASSERT_NUMBERS(
         quoit__peer__message__descriptor, {"id", 1}, {"deadline_ms", 2}, {"hlc", 3},

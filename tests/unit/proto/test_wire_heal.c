@@ -90,7 +90,7 @@ static void a_result_and_a_report_arrive(void **state)
                                  .name = n1,
                                  .client_address = slice_str("c:1"),
                                  .peer_address = slice_str("p:1"),
-                                 .standby = STANDBY_OUT,
+                                 .parked = PARKED_OUT,
                                  .maintenance_ms = 7};
     struct wire_response result = {
         .id = 1, .type = RESULT_HEAL, .u.heal = {3, 1000, 5, &member, 1}};
@@ -100,7 +100,7 @@ static void a_result_and_a_report_arrive(void **state)
     assert_int_equal(wire_response_pack(&result, fresh()), 0);
     assert_int_equal(wire_response_unpack(body(), &arena, &result), 0);
     assert_int_equal(result.u.heal.heal_after_ms, 1000);
-    assert_int_equal(result.u.heal.members[0].standby, STANDBY_OUT);
+    assert_int_equal(result.u.heal.members[0].parked, PARKED_OUT);
     assert_int_equal(result.u.heal.members[0].maintenance_ms, 7);
     assert_int_equal(wire_peer_pack(&report, fresh()), 0);
     assert_int_equal(wire_peer_unpack(body(), &arena, &report), 0);

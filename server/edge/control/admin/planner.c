@@ -178,9 +178,9 @@ static int take_newcomer(struct work *w, struct slice text, uint32_t weight,
         rc = refuse_name(w, text, "is the name of several nodes that wait to be added: give an id");
     else if (!find_member(w, text) || find_member(w, text) == lost)
         rc = refuse_missing(w, text);
-    else if (find_member(w, text)->standby)
-        rc = refuse_name(
-            w, text, "is a member on standby: `quoit admin weight` with its name puts it to use");
+    else if (find_member(w, text)->parked)
+        rc = refuse_name(w, text,
+                         "is a parked member: `quoit admin weight` with its name puts it to use");
     else if (lost)
         rc = refuse_name(w, text,
                          "is a member already: `quoit admin remove` the lost node, and all members "
@@ -227,7 +227,7 @@ static bool take_spare(struct work *w, struct slice by, const struct wire_member
     const struct wire_member *spare = find_member(w, by);
     struct plan_change *to = &w->changes[w->in.n_changes];
 
-    if (!spare || spare == lost || spare->standby != STANDBY_SPARE)
+    if (!spare || spare == lost || spare->parked != PARKED_SPARE)
         return false;
     to[0] = (struct plan_change){.kind = PLAN_CHANGE_REMOVE, .id = lost->id};
     to[1] =

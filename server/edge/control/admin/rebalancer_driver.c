@@ -304,7 +304,7 @@ static void log_countdown(const struct rebalancer_driver *j, const struct wire_i
     const struct wire_ring *ring = ring_wire(j->cluster->decided);
     const struct wire_member *m = &ring->members[ring_member_of(j->cluster->decided, id)];
 
-    if (ring->heal_after_ms && !m->standby && ring->n_members > VOTERS_THREE_FROM)
+    if (ring->heal_after_ms && !m->parked && ring->n_members > VOTERS_THREE_FROM)
         log_info(&j->cluster->node->log, "self-healing starts its countdown for a member",
                  "node=%s after_ms=%" PRIu64, LOG_SLICE(m->name), ring->heal_after_ms);
 }

@@ -7,8 +7,8 @@
  */
 #include "server/edge/control/usage/load.h"
 #include "server/core/membership/verdict.h"
+#include "server/core/ring/parked.h"
 #include "server/core/ring/ring.h"
-#include "server/core/ring/standby.h"
 #include "server/edge/control/usage/index_stats.h"
 #include "server/edge/control/usage/traffic.h"
 #include "server/edge/control/usage/usage_tracker.h"
@@ -272,7 +272,7 @@ static void look_at_lag(struct load *l, const struct cluster *c)
         if (node >= LIMIT_NODES_MAX ||
             (membership_driver_view(&c->membership, node, &view) && verdict_is_up(view.state) &&
              !(view.load.flags & misses_writes)) ||
-            standby_is_idle(ring_wire(c->ring), i))
+            parked_is_idle(ring_wire(c->ring), i))
             continue;
         since_ms[node] = l->lags_since_ms[node] ? l->lags_since_ms[node] : loop_now_ms(c->loop);
     }

@@ -20,7 +20,7 @@ function stateOf(node, filling, slow) {
   if (node.load?.clock_off) return ['warn', 'clock off'];
   if (node.load?.behind) return ['warn', 'behind'];
   if (slow.has(node.node)) return ['warn', 'slow'];
-  if (node.standby) return ['plain', node.standby];
+  if (node.parked) return ['plain', node.parked];
   return node.slots_joining || filling.has(node.node) ? ['busy', 'filling'] : ['good', 'up'];
 }
 

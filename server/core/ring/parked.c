@@ -1,25 +1,25 @@
-/* standby: see standby.h. */
-#include "server/core/ring/standby.h"
+/* parked: see parked.h. */
+#include "server/core/ring/parked.h"
 
 #include "proto/level.h"
 
-void standby_begin(struct wire_member *member, enum wire_standby standby)
+void parked_begin(struct wire_member *member, enum wire_parked parked)
 {
-    member->standby_weight = wire_member_weight(member);
+    member->parked_weight = wire_member_weight(member);
     member->weight = 0;
-    member->standby = standby;
+    member->parked = parked;
     member->comeback = COMEBACK_SHARE;
 }
 
-void standby_end(struct wire_member *member)
+void parked_end(struct wire_member *member)
 {
     member->weight = wire_member_weight(member);
-    member->standby_weight = 0;
-    member->standby = STANDBY_NONE;
+    member->parked_weight = 0;
+    member->parked = PARKED_NONE;
     member->comeback = COMEBACK_SHARE;
 }
 
-uint32_t standby_count_slots(const struct wire_ring *ring, uint32_t member)
+uint32_t parked_count_slots(const struct wire_ring *ring, uint32_t member)
 {
     uint32_t n = 0;
 
@@ -28,17 +28,17 @@ uint32_t standby_count_slots(const struct wire_ring *ring, uint32_t member)
     return n;
 }
 
-bool standby_is_sound(const struct wire_ring *ring)
+bool parked_is_sound(const struct wire_ring *ring)
 {
     bool needs_level = ring->heal_after_ms != 0;
 
     for (size_t i = 0; i < ring->n_members; i++) {
         const struct wire_member *m = &ring->members[i];
 
-        if (m->standby > STANDBY_OUT || m->comeback > COMEBACK_NEVER || m->guard > GUARD_LAST ||
-            (m->standby ? m->weight : m->standby_weight) != 0)
+        if (m->parked > PARKED_OUT || m->comeback > COMEBACK_NEVER || m->guard > GUARD_LAST ||
+            (m->parked ? m->weight : m->parked_weight) != 0)
             return false;
-        needs_level |= m->standby || m->out_ms || m->maintenance_ms || m->guard;
+        needs_level |= m->parked || m->out_ms || m->maintenance_ms || m->guard;
     }
     for (size_t i = 0; i < ring->n_jobs; i++) {
         if (ring->jobs[i].replan > (ring->jobs[i].is_healing ? REPLAN_SHARES : REPLAN_NONE))
