@@ -142,6 +142,7 @@ int exit_of_code(int code)
         return CLI_NO_QUORUM;
     case QUOIT_ERR_REFUSED:
     case QUOIT_ERR_ARCHIVED:
+    case QUOIT_ERR_STANDBY:
     case QUOIT_ERR_STALE_PLAN:
     case QUOIT_ERR_LEVEL:
     case QUOIT_ERR_LEVEL_LOW:
@@ -310,6 +311,7 @@ int report_result(const struct cli *cli, const char *what, struct slice key,
             head);
         break;
     case QUOIT_ERR_ARCHIVED:
+    case QUOIT_ERR_STANDBY:
     case QUOIT_ERR_NOT_JSON:
     case QUOIT_ERR_WRONG_TYPE:
     case QUOIT_ERR_OVERFLOW:

@@ -318,6 +318,14 @@ int quoit_limit_set(struct quoit *q, const struct quoit_limit *limit, uint32_t f
         q, quoit_limit_set_async(q, limit, fields, told, options, handle_on_waited, NULL), ret);
 }
 
+int quoit_standby(struct quoit *q, const struct quoit_standby_request *request,
+                  struct quoit_standbys *told, const struct quoit_options *options,
+                  struct quoit_result *ret)
+{
+    return handle_wait_for(
+        q, quoit_standby_async(q, request, told, options, handle_on_waited, NULL), ret);
+}
+
 int quoit_fence(struct quoit *q, const struct quoit_fence_request *request,
                 struct quoit_fence *told, const struct quoit_options *options,
                 struct quoit_result *ret)

@@ -174,6 +174,8 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         return told ? tenants_fill(&res->u.limits, handle_arena_for(q, res), told) : 0;
     case RESULT_FENCE:
         return told ? fences_fill(&res->u.fence, told) : 0;
+    case RESULT_STANDBY:
+        return told ? fences_fill_standbys(&res->u.standby, handle_arena_for(q, res), told) : 0;
     case RESULT_HEAL:
         return told ? heal_settings_fill(&res->u.heal, handle_arena_for(q, res), told) : 0;
     case RESULT_TRASH:

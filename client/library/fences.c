@@ -5,8 +5,11 @@
 
 #include "client/library/handle.h"
 #include "proto/results/sized.h"
+#include "proto/results/status.h"
 
-static_assert((int)QUOIT_FENCE_FORGET == FENCE_FORGET, "the orders are those of the wire");
+static_assert((int)QUOIT_FENCE_FORGET == FENCE_FORGET && (int)QUOIT_STANDBY_NOTE == STANDBY_NOTE &&
+                  (int)QUOIT_STANDBY_PROMOTED == STANDBY_PROMOTED,
+              "the orders and states are those of the wire");
 
 int fences_fill(const struct wire_fence_result *from, struct quoit_fence *theirs)
 {
@@ -44,4 +47,54 @@ int quoit_fence_async(struct quoit *q, const struct quoit_fence_request *request
 void quoit_set_live_only(struct quoit *q, bool is_on)
 {
     q->session.common_flags = is_on ? SESSION_LIVE_ONLY : 0;
+}
+
+int fences_fill_standbys(const struct wire_standby_result *from, struct arena *arena,
+                         struct quoit_standbys *theirs)
+{
+    bool ok = true;
+    struct quoit_standbys ours = {.epoch = from->epoch, .n = from->n_standbys};
+
+    ours.list = status_standbys(arena, from->standbys, ours.n, &ok);
+    if (ok)
+        sized_write(theirs, &ours, sizeof(ours));
+    return ok ? 0 : -ERR_NO_MEMORY;
+}
+
+int quoit_standby_async(struct quoit *q, const struct quoit_standby_request *request,
+                        struct quoit_standbys *told, const struct quoit_options *options,
+                        quoit_callback callback, void *ctx)
+{
+    struct wire_standby_target targets[LIMIT_BUCKETS_MAX] = {0};
+    struct wire_standby_request asked;
+    struct wire_request req = {.op = OP_STANDBY, .u.standby = &asked};
+    struct quoit_standby_request r;
+
+    if (!request || !sized_valid(request) || !sized_read(&r, sizeof(r), request) ||
+        (told && !sized_valid(told)) || r.n_targets > (r.targets ? LIMIT_BUCKETS_MAX : 0)) {
+        q->wrong = WIRE_MALFORMED "a standby's struct has a wrong size, or too many targets";
+        return -ERR_BAD_REQUEST;
+    }
+    for (size_t i = 0; i < r.n_targets; i++) {
+        const struct quoit_standby_target *t = &r.targets[i];
+
+        targets[i] = (struct wire_standby_target){.bucket = t->bucket ? bucket_plain_id(t->bucket)
+                                                                      : BUCKET_DEFAULT,
+                                                  .prefix = slice_of(t->prefix.data, t->prefix.len),
+                                                  .generation = t->generation,
+                                                  .caught_up_age_ms = t->caught_up_age_ms,
+                                                  .complete_age_ms = t->complete_age_ms};
+    }
+    asked = (struct wire_standby_request){.order = (enum wire_standby_order)r.order,
+                                          .state = (enum wire_standby_state)r.state,
+                                          .targets = targets,
+                                          .n_targets = r.n_targets,
+                                          .peer = r.peer,
+                                          .mirror = r.mirror};
+    return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
+}
+
+void quoit_set_mirror(struct quoit *q, uint64_t mirror)
+{
+    q->session.mirror = mirror;
 }

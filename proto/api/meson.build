@@ -7,7 +7,7 @@ topic_headers = files(
   'quoit_api/many.h', 'quoit_api/partitions.h', 'quoit_api/requests.h', 'quoit_api/scans.h',
   'quoit_api/select.h', 'quoit_api/spread.h', 'quoit_api/status.h', 'quoit_api/tenants.h',
   'quoit_api/barrier.h', 'quoit_api/compaction.h',
-  'quoit_api/execute.h', 'quoit_api/fences.h',
+  'quoit_api/execute.h', 'quoit_api/fences.h', 'quoit_api/standby.h',
   'quoit_api/healing.h', 'quoit_api/patches.h',
   'quoit_api/trash.h',
   'quoit_api/transactions.h', 'quoit_api/users.h', 'quoit_api/watch.h')

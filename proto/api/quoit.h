@@ -113,6 +113,7 @@ extern "C" {
 #include "quoit_api/healing.h"
 #include "quoit_api/trash.h"
 #include "quoit_api/fences.h"
+#include "quoit_api/standby.h"
 #include "quoit_api/compaction.h"
 #include "quoit_api/indexes.h"
 #include "quoit_api/tenants.h"

@@ -67,7 +67,8 @@
     X(SWITCHED, 46, false, "the bucket was cut over to its copy: look the name up again")          \
     X(WRONG_TYPE, 47, false, "the key holds a hash or set: use a Redis client, or scan the key")   \
     X(NOT_JSON, 48, false, "the stored value is not JSON; nothing was written")                    \
-    X(ARCHIVED, 49, false, "the period is archived: its records are stored outside the cluster")
+    X(ARCHIVED, 49, false, "the period is archived: its records are stored outside the cluster")   \
+    X(STANDBY, 50, false, "a standby accepts only the writes of its current mirror")
 
 enum err {
     ERR_OK = 0,

@@ -158,8 +158,10 @@
 /* The grace period of a drop. To keep data for more than a year, use a backup. */
 #define LIMIT_TRASH_MS_MIN 1000u
 #define LIMIT_TRASH_MS (366ull * 24 * 3600 * 1000)
-/* Write fences at one time: one for each bucket. Every write searches them while there are any. */
-#define LIMIT_FENCES_MAX LIMIT_BUCKETS_MAX
+/* Write fences at one time: one for each bucket, and as many for tenants and archives. */
+#define LIMIT_FENCES_MAX (2u * LIMIT_BUCKETS_MAX)
+/* Time between a mirror's reports of its lag. Each makes a ring. */
+#define LIMIT_MIRROR_REPORT_MS 15000u
 /* Ranges of archived periods in the whole cluster. Each adds 20 bytes to the ring. */
 #define LIMIT_ARCHIVE_MARKS_MAX 4096u
 /* Steps of one job: one for every slot. */

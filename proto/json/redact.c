@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_REDIS_DATABASES,
+static_assert(PROBLEM_LAST == PROBLEM_MIRROR_LAG,
               "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */
@@ -19,6 +19,7 @@ static const char *const without_bounds[PROBLEM_LAST + 1] = {
     [PROBLEM_OVERDUE] = "periods of a time bucket are past their retention",
     [PROBLEM_UNSPLIT] = "a partition is too large or too busy, and cannot be split",
     [PROBLEM_FENCE] = "keys are behind a write fence, and refuse writes",
+    [PROBLEM_MIRROR_LAG] = "a standby is behind its source",
     [PROBLEM_QUOTA] = "a quota is full: writes that store bytes are refused",
     [PROBLEM_QUOTA_FORECAST] = "a quota will be full within 14 days",
 };

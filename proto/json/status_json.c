@@ -21,7 +21,8 @@ static const char *const problem_words[] = {
     "index_paused", "quota",         "capacity",       "healing",
     "parked",       "gap",           "compaction",     "regions",
     "slow",         "disk_forecast", "quota_forecast", "size_skew",
-    "fence",        "backup_old",    "redis_refused",  "redis_databases"};
+    "fence",        "backup_old",    "redis_refused",  "redis_databases",
+    "mirror_lag"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {
@@ -133,7 +134,7 @@ bool status_is_note(const struct quoit_problem *p)
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
            p->kind == PROBLEM_PARKED ||
-           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_REDIS_DATABASES);
+           (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_MIRROR_LAG);
 }
 
 static uint64_t scaled(uint64_t n, const struct quoit_status *s)

@@ -359,7 +359,33 @@ static int fill_healing(const struct wire_status_result *from, struct arena *are
     to->heal_after_ms = from->heal_after_ms;
     to->trash_ms = from->trash_ms;
     to->n_trashed = from->n_trashed;
+    to->standbys = status_standbys(arena, from->standbys, from->n_standbys, &ok);
+    to->n_standbys = from->n_standbys;
     return ok ? 0 : -ERR_NO_MEMORY;
+}
+
+const struct quoit_standby *const *
+status_standbys(struct arena *arena, const struct wire_write_fence *from, size_t n, bool *ok)
+{
+    const struct quoit_standby **list = arena_alloc(arena, (n + 1) * sizeof(*list));
+    struct quoit_standby *all = arena_alloc(arena, (n + 1) * sizeof(*all));
+
+    *ok &= list && all;
+    for (size_t i = 0; list && all && i < n; i++) {
+        all[i] = (struct quoit_standby){.bucket = from[i].bucket,
+                                        .prefix = status_bytes(arena, from[i].prefix, ok),
+                                        .state = (enum quoit_standby_state)from[i].state,
+                                        .is_confirmed = from[i].is_confirmed,
+                                        .generation = from[i].generation,
+                                        .since = from[i].since,
+                                        .peer = from[i].peer,
+                                        .mirror = from[i].mirror,
+                                        .reported_ms = from[i].reported_ms,
+                                        .caught_up_ms = from[i].caught_up_ms,
+                                        .complete_ms = from[i].complete_ms};
+        list[i] = &all[i];
+    }
+    return list;
 }
 
 struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *from)

@@ -17,6 +17,8 @@ const char *const *status_texts(struct arena *arena, const struct slice *from, s
 struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from, bool *ok);
 const struct quoit_region_loss *const *
 status_region_losses(struct arena *arena, const struct wire_region_loss *from, size_t n, bool *ok);
+const struct quoit_standby *const *
+status_standbys(struct arena *arena, const struct wire_write_fence *from, size_t n, bool *ok);
 /* With the default in the place of a budget of 0. */
 struct quoit_auto_balance status_auto_balance(const struct wire_auto_balance *from);
 /* NULL for a bucket on the shared ring. */

@@ -60,6 +60,8 @@ enum op_access {
     X(INDEX, "index", INDEX, ADMIN, DEFINITIONS, QUERIES, req->u.index->order != INDEX_LIST)       \
     X(LIMITS, "limits", LIMITS, ADMIN, DEFINITIONS, LIMITS, req->u.limits->order != LIMITS_LIST)   \
     X(FENCE, "fence", FENCE, ADMIN, NO_RECORD, FENCES, true)                                       \
+    X(STANDBY, "standby", STANDBY, ADMIN, NO_RECORD, FENCES,                                       \
+      req->u.standby->order != STANDBY_LIST)                                                       \
     X(HEAL, "heal", HEAL, ADMIN, NO_RECORD, HEALING, req->u.heal->order != HEAL_LOOK)              \
     X(BARRIER, "barrier", BARRIER, WORKER, DEFINITIONS, BARRIERS, false)                           \
     X(TRASH, "trash", TRASH, ADMIN, DEFINITIONS, TRASH, req->u.trash->order != TRASH_LIST)         \

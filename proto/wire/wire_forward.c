@@ -19,6 +19,8 @@
  * With IF_AT_LEAST, that number stands in the place of if_version's hlc. The reply of a step has
  * three more numbers in front of its value: the intent's hlc and actor, and time_ms.
  *
+ * From level 6 on, bit 7 of the kind says that a mirror's id (u64) precedes the key.
+ *
  * Whether the fields go with the kind is not checked again: the node that took the client's request
  * has done that.
  */
@@ -37,6 +39,7 @@
 #define LEAD_WAITS 8u
 #define LEAD_VOUCHED 16u
 #define LEAD_ANY_TYPE 32u
+#define KIND_OF_MIRROR 128u
 
 #define REPLY_DONE 1u
 #define REPLY_EXISTED 2u
@@ -55,15 +58,15 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
                      (u->life.forever ? LEAD_FOREVER : 0) | (u->waits ? LEAD_WAITS : 0) |
                      (u->is_vouched ? LEAD_VOUCHED : 0) | (u->any_type ? LEAD_ANY_TYPE : 0) |
                      type_bits(u->type);
-    size_t len =
-        HEAD_BYTES + LEAD_BYTES + key_bytes(&lead->key) + u->if_value.len + lead->value.len;
+    size_t len = HEAD_BYTES + LEAD_BYTES + key_bytes(&lead->key) + u->if_value.len +
+                 lead->value.len + (lead->mirror ? sizeof(lead->mirror) : 0);
     uint8_t *to;
     int r = put_frame(out, len, &to);
 
     if (r < 0)
         return r;
     to = put_head(to, msg, FORM_LEAD, flags, lead->level);
-    *to++ = u->kind;
+    *to++ = (uint8_t)(u->kind | (lead->mirror ? KIND_OF_MIRROR : 0));
     *to++ = u->condition;
     to = put_u32(to, (uint32_t)u->if_value.len);
     to = put_u64(to, (uint64_t)u->amount);
@@ -72,6 +75,8 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     to = put_u64(put_u64(put_u64(to, u->life.ttl_ms), u->life.expires_ms), lead->until);
     to = put_u64(put_u64(to, lead->attempt.id), lead->attempt.mark);
     to = put_u64(put_u64(to, lead->attempt.doubt_first), lead->attempt.doubt_last);
+    if (lead->mirror)
+        to = put_u64(to, lead->mirror);
     put_bytes(put_bytes(put_key(to, &lead->key), u->if_value), lead->value);
     return 0;
 }
@@ -171,6 +176,11 @@ int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsi
     lead->attempt.mark = take_u64(&from);
     lead->attempt.doubt_first = take_u64(&from);
     lead->attempt.doubt_last = take_u64(&from);
+    lead->mirror = 0;
+    if (u->kind & KIND_OF_MIRROR && (size_t)(end - from) >= sizeof(lead->mirror))
+        lead->mirror = take_u64(&from);
+    if (lead->mirror) /* or the kind stays unknown */
+        u->kind = (uint8_t)(u->kind - KIND_OF_MIRROR);
     if (take_key(&from, end, &lead->key) < 0 || (size_t)(end - from) < if_len)
         return -ERR_BAD_REQUEST;
     u->if_value = bytes_between(from, from + if_len);

@@ -54,7 +54,8 @@ struct wire_lead {
     struct slice value;
     struct wire_update update;
     struct wire_attempt attempt;
-    uint64_t until; /* as in wire_request */
+    uint64_t until;  /* as in wire_request */
+    uint64_t mirror; /* the same */
     enum wire_level level;
 };
 

@@ -245,6 +245,7 @@ struct session_slot;
 
 struct session {
     uint32_t common_flags; /* SESSION_LIVE_ONLY, if all requests have it */
+    uint64_t mirror;       /* of the requests that are submitted from now on */
     struct session_config config;
     struct pool pool;
     struct route *route;

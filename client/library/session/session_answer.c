@@ -508,6 +508,8 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
         s->epoch_seen = res->u.limits.epoch;
     if (r->wire.op == OP_TRASH && res->u.trash.epoch > s->epoch_seen)
         s->epoch_seen = res->u.trash.epoch;
+    if (r->wire.op == OP_STANDBY && res->u.standby.epoch > s->epoch_seen)
+        s->epoch_seen = res->u.standby.epoch;
     if (r->wire.op == OP_FENCE && res->u.fence.epoch > s->epoch_seen)
         s->epoch_seen = res->u.fence.epoch;
     if (r->wire.op == OP_HEAL && res->u.heal.epoch > s->epoch_seen)

@@ -63,7 +63,7 @@ uint32_t slot_told_ms(const struct session_slot *r, uint64_t now_ms)
 static uint64_t epoch_to_send(const struct session *s, const struct session_slot *r)
 {
     if (r->wire.key.bucket > BUCKET_DEFAULT || r->wire.op == OP_PLAN || r->wire.op == OP_TXN ||
-        op_table[r->wire.op].access == OP_DEFINITIONS)
+        r->wire.mirror || op_table[r->wire.op].access == OP_DEFINITIONS)
         return s->epoch_seen;
     return s->route ? route_ring(s->route)->epoch : 0;
 }

@@ -67,7 +67,8 @@ enum quoit_error {
     QUOIT_ERR_SWITCHED = 46,   /* the bucket's name has passed to a copy: look it up again */
     QUOIT_ERR_WRONG_TYPE = 47, /* the key holds a hash or set, and the call needs a string */
     QUOIT_ERR_NOT_JSON = 48,   /* patch: the stored value is not JSON */
-    QUOIT_ERR_ARCHIVED = 49    /* the period is archived: see QUOIT_LIVE_ONLY */
+    QUOIT_ERR_ARCHIVED = 49,   /* the period is archived: see QUOIT_LIVE_ONLY */
+    QUOIT_ERR_STANDBY = 50     /* a standby accepts only the writes of its current mirror */
 };
 
 /* Name ("NO_QUORUM", "NOT_FOUND") and description of a return code, in static storage. The positive

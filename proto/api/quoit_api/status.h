@@ -237,6 +237,8 @@ struct quoit_status {
     uint64_t backup_ms; /* when the oldest of the buckets' last backups began; 0: none had one */
     uint64_t trash_ms;  /* the grace period of drops; 0: the trash is off */
     uint32_t n_trashed; /* drops that can be undone */
+    const struct quoit_standby *const *standbys; /* standby.h; promoted ones too */
+    size_t n_standbys;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -52,6 +52,9 @@ struct quoit_watch_how {
     /* From 1: follow this replica of each partition, and no other; it fails while that is down. One
      * watch for each replica sees every write that any of them stores. 0: any replica. */
     uint32_t replica;
+    /* Not 0, with a token or `initial`: return without waiting for the partitions, and let
+     * quoit_watch_next report TOO_OLD. Uses the ring that the handle has. Since 0.4.0. */
+    uint64_t lazy;
 };
 
 struct quoit_watch;
@@ -102,6 +105,9 @@ QUOIT_API void quoit_watch_sync(struct quoit_watch *watch);
  * carries (see n_remembered). It is not encrypted, and contains partition bounds. A resumed
  * initial listing starts over in the partitions that it had not finished, normally 16 at most. */
 QUOIT_API const char *quoit_watch_token(struct quoit_watch *watch);
+/* The time, in ms since 1970, up to which every write has been given; 0: a listing is unfinished.
+ * Since 0.4.0. */
+QUOIT_API uint64_t quoit_watch_complete_ms(const struct quoit_watch *watch);
 
 /* How far the catch-up has got: n_records, n_partitions, n_done, and the gaps of the partitions
  * that fail at present, with their text. Sends no request. As quoit_iter_progress, but without

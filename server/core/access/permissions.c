@@ -185,6 +185,10 @@ struct need permissions_needed(const struct wire_request *req)
                              .rights = RIGHT_ADMIN,
                              .bucket = req->u.fence->keys.bucket,
                              .what = "fencing or archiving keys"};
+    case OP_STANDBY:
+        return req->u.standby->order != STANDBY_LIST
+                   ? of_cluster(RIGHT_ADMIN, "changing a standby")
+                   : of_cluster(RIGHT_MONITOR, "listing standbys");
     case OP_HEAL:
         return req->u.heal->order != HEAL_LOOK ? of_cluster(RIGHT_ADMIN, "changing self-healing")
                                                : of_cluster(RIGHT_MONITOR, "viewing self-healing");

@@ -25,6 +25,7 @@ struct partitions_edit {
     const bool *up;   /* per member: those that are up get new slots first; NULL: all are */
     uint64_t wall_ms; /* since 1970: for the periods of time buckets */
     struct slice by;  /* the requester of a drop, for the trash; borrowed */
+    uint64_t mirror;  /* that requester's id, if it is a mirror */
     char why[CUTS_WHY_BYTES];
 };
 

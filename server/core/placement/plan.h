@@ -88,6 +88,7 @@ struct plan_input {
     bool keeps_shares;         /* without a change or an edit: only carry on pins and merges */
     bool is_by_operator;       /* somebody confirms it, so it may start to use regions */
     struct slice by;           /* that operator, for the trash; borrowed by the plan */
+    uint64_t mirror;           /* as in wire_request */
 };
 
 enum plan_step_kind {

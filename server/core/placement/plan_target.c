@@ -329,8 +329,8 @@ static uint32_t *read_ring(struct plan_work *w)
 }
 
 /* Enters newcomers in the slots of the members that they replace. Returns true if the table must be
- * claimed: the request has another kind of change, or no change at all, or it replaces a member on
- * parked, whose slots the others have taken. */
+ * claimed: the request has another kind of change, or no change at all, or it replaces a parked
+ * member, whose slots the others have taken. */
 static bool replace_in(struct plan_work *w, uint32_t *table, uint32_t n_columns)
 {
     size_t n_flat = (size_t)w->ring->n_partitions * n_columns;

@@ -128,20 +128,21 @@ struct rebalancer_order_held {
     uint64_t epoch;    /* COMMIT, LEVEL, ACCESS: of the proposed ring; 0: none yet */
     struct buf ring;   /* COMMIT, ACCESS: the ring to propose, packed */
     struct buf text;
-    struct wire_bucket_request bucket; /* BUCKET; what it points to lies in `text` */
-    uint32_t bucket_id;                /* BUCKET: the one that the last proposal concerns */
-    struct wire_index_request index;   /* INDEX; what it points to lies in `text` */
-    uint32_t index_id;                 /* INDEX: the one that the last proposal ends; 0: none */
-    struct wire_limits_request limits; /* TENANT; what it points to lies in `text` */
-    struct wire_fence_request fence;   /* FENCE; the same */
-    struct wire_heal_request heal;     /* HEAL; the same. It came at begun_ms */
-    struct wire_trash_request trash;   /* TRASH; the same */
-    const struct access_order *access; /* ACCESS; borrowed */
-    uint64_t access_changes;           /* ACCESS: in the ring before the first proposal in doubt */
-    bool is_unknown;                   /* an attempt may yet be decided */
-    bool has_looked;                   /* the register has been read since the order came */
-    bool at_once;                      /* COMMIT: its ring has no new job */
-    bool drops;                        /* the proposed ring begins a drop */
+    struct wire_bucket_request bucket;   /* BUCKET; what it points to lies in `text` */
+    uint32_t bucket_id;                  /* BUCKET: the one that the last proposal concerns */
+    struct wire_index_request index;     /* INDEX; what it points to lies in `text` */
+    uint32_t index_id;                   /* INDEX: the one that the last proposal ends; 0: none */
+    struct wire_limits_request limits;   /* TENANT; what it points to lies in `text` */
+    struct wire_fence_request fence;     /* FENCE; the same */
+    struct wire_standby_request standby; /* STANDBY; the same */
+    struct wire_heal_request heal;       /* HEAL; the same. It came at begun_ms */
+    struct wire_trash_request trash;     /* TRASH; the same */
+    const struct access_order *access;   /* ACCESS; borrowed */
+    uint64_t access_changes; /* ACCESS: in the ring before the first proposal in doubt */
+    bool is_unknown;         /* an attempt may yet be decided */
+    bool has_looked;         /* the register has been read since the order came */
+    bool at_once;            /* COMMIT: its ring has no new job */
+    bool drops;              /* the proposed ring begins a drop */
     char asked[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1]; /* for the history */
     char why[LIMIT_ERROR_TEXT_BYTES];
 };
@@ -167,8 +168,9 @@ struct rebalancer_raise {
 struct rebalancer_opening {
     struct wire_reached all; /* the epoch waited for (0: none), and the highest times reported */
     bool has_answered[LIMIT_MEMBERS_MAX];
-    uint64_t ask_ms;  /* when those that have not are asked again */
-    uint32_t n_asked; /* members that this round of asking has passed */
+    uint64_t ask_ms;    /* when those that have not are asked again */
+    uint32_t n_asked;   /* members that this round of asking has passed */
+    uint64_t clocks_ms; /* when all clocks have passed the writes of replaced mirrors */
 };
 
 /* The last PEER_REACH that this node got. */

@@ -243,6 +243,7 @@ static bool is_obeyed(const struct rebalancer_order_held *o, const struct wire_j
     case ORDER_INDEX:
     case ORDER_TENANT:
     case ORDER_FENCE:
+    case ORDER_STANDBY:
     case ORDER_HEAL:
     case ORDER_TRASH:
         break;

@@ -285,6 +285,7 @@ static int admit(struct worker *w, const struct wire_request *req, uint64_t wait
     op->begun_ms = w->now_ms;
     op->deadline_ms = w->now_ms + ms - waited_ms;
     op->seen = req->hlc;
+    op->mirror = req->mirror;
     op->until = req->until ? req->until : UINT64_MAX;
     op->key.bucket = req->key.bucket;
     op->ttl_ms = 0;

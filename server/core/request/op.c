@@ -202,6 +202,7 @@ struct op *op_new_get(struct worker *w, uint64_t id, uint64_t deadline_ms)
     op->placed_epoch = ring_epoch(w->ring);
     op->epoch_round = 0;
     op->heeds_marks = false;
+    op->mirror = 0;
     op->entry.n_slots = 0;
     return op;
 }

@@ -249,7 +249,7 @@ struct op {
     uint32_t partition;
     uint64_t token;
     uint64_t placed_epoch; /* of the ring that these two are from; set only with op_is_own */
-    uint64_t epoch_round;  /* of epoch_read.h that it needs; 0: none yet. Only in own buckets */
+    uint64_t epoch_round;  /* of epoch_read.h that it needs; 0: none. Own buckets and mirrors */
     struct ring_entry entry;
     struct op_slot slots[LIMIT_SLOTS_MAX];
     struct key key;
@@ -264,6 +264,7 @@ struct op {
     bool have_state;    /* get: `state` holds the newest whole state that was kept */
     uint64_t seen;      /* put: the highest time that the client knows of */
     uint64_t until;     /* put: highest version time allowed, by our clock; UINT64_MAX: any */
+    uint64_t mirror;    /* as in wire_request */
     uint64_t stamp;     /* delete: versions above it must stay; 0: an ordinary write */
     uint64_t ttl_ms;    /* put: time to live, from its stamp on; 0: none, or state has a moment */
     struct state state; /* put: what is written; get: newest full state known */

@@ -83,6 +83,7 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
                                     .update = op->strong.update,
                                     .attempt = op->strong.attempt,
                                     .until = op->until == UINT64_MAX ? 0 : op->until,
+                                    .mirror = op->mirror,
                                     .level = (enum wire_level)op->level};
     op_ask(w, op, slot, &msg, out);
     if (is_resent(op))
@@ -330,6 +331,7 @@ static struct wire_request request_of(const struct worker *w, const struct wire_
                                  .deadline_ms = ms - margin_ms,
                                  .ring_epoch = msg->ring_epoch,
                                  .until = lead->until,
+                                 .mirror = lead->mirror,
                                  .attempt = lead->attempt,
                                  .op = update_kind_writes(lead->update.kind) ? OP_UPDATE : OP_GET,
                                  .level = lead->level,

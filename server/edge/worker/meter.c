@@ -109,6 +109,7 @@ enum meter_outcome meter_outcome_of(int code)
     case ERR_REFUSED:
     case ERR_WRONG_TYPE:
     case ERR_ARCHIVED:
+    case ERR_STANDBY:
     case ERR_NOT_JSON:
     case ERR_NOT_NUMBER:
     case ERR_OVERFLOW:

@@ -49,7 +49,7 @@ static void only_an_unknown_outcome_is_504(void **state)
     struct exchange x = {.target.route = ROUTE_put};
 
     (void)state;
-    for (int code = QUOIT_ERR_INTERNAL; code <= QUOIT_ERR_ARCHIVED + 1; code++) {
+    for (int code = QUOIT_ERR_INTERNAL; code <= QUOIT_ERR_STANDBY + 1; code++) {
         has_retry_after = false;
         problem_reply_code(&x, -code, "\"\xff\n");
         assert_in_range(status, 400, 507);

@@ -156,23 +156,24 @@ static void assert_numbers(const ProtobufCMessageDescriptor *type, const struct 
 
 static void field_numbers_never_change(void **state)
 {
-    ASSERT_NUMBERS(
-        quoit__request__descriptor, {"id", 1}, {"deadline_ms", 2}, {"ring_epoch", 3}, {"hlc", 4},
-        {"until", 5}, {"attempt", 6}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"put", 11},
-        {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15}, {"plan", 16}, {"job", 17},
-        {"upgrade", 18}, {"timed_put", 19}, {"bucket_scan", 20}, {"bucket", 21}, {"range", 22},
-        {"stamped_delete", 23}, {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27},
-        {"map", 28}, {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
-        {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
-        {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41}, {"compact", 43},
-        {"fence", 55}, {"live_only", 56}, {"trash", 50}, {"barrier", 44});
+    ASSERT_NUMBERS(quoit__request__descriptor, {"id", 1}, {"deadline_ms", 2}, {"ring_epoch", 3},
+                   {"hlc", 4}, {"until", 5}, {"attempt", 6}, {"hello", 8}, {"ping", 9}, {"get", 10},
+                   {"put", 11}, {"del", 12}, {"scan", 13}, {"ring", 14}, {"status", 15},
+                   {"plan", 16}, {"job", 17}, {"upgrade", 18}, {"timed_put", 19},
+                   {"bucket_scan", 20}, {"bucket", 21}, {"range", 22}, {"stamped_delete", 23},
+                   {"update", 24}, {"login", 25}, {"access", 26}, {"join", 27}, {"map", 28},
+                   {"select", 30}, {"heal", 42}, {"trace_id", 7}, {"activity", 31}, {"txn", 32},
+                   {"retired", 40}, {"catch_up", 33}, {"changes", 34}, {"match", 35}, {"index", 36},
+                   {"limits", 37}, {"typed_put", 38}, {"typed_update", 39}, {"waited_ms", 41},
+                   {"compact", 43}, {"fence", 55}, {"live_only", 56}, {"standby", 57},
+                   {"mirror", 58}, {"trash", 50}, {"barrier", 44});
     ASSERT_NUMBERS(quoit__response__descriptor, {"id", 1}, {"ring_epoch", 2}, {"hlc", 3},
                    {"error", 4}, {"now", 5}, {"hello", 8}, {"ping", 9}, {"get", 10}, {"write", 11},
                    {"scan", 12}, {"ring", 13}, {"status", 14}, {"plan", 15}, {"job", 16},
                    {"upgrade", 17}, {"bucket", 18}, {"update", 19}, {"login", 20}, {"access", 21},
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
                    {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"fence", 45},
-                   {"trash", 40}, {"barrier", 31});
+                   {"standby", 46}, {"trash", 40}, {"barrier", 31});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
@@ -195,7 +196,14 @@ static void field_numbers_never_change(void **state)
                    {"heal_after_ms", 36}, {"last_fact", 45}, {"drops", 50}, {"has_regions", 55},
                    {"lead", 56}, {"write_fences", 65}, {"trash_ms", 60}, {"trash", 61});
     ASSERT_NUMBERS(quoit__write_fence__descriptor, {"generation", 1}, {"bucket", 2}, {"low", 3},
-                   {"high", 4}, {"is_confirmed", 5});
+                   {"high", 4}, {"is_confirmed", 5}, {"state", 6}, {"prefix", 7}, {"since", 8},
+                   {"peer", 9}, {"mirror", 10}, {"reported_ms", 11}, {"caught_up_ms", 12},
+                   {"complete_ms", 13}, {"ends_mirror", 14});
+    ASSERT_NUMBERS(quoit__standby_target__descriptor, {"bucket", 1}, {"prefix", 2},
+                   {"generation", 3}, {"caught_up_age_ms", 4}, {"complete_age_ms", 5});
+    ASSERT_NUMBERS(quoit__standby_request__descriptor, {"order", 1}, {"state", 2}, {"targets", 3},
+                   {"peer", 4}, {"mirror", 5});
+    ASSERT_NUMBERS(quoit__standby_result__descriptor, {"epoch", 1}, {"standbys", 2});
     ASSERT_NUMBERS(quoit__archive_mark__descriptor, {"first", 1}, {"end", 2}, {"id", 3});
     ASSERT_NUMBERS(quoit__fence_request__descriptor, {"order", 1}, {"keys", 2}, {"generation", 3},
                    {"archive_id", 4});
@@ -366,7 +374,7 @@ static void field_numbers_never_change(void **state)
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
                    {"pending", 25}, {"has_live_bytes", 27}, {"round_trips", 28},
                    {"region_losses", 40}, {"lead", 41}, {"trash_ms", 50}, {"n_trashed", 51},
-                   {"backup_ms", 42});
+                   {"backup_ms", 42}, {"standbys", 52});
     ASSERT_NUMBERS(quoit__round_trip__descriptor, {"zone", 1}, {"other_zone", 2}, {"us", 3});
     ASSERT_NUMBERS(quoit__region_loss__descriptor, {"region", 1}, {"n_no_quorum", 2},
                    {"n_no_replica", 3}, {"n_pinned", 4}, {"stops_voters", 5});

@@ -64,6 +64,7 @@ static const struct {
     {"WRONG_TYPE", 47, false},
     {"NOT_JSON", 48, false},
     {"ARCHIVED", 49, false},
+    {"STANDBY", 50, false},
 };
 
 static void golden_list_holds(void **state)

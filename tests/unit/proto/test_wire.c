@@ -545,6 +545,7 @@ static void assert_result(const struct wire_response *a, const struct wire_respo
     case RESULT_BARRIER:
     case RESULT_TRASH:
     case RESULT_FENCE:
+    case RESULT_STANDBY:
     case RESULT_COMPACT: /* only generated code */
     case RESULT_HEAL:    /* test_wire_heal.c */
         break;
