@@ -111,28 +111,54 @@ static json_t *limits_json(const struct quoit_limits *told)
     return list;
 }
 
-int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
-                     struct quoit_result *ret_result)
+/* What the nodes tell of one bucket or of all, besides the list of buckets. */
+struct details {
+    struct quoit_map map;
+    struct quoit_indexes indexes;
+    struct quoit_limits limits;
+    uint32_t n_shared;
+};
+
+static int fetch_details(struct quoit *q, uint32_t bucket, bool has_map, struct details *d,
+                         struct quoit_result *r)
+{
+    struct quoit_limit subject = {.size = sizeof(subject), .bucket = bucket};
+
+    d->map.size = sizeof(d->map);
+    d->indexes.size = sizeof(d->indexes);
+    if (has_map && quoit_map(q, bucket, true, &d->map, NULL, r) < 0)
+        return r->code;
+    if (quoit_index_list(q, bucket, false, &d->indexes, NULL, r) < 0 &&
+        r->code != -QUOIT_ERR_UNSUPPORTED)
+        return r->code;
+    return limit_json_fetch(q, bucket ? &subject : NULL, &d->limits, r);
+}
+
+/* Narrows a list that is sorted by bucket to the entries of one. */
+#define KEEP_BUCKET(list, n, id) \
+    do { \
+        for (; (n) > 0 && (list)[0]->bucket != (id); (n)--) \
+            (list)++; \
+        while ((n) > 0 && (list)[(n) - 1]->bucket != (id)) \
+            (n)--; \
+    } while (0)
+
+/* NULL: no memory. */
+static json_t *definition_json(const struct quoit_buckets *told, size_t index, const struct details *d)
 {
     const struct quoit_bucket *bucket = &told->buckets[index];
     const struct quoit_policy *policy = told->policies[index];
     struct bucket_view view = {.bucket = *bucket};
-    struct quoit_map map = {.size = sizeof(map)};
-    struct quoit_indexes indexes = {.size = sizeof(indexes)};
-    struct quoit_limit subject = {.size = sizeof(subject), .bucket = bucket->id};
-    struct quoit_limits limits;
-    uint32_t n_shared = policy ? shared_replicas(q) : 0;
+    struct quoit_map map = d->map;
+    struct quoit_indexes indexes = d->indexes;
+    struct quoit_limits limits = d->limits;
     size_t n_on_demand = policy ? policy->n_on_demand : 0;
     size_t n_archived = policy ? policy->n_archived : 0;
     json_t *json;
 
-    if (policy && quoit_map(q, bucket->id, true, &map, NULL, ret_result) < 0)
-        return ret_result->code;
-    if (quoit_index_list(q, bucket->id, false, &indexes, NULL, ret_result) < 0 &&
-        ret_result->code != -QUOIT_ERR_UNSUPPORTED)
-        return ret_result->code;
-    if (limit_json_fetch(q, &subject, &limits, ret_result) < 0)
-        return ret_result->code;
+    KEEP_BUCKET(map.intervals, map.n_intervals, bucket->id);
+    KEEP_BUCKET(indexes.indexes, indexes.n_indexes, bucket->id);
+    KEEP_BUCKET(limits.limits, limits.n_limits, bucket->id);
     json = FIELDS({
         field_text("name", bucket->name),
         field_text("kind", bucket_view_kind(&view)),
@@ -141,7 +167,7 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         field_int("feed_ms", told->states[index]->feed_ms),
         FIELD_IF(told->states[index]->is_redis, field_bool("redis_database", true)),
         FIELD_IF(policy, field_json("policy", bucket_policy_json(policy))),
-        FIELD_IF(policy, field_json("intervals", intervals_json(&map, n_shared))),
+        FIELD_IF(policy, field_json("intervals", intervals_json(&map, d->n_shared))),
         FIELD_IF(n_on_demand > 0, field_json("on_demand", on_demand_json(policy))),
         FIELD_IF(n_archived > 0, field_json("archived", marks_json(policy))),
         FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
@@ -151,14 +177,45 @@ int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t i
         json_array_size(json_object_get(json, "on_demand")) == n_on_demand &&
         json_array_size(json_object_get(json, "archived")) == n_archived &&
         json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes &&
-        json_array_size(json_object_get(json, "limits")) == limits.n_limits) {
-        *ret = json;
-        return 0;
-    }
+        json_array_size(json_object_get(json, "limits")) == limits.n_limits)
+        return json;
     json_decref(json);
-    *ret_result = (struct quoit_result){
-        .code = -QUOIT_ERR_NO_MEMORY, .text = quoit_error_text(QUOIT_ERR_NO_MEMORY), .node = ""};
-    return ret_result->code;
+    return NULL;
+}
+
+static int fail(int code, struct quoit_result *ret)
+{
+    *ret = (struct quoit_result){.code = code, .text = quoit_error_text(code), .node = ""};
+    return code;
+}
+
+int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
+                     struct quoit_result *ret_result)
+{
+    struct details d = {.n_shared = told->policies[index] ? shared_replicas(q) : 0};
+
+    if (fetch_details(q, told->buckets[index].id, told->policies[index], &d, ret_result) < 0)
+        return ret_result->code;
+    *ret = definition_json(told, index, &d);
+    return *ret ? 0 : fail(-QUOIT_ERR_NO_MEMORY, ret_result);
+}
+
+int definition_fetch_all(struct quoit *q, const struct quoit_buckets *told, json_t *list,
+                         struct quoit_result *ret_result)
+{
+    struct details d = {0};
+    bool has_map = false;
+
+    for (size_t i = 0; i < told->n_buckets; i++)
+        has_map |= told->policies[i] != NULL;
+    if (fetch_details(q, 0, has_map, &d, ret_result) < 0)
+        return ret_result->code;
+    if ((has_map && d.map.epoch < told->epoch) || d.indexes.epoch < told->epoch || d.limits.epoch < told->epoch)
+        return fail(-QUOIT_ERR_NOT_YET, ret_result);
+    for (size_t i = 0; i < told->n_buckets; i++)
+        if (json_array_append_new(list, definition_json(told, i, &d)) < 0)
+            return fail(-QUOIT_ERR_NO_MEMORY, ret_result);
+    return 0;
 }
 
 /* ---- from JSON ----------------------------------------------------------------------------- */

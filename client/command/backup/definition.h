@@ -27,6 +27,10 @@
  * will do. 0, or -QUOIT_ERR_x with *ret_result for report_request. */
 int definition_fetch(struct quoit *q, const struct quoit_buckets *told, size_t index, json_t **ret,
                      struct quoit_result *ret_result);
+/* Appends those of all buckets to `list`, in three requests to nodes of 0.4.0 or later.
+ * -QUOIT_ERR_NOT_YET: one of them had an older ring than `told`. */
+int definition_fetch_all(struct quoit *q, const struct quoit_buckets *told, json_t *list,
+                         struct quoit_result *ret_result);
 
 /* A definition as the library takes it. Its texts lie in `json`. */
 struct definition {

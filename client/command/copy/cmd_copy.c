@@ -319,8 +319,9 @@ static int copy_all(struct task *t)
     struct copy *c = &t->copy;
     int code;
 
-    c->suspects = calloc(COPY_BATCH_KEYS, sizeof(*c->suspects));
-    if (!c->suspects || rejects_init(&c->rejects, 1) < 0 ||
+    c->sync = (struct key_sync){.source = {c->cli->q, c->source.state.request_id},
+.target = {c->cli->q, c->target.state.request_id}, .sender = &c->sender, .progress = &c->progress, .hooks = &copy_hooks, .ctx = c, .suspects = calloc(COPY_BATCH_KEYS, sizeof(struct copy_suspect))};
+    if (!c->sync.suspects || rejects_init(&c->rejects, 1) < 0 ||
         sender_init(&c->sender, COPY_IN_FLIGHT, c->cli->config.timeout_ms, &c->rejects) < 0)
         return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
     c->sender.q = c->cli->q;
@@ -350,7 +351,7 @@ static int end_well(const struct task *t)
     if (cli_is_json(c->cli))
         return cli_json_print(
             c->cli, FIELDS({field_text("from", from), field_text("to", to),
-                            field_int("records", c->n_copied), field_int("changes", c->n_mended),
+                            field_int("records", c->n_copied), field_int("changes", c->sync.n_mended),
                             field_bool("switched", c->is_switched),
                             field_known("paused_ms", c->is_switched, c->paused_ms),
                             field_json("differences", json_incref(c->differences))}));
@@ -412,7 +413,7 @@ static int run(struct task *t)
     end_feed(t);
     if (code == CLI_OK)
         return end_well(t);
-    if (t->has_begun && !key_sync_is_overtaken(c))
+    if (t->has_begun && !copy_is_overtaken(c))
         tell_how_to_go_on(t, code);
     return code;
 }
@@ -466,7 +467,7 @@ int cmd_bucket_copy(struct cli *cli, const struct copy_asked *asked)
         code = run(&t);
     sender_deinit(&t.copy.sender);
     rejects_deinit(&t.copy.rejects);
-    free(t.copy.suspects);
+    free(t.copy.sync.suspects);
     target_deinit(&t.copy);
     return code;
 }

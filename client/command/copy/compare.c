@@ -13,7 +13,7 @@
  */
 #include <stdlib.h>
 
-#include "client/command/copy/copy.h"
+#include "client/command/copy/key_sync.h"
 #include "proto/base/number.h"
 
 /* 32 MiB. With ten million records, a key that differs has two or three others read with it. */
@@ -21,7 +21,8 @@
 #define COMPARE_PASSES 4u
 
 struct comparison {
-    struct copy *copy;
+    struct key_sync *sync;
+    const struct key_range *keys;
     uint64_t *cells;
     uint64_t n_unequal; /* cells that are not zero */
     uint32_t pass;      /* 0, 1: fold source and target; 2, 3: sync their keys */
@@ -40,10 +41,10 @@ static int visit(struct comparison *m, const struct quoit_iter *it, const struct
     uint64_t *cell;
 
     if (m->pass == 0)
-        copy_note_version(m->copy, from->version.hlc);
+        m->sync->hooks->note_version(m->sync->ctx, from->version.hlc);
     cell = &m->cells[key_sync_digest(&key) % COMPARE_CELLS];
     if (!folds(m))
-        return *cell ? key_sync_suspect(m->copy, &key) : CLI_OK;
+        return *cell ? key_sync_suspect(m->sync, &key) : CLI_OK;
     m->n_unequal -= *cell != 0;
     *cell ^= key_sync_digest(&record);
     m->n_unequal += *cell != 0;
@@ -54,58 +55,56 @@ static void show(const struct comparison *m, struct quoit_iter *it)
 {
     struct quoit_progress p = {.size = sizeof(p)};
 
-    if (m->copy->progress.shown && quoit_iter_progress(it, &p) == 0 && p.n_partitions > 0)
-        progress_text(&m->copy->progress,
+    if (m->sync->progress->shown && quoit_iter_progress(it, &p) == 0 && p.n_partitions > 0)
+        progress_text(m->sync->progress,
                       (m->pass + (double)p.n_done / p.n_partitions) / COMPARE_PASSES, "");
 }
 
-static int report_gap(struct copy *c, struct quoit_iter *it, int code)
+static int report_gap(struct key_sync *s, const struct quoit *q, struct quoit_iter *it, int code)
 {
     struct quoit_progress p = {.size = sizeof(p)};
 
-    return copy_failed(c, code, quoit_iter_progress(it, &p) == 0 ? p.text : "");
+    return s->hooks->failed(s->ctx, q, code, quoit_iter_progress(it, &p) == 0 ? p.text : "");
 }
 
 static int read_bucket(struct comparison *m)
 {
-    struct copy *c = m->copy;
-    struct quoit_query all = {.size = sizeof(all), .keys_only = !folds(m)};
+    struct key_sync *s = m->sync;
+    const struct key_sync_side *side = m->pass % 2 ? &s->target : &s->source;
+    struct quoit_query query = key_range_query(m->keys, !folds(m));
     struct quoit_options options = {
-        .flags = QUOIT_BULK, .bucket = (m->pass % 2 ? &c->target : &c->source)->state.request_id};
+        .flags = QUOIT_BULK, .bucket = side->bucket};
     struct quoit_record record;
     struct quoit_iter *it;
-    int code = CLI_OK, r = quoit_iter_new(c->cli->q, &all, &options, &it);
+    int code = CLI_OK, r = quoit_iter_new(side->q, &query, &options, &it);
 
     if (r < 0)
-        return copy_failed(c, r, "");
+        return s->hooks->failed(s->ctx, side->q, r, "");
     for (uint64_t n = 1; code == CLI_OK && (r = quoit_iter_next(it, &record)) == 0; n++) {
         code = visit(m, it, &record);
         if (code == CLI_OK && n % COPY_BATCH_KEYS == 0) {
             show(m, it);
-            code = follow_some(c);
+            code = s->hooks->meanwhile(s->ctx);
         }
     }
     if (r < 0)
-        code = report_gap(c, it, r);
+        code = report_gap(s, side->q, it, r);
     quoit_iter_free(it);
-    return code == CLI_OK ? key_sync_all(c) : code;
+    return code == CLI_OK ? key_sync_all(s) : code;
 }
 
-int compare_buckets(struct copy *c)
+int key_sync_compare(struct key_sync *s, const struct key_range *keys, bool *ret_were_equal)
 {
-    struct comparison m = {.copy = c, .cells = calloc(COMPARE_CELLS, sizeof(*m.cells))};
+    struct comparison m = {.sync = s, .keys = keys, .cells = calloc(COMPARE_CELLS, sizeof(*m.cells))};
     int code;
 
     if (!m.cells)
-        return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
-    code = key_sync_all(c);
-    c->needs_comparison = false;
-    c->progress.what = "Comparing";
+        return s->hooks->failed(s->ctx, s->source.q, -QUOIT_ERR_NO_MEMORY, "");
+    code = key_sync_all(s);
+    s->progress->what = "Comparing";
     for (; code == CLI_OK && m.pass < COMPARE_PASSES && (folds(&m) || m.n_unequal); m.pass++)
         code = read_bucket(&m);
     free(m.cells);
-    if (code == CLI_OK)
-        copy_say(c, "Compared",
-                 text_format("%s", m.n_unequal ? "the differences are fixed" : "both are equal"));
+    *ret_were_equal = m.n_unequal == 0;
     return code;
 }

@@ -39,8 +39,9 @@ void copy_say(struct copy *c, const char *label, struct text text)
 }
 
 /* Keys with ordinary versions keep their growing tokens, also with --reset-fencing-tokens. */
-void copy_note_version(struct copy *c, uint64_t hlc)
+void copy_note_version(void *copy, uint64_t hlc)
 {
+    struct copy *c = copy;
     uint64_t now_ms = c->cli->opt.of[OPT_RESET_FENCING] ? quoit_time_ms(c->cli->q) : 0;
 
     if (now_ms > 0 && fencing_is_far_ahead(version_wall_ms(hlc), now_ms))
@@ -109,4 +110,69 @@ int copy_check_rights(struct copy *c)
                                c->what.s, needs[i].word, b->name, CLI_SEE_RIGHTS);
     }
     return CLI_OK;
+}
+
+/* ---- writing the target -------------------------------------------------------------------- */
+
+static int report_refusal(struct copy *c)
+{
+    const struct sender *s = &c->sender;
+
+    progress_clear(&c->progress);
+    report("%s: %s rejects the key %s: %s.", c->what.s, c->target.bucket.name, s->refused_key,
+           c->rejects.named[0].text);
+    return s->n_denied ? CLI_DENIED : CLI_SAFETY;
+}
+
+bool copy_is_overtaken(const struct copy *c)
+{
+    return c->sender.stop_code == -QUOIT_ERR_SWITCHED;
+}
+
+static int check_writes(void *copy)
+{
+    struct copy *c = copy;
+    int code = copy_check_time(c);
+
+    if (code != CLI_OK)
+        return code;
+    if (copy_is_overtaken(c)) {
+        progress_clear(&c->progress);
+        return report_exit(CLI_SAFETY,
+                           "%s: another copy has cut over to %s meanwhile, so this one ends. "
+                           "`quoit admin bucket list` shows the buckets.",
+                           c->what.s, c->target.bucket.name);
+    }
+    if (c->sender.n_doubted > 0) {
+        progress_clear(&c->progress);
+        return report_exit(CLI_UNKNOWN,
+                           "%s: the outcome of a write to %s is unknown, so it could still arrive "
+                           "after later ones. Drop that bucket before you copy again: quoit admin "
+                           "bucket drop %s",
+                           c->what.s, c->target.bucket.name, c->target.bucket.name);
+    }
+    if (c->sender.stopped)
+        return copy_failed(c, c->sender.stop_code, c->sender.stop_text);
+    return rejects_all(&c->rejects) > 0 ? report_refusal(c) : CLI_OK;
+}
+
+static int on_failure(void *copy, const struct quoit *q, int code, const char *text)
+{
+    (void)q;
+    return copy_failed(copy, code, text);
+}
+
+const struct key_sync_hooks copy_hooks = {check_writes, on_failure, copy_note_version, follow_some, NULL};
+
+int compare_buckets(struct copy *c)
+{
+    bool were_equal = false;
+    int code;
+
+    c->needs_comparison = false;
+    code = key_sync_compare(&c->sync, &(struct key_range){0}, &were_equal);
+    if (code == CLI_OK)
+        copy_say(c, "Compared",
+                 text_format("%s", were_equal ? "both are equal" : "the differences are fixed"));
+    return code;
 }

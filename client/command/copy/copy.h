@@ -10,25 +10,16 @@
 
 #include "client/command/backup/definition.h"
 #include "client/command/cli.h"
-#include "client/command/import/sender.h"
-#include "client/command/progress.h"
+#include "client/command/copy/key_sync.h"
 #include "client/command/watch/feed_loop.h"
 
 #define COPY_LATE (-1)
-#define COPY_BATCH_KEYS 1024u /* keys that are read again at once; more gain no rate */
-#define COPY_POLL_MS 10       /* longest wait between two looks at the deadline and at Ctrl-C */
 #define COPY_LABEL_COLUMNS 10
 
 /* One of the two buckets. */
 struct copy_side {
     struct quoit_bucket bucket; /* id 0: there is none. The name is the one that was typed */
     struct quoit_bucket_state state;
-};
-
-/* A key that may differ between the buckets. */
-struct copy_suspect {
-    uint8_t bytes[QUOIT_KEY_BYTES_MAX]; /* key, sort key */
-    uint16_t key_len, sort_key_len;
 };
 
 struct copy {
@@ -42,8 +33,7 @@ struct copy {
     struct progress progress;
     struct sender sender; /* of all writes to the target */
     struct rejects rejects;
-    struct copy_suspect *suspects; /* [COPY_BATCH_KEYS] */
-    size_t n_suspects;
+    struct key_sync sync;
     struct feed_loop feeds;
     bool needs_comparison;    /* none was made, or partitions of the source were dropped since */
     uint64_t deadline_ms;     /* on clock_ms: when the pause must end; 0: writes are not paused */
@@ -51,7 +41,6 @@ struct copy {
     uint64_t waived_hlc;      /* the same, of those that --reset-fencing-tokens leaves out */
     uint64_t clock_offset_ms; /* the cluster's time less clock_ms, modulo 2^64 */
     uint64_t n_copied;        /* records that the listing has given */
-    uint64_t n_mended;        /* puts and deletes besides those */
     uint64_t paused_ms;       /* length of the longest pause */
     uint32_t n_shared;        /* replicas of the shared ring, as copy_check_members has seen them */
     bool is_switched;
@@ -69,7 +58,7 @@ int copy_failed(struct copy *c, int code, const char *text);
 /* Prints a line about a step on stdout, at once, unless JSON or --quiet is asked for. */
 void copy_say(struct copy *c, const char *label, struct text text);
 /* Notes a version that was read from the source. */
-void copy_note_version(struct copy *c, uint64_t hlc);
+void copy_note_version(void *copy, uint64_t hlc);
 /* Takes the states of both buckets from a list, by their ids. */
 void copy_note_states(struct copy *c, const struct quoit_buckets *told);
 /* A member that is not up, or NULL. */
@@ -78,6 +67,11 @@ const struct quoit_member *copy_absent_member(const struct quoit_status *status)
 int copy_check_members(struct copy *c);
 /* Refuses a user to whom records of either bucket are hidden. */
 int copy_check_rights(struct copy *c);
+/* True if a write was refused because another copy has put the target in use. */
+bool copy_is_overtaken(const struct copy *c);
+extern const struct key_sync_hooks copy_hooks;
+/* Reads both buckets, and syncs the keys that differ. */
+int compare_buckets(struct copy *c);
 
 /* ---- concurrent_copy_guard.c ---- */
 
@@ -102,19 +96,6 @@ int target_check_source(struct copy *c);
 int target_carry_marks(struct copy *c);
 void target_deinit(struct copy *c);
 
-/* ---- key_sync.c: writing the target ---- */
-
-/* A hash of key, sort key, value, type and moment; never 0. */
-uint64_t key_sync_digest(const struct line_record *record);
-/* True if a write was refused because another copy has put the target in use. */
-bool key_sync_is_overtaken(const struct copy *c);
-/* Begins to put a record. */
-int key_sync_put(struct copy *c, const struct line_record *record);
-/* Notes a key that may differ. There must be room; a batch that is full now is synced. */
-int key_sync_suspect(struct copy *c, const struct line_record *record);
-/* Gives each noted key the state that it has in the source, and waits for all writes. */
-int key_sync_all(struct copy *c);
-
 /* ---- follow_feed.c: the source's feed ---- */
 
 /* Copies all records, and the changes that are made meanwhile. */
@@ -122,15 +103,10 @@ int follow_listing(struct copy *c);
 /* From now on follows each replica that the source has. */
 int follow_replicas(struct copy *c);
 /* Takes up to a batch of the changes that have arrived, without waiting for more. */
-int follow_some(struct copy *c);
+int follow_some(void *copy);
 /* Brings into the target all that the followed replicas have stored until now. */
 int follow_to_now(struct copy *c);
 void follow_end(struct copy *c);
-
-/* ---- compare.c ---- */
-
-/* Reads both buckets, and syncs the keys that differ. */
-int compare_buckets(struct copy *c);
 
 /* ---- indexes.c ---- */
 

@@ -162,7 +162,7 @@ static int come_close(struct copy *c)
 
 static int prepare(struct copy *c)
 {
-    int code = key_sync_all(c); /* a pause that ended early may have left the batch full */
+    int code = key_sync_all(&c->sync); /* a pause that ended early may have left the batch full */
 
     if (code == CLI_OK)
         code = follow_replicas(c);

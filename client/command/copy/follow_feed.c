@@ -36,7 +36,7 @@ static int take_key(void *copy, const struct quoit_event *event)
         return CLI_OK;
     }
     copy_note_version(c, event->record.version.hlc);
-    return key_sync_suspect(c, &record);
+    return key_sync_suspect(&c->sync, &record);
 }
 
 static int take_record(void *copy, const struct quoit_event *event)
@@ -48,7 +48,7 @@ static int take_record(void *copy, const struct quoit_event *event)
         return take_key(c, event);
     copy_note_version(c, event->record.version.hlc);
     c->n_copied++;
-    return key_sync_put(c, &record);
+    return key_sync_write(&c->sync, &record, false);
 }
 
 static int watch_failed(void *copy, const struct quoit_result *why, bool is_final)
@@ -66,11 +66,11 @@ static int take_some(struct copy *c, bool has_values, size_t *ret_n)
     return code == CLI_OK ? copy_check_time(c) : code;
 }
 
-int follow_some(struct copy *c)
+int follow_some(void *copy)
 {
     size_t n;
 
-    return take_some(c, false, &n);
+    return take_some(copy, false, &n);
 }
 
 static void show_listing(struct copy *c, uint64_t start_ms)
@@ -86,7 +86,7 @@ static void show_listing(struct copy *c, uint64_t start_ms)
 static int look_around(struct copy *c, uint64_t *checked_ms)
 {
     progress_text(&c->progress, -1,
-                  text_format("Following  %s", text_counted(c->n_mended, "change").s).s);
+                  text_format("Following  %s", text_counted(c->sync.n_mended, "change").s).s);
     if (clock_ms() - *checked_ms < FOLLOW_CHECK_MS)
         return CLI_OK;
     *checked_ms = clock_ms();
@@ -110,7 +110,7 @@ static int follow_until_ready(struct copy *c, bool is_listing)
         if (n == 0)
             sender_poll(&c->sender, COPY_POLL_MS);
     }
-    return key_sync_all(c);
+    return key_sync_all(&c->sync);
 }
 
 int follow_listing(struct copy *c)

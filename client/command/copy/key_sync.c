@@ -1,4 +1,4 @@
-/* key_sync: performs all writes to the target of a copy.
+/* key_sync: see key_sync.h.
  *
  * Several watches and the comparison report keys, in no common order, so the value that they saw is
  * never written. Instead the key is read again from both buckets, and written if the two differ. A
@@ -6,13 +6,12 @@
  * reverts to an older value.
  *
  * The library retries a write whose response is lost, and ensures that the lost attempt cannot win
- * later. If it gives up, that is no longer guaranteed; the copy then stops, and tells the user to
- * start over with a new target.
+ * later. If it gives up, that is no longer guaranteed; the `check` hook must then stop the work.
  */
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "client/command/copy/copy.h"
+#include "client/command/copy/key_sync.h"
 #include "proto/base/number.h"
 
 uint64_t key_sync_digest(const struct line_record *record)
@@ -26,71 +25,25 @@ uint64_t key_sync_digest(const struct line_record *record)
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
-static int report_refusal(struct copy *c)
-{
-    const struct sender *s = &c->sender;
-
-    progress_clear(&c->progress);
-    report("%s: %s rejects the key %s: %s.", c->what.s, c->target.bucket.name, s->refused_key,
-           c->rejects.named[0].text);
-    return s->n_denied ? CLI_DENIED : CLI_SAFETY;
-}
-
-bool key_sync_is_overtaken(const struct copy *c)
-{
-    return c->sender.stop_code == -QUOIT_ERR_SWITCHED;
-}
-
-static int check_writes(struct copy *c)
-{
-    int code = copy_check_time(c);
-
-    if (code != CLI_OK)
-        return code;
-    if (key_sync_is_overtaken(c)) {
-        progress_clear(&c->progress);
-        return report_exit(CLI_SAFETY,
-                           "%s: another copy has cut over to %s meanwhile, so this one ends. "
-                           "`quoit admin bucket list` shows the buckets.",
-                           c->what.s, c->target.bucket.name);
-    }
-    if (c->sender.n_doubted > 0) {
-        progress_clear(&c->progress);
-        return report_exit(CLI_UNKNOWN,
-                           "%s: the outcome of a write to %s is unknown, so it could still arrive "
-                           "after later ones. Drop that bucket before you copy again: quoit admin "
-                           "bucket drop %s",
-                           c->what.s, c->target.bucket.name, c->target.bucket.name);
-    }
-    if (c->sender.stopped)
-        return copy_failed(c, c->sender.stop_code, c->sender.stop_text);
-    return rejects_all(&c->rejects) > 0 ? report_refusal(c) : CLI_OK;
-}
-
 /* Waits until at most n writes are under way. The sender's own waits know no deadline. */
-static int wait_for_writes(struct copy *c, uint64_t n)
+static int wait_for_writes(struct key_sync *s, uint64_t n)
 {
     int code;
 
-    while ((code = check_writes(c)) == CLI_OK && c->sender.n_under_way > n)
-        sender_poll(&c->sender, COPY_POLL_MS);
+    while ((code = s->hooks->check(s->ctx)) == CLI_OK && s->sender->n_under_way > n)
+        sender_poll(s->sender, COPY_POLL_MS);
     return code;
 }
 
-static int write_record(struct copy *c, const struct line_record *record, bool is_deleted)
+int key_sync_write(struct key_sync *s, const struct line_record *record, bool is_deleted)
 {
-    int code = wait_for_writes(c, c->sender.window - 1);
+    int code = wait_for_writes(s, s->sender->window - 1);
 
     if (code == CLI_OK && is_deleted)
-        sender_del(&c->sender, 0, record);
+        sender_del(s->sender, 0, record);
     else if (code == CLI_OK)
-        sender_add(&c->sender, 0, record, slice_of(NULL, 0));
+        sender_add(s->sender, 0, record, slice_of(NULL, 0));
     return code;
-}
-
-int key_sync_put(struct copy *c, const struct line_record *record)
-{
-    return write_record(c, record, false);
 }
 
 /* ---- the batch ----------------------------------------------------------------------------- */
@@ -113,15 +66,15 @@ static int compare_suspects(const void *left, const void *right)
                          slice_of(b->bytes, (size_t)b->key_len + b->sort_key_len));
 }
 
-static void drop_repeats(struct copy *c)
+static void drop_repeats(struct key_sync *s)
 {
     size_t n = 1;
 
-    qsort(c->suspects, c->n_suspects, sizeof(*c->suspects), compare_suspects);
-    for (size_t i = 1; i < c->n_suspects; i++)
-        if (compare_suspects(&c->suspects[n - 1], &c->suspects[i]) != 0)
-            c->suspects[n++] = c->suspects[i];
-    c->n_suspects = n;
+    qsort(s->suspects, s->n_suspects, sizeof(*s->suspects), compare_suspects);
+    for (size_t i = 1; i < s->n_suspects; i++)
+        if (compare_suspects(&s->suspects[n - 1], &s->suspects[i]) != 0)
+            s->suspects[n++] = s->suspects[i];
+    s->n_suspects = n;
 }
 
 /* True if the bucket's scheme has no place for the key that was asked for. */
@@ -131,44 +84,44 @@ static bool is_foreign(int code)
 }
 
 /* Gets the first n suspects. Those whose values do not fit into memory have -QUOIT_ERR_FULL. */
-static int get_suspects(struct copy *c, const struct copy_side *side, size_t n,
+static int get_suspects(struct key_sync *s, const struct key_sync_side *side, size_t n,
                         struct quoit_many *ret)
 {
     struct quoit_record keys[COPY_BATCH_KEYS];
     struct quoit_options options = {.flags = QUOIT_BULK | QUOIT_ANY_TYPE,
-                                    .bucket = side->state.request_id};
+                                    .bucket = side->bucket};
     int r;
 
     if (n == 0)
         return CLI_OK;
     for (size_t i = 0; i < n; i++)
-        keys[i] = record_of(&c->suspects[i]);
-    r = quoit_get_many(c->cli->q, keys, n, &options, ret);
+        keys[i] = record_of(&s->suspects[i]);
+    r = quoit_get_many(side->q, keys, n, &options, ret);
     if (r < 0)
-        return copy_failed(c, r, ret->text);
+        return s->hooks->failed(s->ctx, side->q, r, ret->text);
     for (size_t i = 0; i < n; i++) {
         const struct quoit_result *got = &ret->results[i];
 
         if (got->code < 0 && got->code != -QUOIT_ERR_FULL &&
-            !(side == &c->target && is_foreign(got->code)))
-            return copy_failed(c, got->code, got->text);
+            !(side == &s->target && is_foreign(got->code)))
+            return s->hooks->failed(s->ctx, side->q, got->code, got->text);
     }
     return CLI_OK;
 }
 
 /* Suspect i with the value that was found. */
-static struct line_record found(const struct copy *c, const struct quoit_many *got, size_t i)
+static struct line_record found(const struct key_sync *s, const struct quoit_many *got, size_t i)
 {
-    struct quoit_record record = record_of(&c->suspects[i]);
+    struct quoit_record record = record_of(&s->suspects[i]);
 
     record.value = got->results[i].value;
     record.value_len = got->results[i].value_len;
     return line_record_of(&record, got->expires_ms[i], got->types[i]);
 }
 
-static uint64_t digest_found(const struct copy *c, const struct quoit_many *got, size_t i)
+static uint64_t digest_found(const struct key_sync *s, const struct quoit_many *got, size_t i)
 {
-    struct line_record record = found(c, got, i);
+    struct line_record record = found(s, got, i);
 
     return got->results[i].code == 0 ? key_sync_digest(&record) : 0;
 }
@@ -183,59 +136,78 @@ static size_t count_answered(const struct quoit_many *got)
     return n;
 }
 
-/* Syncs the first suspects, as many as their values allow, and takes them from the batch. */
-static int key_sync_first(struct copy *c)
+static int announce(struct key_sync *s, const struct quoit_many *old, const struct quoit_many *got,
+                    size_t n)
 {
-    struct quoit_many got = {.size = sizeof(got)};
-    uint64_t digests[COPY_BATCH_KEYS];
+    bool has_any = false;
+    int code = CLI_OK;
+
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
+        struct line_record record = found(s, old, i);
+
+        if (old->results[i].code != 0 || key_sync_digest(&record) == digest_found(s, got, i))
+            continue;
+        has_any = true;
+        code = s->hooks->before_overwrite(s->ctx, &record);
+    }
+    return code == CLI_OK && has_any ? s->hooks->before_overwrite(s->ctx, NULL) : code;
+}
+
+/* Syncs the first suspects, as many as their values allow, and takes them from the batch. */
+static int key_sync_first(struct key_sync *s)
+{
+    struct quoit_many old = {.size = sizeof(old)}, got = {.size = sizeof(got)};
+    uint64_t digests[COPY_BATCH_KEYS] = {0};
     size_t n;
-    int code = get_suspects(c, &c->target, c->n_suspects, &got);
+    int code = get_suspects(s, &s->target, s->is_blind ? 0 : s->n_suspects, &old);
 
     if (code != CLI_OK)
         return code;
-    n = count_answered(&got);
-    for (size_t i = 0; i < n; i++)
-        digests[i] = digest_found(c, &got, i);
-    code = get_suspects(c, &c->source, n, &got);
+    n = s->is_blind ? s->n_suspects : count_answered(&old);
+    for (size_t i = 0; i < n && !s->is_blind; i++)
+        digests[i] = digest_found(s, &old, i);
+    code = get_suspects(s, &s->source, n, &got);
     if (code != CLI_OK)
         return code;
     n = min_u64(n, count_answered(&got));
+    if (s->hooks->before_overwrite && !s->is_blind && (code = announce(s, &old, &got, n)) != CLI_OK)
+        return code;
     for (size_t i = 0; i < n; i++) {
-        struct line_record record = found(c, &got, i);
+        struct line_record record = found(s, &got, i);
 
-        copy_note_version(c, got.results[i].version.hlc);
-        if (digest_found(c, &got, i) == digests[i])
+        s->hooks->note_version(s->ctx, got.results[i].version.hlc);
+        if (!s->is_blind && digest_found(s, &got, i) == digests[i])
             continue;
-        code = write_record(c, &record, got.results[i].code != 0);
+        code = key_sync_write(s, &record, got.results[i].code != 0);
         if (code != CLI_OK)
             return code;
-        c->n_mended++;
+        s->n_mended++;
     }
     if (n == 0) /* requests of the watches fill the handle */
-        sender_poll(&c->sender, COPY_POLL_MS);
-    c->n_suspects -= n;
-    memmove(c->suspects, c->suspects + n, c->n_suspects * sizeof(*c->suspects));
+        quoit_poll(s->source.q, COPY_POLL_MS);
+    s->n_suspects -= n;
+    memmove(s->suspects, s->suspects + n, s->n_suspects * sizeof(*s->suspects));
     return CLI_OK;
 }
 
-int key_sync_all(struct copy *c)
+int key_sync_all(struct key_sync *s)
 {
     int code;
 
-    if (c->n_suspects > 1)
-        drop_repeats(c);
-    while ((code = wait_for_writes(c, 0)) == CLI_OK && c->n_suspects > 0 &&
-           (code = key_sync_first(c)) == CLI_OK)
+    if (s->n_suspects > 1)
+        drop_repeats(s);
+    while ((code = wait_for_writes(s, s->is_blind ? UINT64_MAX : 0)) == CLI_OK && s->n_suspects > 0 &&
+           (code = key_sync_first(s)) == CLI_OK)
         ;
     return code;
 }
 
-int key_sync_suspect(struct copy *c, const struct line_record *record)
+int key_sync_suspect(struct key_sync *s, const struct line_record *record)
 {
-    struct copy_suspect *s = &c->suspects[c->n_suspects++];
+    struct copy_suspect *added = &s->suspects[s->n_suspects++];
 
-    s->key_len = (uint16_t)record->key.len;
-    s->sort_key_len = (uint16_t)record->sort_key.len;
-    slice_put(slice_put(s->bytes, record->key), record->sort_key);
-    return c->n_suspects == COPY_BATCH_KEYS ? key_sync_all(c) : CLI_OK;
+    added->key_len = (uint16_t)record->key.len;
+    added->sort_key_len = (uint16_t)record->sort_key.len;
+    slice_put(slice_put(added->bytes, record->key), record->sort_key);
+    return s->n_suspects == COPY_BATCH_KEYS ? key_sync_all(s) : CLI_OK;
 }

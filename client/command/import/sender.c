@@ -21,6 +21,7 @@ struct flight {
     struct buf bytes; /* key, sort key, value, source: for putting it again, and for --rejects */
     size_t key_len, sort_key_len, value_len;
     uint64_t expires_ms; /* the record's own moment, or 0 */
+    uint32_t bucket;
     enum value_type type;
     bool is_delete;
     bool is_reading;   /* its request is the get before a guarded put */
@@ -88,8 +89,31 @@ static void make_ready(struct sender *s, struct flight *f)
     s->ready = f;
 }
 
+static void recycle(struct sender *s, struct flight *f)
+{
+    f->behind = f->last_behind = NULL;
+    f->bytes.len = 0;
+    if (f->bytes.cap > SENDER_KEEP_BYTES)
+        buf_deinit(&f->bytes);
+    f->next = s->free;
+    s->free = f;
+}
+
+static bool has_same_key(const struct flight *a, const struct flight *b)
+{
+    return a->bucket == b->bucket && a->key_len == b->key_len && a->sort_key_len == b->sort_key_len &&
+           !memcmp(a->bytes.data, b->bytes.data, a->key_len + a->sort_key_len);
+}
+
 static void hold_behind(struct sender *s, struct flight *first, struct flight *f)
 {
+    struct flight *held = first->behind;
+
+    if (s->coalesces && held && !held->behind && has_same_key(held, f)) {
+        s->held_bytes -= held->bytes.len;
+        first->last_behind = NULL;
+        recycle(s, held);
+    }
     if (first->last_behind)
         first->last_behind->behind = f;
     else
@@ -119,12 +143,7 @@ static void end_flight(struct sender *s, struct flight *f)
     *at = f->next;
     s->n_under_way--;
     release_behind(s, f);
-    f->behind = f->last_behind = NULL;
-    f->bytes.len = 0;
-    if (f->bytes.cap > SENDER_KEEP_BYTES)
-        buf_deinit(&f->bytes);
-    f->next = s->free;
-    s->free = f;
+    recycle(s, f);
 }
 
 /* ---- outcomes ------------------------------------------------------------------------------ */
@@ -190,7 +209,7 @@ static int put(struct sender *s, struct flight *f)
     const uint8_t *bytes = f->bytes.data;
     size_t value_at = f->key_len + f->sort_key_len;
     struct quoit_options options = {.flags = QUOIT_REPEAT | QUOIT_BULK,
-                                    .bucket = s->bucket,
+                                    .bucket = f->bucket,
                                     .sort_key = bytes + f->key_len,
                                     .sort_key_len = f->sort_key_len};
     struct quoit_life own = {.size = sizeof(own), .expires_ms = f->expires_ms};
@@ -317,6 +336,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
     } else if (r->code == -QUOIT_ERR_CLOSED && interrupted() && !f->maybe_stored) {
         /* like the records that were never sent */
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
+        s->refused_code = r->code;
         s->n_denied += r->code == -QUOIT_ERR_DENIED;
         s->n_closed += r->code == -QUOIT_ERR_REFUSED;
         count_mistake(s, f, r->code == -QUOIT_ERR_DENIED ? denied : r->text);
@@ -412,7 +432,7 @@ static bool has_room(struct sender *s, uint64_t hash)
 static void add(struct sender *s, uint64_t line, const struct line_record *record,
                 struct slice source, bool is_delete)
 {
-    uint64_t hash = duplicates_hash(record); /* equal hashes of different keys only cost a wait */
+    uint64_t hash = duplicates_hash(record) + s->bucket; /* a collision only costs a wait */
     struct flight *f, *first;
 
     while (!has_room(s, hash))
@@ -425,6 +445,7 @@ static void add(struct sender *s, uint64_t line, const struct line_record *recor
     s->free = f->next;
     f->line = line;
     f->hash = hash;
+    f->bucket = s->bucket;
     f->is_delete = is_delete;
     f->is_reading = reads_first(s, f);
     first = under_way(s, hash);
