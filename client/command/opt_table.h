@@ -175,6 +175,9 @@
     X(OPT_REQUESTS, 0, "requests", "FILE", NULL, "take the load from this recorded sample")        \
     X(OPT_VNODES, 0, "vnodes", NULL, NULL, "with -o json: each partition's nodes")                 \
     X(OPT_SWITCH, 0, "switch", NULL, NULL, "copy: cut over to the copy when done")                 \
+    X(OPT_TO_TLS, 0, "to-tls", "DIR", NULL, "certificates for the target")                         \
+    X(OPT_TO_USER, 0, "to-user", "NAME", NULL, "log in to the target as NAME")                     \
+    X(OPT_TO_PASSWORD_FILE, 0, "to-password-file", "FILE", NULL, "read that password from FILE")   \
     X(OPT_BACK, 0, "back", NULL, NULL, "copy: cut back over to the old bucket")                    \
     X(OPT_MISSING, 0, "missing", NULL, NULL, "write only the records that are absent")             \
     X(OPT_REPLACE, 0, "replace", NULL, NULL, "overwrite, and delete all other records")            \

@@ -1,9 +1,11 @@
 /* fences: see fences.h. */
 #include "client/library/fences.h"
+#include "client/library/cluster_identity.h"
 
 #include <assert.h>
 
 #include "client/library/handle.h"
+#include "proto/base/bytes.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
 
@@ -97,4 +99,9 @@ int quoit_standby_async(struct quoit *q, const struct quoit_standby_request *req
 void quoit_set_mirror(struct quoit *q, uint64_t mirror)
 {
     q->session.mirror = mirror;
+}
+
+uint64_t quoit_cluster_identity(const struct quoit *q)
+{
+    return bytes_get_be(q->session.cluster_id.b, sizeof(uint64_t)) ^ q->session.ring_seed;
 }

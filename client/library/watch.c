@@ -15,6 +15,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/results/sized.h"
+#include "proto/version.h"
 
 #define STALE_PAUSE_MS 20u /* before the ring is asked for again, if a node's was too old */
 #define NO_FEED "the bucket has no change feed: `quoit admin bucket set %.*s --feed 1d` turns it on"
@@ -144,6 +145,11 @@ static void poll_until(struct quoit_watch *w, uint64_t until_ms)
 }
 
 /* ---- opening ------------------------------------------------------------------------------- */
+
+static bool has_newest_ring(const struct session *s)
+{
+    return s->route && route_ring(s->route)->epoch >= s->epoch_seen;
+}
 
 /* Fetches a ring that is as new as any of which the handle has heard. */
 static int fetch_ring(struct quoit_watch *w, struct quoit_result *ret)
@@ -279,10 +285,11 @@ int quoit_watch_open(struct quoit *q, const struct quoit_query *query,
     w->options = o;
     w->trace_id = q->trace_id;
     e = read_query(w, query, ret);
-    e = e < 0 ? e : fetch_ring(w, ret);
+    ours.lazy = ours.lazy && (ours.token || ours.initial);
+    e = e < 0 || (ours.lazy && has_newest_ring(&q->session)) ? e : fetch_ring(w, ret);
     e = e < 0 ? e : read_query(w, query, ret); /* the ring may tell of a switch */
     e = e < 0 ? e : make_watcher(w, &ours, ret);
-    e = e < 0 ? e : await_open(w, ret);
+    e = e < 0 || ours.lazy ? e : await_open(w, ret);
     if (e < 0) {
         quoit_watch_close(w);
         return e;
@@ -372,6 +379,11 @@ void quoit_watch_sync(struct quoit_watch *w)
 const char *quoit_watch_token(struct quoit_watch *w)
 {
     return watcher_token(w->watcher, &w->token) < 0 ? NULL : (const char *)w->token.data;
+}
+
+uint64_t quoit_watch_complete_ms(const struct quoit_watch *w)
+{
+    return version_wall_ms(watcher_complete_hlc(w->watcher));
 }
 
 int quoit_watch_progress(struct quoit_watch *w, struct quoit_progress *ret)

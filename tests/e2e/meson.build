@@ -102,6 +102,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'backup_consistent': [2, [quoitd, quoit_exe]],
     'backup': [4, [quoitd, quoit_exe, meson.project_source_root()]],
     'backup_follow': [3, [quoitd, quoit_exe]],
+    'mirror': [3, [quoitd, quoit_exe]],
     'archive': [2, [quoitd, quoit_exe]],
     'import_templates': [1, [quoitd, quoit_exe]],
     'redis_import': [1, [quoitd, quoit_exe]],
@@ -216,7 +217,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'gateway_streams_long', 'fences',
-    'backup_bank', 'backup_consistent 2',
+    'mirror', 'backup_bank', 'backup_consistent 2',
     'archive 2', 'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
@@ -268,6 +269,11 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   test('backup_follow short', e2e_python, suite: ['e2e', 'medium'], kwargs: e2e_test,
     args: ['-B', files('command/test_backup_follow.py'), quoitd, quoit_exe,
       'each_restore_point_has_its_state_and_a_stop_loses_nothing'])
+  foreach suite, case : {'nodes': 'a_bucket_is_copied_and_is_then_read_only',
+      'medium': 'every_kind_of_bucket_and_change_is_followed'}
+    test('mirror ' + suite, e2e_python, suite: ['e2e', suite], kwargs: e2e_test,
+      args: ['-B', files('command/test_mirror.py'), quoitd, quoit_exe, case])
+  endforeach
   # With sorted runs so small that flushes and compactions never stop.
   foreach part : range(1, e2e_tests['chaos'][0] + 1)
     test('chaos with runs @0@'.format(part), e2e_python, suite: ['e2e', 'nodes', 'long'],

@@ -204,6 +204,10 @@ ROOMS = {
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
+    "client/command/mirror": COMMAND + (
+        "client/command/backup", "client/command/copy", "client/command/restore/restore.h",
+        "client/command/cert/cluster_requests.h", "client/command/watch/feed_loop.h",
+        "client/library/cluster_identity.h", "proto/tls/secret_file.h"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",

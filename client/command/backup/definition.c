@@ -135,16 +135,17 @@ static int fetch_details(struct quoit *q, uint32_t bucket, bool has_map, struct 
 }
 
 /* Narrows a list that is sorted by bucket to the entries of one. */
-#define KEEP_BUCKET(list, n, id) \
-    do { \
-        for (; (n) > 0 && (list)[0]->bucket != (id); (n)--) \
-            (list)++; \
-        while ((n) > 0 && (list)[(n) - 1]->bucket != (id)) \
-            (n)--; \
+#define KEEP_BUCKET(list, n, id)                                                                   \
+    do {                                                                                           \
+        for (; (n) > 0 && (list)[0]->bucket != (id); (n)--)                                        \
+            (list)++;                                                                              \
+        while ((n) > 0 && (list)[(n)-1]->bucket != (id))                                           \
+            (n)--;                                                                                 \
     } while (0)
 
 /* NULL: no memory. */
-static json_t *definition_json(const struct quoit_buckets *told, size_t index, const struct details *d)
+static json_t *definition_json(const struct quoit_buckets *told, size_t index,
+                               const struct details *d)
 {
     const struct quoit_bucket *bucket = &told->buckets[index];
     const struct quoit_policy *policy = told->policies[index];
@@ -210,7 +211,8 @@ int definition_fetch_all(struct quoit *q, const struct quoit_buckets *told, json
         has_map |= told->policies[i] != NULL;
     if (fetch_details(q, 0, has_map, &d, ret_result) < 0)
         return ret_result->code;
-    if ((has_map && d.map.epoch < told->epoch) || d.indexes.epoch < told->epoch || d.limits.epoch < told->epoch)
+    if ((has_map && d.map.epoch < told->epoch) || d.indexes.epoch < told->epoch ||
+        d.limits.epoch < told->epoch)
         return fail(-QUOIT_ERR_NOT_YET, ret_result);
     for (size_t i = 0; i < told->n_buckets; i++)
         if (json_array_append_new(list, definition_json(told, i, &d)) < 0)
@@ -400,6 +402,23 @@ bool definition_open_hashes(struct definition *d)
     }
     d->n_intervals = n;
     return true;
+}
+
+const struct quoit_index *definition_index(const struct definition *d, const char *name)
+{
+    for (size_t i = 0; i < d->n_indexes; i++)
+        if (!strcmp(d->indexes[i].name, name))
+            return &d->indexes[i];
+    return NULL;
+}
+
+struct quoit_layout definition_layout(const struct definition *d)
+{
+    return (struct quoit_layout){.size = sizeof(struct quoit_layout),
+                                 .scheme = d->scheme,
+                                 .policy = d->scheme ? &d->policy : NULL,
+                                 .intervals = (const struct quoit_interval *const *)d->intervals,
+                                 .n_intervals = d->n_intervals};
 }
 
 uint32_t definition_level(const struct definition *d)

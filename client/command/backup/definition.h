@@ -65,6 +65,10 @@ void definition_narrow(struct definition *d, struct order_span keys);
 size_t definition_interval_at(const struct definition *d, struct slice order_key);
 struct order_span definition_span(const struct definition *d, size_t interval);
 
+/* NULL: it has none of that name. */
+const struct quoit_index *definition_index(const struct definition *d, const char *name);
+/* For quoit_bucket_create. It points into *d. */
+struct quoit_layout definition_layout(const struct definition *d);
 /* The lowest level of a cluster that can have the bucket. */
 uint32_t definition_level(const struct definition *d);
 /* How the bucket `there` differs in kind, scheme, time to live or pins: "it is strong, not lww".

@@ -320,7 +320,12 @@ static int copy_all(struct task *t)
     int code;
 
     c->sync = (struct key_sync){.source = {c->cli->q, c->source.state.request_id},
-.target = {c->cli->q, c->target.state.request_id}, .sender = &c->sender, .progress = &c->progress, .hooks = &copy_hooks, .ctx = c, .suspects = calloc(COPY_BATCH_KEYS, sizeof(struct copy_suspect))};
+                                .target = {c->cli->q, c->target.state.request_id},
+                                .sender = &c->sender,
+                                .progress = &c->progress,
+                                .hooks = &copy_hooks,
+                                .ctx = c,
+                                .suspects = calloc(COPY_BATCH_KEYS, sizeof(struct copy_suspect))};
     if (!c->sync.suspects || rejects_init(&c->rejects, 1) < 0 ||
         sender_init(&c->sender, COPY_IN_FLIGHT, c->cli->config.timeout_ms, &c->rejects) < 0)
         return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
@@ -350,11 +355,12 @@ static int end_well(const struct task *t)
 
     if (cli_is_json(c->cli))
         return cli_json_print(
-            c->cli, FIELDS({field_text("from", from), field_text("to", to),
-                            field_int("records", c->n_copied), field_int("changes", c->sync.n_mended),
-                            field_bool("switched", c->is_switched),
-                            field_known("paused_ms", c->is_switched, c->paused_ms),
-                            field_json("differences", json_incref(c->differences))}));
+            c->cli,
+            FIELDS({field_text("from", from), field_text("to", to),
+                    field_int("records", c->n_copied), field_int("changes", c->sync.n_mended),
+                    field_bool("switched", c->is_switched),
+                    field_known("paused_ms", c->is_switched, c->paused_ms),
+                    field_json("differences", json_incref(c->differences))}));
     if (cli_talks(c->cli) && c->is_switched)
         screen_words(
             "", 0,

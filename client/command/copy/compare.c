@@ -73,7 +73,7 @@ static int read_bucket(struct comparison *m)
     const struct key_sync_side *side = m->pass % 2 ? &s->target : &s->source;
     struct quoit_query query = key_range_query(m->keys, !folds(m));
     struct quoit_options options = {
-        .flags = QUOIT_BULK, .bucket = side->bucket};
+        .flags = QUOIT_BULK, .level = side->level, .bucket = side->bucket};
     struct quoit_record record;
     struct quoit_iter *it;
     int code = CLI_OK, r = quoit_iter_new(side->q, &query, &options, &it);
@@ -95,7 +95,8 @@ static int read_bucket(struct comparison *m)
 
 int key_sync_compare(struct key_sync *s, const struct key_range *keys, bool *ret_were_equal)
 {
-    struct comparison m = {.sync = s, .keys = keys, .cells = calloc(COMPARE_CELLS, sizeof(*m.cells))};
+    struct comparison m = {
+        .sync = s, .keys = keys, .cells = calloc(COMPARE_CELLS, sizeof(*m.cells))};
     int code;
 
     if (!m.cells)

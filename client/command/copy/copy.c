@@ -162,7 +162,10 @@ static int on_failure(void *copy, const struct quoit *q, int code, const char *t
     return copy_failed(copy, code, text);
 }
 
-const struct key_sync_hooks copy_hooks = {check_writes, on_failure, copy_note_version, follow_some, NULL};
+const struct key_sync_hooks copy_hooks = {.check = check_writes,
+                                          .failed = on_failure,
+                                          .note_version = copy_note_version,
+                                          .meanwhile = follow_some};
 
 int compare_buckets(struct copy *c)
 {

@@ -39,9 +39,13 @@ int key_sync_write(struct key_sync *s, const struct line_record *record, bool is
 {
     int code = wait_for_writes(s, s->sender->window - 1);
 
-    if (code == CLI_OK && is_deleted)
+    if (code != CLI_OK || s->is_dry)
+        return code;
+    if (s->hooks->write)
+        return s->hooks->write(s->ctx, record, is_deleted);
+    if (is_deleted)
         sender_del(s->sender, 0, record);
-    else if (code == CLI_OK)
+    else
         sender_add(s->sender, 0, record, slice_of(NULL, 0));
     return code;
 }
@@ -88,8 +92,8 @@ static int get_suspects(struct key_sync *s, const struct key_sync_side *side, si
                         struct quoit_many *ret)
 {
     struct quoit_record keys[COPY_BATCH_KEYS];
-    struct quoit_options options = {.flags = QUOIT_BULK | QUOIT_ANY_TYPE,
-                                    .bucket = side->bucket};
+    struct quoit_options options = {
+        .flags = QUOIT_BULK | QUOIT_ANY_TYPE, .level = side->level, .bucket = side->bucket};
     int r;
 
     if (n == 0)
@@ -196,8 +200,8 @@ int key_sync_all(struct key_sync *s)
 
     if (s->n_suspects > 1)
         drop_repeats(s);
-    while ((code = wait_for_writes(s, s->is_blind ? UINT64_MAX : 0)) == CLI_OK && s->n_suspects > 0 &&
-           (code = key_sync_first(s)) == CLI_OK)
+    while ((code = wait_for_writes(s, s->is_blind ? UINT64_MAX : 0)) == CLI_OK &&
+           s->n_suspects > 0 && (code = key_sync_first(s)) == CLI_OK)
         ;
     return code;
 }

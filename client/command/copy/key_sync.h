@@ -19,6 +19,7 @@ struct copy_suspect {
 struct key_sync_side {
     struct quoit *q;
     uint32_t bucket;
+    enum quoit_level level;
 };
 
 struct key_sync_hooks {
@@ -29,6 +30,8 @@ struct key_sync_hooks {
     int (*meanwhile)(void *ctx);                   /* runs now and then during a comparison */
     /* Optional, for two handles: gets the target records that a batch will change, then NULL. */
     int (*before_overwrite)(void *ctx, const struct line_record *old);
+    /* Optional: takes each write in place of the sender. */
+    int (*write)(void *ctx, const struct line_record *record, bool is_deleted);
 };
 
 struct key_sync {
@@ -40,6 +43,7 @@ struct key_sync {
     struct copy_suspect *suspects; /* [COPY_BATCH_KEYS] */
     size_t n_suspects;
     bool is_blind;     /* suspects are written without reading the target or waiting for it */
+    bool is_dry;       /* nothing is written */
     uint64_t n_mended; /* puts and deletes of suspects */
 };
 

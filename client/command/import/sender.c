@@ -101,7 +101,8 @@ static void recycle(struct sender *s, struct flight *f)
 
 static bool has_same_key(const struct flight *a, const struct flight *b)
 {
-    return a->bucket == b->bucket && a->key_len == b->key_len && a->sort_key_len == b->sort_key_len &&
+    return a->bucket == b->bucket && a->key_len == b->key_len &&
+           a->sort_key_len == b->sort_key_len &&
            !memcmp(a->bytes.data, b->bytes.data, a->key_len + a->sort_key_len);
 }
 
@@ -336,7 +337,6 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
     } else if (r->code == -QUOIT_ERR_CLOSED && interrupted() && !f->maybe_stored) {
         /* like the records that were never sent */
     } else if (interrupted() || !may_succeed_later(s, f, r->code)) {
-        s->refused_code = r->code;
         s->n_denied += r->code == -QUOIT_ERR_DENIED;
         s->n_closed += r->code == -QUOIT_ERR_REFUSED;
         count_mistake(s, f, r->code == -QUOIT_ERR_DENIED ? denied : r->text);

@@ -54,7 +54,7 @@ struct sender {
     uint32_t bucket;        /* id, for the records added from now on; 0: the default */
     struct quoit_life life; /* of records without a moment */
     enum sender_guard guard;
-    bool coalesces; /* a held record is replaced by the next one of its key */
+    bool coalesces;    /* a held record is replaced by the next one of its key */
     uint64_t n_spared; /* records that the guard has kept from being stored */
     uint64_t timeout_ns;
     struct flight *flights, *free;
@@ -74,7 +74,6 @@ struct sender {
     uint64_t n_denied;             /* records for which the user lacks the right */
     uint64_t n_closed;             /* records whose keys lie in no partition of the bucket */
     uint64_t n_doubted;            /* writes that the library has ended with an unknown outcome */
-    int refused_code; /* of the last write that a node has refused */
     char refused_key[60];          /* of the first mistake, for people */
     uint64_t stored_ns;            /* when the last record was stored */
     uint64_t full_ns;          /* first refusal for lack of space since the last success; 0: none */

@@ -8,14 +8,6 @@
 #include "client/command/index/view.h"
 #include "client/command/restore/restore.h"
 
-static const struct quoit_index *find_named(const struct definition *d, const char *name)
-{
-    for (size_t i = 0; i < d->n_indexes; i++)
-        if (!strcmp(d->indexes[i].name, name))
-            return &d->indexes[i];
-    return NULL;
-}
-
 void indexes_compare(struct restore *r, struct target *t, const struct definition *there)
 {
     struct definition *d = &t->definition;
@@ -23,7 +15,7 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
 
     for (size_t i = 0; i < d->n_indexes; i++) {
         struct quoit_index index = d->indexes[i];
-        const struct quoit_index *kept = find_named(there, index.name);
+        const struct quoit_index *kept = definition_index(there, index.name);
 
         if (there->scheme == QUOIT_SCHEME_SHARED && *index.tag) {
             outcome_note(r, "the bucket %s is on the shared ring: its index %s gets no --index-on",

@@ -42,13 +42,17 @@ static const struct quoit_limit *find(const struct quoit_limits *held, const str
     return NULL;
 }
 
+bool limits_equal(const struct quoit_limit *a, const struct quoit_limit *b)
+{
+    return a->quota_bytes == b->quota_bytes && a->rate == b->rate && a->byte_rate == b->byte_rate;
+}
+
 static int put(struct restore *r, const struct quoit_limits *held, const struct quoit_limit *l)
 {
     const struct quoit_limit *old = find(held, l);
     struct quoit_result result = {0};
 
-    if (old && old->quota_bytes == l->quota_bytes && old->rate == l->rate &&
-        old->byte_rate == l->byte_rate)
+    if (old && limits_equal(old, l))
         return CLI_OK;
     if (*l->user && !strcmp(l->user, r->who.user))
         outcome_note(r, "the %s does not get the backup's limit, since that is you",

@@ -36,12 +36,9 @@ static int create(struct quoit *q, const struct target *t, struct quoit_buckets 
     const struct definition *d = &t->definition;
     struct quoit_bucket bucket = {.kind = d->kind, .name = t->name, .ttl_ms = d->ttl_ms};
     struct quoit_policy policy = d->policy;
-    struct quoit_layout layout = {.size = sizeof(layout),
-                                  .scheme = d->scheme,
-                                  .policy = d->scheme ? &policy : NULL,
-                                  .intervals = (const struct quoit_interval *const *)d->intervals,
-                                  .n_intervals = d->n_intervals};
+    struct quoit_layout layout = definition_layout(d);
 
+    layout.policy = d->scheme ? &policy : NULL;
     policy.keep_ms = 0;
     if (t->existed)
         return quoit_buckets(q, QUOIT_BUCKET_SET, &bucket, told, NULL, ret);

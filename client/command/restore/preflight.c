@@ -269,6 +269,20 @@ static void check_tags(struct restore *r, const struct target *t, const struct q
     json_decref(seen);
 }
 
+const char *preflight_missing_tag(const struct definition *d, const struct quoit_status *s)
+{
+    for (size_t i = 0; i < d->n_intervals + d->n_indexes; i++) {
+        const struct quoit_interval *v = i < d->n_intervals ? d->intervals[i] : NULL;
+        const char *tag = v ? v->tag : d->indexes[i - d->n_intervals].tag;
+        uint32_t n_wanted = v && v->n_replicas ? v->n_replicas : s->n_replicas;
+
+        if (*tag && strcmp(tag, "any") != 0 &&
+            count_nodes(s, tag) < min_u32(n_wanted, count_nodes(s, NULL)))
+            return tag;
+    }
+    return NULL;
+}
+
 static void check_index_tags(struct restore *r, const struct target *t,
                              const struct quoit_status *s)
 {

@@ -147,17 +147,24 @@ int reopen_check(struct restore *r, struct target *t)
     return CLI_OK;
 }
 
+int reopen_commit(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                  struct quoit_result *ret)
+{
+    ret->code = -QUOIT_ERR_STALE_PLAN;
+    for (unsigned n = 0; n < OPEN_TRIES_MAX && ret->code == -QUOIT_ERR_STALE_PLAN; n++) {
+        if (quoit_plan_edits(q, edits, n_edits, 0, NULL, ret) == 0)
+            quoit_plan_edits(q, edits, n_edits, ret->plan->epoch, NULL, ret);
+    }
+    return ret->code;
+}
+
 int reopen_keys(struct restore *r, const struct target *t)
 {
     for (void *at = json_object_iter(t->closed); at; at = json_object_iter_next(t->closed, at)) {
         struct quoit_edit edit = edit_of(r, t, slice_str(json_object_iter_key(at)));
-        struct quoit_result result = {.code = -QUOIT_ERR_STALE_PLAN};
+        struct quoit_result result;
 
-        for (unsigned n = 0; n < OPEN_TRIES_MAX && result.code == -QUOIT_ERR_STALE_PLAN; n++) {
-            if (quoit_plan_edits(r->cli->q, &edit, 1, 0, NULL, &result) == 0)
-                quoit_plan_edits(r->cli->q, &edit, 1, result.plan->epoch, NULL, &result);
-        }
-        if (result.code < 0)
+        if (reopen_commit(r->cli->q, &edit, 1, &result) < 0)
             return outcome_failed(r, command_of(t, &edit).s, &result);
     }
     return CLI_OK;

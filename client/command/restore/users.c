@@ -12,11 +12,11 @@
 #include "client/command/cert/cluster_requests.h"
 #include "client/command/restore/restore.h"
 
-static int order(struct restore *r, enum quoit_access_order what, struct quoit_access_change change,
-                 struct quoit_result *ret)
+int users_order(struct quoit *q, enum quoit_access_order what, struct quoit_access_change change,
+                struct quoit_result *ret)
 {
     change.size = sizeof(change);
-    return quoit_access(r->cli->q, what, &change, NULL, NULL, ret);
+    return quoit_access(q, what, &change, NULL, NULL, ret);
 }
 
 static const struct quoit_user *find_user(const struct quoit_access *a, const char *name)
@@ -141,7 +141,7 @@ int restore_users_revoke_keys(struct restore *r)
         struct quoit_access_change change = {.name = key->name, .expires_ms = key->expires_ms};
 
         memcpy(change.key, key->key, sizeof(change.key));
-        if (interrupted() || order(r, QUOIT_ACCESS_KEY_REVOKE, change, &result) < 0)
+        if (interrupted() || users_order(r->cli->q, QUOIT_ACCESS_KEY_REVOKE, change, &result) < 0)
             return outcome_failed(r, "revoking keys", &result);
     }
     return CLI_OK;
@@ -165,9 +165,8 @@ static bool replaces(struct restore *r, const char *kind, const char *name, bool
     return restore_overwrites(r) && !is_own;
 }
 
-/* Gives the grants their buckets' ids, and returns their number. */
-static size_t find_buckets(struct restore *r, const struct saved_role *role,
-                           const struct quoit_buckets *told, struct quoit_grant *ret)
+size_t users_resolve_grants(struct restore *r, const struct saved_role *role,
+                            const struct quoit_buckets *told, struct quoit_grant *ret)
 {
     size_t n = 0;
 
@@ -179,15 +178,15 @@ static size_t find_buckets(struct restore *r, const struct saved_role *role,
         }
         if (ret[n].bucket || !*role->buckets[i])
             n++;
-        else
+        else if (r)
             outcome_note(r, "a grant of the role %s is left out: there is no bucket %s", role->name,
                          role->buckets[i]);
     }
     return n;
 }
 
-static int replace_role(struct restore *r, const struct quoit_role *held,
-                        struct quoit_access_change wanted, struct quoit_result *ret)
+int users_replace_role(struct quoit *q, const struct quoit_role *held,
+                       struct quoit_access_change wanted, struct quoit_result *ret)
 {
     struct quoit_grant surplus[ACCESS_ROLE_GRANTS_MAX];
     struct quoit_access_change less = {.name = wanted.name, .grants = surplus};
@@ -202,9 +201,9 @@ static int replace_role(struct restore *r, const struct quoit_role *held,
         if (g.rights)
             surplus[less.n_grants++] = g;
     }
-    if (less.n_grants > 0 && order(r, QUOIT_ACCESS_ROLE_REVOKE, less, ret) < 0)
+    if (less.n_grants > 0 && users_order(q, QUOIT_ACCESS_ROLE_REVOKE, less, ret) < 0)
         return ret->code;
-    return wanted.n_grants > 0 ? order(r, QUOIT_ACCESS_ROLE_GRANT, wanted, ret) : 0;
+    return wanted.n_grants > 0 ? users_order(q, QUOIT_ACCESS_ROLE_GRANT, wanted, ret) : 0;
 }
 
 static int put_role(struct restore *r, const struct saved_role *role,
@@ -212,22 +211,23 @@ static int put_role(struct restore *r, const struct saved_role *role,
 {
     const struct quoit_role *held = find_role(r->access.roles, r->access.n_roles, role->name);
     struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX];
-    struct quoit_access_change change = {
-        .name = role->name, .grants = grants, .n_grants = find_buckets(r, role, told, grants)};
-    int code = order(r, QUOIT_ACCESS_ROLE_ADD, change, ret);
+    struct quoit_access_change change = {.name = role->name,
+                                         .grants = grants,
+                                         .n_grants = users_resolve_grants(r, role, told, grants)};
+    int code = users_order(r->cli->q, QUOIT_ACCESS_ROLE_ADD, change, ret);
 
     if (code == -QUOIT_ERR_REFUSED && held) {
         if (!replaces(r, "role", role->name, find_role(r->who.roles, r->who.n_roles, role->name)))
             return 0;
-        code = replace_role(r, held, change, ret);
+        code = users_replace_role(r->cli->q, held, change, ret);
     }
     r->n_roles += code == 0;
     return code;
 }
 
 /* A password that the backup does not know is left as it is. */
-static int replace_user(struct restore *r, const struct quoit_user *held,
-                        struct quoit_access_change wanted, struct quoit_result *ret)
+int users_replace_user(struct quoit *q, const struct quoit_user *held,
+                       struct quoit_access_change wanted, struct quoit_result *ret)
 {
     const char *surplus[ACCESS_USER_ROLES_MAX];
     struct quoit_access_change less = {.name = wanted.name, .roles = surplus};
@@ -240,11 +240,11 @@ static int replace_user(struct restore *r, const struct quoit_user *held,
         if (!is_wanted)
             surplus[less.n_roles++] = held->roles[i];
     }
-    if ((less.n_roles > 0 && order(r, QUOIT_ACCESS_USER_REVOKE, less, ret) < 0) ||
-        (wanted.hash && order(r, QUOIT_ACCESS_USER_PASSWORD, wanted, ret) < 0) ||
-        order(r, QUOIT_ACCESS_USER_LIMIT, wanted, ret) < 0)
+    if ((less.n_roles > 0 && users_order(q, QUOIT_ACCESS_USER_REVOKE, less, ret) < 0) ||
+        (wanted.hash && users_order(q, QUOIT_ACCESS_USER_PASSWORD, wanted, ret) < 0) ||
+        users_order(q, QUOIT_ACCESS_USER_LIMIT, wanted, ret) < 0)
         return ret->code;
-    return wanted.n_roles > 0 ? order(r, QUOIT_ACCESS_USER_GRANT, wanted, ret) : 0;
+    return wanted.n_roles > 0 ? users_order(q, QUOIT_ACCESS_USER_GRANT, wanted, ret) : 0;
 }
 
 static int put_user(struct restore *r, struct saved_user *saved, struct quoit_result *ret)
@@ -256,7 +256,7 @@ static int put_user(struct restore *r, struct saved_user *saved, struct quoit_re
                                          .n_roles = user->n_roles,
                                          .connections = user->connections,
                                          .hash = is_lost ? NULL : &saved->hash};
-    int code = order(r, QUOIT_ACCESS_USER_ADD, change, ret);
+    int code = users_order(r->cli->q, QUOIT_ACCESS_USER_ADD, change, ret);
 
     if (code == 0 && is_lost)
         outcome_note(r,
@@ -265,7 +265,7 @@ static int put_user(struct restore *r, struct saved_user *saved, struct quoit_re
     if (code == -QUOIT_ERR_REFUSED && held) {
         if (!replaces(r, "user", user->name, !strcmp(r->who.user, user->name)))
             return 0;
-        code = replace_user(r, held, change, ret);
+        code = users_replace_user(r->cli->q, held, change, ret);
     }
     r->n_users += code == 0;
     saved->is_restored = code == 0;

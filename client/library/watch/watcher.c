@@ -449,6 +449,20 @@ enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_
     return WATCHER_EVENT;
 }
 
+uint64_t watcher_complete_hlc(const struct watcher *w)
+{
+    uint64_t hlc = UINT64_MAX;
+
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        const struct watch_span *s = w->watch_spans.list[i];
+
+        if (s->step != WATCH_SPAN_CLOSED)
+            hlc =
+                min_u64(hlc, s->mark.lists ? 0 : max_u64(s->mark.time, s->mark.timeline.watermark));
+    }
+    return hlc == UINT64_MAX ? w->begun : hlc;
+}
+
 bool watcher_is_in_page(const struct watcher *w)
 {
     return w->first && w->first->page->at != w->first->page->data;

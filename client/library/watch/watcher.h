@@ -107,6 +107,8 @@ enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_
 bool watcher_is_in_page(const struct watcher *w);
 /* As quoit_watch_sync. */
 void watcher_sync(struct watcher *w);
+/* The lowest time of all spans that are not closed; 0 during a listing. */
+uint64_t watcher_complete_hlc(const struct watcher *w);
 bool watcher_has_failed(const struct watcher *w); /* for good */
 /* After WATCHER_FAILED: why. Else the failure of the first span that fails at present, or 0.
  * The text is valid until the next call. */

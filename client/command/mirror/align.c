@@ -1,0 +1,279 @@
+/* align: gives an existing bucket of the target the source's definition. Each cluster splits and
+ * merges partitions by itself. A tenant's mirror changes nothing that other tenants depend on. */
+#include <poll.h>
+
+#include "client/command/backup/archive_marks.h"
+#include "client/command/mirror/mirror.h"
+#include "client/command/restore/restore.h"
+#include "proto/base/number.h"
+
+#define CUTOVER_LIMIT_MS 5000u /* after which the target ends the pause by itself */
+
+/* ---- open, closed and pinned keys ---------------------------------------------------------- */
+
+/* Clusters hash keys differently, so only the key or key prefix of a bound counts. */
+static struct slice bound_of(const struct definition *d, size_t i)
+{
+    struct slice low = definition_span(d, i).low;
+
+    return slice_of(low.data, low.len ? strnlen((const char *)low.data, low.len) : 0);
+}
+
+/* Advances *i to the last interval that begins at or before `low`, and returns its span. */
+static struct order_span seek(const struct definition *d, struct slice low, size_t *i)
+{
+    while (*i + 1 < d->n_intervals && slice_compare(bound_of(d, *i + 1), low) <= 0)
+        ++*i;
+    return (struct order_span){low, *i + 1 < d->n_intervals ? bound_of(d, *i + 1) : slice_str("")};
+}
+
+static struct quoit_edit edit_of(const struct mirrored *b, enum quoit_change_kind kind,
+                                 struct order_span span)
+{
+    struct quoit_edit e = {.size = sizeof(e), .kind = kind, .bucket = b->target};
+
+    if (b->wanted.scheme == QUOIT_SCHEME_LIST && span.low.len > 0 &&
+        span.high.len == span.low.len + 1 && slice_begins(span.high, span.low) &&
+        span.high.data[span.low.len] == 1) {
+        e.prefix = (struct quoit_bytes){span.low.data, span.low.len};
+    } else {
+        e.start = (struct quoit_bytes){span.low.data, span.low.len};
+        e.end = (struct quoit_bytes){span.high.data, span.high.len};
+    }
+    return e;
+}
+
+static int commit(struct mirrored *b, const struct quoit_edit *edits, size_t n)
+{
+    struct mirror *m = b->mirror;
+    struct quoit_result r;
+
+    m->n_orders++;
+    reopen_commit(m->to.q, edits, n, &r);
+    return mirror_judge(m, m->to.q, b->name, &r);
+}
+
+/* The watch may have missed a drop and its undrop, so the keys are compared. */
+static int open_keys(struct mirrored *b, struct order_span span, size_t i)
+{
+    struct quoit_edit e = edit_of(b, QUOIT_CHANGE_OPEN, span),
+                      erase = edit_of(b, QUOIT_CHANGE_DROP, span);
+    const struct quoit_interval *v = b->wanted.intervals[i];
+    struct quoit_result r;
+    int code = tokens_forget(b);
+
+    if (code != CLI_OK || (code = records_mark_dirty(b, span)) != CLI_OK)
+        return code;
+    e.tag = *v->tag ? v->tag : "any";
+    e.lead = *v->lead ? v->lead : NULL;
+    e.n_replicas = v->n_replicas;
+    while (e.prefix.len > 0 && e.n_parts <= i &&
+           slice_equal(bound_of(&b->wanted, i - e.n_parts), span.low))
+        e.n_parts++;
+    b->mirror->n_orders++;
+    if (reopen_commit(b->mirror->to.q, &e, 1, &r) != -QUOIT_ERR_REFUSED)
+        return mirror_judge(b->mirror, b->mirror->to.q, b->name, &r);
+    erase.is_now = true; /* the keys may be in the target's trash; and no node may have the lead */
+    e.lead = NULL;
+    reopen_commit(b->mirror->to.q, &erase, 1, &r);
+    return commit(b, &e, 1);
+}
+
+/* The target's steward would open the present period and those ahead again. */
+static int drop_keys(struct mirrored *b, struct order_span span)
+{
+    struct quoit_edit e = edit_of(b, QUOIT_CHANGE_DROP, span);
+    char now[QUOIT_PERIOD_NAME_BYTES] = "";
+
+    e.is_now = reopen_is_archived(&b->wanted, span.low);
+    if (!b->wanted.policy.is_manual && !e.is_now &&
+        quoit_period_name(b->wanted.policy.every, quoit_time_ms(b->mirror->to.q), now) == 0 &&
+        slice_compare(span.low, slice_str(now)) >= 0)
+        return CLI_OK;
+    return commit(b, &e, 1);
+}
+
+/* Pins go into one plan, since a global index may need one tag for the whole bucket. */
+static int align_intervals(struct mirrored *b)
+{
+    const struct mirror *m = b->mirror;
+    struct order_span rest = key_range_span(b->wanted.scheme == QUOIT_SCHEME_LIST ? &m->bare_key
+                                                                                  : &m->keys),
+                      span;
+    struct quoit_edit pins[LIMIT_CHANGES_MAX];
+    size_t i = 0, k = 0, n_pins = 0;
+    int code = CLI_OK;
+
+    do {
+        const struct quoit_interval *v, *there;
+
+        span = order_span_common(
+            rest, order_span_common(seek(&b->wanted, rest.low, &i), seek(&b->there, rest.low, &k)));
+        v = b->wanted.intervals[i];
+        there = b->there.intervals[k];
+        if (v->is_closed != there->is_closed) {
+            code = v->is_closed ? drop_keys(b, span) : open_keys(b, span, i);
+        } else if (!v->is_closed && n_pins < LIMIT_CHANGES_MAX && strcmp(v->tag, there->tag) != 0 &&
+                   !(*there->tag && !strcmp(there->tag, b->wanted.policy.cold))) {
+            pins[n_pins] = edit_of(b, QUOIT_CHANGE_PIN, span);
+            pins[n_pins++].tag = *v->tag ? v->tag : "any";
+        }
+        rest.low = span.high;
+    } while (code == CLI_OK && !slice_equal(span.high, rest.high));
+    return code == CLI_OK && n_pins > 0 ? commit(b, pins, n_pins) : code;
+}
+
+/* ---- settings, indexes and limits ---------------------------------------------------------- */
+
+static void align_settings(struct mirrored *b)
+{
+    const struct definition *d = &b->wanted, *there = &b->there;
+    struct quoit_bucket bucket = {.id = b->target,
+                                  .name = json_string_value(json_object_get(there->json, "name")),
+                                  .ttl_ms = d->ttl_ms};
+    uint32_t fields = d->policy.every ? 2 * QUOIT_POLICY_LEAD - 1 : QUOIT_POLICY_PARTS - 1;
+    struct quoit *q = b->mirror->to.q;
+
+    if (d->ttl_ms != there->ttl_ms)
+        mirror_sent(b,
+                    quoit_buckets_async(q, QUOIT_BUCKET_SET, &bucket, NULL, NULL, mirror_done, b));
+    if (d->feed_ms && d->feed_ms != there->feed_ms)
+        mirror_sent(
+            b, quoit_bucket_set_feed_async(q, &bucket, d->feed_ms, NULL, NULL, mirror_done, b));
+    if (d->is_redis != there->is_redis && !b->replaced)
+        mirror_sent(
+            b, quoit_buckets_async(q, d->is_redis ? QUOIT_BUCKET_REDIS_ON : QUOIT_BUCKET_REDIS_OFF,
+                                   &bucket, NULL, NULL, mirror_done, b));
+    if (d->scheme &&
+        !json_equal(json_object_get(d->json, "policy"), json_object_get(there->json, "policy")))
+        mirror_sent(b, quoit_bucket_set_policy_async(q, &bucket, &d->policy, fields, NULL, NULL,
+                                                     mirror_done, b));
+}
+
+/* One that has changed is dropped, and created in the next pass. */
+static void align_indexes(struct mirrored *b)
+{
+    struct quoit *q = b->mirror->to.q;
+    size_t n_before = b->mirror->n_orders;
+
+    for (size_t i = 0; i < b->there.n_indexes && b->mirror->tenant.len == 0; i++) {
+        struct quoit_index index = b->there.indexes[i];
+        const struct quoit_index *wanted = definition_index(&b->wanted, index.name);
+
+        index.bucket = b->sync.target.bucket;
+        if (!wanted || wanted->is_global != index.is_global ||
+            strcmp(wanted->path, index.path) != 0 || strcmp(wanted->tag, index.tag) != 0)
+            mirror_sent(b, quoit_index_drop_async(q, &index, NULL, NULL, mirror_done, b));
+    }
+    if (b->mirror->n_orders > n_before)
+        return;
+    for (size_t i = 0; i < b->wanted.n_indexes; i++) {
+        struct quoit_index index = b->wanted.indexes[i];
+
+        index.bucket = b->sync.target.bucket;
+        if (!definition_index(&b->there, index.name))
+            mirror_sent(b, quoit_index_create_async(q, &index, NULL, NULL, mirror_done, b));
+    }
+}
+
+/* All figures are 0 if there is none. */
+static struct quoit_limit limit_of(const struct definition *d, const char *first_part)
+{
+    for (size_t i = 0; i < d->n_limits; i++)
+        if (!strcmp(d->limits[i].first_part, first_part))
+            return d->limits[i];
+    return (struct quoit_limit){.size = sizeof(struct quoit_limit), .first_part = first_part};
+}
+
+static void align_limits(struct mirrored *b, const struct definition *naming)
+{
+    const struct mirror *m = b->mirror;
+
+    for (size_t i = 0; i < naming->n_limits; i++) {
+        const char *part = naming->limits[i].first_part;
+        struct quoit_limit l = limit_of(&b->wanted, part), old = limit_of(&b->there, part);
+
+        l.bucket = b->target;
+        if ((m->tenant.len == 0 || slice_equal(m->tenant, slice_str(part))) &&
+            !limits_equal(&l, &old))
+            mirror_sent(
+                b, quoit_limit_set_async(m->to.q, &l, QUOIT_LIMIT_ALL, NULL, NULL, mirror_done, b));
+    }
+}
+
+int align_bucket(struct mirrored *b)
+{
+    struct mirror *m = b->mirror;
+    struct quoit_result r = {0};
+    int code = b->wanted.scheme ? align_intervals(b) : CLI_OK;
+
+    if (!marks_equal(&b->wanted.policy, &b->there.policy))
+        marks_carry(m->to.q, b->target, &b->wanted.policy, &b->there.policy, &r);
+    code = mirror_worse(code, mirror_judge(m, m->to.q, b->name, &r));
+    if (m->tenant.len == 0)
+        align_settings(b);
+    align_indexes(b);
+    if (!b->replaced) { /* limits stay with the name */
+        align_limits(b, &b->wanted);
+        align_limits(b, &b->there);
+    }
+    return code;
+}
+
+/* ---- once the records are complete --------------------------------------------------------- */
+
+static bool has_mark(const struct quoit_policy *p, uint32_t period, uint64_t id)
+{
+    for (size_t i = 0; i < p->n_archived; i++)
+        if (p->archived[i].first <= period && period < p->archived[i].end)
+            return p->archived[i].id == id;
+    return false;
+}
+
+static void forget_mark(struct mirrored *b, struct quoit_archive_mark mark)
+{
+    for (uint32_t n = mark.first; n < mark.end; n++) {
+        struct period_name name = period_name((enum period)b->there.policy.every, n);
+        struct quoit_fence_request forget = {.size = sizeof(forget),
+                                             .order = QUOIT_FENCE_FORGET,
+                                             .bucket = b->target,
+                                             .prefix = {name.s, strlen(name.s)}};
+
+        if (has_mark(&b->wanted.policy, n, mark.id))
+            continue;
+        mirror_sent(b, quoit_fence_async(b->mirror->to.q, &forget, NULL, NULL, mirror_done, b));
+        b->mirror->is_aligned = false;
+    }
+}
+
+static int cut_over(struct mirrored *b)
+{
+    struct quoit_bucket old = {.id = b->replaced, .name = b->name};
+    struct quoit_buckets told = {.size = sizeof(told)};
+    uint64_t last_ms = clock_ms() + CUTOVER_LIMIT_MS, pause = 0;
+    struct quoit *q = b->mirror->to.q;
+    struct quoit_result r;
+
+    b->mirror->is_aligned = false;
+    quoit_bucket_switch(q, QUOIT_SWITCH_PAUSE_FOR, &old, b->target, CUTOVER_LIMIT_MS, &told, NULL,
+                        &r);
+    for (size_t i = 0; i < told.n_buckets; i++)
+        pause = told.buckets[i].id == old.id ? told.states[i]->pause : pause;
+    while (pause &&
+           quoit_bucket_switch(q, QUOIT_SWITCH_EXCHANGE, &old, b->target, pause, NULL, NULL, &r) ==
+               -QUOIT_ERR_REFUSED &&
+           clock_ms() < last_ms)
+        poll(NULL, 0, COPY_POLL_MS);
+    return mirror_judge(b->mirror, q, b->name, &r);
+}
+
+int align_complete_bucket(struct mirrored *b)
+{
+    int code;
+
+    if (!marks_equal(&b->wanted.policy, &b->there.policy))
+        for (size_t i = 0; i < b->there.policy.n_archived; i++)
+            forget_mark(b, b->there.policy.archived[i]);
+    code = mirror_await(b->mirror, b->mirror->to.q);
+    return code == CLI_OK && b->replaced ? cut_over(b) : code;
+}

@@ -1,0 +1,119 @@
+/* tokens: keeps each bucket's resume token in a strong bucket of the target.
+ *
+ *     key    the id of the target's bucket; sort key: the tenant
+ *     value  the standby's `since`, a blank, and the token, which may be empty
+ *
+ * Every write is conditional on the version, and a run first rewrites the record. So a late write
+ * of an earlier run fails.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "client/command/mirror/mirror.h"
+
+static struct quoit_options options_of(const struct mirror *m)
+{
+    return (struct quoit_options){
+        .bucket = m->token_bucket, .sort_key = m->tenant.data, .sort_key_len = m->tenant.len};
+}
+
+static void on_stored(struct quoit *q, const struct quoit_result *r, void *mirrored)
+{
+    const struct quoit_result conflict = {.code = -QUOIT_ERR_STANDBY,
+                                          .text = "somebody else has changed its resume token"};
+    struct mirrored *b = mirrored;
+
+    b->token_version = r->version;
+    b->mirror->must_restart |= r->code != 0;
+    mirror_done(q, r->code > 0 ? &conflict : r, b);
+}
+
+void tokens_store(struct mirrored *b, const char *token)
+{
+    struct mirror *m = b->mirror;
+    struct text key = text_format("%" PRIu32, b->target);
+    struct quoit_options options = options_of(m);
+    char *kept = token ? strdup(token) : NULL, *value = NULL;
+    int len = asprintf(&value, "%" PRIu64 " %s", b->since, kept ? kept : ""),
+        r = -QUOIT_ERR_NO_MEMORY;
+    struct quoit_update update = {.size = sizeof(update),
+                                  .condition =
+                                      b->token_version.hlc ? QUOIT_IF_VERSION : QUOIT_IF_ABSENT,
+                                  .value = value,
+                                  .value_len = (size_t)len,
+                                  .if_version = b->token_version};
+
+    free(b->token);
+    b->token = kept;
+    if (len >= 0) {
+        quoit_set_mirror(m->to.q, 0);
+        r = quoit_update_async(m->to.q, key.s, strlen(key.s), &update, &options, on_stored, b);
+        quoit_set_mirror(m->to.q, m->run);
+        free(value);
+    }
+    m->must_restart |= r < 0;
+    mirror_sent(b, r);
+}
+
+int tokens_forget(struct mirrored *b)
+{
+    if (!b->token)
+        return mirror_check(b->mirror);
+    tokens_store(b, NULL);
+    return mirror_await(b->mirror, b->mirror->to.q);
+}
+
+/* A failure only leaves a record that nobody reads. */
+void tokens_delete(struct mirror *m, uint32_t bucket)
+{
+    struct text key = text_format("%" PRIu32, bucket);
+    struct quoit_options options = options_of(m);
+
+    quoit_set_mirror(m->to.q, 0);
+    quoit_del(m->to.q, key.s, strlen(key.s), &options, NULL);
+    quoit_set_mirror(m->to.q, m->run);
+}
+
+static void on_loaded(struct quoit *q, const struct quoit_result *r, void *mirrored)
+{
+    struct mirrored *b = mirrored;
+    struct text since = text_format("%" PRIu64 " ", b->since);
+    size_t n = strlen(since.s);
+    bool is_valid = r->code == 0 && r->value_len > n && !memcmp(r->value, since.s, n);
+    char *token = is_valid ? strndup((const char *)r->value + n, r->value_len - n) : NULL;
+
+    if (r->code == 0) {
+        b->token_version = r->version;
+        b->is_empty = false; /* another mirror has created it at the same time */
+    }
+    if (r->code >= 0)
+        tokens_store(b, token);
+    free(token);
+    mirror_done(q, r, b);
+}
+
+int tokens_load(struct mirror *m)
+{
+    struct quoit_options options = options_of(m);
+
+    for (struct mirrored *b = m->buckets; b; b = b->next) {
+        struct text key = text_format("%" PRIu32, b->target);
+
+        if (b->target && !b->token_version.hlc)
+            mirror_sent(b, quoit_get_async(m->to.q, key.s, strlen(key.s), &options, on_loaded, b));
+    }
+    return mirror_await(m, m->to.q);
+}
+
+int tokens_create_bucket(struct mirror *m)
+{
+    struct quoit_bucket bucket = {.kind = QUOIT_BUCKET_STRONG, .name = MIRROR_OWN_BUCKET};
+    struct quoit_result r;
+
+    m->n_orders++;
+    quoit_set_mirror(m->to.q, 0);
+    if (quoit_buckets(m->to.q, QUOIT_BUCKET_CREATE, &bucket, NULL, NULL, &r) == 0)
+        quoit_bucket_id(m->to.q, bucket.name, &m->token_bucket, NULL, &r);
+    quoit_set_mirror(m->to.q, m->run);
+    return mirror_judge(m, m->to.q, bucket.name, &r);
+}

@@ -1,0 +1,11 @@
+/* cluster_identity: tells two clusters apart. For the command; libquoit does not export it. */
+#ifndef QUOIT_CLIENT_CLUSTER_IDENTITY_H
+#define QUOIT_CLIENT_CLUSTER_IDENTITY_H
+
+#include "proto/api/quoit.h"
+
+/* Of the cluster that has answered the handle. Unlike its id, this differs for a cluster that was
+ * rebuilt with the same certificates. */
+uint64_t quoit_cluster_identity(const struct quoit *q);
+
+#endif
