@@ -281,7 +281,7 @@ bool fast_path_write(struct worker *w, const struct event *in, struct effects *o
                              known_place(w, in), out);
     if (!op)
         return true;
-    if (op->is_strong || op->stamp) {
+    if (op->is_strong || op->stamp || op->mirror) {
         coordinator_begin(w, op, out);
         return true;
     }

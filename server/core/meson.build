@@ -108,6 +108,7 @@ core_lib = static_library('core', [
   'limits/quota_message.c', 'limits/rate_message.c',
   'ring/bucket_cutover.c', 'request/cutover_pause.c', 'rebalancer/rebalancer_cutover.c',
   'ring/write_fence.c', 'ring/archive_marks.c', 'placement/fence_edit.c', 'request/fence_check.c',
+  'placement/standby_edit.c',
   'membership/pending_work.c',
   'ring/backup_times.c', 'membership/trouble_backup.c', 'membership/trouble_redis.c',
   'membership/trouble_pause.c', 'ring/indexes.c', 'placement/index_edit.c',

@@ -21,7 +21,7 @@ SHORT_STORY_MUTANTS = {
         ("the short way acknowledges a superseded write", "server/core",
          "done->outcome != OUTCOME_STORED || p->to_pass)", "p->to_pass)"),
         ("the short way stamps a strong key", "server/core",
-         "if (op->is_strong || op->stamp) {", "if (op->stamp) {"),
+         "if (op->is_strong || op->stamp ||", "if (op->stamp ||"),
         ("a hot key is read on the fast path before it is coalesced", "server/core",
          "return !coalesce_may_gather(w, ret->token) &&", "return true &&"),
         ("a quorum get on the fast path keeps its value over its key", "server/core",

@@ -21,7 +21,7 @@ static const struct status {
     {409,
      "Conflict",
      {E(NOT_STRONG), E(NOT_NUMBER), E(NOT_JSON), E(OVERFLOW), E(WRONG_TYPE), E(REFUSED),
-      E(ARCHIVED)}},
+      E(ARCHIVED), E(STANDBY)}},
     {410, "Gone", {E(TOO_OLD)}},
     {412, "Precondition Failed", {QUOIT_CONFLICT}},
     {413, "Content Too Large", {E(VALUE_TOO_LARGE), E(FRAME_TOO_LARGE)}},

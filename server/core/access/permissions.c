@@ -13,6 +13,8 @@
 
 static struct need of_key(uint32_t rights, const struct wire_request *req, const char *what)
 {
+    if (req->mirror && op_writes(req->op)) /* its id is no secret */
+        rights |= RIGHT_ADMIN;
     return (struct need){NEED_KEY, rights, req->key.bucket, req->key.partition, what};
 }
 

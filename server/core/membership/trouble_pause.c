@@ -60,11 +60,15 @@ int trouble_of_pause(const struct wire_status_result *status, const struct wire_
 
 int trouble_of_fences(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret)
 {
-    const struct wire_write_fence *f = ring && ring->n_write_fences ? ring->write_fences : NULL;
+    const struct wire_write_fence *f = NULL;
     char text[TROUBLE_TEXT_BYTES] = "", advice[TROUBLE_TEXT_BYTES] = "";
     struct key_bounds_text name;
     struct cut cut;
+    size_t n = 0;
 
+    for (size_t i = 0; ring && i < ring->n_write_fences; i++)
+        if (!ring->write_fences[i].state && n++ == 0)
+            f = &ring->write_fences[i];
     if (!f)
         return 0;
     cut = (struct cut){f->bucket, f->low, f->high};
@@ -72,8 +76,8 @@ int trouble_of_fences(const struct wire_ring *ring, struct arena *arena, struct 
     chars_append(text, sizeof(text), "%s is read-only behind a write fence%s",
                  f->low.len || f->high.len ? key_bounds_show_cut(ring, cut).s : name.s,
                  f->is_confirmed ? "" : ", which too few replicas have confirmed");
-    if (ring->n_write_fences > 1)
-        chars_append(text, sizeof(text), " (and %zu more like it)", ring->n_write_fences - 1);
+    if (n > 1)
+        chars_append(text, sizeof(text), " (and %zu more like it)", n - 1);
     chars_append(advice, sizeof(advice),
                  "let quoit archive finish, run it again, or: quoit admin partitions unfence %s",
                  name.s);

@@ -4,6 +4,7 @@
 #include "proto/level.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/periods.h"
+#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/archive_marks.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
@@ -16,8 +17,8 @@ static struct order_span span_of(struct cut cut)
     return (struct order_span){cut.low, cut.high};
 }
 
-static int read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
-                     struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES])
+int fence_edit_read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
+                         struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES])
 {
     *ret = (struct cut){.bucket = keys->bucket};
     if (buckets_find(ring, keys->bucket) < 0 || indexes_base_of(ring, keys->bucket) ||
@@ -43,13 +44,16 @@ static const struct wire_write_fence *find_exact(const struct wire_ring *ring, s
 {
     const struct wire_write_fence *f = write_fence_find(ring, cut.bucket, span_of(cut));
 
-    return f && slice_equal(f->low, cut.low) && slice_equal(f->high, cut.high) ? f : NULL;
+    return f && !f->state && slice_equal(f->low, cut.low) && slice_equal(f->high, cut.high) ? f
+                                                                                            : NULL;
 }
 
-static const char *fence_fault(const struct wire_ring *ring, struct cut cut)
+const char *fence_edit_fault(const struct wire_ring *ring, struct cut cut)
 {
-    if (write_fence_find(ring, cut.bucket, span_of(cut)))
-        return WRITE_FENCE_BUSY;
+    const char *fault = write_fence_fault(ring, cut.bucket, span_of(cut), 0);
+
+    if (fault)
+        return fault;
     if (cutover_involve(ring, cut.bucket))
         return CUTOVER_BUSY;
     if (ring->n_write_fences == LIMIT_FENCES_MAX)
@@ -65,9 +69,9 @@ static int set_fence(struct partitions_edit *e, struct cut cut)
     struct wire_ring *w = e->ring;
     struct wire_write_fence fence = {
         .generation = w->epoch, .bucket = cut.bucket, .low = cut.low, .high = cut.high};
-    struct wire_write_fence *list = arena_alloc(e->arena, (w->n_write_fences + 1) * sizeof(*list));
+    struct wire_write_fence *list = write_fence_copy(w, 1, e->arena);
     uint32_t *versions = arena_alloc(e->arena, w->n_partitions * sizeof(*versions)), partition;
-    const char *fault = fence_fault(w, cut);
+    const char *fault = fence_edit_fault(w, cut);
 
     if (find_exact(w, cut))
         return 0;
@@ -82,10 +86,7 @@ static int set_fence(struct partitions_edit *e, struct cut cut)
                 e->why, "some of these keys are in the trash: undrop or erase them first");
         versions[partition]++; /* N1 */
     }
-    for (size_t i = 0; i < w->n_write_fences; i++)
-        list[i] = w->write_fences[i];
     list[w->n_write_fences++] = fence;
-    w->write_fences = list;
     return BUCKETS_TO_CHANGE;
 }
 
@@ -98,12 +99,15 @@ static int lift(struct partitions_edit *e, struct cut cut, uint64_t generation)
     if (!list)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < n_before; i++)
-        if (!write_fence_overlaps(&w->write_fences[i], cut.bucket, span_of(cut)) ||
+        if (w->write_fences[i].state ||
+            !write_fence_overlaps(&w->write_fences[i], cut.bucket, span_of(cut)) ||
             (generation && generation != w->write_fences[i].generation))
             list[n++] = w->write_fences[i];
     w->write_fences = list;
     w->n_write_fences = n;
-    return n < n_before ? BUCKETS_TO_CHANGE : 0;
+    if (n < n_before)
+        return BUCKETS_TO_CHANGE;
+    return generation ? 0 : standby_edit_check(e, cut);
 }
 
 /* ---- marks --------------------------------------------------------------------------------- */
@@ -179,7 +183,7 @@ static int archive(struct partitions_edit *e, struct cut cut, uint64_t generatio
 int fence_edit_change(struct partitions_edit *e, const struct wire_fence_request *order)
 {
     struct cut cut;
-    int r = read_keys(e->ring, &order->keys, e->arena, &cut, e->why);
+    int r = fence_edit_read_keys(e->ring, &order->keys, e->arena, &cut, e->why);
 
     if (r < 0 || e->ring->level < LEVEL_FENCES)
         return r < 0 ? r : -ERR_LEVEL_LOW;
@@ -213,7 +217,7 @@ int fence_edit_result(const struct wire_ring *ring, const struct wire_keys *keys
     int r;
 
     arena_init(&arena, JOB_ARENA_BUDGET);
-    r = read_keys(ring, keys, &arena, &cut, why);
+    r = fence_edit_read_keys(ring, keys, &arena, &cut, why);
     f = r < 0 ? NULL : find_exact(ring, cut);
     *ret = (struct wire_fence_result){.epoch = ring->epoch,
                                       .generation = f ? f->generation : 0,

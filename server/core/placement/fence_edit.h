@@ -17,6 +17,11 @@ int fence_edit_change(struct partitions_edit *e, const struct wire_fence_request
 /* The answer to an order for these keys. 0 or an error. */
 int fence_edit_result(const struct wire_ring *ring, const struct wire_keys *keys,
                       struct wire_fence_result *ret);
+/* The interval that an order names. 0 or an error. */
+int fence_edit_read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
+                         struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES]);
+/* Why the interval cannot get a new fence, or NULL. */
+const char *fence_edit_fault(const struct wire_ring *ring, struct cut cut);
 /* Refuses a ring that has more marks than its level or the limit allow. */
 int fence_edit_check_marks(struct partitions_edit *e);
 

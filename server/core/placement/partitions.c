@@ -11,6 +11,7 @@
 #include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
+#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
@@ -113,8 +114,13 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
 
 int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice name)
 {
-    if (write_fence_find(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}))
+    const struct wire_write_fence *f =
+        write_fence_find(e->ring, cut.bucket, (struct order_span){cut.low, cut.high});
+
+    if (f && !f->state) /* a standby's drops are checked as they are ordered: its trash expires */
         return key_bounds_refuse(e->why, WRITE_FENCE_BUSY);
+    if (name.len && standby_edit_drop(e, cut.bucket) < 0)
+        return -ERR_NO_MEMORY;
     if (e->ring->n_drops == LIMIT_DROPS_MAX)
         return key_bounds_refuse(e->why, DROP_FENCE_FULL);
     return drop_fence_begin(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}, name,
@@ -393,8 +399,10 @@ static int open_keys(struct partitions_edit *e, const struct cut *cuts, size_t n
     int r = take_wishes(e, change->tag, change->lead.len ? change->lead : p->lead, change->replicas,
                         &o.like);
 
-    if (r == 0 && p->every && n_cuts == 1) /* it may span several periods */
-        r = periods_list(p, *cuts, e->wall_ms, e->arena, &o.cuts, &o.n_cuts, e->why);
+    /* It may span several periods. A mirror's source may still have expired ones. */
+    if (r == 0 && p->every && n_cuts == 1)
+        r = periods_list(p, *cuts, e->mirror ? 0 : e->wall_ms, e->arena, &o.cuts, &o.n_cuts,
+                         e->why);
     return r < 0 ? r : open_cuts(e, &o);
 }
 
@@ -508,6 +516,9 @@ int partitions_change_bucket(struct partitions_edit *e, const struct wire_bucket
                                                    : partitions_drop_bucket(e, *ret_id);
     }
     r = buckets_change(e->ring, order, e->arena, ret_id);
+    if (r == 0 && order->mirror &&
+        (order->order == BUCKET_CREATE || order->order == BUCKET_CREATE_OWN))
+        r = standby_edit_create(e, *ret_id, order->mirror);
     if (r == 0 && (order->order == BUCKET_CREATE_OWN || order->order == BUCKET_SET_POLICY))
         r = partitions_check_lead(e, key_bounds_policy(e->ring, *ret_id)->lead);
     if (r == 0 && order->order == BUCKET_CREATE_OWN)
@@ -571,7 +582,8 @@ int partitions_judge_bucket(struct partitions_edit *e, const struct wire_bucket_
     if (r > 0 && order->order == BUCKET_DROP && ring->trash_ms && !order->is_now &&
         ring->n_trash == LIMIT_TRASH_MAX)
         return key_bounds_refuse(e->why, TRASH_FULL);
-    if (r < 0 || (order->order != BUCKET_CREATE_OWN && order->order != BUCKET_SET_POLICY))
+    if (r < 0 || (order->order != BUCKET_CREATE_OWN && order->order != BUCKET_SET_POLICY &&
+                  !(order->order == BUCKET_CREATE && order->mirror)))
         return r;
     if (r == 0)
         return order->order == BUCKET_CREATE_OWN ? judge_taken(e, order) : 0;

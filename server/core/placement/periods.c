@@ -8,6 +8,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/policies.h"
 #include "server/core/ring/trash.h"
+#include "server/core/ring/write_fence.h"
 
 #include <inttypes.h>
 
@@ -201,8 +202,12 @@ struct periods_due periods_due(const struct wire_ring *ring, uint32_t bucket, ui
     const struct wire_policy *p = key_bounds_policy(ring, bucket);
     uint32_t oldest = p->keep_ms ? periods_ended(p->every, now_ms, p->keep_ms) : 0;
     size_t at, end = key_bounds_find(ring, (struct cut){.bucket = bucket}, &at);
+    size_t n_fences = ring->n_write_fences;
     struct periods_due due = {0};
 
+    for (const struct wire_write_fence *f = ring->write_fences; n_fences-- > 0; f++)
+        if (f->bucket == bucket && f->state && write_fence_holds(f))
+            return due; /* a standby repeats the drops of its source */
     for (; at < end; at++) {
         uint32_t number;
 

@@ -10,6 +10,7 @@
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/periods.h"
 #include "server/core/placement/plan_impl.h"
+#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/drop_fence.h"
 #include "server/core/ring/indexes.h"
@@ -269,7 +270,9 @@ static int drop_cut(struct edits *x, struct cut cut, bool is_now)
                       "trash. With --now the steward opens them again, empty"
                     : "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
-    r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);
+    r = standby_edit_check(&x->e, cut);
+    if (r >= 0)
+        r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);
     if (r >= 0)
         r = is_now ? partitions_drop(&x->e, cut) : trash_edit_drop(&x->e, cut, grace_ms);
     return r < 0 ? r : warn_of_fence(x);
@@ -484,7 +487,8 @@ int plan_edits(struct plan_work *w)
                       .e = {.ring = &w->plan.edited,
                             .arena = w->arena,
                             .wall_ms = w->in->wall_ms,
-                            .by = w->in->by},
+                            .by = w->in->by,
+                            .mirror = w->in->mirror},
                       .moves = changes_move(w->in)};
     int r = 0;
 

@@ -6,6 +6,7 @@
 #include "proto/level.h"
 #include "server/core/placement/partitions_impl.h"
 #include "server/core/placement/periods.h"
+#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
@@ -224,7 +225,9 @@ static int undrop_keys(struct partitions_edit *e, const struct wire_keys *keys)
                                  "%s is older than the bucket's --keep, and would be dropped "
                                  "again: first raise that with `quoit admin bucket set`",
                                  key_bounds_show(key_bounds_part_of(cut.low)).s);
-    r = mark_rows(e, cut, 0);
+    r = standby_edit_check(e, cut);
+    if (r == 0)
+        r = mark_rows(e, cut, 0);
     return r < 0 ? r : BUCKETS_TO_CHANGE;
 }
 

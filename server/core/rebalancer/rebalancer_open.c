@@ -58,6 +58,8 @@ static bool can_end_wait(const struct rebalancer *r)
     int self = ring_member_of(r->ring, &r->self);
     bool may_confirm[LIMIT_MEMBERS_MAX];
 
+    if (r->now_ms < r->opening.clocks_ms)
+        return false;
     find_may_confirm(r, may_confirm);
     for (size_t i = 0; i < w->n_drops && self >= 0 && r->opening.has_answered[self]; i++)
         if (!drop_fence_blocker(w, &w->drops[i], r->opening.has_answered) ||
@@ -98,8 +100,12 @@ void open_ring(struct rebalancer *r, const struct ring *next)
     uint64_t epoch = max_u64(partitions_awaited(w), cutover_awaited(w));
 
     epoch = max_u64(epoch, write_fence_awaited(w));
+    for (size_t i = 0; i < w->n_write_fences; i++)
+        if (w->write_fences[i].ends_mirror && w->write_fences[i].generation > before.all.epoch)
+            before.clocks_ms = r->now_ms + WRITE_FENCE_CLOCKS_MS; /* N5 */
     if (epoch != before.all.epoch) {
-        r->opening = (struct rebalancer_opening){.all.epoch = epoch, .ask_ms = r->now_ms};
+        r->opening = (struct rebalancer_opening){
+            .all.epoch = epoch, .ask_ms = r->now_ms, .clocks_ms = before.clocks_ms};
         return;
     }
     for (size_t i = 0; epoch && i < w->n_members; i++) {
@@ -239,5 +245,7 @@ uint64_t open_deadline_ms(const struct rebalancer *r)
         return r->now_ms;
     if (!is_asking(r))
         return again_ms;
+    if (r->now_ms < r->opening.clocks_ms)
+        again_ms = min_u64(again_ms, r->opening.clocks_ms);
     return min_u64(again_ms, can_end_wait(r) ? put_deadline_ms(r) : r->opening.ask_ms);
 }

@@ -50,6 +50,7 @@
 #include "server/core/placement/fence_edit.h"
 #include "server/core/placement/index_edit.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/action_log.h"
 #include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"
@@ -106,7 +107,8 @@ _Static_assert(LIMIT_JOB_TEXT_BYTES <= LIMIT_DEED_TEXT_BYTES, "an order's text f
 /* The ring that makes a change also records it, so the history has it exactly once. */
 static int record(struct job_edit *edit, const struct rebalancer_order_held *o, uint64_t wall_ms)
 {
-    if (o->order == ORDER_BUCKET && o->bucket.order == BUCKET_NOTE_BACKUP)
+    if ((o->order == ORDER_BUCKET && o->bucket.order == BUCKET_NOTE_BACKUP) ||
+        (o->order == ORDER_STANDBY && o->standby.order == STANDBY_NOTE))
         return 0; /* these would displace the operators' changes */
     return action_log_add_change(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
                                  edit->arena);
@@ -273,7 +275,8 @@ static int edit_fence(struct job_edit *edit, const struct rebalancer *r)
 {
     struct wire_ring next = edit->next;
     struct partitions_edit e = {.ring = &next, .arena = edit->arena, .wall_ms = r->wall_ms};
-    int rc = fence_edit_change(&e, &r->order.fence);
+    int rc = r->order.order == ORDER_FENCE ? fence_edit_change(&e, &r->order.fence)
+                                           : standby_edit_change(&e, &r->order.standby);
 
     return rc < 0 ? rc : job_reopen(edit, &next);
 }
@@ -316,7 +319,7 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
         return edit_trash(edit, r);
     if (o->order == ORDER_INDEX)
         return edit_index(edit, r);
-    if (o->order == ORDER_FENCE)
+    if (o->order == ORDER_FENCE || o->order == ORDER_STANDBY)
         return edit_fence(edit, r);
     if (o->order == ORDER_HEAL)
         return self_healing_set(&edit->next, &o->heal, o->begun_ms, edit->arena, o->why) < 0
@@ -457,6 +460,15 @@ static int begin_fence(struct rebalancer_order_held *o, const struct wire_fence_
     return rc;
 }
 
+static int begin_standby(struct rebalancer_order_held *o, const struct wire_standby_request *order)
+{
+    struct wire_request copy = {.op = OP_STANDBY, .u.standby = order};
+    int rc = keep_request(o, &copy);
+
+    o->standby = *copy.u.standby;
+    return rc;
+}
+
 static int begin_trash(struct rebalancer_order_held *o, const struct wire_trash_request *order)
 {
     struct wire_request copy = {.op = OP_TRASH, .u.trash = order};
@@ -488,7 +500,8 @@ static int begin_heal(struct rebalancer *r, const struct wire_heal_request *orde
 static bool is_of_definitions(const struct rebalancer_order_held *o)
 {
     return o->order == ORDER_BUCKET || o->order == ORDER_INDEX || o->order == ORDER_TENANT ||
-           o->order == ORDER_TRASH || o->order == ORDER_FENCE || o->order == ORDER_HEAL;
+           o->order == ORDER_TRASH || o->order == ORDER_FENCE || o->order == ORDER_HEAL ||
+           o->order == ORDER_STANDBY;
 }
 
 static int judge_definitions(struct rebalancer *r)
@@ -509,6 +522,8 @@ static int judge_definitions(struct rebalancer *r)
         rc = index_edit_judge(&e, &o->index);
     else if (o->order == ORDER_FENCE)
         rc = fence_edit_change(&e, &o->fence);
+    else if (o->order == ORDER_STANDBY)
+        rc = standby_edit_change(&e, &o->standby);
     else if (o->order == ORDER_TRASH)
         rc = trash_edit_order(&e, &o->trash);
     else if (backup_times_is_order(&o->bucket))
@@ -613,6 +628,8 @@ void orders_recv(struct rebalancer *r, const struct rebalancer_event *in)
         rc = begin_index(o, &in->u.order.index);
     else if (o->order == ORDER_FENCE)
         rc = begin_fence(o, in->u.order.fence);
+    else if (o->order == ORDER_STANDBY)
+        rc = begin_standby(o, in->u.order.standby);
     else if (o->order == ORDER_TENANT)
         rc = begin_tenant(o, in->u.order.limits);
     else if (o->order == ORDER_HEAL)

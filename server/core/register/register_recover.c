@@ -37,6 +37,7 @@
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/trash.h"
+#include "server/core/ring/write_fence.h"
 
 #include <stdlib.h>
 
@@ -128,6 +129,26 @@ static int halt_moves(struct wire_ring *ring, struct arena *arena)
     return 0;
 }
 
+/* A lost ring may have lifted a fence or replaced a mirror. So other fences end, and standbys stay
+ * read-only, but lose their mirror and its token. */
+static int renew_standbys(struct wire_ring *ring, struct arena *arena)
+{
+    size_t n;
+    struct wire_write_fence *list = write_fence_standbys(ring, arena, &n);
+
+    if (!list)
+        return -ERR_NO_MEMORY;
+    for (struct wire_write_fence *f = list; f < list + n; f++) {
+        f->generation = f->since = ring->epoch;
+        f->mirror = 0;
+        f->ends_mirror = write_fence_holds(f);
+        f->is_confirmed = !f->ends_mirror;
+    }
+    ring->write_fences = list;
+    ring->n_write_fences = n;
+    return 0;
+}
+
 /* A row or a drop that waits must wait for the recovered ring: a member may have reached its epoch
  * with a ring of the lost voters, which lacks it. */
 static int renew_waits(struct wire_ring *ring, struct arena *arena)
@@ -142,14 +163,13 @@ static int renew_waits(struct wire_ring *ring, struct arena *arena)
         drops[i].epoch = ring->epoch;
     }
     ring->drops = drops;
-    ring->n_write_fences = 0; /* a lost ring may have lifted them, so they prove nothing */
     for (size_t i = 0; i < ring->n_rows; i++) {
         rows[i] = ring->rows[i];
         if (rows[i].waits_for)
             rows[i].waits_for = ring->epoch;
     }
     ring->rows = rows;
-    return 0;
+    return renew_standbys(ring, arena);
 }
 
 /* The recovered ring may lack what the lost voters have decided: that a feed was turned off for a

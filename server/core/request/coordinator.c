@@ -178,7 +178,7 @@ static bool is_watch(const struct op *op)
 
 bool coordinator_prepare(struct worker *w, struct op *op, struct effects *out)
 {
-    if (w->has_fence && fence_check_ends_write(w, op, out))
+    if ((w->has_fence || op->mirror) && fence_check_ends_write(w, op, out))
         return false;
     if (bucket_is_own(op->key.bucket) &&
         !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_begins(w, op, out)))
@@ -335,7 +335,7 @@ struct op *coordinator_take_at(struct worker *w, uint64_t conn, const struct wir
     struct op *op = NULL;
     int err;
 
-    if (w->has_switch && pause_refuses(w, conn, req, out))
+    if ((w->has_switch || (req->mirror && w->ring)) && pause_refuses(w, conn, req, out))
         return NULL;
     err = admit(w, req, waited_ms, place, w->is_forwarded, &op, out);
     if (!op) {
@@ -548,7 +548,7 @@ void coordinator_review(struct worker *w, struct op *op, struct effects *out)
     if (bucket_is_own(op->key.bucket) &&
         !(op->kind == OP_SCAN ? scan_goes_on(w, op, out) : partition_state_goes_on(w, op, out)))
         return;
-    if (w->has_fence && fence_check_ends_write(w, op, out))
+    if ((w->has_fence || op->mirror) && fence_check_ends_write(w, op, out))
         return;
     op_follow_ring(w, op);
     if (op->kind == OP_GET)

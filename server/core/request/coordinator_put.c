@@ -51,6 +51,7 @@
  * no put below that can still be acknowledged. Otherwise it waits for its deadline, and the entry
  * stays.
  */
+#include "server/core/request/epoch_read.h"
 #include "server/core/request/expiry.h"
 #include "server/core/request/global_index_entry.h"
 
@@ -233,6 +234,15 @@ static bool put_take_version(struct worker *w, struct op *op, struct effects *ou
     return true;
 }
 
+/* A mirror's write has its version, and is not sent yet: N4 of ../ring/write_fence.h. */
+static void put_ask_voters(struct worker *w, struct op *op, struct effects *out)
+{
+    if (epoch_read_has_voters(w))
+        epoch_read_wait(w, op);
+    else
+        op_reply_error(w, op, ERR_NO_QUORUM, out);
+}
+
 /* Begins the first round once the clock gives a version; the deadline's timer stays armed. */
 void put_stamp(struct worker *w, struct op *op, struct effects *out)
 {
@@ -247,7 +257,10 @@ void put_stamp(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     op_move(op, STAGE_WRITE);
-    op_arm(w, op, put_ask_due(w, op, out));
+    if (op->mirror)
+        put_ask_voters(w, op, out);
+    else
+        op_arm(w, op, put_ask_due(w, op, out));
 }
 
 /* The version of a delete with a stamp: above all others of that time. */
@@ -293,6 +306,10 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
     put_set_kind(op);
     if (!put_may_start(w, op, out))
         return;
+    if (op->mirror) { /* only a round after its stamp counts */
+        op->epoch_round = 0;
+        list_remove(&op->sharing);
+    }
     if (op->stamp && op->is_entry) { /* it has its version */
         op_move(op, STAGE_WRITE);
         put_review(w, op, out);
@@ -438,7 +455,8 @@ static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effe
     }
     if (op->stamp)
         op->state.version = put_above_floors(op);
-    else if (clock_stamp(&w->clock, w->wall_ms, &own) == CLOCK_OK && own.hlc > highest)
+    else if (!op->mirror && clock_stamp(&w->clock, w->wall_ms, &own) == CLOCK_OK &&
+             own.hlc > highest)
         op->state.version = own;
     else
         op->state.version = put_force_version(w, highest);
@@ -662,6 +680,10 @@ void put_review(struct worker *w, struct op *op, struct effects *out)
             put_wait_for_clock(w, op, CLOCK_WAIT_LEASE, out);
         else
             op_arm(w, op, op->deadline_ms); /* drain_stamping looks at it in turn */
+        return;
+    }
+    if (op->mirror && !epoch_read_covers(w, op)) {
+        put_ask_voters(w, op, out);
         return;
     }
     put_go_on(w, op, out);

@@ -72,7 +72,8 @@ struct wire_error pause_error(const struct worker *w, const struct wire_request 
 {
     struct wire_error error = request_error(w, req);
 
-    return error.code || !(w->has_fence || w->has_marks) ? error : fence_check_error(w, req);
+    return error.code || !(w->has_fence || w->has_marks || req->mirror) ? error
+                                                                        : fence_check_error(w, req);
 }
 
 bool pause_refuses(struct worker *w, uint64_t conn, const struct wire_request *req,

@@ -11,7 +11,7 @@
  *             with NOT_YET, and its retry gets SWITCHED.
  *   trashed   UNKNOWN_BUCKET (../ring/trash.h). Requests in flight fail, also for trashed rows.
  *
- * Only for a worker with has_switch. Private to server/core.
+ * Only for a worker with has_switch, or a mirror's request. Private to server/core.
  */
 #ifndef QUOIT_CORE_CUTOVER_PAUSE_H
 #define QUOIT_CORE_CUTOVER_PAUSE_H

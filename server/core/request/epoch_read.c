@@ -105,7 +105,8 @@ static void release(struct worker *w, uint64_t round)
         if (op->epoch_round > round)
             continue;
         list_remove(link);
-        if (op->stage != STAGE_MEET && op->stage != STAGE_ROUTE)
+        if (op->stage != STAGE_MEET && op->stage != STAGE_ROUTE &&
+            !(op->mirror && op->stage == STAGE_WRITE))
             continue;
         wheel_cancel(&op->timer);
         list_append(&w->expired, &op->timer.link);

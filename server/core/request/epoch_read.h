@@ -30,8 +30,8 @@ static inline bool epoch_read_covers(const struct worker *w, const struct op *op
 
 /* True if a majority of the voters is up. */
 bool epoch_read_has_voters(const struct worker *w);
-/* Makes the operation wait, in STAGE_MEET or STAGE_ROUTE. Its timer fires once it is covered, or
- * when too few voters are up. */
+/* Makes the operation wait, in STAGE_MEET or STAGE_ROUTE; a mirror's also in STAGE_WRITE. Its timer
+ * fires once it is covered, or when too few voters are up. */
 void epoch_read_wait(struct worker *w, struct op *op);
 
 static inline bool epoch_read_is_wanted(const struct worker *w)

@@ -17,7 +17,7 @@
 
 /* ---- fences -------------------------------------------------------------------------------- */
 
-bool fence_check_is_fenced(const struct worker *w, const struct key *key)
+static const struct wire_write_fence *fence_of(const struct worker *w, const struct key *key)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
     uint8_t room[ORDER_KEY_BYTES];
@@ -25,31 +25,46 @@ bool fence_check_is_fenced(const struct worker *w, const struct key *key)
     for (size_t i = 0; i < ring->n_write_fences; i++) {
         struct order_span keys = write_fence_keys(&ring->write_fences[i]);
 
-        if (ring->write_fences[i].bucket != key->bucket)
+        if (ring->write_fences[i].bucket != key->bucket ||
+            !write_fence_holds(&ring->write_fences[i]))
             continue;
         if (order_span_is_all(keys) ||
             (!order_key_fault(key) &&
              order_span_has(
                  keys, order_key(key->bucket, key->partition, ring_token(w->ring, key), room))))
-            return true;
+            return &ring->write_fences[i];
     }
-    return false;
+    return NULL;
 }
 
-struct wire_error fence_check_refusal(struct worker *w)
+bool fence_check_is_fenced(const struct worker *w, const struct key *key, uint64_t mirror)
 {
+    const struct wire_write_fence *f = fence_of(w, key);
+
+    return f ? !f->is_confirmed || !write_fence_follows(f, mirror) : mirror != 0;
+}
+
+struct wire_error fence_check_refusal(struct worker *w, const struct op *op)
+{
+    const struct wire_write_fence *f = fence_of(w, &op->key);
+
+    if (f && (op->mirror ? write_fence_follows(f, op->mirror) : f->state == STANDBY_PROMOTED))
+        return op_error_of(ERR_NOT_YET, "replicas have yet to confirm a change of the standby");
     w->stats.n_fenced++;
-    return op_error_of(ERR_REFUSED, FENCE_CHECK_REFUSED);
+    if (f && !f->state)
+        return op_error_of(ERR_REFUSED, FENCE_CHECK_REFUSED);
+    return op_error_of(ERR_STANDBY, op->mirror ? WRITE_FENCE_REPLACED : WRITE_FENCE_STANDBY);
 }
 
 bool fence_check_ends_write(struct worker *w, struct op *op, struct effects *out)
 {
     struct wire_response res = {.error = op_error_of(ERR_UNKNOWN_OUTCOME, FENCE_CHECK_UNKNOWN)};
 
-    if (op->is_strong || !op_writes((enum wire_op)op->kind) || !fence_check_is_fenced(w, &op->key))
+    if (op->is_strong || !op_writes((enum wire_op)op->kind) ||
+        !fence_check_is_fenced(w, &op->key, op->mirror))
         return false;
     if (!op_tally(op).maybe)
-        res.error = fence_check_refusal(w);
+        res.error = fence_check_refusal(w, op);
     op_reply(w, op, &res, out);
     return true;
 }
@@ -115,7 +130,9 @@ static bool reads_marked(const struct worker *w, const struct op *op)
 
 void fence_check_recv_ring(struct worker *w)
 {
-    w->has_fence = ring_wire(w->ring)->n_write_fences > 0;
+    w->has_fence = false;
+    for (size_t i = 0; i < ring_wire(w->ring)->n_write_fences; i++)
+        w->has_fence |= write_fence_holds(&ring_wire(w->ring)->write_fences[i]);
     w->has_marks = archive_marks_count(ring_wire(w->ring)) > 0;
     w->has_switch |= w->has_fence || w->has_marks;
     for (struct op *op = w->ops; w->has_marks && op < w->ops + w->ops_high; op++)
@@ -135,7 +152,7 @@ static struct wire_error key_error(const struct worker *w, const struct wire_req
              req->u.scan.question->entries && fence_check_policy(w, key->bucket)->n_archived > 0)
         text = TEXT_INDEX;
     if (req->ring_epoch > ring_epoch(w->ring) &&
-        (text || (op_writes(req->op) && fence_check_is_fenced(w, key))))
+        (text || (op_writes(req->op) && fence_check_is_fenced(w, key, req->mirror))))
         return op_error_of(ERR_NOT_YET, err_text(ERR_NOT_YET));
     if (text)
         return op_error_of(ERR_ARCHIVED, text);
@@ -148,6 +165,8 @@ struct wire_error fence_check_error(const struct worker *w, const struct wire_re
 
     if (req->op != OP_TXN)
         return req->op == OP_CHANGES ? error : key_error(w, req, &req->key);
+    if (req->mirror && wire_txn_writes(&req->u.txn))
+        return op_error_of(ERR_BAD_REQUEST, "a mirror cannot write in a transaction");
     for (uint32_t i = 0; i < req->u.txn.n_items && !error.code; i++) {
         error = key_error(w, req, &req->u.txn.items[i].key);
         error.item = i + 1;

@@ -23,9 +23,10 @@ void fence_check_recv_ring(struct worker *w);
 /* Why a client's request is refused on arrival; code 0: it is not. The text is static. */
 struct wire_error fence_check_error(const struct worker *w, const struct wire_request *req);
 
-bool fence_check_is_fenced(const struct worker *w, const struct key *key);
-/* Counts a refused write, and returns its error. */
-struct wire_error fence_check_refusal(struct worker *w);
+/* True if this mirror, or with 0 anybody else, may not write the key. */
+bool fence_check_is_fenced(const struct worker *w, const struct key *key, uint64_t mirror);
+/* Counts such a write, and returns its error. */
+struct wire_error fence_check_refusal(struct worker *w, const struct op *op);
 /* True if the operation is a write to a fenced lww key, and has been ended. */
 bool fence_check_ends_write(struct worker *w, struct op *op, struct effects *out);
 

@@ -174,7 +174,7 @@ int cutover_judge(const struct wire_ring *ring, const struct wire_bucket_request
 {
     const struct bucket *old = cutover_bucket(ring, order->bucket.id);
     const struct bucket *copy = cutover_bucket(ring, order->copy);
-    const char *fault;
+    const char *fault, *fenced;
 
     if (order->order == BUCKET_RESUME)
         return judge_resume(ring, order);
@@ -187,9 +187,9 @@ int cutover_judge(const struct wire_ring *ring, const struct wire_bucket_request
         return -ERR_UNKNOWN_BUCKET;
     else if (!tenant_limits_can_exchange(ring, old->id, copy->id))
         fault = CUTOVER_LIMITED;
-    else if (write_fence_find(ring, old->id, (struct order_span){0}) ||
-             write_fence_find(ring, copy->id, (struct order_span){0}))
-        fault = WRITE_FENCE_BUSY;
+    else if ((fenced = write_fence_fault(ring, old->id, (struct order_span){0}, order->mirror)) ||
+             (fenced = write_fence_fault(ring, copy->id, (struct order_span){0}, order->mirror)))
+        fault = fenced;
     else if (!archive_marks_equal(policy_of(old), policy_of(copy)))
         fault = "the bucket and its copy differ in their archived periods: restore those, or "
                 "remove their marks with `quoit admin partitions forget`";

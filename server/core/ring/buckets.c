@@ -223,6 +223,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
                  const char **ret_why)
 {
     int at = find_ordered(ring, order);
+    const char *fault;
 
     if (!creates(order) &&
         (trash_of_bucket(ring, order->bucket.id) || trash_of_bucket(ring, order->copy)))
@@ -263,8 +264,9 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     case BUCKET_DROP:
         if (cutover_involve(ring, ring->buckets[at]))
             return refuse(CUTOVER_BUSY, ret_why);
-        if (write_fence_find(ring, ring->buckets[at], (struct order_span){0}))
-            return refuse(WRITE_FENCE_BUSY, ret_why);
+        fault = write_fence_fault(ring, ring->buckets[at], (struct order_span){0}, order->mirror);
+        if (fault)
+            return refuse(fault, ret_why);
         if (ring->n_drops == LIMIT_DROPS_MAX)
             return refuse(DROP_FENCE_FULL, ret_why);
         return ring->buckets[at] == BUCKET_DEFAULT
@@ -288,6 +290,8 @@ uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
     if (backup_times_is_order(order))
         return LEVEL_BACKUP_TIMES;
+    if (order->mirror)
+        return LEVEL_FENCES;
     if (order->order == BUCKET_SET_REDIS)
         return LEVEL_DATABASES;
     if (order->order >= BUCKET_CREATE_OWN)

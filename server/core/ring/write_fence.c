@@ -10,8 +10,8 @@ bool write_fence_are_sound(const struct wire_ring *ring)
     for (size_t i = 0; i < ring->n_write_fences; i++) {
         const struct wire_write_fence *f = &ring->write_fences[i];
 
-        if (f->generation <= (i ? f[-1].generation : 0) || f->generation > ring->epoch ||
-            buckets_find(ring, f->bucket) < 0 ||
+        if (f->generation < (i ? f[-1].generation : 1) || f->state > STANDBY_PROMOTED ||
+            f->generation > ring->epoch || buckets_find(ring, f->bucket) < 0 ||
             (!bucket_is_own(f->bucket) && !order_span_is_all(write_fence_keys(f))))
             return false;
     }
@@ -29,9 +29,53 @@ const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, ui
                                                 struct order_span keys)
 {
     for (size_t i = 0; i < ring->n_write_fences; i++)
-        if (write_fence_overlaps(&ring->write_fences[i], bucket, keys))
+        if (write_fence_overlaps(&ring->write_fences[i], bucket, keys) &&
+            write_fence_holds(&ring->write_fences[i]))
             return &ring->write_fences[i];
     return NULL;
+}
+
+const char *write_fence_fault(const struct wire_ring *ring, uint32_t bucket, struct order_span keys,
+                              uint64_t mirror)
+{
+    const struct wire_write_fence *f = write_fence_find(ring, bucket, keys);
+    struct order_span held;
+
+    if (!f)
+        return mirror ? WRITE_FENCE_REPLACED : NULL;
+    if (!mirror)
+        return f->state ? WRITE_FENCE_STANDBY : WRITE_FENCE_BUSY;
+    held = order_span_common(write_fence_keys(f), keys);
+    return write_fence_follows(f, mirror) && slice_equal(held.low, keys.low) &&
+                   slice_equal(held.high, keys.high)
+               ? NULL
+               : WRITE_FENCE_REPLACED;
+}
+
+struct wire_write_fence *write_fence_copy(struct wire_ring *ring, size_t n_more,
+                                          struct arena *arena)
+{
+    struct wire_write_fence *list =
+        arena_alloc(arena, (ring->n_write_fences + n_more + 1) * sizeof(*list));
+
+    if (!list)
+        return NULL;
+    for (size_t i = 0; i < ring->n_write_fences; i++)
+        list[i] = ring->write_fences[i];
+    ring->write_fences = list;
+    return list;
+}
+
+struct wire_write_fence *write_fence_standbys(const struct wire_ring *ring, struct arena *arena,
+                                              size_t *ret_n)
+{
+    struct wire_write_fence *list = arena_alloc(arena, (ring->n_write_fences + 1) * sizeof(*list));
+
+    *ret_n = 0;
+    for (size_t i = 0; list && i < ring->n_write_fences; i++)
+        if (ring->write_fences[i].state)
+            list[(*ret_n)++] = ring->write_fences[i];
+    return list;
 }
 
 bool write_fence_next_partition(const struct wire_ring *ring, const struct wire_write_fence *fence,
@@ -87,13 +131,12 @@ int write_fence_confirm(struct wire_ring *ring, const bool *has_ring, struct are
 
     if (!write_fence_awaited(ring))
         return 0;
-    list = arena_alloc(arena, ring->n_write_fences * sizeof(*list));
+    list = write_fence_copy(ring, 0, arena);
     if (!list)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < ring->n_write_fences; i++) {
-        list[i] = ring->write_fences[i];
-        list[i].is_confirmed |= has_quorums(ring, &list[i], has_ring);
+        list[i].is_confirmed = list[i].is_confirmed || has_quorums(ring, &list[i], has_ring);
+        list[i].ends_mirror &= !list[i].is_confirmed;
     }
-    ring->write_fences = list;
     return 0;
 }

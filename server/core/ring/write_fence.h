@@ -21,6 +21,20 @@
  *
  * Replicas refuse nothing else, so repairs go on, and intents are finished. A transaction commits
  * only if all its intents were chosen under the old version. The read then meets them.
+ *
+ * A **standby** is a fence that admits the writes of one mirror (../placement/standby_edit.h). N1
+ * to N3 keep a replaced mirror from a quorum, but it may still reach one replica, from which repairs
+ * spread its write. **That write loses against all later ones** (tests/spin/standby.pml):
+ *
+ *   N4  A mirror's lww write gets its version first, and is sent only after the voters have shown
+ *       that the ring is current (../request/epoch_read.h). It takes no later time from the clock.
+ *       So its version is from before the ring that replaces the mirror.
+ *   N5  That ring admits nobody until it is confirmed, which takes at least WRITE_FENCE_CLOCKS_MS.
+ *   N6  The next mirror writes each key that has changed since the stored token, even if it looks
+ *       equal. Without a token it compares at `all`.
+ *
+ * N5 assumes clocks within LIMIT_CLOCK_AHEAD_MS of each other. Strong keys need no clock: the new
+ * fence version begins a higher term.
  */
 #ifndef QUOIT_CORE_WRITE_FENCE_H
 #define QUOIT_CORE_WRITE_FENCE_H
@@ -31,6 +45,25 @@
 #define WRITE_FENCE_BUSY                                                                           \
     "some of these keys are behind a write fence, as during `quoit archive`: wait for that, or "   \
     "lift it with `quoit admin partitions unfence`"
+#define WRITE_FENCE_STANDBY                                                                        \
+    "these keys are a read-only standby of another cluster: change them there, or make them "      \
+    "writable with `quoit admin promote`"
+#define WRITE_FENCE_REPLACED                                                                       \
+    "these keys do not follow this mirror: they were promoted, or another mirror has taken over"
+
+/* A version may be ahead of its node's clock, and that clock ahead of another. */
+#define WRITE_FENCE_CLOCKS_MS (2ull * LIMIT_CLOCK_AHEAD_MS)
+
+/* False for the mere record of a promotion. */
+static inline bool write_fence_holds(const struct wire_write_fence *fence)
+{
+    return fence->state != STANDBY_PROMOTED || !fence->is_confirmed;
+}
+
+static inline bool write_fence_follows(const struct wire_write_fence *fence, uint64_t mirror)
+{
+    return fence->state == STANDBY_FOLLOWING && mirror && fence->mirror == mirror;
+}
 
 static inline struct order_span write_fence_keys(const struct wire_write_fence *fence)
 {
@@ -40,9 +73,18 @@ static inline struct order_span write_fence_keys(const struct wire_write_fence *
 bool write_fence_are_sound(const struct wire_ring *ring);
 bool write_fence_overlaps(const struct wire_write_fence *fence, uint32_t bucket,
                           struct order_span keys);
-/* The oldest fence that overlaps these order keys, or NULL. Fences do not overlap each other. */
+/* The oldest fence that holds some of these order keys, or NULL. No key is held by two. */
 const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, uint32_t bucket,
                                                 struct order_span keys);
+/* Why this mirror, or with 0 anybody else, may not change all of these keys; or NULL. */
+const char *write_fence_fault(const struct wire_ring *ring, uint32_t bucket, struct order_span keys,
+                              uint64_t mirror);
+/* Gives the ring a list that can be changed, and grow by n_more. NULL: no memory. */
+struct wire_write_fence *write_fence_copy(struct wire_ring *ring, size_t n_more,
+                                          struct arena *arena);
+/* A copy of the standbys, promoted ones included. NULL: no memory. */
+struct wire_write_fence *write_fence_standbys(const struct wire_ring *ring, struct arena *arena,
+                                              size_t *ret_n);
 /* Gives the fence's partitions one by one. *at is 0 at first. False: there are no more. */
 bool write_fence_next_partition(const struct wire_ring *ring, const struct wire_write_fence *fence,
                                 size_t *at, uint32_t *ret);

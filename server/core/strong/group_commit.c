@@ -4,6 +4,7 @@
  */
 #include "server/core/strong/group_commit.h"
 
+#include "server/core/request/fence_check.h"
 #include "server/core/strong/evaluate.h"
 #include "server/core/strong/strong_impl.h"
 
@@ -32,10 +33,10 @@ static bool goes_alone(const struct op *op)
            op->strong.update.kind == UPDATE_SETTLE || strong_is_step(op);
 }
 
-/* False also for a request that is to be refused for its mark or its time. */
+/* False also for a request that is to be refused for its mark, its time or a fence. */
 static bool may_join(const struct worker *w, const struct op *first, const struct op *op)
 {
-    return !goes_alone(op) &&
+    return !goes_alone(op) && !fence_check_is_fenced(w, &op->key, op->mirror) &&
            term_fits_mark(w, first->state.version.hlc, op->strong.attempt.mark) &&
            w->now_ms < op->deadline_ms && term_now(w) <= op->until;
 }

@@ -496,7 +496,7 @@ static bool ends_at_fence(struct worker *w, struct op *op, struct effects *out)
     if (strong_is_open(op) || op->strong.attempt.doubt_last)
         answer_unknown(w, op, FENCE_CHECK_UNKNOWN, out);
     else
-        answer_with(w, op, &(struct wire_lead_reply){.error = fence_check_refusal(w)}, out);
+        answer_with(w, op, &(struct wire_lead_reply){.error = fence_check_refusal(w, op)}, out);
     return true;
 }
 
@@ -513,7 +513,8 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     }
     op_enter(w, op);
     s->epoch = ring_epoch(w->ring);
-    if (w->has_fence && fence_check_is_fenced(w, &op->key) && ends_at_fence(w, op, out))
+    if ((w->has_fence || op->mirror) && fence_check_is_fenced(w, &op->key, op->mirror) &&
+        ends_at_fence(w, op, out))
         return;
     op->need = (uint8_t)strong_majority(op);
     if (!reaches_majority(w, op) || op->round >= STRONG_ROUNDS_MAX) {

@@ -347,8 +347,9 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
 {
     struct wire_request req = request_of(w, msg, until_ms, worker_distance_ms(w, from.node));
     struct op *op = NULL;
-    bool may_be_lifted =
-        w->has_fence && msg->ring_epoch > ring_epoch(w->ring) && fence_check_is_fenced(w, &req.key);
+    bool may_be_lifted = (w->has_fence || (req.mirror && w->ring)) &&
+                         msg->ring_epoch > ring_epoch(w->ring) &&
+                         fence_check_is_fenced(w, &req.key, req.mirror);
     int err = may_be_lifted ? ERR_NOT_YET : coordinator_admit(w, &req, 0, &op, out);
 
     if (op && (!op->is_strong || op->partition != msg->replica.partition)) {

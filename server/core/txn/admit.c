@@ -118,7 +118,7 @@ static struct wire_error check(const struct worker *w, const struct wire_request
         error.actual = wire_txn_bytes(asked);
         return error;
     }
-    if (w->has_switch && (error = pause_error(w, req)).code)
+    if ((w->has_switch || req->mirror) && (error = pause_error(w, req)).code)
         return error;
     error = check_items(w, req);
     if (!error.code)

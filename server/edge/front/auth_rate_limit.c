@@ -226,8 +226,8 @@ int auth_limit(struct auth *d, struct wire_request *req)
     struct bills b;
     int rc;
 
-    if (!op_touches_records(req->op))
-        return 0;
+    if (!op_touches_records(req->op) || (req->mirror && op_writes(req->op) && req->op != OP_TXN))
+        return 0; /* a mirror's writes have passed the limits of its source */
     find_bills(d, req, &b);
     if (b.n == 0)
         return 0;

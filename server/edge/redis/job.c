@@ -90,6 +90,8 @@ static const char *prefix_of(int code)
     case ERR_NO_SPACE:
     case ERR_NO_MEMORY:
         return "OOM";
+    case ERR_STANDBY:
+        return "READONLY";
     case ERR_LOGIN:
         return "NOAUTH";
     case ERR_DENIED:

@@ -128,10 +128,10 @@ static void on_emptied(struct redis_job *job, size_t shard, const struct wire_re
         ask_shard(job, OP_UPDATE, shard, on_loaded, shard);
 }
 
-/* On full disks the cache has to do: the script may be the one that releases a lock. */
+/* On full disks and standbys the cache has to do: the script may release a lock, or only read. */
 static void on_loaded(struct redis_job *job, size_t shard, const struct wire_response *res)
 {
-    if (res->error.code && res->error.code != ERR_NO_SPACE)
+    if (res->error.code && res->error.code != ERR_NO_SPACE && res->error.code != ERR_STANDBY)
         redis_job_fail(job, &res->error, NULL);
     else if (!res->error.code && slice_begins(res->u.update.value, slice_str("-")))
         ask_shard(job, OP_DELETE, shard, on_emptied, shard);

@@ -44,6 +44,7 @@
 #include "server/core/ring/ring.h"
 #include "server/core/ring/trash.h"
 #include "server/core/ring/txn_homes.h"
+#include "server/core/ring/write_fence.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/change_audit.h"
@@ -281,6 +282,21 @@ static void answer_fence(struct admin *a, struct letter *letter, const struct wi
         question_answer(a->cluster, letter, &res);
 }
 
+static void answer_standbys(struct admin *a, struct letter *letter)
+{
+    const struct wire_ring *ring = ring_wire(a->cluster->decided);
+    struct wire_response res = {.type = RESULT_STANDBY, .u.standby.epoch = ring->epoch};
+    struct arena arena;
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    res.u.standby.standbys = write_fence_standbys(ring, &arena, &res.u.standby.n_standbys);
+    if (res.u.standby.standbys)
+        question_answer(a->cluster, letter, &res);
+    else
+        question_refuse(a->cluster, letter, ERR_UNKNOWN_OUTCOME, (struct slice){0});
+    arena_deinit(&arena);
+}
+
 static void answer_list(struct admin *a, struct letter *letter)
 {
     struct slice body = blob_slice(letter->u.question.request);
@@ -494,7 +510,7 @@ static void make_plan(struct admin *a, const struct asked *asked)
     struct planned *planned = NULL;
     char by[LIMIT_JOB_BY_BYTES + 1];
     struct slice who = requester(&letter->u.question.asker, plan->by, by);
-    int rc = planner_make(a, plan, who, asked->sizes, &planned);
+    int rc = planner_make(a, plan, who, asked->req.mirror, asked->sizes, &planned);
     const struct wire_job *rival =
         rc == 0 && commit && !planned->plan.at_once ? find_rival(planned->ring, commit) : NULL;
 
@@ -622,6 +638,7 @@ static void take_bucket(struct admin *a, const struct asked *asked)
     const struct wire_bucket_request *req = asked->req.u.bucket;
     struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
 
+    event.u.order.bucket.mirror = asked->req.mirror;
     if (!a->cluster->serving)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (req->order == BUCKET_LIST ||
@@ -694,6 +711,17 @@ static void take_fence(struct admin *a, const struct asked *asked)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
 }
 
+static void take_standby(struct admin *a, const struct asked *asked)
+{
+    struct rebalancer_event event = {
+        .u.order = {.order = ORDER_STANDBY, .standby = asked->req.u.standby}};
+
+    if (a->cluster->serving)
+        order(a, asked, event, NULL, answer_standbys);
+    else
+        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
+}
+
 static void answer_healing(struct admin *a, struct letter *letter)
 {
     const struct wire_ring *ring = ring_wire(a->cluster->decided);
@@ -762,7 +790,7 @@ static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct aske
     [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
     [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
     [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,         [OP_COMPACT] = take_compact,
-    [OP_FENCE] = take_fence,   [OP_TRASH] = take_trash,
+    [OP_FENCE] = take_fence,   [OP_TRASH] = take_trash,       [OP_STANDBY] = take_standby,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */

@@ -201,6 +201,22 @@ static void say_fence(struct words *w, const struct cluster *c,
         key_bounds_show_change(c->decided ? ring_wire(c->decided) : NULL, &change).s);
 }
 
+/* A mirror's reports of its lag are not audited. */
+static void say_standby(struct words *w, const struct cluster *c,
+                        const struct wire_standby_request *req)
+{
+    static const char *const verbs[] = {"end", "follow", "drain", "diverge", "promote"};
+
+    for (size_t i = 0; req->order == STANDBY_SET && i < req->n_targets; i++) {
+        struct wire_change change = {.keys = {req->targets[i].bucket, req->targets[i].prefix}};
+
+        if (i == 0)
+            say(w, "standby %s", verbs[req->state]);
+        say(w, "%s %s", i ? "," : "",
+            key_bounds_show_change(c->decided ? ring_wire(c->decided) : NULL, &change).s);
+    }
+}
+
 static void say_index(struct words *w, const struct cluster *c,
                       const struct wire_index_request *req)
 {
@@ -370,6 +386,8 @@ static void say_change(struct words *w, const struct cluster *c, const struct wi
         say_index(w, c, req->u.index);
     else if (req->op == OP_FENCE)
         say_fence(w, c, req->u.fence);
+    else if (req->op == OP_STANDBY)
+        say_standby(w, c, req->u.standby);
     else if (req->op == OP_TRASH)
         say_trash(w, c, req->u.trash);
     else if (req->op == OP_LIMITS)

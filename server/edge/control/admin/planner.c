@@ -696,6 +696,7 @@ static int prepare(struct work *w)
                                 .edits = w->edits,
                                 .is_by_operator = true,
                                 .by = slice_str(w->out->by),
+                                .mirror = w->in.mirror,
                                 .states = w->states,
                                 .partition_bytes = w->partition_bytes,
                                 .sizes = w->row_sizes,
@@ -720,10 +721,11 @@ static int make(struct work *w)
 }
 
 int planner_make(struct admin *admin, const struct wire_plan_request *request, struct slice by,
-                 const struct sizes *sizes, struct planned **ret)
+                 uint64_t mirror, const struct sizes *sizes, struct planned **ret)
 {
     struct planned *p = admin->cluster->serving ? calloc(1, sizeof(*p)) : NULL;
-    struct work w = {.c = admin->cluster, .out = p, .request = request, .sizes = sizes};
+    struct work w = {
+        .c = admin->cluster, .out = p, .request = request, .sizes = sizes, .in.mirror = mirror};
     int rc;
 
     if (!p)

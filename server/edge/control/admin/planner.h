@@ -29,7 +29,7 @@ struct wire_sizes planner_question(const struct wire_ring *ring,
 /* Plans the changes against the ring that is served; `sizes` may be NULL. 0, -ERR_NOT_READY without
  * one, -ERR_NO_MEMORY. Give it back with planned_free, which accepts NULL. */
 int planner_make(struct admin *admin, const struct wire_plan_request *request, struct slice by,
-                 const struct sizes *sizes, struct planned **ret);
+                 uint64_t mirror, const struct sizes *sizes, struct planned **ret);
 void planned_free(struct planned *p);
 
 #endif

@@ -14,6 +14,7 @@
 #include "server/core/ring/regions.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/txn_homes.h"
+#include "server/core/ring/write_fence.h"
 #include "server/edge/control/admin/admin.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/admin/levels_survey.h"
@@ -237,7 +238,9 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
     ret->trash_ms = wire->trash_ms;
     ret->n_trashed = (uint32_t)wire->n_trash;
     ret->lead = wire->lead;
-    if (regions_list_losses(wire, arena, &ret->region_losses, &ret->n_region_losses) < 0)
+    ret->standbys = write_fence_standbys(wire, arena, &ret->n_standbys);
+    if (!ret->standbys ||
+        regions_list_losses(wire, arena, &ret->region_losses, &ret->n_region_losses) < 0)
         return -ERR_NO_MEMORY;
     n = judge(admin->cluster, arena, members, ret);
     if (n == 0 && admin->cluster->membership.core)

@@ -1,0 +1,179 @@
+/* standby_edit: see standby_edit.h. */
+#include "server/core/placement/standby_edit.h"
+
+#include "proto/base/number.h"
+#include "proto/level.h"
+#include "server/core/placement/fence_edit.h"
+#include "server/core/ring/buckets.h"
+#include "server/core/ring/write_fence.h"
+
+/* The ring's arrays, while one order changes them. */
+struct draft {
+    struct partitions_edit *e;
+    const struct wire_standby_request *order;
+    struct wire_write_fence *list;
+    uint32_t *versions; /* replaces the ring's fence versions at the end */
+};
+
+static struct wire_write_fence *find(const struct draft *d, struct cut cut)
+{
+    for (struct wire_write_fence *f = d->list; f < d->list + d->e->ring->n_write_fences; f++)
+        if (f->state && f->bucket == cut.bucket && slice_equal(f->low, cut.low) &&
+            slice_equal(f->high, cut.high))
+            return f;
+    return NULL;
+}
+
+static int refuse_changed(struct partitions_edit *e)
+{
+    (void)key_bounds_refuse(
+        e->why, "a mirror, a switchover or a promotion has changed the standby meanwhile");
+    return -ERR_STANDBY;
+}
+
+static int note(const struct draft *d, struct wire_write_fence *f,
+                const struct wire_standby_target *t)
+{
+    if (!f || !write_fence_follows(f, d->order->mirror))
+        return refuse_changed(d->e);
+    f->reported_ms = d->e->wall_ms;
+    if (t->caught_up_age_ms)
+        f->caught_up_ms = minus_u64(f->reported_ms, t->caught_up_age_ms);
+    if (t->complete_age_ms)
+        f->complete_ms = minus_u64(f->reported_ms, t->complete_age_ms);
+    return BUCKETS_TO_CHANGE;
+}
+
+/* True if the change shuts out no writer, and so needs no confirmation. */
+static bool is_immediate(const struct wire_write_fence *old, const struct wire_write_fence *next)
+{
+    if (old->state == STANDBY_DRAINING)
+        return (!next->state || next->state == STANDBY_PROMOTED) && !old->ends_mirror;
+    if (!old->is_confirmed)
+        return false;
+    if (old->state == STANDBY_PROMOTED)
+        return !next->state || next->state == STANDBY_PROMOTED;
+    return next->state &&
+           (!write_fence_follows(old, old->mirror) || write_fence_follows(next, old->mirror));
+}
+
+static struct wire_write_fence successor(const struct draft *d, const struct wire_write_fence *old)
+{
+    struct wire_write_fence f = *old;
+
+    f.generation = d->e->ring->epoch;
+    f.state = d->order->state;
+    f.peer = d->order->peer;
+    f.mirror = d->order->mirror;
+    f.is_confirmed = is_immediate(old, &f);
+    f.ends_mirror = !f.is_confirmed && (old->ends_mirror || write_fence_follows(old, old->mirror));
+    if (f.state == old->state && f.peer == old->peer)
+        return f;
+    f.since = f.generation;
+    if (f.state == STANDBY_FOLLOWING) {
+        f.reported_ms = d->e->wall_ms;
+        f.caught_up_ms = f.complete_ms = 0;
+    }
+    return f;
+}
+
+static int set(const struct draft *d, struct cut cut, const struct wire_standby_target *t)
+{
+    const struct wire_write_fence none = {
+        .bucket = cut.bucket, .low = cut.low, .high = cut.high, .prefix = t->prefix};
+    struct wire_write_fence *held = find(d, cut);
+    const struct wire_write_fence *old = held ? held : &none;
+    struct wire_write_fence f = successor(d, old);
+    bool was_writable = !held || !write_fence_holds(held);
+    struct wire_ring *w = d->e->ring;
+    const char *fault;
+    uint32_t partition;
+
+    if (f.state == old->state && (!f.state || (f.peer == old->peer && f.mirror == old->mirror)))
+        return 0;
+    if (old->generation != t->generation)
+        return refuse_changed(d->e);
+    if (!held && f.state == STANDBY_PROMOTED)
+        return key_bounds_refuse(d->e->why, "these keys are not a standby");
+    if (!f.state && !f.is_confirmed)
+        return key_bounds_refuse(d->e->why, WRITE_FENCE_STANDBY);
+    if (held)
+        memmove(held, held + 1, (--w->n_write_fences - (size_t)(held - d->list)) * sizeof(f));
+    if (was_writable && !f.is_confirmed && (fault = fence_edit_fault(w, cut)))
+        return key_bounds_refuse(d->e->why, "%s", fault);
+    for (size_t at = 0; !f.is_confirmed && write_fence_next_partition(w, &f, &at, &partition);)
+        d->versions[partition] = w->fence[partition] + 1; /* N1 */
+    if (f.state)
+        d->list[w->n_write_fences++] = f;
+    return BUCKETS_TO_CHANGE;
+}
+
+int standby_edit_change(struct partitions_edit *e, const struct wire_standby_request *order)
+{
+    size_t n_bytes = e->ring->n_partitions * sizeof(uint32_t);
+    struct draft d = {e, order, write_fence_copy(e->ring, order->n_targets, e->arena),
+                      arena_alloc(e->arena, n_bytes)};
+    int outcome = 0;
+
+    if (order->order == STANDBY_LIST)
+        return 0;
+    if (e->ring->level < LEVEL_FENCES)
+        return -ERR_LEVEL_LOW;
+    if (!d.list || !d.versions)
+        return -ERR_NO_MEMORY;
+    memcpy(d.versions, e->ring->fence, n_bytes);
+    for (size_t i = 0; i < order->n_targets; i++) {
+        const struct wire_standby_target *t = &order->targets[i];
+        struct wire_keys keys = {.bucket = t->bucket, .prefix = t->prefix};
+        struct cut cut;
+        int r = fence_edit_read_keys(e->ring, &keys, e->arena, &cut, e->why);
+
+        if (r >= 0)
+            r = order->order == STANDBY_SET ? set(&d, cut, t) : note(&d, find(&d, cut), t);
+        if (r < 0)
+            return r;
+        outcome |= r;
+    }
+    e->ring->fence = d.versions;
+    return outcome;
+}
+
+int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mirror)
+{
+    struct wire_ring *w = e->ring;
+    struct wire_write_fence *list = write_fence_copy(w, 1, e->arena);
+    const char *fault = fence_edit_fault(w, (struct cut){.bucket = bucket});
+
+    if (!list || fault)
+        return fault ? key_bounds_refuse(e->why, "%s", fault) : -ERR_NO_MEMORY;
+    list[w->n_write_fences++] = (struct wire_write_fence){.generation = w->epoch,
+                                                          .bucket = bucket,
+                                                          .is_confirmed = true,
+                                                          .state = STANDBY_FOLLOWING,
+                                                          .since = w->epoch,
+                                                          .mirror = mirror,
+                                                          .reported_ms = e->wall_ms};
+    return 0;
+}
+
+int standby_edit_drop(struct partitions_edit *e, uint32_t bucket)
+{
+    struct wire_write_fence *list = write_fence_copy(e->ring, 0, e->arena);
+    size_t n = 0;
+
+    if (!list)
+        return -ERR_NO_MEMORY;
+    for (size_t i = 0; i < e->ring->n_write_fences; i++)
+        if (list[i].bucket != bucket || !list[i].state)
+            list[n++] = list[i];
+    e->ring->n_write_fences = n;
+    return 0;
+}
+
+int standby_edit_check(struct partitions_edit *e, struct cut cut)
+{
+    const char *fault =
+        write_fence_fault(e->ring, cut.bucket, (struct order_span){cut.low, cut.high}, e->mirror);
+
+    return fault ? key_bounds_refuse(e->why, "%s", fault) : 0;
+}
