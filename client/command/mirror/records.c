@@ -41,10 +41,15 @@ int records_mark_dirty(struct mirrored *b, struct order_span span)
     if (span.high.len > LIMIT_KEY_BYTES)
         span.high.len = 0;
     span = order_span_common(span, key_range_span(&b->mirror->keys));
-    for (d = b->dirty; d && (d->is_mended || !key_range_covers(key_range_span(&d->keys), span));)
-        d = d->next;
-    if (d || order_span_is_empty(span))
+    if (order_span_is_empty(span))
         return CLI_OK;
+    for (d = b->dirty; d; d = d->next) {
+        struct order_span known = key_range_span(&d->keys);
+
+        d->is_mended &= !key_range_covers(span, known);
+        if (!d->is_mended && key_range_covers(known, span))
+            return CLI_OK;
+    }
     if (!(d = calloc(1, sizeof(*d))))
         return mirror_out_of_memory();
     d->next = b->dirty;
@@ -296,7 +301,7 @@ static int mend(struct mirrored *b)
         code = tokens_forget(b);
         if (code == CLI_OK)
             code = compare(b, &d->keys);
-        d->is_mended = code == CLI_OK;
+        d->is_mended &= code == CLI_OK;
     }
     for (struct dirty_range **link = &b->dirty; *link && is_final && code == CLI_OK;) {
         if ((*link)->is_mended)

@@ -187,10 +187,14 @@ static void put_user(struct alignment *a, const struct saved_user *saved)
 
 static void drop_surplus(struct alignment *a, enum quoit_access_order order, size_t first, size_t n)
 {
-    for (size_t i = first; i < first + n && a->result.code == 0; i++)
-        if (surplus(a, i))
-            users_order(a->mirror->to.q, order, (struct quoit_access_change){.name = surplus(a, i)},
-                        &a->result);
+    for (size_t i = first; i < first + n && a->result.code == 0; i++) {
+        struct quoit_access_change change = {.name = surplus(a, i)};
+
+        if (change.name && users_order(a->mirror->to.q, order, change, &a->result) == 0)
+            mirror_say(a->mirror,
+                       text_format("Dropped the %s %s.",
+                                   order == QUOIT_ACCESS_USER_DROP ? "user" : "role", change.name));
+    }
 }
 
 int mirror_align_users(struct mirror *m, const struct quoit_status *target)

@@ -142,6 +142,7 @@ admin bucket drop trashed --yes
 admin trash empty trashed --yes
 admin trash --grace off
 """
+TO_ANOTHER_CLUSTER = "mirror -b locks --once"
 ACCESS = """
 admin role add app read --bucket shared
 admin role grant app write --bucket shared
@@ -283,6 +284,8 @@ def everything_works_or_is_refused_as_listed():
         for table in STRONG, *list(REFUSED.values())[:-2], PARTITIONS, DEFINITIONS, ACCESS, TOOLS:
             failures += failures_of(c, table)
         check(not failures, "\n".join(failures))
+        with rig.cluster(1, programs=(QUOITD, QUOIT)) as standby:
+            has(c.run(TO_ANOTHER_CLUSTER, "--to", standby.endpoints), "Caught up")
         with c.resp() as redis:
             equal([redis(*words) for words, _ in REDIS], [reply for _, reply in REDIS])
         with Gateway(c, certificate="root", token="t" * 32, endpoints=c.address(0)) as g:
@@ -325,7 +328,7 @@ def the_level_is_not_raised():
 
 def every_subcommand_has_a_row():
     tables = [DATA, STRONG, PARTITIONS, DEFINITIONS, ACCESS, TOOLS, MEMBERS, ON_A_TERMINAL,
-              AS_A_SERVER, *REFUSED.values()]
+              AS_A_SERVER, TO_ANOTHER_CLUSTER, *REFUSED.values()]
     lines = [line + " " for table in tables for _, line, _ in parse(table)]
     verbs = json.loads(subprocess.check_output([QUOIT, "__tables"]))["verbs"]
     names = []

@@ -60,11 +60,11 @@ def a_bucket_is_copied_and_is_then_read_only():
         b.run("put k mine")
 
 
-BUCKETS = """admin bucket create bank --strong
+BUCKETS = """admin bucket create bank --kind strong
     admin bucket create cache --ttl 1h
     admin bucket create sales --by range --at g,p
     admin bucket create spread --by hash --parts 2
-    admin bucket create shop --by list --listed acme,acme-2,bolt --only-listed --strong
+    admin bucket create shop --by list --listed acme,acme-2,bolt --only-listed --kind strong
     admin bucket create events --by time --every year
     admin index create -b bank by_age .age
     admin index create -b spread by_mail .mail --global
@@ -322,7 +322,7 @@ def both_sides_are_equal_after_100_kills():
         n_written.append(p.returncode == 0)
 
     with two_clusters() as (a, b):
-        a.create("bank --strong")
+        a.create("bank --kind strong")
         a.create("shop --by list --listed t0,t1")
         m = Mirror(a, b, "-t", "2s")
         try:
