@@ -126,7 +126,7 @@ def a_restart_finds_all_that_happened_meanwhile():
         check_same(a, b)
         do(a, CHANGES)
         archive = rig.scratch() / "archive"
-        a.run("archive -b events --older-than 1d --yes", archive)
+        a.run("archive -b events --older-than 1d", archive)
         said = run_mirror(a, b, "--once")
         check("Comparing" not in said and "Copying bank" not in said, said)
         check_same(a, b)
