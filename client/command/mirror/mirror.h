@@ -43,7 +43,8 @@ struct mirrored {
     bool is_broken;   /* a watch has failed permanently */
     uint64_t seen_ms; /* when it appeared; 0: before the start */
 
-    char *token;                        /* as the target has it; NULL: none */
+    char *token;  /* as the target has it; NULL: none */
+    char *resume; /* one that was forgotten before the watches were opened; valid with `dirty` */
     struct quoit_version token_version; /* of that record; 0: not loaded */
     struct feed_loop feeds;
     struct key_sync sync;

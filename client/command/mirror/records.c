@@ -226,6 +226,8 @@ int records_exist(struct mirror *m, uint32_t target_bucket, enum quoit_level lev
 void records_close(struct mirrored *b)
 {
     feed_loop_deinit(&b->feeds);
+    free(b->resume);
+    b->resume = NULL;
     while (b->dirty)
         unlink_range(&b->dirty);
     b->round_ns = b->sync.n_suspects = 0;
@@ -246,18 +248,19 @@ static int open_watches(struct mirrored *b)
 {
     struct mirror *m = b->mirror;
     struct quoit_query query = key_range_query(&m->keys, m->follows_replicas);
-    struct quoit_watch_how how = {
-        .size = sizeof(how), .token = b->token, .n_remembered = REMEMBERED, .lazy = 1};
+    struct quoit_watch_how how = {.size = sizeof(how),
+                                  .token = b->resume ? b->resume : b->token,
+                                  .n_remembered = REMEMBERED,
+                                  .lazy = 1};
     struct quoit_result r = {0};
-    bool compares = !b->token && !b->is_empty;
+    bool compares = !how.token && !b->is_empty;
     int code = compares ? choose_level(b) : CLI_OK;
 
-    records_close(b);
     if (code == CLI_OK && compares && b->sync.target.level == QUOIT_ALL)
         code = records_exist(m, b->sync.target.bucket, QUOIT_ALL, &compares);
     if (code != CLI_OK)
         return code;
-    how.initial = !b->token && !compares;
+    how.initial = !how.token && !compares;
     b->opened_ms = clock_ms();
     b->is_empty = false;
     while (r.code == 0 && b->feeds.n < b->n_watches) {
@@ -269,7 +272,7 @@ static int open_watches(struct mirrored *b)
         return watch_failed(b, &r,
                             r.code == -QUOIT_ERR_TOO_OLD || r.code == -QUOIT_ERR_BAD_REQUEST);
     }
-    if (!b->token)
+    if (!how.token)
         mirror_say(m, text_format(compares ? "Comparing %s, which has no valid resume token."
                                            : "Copying %s.",
                                   b->name));
@@ -324,7 +327,9 @@ int records_prepare(struct mirrored *b)
     if (!b->target || !b->token_version.hlc || !b->state.feed || b->is_held)
         return CLI_OK;
     code = b->is_broken ? tokens_forget(b) : CLI_OK;
-    if (code == CLI_OK && (b->is_broken || b->feeds.n < b->n_watches))
+    if (code == CLI_OK && (b->is_broken || (b->feeds.n > 0 && b->feeds.n < b->n_watches)))
+        records_close(b);
+    if (code == CLI_OK && b->feeds.n == 0)
         code = open_watches(b);
     return code == CLI_OK && b->feeds.n > 0 && (b->dirty || b->mirror->has_bare_key) ? mend(b)
                                                                                      : code;

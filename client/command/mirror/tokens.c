@@ -59,6 +59,8 @@ int tokens_forget(struct mirrored *b)
 {
     if (!b->token)
         return mirror_check(b->mirror);
+    if (b->feeds.n == 0 && !b->resume)
+        b->resume = strdup(b->token);
     tokens_store(b, NULL);
     return mirror_await(b->mirror, b->mirror->to.q);
 }

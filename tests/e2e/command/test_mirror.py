@@ -151,6 +151,26 @@ def without_a_token_only_the_differences_are_written():
         check_same(a, b)
 
 
+def a_token_that_is_too_old_loses_no_delete():
+    def is_too_old():
+        a.run("put -b s tick v")
+        state.write_text(token)
+        return a.quoit(0, "watch", "-b", "s", "--once", "--state", state).returncode == REFUSED
+
+    with two_clusters(1, purge_age="2s") as (a, b):
+        a.run("admin bucket create s --by range --feed 1s")
+        a.fill("s", "k", 50)
+        run_mirror(a, b, "--once")
+        a.run("del -b s k1")
+        state = rig.scratch() / "state"
+        a.run("watch -b s --once --initial --state", state)
+        token = state.read_text()
+        wait_until("a later token is too old", is_too_old)
+        has(run_mirror(a, b, "--once"), "Comparing s, which has no valid resume token. Caught up, "
+            "after 2 changes")
+        check_same(a, b)
+
+
 def a_cutover_is_repeated_while_the_standby_stays_readable():
     for scope in [], ["-b", "s"]:
         with two_clusters(1) as (a, b):
@@ -288,7 +308,7 @@ def outages_cost_neither_memory_nor_a_renewed_key():
         peak_kib = int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{m.pid}/status").read_text())[1])
         check(peak_kib < 200 * 1024 or "san." in Path(f"/proc/{m.pid}/maps").read_text(),
               f"it has used {peak_kib} KiB")
-        equal(b.count("default", "--prefix big"), 300)
+        equal(b.count("default", "big"), 300)
         equal(records(b, "default", "--prefix", "lease"),
               records(a, "default", "--prefix", "lease"))
         a.stop()
@@ -357,7 +377,7 @@ if __name__ == "__main__":
         without_a_token_only_the_differences_are_written,
         a_cutover_is_repeated_while_the_standby_stays_readable, a_tenant_moves_in_beside_others,
         it_refuses_what_would_lose_data, a_newer_mirror_or_a_promotion_ends_it,
-        a_missing_tag_holds_back_only_its_bucket,
+        a_missing_tag_holds_back_only_its_bucket, a_token_that_is_too_old_loses_no_delete,
         users_and_revocations_follow_but_not_its_own_login,
         outages_cost_neither_memory_nor_a_renewed_key,
         it_starts_and_follows_with_a_dead_node_on_each_side, both_sides_are_equal_after_100_kills,
