@@ -35,7 +35,7 @@ core_lib = static_library('core', [
   'redis/command.c', 'redis/eval.c', 'redis/glob.c', 'redis/resp_writer.c',
   'redis/hashes_and_sets.c', 'redis/keys.c', 'redis/run.c',
   'redis/scan_args.c', 'redis/strings_set.c', 'redis/strings.c',
-  'redis/context.c',
+  'redis/context.c', 'redis/django.c',
   'membership/join_rules.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/cluster_limit_usage.c', 'membership/disk_rollback.c', 'membership/load_skew.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',

@@ -7,8 +7,11 @@ Libraries hide errors, so each case checks an effect. With QUOIT_TEST_REDIS=1 th
 redis-server, which shows whether a failure is quoit's.
 """
 
+import itertools
 import os
+import signal
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
@@ -19,16 +22,19 @@ from django.conf import settings
 from django.core.cache import CacheHandler
 
 import rig
-from harness import check, chosen, equal, run_all
+from harness import check, chosen, equal, run_all, wait_until
 from redis_nodes import RedisServer
 from rig.resp import HOST
 from test_clients import DAY_S, emptied, program, python_clients, raised
 
 
+def django_cache(port):
+    return CacheHandler({"default": {"BACKEND": "django_redis.cache.RedisCache",
+                                     "LOCATION": f"redis://{HOST}:{port}/1"}})["default"]
+
+
 def django_caches(c):
-    return [CacheHandler({"default": {"BACKEND": "django_redis.cache.RedisCache",
-                                      "LOCATION": f"redis://{HOST}:{port}/1"}})["default"]
-            for port in emptied(c)]
+    return [*map(django_cache, emptied(c))]
 
 
 def items(n):
@@ -81,6 +87,58 @@ def django_counts_800_increments(c):
     with ThreadPoolExecutor(8) as threads:
         counts = sorted(threads.map(lambda cache: cache.incr("views"), caches * 400))
     equal((caches[1].get("views"), counts), (800, [*range(1, 801)]))
+
+
+def django_raises_errors_of_the_cluster(_):
+    """With a full quota, a fallback to GET and SET would show as the error of the SET."""
+    with rig.cluster(1, redis=True) as c, c.resp() as r:
+        c.wait_bucket(1)
+        cache = django_cache(c.redis[0])
+        cache.set("views", 9, DAY_S)
+        c.run("admin limit set redis-1 --quota 1MiB")
+        r("SELECT", 1)
+        keys = itertools.count()
+        wait_until("the quota is full", lambda: "OOM" in r("SET", next(keys), "x" * 400_000))
+        for unchecked in False, True:
+            raised(redis.BusyLoadingError, lambda: cache.incr("views", ignore_key_check=unchecked))
+        equal(r("EVAL", "return redis.call('INCRBY', KEYS[1], ARGV[1])", 1, "n", 1).prefix, "OOM")
+
+
+def django_counts_through_failovers(_):
+    """An increment may raise, but no two return the same number, and none is lost or doubled."""
+    counts, errors, ends = [], [], threading.Event()
+
+    def count(key):
+        while not ends.is_set():
+            try:
+                counts.append((key, cache.incr(key)))
+            except redis.ConnectionError:
+                errors.append(key)
+
+    def goes_on():
+        before = len(counts)
+        wait_until("all keys count", lambda: len({k for k, _ in counts[before:]}) == len(keys))
+
+    with rig.cluster(3, redis=True) as c, ThreadPoolExecutor(32) as threads:
+        c.wait_bucket(1)
+        cache, keys = django_cache(c.redis[0]), "abcd"
+        cache.set_many(dict.fromkeys(keys, 0), DAY_S)
+        jobs = [threads.submit(count, key) for key in keys * 8]
+        try:
+            for node in (1, 2) * 3:
+                goes_on()
+                c.stop([node], signal.SIGKILL)
+                goes_on()
+                c.start([node])
+                c.wait_healthy()
+        finally:
+            ends.set()
+        for job in jobs:
+            job.result()
+        total = sum(map(cache.get, keys))
+        print(f"# {len(counts)} returned, {len(errors)} raised, {total} counted")
+        equal(len(set(counts)), len(counts), "distinct numbers")
+        check(len(counts) <= total <= len(counts) + len(errors), "the sum is wrong")
 
 
 def django_counts_beyond_64_bits(c):
@@ -146,7 +204,10 @@ def locks_and_limiters_of_npm_work(c):
 
 TESTS = [redis_pys_lock_changes_hands, redis_py_reloads_a_flushed_script,
          redis_pys_pipeline_takes_many_keys, djangos_lock_changes_hands,
-         django_counts_800_increments, django_counts_beyond_64_bits,
+         django_counts_800_increments,
+         django_raises_errors_of_the_cluster,
+         django_counts_through_failovers,
+         django_counts_beyond_64_bits,
          django_clears_only_its_database, django_sets_and_deletes_many_keys,
          django_sets_100_keys_without_split_batches,
          flask_limiter_refuses_the_sixth_request, laravel_caches_locks_and_limits,

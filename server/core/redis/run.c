@@ -4,6 +4,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "server/core/redis/context.h"
+#include "server/core/redis/django.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -269,7 +270,7 @@ static bool recall_fixed(const struct redis_call *call, struct resp *out)
 /* The replies that stand in the written value. */
 static bool recall_from_value(const struct redis_call *call, struct slice value, struct resp *out)
 {
-    redis_run_fn *run = call->command->run;
+    redis_run_fn *run = django_is_incr(call) ? strings_incr : call->command->run;
     int64_t n;
 
     if ((run == hashes_incr || run == hashes_incrbyfloat) &&

@@ -1,5 +1,6 @@
 /* job: allocates jobs, and formats their errors. See job.h. */
 #include "proto/tls/crypto.h"
+#include "server/core/redis/django.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
 
@@ -124,6 +125,7 @@ void redis_job_fail(struct redis_job *job, const struct wire_error *error, const
 {
     struct slice why = error->text.len ? error->text : slice_str(err_text(error->code));
     int code = job->is_partly_written ? ERR_UNKNOWN_OUTCOME : abs(error->code);
+    bool is_django = code != ERR_LOGIN && code != ERR_DENIED && django_is_incr(&job->call);
     const uint8_t *end;
 
     if (job->is_partly_written)
@@ -132,8 +134,8 @@ void redis_job_fail(struct redis_job *job, const struct wire_error *error, const
     if (end) /* what follows may say that nothing was written */
         why.len = (size_t)(end - why.data);
     drop_reply(job);
-    resp_error(&job->out, "%s %s%s%.*s", prefix_of(code), before ? before : "", before ? ": " : "",
-               RESP_SHOWN(why, LIMIT_ERROR_TEXT_BYTES));
+    resp_error(&job->out, "%s%s %s%s%.*s", is_django ? DJANGO_ERROR_PREFIX : "", prefix_of(code),
+               before ? before : "", before ? ": " : "", RESP_SHOWN(why, LIMIT_ERROR_TEXT_BYTES));
 }
 
 void job_fail_with(struct redis_job *job, int code)
@@ -147,11 +149,15 @@ void job_fail_with(struct redis_job *job, int code)
 
 void job_lose_reply(struct redis_job *job)
 {
+    const struct wire_error lost = {
+        .code = ERR_UNKNOWN_OUTCOME,
+        .text = slice_str(
+            "the write was done, but its answer is lost. Do not send it again: read the keys")};
+
     job->is_partly_written = !list_empty(&job->rc->pipeline.multi.later);
     if (job->is_partly_written) {
         redis_job_refuse(job, "the reply to one part is lost");
         return;
     }
-    redis_job_refuse(job, "UNKNOWN the write was done, but its answer is lost. Do not send it "
-                          "again: read the keys");
+    redis_job_fail(job, &lost, NULL);
 }
