@@ -198,16 +198,26 @@ static bool is_cut_over(const struct worker *w, const struct ring *held, const s
     return false;
 }
 
-/* Keys in the trash read as absent, and come back unlisted. A worker may skip the drop's ring. */
-static bool meets_trash(const struct wire_ring *ring, const struct wire_ring *held,
-                        const struct barrier *b)
+static bool is_open_at(const struct wire_ring *ring, const struct wire_bound *at)
 {
-    for (size_t i = 0; i < ring->n_bounds; i++) {
-        const struct wire_row *row = wire_ring_row(ring, ring->bounds[i].partition);
+    size_t i = wire_bounds_find(ring->bounds, ring->n_bounds, at->bucket, at->low);
 
-        if (row &&
-            (row->trashed > held->epoch || (row->feed_area && row->feed_area >= held->next_area)) &&
-            has_bucket(b, ring->bounds[i].bucket))
+    return i < ring->n_bounds && ring->bounds[i].bucket == at->bucket &&
+           ring->bounds[i].partition && !trash_of_row(ring, ring->bounds[i].partition);
+}
+
+/* Keys vanish or come back unlisted. A worker may skip the drop's ring, and see only a new area. */
+static bool drops_or_opens(const struct wire_ring *ring, const struct wire_ring *held,
+                           const struct barrier *b)
+{
+    for (size_t i = 0; i < ring->n_bounds + held->n_bounds; i++) {
+        bool is_new = i < ring->n_bounds;
+        const struct wire_bound *at = is_new ? &ring->bounds[i] : &held->bounds[i - ring->n_bounds];
+        const struct wire_row *row = is_new ? wire_ring_row(ring, at->partition) : NULL;
+
+        if (((row && max_u64(row->area, row->feed_area) >= held->next_area) ||
+             (is_open_at(held, at) && !is_open_at(ring, at))) &&
+            has_bucket(b, at->bucket))
             return true;
     }
     return false;
@@ -222,7 +232,7 @@ void barrier_recv_ring(struct worker *w, const struct ring *held)
             (b->stage == STAGE_RELEASED && b->epoch <= ring_epoch(held)))
             continue;
         if (can_be_bypassed(w->ring, b) || is_cut_over(w, held, b) ||
-            meets_trash(ring_wire(w->ring), ring_wire(held), b))
+            drops_or_opens(ring_wire(w->ring), ring_wire(held), b))
             end(w, b, STAGE_BROKEN);
     }
 }

@@ -243,6 +243,25 @@ static void keys_that_enter_or_leave_the_trash_end_it(void **state)
     step_all(s, 1, BARRIER_READ);
 }
 
+static void an_erasing_drop_ends_it(void **state)
+{
+    struct txn_scene *s = opened(state);
+    struct wire_ring next = *ring_wire(s->c->ring);
+    struct arena arena;
+    struct partitions_edit e = {.ring = &next, .arena = &arena};
+
+    bucket = s->own;
+    step_all(s, 2, BARRIER_OPEN);
+    arena_init(&arena, SIZE_MAX);
+    next.epoch++;
+    assert_true(partitions_drop(&e, (struct cut){s->own, slice_str("x"), slice_str("y")}) >= 0);
+    cluster_set_ring(s->c, &next);
+    arena_deinit(&arena);
+    txn_publish(s);
+    assert_int_equal(step(s, A, 2, BARRIER_READ), ERR_TOO_OLD);
+    step_all(s, 1, BARRIER_READ);
+}
+
 static void list_many(struct txn_scene *s, uint32_t n)
 {
     uint32_t name[LIMIT_KEY_BYTES / sizeof(uint32_t)] = {0};
@@ -281,6 +300,7 @@ int main(void)
         TXN_TEST(a_silent_member_is_left_out_but_no_majority_is),
         TXN_TEST(a_ring_that_was_voted_for_is_checked_before_the_confirmation),
         TXN_TEST(keys_that_enter_or_leave_the_trash_end_it),
+        TXN_TEST(an_erasing_drop_ends_it),
         TXN_TEST(lists_and_barriers_are_bounded),
     };
 
