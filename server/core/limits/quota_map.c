@@ -4,6 +4,8 @@
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "proto/order_span.h"
+#include "server/core/redis/databases.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/ring/trash.h"
 
 /* Ample for the largest map: LIMIT_PIECES_MAX pieces, and all grants of all users. */
@@ -93,6 +95,15 @@ static bool add_grants(struct work *w, const struct access_user *u, uint32_t buc
     return is_whole;
 }
 
+bool quota_map_covers(const struct wire_ring *ring, const struct wire_limit *limit, size_t index)
+{
+    struct bucket b = wire_ring_bucket(ring, index);
+    int base = b.is_redis ? buckets_find(ring, limit->bucket) : -1;
+
+    return b.id == limit->bucket ||
+           (base >= 0 && database_belongs_to(b, wire_ring_bucket(ring, (size_t)base)));
+}
+
 static struct quota_cover cover_of(struct work *w, const struct wire_limit *limit,
                                    const struct access *access)
 {
@@ -103,8 +114,11 @@ static struct quota_cover cover_of(struct work *w, const struct wire_limit *limi
     size_t len = limit->first_part.len;
 
     *slice_put(prefix, limit->first_part) = ORDER_PART_END;
-    if (limit->bucket && !trash_of_bucket(w->ring, limit->bucket))
-        add_prefix(w, limit->bucket, slice_of(prefix, len ? len + 1 : 0));
+    if (len > 0 && !trash_of_bucket(w->ring, limit->bucket))
+        add_prefix(w, limit->bucket, slice_of(prefix, len + 1));
+    for (size_t i = 0; limit->bucket && len == 0 && i < w->ring->n_buckets; i++)
+        if (quota_map_covers(w->ring, limit, i) && !trash_of_bucket(w->ring, w->ring->buckets[i]))
+            add_prefix(w, w->ring->buckets[i], (struct slice){0});
     for (size_t i = 0; u && i < w->ring->n_buckets; i++)
         if (!ring_hides(w->map->ring, w->ring->buckets[i]) &&
             !trash_of_bucket(w->ring, w->ring->buckets[i]) &&

@@ -46,6 +46,9 @@ struct quota_map {
     struct arena arena;
 };
 
+/* True if the limit is that of the ring's bucket with this index, or of its Redis database 0. */
+bool quota_map_covers(const struct wire_ring *ring, const struct wire_limit *limit, size_t index);
+
 /* access: that of the ring; may be NULL if no user has a quota. NULL: no memory. */
 struct quota_map *quota_map_new(struct ring *ring, const struct access *access);
 struct quota_map *quota_map_ref(struct quota_map *m);

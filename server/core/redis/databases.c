@@ -15,14 +15,27 @@ struct database_name database_name(const char *base, uint32_t database)
     return name;
 }
 
+/* True for "-1" to "-15". */
+static bool is_suffix(struct slice text)
+{
+    int64_t n = 0;
+
+    return resp_read_integer(text, &n) && n < 0 && n > -(int64_t)BUCKET_REDIS_DATABASES;
+}
+
 /* With the mark, "cache-1" would become a database of other nodes, which serve "cache". */
 bool database_marks_base(const char *base)
 {
     const char *dash = strrchr(base, '-');
-    int64_t n = 0;
 
-    return !dash || !resp_read_integer(slice_str(dash + 1), &n) || n < 1 ||
-           n >= BUCKET_REDIS_DATABASES;
+    return !dash || !is_suffix(slice_str(dash));
+}
+
+bool database_belongs_to(struct bucket bucket, struct bucket base)
+{
+    return bucket.is_redis && base.kind == BUCKET_STRONG && !bucket_is_own(base.id) &&
+           slice_begins(bucket.name, base.name) &&
+           is_suffix(slice_from(bucket.name, base.name.len));
 }
 
 static bool is_enabled(const struct wire_ring *ring, const char *base)

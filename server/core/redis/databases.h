@@ -30,6 +30,8 @@ enum database_state {
 struct database_name database_name(const char *base, uint32_t database);
 enum database_state database_state(const struct wire_ring *ring, const char *base,
                                    uint32_t database);
+/* True if `bucket` is one of the databases 1 to 15 of `base`, whose limits then cover it. */
+bool database_belongs_to(struct bucket bucket, struct bucket base);
 /* Appends to text[size] what an operator can do for a database that is disabled or taken. */
 void database_advise(const struct wire_ring *ring, const char *base, uint32_t database, char *text,
                      size_t size);

@@ -146,6 +146,8 @@ const struct wire_response *auth_redact_txn(struct auth *d, const struct wire_re
 void doorway_follow(struct doorway *way);
 /* True if a request for this key would pay to a rate, of requests or of bytes. */
 bool auth_has_rate(struct auth *d, const struct key *key);
+/* Charges the rates of the user and the bucket for work without a key. Returns as auth_admit. */
+int auth_pay(struct auth *d, uint32_t bucket, size_t bytes);
 /* Call with each response while d->n_bills > 0, before it is screened. Pays for the `bytes` of its
  * keys and values, and returns as auth_redact does. */
 const struct wire_response *auth_settle(struct auth *d, const struct wire_response *res,

@@ -29,7 +29,7 @@ static inline bool auth_is_behind(const struct wire_request *req, const struct r
 
 /* ---- auth_rate_limit.c */
 
-/* The user, and the bucket and first part of each item of a transaction. */
+/* The user, and the bucket and first part (or Redis database 0) of each item of a transaction. */
 #define BILLS_OF_REQUEST_MAX (1 + 2 * LIMIT_TXN_ITEMS)
 
 struct auth_bill {

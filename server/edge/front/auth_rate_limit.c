@@ -12,6 +12,7 @@
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "proto/lock_holder.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/ring/tenant_limits.h"
 
 /* ---- which limits apply -------------------------------------------------------------------- */
@@ -39,9 +40,13 @@ static void add_bill(struct bills *b, const struct limiters *g, const struct wir
 static void add_bills(struct bills *b, const struct limiters *g, const struct wire_limit *of_user,
                       struct wire_limit subject, struct rate_cost cost, uint32_t item)
 {
+    int at;
+
     add_bill(b, g, of_user, cost, item);
     if (!g->marks[subject.bucket % LIMITERS_MARKS])
         return;
+    if ((at = buckets_find(ring_wire(g->ring), subject.bucket)) >= 0)
+        add_bill(b, g, g->inherited[at], cost, item);
     if (subject.first_part.len > 0)
         add_bill(b, g, tenant_limits_find(ring_wire(g->ring), &subject), cost, item);
     subject.first_part.len = 0;
@@ -256,6 +261,26 @@ int auth_limit(struct auth *d, struct wire_request *req)
         memcpy(kept + d->n_bills, b.list, b.n * sizeof(*kept));
         d->n_bills += b.n;
     }
+    return 0;
+}
+
+int auth_pay(struct auth *d, uint32_t bucket, size_t bytes)
+{
+    const struct wire_request req = {.op = OP_GET,
+                                     .key = {.bucket = bucket, .partition = slice_str("")}};
+    struct rate_refusal refusal = {0};
+    const struct auth_bill *refused;
+    struct bills b;
+
+    if (!d->way->limiters)
+        return 0;
+    auth_refresh(d);
+    find_bills(d, &req, &b);
+    for (size_t i = 0; i < b.n; i++)
+        b.list[i].cost = (struct rate_cost){.bytes = bytes, .waited_ms = waited_ms(d, &req)};
+    if ((refused = pay_bills(d, &b, &refusal)))
+        return refuse_rate(d, refused, refusal);
+    d->refused_ms = 0;
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "proto/base/number.h"
 
+#include "server/core/limits/quota_map.h"
 #include <stdlib.h>
 
 static int compare_ids(const void *a, const void *b)
@@ -77,10 +78,22 @@ static struct limiter *gate_for(const struct limiters *old, const struct wire_li
     return limiter;
 }
 
+static void mark_buckets(struct limiters *g, const struct wire_limit *limit)
+{
+    const struct wire_ring *w = ring_wire(g->ring);
+
+    g->marks[limit->bucket % LIMITERS_MARKS] = true;
+    for (size_t i = 0; !bucket_is_own(limit->bucket) && i < w->n_buckets; i++)
+        if (w->buckets[i] != limit->bucket && quota_map_covers(w, limit, i)) {
+            g->inherited[i] = limit;
+            g->marks[w->buckets[i] % LIMITERS_MARKS] = true;
+        }
+}
+
 static struct limiters *limiters_new(const struct limiters *old, struct ring *ring)
 {
     const struct wire_ring *w = ring_wire(ring);
-    struct limiters *g = calloc(1, sizeof(*g));
+    struct limiters *g = calloc(1, sizeof(*g) + w->n_buckets * sizeof(struct wire_limit *));
 
     if (!g)
         return NULL;
@@ -96,7 +109,8 @@ static struct limiters *limiters_new(const struct limiters *old, struct ring *ri
             break;
         g->has_rates |= limit->rate || limit->byte_rate;
         g->has_users |= !limit->bucket;
-        g->marks[limit->bucket % LIMITERS_MARKS] |= limit->bucket != 0;
+        if (limit->bucket)
+            mark_buckets(g, limit);
     }
     if (!g->by_id || g->n < w->n_limits) {
         limiters_unref(g);

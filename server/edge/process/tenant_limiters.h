@@ -46,6 +46,8 @@ struct limiters {
     bool has_users;         /* some user has a limit */
     bool marks
         [LIMITERS_MARKS]; /* by bucket % LIMITERS_MARKS: it, or a first part, may have a limit */
+    /* By a bucket's index in the ring: the limit of its Redis database 0, or NULL. */
+    const struct wire_limit *inherited[];
 };
 
 struct limiter_cache {

@@ -94,6 +94,8 @@ void retry_answered(struct redis_conn *rc, const struct wire_response *res);
 void retry_note_sent(struct redis_job *job);
 /* Delays the request that was made last. */
 void retry_delay(struct redis_conn *rc, uint64_t until_ms);
+/* Makes the job's latest request, which admission does not see, pay the rate limits first. */
+void retry_bill(struct redis_job *job, size_t bytes);
 /* A request has succeeded. */
 void retry_note_served(struct redis_conn *rc);
 void retry_deinit(struct pipeline_requests *requests);

@@ -32,7 +32,8 @@ struct redis_request {
     uint64_t begun_ms, deadline_ms;
     struct backoff pause;
     uint32_t n_quick;
-    uint64_t named; /* the mark that TERM has asked for; or 0 */
+    uint64_t named;      /* the mark that TERM has asked for; or 0 */
+    size_t unpaid_bytes; /* see retry_bill */
     struct wire_request wire;
 };
 
@@ -76,6 +77,12 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
 void retry_delay(struct redis_conn *rc, uint64_t until_ms)
 {
     request_at(rc->pipeline.requests.unsent.prev)->pause.retry_ms = until_ms;
+}
+
+void retry_bill(struct redis_job *job, size_t bytes)
+{
+    if (!job->has_failed)
+        request_at(job->rc->pipeline.requests.unsent.prev)->unpaid_bytes = bytes;
 }
 
 /* ---- answers ------------------------------------------------------------------------------- */
@@ -271,6 +278,17 @@ static void mark(struct redis_request *r, struct worker_loop *wl)
     r->named = 0;
 }
 
+static bool pay(struct redis_conn *rc, struct redis_request *r, struct wire_error *ret)
+{
+    int code = auth_pay(&rc->client.auth, rc->pipeline.bucket.id, r->unpaid_bytes);
+
+    if (code < 0)
+        *ret = doorway_error(&rc->client.wl->doorway, -code);
+    else
+        r->unpaid_bytes = 0;
+    return code == 0;
+}
+
 /* r is in no list. */
 static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_t now_ms)
 {
@@ -280,7 +298,8 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
 
     if (r->job->has_failed || (r->wire.is_handed && !r->wire.op)) {
         finish(r, NULL);
-    } else if (redis_bucket_find(&rc->pipeline.bucket, wl, &rc->client.auth, &error) < 0) {
+    } else if (redis_bucket_find(&rc->pipeline.bucket, wl, &rc->client.auth, &error) < 0 ||
+               (r->unpaid_bytes && !pay(rc, r, &error))) {
         take_error(r, &error);
     } else if (!r->wire.is_handed && !aim(r, rc->pipeline.bucket.id)) {
         give_up(r, &(struct wire_error){.code = ERR_SWITCHED});

@@ -22,7 +22,7 @@
 static const char shards[] = "0123456789abcdef";
 #define N_SHARDS (sizeof(shards) - 1)
 
-/* Scripts in one SCRIPT EXISTS. Each may cost a read of a shard, outside all rate limits. */
+/* Scripts in one SCRIPT EXISTS. Each may cost a read of a shard. */
 #define EXISTS_MAX 256u
 /* An error repeats this many bytes of a subcommand. */
 #define SHOWN_BYTES 128u
@@ -95,6 +95,8 @@ static void ask_shard(struct redis_job *job, enum wire_op op, size_t shard, redi
         req.value = batch->commands;
     }
     redis_job_ask(job, &req, then, tag);
+    if (op == OP_GET)
+        retry_bill(job, INTERPRETER_SHA_BYTES);
 }
 
 /* Caches the script if the shard in the response has it. False: the job has failed. */
@@ -354,10 +356,15 @@ static void prepare(struct redis_job *job, size_t tag, const struct wire_respons
 
 void scripts_prepare(struct redis_job *job)
 {
-    if (job->rc->client.wl->ring)
+    const struct worker_loop *wl = job->rc->client.wl;
+    bool is_billed = wl->doorway.limiters && redis_count_keys(&job->call) == 0;
+
+    if (wl->ring && !is_billed)
         prepare(job, 0, NULL);
-    else /* an empty request waits for one */
+    else /* an empty request waits for a ring, and for the rate limits */
         redis_job_ask(job, &(struct wire_request){0}, prepare, 0);
+    if (is_billed)
+        retry_bill(job, redis_call_bytes(&job->call));
 }
 
 /* ---- refusals ------------------------------------------------------------------------------ */

@@ -124,6 +124,23 @@ def the_mark_stays_with_the_name_through_import_copy_trash_and_restore():
         wait_until("SELECT is refused", lambda: r("SELECT", 6) != "OK")
 
 
+def the_quota_of_database_0_covers_all_databases():
+    with alone() as c, c.resp() as r:
+        enter(r, 0)
+        c.run("admin limit set redis --quota 1MiB")
+        c.run("admin bucket create redis-2 --kind strong")
+        enter(r, 1)
+        replies = [r("SET", i, "x" * 400_000) for i in range(8)]
+        equal(replies[0], "OK")
+        has(replies[-1], "OOM the quota of bucket redis is full")
+        for database in 0, 15:
+            enter(r, database)
+            has(r("SET", "k", 1), "OOM")
+        c.run("put -b redis-2 k unrelated")
+        r("FLUSHALL")
+        wait_until("there is room again", lambda: r("SET", "k", 1) == "OK")
+
+
 def a_bucket_that_is_named_like_a_database_is_not_marked():
     with alone(redis_bucket="cache-1") as c, c.resp() as r:
         has(r("SELECT", 1), "bucket set cache-1 ")
@@ -232,7 +249,8 @@ TESTS = [databases_keep_their_keys_apart,
          split_batches_answer_as_redis_does,
          a_split_batch_that_fails_says_whether_it_has_written,
          status_on_any_node_names_refused_commands_but_no_probe_or_secret,
-         a_user_of_one_database_neither_creates_nor_flushes_another]
+         a_user_of_one_database_neither_creates_nor_flushes_another,
+         the_quota_of_database_0_covers_all_databases]
 
 if __name__ == "__main__":
     sys.exit(run_all(chosen(TESTS, sys.argv[4:])))

@@ -123,6 +123,24 @@ def a_script_has_the_permissions_of_its_user():
                   "a client has sent Redis commands as an update")
 
 
+def the_rate_of_database_0_holds_back_scripts_without_keys_and_other_databases():
+    with rig.cluster(1, redis=True, monitors=True) as c, c.resp() as r:
+        def n_refused():
+            return sum(int(line.split()[-1]) for line in c.scrape(0).splitlines()
+                       if line.startswith("quoit_limit_over_rate_total"))
+        c.wait_bucket(1)
+        run(c, "admin limit set redis --rate 100")
+        for database, command, reply in ((0, ("EVAL", "return 1", 0), 1),
+                                         (0, ("SCRIPT", "LOAD", GET), sha(GET).encode()),
+                                         (0, ("SCRIPT", "EXISTS", sha(GET)), [1]),
+                                         (1, ("GET", "k"), None)):
+            def is_held_back():
+                equal(r.pipeline([("SELECT", database)] + [command] * 20)[1:], [reply] * 20)
+                return n_refused() > before
+            before = n_refused()
+            check(any(is_held_back() for _ in range(200)), f"{command} is never held back")
+
+
 def a_quota_judges_a_script_by_what_it_stores():
     grow = "for _, key in ipairs(KEYS) do redis.call('setrange', key, 400000, 'x') end return 1"
     swap = "redis.call('del', KEYS[1]) redis.call('set', KEYS[#KEYS], 'longer')"
@@ -162,5 +180,7 @@ if __name__ == "__main__":
     main([a_loaded_script_is_known_everywhere_and_is_no_data,
           eval_caches_its_script_and_both_cache_and_store_are_bounded,
           long_scripts_take_turns_and_endless_ones_write_nothing,
-          a_script_has_the_permissions_of_its_user, a_quota_judges_a_script_by_what_it_stores,
-          a_node_with_scripts_off_runs_none_even_for_other_nodes], sys.argv[3:])
+          a_script_has_the_permissions_of_its_user,
+          a_quota_judges_a_script_by_what_it_stores,
+          a_node_with_scripts_off_runs_none_even_for_other_nodes,
+          the_rate_of_database_0_holds_back_scripts_without_keys_and_other_databases], sys.argv[3:])
