@@ -126,7 +126,7 @@ static int report_rest(const struct scan_summary *e)
                what, p->unheard);
     report("It is safe to run the command again%s; that also deletes what has been written since.",
            has_unheard || lacks_quorum(e) ? ". Do so when all nodes are up" : "");
-    if (code == CLI_OK)
+    if (code == CLI_OK || (code == CLI_SAFETY && p->n_records > 0))
         return CLI_PARTIAL;
     /* From codes like 8, a script would conclude that nothing was deleted. */
     return p->n_failed > 0 && code != CLI_INTERRUPTED && code != CLI_PARTIAL ? CLI_UNKNOWN : code;

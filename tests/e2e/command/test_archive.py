@@ -103,6 +103,15 @@ def pages(c, options):
     return rows
 
 
+def a_scan_that_meets_an_archived_period_is_refused_whatever_it_has_read(c):
+    Bucket(c, "scanned", [FIRST, TODAY]).archive()
+    for line in ["count", "ls", "export"] * 5:
+        p = c.quoit(0, *line.split(), "-b", "scanned")
+        equal(p.returncode, REFUSED, f"{line} said {p.stderr}; exit code")
+        has(p.stderr, "archive")
+        check(line != "count" or not p.stdout, "it prints a number")
+
+
 def queries_and_exports_give_the_same_rows_before_and_after(c):
     b = Bucket(c, "e", [], "--parts 2 --feed 1h")
     c.run("admin index create -b e by_tag .tag")
@@ -253,7 +262,8 @@ TESTS = [queries_and_exports_give_the_same_rows_before_and_after,
          a_period_is_restored_changed_and_archived_again,
          a_slow_rival_does_not_replace_the_copy_that_counts,
          what_would_lose_or_leak_records_is_refused,
-         a_dead_node_needs_quorum_and_a_user_needs_all_keys]
+         a_dead_node_needs_quorum_and_a_user_needs_all_keys,
+         a_scan_that_meets_an_archived_period_is_refused_whatever_it_has_read]
 
 
 def main():
