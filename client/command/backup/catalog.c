@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,18 +19,6 @@
 #define NONCE_DIGITS 8
 /* Of a file that is held in memory: a token, or a manifest with all bounds of a cluster. */
 #define LOAD_BYTES_MAX (128u << 20)
-
-bool catalog_fail(struct catalog *a, const char *format, ...)
-{
-    struct text why; /* an argument may be a->why */
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(why.s, sizeof(why.s), format, args);
-    va_end(args);
-    a->why = why;
-    return false;
-}
 
 struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix)
 {
@@ -82,6 +69,13 @@ uint64_t catalog_remote_run_ms(const char *name)
         strspn(dash + 1, "0123456789abcdef") != TIME_DIGITS + NONCE_DIGITS)
         return 0;
     return strtoull(text_format("%.*s", TIME_DIGITS, dash + 1).s, NULL, 16);
+}
+
+uint32_t catalog_remote_run_nonce(const char *name)
+{
+    if (!catalog_remote_run_ms(name))
+        return 0;
+    return (uint32_t)strtoul(name + strlen(name) - NONCE_DIGITS, NULL, 16);
 }
 
 static bool is_stranger(const char *name)

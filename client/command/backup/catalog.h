@@ -76,10 +76,11 @@ void catalog_close(struct catalog *a);
 /* The path of the folder in which a local run is written, with `suffix` behind it. */
 struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix);
 struct text catalog_remote_run_name(uint32_t run, uint64_t began_ms, uint32_t nonce);
-/* The time in such a name; 0 for any other name. */
+/* The time and the nonce in such a name; 0 for any other name. */
 uint64_t catalog_remote_run_ms(const char *name);
+uint32_t catalog_remote_run_nonce(const char *name);
 /* Sets `why`, and returns false. */
-bool catalog_fail(struct catalog *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define catalog_fail(a, ...) fail_because(&(a)->why, __VA_ARGS__)
 
 /* The manifest of a run; with 0, that of the newest. */
 const struct manifest *catalog_manifest(struct catalog *a, uint32_t run);

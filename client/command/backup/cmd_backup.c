@@ -17,6 +17,7 @@
 #include "client/command/backup/inspect.h"
 #include "client/command/backup/last_backup.h"
 #include "client/command/backup/retain.h"
+#include "client/command/backup/upload.h"
 #include "client/command/backup/users.h"
 #include "proto/base/c_string.h"
 #include "proto/tls/secret_file.h"
@@ -263,7 +264,9 @@ static int add_run(struct backup *b, struct shares *shares, const char *path, st
         return report_exit(code, "backup: %snothing of this run is kept%s.",
                            code == CLI_INTERRUPTED ? "interrupted; " : "",
                            b->catalog.n_runs > 0 ? ", and the earlier runs are as they were" : "");
-    *ret = (struct run_id){b->manifest.run, b->manifest.sum};
+    *ret = (struct run_id){.number = b->manifest.run, .sum = b->manifest.sum};
+    if (b->staging.upload)
+        ret->nonce = catalog_remote_run_nonce(b->staging.upload->folder.s);
     /* Also with --quiet: such a run would pass for a backup of all. */
     if (backup_args_implied(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
@@ -272,7 +275,9 @@ static int add_run(struct backup *b, struct shares *shares, const char *path, st
     code = inspect_tell_run(cli, &b->manifest, users.s);
     suggest_consistent(b, shares);
     inspect_report_restore_check(cli, path);
-    return code == CLI_OK ? retain_apply(cli, path) : code;
+    if (code == CLI_OK)
+        code = retain_apply(cli, path);
+    return code == CLI_OK && b->manifest.is_torn ? CLI_PARTIAL : code;
 }
 
 int backup_add_run(struct cli *cli, const char *path, struct run_id *ret)
@@ -352,7 +357,8 @@ const struct verb verb_backup = {
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"
              "      running, or writes kept interrupting --exact, 5 no node reachable,\n"
-             "      7 permission denied, 9 DIR is not a backup, 10 a partition was unreadable",
+             "      7 permission denied, 9 DIR is not a backup, 10 a partition was unreadable,\n"
+             "      or --consistent failed and the run is kept as torn",
     .see_also = "quoit restore, quoit export",
     .max_args = 1,
     .run = cmd_backup,

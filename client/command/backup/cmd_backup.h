@@ -8,6 +8,7 @@
 struct run_id {
     uint32_t number;
     struct checksum sum; /* of its manifest */
+    uint32_t nonce;      /* in its name on a remote; else 0 */
 };
 
 /* Connects at quorum or all, and catches signals. */

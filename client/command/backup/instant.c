@@ -206,7 +206,7 @@ static bool refuse_time(const struct log *log, uint64_t at_ms)
 /* True if the window's follower took this bucket, or with NULL all buckets. */
 static bool follows(const struct log *log, const struct log_window *w, const char *bucket)
 {
-    const struct manifest *base = catalog_manifest(log->catalog, log->folders[w->last].base);
+    const struct manifest *base = log_base(log, w->last);
 
     return base && (base->has_all_buckets || (bucket && manifest_find(base, bucket)));
 }
@@ -239,7 +239,7 @@ static bool is_latest(const struct log *log, const struct log_window *w, const c
 {
     struct catalog *a = log->catalog;
     uint32_t number = log->folders[w->last].base;
-    const struct manifest *base = catalog_manifest(a, number);
+    const struct manifest *base = log_base(log, w->last);
 
     if (!base || (bucket && !follows(log, w, bucket)))
         return false;

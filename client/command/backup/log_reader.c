@@ -9,6 +9,8 @@
 
 /* A segment is read whole. The writer's are a tenth of this, unless definitions are huge. */
 #define SEGMENT_BYTES_MAX (128u << 20)
+/* A window may have gone on for this long, in segments that have not arrived yet. */
+#define UPLOAD_LAG_MS 60000u
 
 static bool place_failed(struct catalog *a)
 {
@@ -51,11 +53,27 @@ static size_t session_end(const struct log *log, size_t i)
     return i;
 }
 
+/* The catalog's index of the folder's base, or SIZE_MAX. */
+static size_t base_index(const struct log *log, size_t folder)
+{
+    const struct log_folder *f = &log->folders[folder];
+    const struct catalog *a = log->catalog;
+
+    for (size_t i = catalog_index_behind(a, f->base); i-- > 0 && a->runs[i].number == f->base;) {
+        if (catalog_remote_run_nonce(a->runs[i].name) == f->base_nonce)
+            return i;
+    }
+    return SIZE_MAX;
+}
+
 static bool has_base(const struct log *log, size_t folder)
 {
-    size_t behind = catalog_index_behind(log->catalog, log->folders[folder].base);
+    return base_index(log, folder) != SIZE_MAX;
+}
 
-    return behind > 0 && log->catalog->runs[behind - 1].number == log->folders[folder].base;
+const struct manifest *log_base(const struct log *log, size_t folder)
+{
+    return has_base(log, folder) ? catalog_at(log->catalog, base_index(log, folder)) : NULL;
 }
 
 /* ---- blocks -------------------------------------------------------------------------------- */
@@ -223,6 +241,7 @@ bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret
     struct text path = place_path(&a->place, log_folder_path(f).s);
     json_auto_t *base = NULL;
     json_auto_t *start = NULL;
+    const struct manifest *run;
     uint64_t n_back;
 
     if (!read_base(log, i, &base))
@@ -234,19 +253,26 @@ bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret
     if (!read_base(log, *ret_from, &start)) /* a walk would not miss its very first blocks */
         return false;
     catalog_fail(a, "%s builds on another run %" PRIu32, path.s, f->base);
-    for (*ret_run = 0; *ret_run < a->n_runs; ++*ret_run) {
-        const struct manifest *run =
-            a->runs[*ret_run].number == f->base ? catalog_at(a, *ret_run) : NULL;
+    *ret_run = base_index(log, i);
+    run = log_base(log, i);
+    return run && !strcmp(run->sum.hex, member_text(base, "sha256"));
+}
 
-        if (run && !strcmp(run->sum.hex, member_text(base, "sha256")))
-            return true;
+void log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base)
+{
+    for (const struct log_window *w = log->windows; w < log->windows + log->n_windows; w++) {
+        uint64_t end_ms = w->to_ms + UPLOAD_LAG_MS;
+
+        for (size_t i = w->last + 1; i-- > w->first && end_ms > start_ms;) {
+            is_base[base_index(log, i)] = true;
+            end_ms = log->folders[i].first_ms;
+        }
     }
-    return false;
 }
 
 /* A folder serves its own base, and runs that began while it was written: at most the next two
- * bases. In the last session, these may be yet to come. */
-static bool is_needed(const struct log *log, size_t i)
+ * bases. These may be yet to come, and on a remote not only in the last session. */
+static bool is_needed(const struct log *log, size_t i, uint64_t abandoned_ms)
 {
     size_t end = session_end(log, i);
 
@@ -254,18 +280,19 @@ static bool is_needed(const struct log *log, size_t i)
         if (has_base(log, i))
             return true;
         if (i == end)
-            return end + 1 == log->n_folders;
+            return end + 1 == log->n_folders ||
+                   (log->catalog->place.remote && log->folders[end].first_ms >= abandoned_ms);
         n_later += log->folders[i + 1].base != log->folders[i].base;
     }
     return false;
 }
 
-bool log_prune(const struct log *log)
+bool log_prune(const struct log *log, uint64_t abandoned_ms)
 {
     for (size_t i = 0; i < log->n_folders; i++) {
         CLEANUP(listing_deinit) struct listing files = {0};
 
-        if (is_needed(log, i))
+        if (is_needed(log, i, abandoned_ms))
             continue;
         if (!list_files(log, i, true, &files))
             return false;

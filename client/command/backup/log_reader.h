@@ -45,7 +45,12 @@ bool log_walk(const struct log *log, size_t first, size_t last, struct log_walk 
 /* Reads the first block of folder i, whose window is not 0. Gives the catalog's index of the base,
  * and the index of the folder from which the log is replayed on top of it. */
 bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret_from);
-/* Deletes the folders that no remaining run can use. */
-bool log_prune(const struct log *log);
+/* The manifest of a folder's base. NULL: it is deleted or unreadable. */
+const struct manifest *log_base(const struct log *log, size_t folder);
+/* After log_find_windows: flags the catalog's runs on which restore points since start_ms build. */
+void log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base);
+/* Deletes the folders that no remaining run can use. A session that has begun a folder since
+ * abandoned_ms may still add runs. */
+bool log_prune(const struct log *log, uint64_t abandoned_ms);
 
 #endif

@@ -137,6 +137,17 @@ static bool mark_window(struct catalog *a, uint64_t start_ms, bool *is_needed)
     return mark_ancestors(a, is_needed);
 }
 
+/* The runs of another backup may supersede the one on which a follower's log still builds. */
+static bool mark_bases(struct catalog *a, uint64_t start_ms, bool *is_needed)
+{
+    CLEANUP(log_close) struct log log = {0};
+
+    if (!log_open(&log, a) || !log_find_windows(&log))
+        return false;
+    log_mark_bases(&log, start_ms, is_needed);
+    return mark_ancestors(a, is_needed);
+}
+
 static bool are_intact(struct catalog *a, const bool *is_needed)
 {
     for (size_t i = 0; i < a->n_runs; i++) {
@@ -206,10 +217,12 @@ static bool sweep(struct place *p, uint64_t abandoned_ms)
 
 static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
 {
+    uint64_t start_ms = time_ago(cli, window_ms(cli));
     size_t n_hidden = 0;
 
-    if (!mark_window(a, time_ago(cli, window_ms(cli)), is_needed) ||
-        (memchr(is_needed, 0, a->n_runs) && !are_intact(a, is_needed)))
+    if (!mark_window(a, start_ms, is_needed) ||
+        (memchr(is_needed, 0, a->n_runs) &&
+         !(mark_bases(a, start_ms, is_needed) && are_intact(a, is_needed))))
         return false;
     for (size_t i = a->n_runs; i-- > 0;) {
         if (!is_needed[i] && !hide(&a->place, a->runs[i].name))
@@ -225,14 +238,15 @@ static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
 }
 
 /* The catalog is listed again, since it still has the runs that were just deleted. */
-static bool prune_log(struct catalog *a, const char *path)
+static bool prune_log(const struct cli *cli, struct catalog *a, const char *path)
 {
     CLEANUP(log_close) struct log log = {0};
 
     if (!listing_find(&a->files, LOG_FOLDER))
         return true;
     catalog_close(a);
-    return catalog_open(a, path) && log_open(&log, a) && log_prune(&log);
+    return catalog_open(a, path) && log_open(&log, a) &&
+           log_prune(&log, time_ago(cli, ABANDONED_MS));
 }
 
 int retain_apply(const struct cli *cli, const char *path)
@@ -245,7 +259,7 @@ int retain_apply(const struct cli *cli, const char *path)
 
         is_done = is_needed ? prune(cli, &a, is_needed) : catalog_fail(&a, "out of memory");
         free(is_needed);
-        is_done = is_done && prune_log(&a, path);
+        is_done = is_done && prune_log(cli, &a, path);
     }
     if (is_done)
         return CLI_OK;

@@ -1,9 +1,9 @@
 /* retain: `backup --retain TIME` deletes the runs that no restore to a time in that window needs.
  *
  * A run is *superseded* by a later one of the same cluster, buckets and key range that ended before
- * the window. It is deleted unless a run that stays builds on it. So the last backup of anything
- * stays, however old it is. Archives stay too. Nothing is deleted while a manifest is
- * unreadable, or a run that stays is damaged.
+ * the window. It is deleted unless a run that stays, or a restore point in the window, builds on
+ * it. So the last backup of anything stays, however old it is. Archives stay too. Nothing is
+ * deleted while a manifest is unreadable, or a run that stays is damaged.
  *
  * Each run is first hidden in one step, the newest first, and only then loses its files. After a
  * crash all visible runs therefore have their chains, and the next --retain removes the rest.

@@ -15,8 +15,9 @@
 struct text log_folder_path(const struct log_folder *f)
 {
     return text_format(LOG_FOLDER "/%06" PRIu32 "-%08" PRIx32 "-%06" PRIu32 "-%" PRIu32 "-%" PRIu64
-                                  "-%" PRIu32,
-                       f->session, f->nonce, f->number, f->window, f->first_ms, f->base);
+                                  "-%" PRIu32 "%s",
+                       f->session, f->nonce, f->number, f->window, f->first_ms, f->base,
+                       f->base_nonce ? text_format("-%08" PRIx32, f->base_nonce).s : "");
 }
 
 static uint64_t take_field(const char **at, int radix)
@@ -38,6 +39,7 @@ bool log_folder_parse(const char *name, struct log_folder *ret)
     ret->window = (uint32_t)take_field(&at, 10);
     ret->first_ms = take_field(&at, 10);
     ret->base = (uint32_t)take_field(&at, 10);
+    ret->base_nonce = (uint32_t)take_field(&at, 16);
     return !strcmp(log_folder_path(ret).s + sizeof(LOG_FOLDER), name);
 }
 

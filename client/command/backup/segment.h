@@ -36,6 +36,7 @@ struct log_folder {
     uint32_t number, window; /* within the session. Window 0 precedes the first restore point */
     uint64_t first_ms;       /* of its first block, which is a restore point unless window is 0 */
     uint32_t base;           /* the run on which its restore points build */
+    uint32_t base_nonce;     /* on a remote, where runs can share a number; it ends the name */
 };
 
 struct block {

@@ -112,6 +112,7 @@ static int end_block(struct follower *f, bool is_over)
         s->folder.window += begins_window;
         s->folder.first_ms = s->block_ms;
         s->folder.base = s->base.run;
+        s->folder.base_nonce = s->base.nonce;
     }
     code = write_block(f, is_point, begins_folder);
     return code == CLI_OK && begins_run ? runs_start(f) : code;

@@ -18,7 +18,7 @@
 
 /* A run on which restore points can build. */
 struct base {
-    uint32_t run; /* 0: none */
+    uint32_t run, nonce; /* as in struct run_id; run 0: none */
     struct checksum sum;
     uint32_t from; /* the folder that was being written when the run began */
 };

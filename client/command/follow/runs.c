@@ -36,7 +36,7 @@ static bool needs_full(const struct follower *f)
     return n_increments > max_u64(n_full, CHAIN_BYTES_MIN);
 }
 
-/* In the child. Leaves the run's checksum and number, if it is complete. */
+/* In the child. Leaves the run's checksum, number and nonce, if it is complete. */
 static int take_run(void *follower, struct text *ret)
 {
     const struct follower *f = follower;
@@ -53,7 +53,7 @@ static int take_run(void *follower, struct text *ret)
     code = backup_add_run(f->cli, f->path, &id);
     if (!id.number)
         return code;
-    *ret = text_format("%s%" PRIu32, id.sum.hex, id.number);
+    *ret = text_format("%s%" PRIu32 " %" PRIu32, id.sum.hex, id.number, id.nonce);
     return CLI_OK; /* even if old runs could not be deleted, which has been reported */
 }
 
@@ -92,13 +92,15 @@ int runs_poll(struct follower *f)
 {
     struct base *ended = &f->session.ended;
     struct text text;
+    char *rest;
     int code = f->run.pid ? background_poll(&f->run, &text) : BACKGROUND_BUSY;
 
     if (code != CLI_OK)
         return code == BACKGROUND_BUSY ? CLI_OK : note_failure(f, code, text.s);
     *ended = f->session.running;
     chars_copy(ended->sum.hex, sizeof(ended->sum.hex), slice_of(text.s, CHECKSUM_DIGITS));
-    ended->run = (uint32_t)strtoul(text.s + CHECKSUM_DIGITS, NULL, 10);
+    ended->run = (uint32_t)strtoul(text.s + CHECKSUM_DIGITS, &rest, 10);
+    ended->nonce = (uint32_t)strtoul(rest, NULL, 10);
     f->run_ended_ms = clock_ms();
     f->n_failed_runs = 0;
     if (!f->has_run)

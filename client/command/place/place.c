@@ -56,15 +56,15 @@ void listing_deinit(struct listing *l)
 
 /* ---- paths --------------------------------------------------------------------------------- */
 
-bool place_fail(struct place *p, const char *format, ...)
+bool fail_because(struct text *ret_why, const char *format, ...)
 {
-    struct text why; /* an argument may be p->why */
+    struct text why; /* an argument may be *ret_why */
     va_list args;
 
     va_start(args, format);
     vsnprintf(why.s, sizeof(why.s), format, args);
     va_end(args);
-    p->why = why;
+    *ret_why = why;
     return false;
 }
 

@@ -51,8 +51,10 @@ void place_close(struct place *p);
 struct text place_path(const struct place *p, const char *name);
 /* "a/b" for "a/b/c", and "" for "c". */
 struct text place_folder_of(const char *name);
-/* Sets `why`, and returns false. */
-bool place_fail(struct place *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Sets *ret_why, and returns false. */
+bool fail_because(struct text *ret_why, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+#define place_fail(p, ...) fail_because(&(p)->why, __VA_ARGS__)
 
 /* Fills the empty *ret with the entries of `folder` ("": the top), sorted by name. Unless `descend`
  * is NULL, adds the entries of the subfolders whose names begin with it. A folder that does not

@@ -43,7 +43,8 @@ class Bank:
     def quoit(self, cluster, *args):
         p = subprocess.run([cluster.command, "-e", cluster.endpoints, *map(str, args)],
                            capture_output=True, text=True, env=self.env, timeout=2 * START_S)
-        equal(p.returncode, 0, f"{args} said {p.stderr}; exit code")
+        is_torn = args[0] == "backup" and p.stdout and json.loads(p.stdout)["torn"]
+        equal(p.returncode, 10 if is_torn else 0, f"{args} said {p.stderr}; exit code")
         print(p.stderr, end="", file=sys.stderr)
         return p.stdout
 

@@ -13,7 +13,7 @@ from doors import READ, grant
 from harness import check, equal, has, main, wait_until
 
 TORN = "may hold part of a transaction"
-USAGE, DENIED = 2, 7
+USAGE, DENIED, PARTIAL = 2, 7, 10
 DAY_S = 86400
 
 
@@ -31,7 +31,7 @@ class Bank(rig.Cluster):
     def pay(self, to="-b b bob"):
         self.run("txn", stdin=f"add -b a ann -1\nadd {to} 1\n")
 
-    def backup(self, *args, between=()):
+    def backup(self, *args, between=(), ok=0):
         """Each time that it has read bucket a, calls the next function of `between`."""
         left = list(between)
 
@@ -40,7 +40,7 @@ class Bank(rig.Cluster):
                 left.pop(0)()
         p = stepped([self.command, "-e", self.address(0), "-t", "60s", "backup", self.dir, *args],
                     at_sync)
-        equal((p.returncode, left), (0, []), p.stdout + p.stderr)
+        equal((p.returncode, left), (ok, []), p.stdout + p.stderr)
         return p
 
     def money(self, run, buckets="ab"):
@@ -88,13 +88,25 @@ def a_bucket_or_tenant_that_appears_meanwhile_is_included():
         equal((c.money(1, "c"), c.money(1, "abc"), p.stderr.count("again")), (2, 200, 2))
 
 
+def keys_that_are_erased_and_reopened_meanwhile_are_read_again():
+    with Bank(1) as c:
+        def reopen():
+            c.run("admin partitions drop a an --now --yes")
+            c.run("admin partitions open a an --yes")
+            c.pay()
+        c.run("put -b a andy 7")
+        has(c.backup("--consistent", between=[reopen]).stdout, "complete and consistent")
+        c.run(f"restore {c.dir} -b a --as back")
+        equal(c.run("export -b back -q"), c.run("export -b a -q"))
+
+
 def after_five_failures_the_run_is_kept_and_marked():
     with Bank(1) as c:
         def restart():
             c.stop([0], signal.SIGKILL)
             c.start([0])
             c.wait_healthy()
-        p = c.backup("--consistent", between=[restart] * 5)
+        p = c.backup("--consistent", between=[restart] * 5, ok=PARTIAL)
         for said in (p.stdout, p.stderr, manifest(c.dir, 1)["torn"], c.restore_says("-q"),
                      c.run(f"backup {c.dir} --list")):
             has(said, TORN)
@@ -144,7 +156,7 @@ def a_reader_gets_a_plain_backup_and_a_warning():
         p = c.quoit(0, "backup", c.dir, "--consistent", "-q", user="rita")
         has(p.stderr, TORN)
         has(p.stderr, "`admin`")
-        equal((p.returncode, c.money(1)), (0, 200))
+        equal((p.returncode, c.money(1)), (PARTIAL, 200))
         check(c.status(0)["backup_ms"], "the backup is not recorded")
         equal(c.quoit(0, "backup", "--unmonitor", user="rita").returncode, DENIED)
 
@@ -184,4 +196,5 @@ main([a_transfer_between_two_buckets_is_whole_also_with_a_dead_node,
       a_bucket_or_tenant_that_appears_meanwhile_is_included,
       a_retired_bucket_is_covered_too, large_values_are_copied_again_in_parts,
       a_range_of_keys_gets_no_other_keys, a_reader_gets_a_plain_backup_and_a_warning,
-      a_time_from_a_fast_clock_is_replaced], sys.argv[3:])
+      a_time_from_a_fast_clock_is_replaced,
+      keys_that_are_erased_and_reopened_meanwhile_are_read_again], sys.argv[3:])

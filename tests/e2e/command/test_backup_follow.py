@@ -452,6 +452,37 @@ def followers_of_one_remote_do_not_hide_each_other(c, folder):
 
 
 @case
+def a_rival_run_with_the_number_of_the_base_does_not_hide_the_log(c, folder):
+    c.use_remote(folder)
+    f = Follower(c)
+    f.point()
+    c.run("put -b b zeta:1 1")
+    f.stop()
+    c.use_remote(folder.with_name("rival"))
+    c.do("backup", "-b", "default")
+    shutil.copytree(folder.with_name("rival"), folder, dirs_exist_ok=True)
+    c.use_remote(folder)
+    c.restores(c.records())
+
+
+@case
+def the_retention_of_a_rival_leaves_what_a_follower_needs(c, folder):
+    c.use_remote(folder)
+    f = Follower(c)
+    f.point()
+    starting = folder / f"log/000001-00000000-000001-0-{now_ms()}-0"  # its first run goes on
+    shutil.copytree(min(folder.glob("log/0*")), starting)
+    c.do("backup", "--full")
+    later = now_ms() + 1000
+    wait_until("that run is old", lambda: now_ms() > later)
+    c.do("backup", "--retain", "1s")
+    c.run("put -b b zeta:1 1")
+    f.stop()
+    c.restores(c.records())
+    check(starting.exists(), "the log of a follower without a run is deleted")
+
+
+@case
 def a_clock_that_is_far_ahead_deletes_no_run(c, _):
     if b"__tsan_init" in c.command.read_bytes():
         raise Skip("TSan does not work with libfaketime")
@@ -513,6 +544,8 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          a_full_disk_is_reported_and_outlasted,
          a_remote_that_fails_for_a_while_loses_no_restore_point,
          after_a_clean_stop_a_torn_tail_is_damage, followers_of_one_remote_do_not_hide_each_other,
+         a_rival_run_with_the_number_of_the_base_does_not_hide_the_log,
+         the_retention_of_a_rival_leaves_what_a_follower_needs,
          a_clock_that_is_far_ahead_deletes_no_run,
          while_periods_are_archived_and_restored_each_is_whole_or_marked]
 
