@@ -27,8 +27,10 @@ PyObject *native_trash(PyObject *self, PyObject *args)
     struct quoit_result r;
     int order = QUOIT_TRASH_LIST;
 
-    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "|iIKsK", NATIVE_OPTIONS_INTO(self, o), &order,
-                          &request.bucket, &drop, &request.name, &grace_ms) ||
+    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "|iIKsKy#y#y#", NATIVE_OPTIONS_INTO(self, o), &order,
+                          &request.bucket, &drop, &request.name, &grace_ms, &request.prefix.data,
+                          &request.prefix.len, &request.start.data, &request.start.len,
+                          &request.end.data, &request.end.len) ||
         !native_enter(h))
         return NULL;
     request.order = (enum quoit_trash_order)order;

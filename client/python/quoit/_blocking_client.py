@@ -120,6 +120,12 @@ class Client(Bucket[bytes, Data]):
         level 5 of the cluster."""
         self._call(_arguments.feed_order(timeout, name, feed))
 
+    def set_redis_database(self, name: str, on: bool, *, timeout: Seconds | None = None) -> None:
+        """Marks a strong bucket as a numbered Redis database, which SELECT may use, or removes the
+        mark. BucketInfo.redis_database shows it. Needs level 6 of the cluster."""
+        order = _native.BUCKET_REDIS_ON if on else _native.BUCKET_REDIS_OFF
+        self._call(bucket_order(order, timeout, name))
+
     def drop_bucket(self, name: str, *, now: bool = False,
                     timeout: Seconds | None = None) -> None:
         """Drops a bucket with all its records. That is permanent with `now`, or if the trash has
@@ -134,6 +140,13 @@ class Client(Bucket[bytes, Data]):
         name, and this Trashed.id if that is given."""
         self._pool.run(self._name, _trash.undrop, _trash.task(timeout, name, id, new_name))
         self._pool.forget_buckets()
+
+    def undrop_partitions(self, bucket: str, prefix: Data = b"", *, start: Data = b"",
+                          end: Data = b"", timeout: Seconds | None = None) -> None:
+        """Brings back the dropped partitions within a prefix, or from `start` to before `end`; by
+        default all. In a list bucket these are whole first parts, such as a tenant or a period."""
+        task = _trash.keys_task(timeout, bucket, prefix=prefix, start=start, end=end)
+        self._pool.run(self._name, _trash.undrop_keys, task)
 
     def trash(self, *, timeout: Seconds | None = None) -> list[Trashed]:
         """The drops that can still be undone, oldest first."""

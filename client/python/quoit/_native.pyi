@@ -26,7 +26,8 @@ Update: TypeAlias = tuple[int, Condition, bytes | Patch, int, Life, bool, bool]
 Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
 # failure has its sentence, STATUS the status, and BUCKETS a list of
-# (name, id, kind, ttl_ms, SCHEME_x, feed_ms, policy or None). _activity.py reads that of ACTIVITY.
+# (name, id, kind, ttl_ms, SCHEME_x, feed_ms, is_redis, policy or None).
+# _activity.py reads that of ACTIVITY.
 # A CONFLICT with a hash or set has its type there.
 # A TXN that the library has taken always has (sentence, an Answer for each result, the index of the
 # item that has failed or None, ticket).
@@ -107,8 +108,11 @@ BUCKET_CREATE: int
 BUCKET_SET: int
 BUCKET_DROP: int
 BUCKET_DROP_NOW: int
+BUCKET_REDIS_ON: int
+BUCKET_REDIS_OFF: int
 TRASH_SET_GRACE: int
 TRASH_UNDROP_BUCKET: int
+TRASH_UNDROP_KEYS: int
 TRASH_ERASE: int
 TRASH_MS_MAX: int
 SCHEME_SHARED: int
@@ -217,7 +221,8 @@ class Handle:
         is_global, tag, state, permille, lag_ms)."""
 
     def trash(self, options: Options, order: int = ..., bucket: int = ..., drop: int = ...,
-              name: str = ..., grace_ms: int = ..., /) -> tuple[int, Any]:
+              name: str = ..., grace_ms: int = ..., prefix: bytes = ..., start: bytes = ...,
+              end: bytes = ..., /) -> tuple[int, Any]:
         """Returns the code, and the failure's sentence or a list of (bucket's id, drop, name,
         is_bucket, by, dropped_ms, until_ms)."""
 

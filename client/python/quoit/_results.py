@@ -105,6 +105,7 @@ class BucketInfo:
     by: str | None = None
     policy: Policy | None = field(default=None, compare=False, repr=False)
     feed: timedelta | None = None
+    redis_database: bool = field(default=False, compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -260,14 +261,14 @@ def _policy(told: "_native.Policy") -> Policy:
                   on=on or None, lead=lead or None)
 
 
-def buckets(told: "list[tuple[str, int, str, int, int, int, _native.Policy | None]]"
+def buckets(told: "list[tuple[str, int, str, int, int, int, int, _native.Policy | None]]"
             ) -> list[BucketInfo]:
     words = {scheme: by for by, scheme in SCHEMES.items()}
     policies = [_policy(bucket[-1]) if bucket[-1] else None for bucket in told]
     return [BucketInfo(name, kind, ttl_ms * _MS or None,
                        "time" if policy and policy.every else words.get(scheme), policy,
-                       feed_ms * _MS or None)
-            for (name, _, kind, ttl_ms, scheme, feed_ms, _), policy in zip(told, policies)]
+                       feed_ms * _MS or None, bool(redis))
+            for (name, _, kind, ttl_ms, scheme, feed_ms, redis, _), policy in zip(told, policies)]
 
 
 def explanation(told: "_native.Reach") -> Explanation:

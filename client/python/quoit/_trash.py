@@ -5,13 +5,15 @@ from datetime import datetime
 from typing import Any, TypeAlias
 
 from . import _arguments, _native
-from ._arguments import Seconds
+from ._arguments import Data, Seconds
 from ._errors import closed, failure, invalid
-from ._handle import Handle
+from ._handle import Handle, find_request
 from ._results import moment
 
 # The bucket's name, the options, the drop's id, and the new name.
 Task: TypeAlias = "tuple[str, _native.Options, int | None, str]"
+# The bucket's name, the options, and the keys' prefix, start and end.
+KeysTask: TypeAlias = "tuple[str, _native.Options, list[bytes]]"
 
 
 @dataclass(frozen=True)
@@ -33,6 +35,11 @@ class Trashed:
 def task(timeout: Seconds | None, name: str, id: int | None, new_name: str | None = None) -> Task:
     return (_arguments.bucket_name(name), _arguments.options(None, timeout), id,
             _arguments.bucket_name(name if new_name is None else new_name))
+
+
+def keys_task(timeout: Seconds | None, name: str, **keys: Data) -> KeysTask:
+    return (_arguments.bucket_name(name), _arguments.options(None, timeout),
+            [_arguments.to_bytes(keys[word], word) for word in ("prefix", "start", "end")])
 
 
 def _send(handle: Handle, options: "_native.Options", *request: Any) -> dict[Trashed, int]:
@@ -64,6 +71,12 @@ def undrop(handle: Handle, _: int, task: Task) -> None:
         raise invalid(f"several buckets named {task[0]!r} are in the trash: choose one by its id"
                       if found else f"the bucket {task[0]!r} is not in the trash")
     _send(handle, task[1], _native.TRASH_UNDROP_BUCKET, found[0], 0, task[3])
+
+
+def undrop_keys(handle: Handle, _: int, task: KeysTask) -> None:
+    name, options, keys = task
+    bucket = handle.note_bucket(name, handle.call(0, find_request(name, options)))
+    _send(handle, options, _native.TRASH_UNDROP_KEYS, bucket, 0, "", 0, *keys)
 
 
 def empty(handle: Handle, _: int, task: Task) -> int:

@@ -552,6 +552,11 @@ class Client(Bucket[bytes, Data]):
                        timeout: Seconds | None = None) -> None:
         await self._call(_arguments.feed_order(timeout, name, feed))
 
+    async def set_redis_database(self, name: str, on: bool, *,
+                                 timeout: Seconds | None = None) -> None:
+        order = _native.BUCKET_REDIS_ON if on else _native.BUCKET_REDIS_OFF
+        await self._call(bucket_order(order, timeout, name))
+
     async def drop_bucket(self, name: str, *, now: bool = False,
                           timeout: Seconds | None = None) -> None:
         order = _native.BUCKET_DROP_NOW if now else _native.BUCKET_DROP
@@ -562,6 +567,11 @@ class Client(Bucket[bytes, Data]):
                             timeout: Seconds | None = None) -> None:
         await self._run_in(self._name, _trash.undrop, _trash.task(timeout, name, id, new_name))
         self._drivers.forget_buckets()
+
+    async def undrop_partitions(self, bucket: str, prefix: Data = b"", *, start: Data = b"",
+                                end: Data = b"", timeout: Seconds | None = None) -> None:
+        task = _trash.keys_task(timeout, bucket, prefix=prefix, start=start, end=end)
+        await self._run_in(self._name, _trash.undrop_keys, task)
 
     async def trash(self, *, timeout: Seconds | None = None) -> list[Trashed]:
         return await self._run_in(self._name, _trash.listing, (None, options(None, timeout)))

@@ -328,6 +328,29 @@ def a_dropped_bucket_comes_back(_):
 
 
 @TESTS.append
+def dropped_partitions_come_back_and_a_database_is_marked(_):
+    for connect in CONNECTS:
+        with rig.Cluster(1) as c, contextlib.closing(connect(c.endpoints, timeout=30)) as db:
+            db.set_trash(3600)
+            shop = db.create_bucket("shop", by="list", listed=[*"abc"])
+            for tenant in "abc":
+                shop.put(f"{tenant}:k", "1")
+                c.run(f"admin partitions drop shop {tenant} --yes")
+            for keys, back in (({"prefix": "c"}, "c"), ({"start": "b", "end": "c"}, "bc"),
+                               ({}, "abc")):
+                db.undrop_partitions("shop", **keys)
+                equal([t for t in "abc" if shop.get(f"{t}:k")], [*back])
+            c.run("admin partitions drop shop a --now --yes")
+            raises(quoit.Invalid, "trash", db.undrop_partitions, "shop", "a")
+            raises(quoit.NoSuchBucket, "nowhere", db.undrop_partitions, "nowhere")
+            db.create_bucket("redis-1", kind="strong")
+            for on in True, False:
+                db.set_redis_database("redis-1", on)
+                equal([b.name for b in db.buckets() if b.redis_database], ["redis-1"] * on)
+            raises(quoit.Invalid, "strong", db.set_redis_database, "default", True)
+
+
+@TESTS.append
 def the_status_has_the_loss_of_each_region(_):
     class Regions(rig.Cluster):
         def options(self, i):
