@@ -97,7 +97,7 @@ static void on_whoami(struct quoit *q, const struct quoit_result *r, void *ctx)
     (void)q;
     if (fails(info->x, r->code, r->text))
         return;
-    object = view_whoami_json(&info->who, &info->buckets);
+    object = view_whoami_json(&info->who, &(struct bucket_names){.live = info->buckets});
     text = json_dumps(object, JSON_COMPACT);
     json_decref(object);
     e.has_failed = !text;

@@ -101,11 +101,11 @@ static int read_grant(struct access_cmd *o, struct typed_grant *t)
 
 static int print_roles(struct access_cmd *o, const struct quoit_role *roles, size_t n)
 {
-    struct quoit_buckets buckets = {.size = sizeof(buckets)};
+    struct bucket_names buckets = {0};
     struct quoit_result r;
     json_t *object;
 
-    if (quoit_buckets(o->cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, &r) < 0)
+    if (view_fetch_names(o->cli, roles, n, &buckets, &r) < 0)
         return report_request(o->cli, o->what, &r);
     if (!cli_is_json(o->cli)) {
         view_roles(roles, n, &buckets);
@@ -182,15 +182,14 @@ static bool has_grant(const struct quoit_role *role, const struct quoit_grant *w
  * that works or not. */
 static void print_rest(struct access_cmd *o)
 {
-    struct quoit_buckets buckets = {.size = sizeof(buckets)};
+    struct bucket_names buckets = {0};
     const struct quoit_role *role;
 
     if (!cli_talks(o->cli) ||
-        quoit_access(o->cli->q, QUOIT_ACCESS_LIST, NULL, &o->list, &cli_at_once, NULL) < 0 ||
-        quoit_buckets(o->cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, NULL) < 0)
+        quoit_access(o->cli->q, QUOIT_ACCESS_LIST, NULL, &o->list, &cli_at_once, NULL) < 0)
         return;
     role = access_cmd_find_role(o);
-    if (!role || o->list.epoch < o->epoch)
+    if (!role || o->list.epoch < o->epoch || view_fetch_names(o->cli, role, 1, &buckets, NULL) < 0)
         return;
     printf("It still has:\n\n");
     view_roles(role, 1, &buckets);

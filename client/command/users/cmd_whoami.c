@@ -5,7 +5,7 @@
 #include "proto/wire/wire_access.h"
 
 static int print(const struct cli *cli, const struct quoit_whoami *who,
-                 const struct quoit_buckets *buckets)
+                 const struct bucket_names *buckets)
 {
     bool is_nobody = who->by == QUOIT_LOGIN_BY_NOTHING;
     struct quoit_limit self = {.size = sizeof(self), .user = who->user};
@@ -46,7 +46,7 @@ static bool names_bucket(const struct quoit_whoami *who)
 
 static int cmd_whoami(struct cli *cli)
 {
-    struct quoit_buckets buckets = {.size = sizeof(buckets)};
+    struct bucket_names buckets = {0};
     struct quoit_whoami who = {.size = sizeof(who)};
     struct quoit_result r;
     int code = cli_connect(cli);
@@ -54,7 +54,7 @@ static int cmd_whoami(struct cli *cli)
     if (code != CLI_OK)
         return code;
     if (quoit_whoami(cli->q, &who, &cli_at_once, &r) == 0 && names_bucket(&who))
-        quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &buckets, &cli_at_once, &r);
+        view_fetch_names(cli, who.roles, who.n_roles, &buckets, &r);
     if (r.code == -QUOIT_ERR_UNSUPPORTED)
         return report_exit(CLI_ERROR, "whoami: %s runs an older quoitd, which has no users.",
                            r.node);

@@ -130,18 +130,43 @@ json_t *view_users_json(const struct quoit_access *access)
 
 /* ---- roles --------------------------------------------------------------------------------- */
 
-/* The name of the grant's bucket; "#7" for one that was dropped, and has only its id. */
-static struct text bucket_of(const struct quoit_grant *g, const struct quoit_buckets *buckets)
+/* The name of the grant's bucket; "#7" if only its id is known. */
+static struct text bucket_of(const struct quoit_grant *g, const struct bucket_names *buckets)
 {
-    for (size_t i = 0; i < buckets->n_buckets; i++) {
-        if (buckets->buckets[i].id == g->bucket)
-            return text_safe(buckets->buckets[i].name);
+    for (size_t i = 0; i < buckets->live.n_buckets; i++) {
+        if (buckets->live.buckets[i].id == g->bucket)
+            return text_safe(buckets->live.buckets[i].name);
+    }
+    for (size_t i = 0; i < buckets->trash.n_items; i++) {
+        const struct quoit_trash_item *item = buckets->trash.items[i];
+
+        if (item->is_bucket && item->keys->bucket == g->bucket)
+            return text_format("%s (in the trash)", text_safe(item->keys->bucket_name).s);
     }
     return text_format("#%u", g->bucket);
 }
 
+int view_fetch_names(const struct cli *cli, const struct quoit_role *roles, size_t n,
+                     struct bucket_names *ret, struct quoit_result *r)
+{
+    const struct quoit_trash_request list = {.size = sizeof(list), .order = QUOIT_TRASH_LIST};
+    bool lacks_name = false;
+    int code;
+
+    *ret = (struct bucket_names){.live.size = sizeof(ret->live), .trash.size = sizeof(ret->trash)};
+    code = quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, &ret->live, &cli_at_once, r);
+    for (size_t i = 0; code == 0 && i < n; i++) {
+        for (size_t j = 0; j < roles[i].n_grants; j++)
+            lacks_name |=
+                roles[i].grants[j].bucket && *bucket_of(&roles[i].grants[j], ret).s == '#';
+    }
+    if (lacks_name)
+        (void)quoit_trash(cli->q, &list, &ret->trash, &cli_at_once, NULL);
+    return code;
+}
+
 static void add_grant(struct table *t, const char *role, const struct quoit_grant *g,
-                      const struct quoit_buckets *buckets)
+                      const struct bucket_names *buckets)
 {
     struct text cells = text_format("%s\t%s\t%s", role, permissions_show(g->rights).s,
                                     g->bucket ? bucket_of(g, buckets).s : ALL);
@@ -155,7 +180,7 @@ static void add_grant(struct table *t, const char *role, const struct quoit_gran
                   g->rights & (QUOIT_RIGHT_READ | QUOIT_RIGHT_WRITE) ? ALL : "-");
 }
 
-void view_roles(const struct quoit_role *roles, size_t n, const struct quoit_buckets *buckets)
+void view_roles(const struct quoit_role *roles, size_t n, const struct bucket_names *buckets)
 {
     struct table t = {.columns = {{"ROLE", COLUMN_GROWS},
                                   {"RIGHTS", COLUMN_LEFT, 24},
@@ -187,7 +212,7 @@ json_t *view_grant_json(const struct quoit_grant *grant, const char *bucket)
 }
 
 json_t *view_roles_json(const struct quoit_role *roles, size_t n,
-                        const struct quoit_buckets *buckets)
+                        const struct bucket_names *buckets)
 {
     json_t *list = json_array();
 
@@ -233,7 +258,7 @@ const char *view_login_by(enum quoit_login_by by)
                                             : "other";
 }
 
-json_t *view_whoami_json(const struct quoit_whoami *who, const struct quoit_buckets *buckets)
+json_t *view_whoami_json(const struct quoit_whoami *who, const struct bucket_names *buckets)
 {
     bool is_nobody = who->by == QUOIT_LOGIN_BY_NOTHING;
 

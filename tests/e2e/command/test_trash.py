@@ -218,6 +218,15 @@ def the_steward_erases_what_is_due():
         has(c.run("admin history"), "it has been in the trash for 1")
 
 
+def a_role_names_its_bucket_in_the_trash():
+    with Cluster(tls=True) as c:
+        for line in ("bucket create orders", "role add clerk", "role grant clerk read -b orders",
+                     "bucket drop orders --yes", "bucket create orders"):
+            c.admin(line)
+        for line in "role list", "role list -o json":
+            has(c.admin(line), "orders (in the trash)")
+
+
 def it_needs_level_6():
     with rig.Cluster(1, programs=(QUOITD_4, QUOIT)) as c:
         has(c.run("admin trash --grace 1h", ok=REFUSED), "level 6")
@@ -229,4 +238,6 @@ if __name__ == "__main__":
           what_is_undropped_during_the_prompt_is_not_reported_as_erased,
           watchers_get_the_drop_and_then_the_keys_again, incremental_backups_follow_an_undrop,
           either_side_of_a_cutover_comes_back, the_trash_counts_for_no_quota,
-          the_steward_erases_what_is_due, it_needs_level_6], sys.argv[4:])
+          the_steward_erases_what_is_due,
+          it_needs_level_6,
+          a_role_names_its_bucket_in_the_trash], sys.argv[4:])
