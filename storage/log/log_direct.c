@@ -96,7 +96,8 @@ int log_direct_write(struct log_direct *d, const struct log_segment *s, const st
         n = pwritev(d->fd, &all, 1, (off_t)offset);
     } while (n < 0 && errno == EINTR);
     if (n < 0 && errno != EINVAL)
-        return log_segment_explain(s, offset, "write and sync", strerror(errno), why);
+        return log_segment_explain(s, offset, "write and sync", log_segment_write_error(errno),
+                                   why);
     d->refused = n < 0;
     /* A short write, for any reason, returns 0: log_segment_write then writes and syncs the whole
      * group. */

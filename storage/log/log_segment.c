@@ -315,6 +315,13 @@ static void advance(struct iovec **iov, size_t *n_iov, size_t written)
     }
 }
 
+/* A segment has its full size from the start, so a limit that it exceeds was set later. */
+const char *log_segment_write_error(int error)
+{
+    return error == EFBIG ? "the file size limit (ulimit -f, RLIMIT_FSIZE) was lowered"
+                          : strerror(error);
+}
+
 int log_segment_explain(const struct log_segment *s, uint64_t offset, const char *what,
                         const char *error, char why[LOG_WHY_BYTES])
 {
@@ -337,8 +344,8 @@ int log_segment_write(const struct log_segment *s, struct iovec *iov, size_t n_i
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0)
-            return log_segment_explain(s, at, "write", n == 0 ? "0 bytes written" : strerror(errno),
-                                       why);
+            return log_segment_explain(
+                s, at, "write", n == 0 ? "0 bytes written" : log_segment_write_error(errno), why);
         at += (uint64_t)n;
         advance(&iov, &n_iov, (size_t)n);
     }

@@ -53,6 +53,8 @@ int log_segment_clear(const struct log_segment *s, const atomic_bool *cancel,
 int log_segment_remove(int dir_fd, struct log_segment *s, char why[LOG_WHY_BYTES]);
 void log_segment_free(struct log_segment *s); /* accepts NULL */
 
+/* As strerror, for a write into a segment. */
+const char *log_segment_write_error(int error);
 /* Writes to `why` which step failed at which offset of the segment. Returns -ERR_IO. */
 int log_segment_explain(const struct log_segment *s, uint64_t offset, const char *what,
                         const char *error, char why[LOG_WHY_BYTES]);

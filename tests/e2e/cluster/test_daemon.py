@@ -307,6 +307,14 @@ def ends_under(which, most, *options):
     return log
 
 
+def a_file_size_limit_that_is_lowered_later_is_named():
+    with Node() as node:
+        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+        with contextlib.suppress(OSError, EOFError, QuoitError):
+            node.client().put(b"k", bytes(2 << 20))
+        has(node.ends()[1], "ulimit -f")
+
+
 def files_that_may_not_be_large_are_a_sentence():
     has(ends_under(resource.RLIMIT_FSIZE, 1 << 20), "ulimit -f")
 
@@ -1378,7 +1386,8 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          too_few_descriptors_are_a_sentence, running_out_of_descriptors,
          clients_leave_half_of_the_descriptors_to_other_nodes,
          data_that_is_not_in_memory_is_waited_for_by_others,
-         a_damaged_record_is_found_without_being_asked_for]
+         a_damaged_record_is_found_without_being_asked_for,
+         a_file_size_limit_that_is_lowered_later_is_named]
 
 # A sanitizer needs far more of the address space than that for itself.
 if any(mark in QUOITD.read_bytes() for mark in (b"__asan_init", b"__tsan_init")):
