@@ -110,6 +110,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'restore': [1, [quoitd, quoit_exe]],
     'backup_remote': [3, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
+    'standby_states': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
     'shell': [1, [quoitd, quoit_exe]],
@@ -216,7 +217,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
-    'gateway_streams_long', 'fences',
+    'gateway_streams_long', 'fences', 'standby_states',
     'mirror', 'backup_bank', 'backup_consistent 2',
     'archive 2', 'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',

@@ -100,6 +100,13 @@ MAJORITY_STORY_MUTANTS = {
         ("opens do not wait for the ring that raises the level", CORE,
          "if (level_before >= LEVEL_DROP_FENCE ||", "if (true ||"),
     ],
+    "unit/test_write_fence": [
+        ("a mirror's write does not wait for the voters", CORE,
+         "if (op->mirror && !epoch_read_covers(w, op)) {", "if (false) {"),
+        ("a new mirror keeps the fence versions", CORE, "    e->ring->fence = d.versions;\n", ""),
+        ("a fenced write joins a mirror's batch", CORE,
+         "!goes_alone(op) && !fence_check_is_fenced(w, &op->key, op->mirror)", "!goes_alone(op)"),
+    ],
     "unit/test_register_voters": [
         ("a voter leaves an accepted ring undecided", CORE, "    watch_undecided(r);\n}", "}"),
     ],

@@ -22,8 +22,8 @@ from ._blocking_client import Client, connect
 from ._blocking_iterators import Query, Scan, Watch
 from ._codecs import Codec
 from ._errors import (Aborted, Archived, Conflict, Denied, Error, Incomplete, Invalid, LockLost,
-                      LockTimeout, NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Switched,
-                      Throttled, TooOld, Unavailable, WrongType)
+                      LockTimeout, NoSuchBucket, OutcomeUnknown, Refused, ResultsLost, Standby,
+                      Switched, Throttled, TooOld, Unavailable, WrongType)
 from ._events import Delete, Drop, Event, Idle, Put, Ready
 from ._indexes import IndexInfo
 from ._limits import Limit, LimitUse
@@ -45,7 +45,7 @@ __all__ = [
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",
     "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan",
     "Ready", "Record", "Refused", "RegionLoss", "ResultsLost", "Row", "RowCounts", "Scan", "Set",
-    "SlowRequest", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction",
+    "SlowRequest", "Standby", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction",
     "Trashed", "Tx", "Unavailable", "Watch", "WrongType", "connect", "period", "ticket_of",
     "trace",
 ]

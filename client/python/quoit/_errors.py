@@ -12,6 +12,7 @@
           WrongType       the key holds a hash or set
         TooOld            forget what the watch has told, and begin anew
         Archived          the period is stored outside the cluster
+        Standby           the key is read-only, and follows another cluster
         Switched          begin the scan anew, without its page token
       OutcomeUnknown      the write may have been done, or may still be
       ResultsLost         the transaction was done; do not repeat it
@@ -94,6 +95,10 @@ class Archived(Refused):
     or connect with `live_only`."""
 
 
+class Standby(Refused):
+    """The key is in a read-only standby. Write to its source, or promote it."""
+
+
 class TooOld(Refused):
     """A watch cannot go on from its token: deletes since then are forgotten, or the token is of
     another cluster, bucket or feed, as after a switch to a copy. Forget what you have, and begin
@@ -150,6 +155,7 @@ _CLASSES: dict[str, type[Error]] = {
     "UNKNOWN_BUCKET": NoSuchBucket,
     "TOO_OLD": TooOld,
     "ARCHIVED": Archived,
+    "STANDBY": Standby,
     "WRONG_TYPE": WrongType,
     "SWITCHED": Switched,
     **dict.fromkeys(("TLS", "LOGIN", "DENIED"), Denied),

@@ -19,7 +19,7 @@ DEFAULT, STRONG, OTHER = 1, 2, 3  # ids of the buckets
 INSIDE, ELSEWHERE = b"in/", b"out/"  # prefixes
 PASSWORD = "correct horse"
 REFUSED, NO_JOB = 34, 35
-TOO_OLD = 45
+TOO_OLD, STANDBY = 45, 50
 PATCH = {"kind": "UPDATE_PATCH", "value": b"\0\0" b"2"}
 MATCHES = {"condition": "IF_MATCHES", "if_value": b"\1" + bytes(13)}  # true of any value
 
@@ -534,6 +534,14 @@ PARTITIONS_OF_BUCKETS = [
       for order in ("SET", "LIFT", "ARCHIVE", "MARK", "FORGET")),
     Row("fence, on the shared ring", ADMINS,
         {"fence": {"order": "FENCE_LIFT", "keys": {"bucket": STRONG}}, "live_only": True}),
+    Row("standby, LIST", MONITORS, {"standby": {"order": "STANDBY_LIST"}}),
+    *(Row(f"standby, SET {state}", ADMINS,
+          {"standby": {"order": "STANDBY_SET", "state": "STANDBY_" + state, "peer": 1}})
+      for state in ("NONE", "FOLLOWING", "DRAINING", "DIVERGED", "PROMOTED")),
+    Row("standby, NOTE", ADMINS, {"standby": {"order": "STANDBY_NOTE", "mirror": 1, "targets": [
+        {"bucket": STRONG, "prefix": b"", "generation": 1, "caught_up_age_ms": 1,
+         "complete_age_ms": 1}]}}, STANDBY),
+    Row("put of a mirror", ADMINS & WRITERS, {"put": {"key": LWW_KEY}, "mirror": 1}, STANDBY),
     Row("map", LOGGED_IN, map_of_all),
 ]
 

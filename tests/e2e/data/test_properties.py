@@ -164,6 +164,8 @@ Bucket.backup_ms
 Drop.epoch Drop.bucket Drop.low Drop.high Drop.name Drop.nodes Drop.quorums Drop.is_stalled
 Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id WriteFence.generation
 WriteFence.bucket WriteFence.low WriteFence.high WriteFence.is_confirmed
+WriteFence.state WriteFence.prefix WriteFence.since WriteFence.peer WriteFence.mirror
+WriteFence.reported_ms WriteFence.caught_up_ms WriteFence.complete_ms WriteFence.ends_mirror
 Row.lead_moved_ms Row.loss_epoch
 Bucket.trashed Row.trashed Row.feed_area Trashed.epoch Trashed.bucket Trashed.name Trashed.at_ms
 Trashed.until_ms Trashed.by Trashed.formers

@@ -407,6 +407,36 @@ static void retention_waits_for_a_write_fence(void **state)
     assert_int_equal(day(-3), RING_CLOSED);
 }
 
+static void order_standby(enum wire_standby_state to, uint64_t generation)
+{
+    struct wire_standby_target target = {.bucket = the_bucket(), .generation = generation};
+    struct wire_standby_request asked = {
+        .order = STANDBY_SET, .state = to, .targets = &target, .n_targets = 1, .mirror = 1};
+
+    feed(&rig, 1,
+         (struct rebalancer_event){.type = REBALANCER_ORDER,
+                                   .u.order = {.order = ORDER_STANDBY,
+                                               .until_ms = rig.now_ms + UNTIL_MS,
+                                               .standby = &asked}});
+}
+
+static void retention_waits_for_a_promotion_which_waits_out_the_clocks(void **state)
+{
+    begin_demand(3, (struct wire_policy){.keep_ms = DAY_MS});
+    order_standby(STANDBY_FOLLOWING, 0);
+    rounds(2);
+    pass_days(3);
+    assert_int_not_equal(day(-3), RING_CLOSED);
+    assert_int_not_equal(day(0), RING_CLOSED);
+    order_standby(STANDBY_PROMOTED, ring_wire(rig.ring)->write_fences->generation);
+    pass(&rig, 900);
+    assert_false(ring_wire(rig.ring)->write_fences->is_confirmed);
+    pass(&rig, 200);
+    assert_true(ring_wire(rig.ring)->write_fences->is_confirmed);
+    rounds(2);
+    assert_int_equal(day(-3), RING_CLOSED);
+}
+
 static void the_driver_opens_nothing_that_a_write_may_not(void **state)
 {
     begin_demand(3, (struct wire_policy){.keep_ms = 30 * DAY_MS});
@@ -464,6 +494,7 @@ int main(void)
         cmocka_unit_test_teardown(late_writes_of_all_nodes_share_a_ring_and_the_next_one_waits,
                                   end),
         cmocka_unit_test_teardown(retention_waits_for_a_write_fence, end),
+        cmocka_unit_test_teardown(retention_waits_for_a_promotion_which_waits_out_the_clocks, end),
         cmocka_unit_test_teardown(the_driver_opens_nothing_that_a_write_may_not, end),
         cmocka_unit_test_teardown(after_an_upgrade_writes_open_only_what_was_not_past_then, end),
         cmocka_unit_test_teardown(an_old_period_is_born_on_the_cold_nodes, end),

@@ -1,9 +1,10 @@
-/* test_write_fence: requests that are under way when a write fence or an archive mark arrives, and
- * the ranges of marks. */
+/* test_write_fence: requests that are under way when a write fence or an archive mark arrives,
+ * standbys, and the ranges of marks. */
 #include "tests/unit/core/txn_scene.h"
 
 #include "proto/level.h"
 #include "server/core/placement/fence_edit.h"
+#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/archive_marks.h"
 #include "server/core/ring/write_fence.h"
 
@@ -160,6 +161,149 @@ static void a_get_under_way_does_not_find_its_period_empty(void **state)
     assert_int_equal(await_error(s), ERR_ARCHIVED);
 }
 
+/* ---- standbys ------------------------------------------------------------------------------ */
+
+/* Makes the next ring, in which the key's bucket is in that state, and gives it to nobody. */
+static void set_standby(struct txn_scene *s, const char *key, enum wire_standby_state to,
+                        uint64_t mirror, bool confirms)
+{
+    struct wire_ring next = *ring_wire(s->c->ring);
+    struct wire_standby_target target = {.bucket = txn_key(s, key).bucket};
+    const struct wire_write_fence *f =
+        write_fence_find(&next, target.bucket, (struct order_span){0});
+    struct wire_standby_request order = {
+        .order = STANDBY_SET, .state = to, .targets = &target, .n_targets = 1, .mirror = mirror};
+    struct arena arena;
+    struct partitions_edit e = {.ring = &next, .arena = &arena};
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    next.epoch++;
+    next.level = LEVEL_FENCES;
+    target.generation = f ? f->generation : 0;
+    assert_true(standby_edit_change(&e, &order) >= 0);
+    assert_int_equal(write_fence_confirm(&next, (bool[]){confirms, confirms, false}, &arena), 0);
+    cluster_set_ring(s->c, &next);
+    arena_deinit(&arena);
+}
+
+static void follow(struct txn_scene *s, const char *key, uint64_t mirror)
+{
+    set_standby(s, key, STANDBY_FOLLOWING, mirror, true);
+    txn_publish(s);
+}
+
+static struct wire_request put_of(struct txn_scene *s, const char *key, uint64_t mirror)
+{
+    static const char *const values[] = {"0", "1", "2"};
+
+    return (struct wire_request){
+        .op = OP_PUT, .key = txn_key(s, key), .value = slice_str(values[mirror]), .mirror = mirror};
+}
+
+static int put_as(struct txn_scene *s, uint32_t node, const char *key, uint64_t mirror)
+{
+    strong_begin(s->strong, node, put_of(s, key, mirror));
+    return await_error(s);
+}
+
+static void each_state_admits_one_writer_at_most(void **state)
+{
+    static const char *const keys[] = {"w", "a", "o"};
+    static const struct {
+        enum wire_standby_state to;
+        uint32_t mirror;
+        bool confirms;
+        int errors[3]; /* by mirror */
+    } steps[] = {
+        {STANDBY_NONE, 0, true, {0, ERR_STANDBY, ERR_STANDBY}},
+        {STANDBY_FOLLOWING, 1, true, {ERR_STANDBY, 0, ERR_STANDBY}},
+        {STANDBY_FOLLOWING, 2, false, {ERR_STANDBY, ERR_STANDBY, ERR_NOT_YET}},
+        {STANDBY_FOLLOWING, 2, true, {ERR_STANDBY, ERR_STANDBY, 0}},
+        {STANDBY_DIVERGED, 2, false, {ERR_STANDBY, ERR_STANDBY, ERR_STANDBY}},
+        {STANDBY_PROMOTED, 0, false, {ERR_NOT_YET, ERR_STANDBY, ERR_STANDBY}},
+        {STANDBY_PROMOTED, 0, true, {0, ERR_STANDBY, ERR_STANDBY}},
+    };
+    struct txn_scene *s = *state;
+
+    for (size_t k = 0; k < ARRAY_LEN(keys); k++)
+        for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+            set_standby(s, keys[k], steps[i].to, steps[i].mirror, steps[i].confirms);
+            txn_publish(s);
+            for (uint32_t n = 0; n < 3 * 3; n++)
+                assert_int_equal(put_as(s, n / 3, keys[k], n % 3), steps[i].errors[n % 3]);
+        }
+}
+
+static void a_node_that_has_missed_a_new_mirror_stores_nothing_of_the_old(void **state)
+{
+    struct txn_scene *s = *state;
+
+    follow(s, "w", 1);
+    set_standby(s, "w", STANDBY_FOLLOWING, 2, true);
+    cluster_publish(s->c, A);
+    cluster_publish(s->c, B);
+    assert_int_equal(put_as(s, A, "w", 2), 0);
+    cluster_pass(s->c, 100);
+    strong_begin(s->strong, C, put_of(s, "w", 1));
+    cluster_tell_link(s->c, C, A, false); /* so that the write is reviewed */
+    assert_int_equal(await_error(s), ERR_DEADLINE);
+    cluster_assert_holds(s->c, C, txn_key(s, "w"), NULL);
+    cluster_tell_link(s->c, C, A, true);
+    txn_publish(s);
+}
+
+/* The old mirror's node has a clock that is ahead, and is down while the new mirror writes. */
+static void an_old_write_on_one_replica_loses_in_the_end(void **state)
+{
+    static const char *const keys[] = {"w", "c"};
+    struct txn_scene *s = *state;
+
+    s->c->ahead_ms[C] = LIMIT_CLOCK_AHEAD_MS / 2;
+    cluster_pass(s->c, 100);
+    cluster_judge_clock(s->c, C, true);
+    for (size_t k = 0; k < ARRAY_LEN(keys); k++) {
+        struct wire_request get = {.op = OP_GET, .key = txn_key(s, keys[k]), .level = LEVEL_ALL};
+        struct wire_request old = put_of(s, keys[k], 1);
+
+        follow(s, keys[k], 1);
+        strong_hold(s->strong, PEER_PUT, C, ANY);
+        cluster_request_beside(s->c, C, (uint32_t)k, &old);
+        cluster_pass(s->c, 100);
+        assert_held(s, keys[k], "- - 1");
+        cluster_tell_links(s->c, C, false);
+        set_standby(s, keys[k], STANDBY_FOLLOWING, 2, true);
+        cluster_publish(s->c, A);
+        cluster_publish(s->c, B);
+        cluster_pass(s->c, WRITE_FENCE_CLOCKS_MS);
+        cluster_tell_links(s->c, C, true);
+        txn_resume(s);
+        cluster_assert_holds(s->c, A, get.key, NULL);
+        cluster_tell_links(s->c, C, false);
+        assert_int_equal(put_as(s, A, keys[k], 2), 0);
+        cluster_tell_links(s->c, C, true);
+        txn_publish(s);
+        strong_begin(s->strong, C, get);
+        assert_int_equal(await_error(s), 0);
+        assert_string_equal(s->c->answer.value, "2");
+    }
+}
+
+static void no_write_joins_the_batch_of_a_mirror(void **state)
+{
+    struct txn_scene *s = *state;
+
+    follow(s, "a", 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        struct wire_request put = put_of(s, "a", i < 2);
+
+        cluster_request_beside(s->c, A, i, &put);
+    }
+    cluster_pass(s->c, 200);
+    assert_int_equal(s->c->beside[2].error, ERR_STANDBY);
+    assert_string_equal(txn_ask(s, C, "put d 1; del a"), "STANDBY item 2");
+    assert_string_equal(txn_ask(s, C, "get a; get d"), "done 1 -");
+}
+
 #define N_DAYS 12u
 
 static void marks_agree_with_an_array(void **state)
@@ -205,6 +349,10 @@ int main(void)
         TXN_TEST(a_transaction_that_lacks_an_intent_writes_nothing),
         TXN_TEST(a_client_that_has_lifted_the_fence_is_not_refused),
         TXN_TEST(a_get_under_way_does_not_find_its_period_empty),
+        TXN_TEST(each_state_admits_one_writer_at_most),
+        TXN_TEST(a_node_that_has_missed_a_new_mirror_stores_nothing_of_the_old),
+        TXN_TEST(an_old_write_on_one_replica_loses_in_the_end),
+        TXN_TEST(no_write_joins_the_batch_of_a_mirror),
         cmocka_unit_test(marks_agree_with_an_array),
     };
 

@@ -104,7 +104,9 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__upgrade_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__peer__report__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__scan_result__descriptor), 1);
-    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 11);
+    assert_int_equal(count_repeated(&quoit__status_result__descriptor), 12);
+    assert_int_equal(count_repeated(&quoit__standby_request__descriptor), 1);
+    assert_int_equal(count_repeated(&quoit__standby_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_result__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket_request__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__bucket__descriptor), 2);

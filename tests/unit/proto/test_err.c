@@ -116,7 +116,7 @@ static void either_sign_means_the_same(void **state)
 
 static void unknown_reads_as_internal(void **state)
 {
-    static const int unknown[] = {50, -50, 1000, INT_MAX, INT_MIN, -INT_MAX};
+    static const int unknown[] = {51, -51, 1000, INT_MAX, INT_MIN, -INT_MAX};
 
     for (size_t i = 0; i < ARRAY_LEN(unknown); i++) {
         assert_false(err_known(unknown[i]));
