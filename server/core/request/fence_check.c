@@ -21,18 +21,19 @@ static const struct wire_write_fence *fence_of(const struct worker *w, const str
 {
     const struct wire_ring *ring = ring_wire(w->ring);
     uint8_t room[ORDER_KEY_BYTES];
+    struct slice ordered = {0};
 
     for (size_t i = 0; i < ring->n_write_fences; i++) {
-        struct order_span keys = write_fence_keys(&ring->write_fences[i]);
+        const struct wire_write_fence *f = &ring->write_fences[i];
 
-        if (ring->write_fences[i].bucket != key->bucket ||
-            !write_fence_holds(&ring->write_fences[i]))
+        if (f->bucket != key->bucket || !write_fence_holds(f))
             continue;
-        if (order_span_is_all(keys) ||
-            (!order_key_fault(key) &&
-             order_span_has(
-                 keys, order_key(key->bucket, key->partition, ring_token(w->ring, key), room))))
-            return &ring->write_fences[i];
+        if (order_span_is_all(write_fence_keys(f)))
+            return f;
+        if (!ordered.len && !order_key_fault(key))
+            ordered = order_key(key->bucket, key->partition, ring_token(w->ring, key), room);
+        if (ordered.len && order_span_has(write_fence_keys(f), ordered))
+            return f;
     }
     return NULL;
 }
