@@ -1,4 +1,4 @@
-/* fences: the calls for write fences, archive marks and standbys (quoit_api/fences.h, standby.h). */
+/* fences: calls for write fences, archive marks and standbys (quoit_api/fences.h, standby.h). */
 #ifndef QUOIT_CLIENT_FENCES_H
 #define QUOIT_CLIENT_FENCES_H
 

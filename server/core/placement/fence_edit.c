@@ -1,10 +1,16 @@
-/* fence_edit: see fence_edit.h. */
-#include "server/core/placement/fence_edit.h"
+/* fence_edit: computes the next ring when a write fence (../ring/write_fence.h) or archive marks
+ * (../ring/archive_marks.h) change. Pure.
+ *
+ * ARCHIVE is a compare-and-set. One ring erases the periods, marks them and ends their fence, but
+ * only if that fence is confirmed and has the request's generation. So it has held since before the
+ * caller read the records. Fenced keys cannot be dropped in any other way, nor come back from the
+ * trash, and their bucket cannot be cut over.
+ */
+#include "server/core/placement/partitions.h"
 
 #include "proto/level.h"
 #include "server/core/placement/job.h"
 #include "server/core/placement/periods.h"
-#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/archive_marks.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"

@@ -106,6 +106,32 @@ int trash_edit_order(struct partitions_edit *e, const struct wire_trash_request 
 /* The interval of the bounds from `first` to below `end`. */
 struct cut trash_edit_cut(const struct wire_ring *ring, size_t first, size_t end);
 
+/* ---- fence_edit.c --------------------------------------------------------------------------- */
+
+/* Returns BUCKETS_TO_CHANGE, 0 if all was as asked already, or an error. */
+int fence_edit_change(struct partitions_edit *e, const struct wire_fence_request *order);
+/* The answer to an order for these keys. 0 or an error. */
+int fence_edit_result(const struct wire_ring *ring, const struct wire_keys *keys,
+                      struct wire_fence_result *ret);
+/* The interval that an order names. 0 or an error. */
+int fence_edit_read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
+                         struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES]);
+/* Why the interval cannot get a new fence, or NULL. */
+const char *fence_edit_fault(const struct wire_ring *ring, struct cut cut);
+/* Refuses a ring that has more marks than its level or the limit allow. */
+int fence_edit_check_marks(struct partitions_edit *e);
+
+/* ---- standby_edit.c ------------------------------------------------------------------------- */
+
+/* Returns BUCKETS_TO_CHANGE, 0 if all was as asked already, or an error. */
+int standby_edit_change(struct partitions_edit *e, const struct wire_standby_request *order);
+/* Makes a bucket that this ring creates follow the mirror. */
+int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mirror);
+/* Removes the standbys of a bucket that this ring drops. */
+int standby_edit_drop(struct partitions_edit *e, uint32_t bucket);
+/* Refuses a drop or undrop of these keys, unless e->mirror may write them all. */
+int standby_edit_check(struct partitions_edit *e, struct cut cut);
+
 /* ---- waits and warnings -------------------------------------------------------------------- */
 
 /* The highest epoch that a row or a drop waits for; 0: none waits. */

@@ -1,9 +1,15 @@
-/* standby_edit: see standby_edit.h. */
-#include "server/core/placement/standby_edit.h"
+/* standby_edit: computes the next ring when standbys (../ring/write_fence.h) change. Pure.
+ *
+ * SET is a compare-and-set on the generations of all its targets. One ring replaces their fences,
+ * so they are never writable in between. A promoted standby stays listed, so that a mirror which
+ * starts later can tell it from a bucket that it may fill.
+ *
+ * See partitions.h.
+ */
+#include "server/core/placement/partitions.h"
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "server/core/placement/fence_edit.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/write_fence.h"
 

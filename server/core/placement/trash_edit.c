@@ -6,7 +6,6 @@
 #include "proto/level.h"
 #include "server/core/placement/partitions_impl.h"
 #include "server/core/placement/periods.h"
-#include "server/core/placement/standby_edit.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"

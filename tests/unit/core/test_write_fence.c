@@ -3,8 +3,7 @@
 #include "tests/unit/core/txn_scene.h"
 
 #include "proto/level.h"
-#include "server/core/placement/fence_edit.h"
-#include "server/core/placement/standby_edit.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/ring/archive_marks.h"
 #include "server/core/ring/write_fence.h"
 

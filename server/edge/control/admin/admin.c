@@ -35,7 +35,6 @@
 
 #include "proto/base/err.h"
 #include "proto/level.h"
-#include "server/core/placement/fence_edit.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/periods.h"
 #include "server/core/ring/action_log.h"
