@@ -91,6 +91,7 @@ static int set(const struct draft *d, struct cut cut, const struct wire_standby_
     const struct wire_write_fence *old = held ? held : &none;
     struct wire_write_fence f = successor(d, old);
     bool was_writable = !held || !write_fence_holds(held);
+    bool raises = !f.is_confirmed && !(was_writable && write_fence_awaits_quiet(&f)); /* N7 */
     struct wire_ring *w = d->e->ring;
     const char *fault;
     uint32_t partition;
@@ -107,7 +108,7 @@ static int set(const struct draft *d, struct cut cut, const struct wire_standby_
         memmove(held, held + 1, (--w->n_write_fences - (size_t)(held - d->list)) * sizeof(f));
     if (was_writable && !f.is_confirmed && (fault = fence_edit_fault(w, cut)))
         return key_bounds_refuse(d->e->why, "%s", fault);
-    for (size_t at = 0; !f.is_confirmed && write_fence_next_partition(w, &f, &at, &partition);)
+    for (size_t at = 0; raises && write_fence_next_partition(w, &f, &at, &partition);)
         d->versions[partition] = w->fence[partition] + 1; /* N1 */
     if (f.state)
         d->list[w->n_write_fences++] = f;

@@ -139,11 +139,19 @@ void open_recv(struct rebalancer *r, const struct wire_id *from, uint64_t epoch)
     r->reach.is_due = true;
 }
 
+static bool awaits_quiet(const struct wire_ring *w)
+{
+    for (size_t i = 0; i < w->n_write_fences; i++)
+        if (write_fence_awaits_quiet(&w->write_fences[i]))
+            return true;
+    return cutover_awaited(w) != 0;
+}
+
 void open_workers(struct rebalancer *r, const struct wire_reached *workers)
 {
     if (workers->epoch > r->reach.workers.epoch)
         r->reach.workers = *workers;
-    if (r->reach.wanted > workers->epoch && r->ring && cutover_awaited(ring_wire(r->ring)))
+    if (r->reach.wanted > workers->epoch && r->ring && awaits_quiet(ring_wire(r->ring)))
         r->reach.again_ms = r->now_ms + REBALANCER_DRAIN_MS;
 }
 

@@ -131,11 +131,15 @@ void pause_recv_ring(struct worker *w, const struct ring *held)
 
 /* ---- the writes that were taken before ----------------------------------------------------- */
 
-/* The epoch up to which a request for this bucket may be under way. */
-static uint64_t epoch_allowed(const struct worker *w, uint32_t id, bool writes, bool is_txn)
+/* The epoch up to which a request for this key may be under way. */
+static uint64_t epoch_allowed(const struct worker *w, const struct key *key, bool writes,
+                              bool is_txn)
 {
-    const struct bucket *b = cutover_bucket(ring_wire(w->ring), id);
+    const struct bucket *b = cutover_bucket(ring_wire(w->ring), key->bucket);
+    uint64_t draining = writes ? fence_check_draining(w, key) : 0;
 
+    if (draining)
+        return draining - 1;
     return holds_back(b, writes, is_txn) ? b->pause.epoch - 1 : UINT64_MAX;
 }
 
@@ -151,10 +155,10 @@ uint64_t worker_reached_epoch(const struct worker *w)
             continue;
         txn = op->stage == STAGE_TXN ? op->strong.internal->items : NULL;
         if (!txn)
-            epoch = min_u64(epoch, epoch_allowed(w, op->key.bucket, true, false));
+            epoch = min_u64(epoch, epoch_allowed(w, &op->key, true, false));
         for (size_t i = 0; txn && i < txn->n_items; i++)
-            epoch = min_u64(epoch,
-                            epoch_allowed(w, txn->items[i].key.bucket, wire_txn_writes(txn), true));
+            epoch =
+                min_u64(epoch, epoch_allowed(w, &txn->items[i].key, wire_txn_writes(txn), true));
     }
     return epoch;
 }

@@ -45,6 +45,13 @@ bool fence_check_is_fenced(const struct worker *w, const struct key *key, uint64
     return f ? !f->is_confirmed || !write_fence_follows(f, mirror) : mirror != 0;
 }
 
+uint64_t fence_check_draining(const struct worker *w, const struct key *key)
+{
+    const struct wire_write_fence *f = fence_of(w, key);
+
+    return f && write_fence_awaits_quiet(f) ? f->generation : 0;
+}
+
 struct wire_error fence_check_refusal(struct worker *w, const struct op *op)
 {
     const struct wire_write_fence *f = fence_of(w, &op->key);
@@ -155,6 +162,8 @@ static struct wire_error key_error(const struct worker *w, const struct wire_req
     if (req->ring_epoch > ring_epoch(w->ring) &&
         (text || (op_writes(req->op) && fence_check_is_fenced(w, key, req->mirror))))
         return op_error_of(ERR_NOT_YET, err_text(ERR_NOT_YET));
+    if (op_writes(req->op) && fence_check_draining(w, key)) /* or it might never be quiet */
+        return op_error_of(ERR_NOT_YET, "writes are stopped for a switchover to another cluster");
     if (text)
         return op_error_of(ERR_ARCHIVED, text);
     return (struct wire_error){0};

@@ -27,6 +27,8 @@ struct wire_error fence_check_error(const struct worker *w, const struct wire_re
 bool fence_check_is_fenced(const struct worker *w, const struct key *key, uint64_t mirror);
 /* Counts such a write, and returns its error. */
 struct wire_error fence_check_refusal(struct worker *w, const struct op *op);
+/* The generation of a fence that waits for the writes to this key to end (N7), or 0. */
+uint64_t fence_check_draining(const struct worker *w, const struct key *key);
 /* True if the operation is a write to a fenced lww key, and has been ended. */
 bool fence_check_ends_write(struct worker *w, struct op *op, struct effects *out);
 

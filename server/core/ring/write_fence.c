@@ -110,6 +110,9 @@ static bool has_quorums(const struct wire_ring *ring, const struct wire_write_fe
 {
     uint32_t partition;
 
+    for (size_t i = 0; write_fence_awaits_quiet(fence) && i < ring->n_members; i++)
+        if (!has_ring[i])
+            return false;
     for (size_t at = 0; write_fence_next_partition(ring, fence, &at, &partition);)
         if (!cutover_has_quorum(ring, partition, has_ring))
             return false;

@@ -35,6 +35,10 @@
  *
  * N5 assumes clocks within LIMIT_CLOCK_AHEAD_MS of each other. Strong keys need no clock: the new
  * fence version begins a higher term.
+ *
+ *   N7  A DRAINING fence on writable keys replaces N1 and N3 by the rule of a pause
+ *       (bucket_cutover.h): all members confirm it, each after answering the writes that it had
+ *       accepted. A new fence version would make every watch re-read minutes of changes.
  */
 #ifndef QUOIT_CORE_WRITE_FENCE_H
 #define QUOIT_CORE_WRITE_FENCE_H
@@ -58,6 +62,11 @@
 static inline bool write_fence_holds(const struct wire_write_fence *fence)
 {
     return fence->state != STANDBY_PROMOTED || !fence->is_confirmed;
+}
+
+static inline bool write_fence_awaits_quiet(const struct wire_write_fence *fence)
+{
+    return fence->state == STANDBY_DRAINING && !fence->is_confirmed;
 }
 
 static inline bool write_fence_follows(const struct wire_write_fence *fence, uint64_t mirror)
