@@ -187,6 +187,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'types': [1, [quoitd, quoit_exe, python_folder, programs['library_types']]],
         'python_tenants': [1, [quoitd, quoit_exe, python_folder]],
         'fences': [1, [quoitd, quoit_exe, python_folder]],
+        'switchover': [3, [quoitd, quoit_exe, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],
         'python_txn': [1, [quoitd, quoit_exe, python_folder, proto_dir]],
         'python_waits': [1, [quoitd, quoit_exe, python_folder]],
@@ -217,7 +218,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
-    'gateway_streams_long', 'fences', 'standby_states',
+    'gateway_streams_long', 'fences', 'standby_states', 'switchover',
     'mirror', 'backup_bank', 'backup_consistent 2',
     'archive 2', 'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
@@ -275,6 +276,11 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     test('mirror ' + suite, e2e_python, suite: ['e2e', suite], kwargs: e2e_test,
       args: ['-B', files('command/test_mirror.py'), quoitd, quoit_exe, case])
   endforeach
+  if 'switchover' in e2e_tests
+    test('switchover short', e2e_python, suite: ['e2e', 'medium'], kwargs: e2e_test,
+      args: ['-B', files('command/test_switchover.py'), e2e_tests['switchover'][1],
+        'a_switchover_under_load_loses_nothing'])
+  endif
   # With sorted runs so small that flushes and compactions never stop.
   foreach part : range(1, e2e_tests['chaos'][0] + 1)
     test('chaos with runs @0@'.format(part), e2e_python, suite: ['e2e', 'nodes', 'long'],

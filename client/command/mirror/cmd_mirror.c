@@ -3,13 +3,13 @@
 #include <sys/random.h>
 
 #include "client/command/login.h"
-#include "client/command/mirror/mirror.h"
+#include "client/command/mirror/roles.h"
 
 static bool is_to_stop(void *mirror)
 {
     const struct mirror *m = mirror;
 
-    return interrupted() || (m->deadline_ms && clock_ms() >= m->deadline_ms);
+    return !m->must_finish && (interrupted() || (m->deadline_ms && clock_ms() >= m->deadline_ms));
 }
 
 /* The target gets none of the source's credentials, nor its zone. */
@@ -59,6 +59,12 @@ int mirror_init(struct mirror *m, struct cli *cli)
         .cli = cli, .must_restart = true, .recent = calloc(MIRROR_RECENT, sizeof(uint64_t))};
     if (!of[OPT_TO] || !*of[OPT_TO])
         return report_usage(cli, "mirror needs its target: --to HOST:PORT,...");
+    if ((of[OPT_OVERWRITE] != NULL) != (cli->opt.n_args > 1))
+        return report_usage(cli, "--overwrite and a directory for its export go together");
+    if (of[OPT_SWITCH] && (of[OPT_OVERWRITE] || of[OPT_ONCE]))
+        return report_usage(cli, "--switch takes neither --overwrite nor --once");
+    if (of[OPT_RESET_FENCING] && !of[OPT_SWITCH])
+        return report_usage(cli, "--reset-fencing-tokens needs --switch");
     if (!of[OPT_TO_USER] != !of[OPT_TO_PASSWORD_FILE])
         return report_usage(cli, "--to-user and --to-password-file go together");
     if (of[OPT_PREFIX] && (!of[OPT_BUCKET] || prefix.len == 0 || prefix.len > LIMIT_KEY_BYTES))
@@ -100,15 +106,19 @@ static int cmd_mirror(struct cli *cli)
     int code = mirror_init(&m, cli);
 
     interrupt_catch();
+    if (code == CLI_OK && cli->opt.of[OPT_OVERWRITE])
+        code = overwrite_run(&m, cli->opt.args[1]);
     if (code == CLI_OK)
-        code = mirror_run(&m);
+        code = cli->opt.of[OPT_SWITCH] ? switchover_run(&m) : mirror_run(&m);
+    if (code == MIRROR_AGAIN)
+        code = report_exit(CLI_PARTIAL, "mirror: %s.", m.trouble.s);
     mirror_deinit(&m);
     return code;
 }
 
 const struct verb verb_mirror = {
     .name = "mirror",
-    .usage = "--to HOST:PORT,...",
+    .usage = "--to HOST:PORT,... [--switch|--overwrite DIR]",
     .summary = "Keep a read-only standby in another cluster.",
     .about = "Copies all buckets, one bucket or one tenant to the target, and then follows the\n"
              "change feeds, which it turns on. It also repeats drops, cutovers, pins, indexes\n"
@@ -119,19 +129,29 @@ const struct verb verb_mirror = {
              "differs. A new mirror takes over, and the old one exits with code 9.\n\n"
              "The target needs the source's tags, no records of its own in these buckets, and\n"
              "an administrator's login. In the source the read and monitor permissions are\n"
-             "enough, except for users and for turning on a change feed.",
+             "enough, except for users and for turning on a change feed.\n\n"
+             "--switch stops the source's writes, copies the last ones, and exchanges the\n"
+             "roles. It needs all nodes of the source, and an administrator there. If the\n"
+             "copy exceeds --timeout, the source resumes. After a kill, run it again.\n\n"
+             "--overwrite makes a former primary a standby. Its records that differ are first\n"
+             "saved in DIR, for `quoit import --jsonl`; its deletes are not. It needs all\n"
+             "nodes of the target. Never give it to a service.",
     .examples = "  quoit mirror --to b1:7400,b2:7400 --to-tls /etc/quoit/site-b\n"
                 "  quoit mirror --to b1:7400 -b orders --prefix acme:\n",
     .outputs = "table",
-    .options = OPTIONS(OPT_TO, OPT_TO_TLS, OPT_TO_USER, OPT_TO_PASSWORD_FILE, OPT_PREFIX,
-                       OPT_NO_USERS, OPT_ONCE),
+    .options =
+        OPTIONS(OPT_TO, OPT_TO_TLS, OPT_TO_USER, OPT_TO_PASSWORD_FILE, OPT_PREFIX, OPT_NO_USERS,
+                OPT_ONCE, OPT_SWITCH, OPT_RESET_FENCING, OPT_OVERWRITE, OPT_YES),
     .common = OPTIONS(OPT_BUCKET, OPT_ENDPOINTS, OPT_TLS, OPT_TIMEOUT, OPT_QUIET),
     .wordings = WORDINGS({OPT_TO, "HOST:PORT,...", "nodes of the target"},
                          {OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only this tenant; needs -b"},
+                         {OPT_SWITCH, NULL, "make the target the primary, losing nothing"},
+                         {OPT_OVERWRITE, NULL, "replace the target's records, after an export"},
                          {OPT_ONCE, NULL, "exit when the target has caught up"}),
-    .exits = "0 stopped by a signal, or done; 7 permission denied; 9 refused, promoted\n"
-             "      or taken over; 10 --once did not catch up",
-    .see_also = "quoit backup, quoit admin status",
+    .exits = "0 stopped by a signal, or done; 6 --switch must be run again;\n"
+             "      7 permission denied; 9 refused, promoted or taken over; 10 not finished",
+    .max_args = 1,
+    .see_also = "quoit admin promote, quoit backup, quoit admin status",
     .run = cmd_mirror,
 };

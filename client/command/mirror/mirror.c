@@ -3,6 +3,7 @@
  * acknowledged, the target has what the followed replicas had stored as the round began. */
 #include "client/command/mirror/mirror.h"
 
+#include "client/command/mirror/roles.h"
 #include "proto/base/number.h"
 
 #define IDLE_MS 20          /* longest wait for the handles, whose timers must run */
@@ -159,7 +160,8 @@ int mirror_checkpoint(struct mirror *m)
     if (note.n_targets > 0)
         quoit_standby(m->to.q, &note, NULL, NULL, &r);
     code = mirror_worse(code, mirror_judge(m, m->to.q, "", &r));
-    return mirror_worse(code, mirror_await(m, m->to.q));
+    code = mirror_worse(code, mirror_await(m, m->to.q));
+    return code == CLI_OK ? source_clock_store(m) : code;
 }
 
 static bool is_checkpoint_urgent(const struct mirror *m)

@@ -64,6 +64,8 @@ struct mirror {
     bool is_service;           /* it also outwaits refusals that an operator can fix */
     /* For a switchover: watch every replica, and accept a draining source. Set it at first. */
     bool follows_replicas;
+    bool is_surveying;    /* mirror_read_source accepts a source in any role */
+    bool must_finish;     /* no signal or deadline ends a request */
     uint64_t deadline_ms; /* 0: none */
 
     uint64_t peer;    /* the source's identity */
@@ -145,6 +147,8 @@ int mirror_await(struct mirror *m, struct quoit *q);
 /* Fills the zeroed *ret, with a ring that was the newest during the call. */
 int cluster_view_fetch(struct mirror *m, struct quoit *q, struct cluster_view *ret);
 void cluster_view_deinit(struct cluster_view *v);
+/* The index of the bucket with this name, or -1. */
+int cluster_view_find(const struct cluster_view *v, const char *name);
 /* The standby of the mirror's keys in this bucket, or NULL. */
 const struct quoit_standby *mirror_standby(const struct mirror *m, const struct quoit_standbys *all,
                                            uint32_t bucket);
@@ -158,6 +162,8 @@ int mirror_read_source(struct mirror *m);
 int mirror_check_source(struct mirror *m);
 int mirror_turn_on_feeds(struct mirror *m);
 void mirrored_free(struct mirrored *b);
+/* Refuses a target that cannot hold the buckets. Changes nothing. */
+int mirror_check_target(struct mirror *m, const struct cluster_view *v);
 /* Makes the target follow this run, and gives it what mirror_read_source has found. */
 int mirror_align_target(struct mirror *m);
 /* Ends a mirror that was replaced, or whose target was promoted, even if it has nothing to write. */

@@ -125,12 +125,14 @@ static int update(struct mirror *m, const struct cluster_view *v, size_t i)
                            b->name, CLI_SEE_RIGHTS);
     b->state = *v->told.states[i];
     b->sync.source.bucket = b->state.request_id;
+    if (m->follows_replicas)
+        b->sync.source.level = QUOIT_ALL;
     return json_equal(json, b->wanted.json) ? CLI_OK : define(b, json, v);
 }
 
 static int check_states(struct mirror *m, const struct quoit_standbys *all, bool may_drain)
 {
-    for (const struct mirrored *b = m->buckets; b; b = b->next) {
+    for (const struct mirrored *b = m->buckets; b && !m->is_surveying; b = b->next) {
         const struct quoit_standby *s = mirror_standby(m, all, b->source);
         bool is_draining = s && s->state == QUOIT_STANDBY_DRAINING;
 

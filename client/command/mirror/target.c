@@ -72,7 +72,7 @@ static struct text staging_name(const char *name)
                        key_sync_digest(&(struct line_record){.key = slice_str(name)}));
 }
 
-static int find_named(const struct cluster_view *v, const char *name)
+int cluster_view_find(const struct cluster_view *v, const char *name)
 {
     for (size_t i = 0; i < v->told.n_buckets; i++)
         if (!strcmp(v->told.buckets[i].name, name))
@@ -90,13 +90,13 @@ static bool fits(const struct mirrored *b, const struct cluster_view *v, int i)
 /* Sets b->replaced, and returns the index of the bucket that gets the records, or -1. */
 static int locate(struct mirrored *b, const struct cluster_view *v)
 {
-    int i = find_named(v, b->name);
+    int i = cluster_view_find(v, b->name);
 
     b->replaced = i >= 0 && !fits(b, v, i) && b->state.is_successor && !v->told.states[i]->successor
                       ? v->told.buckets[i].id
                       : 0;
     if (b->replaced)
-        i = find_named(v, staging_name(b->name).s);
+        i = cluster_view_find(v, staging_name(b->name).s);
     return i >= 0 && fits(b, v, i) && !(b->replaced && v->told.states[i]->successor) ? i : -1;
 }
 
@@ -120,7 +120,7 @@ static int check_bucket(struct mirrored *b, const struct cluster_view *v)
 {
     struct mirror *m = b->mirror;
     const char *tag = preflight_missing_tag(&b->wanted, v->status);
-    int i = find_named(v, b->name);
+    int i = cluster_view_find(v, b->name);
     uint32_t id = i < 0 ? 0 : v->told.buckets[i].id;
 
     if (!key_range_is_granted(&m->keys, &v->who, QUOIT_RIGHT_READ, id) ||
@@ -142,6 +142,18 @@ static int check_bucket(struct mirrored *b, const struct cluster_view *v)
                          tag, tag)
                          .s)
                : CLI_OK;
+}
+
+int mirror_check_target(struct mirror *m, const struct cluster_view *v)
+{
+    int code = CLI_OK;
+
+    if (quoit_cluster_identity(m->to.q) == m->peer)
+        return report_exit(CLI_SAFETY,
+                           "mirror: refused: the source and the target are the same cluster.");
+    for (struct mirrored *b = m->buckets; b && code <= CLI_OK; b = b->next)
+        code = mirror_worse(code, check_bucket(b, v));
+    return code;
 }
 
 static int check_empty(struct mirror *m, const struct cluster_view *v, size_t i)
@@ -276,15 +288,11 @@ static void create(struct mirrored *b)
 static int pass(struct mirror *m)
 {
     CLEANUP(cluster_view_deinit) struct cluster_view v = {0};
-    int held = CLI_OK, code = cluster_view_fetch(m, m->to.q, &v);
+    int held, code = cluster_view_fetch(m, m->to.q, &v);
 
     if (code != CLI_OK)
         return code;
-    if (quoit_cluster_identity(m->to.q) == m->peer)
-        return report_exit(CLI_SAFETY,
-                           "mirror: refused: the source and the target are the same cluster.");
-    for (struct mirrored *b = m->buckets; b && held <= CLI_OK; b = b->next)
-        held = mirror_worse(held, check_bucket(b, &v));
+    held = mirror_check_target(m, &v);
     code = held > CLI_OK ? held : claim(m, &v);
     if (code == CLI_OK && !m->token_bucket) /* the first pass of a run ends here */
         return tokens_create_bucket(m);

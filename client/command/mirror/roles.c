@@ -1,0 +1,110 @@
+/* roles: see roles.h. */
+#include "client/command/mirror/roles.h"
+
+#include <poll.h>
+
+#include "client/command/copy/copy.h"
+
+void role_group_add(struct role_group *g, const struct quoit_standby *s)
+{
+    g->targets[g->n++] = (struct quoit_standby_target){
+        .bucket = s->bucket, .prefix = s->prefix, .generation = s->generation};
+}
+
+/* True if all are confirmed. */
+static bool take_generations(struct role_group *g, const struct quoit_standbys *all)
+{
+    size_t n_confirmed = 0;
+
+    for (struct quoit_standby_target *t = g->targets; t < g->targets + g->n; t++) {
+        for (size_t i = 0; i < all->n; i++) {
+            const struct quoit_standby *s = all->list[i];
+
+            if (s->bucket == t->bucket && slice_equal(slice_of(s->prefix.data, s->prefix.len),
+                                                      slice_of(t->prefix.data, t->prefix.len))) {
+                t->generation = s->generation;
+                n_confirmed += s->is_confirmed;
+            }
+        }
+    }
+    return n_confirmed == g->n;
+}
+
+int role_group_set(struct role_group *g, enum quoit_standby_state state, uint64_t mirror,
+                   uint64_t until_ms, struct quoit_result *ret)
+{
+    struct quoit_standby_request set = {.size = sizeof(set),
+                                        .order = QUOIT_STANDBY_SET,
+                                        .state = state,
+                                        .targets = g->targets,
+                                        .n_targets = g->n,
+                                        .peer = g->peer,
+                                        .mirror = mirror};
+    struct quoit_standbys all = {.size = sizeof(all)};
+
+    while (quoit_standby(g->cli->q, &set, &all, NULL, ret) == 0 && !take_generations(g, &all) &&
+           until_ms) {
+        if (clock_ms() >= until_ms) {
+            ret->text = "too few nodes have confirmed the change in time";
+            return ret->code = -QUOIT_ERR_UNKNOWN_OUTCOME;
+        }
+        poll(NULL, 0, ROLES_POLL_MS);
+    }
+    return ret->code;
+}
+
+struct quoit_standby role_of(const struct mirror *m, const struct quoit_standbys *all,
+                             uint32_t bucket)
+{
+    const struct quoit_standby *s = mirror_standby(m, all, bucket);
+    struct quoit_standby role = {.bucket = bucket};
+
+    if (s)
+        role = *s;
+    role.prefix = (struct quoit_bytes){m->tenant.data, m->tenant.len};
+    return role;
+}
+
+int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_n)
+{
+    CLEANUP(cluster_view_deinit) struct cluster_view there = {0};
+    struct quoit_standby_request list = {.size = sizeof(list)};
+    struct quoit_standbys here = {.size = sizeof(here)};
+    struct quoit_result r;
+    int code = cluster_view_fetch(m, m->to.q, &there);
+
+    *ret_n = 0;
+    m->is_surveying = true;
+    if (code == CLI_OK)
+        code = mirror_read_source(m);
+    m->is_surveying = false;
+    m->source_epoch = 0;
+    if (code != CLI_OK || (code = mirror_check_target(m, &there)) != CLI_OK)
+        return code;
+    if (quoit_standby(m->cli->q, &list, &here, NULL, &r) < 0)
+        return mirror_judge(m, m->cli->q, "", &r);
+    for (const struct mirrored *b = m->buckets; b; b = b->next) {
+        struct role_pair *p = &ret[(*ret_n)++];
+        int i = cluster_view_find(&there, b->name);
+
+        *p = (struct role_pair){.bucket = b, .source = role_of(m, &here, b->source)};
+        if (i >= 0) {
+            p->target = role_of(m, &there.standbys, there.told.buckets[i].id);
+            p->target_request_id = there.told.states[i]->request_id;
+        }
+    }
+    return CLI_OK;
+}
+
+int roles_need_members(struct mirror *m, struct quoit *q)
+{
+    const struct quoit_member *absent;
+    struct quoit_result r;
+
+    if (quoit_status(q, false, NULL, &r) < 0 || !(absent = copy_absent_member(r.status)))
+        return mirror_judge(m, q, "", &r);
+    return report_exit(CLI_SAFETY,
+                       "mirror: refused: %s of the %s is down, and may hold writes that no other "
+                       "node has. Start it, or remove it: `quoit admin status` says how.",
+                       text_safe(absent->name).s, q == m->to.q ? "target" : "source");
+}

@@ -1,0 +1,383 @@
+#!/usr/bin/python3
+"""`mirror --switch`, `admin promote`, and the way back.
+
+    test_switchover.py QUOITD QUOIT FOLDER_OF_THE_PACKAGE [NAME...]       prints TAP
+"""
+
+import contextlib
+import json
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+import rig
+from client import frame
+from harness import START_S, check, equal, has, main, wait_until
+from json_reference import documented
+from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
+from python_clients import load
+from two_clusters import Mirror, records, run_mirror, two_clusters, wait_equal
+
+load(sys.argv[3])
+import quoit  # noqa: E402
+
+SET = 1
+NONE, FOLLOWING, DRAINING, DIVERGED, PROMOTED = range(5)
+UNKNOWN, INTERRUPTED = 6, 130
+SOURCE, TARGET = 0, 1
+
+
+def sets(side, state, has_mirror):
+    return lambda to, request: to == side and (
+        request.standby.order, request.standby.state, bool(request.standby.mirror)) == (
+            SET, state, has_mirror)
+
+
+CLAIM, STOP = sets(TARGET, FOLLOWING, True), sets(SOURCE, DRAINING, True)
+SEAL, COMMIT = sets(TARGET, FOLLOWING, False), sets(SOURCE, FOLLOWING, True)
+PROMOTE, TIDY = sets(TARGET, PROMOTED, False), sets(SOURCE, FOLLOWING, False)
+
+
+class Held:
+    """Runs `quoit mirror` through proxies, and holds the requests of one step back."""
+
+    def __init__(self, a, b, step, *args):
+        self.clusters, self.step, self.held, self.goes_on = (a, b), step, [], threading.Event()
+        self.listeners = [socket.create_server((c.host, 0)) for c in (a, b)]
+        source, target = ("%s:%d" % s.getsockname() for s in self.listeners)
+        self.command = subprocess.Popen(
+            [a.command, "--direct", "-e", source, "mirror", "--to", target, *args], env=rig.ENV,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.pb = a.pb
+        for side in SOURCE, TARGET:
+            threading.Thread(target=self.serve, args=[side], daemon=True).start()
+
+    def serve(self, side):
+        with contextlib.suppress(OSError):
+            while True:
+                client = self.listeners[side].accept()[0]
+                threading.Thread(target=self.relay, args=(side, client), daemon=True).start()
+
+    def relay(self, side, client):
+        c = self.clusters[side]
+        with contextlib.suppress(OSError), client, \
+                socket.create_connection((c.host, c.clients[0])) as node:
+            for end in client, node:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while header := (end := select.select([client, node], [], [])[0][0]).recv(
+                    4, socket.MSG_WAITALL):
+                body = end.recv(struct.unpack(">I", header)[0], socket.MSG_WAITALL)
+                if end is client and self.step(side, request := self.pb.Request.FromString(body)):
+                    self.held.append((c, request))
+                    self.goes_on.wait()
+                    if self.command.returncode is not None:
+                        return
+                (node if end is client else client).sendall(frame(body))
+
+    def __enter__(self):
+        wait_until("it comes to the step", lambda: self.held or self.command.poll() is not None)
+        check(self.held, self.held or self.command.communicate()[0])
+        return self
+
+    def __exit__(self, *_):
+        self.command.kill()
+        self.command.wait()
+        self.goes_on.set()
+        for listener in self.listeners:
+            listener.shutdown(socket.SHUT_RDWR)
+            listener.close()
+
+    def ends(self, code, goes_on=True):
+        if goes_on:
+            self.goes_on.set()
+        said = self.command.communicate(timeout=START_S)[0]
+        equal(self.command.returncode, code, f"it said {said!r}; exit code")
+        return said
+
+    def arrives_late(self):
+        c, request = self.held[0]
+        with c.client() as client:
+            client.send(request)
+            client.receive()
+
+
+def connect(c):
+    return quoit.connect(c.endpoints, timeout=rig.TIMEOUT_S)
+
+
+def writable(*clusters, bucket="default", key="probe"):
+    for c in clusters:
+        c.all_reach(max(map(c.epoch, c.running())))
+    codes = [c.quoit(0, "put", "-b", bucket, key, "1").returncode for c in clusters]
+    check(set(codes) <= {0, REFUSED}, f"exit codes {codes}")
+    return [code == 0 for code in codes]
+
+
+@contextlib.contextmanager
+def trying(c, work):
+    """Repeats work(db, n), also on a standby. Yields (n, result) of those that succeeded."""
+    def attempt(n):
+        with contextlib.suppress(quoit.Refused, quoit.OutcomeUnknown):
+            done.append((n, work(db, n)))
+        time.sleep(0.005)  # limits the load
+    done = []
+    with connect(c) as db, Repeating(attempt):
+        yield done
+
+
+def goes_on(*lists):
+    for done in lists:
+        n = len(done)
+        wait_until("writes succeed", lambda: len(done) > n)
+
+
+def put_at_one(name):
+    return lambda db, n: db.put(f"{name}{n}", "v", consistency="one")
+
+
+def has_all(c, name, done):
+    keys = set(c.run("ls --consistency all").split())
+    equal([n for n, _ in done if f"{name}{n}" not in keys], [], "lost writes")
+
+
+def transfer(db, n):
+    txn = db.bucket("bank").transaction()
+    txn.add("count", 1)
+    txn.add(f"account{n % 7}", -n)
+    txn.add(f"account{(n + 3) % 7}", n)
+    return txn.commit()[0]
+
+
+def token(c):
+    with connect(c) as db, db.bucket("bank").lock("lock", wait=START_S) as lease:
+        return lease.token
+
+
+def a_switchover_under_load_loses_nothing():
+    with two_clusters() as (a, b):
+        a.create("bank --kind strong")
+        with Mirror(a, b) as m:
+            m.says("Caught up")
+            with trying(a, transfer) as old, trying(b, transfer) as new, \
+                    trying(a, put_at_one("a")) as puts, trying(b, put_at_one("b")) as later:
+                goes_on(old, puts)
+                equal(new + later, [])
+                has(run_mirror(a, b, "--switch"), "Writes were stopped for")
+                goes_on(new, later)
+            equal(m.wait(), REFUSED, "the service's exit code")
+        has_all(b, "a", puts)
+        check(old[-1][1] < new[0][1], "no count was given twice")
+        equal(new[0][1], int(a.run("get -b bank count")) + 1)
+        with connect(b) as db:
+            equal(sum(db.bucket("bank").add(f"account{i}", 0) for i in range(7)), 0)
+        has(run_mirror(a, b, ok=REFUSED), "standby itself")
+        has(run_mirror(a, b, "--switch"), "already")
+        equal(writable(a, b), [False, True])
+
+
+def the_way_back_rewrites_nothing():
+    with two_clusters(1) as (a, b):
+        a.run("put kept 1")
+        version = a.told("get kept")["version"]
+        has(run_mirror(a, b, "--switch"), f"-e {b.endpoints} mirror --to {a.endpoints}")
+        b.run("put early 1")  # before the reverse mirror starts
+        has(a.run("admin promote --dry-run"), "Nothing is missing up to")
+        has(run_mirror(b, a, "--once"), "after 1 change")
+        run_mirror(b, a, "--switch")
+        equal((a.told("get kept")["version"], a.run("get early").strip()), (version, "1"))
+        equal(writable(a, b), [True, False])
+
+
+def a_rerun_finishes_after_a_kill_at_each_step():
+    with two_clusters() as (a, b):
+        a.create("bank --kind strong")
+        run_mirror(a, b, "--once")
+        for i, step in enumerate([CLAIM, STOP, SEAL, COMMIT, PROMOTE, TIDY]):
+            with trying(a, put_at_one(f"a{i}-")) as old, trying(b, put_at_one(f"b{i}-")) as new:
+                goes_on(old)
+                with Held(a, b, step, "--switch") as killed:
+                    pass
+                for bucket in "default", "bank":
+                    equal(writable(a, b, bucket=bucket), [step in (CLAIM, STOP), step is TIDY])
+                if step not in (CLAIM, STOP):
+                    run_mirror(a, b, ok=REFUSED)  # the service restarts
+                if step is not TIDY:
+                    run_mirror(b, a, ok=REFUSED)
+                run_mirror(a, b, "--switch")
+                killed.arrives_late()
+                goes_on(new)
+            equal(writable(a, b), [False, True])
+            has_all(b, f"a{i}-", old)
+            a, b = b, a
+
+
+def a_switchover_that_fails_resumes_the_source():
+    with two_clusters(1) as (a, b):
+        with Held(a, b, SEAL, "--switch") as held:
+            held.command.send_signal(signal.SIGINT)
+            has(held.ends(INTERRUPTED), "the source accepts writes again")
+        equal(writable(a, b), [True, False])
+        with Held(a, b, SEAL, "--switch", "--timeout", "5s") as held:
+            has(held.ends(REFUSED, goes_on=False), "the source accepts writes again")
+        equal(writable(a, b), [True, False])
+        with Held(a, b, STOP, "--switch") as held:
+            run_mirror(a, b, "--once")  # takes the target over
+            has(held.ends(REFUSED), "the source accepts writes again")
+        with Held(a, b, STOP, "--switch") as held:
+            a.create("late")
+            has(held.ends(REFUSED), "the source accepts writes again")
+        with Held(a, b, COMMIT, "--switch") as held:
+            has(a.run("admin promote --yes"), "loses nothing")
+            held.ends(REFUSED)
+        equal(writable(a, b), [True, False])
+
+
+def of_two_switchovers_one_wins():
+    with two_clusters(1) as (a, b):
+        with Held(a, b, PROMOTE, "--switch") as held:
+            run_mirror(b, a, "--switch")
+            held.ends(REFUSED)
+        equal(writable(a, b), [True, False])
+        with Held(a, b, SEAL, "--switch") as held:
+            has(run_mirror(a, b, "--switch"), "Resumed")
+            has(held.ends(REFUSED), "another command")
+        equal(writable(a, b), [False, True])
+
+
+def a_promotion_during_a_switchover_keeps_the_source_read_only():
+    with two_clusters(1) as (a, b):
+        with Held(a, b, STOP, "--switch") as held:
+            a.run("put last 1")
+            b.run("admin promote --yes")
+            held.ends(REFUSED)
+        has(run_mirror(a, b, "--switch", ok=REFUSED), "--overwrite")
+        run_mirror(b, a, ok=REFUSED)
+        equal(writable(a, b), [False, True])
+        has(run_mirror(b, a, "--once", "--overwrite", rig.scratch()), "1 differing record")
+
+
+def a_dead_node_matters_only_in_the_source():
+    with two_clusters() as (a, b):
+        a.run("put k 1")
+        run_mirror(a, b, "--once")
+        b.stop([2], signal.SIGKILL)
+        a.run("put k 2")
+        run_mirror(a, b, "--switch")
+        equal(b.run("get k").strip(), "2")
+        for i in 0, 1:
+            wait_until("it is down", lambda: "down" in [n["state"] for n in b.status(i)["nodes"]])
+        said = run_mirror(b, a, "--switch", ok=REFUSED)
+        has(said, "n2 of the source is down")
+        has(said, "writes were not stopped")
+        equal(writable(a, b), [False, True])
+
+
+def a_tenant_moves_while_others_write():
+    tenant = "-b", "users", "--prefix", "acme:"
+    with two_clusters() as (a, b), connect(a) as db:
+        for c in a, b:
+            c.create("users --by list")
+        a.run("put -b users acme bare")
+        with trying(a, lambda db, n: db.bucket("users").put(f"acme:{n}", "v")) as done, \
+                Repeating(lambda n: db.bucket("users").put("acme2:k", str(n))):
+            goes_on(done)
+            run_mirror(a, b, *tenant, "--switch")
+        moved = set(b.run("ls -b users").split())
+        check({"acme", *(f"acme:{n}" for n, _ in done)} <= moved, "a write is lost")
+        equal(moved, set(a.run("ls -b users").split()) - {"acme2:k"})
+        has(a.run("admin promote --yes", ok=NOT_FOUND), "--prefix acme")
+        equal(writable(a, b, bucket="users", key="acme:x"), [False, True])
+        equal(writable(a, b, bucket="users", key="other:x"), [True, True])
+        a.run("admin promote --yes " + " ".join(tenant))
+        equal(writable(a, bucket="users", key="acme:x"), [True])
+
+
+def after_a_promotion_the_old_source_is_exported_first():
+    folder = rig.scratch() / "lost"
+    with two_clusters(1) as (a, b):
+        a.run("put -", stdin="same\t1\nboth\t1\n")
+        with Mirror(a, b) as m:
+            m.says("Caught up")
+            b.run("admin promote", ok=USAGE)
+            has(b.run("admin promote --dry-run"), "last caught up at")
+            equal(writable(b), [False])
+            told = b.told("admin promote --yes")
+            equal(m.wait(), REFUSED, "the service's exit code")
+        row, = told["promoted"]
+        check(0 < row["complete_ms"] <= row["caught_up_ms"], row)
+        equal({*told, *(f"promoted[].{name}" for name in row)},
+              set(documented(Path(__file__).resolve().parents[3], "Promotion")))
+        has(b.run("admin promote --yes"), "already")
+        a.run("put both a --ttl 1h")
+        a.run("put only a --sort s")
+        b.run("put -", stdin="both\tb\nnew\tb\n")
+        before, lost = records(a, "default"), records(a, "default") - records(b, "default")
+        for pair in (a, b), (b, a):
+            has(run_mirror(*pair, ok=REFUSED), "--overwrite")
+        run_mirror(b, a, "--overwrite", ok=USAGE)
+        has(run_mirror(b, a, "--overwrite", folder / "no" / "such", ok=1), "cannot write")
+        a.run("put same 1")
+        for step in (lambda _, request: request.HasField("get")), SEAL:
+            with Held(b, a, step, "--overwrite", folder):
+                pass
+            run_mirror(b, a, ok=REFUSED)
+            equal((writable(a), records(a, "default")), ([False], before))
+        for _ in range(2):
+            run_mirror(b, a, "--overwrite", folder, "--once")
+        wait_equal(a, b)
+        files = list(folder.glob("*.jsonl"))
+        equal([set(file.read_text().splitlines()) for file in files], [lost, lost])
+        b.create("rescued")
+        b.run(f"import -b rescued --jsonl {files[0]}")
+        equal(records(b, "rescued"), lost)
+
+
+def a_promotion_warns_of_an_unfinished_first_copy():
+    with two_clusters(1) as (a, b):
+        a.run("put unsent 1")
+        with Held(a, b, lambda _, request: b"unsent" in request.SerializeToString()) as held:
+            has(b.run("admin promote --dry-run"), "NEVER COMPLETED")
+            p = b.quoit(0, "admin", "promote", "--yes", "-o", "json")
+            has(p.stderr, "NEVER COMPLETED")
+            equal(json.loads(p.stdout)["promoted"][0]["caught_up_ms"], None)
+            held.ends(REFUSED)
+        b.run("get unsent", ok=NOT_FOUND)
+
+
+def fencing_tokens_grow_although_the_source_is_ahead():
+    with rig.Cluster(1, clocks={0: 10}) as a, rig.Cluster(1) as b:
+        a.create("bank --kind strong")
+        has(run_mirror(a, b, "--switch", ok=REFUSED), "--reset-fencing-tokens")
+        old = token(a)
+        run_mirror(a, b, "--once")
+        p = subprocess.run([b.command, "-e", b.endpoints, "admin", "promote", "-q", "--yes"],
+                           env=rig.ENV, capture_output=True, text=True, check=True)
+        has(p.stderr, "waiting until")
+        check(token(b) > old, "the token fell")
+    with rig.Cluster(1, clocks={0: 1.7}) as a, rig.Cluster(1) as b:
+        a.create("bank --kind strong")
+        with Held(a, b, STOP, "--switch") as held:
+            old = token(a)
+            held.ends(0)
+        check(token(b) > old, "the token fell")
+    with rig.Cluster(1, clocks={0: 3600}) as a, rig.Cluster(1) as b:
+        run_mirror(a, b, "--once")
+        has(b.run("admin promote --yes", ok=REFUSED), "--reset-fencing-tokens")
+        b.run("admin promote --dry-run --reset-fencing-tokens")
+        run_mirror(a, b, "--switch", "--reset-fencing-tokens")
+
+
+if __name__ == "__main__":
+    main([a_switchover_under_load_loses_nothing, the_way_back_rewrites_nothing,
+          a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
+          of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
+          a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
+          after_a_promotion_the_old_source_is_exported_first,
+          a_promotion_warns_of_an_unfinished_first_copy,
+          fencing_tokens_grow_although_the_source_is_ahead], sys.argv[4:])
