@@ -192,9 +192,65 @@ int records_pump(struct mirror *m, int wait_ms)
     return code;
 }
 
+struct reading {
+    struct mirrored *bucket;
+    struct copy_suspect *key;
+    bool is_done;
+};
+
+/* The key stays a suspect unless it was passed on. */
+static void on_read(struct quoit *q, const struct quoit_result *r, void *reading)
+{
+    struct reading *g = reading;
+    struct quoit_expiry expiry = {.size = sizeof(expiry)};
+    struct quoit_types types = {.size = sizeof(types)};
+    struct line_record record = {slice_of(g->key->bytes, g->key->key_len),
+                                 slice_of(g->key->bytes + g->key->key_len, g->key->sort_key_len),
+                                 slice_of(r->value, r->value_len)};
+
+    g->bucket->mirror->n_pending--;
+    if (r->code < 0 || quoit_expiry(q, &expiry) < 0 || quoit_types(q, &types) < 0)
+        return;
+    record.expires_ms = expiry.expires_ms;
+    record.type = (enum value_type)types.type;
+    g->is_done = key_sync_write(&g->bucket->sync, &record, r->code != 0) == CLI_OK;
+}
+
+/* Syncs the suspects of all buckets in one round trip, where key_sync takes one for each. Two reads
+ * of a key may end out of order, but if they differ, another event is still to come. */
+static int sync_at_once(struct mirror *m)
+{
+    struct reading readings[MIRROR_IN_FLIGHT];
+    size_t n = 0;
+    int code;
+
+    for (struct mirrored *b = m->buckets; b; b = b->next) {
+        for (size_t i = 0; i < b->sync.n_suspects && n < MIRROR_IN_FLIGHT; i++, n++) {
+            struct copy_suspect *key = &b->sync.suspects[i];
+            struct quoit_options options = {.timeout_ms = MIRROR_ROUND_MS,
+                                            .flags = QUOIT_ANY_TYPE,
+                                            .bucket = b->sync.source.bucket,
+                                            .sort_key = key->bytes + key->key_len,
+                                            .sort_key_len = key->sort_key_len};
+
+            readings[n] = (struct reading){b, key, false};
+            m->n_pending += quoit_get_async(m->cli->q, key->bytes, key->key_len, &options, on_read,
+                                            &readings[n]) == 0;
+        }
+    }
+    code = mirror_await(m, m->cli->q);
+    while (n-- > 0) {
+        struct key_sync *s = &readings[n].bucket->sync;
+
+        if (readings[n].is_done)
+            *readings[n].key = s->suspects[--s->n_suspects];
+    }
+    return code;
+}
+
 int records_flush(struct mirror *m)
 {
-    int code = CLI_OK;
+    int code = m->follows_replicas ? sync_at_once(m) : CLI_OK;
 
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next)
         code = key_sync_all(&b->sync);

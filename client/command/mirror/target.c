@@ -31,12 +31,14 @@ static bool follows_source(const struct mirror *m, const struct quoit_standby *s
 static int check_standby(const struct mirror *m, const struct quoit_standby *s, const char *name)
 {
     if (!follows_source(m, s))
-        return report_exit(CLI_SAFETY, "mirror: refused: %s in the target %s.", name,
-                           s->state == QUOIT_STANDBY_PROMOTED ? "was promoted; " OVERWRITE_HINT
-                           : s->state == QUOIT_STANDBY_FOLLOWING
-                               ? "is the standby of another cluster. If that was lost, run `quoit "
-                                 "admin promote` on the target"
-                               : "is in an unfinished --switch or --overwrite: run that again");
+        return report_exit(
+            CLI_SAFETY, "mirror: refused: %s in the target %s.", name,
+            s->state == QUOIT_STANDBY_PROMOTED
+                ? "was promoted. To keep it as the primary, mirror the other way with --overwrite"
+            : s->state == QUOIT_STANDBY_FOLLOWING
+                ? "is the standby of another cluster. If that was lost, run `quoit "
+                  "admin promote` on the target"
+                : "is in an unfinished --switch or --overwrite: run that again");
     if (m->has_claimed && s->peer && !is_this_process(m, s))
         return report_exit(CLI_SAFETY,
                            "mirror: another mirror has taken over %s, so this one ends.", name);

@@ -184,6 +184,7 @@ admin jobs
 admin history -> listed
 admin upgrade
 admin recover -> nothing to recover
+3 admin promote --yes -> no such standby
 admin heal -> fewer than three nodes
 10 admin compact -> n2 was not compacted
 admin heal off
@@ -214,6 +215,7 @@ REFUSED = {
                                 9 admin partitions open lost --all --yes -> n2 is down""",
     "admin remove": "9 admin remove n2 --yes -> replicas",
     "admin drain": "9 admin drain n1 add n3 tag n3 eu --yes -> n2 is down",
+    "mirror --switch": "9 mirror -b locks --switch --to {to} -> n2 of the source is down",
     "admin weight": "9 admin weight n0 2 --yes -> n2 is down",
     "admin upgrade": "9 admin upgrade 6 --yes -> n2 is not up",
 }
@@ -281,11 +283,12 @@ def everything_works_or_is_refused_as_listed():
         c.candidates(2)
         kill_a_node(c)
         failures = [f for bucket in KINDS for f in failures_of(c, DATA, bucket)]
-        for table in STRONG, *list(REFUSED.values())[:-2], PARTITIONS, DEFINITIONS, ACCESS, TOOLS:
+        for table in STRONG, *list(REFUSED.values())[:-3], PARTITIONS, DEFINITIONS, ACCESS, TOOLS:
             failures += failures_of(c, table)
         check(not failures, "\n".join(failures))
         with rig.cluster(1, programs=(QUOITD, QUOIT)) as standby:
             has(c.run(TO_ANOTHER_CLUSTER, "--to", standby.endpoints), "Caught up")
+            equal(failures_of(c, REFUSED["mirror --switch"].format(to=standby.endpoints)), [])
         with c.resp() as redis:
             equal([redis(*words) for words, _ in REDIS], [reply for _, reply in REDIS])
         with Gateway(c, certificate="root", token="t" * 32, endpoints=c.address(0)) as g:

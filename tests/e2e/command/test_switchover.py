@@ -181,6 +181,38 @@ def a_switchover_under_load_loses_nothing():
         equal(writable(a, b), [False, True])
 
 
+def the_drain_carries_every_kind_of_change():
+    with two_clusters(1, redis=True) as (a, b), a.resp() as redis:
+        a.wait_bucket()
+        a.run("put gone 1")
+        with Held(a, b, STOP, "--switch") as held:
+            a.run("del gone")
+            a.run("put timed 1 --sort s --ttl 1h")
+            a.run("put -", stdin="".join(f"k{i % 1100}\t{i}\n" for i in range(1500)))
+            equal([redis("HSET", "h", "f", "v"), redis("SADD", "s", "m")], [1, 1])
+            held.ends(0)
+        wait_equal(a, b)
+
+
+def draining_waits_for_every_member_and_keeps_the_fence_versions():
+    def is_confirmed(name, state):
+        told = client.call(standby={"order": SET, "state": state,
+                                    "targets": [{"bucket": ids[name]}]})
+        return all(s.is_confirmed for s in told.standbys if s.bucket == ids[name])
+    with rig.cluster(3) as c, c.client() as client:
+        c.create("other")
+        c.stop([2], signal.SIGKILL)
+        ids, versions = {b.name: b.id for b in client.call(bucket={}).buckets}, client.ring().fence
+        is_confirmed(b"default", DRAINING)
+        c.all_reach(max(map(c.epoch, c.running())))
+        equal(list(client.ring().fence), list(versions))
+        wait_until("a later fence is confirmed", lambda: is_confirmed(b"other", DIVERGED))
+        check(client.ring().fence != versions, "that one has new versions")
+        check(not is_confirmed(b"default", DRAINING), "a majority was enough")
+        c.start([2])
+        wait_until("all have confirmed", lambda: is_confirmed(b"default", DRAINING))
+
+
 def the_way_back_rewrites_nothing():
     with two_clusters(1) as (a, b):
         a.run("put kept 1")
@@ -375,6 +407,8 @@ def fencing_tokens_grow_although_the_source_is_ahead():
 
 if __name__ == "__main__":
     main([a_switchover_under_load_loses_nothing, the_way_back_rewrites_nothing,
+          the_drain_carries_every_kind_of_change,
+          draining_waits_for_every_member_and_keeps_the_fence_versions,
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
           of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
           a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
