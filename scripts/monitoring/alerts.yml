@@ -143,6 +143,22 @@ groups:
             Bucket {{ $labels.bucket }} was last backed up {{ $value | humanizeDuration }} ago
           description: >-
             Check the backup job. If it was stopped on purpose, run `quoit backup --unmonitor`.
+      - alert: QuoitMirrorBehind
+        expr: min by (job, bucket) (quoit_mirror_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Standby {{ $labels.bucket }} of {{ $labels.job }} is {{ $value | humanizeDuration }}
+            behind its source
+          description: Check that `quoit mirror` runs, and read its log.
+      - alert: QuoitSwitchoverStuck
+        expr: max by (job, state) (quoit_standbys{state=~"draining|promoting"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Buckets of {{ $labels.job }} are still {{ $labels.state }}, and accept no writes
+          description: Run `quoit admin status`. It shows the problem and the fix.
       - alert: QuoitQuotaForecast
         expr: >-
           min by (job, limit, bucket, first_part, user) (quoit_limit_full_in_seconds) <= 14 * 86400

@@ -111,6 +111,7 @@ core_lib = static_library('core', [
   'placement/standby_edit.c',
   'membership/pending_work.c',
   'ring/backup_times.c', 'membership/trouble_backup.c', 'membership/trouble_redis.c',
+  'membership/trouble_standby.c',
   'membership/trouble_pause.c', 'ring/indexes.c', 'placement/index_edit.c',
   'membership/trouble_index.c', 'report/index_state_summary.c', 'value/cluster_load.c',
   ],

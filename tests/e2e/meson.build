@@ -161,7 +161,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
       'hot_spots_page', 'partitioning_page', 'query_page', 'redis_page', 'security_page',
       'regions_page', 'time_series_page', 'transactions_page', 'tutorial_page', 'http_page',
-      'undo_page']
+      'undo_page', 'standby_page']
     page_tests += python_dep.found() ? ['python_pages', 'recipes_page'] : []
     foreach name : page_tests
       e2e_tests += {name: [1, [quoitd, quoit_exe, meson.project_source_root()]]}
@@ -186,6 +186,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'spread': [2, [quoitd, quoit_exe, python_folder, programs['library_spread']]],
         'types': [1, [quoitd, quoit_exe, python_folder, programs['library_types']]],
         'python_tenants': [1, [quoitd, quoit_exe, python_folder]],
+        'standby_status': [1, [quoitd, quoit_exe, python_folder]],
         'fences': [1, [quoitd, quoit_exe, python_folder]],
         'switchover': [3, [quoitd, quoit_exe, python_folder]],
         'python_testing': [1, [quoitd, quoit_exe]],
@@ -225,7 +226,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',
     'sql_statements 2', 'sql_statements 3', 'sql_statements 4', 'gateway_server 2',
     'early_warnings', 'gateway_outcomes 2', 'gateway_retries', 'distant_move', 'sql_engine 3',
-    'backup_follow', 'undo_page', 'recipes_page',
+    'backup_follow', 'undo_page', 'standby_status', 'standby_page', 'recipes_page',
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_scripts 2',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',

@@ -14,6 +14,7 @@
 #include "client/command/text/ttl.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
+#include "proto/json/standby_json.h"
 #include "proto/json/status_json.h"
 #include "proto/order_key.h"
 #include "proto/os/clocks.h"
@@ -140,7 +141,7 @@ static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
     quoit_activity(t->cli->q, &all, &t->activity, &cli_at_once, &r);
     if (n_own > 0)
         quoit_map(t->cli->q, n == 1 ? buckets->id : 0, true, &t->map, &cli_at_once, &r);
-    if (n_own < n && quoit_status(t->cli->q, true, &cli_at_once, &r) == 0)
+    if (quoit_status(t->cli->q, n_own < n, &cli_at_once, &r) == 0)
         t->status = r.status;
 }
 
@@ -237,8 +238,13 @@ static void print_buckets(const struct task *task, const struct quoit_bucket *bu
     table_print(&t);
     if (has_mark && fflush(stdout) == 0)
         fputs("* Its counts may include expired records, until they are purged.\n", stderr);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
+        struct text standbys = standbys_text(task->status, buckets[i].id, clock_wall_ms());
+
         note_switch(task, buckets[i].name, states[i]);
+        if (*standbys.s)
+            fprintf(stderr, "Read-only standby: %s.\n", standbys.s);
+    }
 }
 
 static json_t *listed_json(const struct task *t, const struct bucket_view *v)
@@ -251,6 +257,9 @@ static json_t *listed_json(const struct task *t, const struct bucket_view *v)
         field_known("disk_bytes", w.is_counted, w.disk_bytes),
         field_json("may_have_expired", mark),
         field_json("indexes", index_names_json(&t->indexes, v->bucket.id)),
+        field_json("standbys", t->status
+                                   ? standbys_json(t->status, v->bucket.id, clock_wall_ms(), true)
+                                   : json_null()),
         limit_field(limit_only(t->limits, v->bucket.id)),
     });
 }

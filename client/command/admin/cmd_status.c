@@ -18,6 +18,7 @@
 #include "client/command/text/shell_quote.h"
 #include "proto/base/number.h"
 #include "proto/json/region_json.h"
+#include "proto/json/standby_json.h"
 #include "proto/json/status_json.h"
 #include "proto/level.h"
 #include "proto/os/clocks.h"
@@ -77,7 +78,7 @@ static void print_verdict(const struct cli *cli, const struct quoit_status *s,
 static void print_cluster(const struct quoit_status *s)
 {
     const struct quoit_member *by = member_answering(s);
-    struct text voters = {""};
+    struct text voters = {""}, standbys = standbys_text(s, 0, clock_wall_ms());
     size_t n_away = 0;
 
     printf("\ncluster %.*s   epoch %" PRIu64 "   %u partitions x %u   seen by %s\n", ID_DIGITS,
@@ -102,6 +103,8 @@ static void print_cluster(const struct quoit_status *s)
                text_counted(s->n_own_partitions, "partition").s);
     if (s->auto_balance.by)
         printf("the cluster rebalances itself %s\n", balance_show_auto(&s->auto_balance).s);
+    if (*standbys.s)
+        screen_words("", 0, "read-only standby: %s", standbys.s);
     if (s->backup_ms)
         printf("last backup: %s ago\n",
                text_seconds(minus_u64(clock_wall_ms(), s->backup_ms) / 1000).s);
@@ -520,7 +523,9 @@ static int print_json(const struct cli *cli, const struct quoit_status *s,
 
     if (s->n_own_partitions > 0) /* if it fails, their buckets have no counts */
         quoit_map(cli->q, 0, true, &map, &options, NULL);
-    return cli_json_print(cli, status_json(s, &map, only, cli->opt.of[OPT_VNODES] != NULL));
+    return cli_json_print(
+        cli, fields_add(status_json(s, &map, only, cli->opt.of[OPT_VNODES] != NULL),
+                        field_json("standbys", standbys_json(s, 0, clock_wall_ms(), true))));
 }
 
 static int show(struct cli *cli, const struct quoit_status *s)

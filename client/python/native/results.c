@@ -1,6 +1,8 @@
 /* results: the library's results as tuples. */
 #include "client/python/native/native.h"
 
+#include "proto/standby_progress.h"
+
 #define WORD(words, i) ((size_t)(i) < sizeof(words) / sizeof((words)[0]) ? (words)[i] : "other")
 
 PyObject *native_text(const char *text)
@@ -83,6 +85,24 @@ static PyObject *round_trip_list(const struct quoit_status *s)
     return list;
 }
 
+static PyObject *standby_list(const struct quoit_status *s)
+{
+    PyObject *list = PyList_New(0);
+
+    for (size_t i = 0; i < s->n_standbys; i++) {
+        const struct quoit_standby *b = s->standbys[i];
+
+        for (size_t k = 0; list && STANDBY_PHASE(b) && k < s->n_buckets; k++)
+            if (s->buckets[k].bucket.id == b->bucket)
+                list = native_append(
+                    list, Py_BuildValue(
+                              "sy#sK", s->buckets[k].bucket.name, b->prefix.data,
+                              (Py_ssize_t)b->prefix.len, standby_phase_word(STANDBY_PHASE(b)),
+                              (unsigned long long)STANDBY_LAG_MS(b, (uint64_t)time(NULL) * 1000)));
+    }
+    return list;
+}
+
 static PyObject *status_tuple(const struct quoit_status *s)
 {
     static const char *const verdicts[] = {"other", "HEALTHY", "DEGRADED", "UNAVAILABLE"};
@@ -106,11 +126,12 @@ static PyObject *status_tuple(const struct quoit_status *s)
                                                   native_text(p->text), native_text(p->advice)));
     }
     return Py_BuildValue(
-        "ssIINNNKsNNK", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas, nodes,
+        "ssIINNNKsNNKN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas, nodes,
         problems, nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
         (unsigned long long)s->heal_after_ms, s->lead,
         nodes && problems ? region_loss_list(s) : NULL,
-        nodes && problems ? round_trip_list(s) : NULL, (unsigned long long)s->backup_ms);
+        nodes && problems ? round_trip_list(s) : NULL, (unsigned long long)s->backup_ms,
+        nodes && problems ? standby_list(s) : NULL);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

@@ -30,7 +30,7 @@ from ._limits import Limit, LimitUse
 from ._periods import period
 from ._query import QueryPlan, Row
 from ._results import (BucketInfo, Explanation, Healing, Item, Node, Partition, Policy, Problem,
-                       Record, RegionLoss, RowCounts, Status)
+                       Record, RegionLoss, RowCounts, StandbyInfo, Status)
 from ._trash import Trashed
 from ._trace import trace
 from ._txn import ticket_of
@@ -45,7 +45,8 @@ __all__ = [
     "Invalid", "Item", "Lease", "Limit", "LimitUse", "LockLost", "LockTimeout", "NoSuchBucket",
     "Node", "OutcomeUnknown", "Partition", "Policy", "Problem", "Put", "Query", "QueryPlan",
     "Ready", "Record", "Refused", "RegionLoss", "ResultsLost", "Row", "RowCounts", "Scan", "Set",
-    "SlowRequest", "Standby", "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction",
+    "SlowRequest", "Standby", "StandbyInfo",
+    "Status", "Switched", "Throttled", "TooOld", "Traffic", "Transaction",
     "Trashed", "Tx", "Unavailable", "Watch", "WrongType", "connect", "period", "ticket_of",
     "trace",
 ]

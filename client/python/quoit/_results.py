@@ -204,6 +204,20 @@ class RegionLoss:
 
 
 @dataclass(frozen=True)
+class StandbyInfo:
+    """A bucket, or its tenant `prefix`, that only `quoit mirror` may write.
+
+    state: "copying", "following", "detached", "draining", "diverged" or "promoting".
+    lag: None unless it is following. It also grows while the mirror is down.
+    """
+
+    bucket: str
+    prefix: bytes
+    state: str
+    lag: timedelta | None
+
+
+@dataclass(frozen=True)
 class Status:
     """The cluster as the answering node sees it.
 
@@ -229,6 +243,7 @@ class Status:
     region_losses: tuple[RegionLoss, ...] = ()
     round_trips: tuple[tuple[str, str, timedelta], ...] = ()
     last_backup: datetime | None = None
+    standbys: tuple[StandbyInfo, ...] = ()
 
 
 def version(hlc: int, actor: int) -> str:
@@ -288,12 +303,15 @@ def _node(told: tuple[str, str, str, str, str, str | None, Any]) -> Node:
 
 
 def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int, str, list[Any],
-                       list[Any], int]) -> Status:
+                       list[Any], int, list[Any]]) -> Status:
     return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
                   tuple(told[6]), told[7] * _MS or None, told[8] or None,
                   tuple(RegionLoss(*loss) for loss in told[9]),
                   tuple((a, b, timedelta(microseconds=us)) for a, b, us in told[10]),
-                  moment(told[11]) if told[11] else None)
+                  moment(told[11]) if told[11] else None,
+                  tuple(StandbyInfo(bucket, prefix or b"", state,
+                                    lag_ms * _MS if state == "following" else None)
+                        for bucket, prefix, state, lag_ms in told[12]))
 
 
 @dataclass(frozen=True)

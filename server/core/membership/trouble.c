@@ -127,6 +127,11 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
         r = trouble_of_fences(ring, arena, &out[n_told]);
         n_told += r > 0;
     }
+    for (enum standby_phase phase = STANDBY_PHASE_FOLLOWING;
+         phase < STANDBY_PHASE_COUNT && r >= 0 && ring && n_told < LIMIT_PROBLEMS_MAX; phase++) {
+        r = trouble_of_standbys(phase, ring, status->now_ms, arena, &out[n_told]);
+        n_told += r > 0;
+    }
     if (r >= 0 && n_told < LIMIT_PROBLEMS_MAX) {
         r = trouble_of_regions(ring, arena, &out[n_told]);
         n_told += r > 0;

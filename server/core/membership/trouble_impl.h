@@ -2,6 +2,7 @@
 #ifndef QUOIT_CORE_TROUBLE_IMPL_H
 #define QUOIT_CORE_TROUBLE_IMPL_H
 
+#include "proto/standby_progress.h"
 #include "server/core/membership/trouble.h"
 
 #define SECOND_MS 1000u
@@ -32,5 +33,8 @@ int trouble_of_plain_text(const struct wire_status_result *status, struct arena 
                           struct wire_problem *ret);
 int trouble_of_user_expiry(const struct wire_status_result *status, struct arena *arena,
                            struct wire_problem *ret);
+/* trouble_standby.c: the same for the standbys in one phase. now_ms: 0 if the clock is wrong. */
+int trouble_of_standbys(enum standby_phase phase, const struct wire_ring *ring, uint64_t now_ms,
+                        struct arena *arena, struct wire_problem *ret);
 
 #endif

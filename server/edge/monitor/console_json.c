@@ -3,8 +3,10 @@
 
 #include "proto/base/c_string.h"
 #include "proto/json/redact.h"
+#include "proto/json/standby_json.h"
 #include "proto/json/status_json.h"
 #include "proto/order_span_text.h"
+#include "proto/os/clocks.h"
 #include "proto/results/jobs.h"
 #include "proto/results/status.h"
 #include "proto/text/text.h"
@@ -49,7 +51,8 @@ static json_t *cluster_json(const struct quoit_status *s, const struct viewer *v
         fields_add(problem_screen(problem, &s->problems[i], viewer),
                    field_bool("note", status_is_note(&s->problems[i])));
     }
-    return all;
+    return fields_add(
+        all, field_json("standbys", standbys_json(s, 0, clock_wall_ms(), reads_all(viewer))));
 }
 
 static json_t *newest_job_json(const struct quoit_jobs *all, const struct pace *pace,

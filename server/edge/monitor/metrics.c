@@ -13,6 +13,7 @@
 #include "server/edge/monitor/metrics.h"
 #include "proto/json/status_json.h"
 #include "proto/os/clocks.h"
+#include "proto/standby_progress.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"
@@ -446,6 +447,34 @@ static void write_backups(struct prometheus *p, const struct wire_ring *ring, ui
     }
 }
 
+static void write_standbys(struct prometheus *p, const struct wire_ring *ring, uint64_t wall_ms)
+{
+    uint32_t n[STANDBY_PHASE_COUNT] = {0};
+
+    prom_head(p, METRIC_GAUGE, "quoit_mirror_lag_seconds",
+              "Highest lag in each standby bucket. It also grows without a mirror.");
+    for (size_t i = 0; ring && i < ring->n_buckets; i++) {
+        struct bucket b = wire_ring_bucket(ring, i);
+        uint64_t lag_ms = 0;
+        bool has_lag = false;
+
+        for (size_t k = 0; !b.trashed && k < ring->n_write_fences; k++) {
+            const struct wire_write_fence *f = &ring->write_fences[k];
+
+            n[STANDBY_PHASE(f)] += f->bucket == b.id;
+            if (f->bucket == b.id && standby_has_lag(STANDBY_PHASE(f), f->prefix.len > 0)) {
+                has_lag = true;
+                lag_ms = max_u64(lag_ms, STANDBY_LAG_MS(f, wall_ms));
+            }
+        }
+        if (has_lag)
+            prom_series(p, "{bucket=\"%s\"} %.3f", prom_escape(b.name).s, (double)lag_ms / 1000);
+    }
+    prom_head(p, METRIC_GAUGE, "quoit_standbys", "Standby buckets and tenants, by state.");
+    for (enum standby_phase phase = STANDBY_PHASE_FOLLOWING; phase < STANDBY_PHASE_COUNT; phase++)
+        prom_series(p, "{state=\"%s\"} %u", standby_phase_word(phase), n[phase]);
+}
+
 static void write_partitions(struct prometheus *p, const struct wire_ring *ring)
 {
     uint64_t n = 0, n_unsplit = 0;
@@ -586,6 +615,8 @@ int metrics_write(const struct http *h, bool shows_names, struct buf *out)
     write_partitions(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL);
     write_backups(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL,
                   loop_wall_ms(c->admin.loop));
+    write_standbys(&p, c->cluster.decided ? ring_wire(c->cluster.decided) : NULL,
+                   loop_wall_ms(c->admin.loop));
     write_capacity(&p, c);
     arena_init(&arena, STATUS_ARENA_BYTES);
     metrics_write_buckets(&p, c, &arena);

@@ -117,6 +117,10 @@ SCENES = {
     "QuoitClientsFar": lasts('quoit_hot_findings{kind="far"}', 60),
     "QuoitFullScans": ([scans(100, 150)], [scans(100, 250), scans(5, 5), scans(0, 0)]),
     "QuoitBackupOld": lasts("quoit_backup_age_seconds", 15, value=2 * DAY + 1, fine=2 * DAY),
+    "QuoitMirrorBehind": lasts("quoit_mirror_lag_seconds", 2, value=61, fine=60),
+    "QuoitSwitchoverStuck": tuple(
+        [{**scene, 'quoit_standbys{state="following"}': stays(1)} for scene in scenes]
+        for scenes in lasts('quoit_standbys{state="draining"}', 2)),
     "QuoitQuotaForecast": lasts("quoit_limit_full_in_seconds", 60, value=14 * DAY, fine=15 * DAY),
     "QuoitQuotaNearlyFull": tuple(
         [{**scene, "quoit_limit_quota_bytes": stays(100)} for scene in scenes]

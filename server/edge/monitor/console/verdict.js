@@ -46,11 +46,21 @@ function figures({ told: { status }, activity }) {
   ];
 }
 
+function standby(list = []) {
+  const lags = list.map((s) => s.lag_ms).filter((ms) => ms !== null);
+  const names = list.map((s) => `${s.bucket}${s.prefix === '' ? '' : ` ${s.prefix ?? 'in part'}`}`
+    + (s.state === 'following' ? '' : ` (${s.state})`));
+
+  return list.length > 0 && `Read-only standby: ${some(names)}.`
+    + (lags.length > 0 ? ` Highest lag: ${duration(Math.max(...lags))}.` : '');
+}
+
 function notices({ told, activity, lacking, lost }) {
   const unheard = activity?.nodes.filter((n) => !n.heard).map((n) => n.node) ?? [];
 
   return [
     told.viewer.note,
+    standby(told.status?.standbys),
     lacking && lost === null && `Only the status is up to date: ${lacking}`,
     unheard.length > 0 && `Rates, heat map and lists exclude ${some(unheard)}, which `
       + `${unheard.length > 1 ? 'have' : 'has'} not answered.`,
