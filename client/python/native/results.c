@@ -3,6 +3,8 @@
 
 #include "proto/standby_progress.h"
 
+#include <time.h>
+
 #define WORD(words, i) ((size_t)(i) < sizeof(words) / sizeof((words)[0]) ? (words)[i] : "other")
 
 PyObject *native_text(const char *text)
