@@ -302,16 +302,9 @@ int rebalancer_describe_healing(const struct rebalancer *r, uint64_t now_ms, uin
 {
     struct healing_member members[LIMIT_MEMBERS_MAX];
     struct healing_view view = {.members = members, .wall_ms = wall_ms};
-    int rc = 0;
 
     if (!r->ring)
         return 0;
     look_at_members(r, NULL, now_ms, wall_ms, members);
-    for (size_t i = 0; i < n && rc == 0; i++) {
-        int member = ring_member_of(r->ring, &list[i].member.id);
-
-        if (member >= 0)
-            rc = self_healing_describe(r->ring, &view, (uint32_t)member, arena, &list[i].healing);
-    }
-    return rc;
+    return self_healing_describe(r->ring, &view, arena, list, n);
 }

@@ -63,27 +63,12 @@ uint32_t healing_count_others(const struct wire_member *members, size_t n, uint3
     return n_others;
 }
 
-/* With fewer than three members in use there would be a single voter. */
-static bool has_few_nodes(const struct wire_ring *w, const struct healing_view *view,
-                          uint32_t member)
-{
-    bool has_spare = false;
-
-    for (uint32_t i = 0; i < w->n_members; i++)
-        has_spare |= healing_can_stand_in(w, view, i) && view->members[i].is_up;
-    return healing_count_others(w->members, w->n_members, member) + has_spare < VOTERS_THREE_FROM;
-}
-
-enum wire_heal_guard self_healing_guard(const struct ring *ring, const struct healing_view *view,
-                                        uint32_t member)
+static enum wire_heal_guard guard_of_cluster(const struct ring *ring,
+                                             const struct healing_view *view)
 {
     const struct wire_ring *w = ring_wire(ring);
     const struct wire_job *job = ring_job(ring);
 
-    if (parked_in_maintenance(&w->members[member], view->wall_ms))
-        return GUARD_MAINTENANCE;
-    if (has_few_nodes(w, view, member))
-        return GUARD_FEW_NODES;
     if (w->heal_after_ms == 0)
         return GUARD_OFF;
     if (lacks_voters(w, view->members))
@@ -93,4 +78,26 @@ enum wire_heal_guard self_healing_guard(const struct ring *ring, const struct he
     if (has_many_down(w, view->members))
         return GUARD_MANY_DOWN;
     return job && job->state != JOB_RUNNING ? GUARD_JOB_PAUSED : GUARD_NONE;
+}
+
+struct healing_survey healing_survey(const struct ring *ring, const struct healing_view *view)
+{
+    const struct wire_ring *w = ring_wire(ring);
+    struct healing_survey s = {.guard = guard_of_cluster(ring, view), .wall_ms = view->wall_ms};
+
+    for (uint32_t i = 0; i < w->n_members; i++) {
+        s.n_in_use += w->members[i].weight > 0;
+        s.has_spare |= healing_can_stand_in(w, view, i) && view->members[i].is_up;
+    }
+    return s;
+}
+
+enum wire_heal_guard healing_guard(const struct healing_survey *s, const struct wire_member *m)
+{
+    if (parked_in_maintenance(m, s->wall_ms))
+        return GUARD_MAINTENANCE;
+    /* With fewer than three members in use there would be a single voter. */
+    if (s->n_in_use - (m->weight > 0) + s->has_spare < VOTERS_THREE_FROM)
+        return GUARD_FEW_NODES;
+    return s->guard;
 }

@@ -88,16 +88,18 @@ static bool is_outage_ending(const struct healing_round *h, const struct wire_me
 
 static void judge_members(struct healing_round *h)
 {
+    struct healing_survey survey = healing_survey(h->ring, h->view);
+
     for (uint32_t i = 0; i < h->w->n_members; i++) {
         struct healing_case *c = &h->cases[i];
 
         c->is_gone = healing_is_gone(&h->w->members[i], &h->view->members[i]);
-        c->guard = c->is_gone ? self_healing_guard(h->ring, h->view, i) : GUARD_NONE;
+        c->guard = c->is_gone ? healing_guard(&survey, &h->w->members[i]) : GUARD_NONE;
         c->is_late = c->is_gone && c->guard == GUARD_NONE && is_outage_ending(h, &h->w->members[i]);
         c->is_gone &= !c->is_late;
         c->is_lost = c->is_gone && c->guard == GUARD_NONE;
         c->is_back = h->w->members[i].parked == PARKED_OUT && !c->is_gone &&
-                     self_healing_guard(h->ring, h->view, i) == GUARD_NONE;
+                     healing_guard(&survey, &h->w->members[i]) == GUARD_NONE;
     }
 }
 

@@ -65,18 +65,15 @@ int self_healing_round(const struct ring *ring, const struct healing_view *view,
 /* True for a step that has not begun, and that rounds judge. */
 bool self_healing_owns_step(const struct ring *ring, const struct wire_step *step);
 
-/* guards.c: the guard that holds all replicas of a member that is down, or GUARD_NONE. */
-enum wire_heal_guard self_healing_guard(const struct ring *ring, const struct healing_view *view,
-                                        uint32_t member);
-
 /* settings.c: carries out a request other than HEAL_LOOK that came at asked_ms, since 1970. Returns
  * 0 if the ring is as asked already, BUCKETS_TO_CHANGE if it has changed *ring with an array in the
  * arena, -ERR_LEVEL_LOW, -ERR_REFUSED with a sentence in `why`, or -ERR_NO_MEMORY. */
 int self_healing_set(struct wire_ring *ring, const struct wire_heal_request *request,
                      uint64_t asked_ms, struct arena *arena, char why[LIMIT_ERROR_TEXT_BYTES]);
 
-/* status_text.c: the member's state, with texts in the arena. 0 or -ERR_NO_MEMORY. */
-int self_healing_describe(const struct ring *ring, const struct healing_view *view, uint32_t member,
-                          struct arena *arena, struct wire_healing *ret);
+/* status_text.c: sets `healing` of each member in the list, whose `n_slots` must be set. The texts
+ * are in the arena. 0 or -ERR_NO_MEMORY. */
+int self_healing_describe(const struct ring *ring, const struct healing_view *view,
+                          struct arena *arena, struct wire_member_status *list, size_t n);
 
 #endif

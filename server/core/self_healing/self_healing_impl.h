@@ -59,7 +59,18 @@ uint64_t healing_room_bytes(const struct healing_view *view, uint32_t member);
 __attribute__((format(printf, 4, 5))) int healing_record(struct healing_round *h, struct slice name,
                                                          const char *what, const char *why, ...);
 
-/* guards.c: the members other than `member` that have a weight. */
+/* guards.c: what the guards need to know of the whole cluster. It is the same for all members. */
+struct healing_survey {
+    enum wire_heal_guard guard;
+    uint32_t n_in_use; /* members with a weight */
+    bool has_spare;    /* that is up */
+    uint64_t wall_ms;
+};
+
+struct healing_survey healing_survey(const struct ring *ring, const struct healing_view *view);
+/* The guard that holds all replicas of a member that is down, or GUARD_NONE. */
+enum wire_heal_guard healing_guard(const struct healing_survey *s, const struct wire_member *m);
+/* The members other than `member` that have a weight. */
 uint32_t healing_count_others(const struct wire_member *members, size_t n, uint32_t member);
 
 /* rebuild_plan.c: fills `bytes`, `steps` and the rest of `cases`, and puts spares to use. */

@@ -44,6 +44,7 @@ static const struct {
 };
 
 struct words {
+    uint32_t n_slots;
     char name[LIMIT_NAME_BYTES + 1], left[TROUBLE_DURATION_BYTES];
     char text[TROUBLE_TEXT_BYTES], advice[TROUBLE_TEXT_BYTES];
 };
@@ -70,18 +71,16 @@ static bool is_being_rebuilt(const struct ring *ring, uint32_t member)
 }
 
 static struct wire_healing judge_absent(const struct ring *ring, const struct healing_view *view,
-                                        uint32_t member)
+                                        uint32_t member, enum wire_heal_guard guard)
 {
     const struct wire_ring *w = ring_wire(ring);
     const struct wire_member *m = &w->members[member];
-    enum wire_heal_guard guard;
 
     if (parked_is_idle(w, member))
         return (struct wire_healing){.state = HEAL_STATE_OUT};
     if (!m->parked && m->weight == 0 && ring_job(ring) &&
         (is_being_rebuilt(ring, member) || parked_count_slots(w, member) == 0))
         return (struct wire_healing){0}; /* an operator is removing it */
-    guard = self_healing_guard(ring, view, member);
     if (guard == GUARD_NONE && !(m->parked && is_being_rebuilt(ring, member)))
         guard = m->guard;
     if (guard != GUARD_NONE)
@@ -94,7 +93,7 @@ static struct wire_healing judge_absent(const struct ring *ring, const struct he
 }
 
 static struct wire_healing judge(const struct ring *ring, const struct healing_view *view,
-                                 uint32_t member)
+                                 const struct healing_survey *survey, uint32_t member)
 {
     const struct wire_ring *w = ring_wire(ring);
     const struct wire_member *m = &w->members[member];
@@ -109,7 +108,7 @@ static struct wire_healing judge(const struct ring *ring, const struct healing_v
     if (m->parked == PARKED_SPARE)
         return (struct wire_healing){.state = HEAL_STATE_SPARE};
     if (!seen->is_up)
-        return judge_absent(ring, view, member);
+        return judge_absent(ring, view, member, healing_guard(survey, m));
     if (!m->parked)
         return (struct wire_healing){0};
     if (m->comeback == COMEBACK_NEVER || !w->heal_after_ms)
@@ -132,7 +131,7 @@ static void advise_on_guard(enum wire_heal_guard guard, struct words *t)
 static void describe_held(const struct wire_ring *w, uint32_t member, enum wire_heal_guard guard,
                           struct words *t)
 {
-    uint32_t p = w->members[member].guard_partition, n = parked_count_slots(w, member);
+    uint32_t p = w->members[member].guard_partition, n = t->n_slots;
     const struct wire_row *row = p < w->n_partitions ? wire_ring_row(w, p) : NULL;
 
     SAY(t, "%u %s of %s %s not rebuilt, because %s", n, n == 1 ? "replica" : "replicas", t->name,
@@ -207,12 +206,13 @@ static void describe(const struct wire_ring *w, uint32_t member, bool is_up,
     }
 }
 
-int self_healing_describe(const struct ring *ring, const struct healing_view *view, uint32_t member,
-                          struct arena *arena, struct wire_healing *ret)
+static int describe_member(const struct ring *ring, const struct healing_view *view,
+                           const struct healing_survey *survey, uint32_t member,
+                           struct arena *arena, struct wire_member_status *ret)
 {
-    struct wire_healing healing = judge(ring, view, member);
+    struct wire_healing healing = judge(ring, view, survey, member);
     const char *text = "", *advice = "";
-    struct words t = {0};
+    struct words t = {.n_slots = ret->n_slots};
 
     if (healing.state != HEAL_STATE_NONE) {
         chars_copy(t.name, sizeof(t.name), ring_wire(ring)->members[member].name);
@@ -225,6 +225,21 @@ int self_healing_describe(const struct ring *ring, const struct healing_view *vi
         return -ERR_NO_MEMORY;
     healing.text = slice_str(text);
     healing.advice = slice_str(advice);
-    *ret = healing;
+    ret->healing = healing;
     return 0;
+}
+
+int self_healing_describe(const struct ring *ring, const struct healing_view *view,
+                          struct arena *arena, struct wire_member_status *list, size_t n)
+{
+    struct healing_survey survey = healing_survey(ring, view);
+    int rc = 0;
+
+    for (size_t i = 0; i < n && rc == 0; i++) {
+        int member = ring_member_of(ring, &list[i].member.id);
+
+        if (member >= 0)
+            rc = describe_member(ring, view, &survey, (uint32_t)member, arena, &list[i]);
+    }
+    return rc;
 }

@@ -22,6 +22,7 @@
  */
 #include "server/edge/control/control.h"
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/store_indexes.h"
 #include "server/edge/control/admin/answers.h"
@@ -33,6 +34,7 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define CONTROL_REAP_MAX 16u
@@ -121,6 +123,20 @@ static void log_serving(struct node *n, const struct wire_ring *wire, bool first
               n->peer_text);
 }
 
+/* Assumes that the other members have as many workers as this node. Each link may exist in both
+ * directions: control's, and for each worker those that peers.c describes. */
+static void check_descriptors(struct node *n, size_t n_members)
+{
+    uint64_t n_links = 1 + n->n_workers * min_u64(n->n_workers, PEER_LINKS_MAX + 1);
+    uint64_t n_needed = 2 * n_links * (n_members - 1) + n->clients_max;
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < n_needed)
+        log_warn(&n->log, "the open file limit is too low for this many nodes and workers",
+                 "limit=%" PRIu64 " links=%" PRIu64 " clients=%u", (uint64_t)limit.rlim_cur,
+                 n_needed - n->clients_max, n->clients_max);
+}
+
 /* This node was a member, and a later ring does not name it. Other nodes hold its data now. */
 static void retire(struct control *c, const struct wire_ring *wire)
 {
@@ -202,6 +218,8 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
         !(c->cluster.decided && ring_wire(c->cluster.decided)->access.len > 0))
         log_warn(&n->log, "the cluster has users, but this node has no TLS and requires no login",
                  "advice=%s", LOG_STR("start it with --tls DIR"));
+    if (!c->cluster.decided || wire->n_members > ring_wire(c->cluster.decided)->n_members)
+        check_descriptors(n, wire->n_members);
     if (!first)
         bucket_log_changes(&n->log, ring_wire(c->cluster.decided), wire);
     ring_unref(c->cluster.ring);

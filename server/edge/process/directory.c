@@ -2,7 +2,7 @@
  *
  * The core refers to nodes by small numbers (server/core/ring/ring.h), which are assigned here. A
  * number is never released: only the members of rings seen by this process and some candidates
- * (caller.c) get one. The linear search runs once per link and per ring, never per message.
+ * (caller.c) get one.
  *
  * Boot numbers catch an old copy of a data directory: a process with a lower boot than its node has
  * shown before is refused. A copy of the newest state starts with the same boot as the original;
@@ -14,8 +14,21 @@
  */
 #include "server/edge/process/directory.h"
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 
 #include <stdio.h>
+
+/* The entry that holds the id, or else the free one where it belongs. */
+static uint16_t *find_entry(struct directory *d, const struct wire_id *id)
+{
+    uint64_t halves[2], at;
+
+    memcpy(halves, id->b, sizeof(halves));
+    at = mix_u64(mix_u64(halves[0]) + halves[1]) % DIRECTORY_ENTRIES;
+    while (d->by_id[at] && !wire_id_equal(&d->nodes[d->by_id[at] - 1].id, id))
+        at = (at + 1) % DIRECTORY_ENTRIES;
+    return &d->by_id[at];
+}
 
 void directory_init(struct directory *d, const struct wire_id *own_id, uint64_t own_boot,
                     uint64_t own_start)
@@ -24,6 +37,8 @@ void directory_init(struct directory *d, const struct wire_id *own_id, uint64_t 
     d->n = 1;
     disk_rollback_init(&d->rollback, (struct slice){0}, own_boot, own_start, own_boot);
     d->nodes[0] = (struct directory_node){.id = *own_id, .boot = own_boot, .start = own_start};
+    memset(d->by_id, 0, sizeof(d->by_id));
+    *find_entry(d, own_id) = 1;
 }
 
 void directory_deinit(struct directory *d)
@@ -31,12 +46,11 @@ void directory_deinit(struct directory *d)
     pthread_mutex_destroy(&d->lock);
 }
 
-static uint32_t find(const struct directory *d, const struct wire_id *id)
+static uint32_t find(struct directory *d, const struct wire_id *id)
 {
-    for (uint32_t i = 0; i < d->n; i++)
-        if (wire_id_equal(&d->nodes[i].id, id))
-            return i;
-    return DIRECTORY_NONE;
+    uint32_t entry = *find_entry(d, id);
+
+    return entry ? entry - 1 : DIRECTORY_NONE;
 }
 
 uint32_t directory_find(struct directory *d, const struct wire_id *id)
@@ -62,6 +76,7 @@ uint32_t directory_intern(struct directory *d, const struct wire_id *id)
     if (node == DIRECTORY_NONE && d->n < DIRECTORY_NODES_MAX) {
         node = d->n++;
         d->nodes[node] = (struct directory_node){.id = *id};
+        *find_entry(d, id) = (uint16_t)d->n;
     }
     pthread_mutex_unlock(&d->lock);
     return node;

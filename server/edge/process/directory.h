@@ -11,6 +11,8 @@
  * core has the same limit. */
 #define DIRECTORY_NODES_MAX LIMIT_NODES_MAX
 #define DIRECTORY_NONE UINT32_MAX
+/* Entries of the hash table of ids, which is thus at most half full. */
+#define DIRECTORY_ENTRIES (2 * DIRECTORY_NODES_MAX)
 
 /* The versions that a node supports, from its own hello. Reports by other nodes are ignored. */
 struct directory_speech {
@@ -29,7 +31,8 @@ struct directory {
         struct address address; /* the peer address that it announced; host "": unknown */
         struct directory_speech speech;
     } nodes[DIRECTORY_NODES_MAX];
-    struct disk_rollback rollback; /* changed by control alone */
+    uint16_t by_id[DIRECTORY_ENTRIES]; /* 1 + a handle, or 0; with linear probing */
+    struct disk_rollback rollback;     /* changed by control alone */
 };
 
 /* This node gets handle 0. */

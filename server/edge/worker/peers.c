@@ -14,6 +14,7 @@
  */
 #include "server/edge/worker/peers.h"
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "server/core/membership/join_rules.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/loop/loop_resolve.h"
@@ -124,21 +125,24 @@ static bool is_wanted(const struct peer *peer, uint32_t worker)
     return worker < n && (worker + n - own_number(peer)) % n < PEER_LINKS_MAX;
 }
 
-/* Sets the timer to the earliest slot that waits. */
-static void arm(struct peers *p)
+static bool is_waiting(const struct peer *peer, uint32_t worker)
 {
-    uint64_t first_ms = UINT64_MAX;
+    return peer->slots[worker].phase == DIAL_WAITING && is_wanted(peer, worker);
+}
 
-    if (p->wl->closing)
-        return;
-    for (uint32_t node = 0; node < DIRECTORY_NODES_MAX; node++) {
-        struct peer *peer = p->by_node[node];
-        for (uint32_t i = 0; peer && i < peer->n_workers; i++)
-            if (is_wanted(peer, i) && peer->slots[i].phase == DIAL_WAITING &&
-                peer->slots[i].backoff.retry_ms < first_ms)
-                first_ms = peer->slots[i].backoff.retry_ms;
+/* Brings the timer forward to the peer's earliest slot that waits, but not before not_before_ms. */
+static void arm(const struct peer *peer, uint64_t not_before_ms)
+{
+    struct peers *p = peer->peers;
+
+    for (uint32_t i = 0; i < peer->n_workers && !p->wl->closing; i++) {
+        uint64_t due_ms = max_u64(peer->slots[i].backoff.retry_ms, not_before_ms);
+
+        if (due_ms < p->due_ms && is_waiting(peer, i)) {
+            p->due_ms = due_ms;
+            loop_set_timer(&p->timer, on_dial_timer, due_ms);
+        }
     }
-    loop_set_timer(&p->timer, on_dial_timer, first_ms);
 }
 
 /* ---- dialling ------------------------------------------------------------------------------ */
@@ -165,7 +169,7 @@ static void on_looked_up(void *ctx, uint32_t node, uint32_t worker, const struct
         dial(slot, to);
     else
         wait_again(slot);
-    arm(p);
+    arm(peer, 0);
 }
 
 /* After a start, until control has asked the node's witnesses (disk_rollback.h, L5). It nudges
@@ -196,18 +200,24 @@ static void slot_dial(struct peer_slot *slot)
         wait_again(slot);
 }
 
+/* The timer walks all peers. So that it does not run for every single retry while many nodes are
+ * down, retries that are close together share a run. */
+static void dial_peer(struct peer *peer)
+{
+    uint64_t now_ms = loop_now_ms(&peer->peers->wl->loop);
+
+    for (uint32_t i = 0; i < peer->n_workers; i++)
+        if (peer->slots[i].backoff.retry_ms <= now_ms && is_waiting(peer, i))
+            slot_dial(&peer->slots[i]);
+    arm(peer, now_ms + PEER_BACKOFF_MIN_MS);
+}
+
 static void dial_due(struct peers *p)
 {
-    uint64_t now_ms = loop_now_ms(&p->wl->loop);
-
-    for (uint32_t node = 0; node < DIRECTORY_NODES_MAX; node++) {
-        struct peer *peer = p->by_node[node];
-        for (uint32_t i = 0; peer && i < peer->n_workers; i++)
-            if (is_wanted(peer, i) && peer->slots[i].phase == DIAL_WAITING &&
-                peer->slots[i].backoff.retry_ms <= now_ms)
-                slot_dial(&peer->slots[i]);
-    }
-    arm(p);
+    p->due_ms = UINT64_MAX;
+    for (uint32_t node = 0; node < DIRECTORY_NODES_MAX; node++)
+        if (p->by_node[node])
+            dial_peer(p->by_node[node]);
 }
 
 void peers_nudge(struct peers *p, uint32_t node)
@@ -221,7 +231,7 @@ void peers_nudge(struct peers *p, uint32_t node)
             peer->slots[i].backoff.ms = 0;
         }
     if (peer)
-        arm(p);
+        arm(peer, 0);
 }
 
 /* ---- what links report --------------------------------------------------------------------- */
@@ -283,7 +293,7 @@ static void slot_refused(struct peer_slot *slot, int error, const char *why)
     if (!err_retryable(error))
         slot->backoff.ms = PEER_BACKOFF_MAX_MS;
     slot_down(slot, why);
-    arm(peer->peers);
+    arm(peer, 0);
 }
 
 void peers_lost(struct peer_slot *slot, int error, const char *why)
@@ -298,7 +308,7 @@ void peers_lost(struct peer_slot *slot, int error, const char *why)
         return;
     }
     slot_down(slot, why);
-    arm(p);
+    arm(slot->peer, 0);
 }
 
 /* With TLS the node that answers must prove the name that the ring has for its id. */
@@ -349,7 +359,7 @@ void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg)
     set_workers(peer, msg->u.hello.n_workers);
     if (news && peer->n_up > 0) /* set_workers may have dropped this very link */
         tell_up(peer);
-    dial_due(peer->peers); /* the links to its other workers */
+    dial_peer(peer); /* the links to its other workers */
 }
 
 struct link *peers_pick(struct peers *p, uint32_t node, uint32_t worker)
@@ -442,6 +452,7 @@ void peers_set_ring(struct peers *p, const struct ring *ring)
 void peers_init(struct peers *p, struct worker_loop *wl)
 {
     p->wl = wl;
+    p->due_ms = UINT64_MAX;
     uv_timer_init(&wl->loop.uv, &p->timer);
     p->timer.data = p;
     link_guard_start(&p->guard, &wl->loop, wl->node);

@@ -55,6 +55,7 @@ struct peers {
     struct worker_loop *wl;
     struct wire_id cluster_id;
     uv_timer_t timer;
+    uint64_t due_ms; /* of the timer; UINT64_MAX: it is not set */
     struct link_guard guard;
     struct peer *by_node[DIRECTORY_NODES_MAX];
     bool there[DIRECTORY_NODES_MAX]; /* the cluster considers the node up */

@@ -248,8 +248,8 @@ static void assert_status(const char *part, int n_faults)
         list[i].member = w->members[i];
         list[i].n_slots = n_slots(i);
         list[i].state = states[i].state = seen[i].is_up ? MEMBER_ALIVE : MEMBER_DOWN;
-        assert_int_equal(self_healing_describe(ring, &view, i, &arena, &list[i].healing), 0);
     }
+    assert_int_equal(self_healing_describe(ring, &view, &arena, list, w->n_members), 0);
     verdict_of(ring, states, &v);
     s.n_replicas = v.n_replicas;
     n = trouble_list(&s, w, !ring_job(ring), &arena, problems);

@@ -496,6 +496,55 @@ static void a_ring_that_could_not_be_written_is_asked_for_again(void **state)
     close(s.listener);
 }
 
+/* Empties the queue of a link. True if it had that load in a message that is no probe. */
+static bool take_announcement(struct cluster *c, struct control_peer *p,
+                              const struct wire_load *load)
+{
+    struct slice rest = buf_slice(&p->waiting), body;
+    struct wire_peer msg;
+    bool is_found = false;
+    size_t used, want;
+
+    while (rest.len > 0 && frame_next(rest, &body, &used, &want) == 1) {
+        arena_reset(&c->loop->arena, WIRE_ARENA_BUDGET(body.len));
+        assert_int_equal(wire_peer_unpack(body, &c->loop->arena, &msg), 0);
+        is_found |= msg.u.gossip->kind == GOSSIP_RUMOURS && msg.u.gossip->n_rumours == 0 &&
+                    msg.u.gossip->load.number > 0 && msg.u.gossip->load.flags == load->flags;
+        rest = slice_of(rest.data + used, rest.len - used);
+    }
+    p->waiting.len = 0;
+    return is_found;
+}
+
+static void members_hear_at_once_of_new_flags_but_not_of_new_figures(void **state)
+{
+    static const struct {
+        uint32_t flags;
+        bool is_sent;
+    } steps[] = {{0, false}, {LOAD_NO_SPACE, true}, {LOAD_NO_SPACE, false}, {0, true}};
+    static struct directory directory;
+    struct rig *r = rig_new();
+    struct cluster *c = &r->control.cluster;
+    struct control_peer *p;
+
+    r->node.directory = &directory;
+    form(r, "");
+    assert_int_equal(membership_driver_set_ring(&c->membership, c), 0);
+    p = c->links.peers[1];
+    p->state = MEMBER_ALIVE;
+    p->looking_up = true;
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        struct wire_load load = {.flags = steps[i].flags, .n_keys = i};
+
+        membership_driver_set_load(&c->membership, &load);
+        assert_int_equal(take_announcement(c, p, &load), steps[i].is_sent);
+    }
+    membership_driver_close(&c->membership);
+    control_links_close(&c->links);
+    rig_free(r);
+    directory_deinit(&directory);
+}
+
 /* So many have come and gone that there is no number left for it. */
 static void a_member_without_a_number_has_said_nothing(void **state)
 {
@@ -509,6 +558,11 @@ static void a_member_without_a_number_has_said_nothing(void **state)
     for (uint32_t n = 1; n <= DIRECTORY_NODES_MAX; n++) {
         memcpy(id.b + 1, &n, sizeof(n));
         assert_int_equal(directory_intern(&directory, &id),
+                         n < DIRECTORY_NODES_MAX ? n : DIRECTORY_NONE);
+    }
+    for (uint32_t n = 0; n <= DIRECTORY_NODES_MAX; n++) {
+        memcpy(id.b + 1, &n, sizeof(n));
+        assert_int_equal(directory_find(&directory, &id),
                          n < DIRECTORY_NODES_MAX ? n : DIRECTORY_NONE);
     }
     assert_false(levels_is_foreign(&r->control.cluster, DIRECTORY_NONE, software));
@@ -653,6 +707,7 @@ int main(void)
         cmocka_unit_test(who_may_not_post_is_told_what_is_allowed),
         cmocka_unit_test(a_caller_that_says_nothing_makes_room),
         cmocka_unit_test(a_ring_that_could_not_be_written_is_asked_for_again),
+        cmocka_unit_test(members_hear_at_once_of_new_flags_but_not_of_new_figures),
         cmocka_unit_test(a_member_without_a_number_has_said_nothing),
         cmocka_unit_test(a_plan_waits_for_a_node_that_is_not_there_yet),
         cmocka_unit_test(questions_about_activity_are_answered_one_in_each_wake_up),

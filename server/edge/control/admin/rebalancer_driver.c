@@ -123,7 +123,7 @@ static void step(struct rebalancer_driver *j, struct rebalancer_event *event)
 {
     event->now_ms = loop_now_ms(j->cluster->loop);
     event->wall_ms = loop_wall_ms(j->cluster->loop);
-    event->rtt_ms = farthest_ms(j);
+    event->rtt_ms = j->farthest_ms;
     j->stepping = true;
     rebalancer_step(j->core, event, &j->effects);
     carry_out(j);
@@ -349,6 +349,7 @@ void rebalancer_driver_look(struct rebalancer_driver *j)
     for (uint32_t node = 0; node < LIMIT_NODES_MAX; node++)
         if (!is_member[node])
             j->seen[node] = SEEN_NOT;
+    j->farthest_ms = farthest_ms(j);
 }
 
 /* ---- rings --------------------------------------------------------------------------------- */

@@ -22,6 +22,7 @@ struct rebalancer_driver {
     struct rebalancer_effects effects;
     uv_timer_t timer;
     uint8_t seen[LIMIT_NODES_MAX]; /* by handle: what the core was told; enum seen */
+    uint32_t farthest_ms;          /* round trip to a member that is up, at the last look */
     bool stepping;                 /* its effects are being carried out */
     bool has_outcome;              /* a change of the ring ended during the step */
     enum register_outcome outcome;

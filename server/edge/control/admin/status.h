@@ -9,8 +9,9 @@ struct admin;
 struct cluster;
 struct letter;
 
-/* Most memory that one status takes, for its members and the texts of its problems. */
-#define STATUS_ARENA_BYTES (1u << 20)
+/* Most memory that one status takes, for its problems, and for each member its figures and what
+ * self-healing says about it. */
+#define STATUS_ARENA_BYTES ((1u << 20) + LIMIT_MEMBERS_MAX * 4096u)
 
 /* Fills *ret from the ring and the members' states and loads. Its arrays and texts live in the
  * arena; names and addresses are valid until the loop goes on. Control thread. 0, -ERR_NOT_READY

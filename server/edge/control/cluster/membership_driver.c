@@ -339,11 +339,27 @@ int membership_driver_set_ring(struct membership_driver *d, struct cluster *c)
     return 0;
 }
 
+/* A load otherwise travels only with probes, which take minutes to reach all of a large cluster.
+ * As a rumour it would compete with suspicions, and cost more: every node repeats those. */
+static void announce_flags(struct membership_driver *d)
+{
+    struct wire_gossip gossip = {.kind = GOSSIP_RUMOURS};
+    struct wire_peer msg = {.type = PEER_GOSSIP, .u.gossip = &gossip};
+    struct membership_view own;
+
+    if (!membership_driver_view(d, 0, &own) || own.load.flags == d->announced_flags)
+        return;
+    d->announced_flags = own.load.flags;
+    gossip.load = own.load;
+    control_links_broadcast(&d->cluster->links, &msg);
+}
+
 void membership_driver_set_load(struct membership_driver *d, const struct wire_load *load)
 {
     struct membership_event event = {.type = MEMBERSHIP_LOAD, .u.load = *load};
 
     feed(d, &event);
+    announce_flags(d);
 }
 
 void membership_driver_is_back(struct membership_driver *d)

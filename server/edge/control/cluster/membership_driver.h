@@ -30,14 +30,15 @@ struct membership_driver {
     const struct wire_ring *received; /* another node's ring */
     bool ring_lost;                   /* the store did not accept that ring */
 
-    bool patch_failed; /* the last patch gave no ring: ask for a whole one */
-    bool clock_off;    /* our wall clock differs from the others'; this has been logged */
+    uint32_t announced_flags; /* of this node's load */
+    bool patch_failed;        /* the last patch gave no ring: ask for a whole one */
+    bool clock_off;           /* our wall clock differs from the others'; this has been logged */
     bool stopped;
 };
 
 /* Call with the first ring and with each newer one. 0 or -ERR_NO_MEMORY. */
 int membership_driver_set_ring(struct membership_driver *d, struct cluster *c);
-/* Sets this node's load, which goes out with the next messages. */
+/* Sets this node's load, which goes out with the next messages; at once if its flags change. */
 void membership_driver_set_load(struct membership_driver *d, const struct wire_load *load);
 /* This node was a member in an earlier run, and may have missed writes. */
 void membership_driver_is_back(struct membership_driver *d);

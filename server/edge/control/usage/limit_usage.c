@@ -33,6 +33,7 @@ void limit_usage_tick(struct usage_tracker *u)
     const struct limiters *g = u->node->limiters.limiters;
     uint64_t ms = loop_now_ms(u->loop) - u->limit_usage.told_ms;
     struct wire_peer msg = {.type = PEER_USES};
+    const struct blob *last = u->limit_usage.told[0];
     struct wire_use *list;
 
     if (ms < LIMIT_USAGE_TELL_MS)
@@ -48,8 +49,13 @@ void limit_usage_tick(struct usage_tracker *u)
         if (use.rate || use.byte_rate || use.n_over_rate || use.n_over_quota)
             list[msg.u.uses.n_uses++] = use;
     }
-    limit_usage_take(u, 0, &msg.u.uses);
-    control_links_broadcast(&u->cluster->links, &msg);
+    if (!last ||
+        !slice_equal(blob_slice(last), slice_of(list, msg.u.uses.n_uses * sizeof(*list))) ||
+        quotas_may_repeat(u->cluster, u->limit_usage.sent_ms)) {
+        u->limit_usage.sent_ms = u->limit_usage.told_ms;
+        limit_usage_take(u, 0, &msg.u.uses);
+        control_links_broadcast(&u->cluster->links, &msg);
+    }
     free(list);
 }
 

@@ -1,8 +1,9 @@
 /* limit_usage: how much of each rate limit and quota is in use across the cluster. This is only for
  * display; rate_driver.h and quotas.h feed the enforcement. Control thread.
  *
- * While the ring has limits, each node broadcasts its own rates and rejections every two seconds.
- * So any node can answer a listing of limits, the status and the web console from memory.
+ * While the ring has limits, each node broadcasts its own rates and rejections every two seconds,
+ * or in a large cluster less often while they do not change. So any node can answer a listing of
+ * limits, the status and the web console from memory.
  */
 #ifndef QUOIT_EDGE_LIMIT_USAGE_H
 #define QUOIT_EDGE_LIMIT_USAGE_H
@@ -17,7 +18,7 @@ struct usage_tracker;
 /* All zero at first. */
 struct limit_usage {
     struct blob *told[LIMIT_NODES_MAX]; /* by handle: struct wire_use each, ascending; or NULL */
-    uint64_t told_ms;
+    uint64_t told_ms, sent_ms;          /* of the last measurement, and of the last broadcast */
 };
 
 /* Call every second. */

@@ -86,6 +86,12 @@ static bool set_limiters(struct usage_tracker *u, uint64_t now_ms)
 
 /* ---- other nodes --------------------------------------------------------------------------- */
 
+bool quotas_may_repeat(const struct cluster *c, uint64_t told_ms)
+{
+    return loop_now_ms(c->loop) - told_ms >=
+           min_u64(ring_wire(c->ring)->n_members * QUOTAS_REPEAT_MS, QUOTAS_TELL_ALL_MS);
+}
+
 static void tell(struct usage_tracker *u, bool hurries)
 {
     struct quotas *q = &u->quotas;
@@ -132,6 +138,7 @@ static void begin_census(struct usage_tracker *u, uint64_t now_ms)
     q->counted = quota_map_ref(q->ledger.map);
     q->begun_ms = now_ms;
     q->work_ms = 0;
+    q->is_awaited = q->is_hurried;
     q->is_hurried = false;
     for (uint32_t i = 0; i < u->node->n_workers; i++) {
         struct letter *letter = letter_new(LETTER_CENSUS, u->loop->index);
@@ -149,6 +156,7 @@ void quotas_counted(struct usage_tracker *u, const struct letter *letter)
 {
     struct quotas *q = &u->quotas;
     struct blob *list = letter->u.census.figures;
+    bool hurries;
 
     q->n_awaited--;
     q->work_ms = max_u64(q->work_ms, letter->u.census.work_ns / 1000000);
@@ -166,7 +174,9 @@ void quotas_counted(struct usage_tracker *u, const struct letter *letter)
         return;
     q->ledger.begun_ms[0] = q->begun_ms;
     q->has_news = true;
-    tell(u, set_limiters(u, q->ended_ms));
+    hurries = set_limiters(u, q->ended_ms);
+    if (hurries || q->is_awaited || q->figures.len > 0 || quotas_may_repeat(u->cluster, q->told_ms))
+        tell(u, hurries);
 }
 
 static bool has_rested(const struct quotas *q, uint64_t now_ms)

@@ -23,6 +23,9 @@ struct usage_tracker;
 #define QUOTAS_REST_MAX_MS 20000u
 /* All figures are sent this often, because a message may be lost or come before its ring. */
 #define QUOTAS_TELL_ALL_MS 10000u
+/* A broadcast without news waits this long for each member, up to QUOTAS_TELL_ALL_MS. So an idle
+ * node sends ten a second in clusters of up to 100 nodes. */
+#define QUOTAS_REPEAT_MS 100u
 
 /* All zero at first. */
 struct quotas {
@@ -34,6 +37,7 @@ struct quotas {
     uint64_t told_ms, tell_all_ms;
     uint32_t n_up;   /* members, at the last look */
     bool is_hurried; /* some node has asked for it since the last census began */
+    bool is_awaited; /* the census under way was asked for */
     bool has_news;   /* for the ledger to add up */
     bool has_timer;
     uv_timer_t timer;
@@ -46,6 +50,8 @@ void quotas_counted(struct usage_tracker *u, const struct letter *letter);
 void quotas_recv(struct usage_tracker *u, uint32_t node, const struct wire_census *told);
 /* True if that member of c->ring is up and reached, so that its figures count. */
 bool quotas_hears(const struct cluster *c, uint32_t member);
+/* True if a broadcast that was last sent at told_ms is due again, although it has no news. */
+bool quotas_may_repeat(const struct cluster *c, uint64_t told_ms);
 /* A static sentence about what the use of a limit of c->ring leaves out, or NULL. */
 const char *quotas_why(const struct usage_tracker *u, const struct wire_limit *limit);
 /* After the workers have ended. */
