@@ -5,8 +5,10 @@
  * CPU time of one thread in milliseconds, the least of the rounds (3), with slots moved and the
  * lower bound in the same line; at the end the most memory that the process ever had. "any" is the
  * worst of some changes at once: a third of the weights, a new zone, and nodes that come and go.
+ * "plan" is the whole plan for draining one node, once, with the size of the packed ring.
  */
 #include "server/core/placement/claim.h"
+#include "server/core/placement/plan.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -23,7 +25,7 @@ struct cluster {
     struct shape shape;
     struct wire_member members[LIMIT_MEMBERS_MAX];
     uint32_t n_members;
-    char zones[LIMIT_MEMBERS_MAX][16];
+    char zones[LIMIT_MEMBERS_MAX][16], names[LIMIT_MEMBERS_MAX][16];
     uint32_t *table, n_slots;
 };
 
@@ -48,6 +50,9 @@ static void add(struct cluster *c, uint32_t zone)
     memcpy(c->members[i].id.b, &id, sizeof(id));
     snprintf(c->zones[i], sizeof(c->zones[i]), "z%u", zone);
     c->members[i].zone = slice_str(c->zones[i]);
+    snprintf(c->names[i], sizeof(c->names[i]), "n%u", i);
+    c->members[i].name = slice_str(c->names[i]);
+    c->members[i].client_address = c->members[i].peer_address = slice_str("10.20.30.40:7400");
 }
 
 /* Claims; the new table becomes that of the cluster. */
@@ -80,6 +85,41 @@ static void claim_once(struct cluster *c, const char *what)
     arena_deinit(&arena);
 }
 
+static void plan_drain(const struct cluster *c)
+{
+    struct ring_form_input form = {.members = c->members,
+                                   .n_members = c->n_members,
+                                   .replicas = c->shape.replicas,
+                                   .n_partitions = c->shape.n_partitions,
+                                   .cluster_id = {{1}}};
+    struct plan_change drain = {.kind = PLAN_CHANGE_DRAIN, .id = c->members[3].id};
+    struct plan_state states[LIMIT_MEMBERS_MAX] = {0};
+    struct plan_input in = {
+        .changes = &drain, .n_changes = 1, .states = states, .n_states = c->n_members};
+    struct buf packed = {0};
+    struct wire_ring wire;
+    struct arena arena;
+    struct ring *ring;
+    struct plan plan;
+    double before;
+
+    for (uint32_t i = 0; i < c->n_members; i++)
+        states[i] = (struct plan_state){.id = c->members[i].id, .up = true};
+    arena_init(&arena, 64u << 20);
+    if (ring_form(&form, &arena, &wire) < 0 || wire_ring_pack(&wire, &packed) < 0 ||
+        ring_new(&wire, NULL, NULL, &ring) < 0)
+        abort();
+    in.ring = ring;
+    before = now_ms();
+    if (plan_make(&in, &arena, &plan) < 0 || plan.n_refusals > 0 || plan.n_steps == 0)
+        abort();
+    printf("  %-10s %8.2f ms   moved %6zu   ring %zu bytes\n", "plan", now_ms() - before,
+           (size_t)plan.n_steps, packed.len);
+    ring_unref(ring);
+    buf_deinit(&packed);
+    arena_deinit(&arena);
+}
+
 static void any_change(struct cluster *c)
 {
     for (uint32_t i = 0; i < c->n_members; i += 3)
@@ -103,6 +143,7 @@ static void run(struct shape shape)
            shape.n_nodes, shape.n_zones, shape.weights ? ", weights 1 1 2 4" : "");
     for (uint32_t i = 0; i < shape.n_nodes; i++)
         add(c, i % shape.n_zones);
+    plan_drain(c);
     claim_once(c, "fresh");
     claim_once(c, "no change");
     add(c, c->n_members % shape.n_zones);
@@ -129,7 +170,8 @@ int main(int argc, char **argv)
         {1024, 3, 10, 1, false},      {1024, 3, 10, 3, false},   {4096, 3, 100, 3, false},
         {16384, 3, 50, 3, false},     {16384, 3, 50, 2, false},  {16384, 3, 1000, 1, false},
         {16384, 3, 1000, 5, false},   {16384, 3, 1000, 5, true}, {16384, 5, 1000, 7, true},
-        {16384, 3, 1000, 1000, true}, {16384, 7, 1000, 3, true},
+        {16384, 3, 1000, 1000, true}, {16384, 7, 1000, 3, true}, {1024, 3, 100, 3, false},
+        {1024, 3, 300, 3, false},     {1024, 3, 1000, 3, false},
     };
     struct rusage usage;
 

@@ -8,5 +8,13 @@ if nghttp2_dep.found()
   benches += {'etcd_bench': nghttp2_dep}
 endif
 foreach name, deps : benches
-  test_targets += executable(name, name + '.c', dependencies: deps, kwargs: for_tests)
+  exe = executable(name, name + '.c', dependencies: deps, kwargs: for_tests)
+  test_targets += exe
+  # The exception: it aborts if a placement or a plan for 1,000 nodes fails.
+  if name == 'claim_bench'
+    link = custom_target(input: exe, kwargs: as_link)
+    test_targets += link
+    test('plans for 1000 nodes', env_exe, args: [link[0], '1'], suite: ['model', 'long'],
+      timeout: 1200)
+  endif
 endforeach

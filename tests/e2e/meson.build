@@ -156,6 +156,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   if get_option('b_sanitize') == 'none'
     e2e_tests += {
       'levels': [2, [quoitd, quoitd_next[0], quoit_exe, meson.project_source_root()]],
+      'large_ring': [2, [quoitd, quoit_exe, ring_tamper[0]]],
       'containers': [2, [quoitd, quoit_exe, meson.project_source_root()]],
     }
     page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
@@ -232,7 +233,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'backup_remote 2', 'backup_remote 3', 'redis_databases 2',
     'gateway_rights 1', 'restore_keys',
-    'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
+    'large_ring', 'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
@@ -294,6 +295,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),
            '--tamper', store_tamper[0]],
     depends: [quoitd, quoit_exe])
+  if get_option('b_sanitize') == 'none'
+    test('thirty nodes', e2e_python, suite: ['e2e', 'long'], timeout: 1200, is_parallel: false,
+      args: ['-B', files('../bench/scale.py'), meson.project_build_root(), '--nodes', '3,30',
+             '--workers', '2', '--keys', '2000', '--idle', '1'],
+      depends: [quoitd, quoit_exe])
+  endif
   # Not with a sanitizer either. A suite of its own, since it builds each release first; a part that
   # finds no build makes it, or waits for it.
   if get_option('b_sanitize') == 'none'

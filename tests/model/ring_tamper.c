@@ -1,7 +1,7 @@
 /* ring_tamper: gives a stopped node a ring of a later epoch, for tests of whole nodes: as if it had
  * learnt of a decision that the others have not.
  *
- *     ring_tamper STORE EPOCH [LATER [ID NAME CLIENTS PEERS]]
+ *     ring_tamper STORE EPOCH [LATER [ID NAME CLIENTS PEERS]...]
  *
  * STORE is the directory with data.mdb in it. The ring is read and written by the store itself. In
  * the new one each partition's primary is its next READY slot, and the number of the next
@@ -77,26 +77,32 @@ static void read_ring(struct store *s, struct arena *arena, struct wire_ring *re
     buf_deinit(&bytes);
 }
 
-static void add_member(struct wire_ring *ring, struct arena *arena, char **words)
+static struct wire_member parse_member(char **words)
 {
-    struct wire_member *members = arena_alloc(arena, (ring->n_members + 1) * sizeof(*members));
-    struct wire_member *m = &members[ring->n_members];
+    struct wire_member m = {.name = slice_str(words[1]),
+                            .client_address = slice_str(words[2]),
+                            .peer_address = slice_str(words[3]),
+                            .weight = 1};
     unsigned int byte;
+
+    for (size_t i = 0; i < WIRE_ID_BYTES; i++) {
+        if (sscanf(words[0] + 2 * i, "%2x", &byte) != 1)
+            fail("that is no id");
+        m.id.b[i] = (uint8_t)byte;
+    }
+    return m;
+}
+
+static void add_members(struct wire_ring *ring, struct arena *arena, char **words, size_t n)
+{
+    struct wire_member *members = arena_alloc(arena, (ring->n_members + n) * sizeof(*members));
 
     if (!members)
         fail("out of memory");
     memcpy(members, ring->members, ring->n_members * sizeof(*members));
-    *m = (struct wire_member){.name = slice_str(words[1]),
-                              .client_address = slice_str(words[2]),
-                              .peer_address = slice_str(words[3]),
-                              .weight = 1};
-    for (size_t i = 0; i < WIRE_ID_BYTES; i++) {
-        if (sscanf(words[0] + 2 * i, "%2x", &byte) != 1)
-            fail("that is no id");
-        m->id.b[i] = (uint8_t)byte;
-    }
+    for (size_t i = 0; i < n; i++)
+        members[ring->n_members++] = parse_member(words + 4 * i);
     ring->members = members;
-    ring->n_members++;
 }
 
 int main(int argc, char **argv)
@@ -107,8 +113,8 @@ int main(int argc, char **argv)
     struct store *s;
     sem_t wake;
 
-    if (argc != 3 && argc != 4 && argc != 8) {
-        fprintf(stderr, "usage: ring_tamper STORE EPOCH [LATER [ID NAME CLIENTS PEERS]]\n");
+    if (argc != 3 && argc % 4 != 0) {
+        fprintf(stderr, "usage: ring_tamper STORE EPOCH [LATER [ID NAME CLIENTS PEERS]...]\n");
         return 2;
     }
     sem_init(&wake, 0, 0);
@@ -125,8 +131,8 @@ int main(int argc, char **argv)
     next_primaries(&ring, primary);
     ring.primary = primary;
     ring.next_incarnation += argc > 3 ? strtoull(argv[3], NULL, 10) : 0;
-    if (argc == 8)
-        add_member(&ring, &arena, &argv[4]);
+    if (argc > 4)
+        add_members(&ring, &arena, &argv[4], (size_t)argc / 4 - 1);
     write_ring(s, &wake, &ring);
     s->ops->close(s);
     arena_deinit(&arena);

@@ -5,6 +5,7 @@
  *   gossip --nodes 100 --minutes 60 [--seed N]   false deaths only, for so long
  *   gossip --nodes 100 --rings 15 [--seed N]     that many new rings only
  *   gossip --nodes 100 --partitions 10000        their cost when nothing changes (quiet.h)
+ *   gossip --large --nodes 1000 [--seed N]       one of each event, and the loss of a third
  *   gossip --check [--seed N]                    small clusters, against the goals; exit 1
  *   gossip --regions [--seed N]                  distances and slow nodes (gossip_regions.c)
  *
@@ -665,6 +666,64 @@ static int measure_quiet(uint32_t n, uint32_t n_partitions, uint64_t seed)
     return !is_quiet;
 }
 
+static bool all_see_a_third_down(const struct world *w, uint32_t unused)
+{
+    for (uint32_t i = 0; i < w->n; i += 3)
+        if (!all_see_it_down(w, i))
+            return false;
+    return true;
+}
+
+/* Until the rumours have ended, and little but probes is sent. */
+static void await_quiet(struct world *w)
+{
+    for (uint32_t s = 0; s < GIVE_UP_MS / 1000; s++) {
+        w->n_messages = 0;
+        run(w, 1000, NULL, 0);
+        if (w->n_messages < 11ull * w->n)
+            return;
+    }
+}
+
+/* One event of each kind, against the goals for the largest cluster. */
+static int check_large(uint32_t n, uint64_t seed)
+{
+    struct world *w = world_new(n, seed, NULL);
+    uint64_t death_ms, join_ms, third_ms;
+    struct buf packed = {0};
+    struct line l = {0};
+    double ring_bytes;
+    bool is_good;
+
+    if (wire_ring_pack(&w->wire, &packed) < 0)
+        abort();
+    await_quiet(w);
+    measure_cost(w, &l.messages, &l.bytes);
+    end_node(w, 1, false);
+    death_ms = run(w, GIVE_UP_MS, all_see_it_down, 1);
+    restart(w, 1);
+    join_ms = run(w, GIVE_UP_MS, all_see_it_alive, 1);
+    await_quiet(w);
+    w->n_bytes = 0;
+    measure_rings(w, 1, &l.ring, &l.told);
+    ring_bytes = (double)w->n_bytes / n;
+    for (uint32_t i = 0; i < n; i += 3)
+        end_node(w, i, false);
+    third_ms = run(w, GIVE_UP_MS, all_see_a_third_down, 0);
+    is_good = l.messages < 11 && death_ms <= 4000 && join_ms <= 2000 && l.ring.ms[0] <= 2000 &&
+              l.told < 1.5 && third_ms < GIVE_UP_MS && w->n_false == 0;
+    printf(
+        "%u nodes: each sends %.1f messages and %.0f bytes a second; all know of a death in "
+        "%.2f s, of a start in %.2f s, of the loss of a third in %.1f s; all serve a ring of %zu "
+        "bytes in %.2f s, for %.0f bytes each; %llu false deaths\n%s",
+        n, l.messages, l.bytes, (double)death_ms / 1e3, (double)join_ms / 1e3,
+        (double)third_ms / 1e3, packed.len, (double)l.ring.ms[0] / 1e3, ring_bytes,
+        (unsigned long long)w->n_false, is_good ? "" : "FAILED: a goal is missed\n");
+    buf_deinit(&packed);
+    world_free(w);
+    return !is_good;
+}
+
 /* The goals, where they can be had in seconds. */
 static int check(uint64_t seed)
 {
@@ -715,10 +774,12 @@ int main(int argc, char **argv)
     if (nodes < 2 || nodes > NODES_MAX - 1 || rings > ROUNDS || partitions > PARTITIONS_MAX) {
         fprintf(stderr,
                 "usage: gossip --nodes 2..%u [--minutes M | --rings 1..%u | --partitions 1..%u] "
-                "[--seed N] | --check | --regions\n",
+                "[--seed N] | --large --nodes N | --check | --regions\n",
                 NODES_MAX - 1, ROUNDS, PARTITIONS_MAX);
         return 2;
     }
+    if (strcmp(argv[1], "--large") == 0)
+        return check_large(nodes, seed);
     if (partitions)
         return measure_quiet(nodes, partitions, seed);
     if (rings) {

@@ -130,6 +130,8 @@ foreach seed : sim_plain ? ['3', '4', '5'] : []
 endforeach
 test('sim gossip', env_exe, args: [gossip_link[0], '--check'], suite: ['sim', 'long'],
   kwargs: sim_test)
+test('sim gossip large', env_exe, suite: ['sim', 'long'], kwargs: sim_test,
+  args: [gossip_link[0], '--large', '--nodes', sim_plain ? '1000' : '100'])
 foreach seed : ['1', '2', '3']
   test('sim gossip regions ' + seed, env_exe, args: [gossip_link[0], '--regions', '--seed', seed],
     suite: seed == '1' ? 'sim' : ['sim', 'long'], kwargs: sim_test)
