@@ -179,7 +179,7 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=Path, default=Path("build"))
     parser.add_argument("--only", choices=cases)
-    parser.add_argument("--at", choices=SITES, default="standby")
+    parser.add_argument("--at", choices=SITES, default="source")
     parser.add_argument("--nodes", type=int, default=3, help="of each cluster")
     parser.add_argument("--rate", type=int, default=5000)
     parser.add_argument("--seconds", type=int, default=30)
