@@ -166,7 +166,7 @@ void mirrored_free(struct mirrored *b);
 int mirror_check_target(struct mirror *m, const struct cluster_view *v);
 /* Makes the target follow this run, and gives it what mirror_read_source has found. */
 int mirror_align_target(struct mirror *m);
-/* Ends a mirror that was replaced, or whose target was promoted, even if it has nothing to write. */
+/* Ends a mirror that was replaced, or whose target was promoted, even while it is idle. */
 int mirror_check_claim(struct mirror *m);
 /* Sends the orders that bring `there` closer to `wanted`; mirror_await must follow. */
 int align_bucket(struct mirrored *b);

@@ -158,16 +158,15 @@ int mirror_check_target(struct mirror *m, const struct cluster_view *v)
     return code;
 }
 
-static int check_empty(struct mirror *m, const struct cluster_view *v, size_t i)
+static int check_empty(struct mirror *m, const struct cluster_view *v, size_t i, const char *hint)
 {
     bool has_records = false;
     int code = records_exist(m, v->told.states[i]->request_id, QUOIT_QUORUM, &has_records);
 
     if (has_records)
-        return report_exit(
-            CLI_SAFETY,
-            "mirror: refused: %s in the target has records of its own; " OVERWRITE_HINT ".",
-            v->told.buckets[i].name);
+        return report_exit(CLI_SAFETY,
+                           "mirror: refused: %s in the target has records of its own; %s.",
+                           v->told.buckets[i].name, hint);
     return code;
 }
 
@@ -202,7 +201,8 @@ static int claim(struct mirror *m, struct cluster_view *v)
 
         if (!is_in_scope(m, v, i))
             continue;
-        code = s ? check_standby(m, s, v->told.buckets[i].name) : check_empty(m, v, i);
+        code =
+            s ? check_standby(m, s, v->told.buckets[i].name) : check_empty(m, v, i, OVERWRITE_HINT);
         targets[set.n_targets++] =
             (struct quoit_standby_target){.bucket = v->told.buckets[i].id,
                                           .prefix = {m->tenant.data, m->tenant.len},
@@ -223,6 +223,13 @@ static int claim(struct mirror *m, struct cluster_view *v)
         code = clock_ms() < last_ms ? mirror_check(m)
                                     : mirror_failed(m, m->to.q, "", -QUOIT_ERR_NO_QUORUM, "");
     }
+    /* A write may have come between the first check and the claim. */
+    for (size_t i = 0, k = 0; i < v->told.n_buckets && code == CLI_OK; i++)
+        if (k < set.n_targets && targets[k].bucket == v->told.buckets[i].id &&
+            !targets[k++].generation)
+            code = check_empty(
+                m, v, i,
+                "`quoit admin promote` there keeps them, and another mirror would erase them");
     return code;
 }
 

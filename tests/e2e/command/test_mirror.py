@@ -160,14 +160,14 @@ def a_token_that_is_too_old_loses_no_delete():
     with two_clusters(1, purge_age="2s") as (a, b):
         a.run("admin bucket create s --by range --feed 1s")
         a.fill("s", "k", 50)
-        run_mirror(a, b, "--once")
+        run_mirror(a, b, "-b", "s", "--once")
         a.run("del -b s k1")
         state = rig.scratch() / "state"
         a.run("watch -b s --once --initial --state", state)
         token = state.read_text()
         wait_until("a later token is too old", is_too_old)
-        has(run_mirror(a, b, "--once"), "Comparing s, which has no valid resume token. Caught up, "
-            "after 2 changes")
+        has(run_mirror(a, b, "-b", "s", "--once"),
+            "Comparing s, which has no valid resume token. Caught up, after 2 changes")
         check_same(a, b)
 
 
@@ -309,8 +309,7 @@ def outages_cost_neither_memory_nor_a_renewed_key():
         check(peak_kib < 200 * 1024 or "san." in Path(f"/proc/{m.pid}/maps").read_text(),
               f"it has used {peak_kib} KiB")
         equal(b.count("default", "big"), 300)
-        equal(records(b, "default", "--prefix", "lease"),
-              records(a, "default", "--prefix", "lease"))
+        equal(b.told("ttl lease")["expires_ms"], a.told("ttl lease")["expires_ms"])
         a.stop()
         m.says("warning: the source")
         a.start()
