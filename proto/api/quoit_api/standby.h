@@ -6,7 +6,8 @@
 /* ---- standbys ------------------------------------------------------------------------------- */
 
 /* A standby is a bucket, or one tenant's keys, that can be read, but that only its mirror may write
- * or drop. Others get -QUOIT_ERR_STANDBY. Until a change is confirmed, nobody may write.
+ * or drop. Other writes get -QUOIT_ERR_STANDBY, and other drops -QUOIT_ERR_REFUSED. Until a change
+ * is confirmed, nobody may write.
  *
  * An unacknowledged write of an earlier mirror may still appear. It never replaces a write made
  * after the confirmation, and a read at QUOIT_ALL after the confirmation does not miss it. */
