@@ -96,6 +96,15 @@ bool write_fence_next_partition(const struct wire_ring *ring, const struct wire_
     return false;
 }
 
+bool write_fence_has_report(const struct wire_ring *before, const struct wire_ring *after)
+{
+    for (size_t i = 0; i < before->n_write_fences && i < after->n_write_fences; i++)
+        if (before->write_fences[i].generation == after->write_fences[i].generation &&
+            before->write_fences[i].reported_ms != after->write_fences[i].reported_ms)
+            return true;
+    return false;
+}
+
 uint64_t write_fence_awaited(const struct wire_ring *ring)
 {
     for (size_t i = ring->n_write_fences; i-- > 0;)

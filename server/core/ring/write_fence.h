@@ -97,6 +97,8 @@ struct wire_write_fence *write_fence_standbys(const struct wire_ring *ring, stru
 /* Gives the fence's partitions one by one. *at is 0 at first. False: there are no more. */
 bool write_fence_next_partition(const struct wire_ring *ring, const struct wire_write_fence *fence,
                                 size_t *at, uint32_t *ret);
+/* True if a mirror has reported its lag between the two rings. */
+bool write_fence_has_report(const struct wire_ring *before, const struct wire_ring *after);
 
 /* The highest generation that is not confirmed, or 0. */
 uint64_t write_fence_awaited(const struct wire_ring *ring);

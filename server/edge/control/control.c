@@ -25,6 +25,7 @@
 #include "proto/base/number.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/store_indexes.h"
+#include "server/core/ring/write_fence.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/dispatch.h"
 #include "server/edge/control/schema_change_log.h"
@@ -112,10 +113,10 @@ static void publish(struct control *c, struct ring *ring)
     }
 }
 
-/* Of the many rings of a job, only the first and the last are logged at level info. */
-static void log_serving(struct node *n, const struct wire_ring *wire, bool first)
+/* Of the many rings of a job, only the first and the last are logged at level info. A mirror's reports are not. */
+static void log_serving(struct node *n, const struct wire_ring *wire, bool is_routine)
 {
-    log_write(&n->log, first || wire->n_steps == 0 ? LOG_INFO : LOG_DEBUG, "serving",
+    log_write(&n->log, is_routine ? LOG_DEBUG : LOG_INFO, "serving",
               "cluster=%s epoch=%" PRIu64 " node=%s nodes=%zu partitions=%u replicas=%u workers=%u "
               "clients=%s peers=%s",
               LOG_ID(&wire->cluster_id), wire->epoch, LOG_STR(n->disk.name), wire->n_members,
@@ -196,6 +197,8 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
 {
     struct ring *decided = NULL, *ring = NULL;
     bool first = !c->cluster.serving, named;
+    bool is_routine =
+        !first && (wire->n_steps || write_fence_has_report(ring_wire(c->cluster.decided), wire));
     struct node *n = c->node;
     int rc = make_rings(c, wire, &decided, &ring);
 
@@ -235,7 +238,7 @@ void control_set_ring(struct control *c, const struct wire_ring *wire)
     spread(c);
     quotas_set_ring(&c->usage);
     if (named)
-        log_serving(n, wire, first);
+        log_serving(n, wire, is_routine);
     else
         log_info(&n->log, "waiting to be added to the cluster",
                  "cluster=%s epoch=%" PRIu64 " node=%s id=%s nodes=%zu", LOG_ID(&wire->cluster_id),

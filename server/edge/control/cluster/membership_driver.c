@@ -10,6 +10,7 @@
 #include "server/edge/control/cluster/membership_driver.h"
 
 #include "proto/base/err.h"
+#include "server/core/ring/write_fence.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/levels.h"
 
@@ -31,9 +32,11 @@ static void send_gossip(struct membership_driver *d, uint32_t node,
 static void take_ring(struct membership_driver *d, uint32_t node)
 {
     struct cluster *c = d->cluster;
+    bool is_routine =
+        d->received->n_steps || write_fence_has_report(ring_wire(c->ring), d->received);
 
-    log_write(&c->node->log, d->received->n_steps ? LOG_DEBUG : LOG_INFO,
-              "a member has a newer ring", "node=%s epoch=%" PRIu64 " ours=%" PRIu64,
+    log_write(&c->node->log, is_routine ? LOG_DEBUG : LOG_INFO, "a member has a newer ring",
+              "node=%s epoch=%" PRIu64 " ours=%" PRIu64,
               LOG_STR(d->cluster->links.peers[node]->name), d->received->epoch,
               ring_epoch(c->ring));
     d->ring_lost = ring_keeper_take(&c->keeper, c, d->received) < 0;
