@@ -152,6 +152,9 @@ static int delete_records(const struct cli *cli, const struct selection *selecti
     progress_clear(&progress_line.progress);
     if (e.code == -QUOIT_ERR_DENIED && e.progress.n_records == 0)
         return report_denied(selection, "read or write these records; both are needed");
+    if (e.code == -QUOIT_ERR_STANDBY && e.progress.n_records == 0)
+        return report_exit(CLI_SAFETY, "%s: %s. Nothing was deleted.", selection->what,
+                           quoit_error_text(e.code));
     if (scan_summary_is_refusal(&e))
         return scan_summary_report(&e);
     printed = print_deleted(&e);

@@ -104,7 +104,8 @@ bool del_rules_failed(struct del_rules *s, uint64_t now_ms, uint32_t timeout_ms,
 
 int del_rules_outcome(const struct del_rules *s, int code)
 {
-    bool is_refusal = code == -ERR_LOGIN || code == -ERR_DENIED || code == -ERR_TLS;
+    bool is_refusal =
+        code == -ERR_LOGIN || code == -ERR_DENIED || code == -ERR_TLS || code == -ERR_STANDBY;
 
     return is_refusal && s->is_in_doubt ? -ERR_UNKNOWN_OUTCOME : code;
 }

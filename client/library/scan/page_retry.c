@@ -51,6 +51,7 @@ bool page_retry_is_final(int code)
     case ERR_UNSUPPORTED:
     case ERR_UNKNOWN_BUCKET:
     case ERR_ARCHIVED:
+    case ERR_STANDBY:
     case ERR_SWITCHED:
     case ERR_UNREACHABLE:
     case ERR_CLOSED:
