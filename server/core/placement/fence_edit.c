@@ -54,7 +54,8 @@ static const struct wire_write_fence *find_exact(const struct wire_ring *ring, s
                                                                                             : NULL;
 }
 
-const char *fence_edit_fault(const struct wire_ring *ring, struct cut cut)
+const char *fence_edit_make_room(struct wire_ring *ring, struct wire_write_fence *list,
+                                 struct cut cut)
 {
     const char *fault = write_fence_fault(ring, cut.bucket, span_of(cut), 0);
 
@@ -62,8 +63,12 @@ const char *fence_edit_fault(const struct wire_ring *ring, struct cut cut)
         return fault;
     if (cutover_involve(ring, cut.bucket))
         return CUTOVER_BUSY;
+    for (size_t i = 0; i < LIMIT_FENCES_MAX && ring->n_write_fences == LIMIT_FENCES_MAX; i++)
+        if (list[i].prefix.len && !write_fence_holds(&list[i]))
+            memmove(&list[i], &list[i + 1], (--ring->n_write_fences - i) * sizeof(*list));
     if (ring->n_write_fences == LIMIT_FENCES_MAX)
-        return "the cluster has too many write fences: `quoit admin status` names the oldest";
+        return "the cluster has too many write fences and standbys: see `quoit admin status`, and "
+               "promote and drop the tenants that have moved away";
     if (!order_span_is_all(span_of(cut)) &&
         archive_marks_within(policy_at(ring, cut), span_of(cut), (struct order_span){0}).end)
         return "some of these periods are archived already";
@@ -77,10 +82,11 @@ static int set_fence(struct partitions_edit *e, struct cut cut)
         .generation = w->epoch, .bucket = cut.bucket, .low = cut.low, .high = cut.high};
     struct wire_write_fence *list = write_fence_copy(w, 1, e->arena);
     uint32_t *versions = arena_alloc(e->arena, w->n_partitions * sizeof(*versions)), partition;
-    const char *fault = fence_edit_fault(w, cut);
+    const char *fault;
 
     if (find_exact(w, cut))
         return 0;
+    fault = list ? fence_edit_make_room(w, list, cut) : NULL;
     if (fault)
         return key_bounds_refuse(e->why, "%s", fault);
     if (!list || !versions)

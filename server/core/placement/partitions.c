@@ -117,7 +117,7 @@ int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice nam
 
     if (f && !f->state) /* a standby's drops are checked as they are ordered: its trash expires */
         return key_bounds_refuse(e->why, WRITE_FENCE_BUSY);
-    if (name.len && standby_edit_drop(e, cut.bucket) < 0)
+    if (standby_edit_drop(e, cut, name.len > 0) < 0)
         return -ERR_NO_MEMORY;
     if (e->ring->n_drops == LIMIT_DROPS_MAX)
         return key_bounds_refuse(e->why, DROP_FENCE_FULL);

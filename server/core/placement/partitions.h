@@ -116,8 +116,10 @@ int fence_edit_result(const struct wire_ring *ring, const struct wire_keys *keys
 /* The interval that an order names. 0 or an error. */
 int fence_edit_read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
                          struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES]);
-/* Why the interval cannot get a new fence, or NULL. */
-const char *fence_edit_fault(const struct wire_ring *ring, struct cut cut);
+/* Why the interval cannot get a new fence, or NULL. list: from write_fence_copy. If it is full, it
+ * forgets the oldest promotion of a tenant. */
+const char *fence_edit_make_room(struct wire_ring *ring, struct wire_write_fence *list,
+                                 struct cut cut);
 /* Refuses a ring that has more marks than its level or the limit allow. */
 int fence_edit_check_marks(struct partitions_edit *e);
 
@@ -127,8 +129,8 @@ int fence_edit_check_marks(struct partitions_edit *e);
 int standby_edit_change(struct partitions_edit *e, const struct wire_standby_request *order);
 /* Makes a bucket that this ring creates follow the mirror. */
 int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mirror);
-/* Removes the standbys of a bucket that this ring drops. */
-int standby_edit_drop(struct partitions_edit *e, uint32_t bucket);
+/* Removes the standbys of a dropped bucket, or the promoted tenants among dropped keys. */
+int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket);
 /* Refuses a drop or undrop of these keys, unless e->mirror may write them all. */
 int standby_edit_check(struct partitions_edit *e, struct cut cut);
 

@@ -106,7 +106,7 @@ static int set(const struct draft *d, struct cut cut, const struct wire_standby_
         return key_bounds_refuse(d->e->why, WRITE_FENCE_STANDBY);
     if (held)
         memmove(held, held + 1, (--w->n_write_fences - (size_t)(held - d->list)) * sizeof(f));
-    if (was_writable && !f.is_confirmed && (fault = fence_edit_fault(w, cut)))
+    if (was_writable && !f.is_confirmed && (fault = fence_edit_make_room(w, d->list, cut)))
         return key_bounds_refuse(d->e->why, "%s", fault);
     for (size_t at = 0; raises && write_fence_next_partition(w, &f, &at, &partition);)
         d->versions[partition] = w->fence[partition] + 1; /* N1 */
@@ -149,7 +149,7 @@ int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mir
 {
     struct wire_ring *w = e->ring;
     struct wire_write_fence *list = write_fence_copy(w, 1, e->arena);
-    const char *fault = fence_edit_fault(w, (struct cut){.bucket = bucket});
+    const char *fault = list ? fence_edit_make_room(w, list, (struct cut){.bucket = bucket}) : NULL;
 
     if (!list || fault)
         return fault ? key_bounds_refuse(e->why, "%s", fault) : -ERR_NO_MEMORY;
@@ -163,7 +163,16 @@ int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mir
     return 0;
 }
 
-int standby_edit_drop(struct partitions_edit *e, uint32_t bucket)
+static bool is_promoted_tenant_in(const struct wire_write_fence *f, struct cut cut)
+{
+    struct order_span common =
+        order_span_common(write_fence_keys(f), (struct order_span){cut.low, cut.high});
+
+    return f->prefix.len && !write_fence_holds(f) && slice_equal(common.low, f->low) &&
+           slice_equal(common.high, f->high);
+}
+
+int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket)
 {
     struct wire_write_fence *list = write_fence_copy(e->ring, 0, e->arena);
     size_t n = 0;
@@ -171,7 +180,8 @@ int standby_edit_drop(struct partitions_edit *e, uint32_t bucket)
     if (!list)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < e->ring->n_write_fences; i++)
-        if (list[i].bucket != bucket || !list[i].state)
+        if (list[i].bucket != cut.bucket || !list[i].state ||
+            !(is_bucket || is_promoted_tenant_in(&list[i], cut)))
             list[n++] = list[i];
     e->ring->n_write_fences = n;
     return 0;

@@ -15,8 +15,6 @@ from harness import check, chosen, equal, has, run_all, wait_until
 from partition_nodes import REFUSED
 from python_clients import raises
 
-INCOMPLETE = 10
-
 
 def call(c, epoch=0, **request):
     """Repeats what a node that is behind puts off."""
@@ -67,16 +65,17 @@ def a_standby_serves_reads_and_refuses_other_writers(c):
         put(c, name, b"k", 1)
     c.run("admin limit set s --quota 1GiB")
     c.settle()
-    for line in ("put k 1", "del k", "put -b s k 1", "add -b s n 1",
+    for line in ("put k 1", "del k", "put -b s k 1", "add -b s n 1", "expire -b s k 1s",
                  "lock -b s l -- true", "admin bucket drop s --yes",
                  "admin partitions drop s --all --yes", "admin partitions unfence s",
                  "admin bucket copy s s2 --kind strong --switch --yes"):
         has(c.run(line, ok=REFUSED), "standby")
     for name in "s", "default":
-        has(c.run(f"del -b {name} --prefix k --yes", ok=INCOMPLETE), "standby")
+        has(c.run(f"del -b {name} --prefix k --yes", ok=REFUSED), "standby")
         c.run(f"get -b {name} k")
     has(c.run("txn -b s", stdin="del k\n", ok=REFUSED), "standby")
-    has(c.run("query --yes", "UPDATE s SET n = 2", ok=REFUSED), "standby")
+    for statement in "UPDATE s SET n = 2", "DELETE FROM s":
+        has(c.run("query --yes", statement, ok=REFUSED), "standby")
     with Gateway(c) as http:
         has(str(http.request("DELETE", "/v1/buckets/s/keys/k", expect=409)), "STANDBY")
     c.run("txn -b s", stdin="get k\nget absent\n")
@@ -93,7 +92,8 @@ def redis_clients_get_readonly(c):
         r("SET", "brief", "v", "PX", "300")
         become(c, "FOLLOWING", "redis", 1)
         c.settle()
-        for line in "SET k v", "HSET h f w", "MSET a 1 b 2", "DEL h", "FLUSHDB":
+        for line in ("SET k v", "HSET h f w", "MSET a 1 b 2", "DEL h", "FLUSHDB", "EXPIRE h 1",
+                     "EVAL return(redis.call('del',KEYS[1])) 1 h"):
             has(str(r(*line.split())), "READONLY")
         equal((r("HGET", "h", "f"), r("MGET", "a", "b")), (b"v", [None, None]))
         script = r("SCRIPT", "LOAD", "return redis.call('hget', KEYS[1], 'f')")
@@ -130,12 +130,40 @@ def a_mirror_creates_and_drops_only_its_own(c):
     check(all(s.bucket != number for s in call(c, standby={}).standbys), "its standby has ended")
 
 
+def tenants_can_move_in_for_ever(c):
+    def tenants():
+        return {s.prefix: s.generation for s in call(c, standby={}).standbys if s.bucket == number}
+
+    def change(state, first):
+        known = tenants()
+        order = {"order": "STANDBY_SET", "state": state, "targets": [
+            {"bucket": number, "prefix": name, "generation": known.get(name, 0)}
+            for name in (b"t%d" % n for n in range(first, first + 200))]}
+        wait_until("it is confirmed",
+                   lambda: all(s.is_confirmed for s in call(c, standby=order).standbys))
+
+    c.create("many --by list --listed t399")
+    number = id_of(c, "many")
+    for first in 0, 200:
+        change("STANDBY_FOLLOWING", first)
+    raises(QuoitError, "too many", change, "STANDBY_FOLLOWING", 400)
+    change("STANDBY_PROMOTED", 200)
+    change("STANDBY_FOLLOWING", 400)
+    equal([name in tenants() for name in (b"t0", b"t200", b"t399")], [True, False, True])
+    before = set(tenants())
+    c.run("admin partitions drop many t399 --yes")
+    equal(before - set(tenants()), {b"t399"}, "a dropped tenant may move in again")
+
+
 def only_a_promotion_makes_it_writable_as_nodes_die(c):
     c.create("p")
     become(c, "FOLLOWING", "p", 1)
     note = {"order": "STANDBY_NOTE", "mirror": 1,
             "targets": [{"bucket": id_of(c, "p"), "caught_up_age_ms": 70}]}
-    call(c, standby=note)
+    c.settle()
+    epoch = call(c, standby=note).epoch
+    c.settle()
+    check(all(f"epoch={epoch} " not in c.log(i) for i in range(3)), "a report is not logged")
     first = listed(c, "p")
     c.stop([2], signal.SIGKILL)
     become(c, "FOLLOWING", "p", 2)
@@ -162,7 +190,7 @@ def only_a_promotion_makes_it_writable_as_nodes_die(c):
 
 def main():
     tests = [a_standby_serves_reads_and_refuses_other_writers, redis_clients_get_readonly,
-             a_mirror_creates_and_drops_only_its_own,
+             a_mirror_creates_and_drops_only_its_own, tenants_can_move_in_for_ever,
              only_a_promotion_makes_it_writable_as_nodes_die]
     with rig.cluster(3, redis=True) as c:
         return run_all(chosen(tests, sys.argv[3:]), c)
