@@ -45,7 +45,7 @@ int role_group_set(struct role_group *g, enum quoit_standby_state state, uint64_
     while (quoit_standby(g->cli->q, &set, &all, NULL, ret) == 0 && !take_generations(g, &all) &&
            until_ms) {
         if (clock_ms() >= until_ms) {
-            ret->text = "too few nodes have confirmed the change in time";
+            ret->text = "too few nodes have confirmed the change in time: see `quoit admin status`";
             return ret->code = -QUOIT_ERR_UNKNOWN_OUTCOME;
         }
         poll(NULL, 0, ROLES_POLL_MS);

@@ -329,6 +329,36 @@ def it_starts_and_follows_with_a_dead_node_on_each_side():
             wait_equal(a, b)
 
 
+def the_standby_grows_splits_and_heals_under_its_mirror():
+    names = ["default", "bank", "sales"]
+
+    def write(n):
+        a.fill(names[n % 3], f"{n % 10}:{n}:", 5)
+        a.run(f"del -b {names[n % 3]} {n % 10}:{n}:1")
+
+    with rig.Cluster(1) as a, rig.Cluster(3, map_size="256MiB") as b:
+        a.create("bank --kind strong --by range")
+        a.create("sales --by range")
+        b.candidates(1)
+        with Mirror(a, b) as m:
+            m.says("Caught up")
+            with Repeating(write) as load:
+                for line in ("partitions split bank --at 5", "partitions split sales --at 5",
+                             "add n3", "partitions merge sales --all"):
+                    load.wait_round()
+                    b.run(f"admin {line} --yes")
+                b.run("admin heal --after 3s")
+                b.members[2].kill()
+                wait_until("n2 is marked out", lambda: "marked out" in b.run("admin history"))
+                b.wait_healthy([0, 1, 3])
+                load.wait_round()
+            wait_equal(a, b)
+            m.stop()
+        for name in names:
+            has(b.run(f"put -b {name} 7 mine", ok=REFUSED), "standby")
+        do(b, "admin promote --yes\nput -b bank 7 mine")
+
+
 def both_sides_are_equal_after_100_kills():
     draw, keys = random.Random(harness.SEED), random.Random(harness.SEED)
     names, n_written = ["default", "bank", "shop"], []
@@ -378,6 +408,7 @@ if __name__ == "__main__":
         it_refuses_what_would_lose_data, a_newer_mirror_or_a_promotion_ends_it,
         a_missing_tag_holds_back_only_its_bucket, a_token_that_is_too_old_loses_no_delete,
         users_and_revocations_follow_but_not_its_own_login,
+        the_standby_grows_splits_and_heals_under_its_mirror,
         outages_cost_neither_memory_nor_a_renewed_key,
         it_starts_and_follows_with_a_dead_node_on_each_side, both_sides_are_equal_after_100_kills,
     ], sys.argv[3:])
