@@ -104,7 +104,8 @@ int key_sync_compare(struct key_sync *s, const struct key_range *keys, bool *ret
     code = key_sync_all(s);
     s->progress->what = "Comparing";
     for (; code == CLI_OK && m.pass < COMPARE_PASSES && (folds(&m) || m.n_unequal); m.pass++)
-        code = read_bucket(&m);
+        if (!s->is_dry || m.pass != 2) /* unsynced, its keys would be reported again by pass 3 */
+            code = read_bucket(&m);
     free(m.cells);
     *ret_were_equal = m.n_unequal == 0;
     return code;
