@@ -27,6 +27,7 @@ import partitions
 import regions
 import rights
 import schemes
+import soak
 import splits
 import storm
 import watch
@@ -45,7 +46,9 @@ PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
 OUTCOMES = ["--outcome-age", "10s"]
 PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes",
          "splits", "bank", "watch", "regions"]
-WITH_NAMESPACES = {"partition", "strong", "rights", "schemes", "splits", "bank", "regions"}
+ON_REQUEST = ["soak"]
+WITH_NAMESPACES = {"partition", "strong", "rights", "schemes", "splits", "bank", "regions",
+                   "soak"}
 
 HELP = """\
 Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
@@ -88,6 +91,9 @@ balance negative, and no ticket's outcome wrong.
                                         while nodes are killed and replaced
                              regions    banks in three distant regions with TLS,
                                         each of which is cut off in turn (*)
+                             soak       only if named: an upgrade, then all
+                                        features at once, with a backup and a
+                                        standby; leaks count from 60 minutes (*)
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
@@ -95,7 +101,9 @@ balance negative, and no ticket's outcome wrong.
                          sizes through which the cluster of `strong` grows:
                          1, and 3 to 9 [1,3,5]
       --histories DIR    write the histories of strong keys there, as JSON lines
-      --rate OPS         operations per second that the clients begin [3000]
+      --rate OPS         operations per second that the clients begin; in `soak`
+                         a ninth of it [3000]
+      --megabytes N      of cold data in `soak` [450]
       --converge         demand after each fault that the replicas agree within a
                          minute by themselves; without it after cuts only
       --keep-logs        keep the nodes' logs also when all went well
@@ -311,6 +319,25 @@ class Chaos:
                                   options=[*PURGES, *OUTCOMES]) as t:
             self._run(regions.RegionCuts(), t, lambda t, part, rng, until: part.run(t, rng, until))
 
+    def soak(self):
+        """What it keeps of a failure includes the data."""
+        options, keeps = self.options, True
+        t = soak.Soak(self.tools, DIRECTORY / "soak", f"{options.seed}/soak", self.tell)
+        try:
+            with t:
+                self.done.append((t, t.run(self.share_s, options.rate, options.megabytes)))
+            keeps = options.keep_logs
+        finally:
+            if keeps:
+                LOGS.mkdir(exist_ok=True)
+                kept = t.directory.rename(LOGS / "soak").relative_to(ROOT)
+                print(f"  logs, histories and data are kept in {kept}", flush=True)
+        total = t.loads.total()
+        total.update(writes=total["acknowledged"] + total["unknown"],
+                     reads=total["replies"] - total["acknowledged"])
+        for name in self.totals:
+            self.totals[name] += total[name]
+
     # ---- all of it
 
     def run(self):
@@ -368,17 +395,18 @@ def parse(arguments):
     parser.add_argument("--strong-nodes", type=sizes, default=[1, 3, 5])
     parser.add_argument("--histories", type=Path)
     parser.add_argument("--rate", type=int, default=3000)
+    parser.add_argument("--megabytes", type=int, default=soak.MEGABYTES)
     parser.add_argument("--converge", action="store_true")
     parser.add_argument("--keep-logs", action="store_true")
     options = parser.parse_args(arguments)
     options.only = options.only.split(",")
     for name in options.only:
-        if name not in PARTS:
-            parser.error(f"--only: there is no part {name!r}, only {', '.join(PARTS)}")
+        if name not in PARTS + ON_REQUEST:
+            parser.error(f"--only: there is no part {name!r}, only {', '.join(PARTS + ON_REQUEST)}")
     if not 3 <= options.nodes <= 9:
         parser.error("--nodes: 3 to 9")
-    if options.minutes < 0 or options.rate < 1:
-        parser.error("--minutes and --rate are positive numbers")
+    if options.minutes < 0 or options.rate < 1 or options.megabytes < 1:
+        parser.error("--minutes, --rate and --megabytes are positive numbers")
     if options.seed is None:
         options.seed = time.time_ns() // 1_000_000 % 1_000_000
     return options

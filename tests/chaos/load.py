@@ -368,6 +368,9 @@ class Engine(threading.Thread):
 class Load:
     """Clients of all nodes and sweeps, over an engine, for one history."""
 
+    DELETE_SHARE = 0.2  # of the writes
+    pack = unpack = bytes  # from a value of the history to what is stored, and back
+
     def __init__(self, pb, names, addresses, history, seed, n_keys=2000, n_clients=96, rate=3000,
                  deadline_ms=2000, tls=None, key_of=lambda i: b"chaos/%06d" % i, bucket_of=None):
         self.names, self.history, self.seed = names, history, seed
@@ -410,8 +413,8 @@ class Load:
                     self.deadline_ms)
             else:
                 code, response = yield from self.write(
-                    node, self._key_to_write(rng, number), rng.random() < 0.2, hlc=hlc,
-                    deadline_ms=self.deadline_ms)
+                    node, self._key_to_write(rng, number), rng.random() < self.DELETE_SHARE,
+                    hlc=hlc, deadline_ms=self.deadline_ms)
             if passes_on and response is not None:
                 hlc = max(hlc, response.hlc)
             if code != 0:
@@ -421,7 +424,7 @@ class Load:
     def write(self, node, key, deletes, level=QUORUM, hlc=0, deadline_ms=2000):
         """A task's put of the next value, or delete; told to the history."""
         write = self.history.begin_write(key, deletes, time.monotonic())
-        value = b"" if deletes else value_of(write.number)
+        value = b"" if deletes else self.pack(value_of(write.number))
         code, response = yield Op(node, "del" if deletes else "put", key, value, level, hlc,
                                   deadline_ms)
         if code == 0 and response.write.existed == EXISTED_NO:
@@ -441,7 +444,8 @@ class Load:
         code, response = yield Op(node, "get", key, b"", level, hlc, deadline_ms)
         if code == 0 and level != ONE:
             got = response.get
-            self.history.answer(read, got.found, got.value, (got.version.hlc, got.version.actor),
+            self.history.answer(read, got.found, self.unpack(got.value),
+                                (got.version.hlc, got.version.actor),
                                 f"a read at {LEVELS[level]} through {self.names[node]}")
         return code, response
 
@@ -481,7 +485,7 @@ class Load:
                 code, response = yield from self.read(node, name, level, deadline_ms=5000)
                 if code == 0:
                     got = response.get
-                    into[name] = (got.found, bytes(got.value),
+                    into[name] = (got.found, self.unpack(got.value),
                                   (got.version.hlc, got.version.actor))
                     break
                 if time.monotonic() > until:
@@ -497,12 +501,12 @@ class Load:
                               for _ in range(SWEEPERS)).wait(600)
         return into
 
-    def settle(self, nodes, patience_s=60.0):
+    def settle(self, nodes, patience_s=60.0, names=None):
         """Reads every key at all through each node, demands that they say the same, and tells the
         history that this is what the keys hold. All nodes are up and nothing is under way."""
-        first = self.sweep(nodes[0], ALL, patience_s=patience_s)
+        first = self.sweep(nodes[0], ALL, names, patience_s)
         for node in nodes[1:]:
-            for name, got in self.sweep(node, ALL, patience_s=patience_s).items():
+            for name, got in self.sweep(node, ALL, names, patience_s).items():
                 purged = not (got[0] or first[name][0]) and NONE in (got[2], first[name][2])
                 if got != first[name] and not (self.purges and purged):
                     self.history.contradict(name, f"all replicas read through {self.names[node]} "

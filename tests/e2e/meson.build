@@ -306,6 +306,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   if get_option('b_sanitize') == 'none'
     roots = [meson.project_source_root(), meson.project_build_root()]
     today = [quoitd, quoit_exe, libquoit] + get_variable('python_package', [])
+    test('soak', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test, depends: libquoit,
+      args: ['-B', files('cluster/test_soak.py'), quoitd, quoit_exe, programs['strong_client']])
     # release: the number of its parts
     foreach version, n_parts : {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8}
       name = 'promise ' + version

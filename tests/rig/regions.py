@@ -46,8 +46,9 @@ def returning():
 
 
 class Regions(contextlib.ExitStack):
-    def __init__(self, round_trips_ms=THREE_REGIONS_MS):
+    def __init__(self, round_trips_ms=THREE_REGIONS_MS, mtu=1500):
         super().__init__()
+        self.mtu = mtu
         self.names = list(dict.fromkeys(itertools.chain(*round_trips_ms)))
         self.numbers = {name: i for i, name in enumerate([*self.names, OBSERVER])}
         self.namespaces = {}
@@ -73,7 +74,7 @@ class Regions(contextlib.ExitStack):
         self.namespaces[region] = self._own(open_namespace())
         device = self._own(os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK))
         fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", b"wan", IFF_TUN_NO_PI))
-        lines = ["link set lo up", "link set wan txqueuelen 20000 up",
+        lines = ["link set lo up", f"link set wan mtu {self.mtu} txqueuelen 20000 up",
                  *(f"address add {self.host(region, i)}/16 dev wan" for i in range(HOSTS_MAX))]
         subprocess.run(["ip", "-batch", "-"], input="\n".join(lines), text=True, check=True)
         return device

@@ -17,7 +17,7 @@ import time
 
 DEVICES_MAX = 8
 DOWN = -1  # in place of a delay: the link drops everything
-MTU = 1500
+MTU_MAX = 16000
 BURST = 64  # packets read from one device before those that are due are delivered
 IP_VERSION, DEVICE_OFFSET = 4, 18
 
@@ -39,7 +39,7 @@ def map_table(fd):
 def waiting_packets(device):
     try:
         for _ in range(BURST):
-            yield os.read(device, MTU)
+            yield os.read(device, MTU_MAX)
     except BlockingIOError:
         return
 

@@ -362,6 +362,8 @@ test('chaos_strong_checks', find_program('/usr/bin/python3'), suite: 'unit', pro
   timeout: 400, args: ['-B', files('../chaos/test_strong_checks.py')])
 test('chaos_bank_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['-B', files('../chaos/test_bank_checks.py')])
+test('chaos_soak_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  timeout: 400, args: ['-B', files('../chaos/test_soak_checks.py')])
 test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['-B', files('../chaos/test_summary.py')])
 # Includes point down only.
