@@ -65,18 +65,23 @@ bool runs_is_due(const struct follower *f)
     if (f->run.pid || s->ended.run || s->awaited.run || !s->has_buckets || *f->trouble.s ||
         *f->writer.why.s || interrupted())
         return false;
-    return !f->has_run || clock_ms() - f->run_ended_ms >= min_u64(pause_ms, f->every_ms);
+    return (!f->has_run && !f->n_failed_runs) ||
+           clock_ms() - f->run_ended_ms >= min_u64(pause_ms, f->every_ms);
 }
 
+/* A first run that fails ends the command, since the setup is wrong, unless it met an outage. */
 static int note_failure(struct follower *f, int code, const char *why)
 {
+    bool is_outage = code == CLI_UNREACHABLE || code == CLI_UNKNOWN || code == CLI_NO_QUORUM ||
+                     code == CLI_PARTIAL;
+
     progress_clear(&f->progress);
     if (*why)
         report("backup: a run has failed: %s.", why);
     f->run_ended_ms = clock_ms();
     f->n_failed_runs++;
     f->wants_run = true;
-    return f->has_run ? CLI_OK : code;
+    return f->has_run || is_outage ? CLI_OK : code;
 }
 
 int runs_start(struct follower *f)

@@ -337,6 +337,22 @@ def it_goes_on_with_a_node_down_and_outlasts_an_outage(c, _):
 
 
 @case
+def it_outlasts_an_outage_during_its_first_run(c, _):
+    """A reader cannot turn on the change feed, so only the run meets the outage."""
+    c.run("admin user add early --role reader")
+    c.run("admin bucket set default --feed off --yes")
+    c.settle()
+    c.stop([2], signal.SIGKILL)
+    f = Follower(c, "--no-users", "-c", "all", "-t", "1s", user="early")
+    f.says("nothing of this run is kept")
+    c.start([2])
+    c.settle()
+    f.point()
+    f.stop()
+    c.restores(c.records())
+
+
+@case
 def the_successor_of_a_lost_cluster_is_not_followed(c, _):
     c.do("backup")
     with Shop(1, tls=True) as other:
@@ -540,6 +556,7 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          a_kill_leaves_a_gap_and_a_torn_tail_is_no_damage,
          retention_leaves_all_that_the_listed_points_need,
          it_goes_on_with_a_node_down_and_outlasts_an_outage,
+         it_outlasts_an_outage_during_its_first_run,
          the_successor_of_a_lost_cluster_is_not_followed, a_clock_that_steps_begins_a_window,
          a_full_disk_is_reported_and_outlasted,
          a_remote_that_fails_for_a_while_loses_no_restore_point,
