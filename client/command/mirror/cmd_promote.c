@@ -28,7 +28,8 @@ static bool is_meant(const struct quoit_standby *s, struct slice typed)
 static struct text loss_text(const struct quoit_standby *s)
 {
     if (s->state == QUOIT_STANDBY_DRAINING)
-        return text_format("this undoes an unfinished switchover, and loses nothing");
+        return text_format("this undoes an unfinished switchover, and loses nothing unless its "
+                           "target was promoted too");
     if (s->state != QUOIT_STANDBY_FOLLOWING)
         return text_format(s->state == QUOIT_STANDBY_DIVERGED
                                ? "this undoes --overwrite; both clusters will accept writes"

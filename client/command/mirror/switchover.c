@@ -23,6 +23,7 @@
 
 #define ROUNDS_MAX 30u      /* of catching up, before the target counts as too slow */
 #define ROUND_SHARE 2u      /* a round must fit this often into --timeout, the drain's limit */
+#define HINT_SHARE 5u       /* the same for a request that it can do without */
 #define CLOCK_WAIT_MS 3000u /* at most, while writes are stopped. Equal clocks need 1 s */
 
 #define NOT_SWITCHED                                                                               \
@@ -175,7 +176,7 @@ static bool was_promoted(const struct switchover *s)
 {
     struct quoit_standby_request list = {.size = sizeof(list)};
     struct quoit_standbys all = {.size = sizeof(all)};
-    struct quoit_options options = {.timeout_ms = s->m->to.config.timeout_ms / 5 + 1};
+    struct quoit_options options = {.timeout_ms = s->m->to.config.timeout_ms / HINT_SHARE + 1};
     struct quoit_result r;
 
     quoit_standby(s->m->to.q, &list, &all, &options, &r);
@@ -216,41 +217,47 @@ static struct text scope_text(const struct mirror *m)
     return text_format(" -b %s %s", of[OPT_BUCKET], key_range_text(&m->keys).s);
 }
 
-static int finish(struct switchover *s)
+/* Only for the source's status and `admin promote`: it is complete up to now. */
+static void note_complete(struct switchover *s)
 {
-    struct mirror *m = s->m;
     struct quoit_standby_request note = {.size = sizeof(note),
                                          .order = QUOIT_STANDBY_NOTE,
                                          .targets = s->source.targets,
                                          .n_targets = s->source.n,
                                          .mirror = s->nonce};
-    struct text done =
-        text_format("Switched over: the target is the primary, and the source is read-only.");
-    uint64_t start_ms = clock_ms();
+    struct quoit_options options = {.timeout_ms = s->m->to.config.timeout_ms / HINT_SHARE + 1};
     struct quoit_result r;
 
-    if (role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, s->nonce, 0, &r) < 0 ||
+    for (size_t i = 0; i < s->source.n; i++)
+        s->source.targets[i].caught_up_age_ms = s->source.targets[i].complete_age_ms = 1;
+    quoit_standby(s->m->cli->q, &note, NULL, &options, &r);
+}
+
+static int finish(struct switchover *s)
+{
+    struct text done = text_format("Switched over: the target is the primary.");
+    struct mirror *m = s->m;
+    struct quoit_result r;
+
+    if (role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, s->nonce, 0, &r) == 0) {
+        note_complete(s);
         role_group_set(&s->target, QUOIT_STANDBY_PROMOTED, 0, clock_ms() + m->to.config.timeout_ms,
-                       &r) < 0)
+                       &r);
+    }
+    if (r.code < 0)
         return report_unsure(
             &r, "BOTH SIDES MAY BE READ-ONLY; no write is lost. Run this again to finish. If one "
                 "cluster is lost, run `quoit admin promote` on the other.");
     if (s->stopped_ms)
         text_append(&done, " Writes were stopped for %s.",
                     text_us((clock_ms() - s->stopped_ms) * 1000).s);
-    text_append(
-        &done,
-        " Point the clients at the target. To keep a standby, run with each side's credentials:");
+    text_append(&done, " Point the clients there. The source is read-only; to keep it current, run "
+                       "with each side's credentials:");
     mirror_say(m, done);
     if (cli_talks(m->cli))
         printf("  quoit -e %s mirror --to %s%s\n", m->to.config.endpoints, m->cli->config.endpoints,
                scope_text(m).s);
-    /* Only for the source's status: it was complete until the promotion, and has no mirror. */
-    for (size_t i = 0; i < s->source.n; i++)
-        s->source.targets[i].caught_up_age_ms = s->source.targets[i].complete_age_ms =
-            clock_ms() - start_ms + 1;
-    if (quoit_standby(m->cli->q, &note, NULL, NULL, &r) == 0)
-        role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, 0, 0, &r);
+    role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, 0, 0, &r); /* status: it has no mirror */
     return CLI_OK;
 }
 

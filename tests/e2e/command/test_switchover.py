@@ -18,6 +18,7 @@ from pathlib import Path
 
 import rig
 from client import frame
+from doors import MONITOR, READ, grant
 from harness import START_S, check, equal, has, main, wait_until
 from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
@@ -29,7 +30,7 @@ import quoit  # noqa: E402
 
 SET = 1
 NONE, FOLLOWING, DRAINING, DIVERGED, PROMOTED = range(5)
-UNKNOWN, INTERRUPTED = 6, 130
+DENIED, INTERRUPTED = 7, 130
 SOURCE, TARGET = 0, 1
 
 
@@ -214,7 +215,9 @@ def draining_waits_for_every_member_and_keeps_the_fence_versions():
 
 
 def the_way_back_rewrites_nothing():
-    with two_clusters(1) as (a, b):
+    with two_clusters(1, tls=True) as (a, b):
+        a.add_user("reader", grant(READ | MONITOR))
+        has(run_mirror(a, b, "--switch", "--no-users", user="reader", ok=DENIED), "not stopped")
         a.run("put kept 1")
         version = a.told("get kept")["version"]
         has(run_mirror(a, b, "--switch"), f"-e {b.endpoints} mirror --to {a.endpoints}")
@@ -273,6 +276,7 @@ def a_switchover_that_fails_resumes_the_source():
 def of_two_switchovers_one_wins():
     with two_clusters(1) as (a, b):
         with Held(a, b, PROMOTE, "--switch") as held:
+            has(a.run("admin promote --dry-run"), "Nothing is missing up to")
             run_mirror(b, a, "--switch")
             held.ends(REFUSED)
         equal(writable(a, b), [True, False])
@@ -392,7 +396,7 @@ def fencing_tokens_grow_although_the_source_is_ahead():
                            env=rig.ENV, capture_output=True, text=True, check=True)
         has(p.stderr, "waiting until")
         check(token(b) > old, "the token fell")
-    with rig.Cluster(1, clocks={0: 1.7}) as a, rig.Cluster(1) as b:
+    with rig.Cluster(1, clocks={0: 1.5}) as a, rig.Cluster(1) as b:
         a.create("bank --kind strong")
         with Held(a, b, STOP, "--switch") as held:
             old = token(a)
