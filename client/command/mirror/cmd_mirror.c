@@ -146,8 +146,8 @@ const struct verb verb_mirror = {
     .wordings = WORDINGS({OPT_TO, "HOST:PORT,...", "nodes of the target"},
                          {OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only this tenant; needs -b"},
-                         {OPT_SWITCH, NULL, "make the target the primary, losing nothing"},
-                         {OPT_OVERWRITE, NULL, "replace the target's records, after an export"},
+                         {OPT_SWITCH, NULL, "make the target the primary"},
+                         {OPT_OVERWRITE, NULL, "export what differs to DIR, and replace it"},
                          {OPT_ONCE, NULL, "exit when the target has caught up"}),
     .exits = "0 stopped by a signal, or done; 6 --switch must be run again;\n"
              "      7 permission denied; 9 refused, promoted or taken over; 10 not finished",

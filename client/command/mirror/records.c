@@ -227,7 +227,8 @@ static int sync_at_once(struct mirror *m)
     for (struct mirrored *b = m->buckets; b; b = b->next) {
         for (size_t i = 0; i < b->sync.n_suspects && n < MIRROR_IN_FLIGHT; i++, n++) {
             struct copy_suspect *key = &b->sync.suspects[i];
-            struct quoit_options options = {.timeout_ms = MIRROR_ROUND_MS,
+            struct quoit_options options = {.level = b->sync.source.level,
+                                            .timeout_ms = MIRROR_ROUND_MS,
                                             .flags = QUOIT_ANY_TYPE,
                                             .bucket = b->sync.source.bucket,
                                             .sort_key = key->bytes + key->key_len,

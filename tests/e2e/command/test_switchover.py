@@ -216,8 +216,8 @@ def draining_waits_for_every_member_and_keeps_the_fence_versions():
 
 def the_way_back_rewrites_nothing():
     with two_clusters(1, tls=True) as (a, b):
-        a.add_user("reader", grant(READ | MONITOR))
-        has(run_mirror(a, b, "--switch", "--no-users", user="reader", ok=DENIED), "not stopped")
+        a.add_user("ann", grant(READ | MONITOR))
+        has(run_mirror(a, b, "--switch", "--no-users", user="ann", ok=DENIED), "not stopped")
         a.run("put kept 1")
         version = a.told("get kept")["version"]
         has(run_mirror(a, b, "--switch"), f"-e {b.endpoints} mirror --to {a.endpoints}")
@@ -368,7 +368,7 @@ def after_a_promotion_the_old_source_is_exported_first():
             run_mirror(b, a, "--overwrite", folder, "--once")
         wait_equal(a, b)
         files = list(folder.glob("*.jsonl"))
-        equal([set(file.read_text().splitlines()) for file in files], [lost, lost])
+        equal([sorted(file.read_text().splitlines()) for file in files], [sorted(lost)] * 2)
         b.create("rescued")
         b.run(f"import -b rescued --jsonl {files[0]}")
         equal(records(b, "rescued"), lost)
