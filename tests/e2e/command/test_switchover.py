@@ -19,7 +19,7 @@ from pathlib import Path
 import rig
 from client import frame
 from doors import MONITOR, READ, grant
-from harness import START_S, check, equal, has, main, wait_until
+from harness import START_S, check, comes_true, equal, has, main, wait_until
 from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
 from python_clients import load
@@ -82,8 +82,10 @@ class Held:
                 (node if end is client else client).sendall(frame(body))
 
     def __enter__(self):
-        wait_until("it comes to the step", lambda: self.held or self.command.poll() is not None)
-        check(self.held, self.held or self.command.communicate()[0])
+        comes_true(lambda: self.held or self.command.poll() is not None, START_S)
+        if not self.held:
+            self.__exit__()
+            check(False, f"it has not come to the step: {self.command.communicate()[0]}")
         return self
 
     def __exit__(self, *_):
