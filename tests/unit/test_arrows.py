@@ -207,7 +207,8 @@ ROOMS = {
     "client/command/mirror": COMMAND + (
         "client/command/backup", "client/command/copy", "client/command/restore/restore.h",
         "client/command/cert/cluster_requests.h", "client/command/watch/feed_loop.h",
-        "client/library/cluster_identity.h", "proto/tls/secret_file.h"),
+        "client/library/cluster_identity.h", "proto/tls/secret_file.h",
+        "client/command/index/build_wait.h"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",

@@ -47,6 +47,7 @@ static void add(struct promotion *p, struct quoit_standby s, const char *name)
     struct slice prefix = slice_of(s.prefix.data, s.prefix.len);
     bool follows = s.state == QUOIT_STANDBY_FOLLOWING;
 
+    s.caught_up_ms = s.caught_up_ms ? s.caught_up_ms : s.complete_ms; /* a switchover's source */
     json_array_append_new(p->rows,
                           FIELDS({field_text("bucket", name), field_bytes("prefix", prefix),
                                   field_known("caught_up_ms", s.caught_up_ms > 0, s.caught_up_ms),

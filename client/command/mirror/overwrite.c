@@ -136,8 +136,13 @@ int overwrite_run(struct mirror *m, const char *dir)
     for (const struct role_pair *p = pairs; p < pairs + n && r.code == 0 && code == CLI_OK; p++)
         if (has_diverged(m, &p->target))
             code = export_bucket(m, p, dir);
-    if (code == CLI_OK && r.code == 0 && role_group_set(&g, QUOIT_STANDBY_FOLLOWING, 0, 0, &r) == 0)
+    if (code == CLI_OK && r.code == 0 &&
+        role_group_set(&g, QUOIT_STANDBY_FOLLOWING, 0, 0, &r) == 0) {
+        mirror_say(m, text_format("The export omits deletes: keys that only the target has deleted "
+                                  "will return. It includes old values of keys that the source has "
+                                  "changed or deleted since, so review it before any import."));
         return CLI_OK;
+    }
     code = mirror_worse(code, mirror_judge(m, m->to.q, "", &r));
     report("mirror: the target has all its records, but may be read-only. Run this again to go on, "
            "or `quoit admin promote` on the target to undo it.");

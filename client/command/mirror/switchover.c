@@ -17,6 +17,7 @@
 
 #include "client/command/confirm.h"
 #include "client/command/fencing_token_check.h"
+#include "client/command/index/build_wait.h"
 #include "client/command/login.h"
 #include "client/command/mirror/roles.h"
 #include "client/library/cluster_identity.h"
@@ -80,6 +81,39 @@ static int check_clock(const struct mirror *m)
                        text_seconds(clock_wait_ms(m) / 1000).s, FENCING_RESET_EFFECT);
 }
 
+static int follow_meanwhile(void *mirror)
+{
+    return records_pump(mirror, ROLES_POLL_MS);
+}
+
+/* Queries that name a global index fail until it is built. */
+static int await_indexes(struct mirror *m)
+{
+    struct quoit_standby_request list = {.size = sizeof(list)};
+    struct quoit_standbys newest = {.size = sizeof(newest)};
+    struct quoit_result r;
+    int code = CLI_OK;
+
+    if (quoit_standby(m->to.q, &list, &newest, NULL, &r) < 0)
+        return mirror_judge(m, m->to.q, "", &r);
+    for (const struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next) {
+        struct build build = {.cli = &m->to,
+                              .what = "mirror: the target",
+                              .progress = &m->progress,
+                              .bucket = b->target,
+                              .epoch = newest.epoch,
+                              .catches_up = true,
+                              .idle = follow_meanwhile,
+                              .ctx = m};
+
+        if (b->wanted.n_indexes == 0)
+            continue;
+        mirror_say(m, text_format("Waiting for the indexes of %s in the target.", b->name));
+        code = build_wait(&build);
+    }
+    return code;
+}
+
 /* Each round takes the changes that were made during the round before. */
 static int come_close(struct mirror *m)
 {
@@ -92,6 +126,7 @@ static int come_close(struct mirror *m)
         code = code == CLI_OK ? mirror_catch_up(m) : code;
         took_ms = clock_ms() - start_ms;
         code = code == CLI_OK ? mirror_checkpoint(m) : code;
+        code = code == CLI_OK && n == 0 ? await_indexes(m) : code;
         if (code == MIRROR_AGAIN && start_ms - well_ms < m->to.config.timeout_ms)
             poll(NULL, 0, ROLES_POLL_MS);
         else if (code != CLI_OK || (n++ > 0 && took_ms <= m->to.config.timeout_ms / ROUND_SHARE))
@@ -217,7 +252,7 @@ static struct text scope_text(const struct mirror *m)
     return text_format(" -b %s %s", of[OPT_BUCKET], key_range_text(&m->keys).s);
 }
 
-/* Only for the source's status and `admin promote`: it is complete up to now. */
+/* Only for `admin promote` on the source. Without a time of catching up, it counts as detached. */
 static void note_complete(struct switchover *s)
 {
     struct quoit_standby_request note = {.size = sizeof(note),
@@ -229,7 +264,7 @@ static void note_complete(struct switchover *s)
     struct quoit_result r;
 
     for (size_t i = 0; i < s->source.n; i++)
-        s->source.targets[i].caught_up_age_ms = s->source.targets[i].complete_age_ms = 1;
+        s->source.targets[i].complete_age_ms = 1;
     quoit_standby(s->m->cli->q, &note, NULL, &options, &r);
 }
 
@@ -253,11 +288,11 @@ static int finish(struct switchover *s)
                     text_us((clock_ms() - s->stopped_ms) * 1000).s);
     text_append(&done, " Point the clients there. The source is read-only; to keep it current, run "
                        "with each side's credentials:");
+    role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, 0, 0, &r); /* status: it has no mirror */
     mirror_say(m, done);
     if (cli_talks(m->cli))
         printf("  quoit -e %s mirror --to %s%s\n", m->to.config.endpoints, m->cli->config.endpoints,
                scope_text(m).s);
-    role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, 0, 0, &r); /* status: it has no mirror */
     return CLI_OK;
 }
 
@@ -313,6 +348,7 @@ int switchover_run(struct mirror *m)
     int code;
 
     m->follows_replicas = true;
+    m->to.quiet = m->cli->quiet;
     if ((code = confirm_on_terminal(m->cli,
                                     text_format("Make %s the primary, and the source read-only?",
                                                 text_safe(m->to.config.endpoints).s)

@@ -68,7 +68,7 @@ const char *fence_edit_make_room(struct wire_ring *ring, struct wire_write_fence
             memmove(&list[i], &list[i + 1], (--ring->n_write_fences - i) * sizeof(*list));
     if (ring->n_write_fences == LIMIT_FENCES_MAX)
         return "the cluster has too many write fences and standbys: see `quoit admin status`, and "
-               "promote and drop the tenants that have moved away";
+               "drop the tenants that have moved away";
     if (!order_span_is_all(span_of(cut)) &&
         archive_marks_within(policy_at(ring, cut), span_of(cut), (struct order_span){0}).end)
         return "some of these periods are archived already";

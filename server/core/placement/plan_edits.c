@@ -270,7 +270,9 @@ static int drop_cut(struct edits *x, struct cut cut, bool is_now)
                       "trash. With --now the steward opens them again, empty"
                     : "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
-    r = standby_edit_check(&x->e, cut);
+    r = standby_edit_drop(&x->e, cut, false);
+    if (r >= 0)
+        r = standby_edit_check(&x->e, cut);
     if (r >= 0)
         r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);
     if (r >= 0)

@@ -10,6 +10,7 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "proto/standby_progress.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/write_fence.h"
 
@@ -163,13 +164,14 @@ int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mir
     return 0;
 }
 
-static bool is_promoted_tenant_in(const struct wire_write_fence *f, struct cut cut)
+/* A tenant that has moved away needs no fence once its keys are closed. */
+static bool is_moved_tenant_in(const struct wire_write_fence *f, struct cut cut)
 {
     struct order_span common =
         order_span_common(write_fence_keys(f), (struct order_span){cut.low, cut.high});
 
-    return f->prefix.len && !write_fence_holds(f) && slice_equal(common.low, f->low) &&
-           slice_equal(common.high, f->high);
+    return f->prefix.len && (!write_fence_holds(f) || STANDBY_PHASE(f) == STANDBY_PHASE_DETACHED) &&
+           slice_equal(common.low, f->low) && slice_equal(common.high, f->high);
 }
 
 int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket)
@@ -181,7 +183,7 @@ int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket)
         return -ERR_NO_MEMORY;
     for (size_t i = 0; i < e->ring->n_write_fences; i++)
         if (list[i].bucket != cut.bucket || !list[i].state ||
-            !(is_bucket || is_promoted_tenant_in(&list[i], cut)))
+            !(is_bucket || is_moved_tenant_in(&list[i], cut)))
             list[n++] = list[i];
     e->ring->n_write_fences = n;
     return 0;

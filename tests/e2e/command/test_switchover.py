@@ -5,6 +5,8 @@
 """
 
 import contextlib
+import functools
+import importlib
 import json
 import select
 import signal
@@ -45,41 +47,95 @@ SEAL, COMMIT = sets(TARGET, FOLLOWING, False), sets(SOURCE, FOLLOWING, True)
 PROMOTE, TIDY = sets(TARGET, PROMOTED, False), sets(SOURCE, FOLLOWING, False)
 
 
-class Held:
-    """Runs `quoit mirror` through proxies, and holds the requests of one step back."""
+class Proxy:
+    """Forwards each frame as passes(is_from_client, body) returns it; None loses it."""
 
-    def __init__(self, a, b, step, *args):
-        self.clusters, self.step, self.held, self.goes_on = (a, b), step, [], threading.Event()
-        self.listeners = [socket.create_server((c.host, 0)) for c in (a, b)]
-        source, target = ("%s:%d" % s.getsockname() for s in self.listeners)
-        self.command = subprocess.Popen(
-            [a.command, "--direct", "-e", source, "mirror", "--to", target, *args], env=rig.ENV,
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        self.pb = a.pb
-        for side in SOURCE, TARGET:
-            threading.Thread(target=self.serve, args=[side], daemon=True).start()
+    def __init__(self, host, port, passes):
+        self.node, self.passes = (host, port), passes
+        self.listener = socket.create_server((host, 0))
+        self.address = "%s:%d" % self.listener.getsockname()
+        threading.Thread(target=self.serve, daemon=True).start()
 
-    def serve(self, side):
+    def serve(self):
         with contextlib.suppress(OSError):
             while True:
-                client = self.listeners[side].accept()[0]
-                threading.Thread(target=self.relay, args=(side, client), daemon=True).start()
+                client = self.listener.accept()[0]
+                threading.Thread(target=self.relay, args=[client], daemon=True).start()
 
-    def relay(self, side, client):
-        c = self.clusters[side]
-        with contextlib.suppress(OSError), client, \
-                socket.create_connection((c.host, c.clients[0])) as node:
+    def relay(self, client):
+        with contextlib.suppress(OSError), client, socket.create_connection(self.node) as node:
             for end in client, node:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while header := (end := select.select([client, node], [], [])[0][0]).recv(
                     4, socket.MSG_WAITALL):
                 body = end.recv(struct.unpack(">I", header)[0], socket.MSG_WAITALL)
-                if end is client and self.step(side, request := self.pb.Request.FromString(body)):
-                    self.held.append((c, request))
-                    self.goes_on.wait()
-                    if self.command.returncode is not None:
-                        return
-                (node if end is client else client).sendall(frame(body))
+                if (body := self.passes(end is client, body)) is not None:
+                    (node if end is client else client).sendall(frame(body))
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+
+class Lossy(rig.Cluster):
+    """Until `heals` is set, only reads replicate the puts of keys with "lonely", and their intents
+    are not applied. The layouts are in proto/wire/wire_replica.c and wire_forward.c."""
+    PUT, STRONG_PUT, LEAD, FIRST_HAND, INTENT, KIND_AT, APPLY = 3, 9, 11, 2, 128, 56, 11
+
+    def __init__(self):
+        super().__init__(3)
+        subprocess.run(["protoc", f"--proto_path={rig.nodes.SOURCE / 'proto'}", "peer.proto",
+                        f"--python_out={Path(self.pb.__file__).parent}"], check=True)
+        importlib.invalidate_caches()
+        self.message, self.heals = importlib.import_module("peer_pb2").Message, False
+        self.proxies = [Proxy(self.host, port, self.passes) for port in self.peers]
+
+    def __exit__(self, *how):
+        for proxy in self.proxies:
+            proxy.close()
+        super().__exit__(*how)
+
+    def peer_address(self, i):
+        return self.proxies[i].address
+
+    def options(self, i):
+        return ["--peer-listen", super().peer_address(i), "--peer-advertise", self.peer_address(i)]
+
+    def passes(self, _, body):
+        return body if self.heals or b"lonely" not in body or not self.spreads(body) else None
+
+    def spreads(self, body):
+        if body[0]:
+            return self.message.FromString(body).HasField("pull_reply")
+        if body[1] == self.LEAD:
+            return body[self.KIND_AT] == self.APPLY
+        if body[1] == self.STRONG_PUT:
+            return body.endswith(b"applied") and not body[2] & self.INTENT
+        return body[1] == self.PUT and body[2] & self.FIRST_HAND
+
+
+class Held:
+    """Runs `quoit mirror` through proxies, and holds the requests of one step back."""
+
+    def __init__(self, a, b, step, *args, rewrites=bytes):
+        self.clusters, self.step, self.held, self.goes_on = (a, b), step, [], threading.Event()
+        self.pb, self.rewrites = a.pb, rewrites
+        self.proxies = [Proxy(c.host, c.clients[0], functools.partial(self.passes, side))
+                        for side, c in enumerate(self.clusters)]
+        source, target = (proxy.address for proxy in self.proxies)
+        self.command = subprocess.Popen(
+            [a.command, "--direct", "-e", source, "mirror", "--to", target, *args], env=rig.ENV,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def passes(self, side, is_request, body):
+        if not is_request:
+            return self.rewrites(body)
+        if self.step(side, request := self.pb.Request.FromString(body)):
+            self.held.append((self.clusters[side], request))
+            self.goes_on.wait()
+            if self.command.returncode is not None:
+                raise ConnectionAbortedError
+        return body
 
     def __enter__(self):
         comes_true(lambda: self.held or self.command.poll() is not None, START_S)
@@ -92,9 +148,8 @@ class Held:
         self.command.kill()
         self.command.wait()
         self.goes_on.set()
-        for listener in self.listeners:
-            listener.shutdown(socket.SHUT_RDWR)
-            listener.close()
+        for proxy in self.proxies:
+            proxy.close()
 
     def ends(self, code, goes_on=True):
         if goes_on:
@@ -197,6 +252,53 @@ def the_drain_carries_every_kind_of_change():
         wait_equal(a, b)
 
 
+def the_drain_carries_writes_that_one_replica_has():
+    keys = [f"lonely{n}" for n in range(30)]
+    with Lossy() as a, rig.Cluster(1) as b, Held(a, b, STOP, "--switch") as held:
+        for n, key in enumerate(keys):
+            with a.client(n % 3) as client:
+                client.put(key.encode(), b"v", level="LEVEL_ONE")
+        held.ends(0)
+        equal(sorted(b.run("ls").split()), sorted(keys))
+
+
+def the_drain_carries_a_commit_whose_intents_are_unresolved():
+    keys = [f"lonely{n}" for n in range(12)]
+    with Lossy() as a, rig.Cluster(1) as b:
+        a.create("bank --kind strong")
+        with Held(a, b, STOP, "--switch") as held, a.client(0) as other, a.client(2) as client:
+            bank = client.bucket("LIST")[b"bank"]
+            done = client.txn(*({"key": client.key(key.encode(), bucket=bank), "value": b"applied"}
+                                for key in keys))
+            equal(done.outcome, a.pb.TXN_DONE)
+            a.stop([2], signal.SIGKILL)
+            a.start([2])
+            held.goes_on.set()
+            wait_until("the writes have stopped",
+                       lambda: any(s.is_confirmed for s in other.call(status={}).standbys))
+            a.heals = True
+            held.ends(0)
+        equal(sorted(b.run("ls -b bank").split()), sorted(keys))
+
+
+def writes_stop_only_after_the_index_builds():
+    def as_building(body):
+        response = a.pb.Response.FromString(body)
+        if not (looks and any(index.state for index in response.index.indexes)):
+            return body
+        looks.pop()
+        response.index.indexes[0].state = a.pb.INDEX_BUILDING
+        return response.SerializeToString()
+    looks = [1, 2, 3]
+    with two_clusters(1) as (a, b):
+        a.run('put found {"n":1}')
+        a.run("admin index create by_n n --global")
+        with Held(a, b, STOP, "--switch", rewrites=as_building) as held:
+            equal(looks, [])
+            has(b.run("query", 'SELECT _key FROM "default" USE INDEX (by_n) WHERE n = 1'), "found")
+            held.ends(0)
+
+
 def draining_waits_for_every_member_and_keeps_the_fence_versions():
     def is_confirmed(name, state):
         told = client.call(standby={"order": SET, "state": state,
@@ -223,6 +325,7 @@ def the_way_back_rewrites_nothing():
         a.run("put kept 1")
         version = a.told("get kept")["version"]
         has(run_mirror(a, b, "--switch"), f"-e {b.endpoints} mirror --to {a.endpoints}")
+        equal([s["state"] for s in a.status(0)["standbys"]], ["detached"])
         b.run("put early 1")  # before the reverse mirror starts
         has(a.run("admin promote --dry-run"), "Nothing is missing up to")
         has(run_mirror(b, a, "--once"), "after 1 change")
@@ -336,6 +439,23 @@ def a_tenant_moves_while_others_write():
         equal(writable(a, bucket="users", key="acme:x"), [True])
 
 
+def a_moved_tenant_is_dropped_without_becoming_writable():
+    tenant, drop = ("-b", "users", "--prefix", "acme:"), "admin partitions drop users acme --yes"
+    with two_clusters(1) as (a, b):
+        a.create("users --by list")
+        a.run("put -b users acme:1 v")
+        with Held(a, b, PROMOTE, *tenant, "--switch") as held:
+            for c in a, b:
+                has(c.run(drop, ok=REFUSED), "standby")
+            held.ends(0)
+        a.run(drop)
+        equal((a.run("ls -b users"), a.status(0)["standbys"]), ("", []))
+        run_mirror(a, b, *tenant, "--switch", ok=REFUSED)
+        equal(writable(a, b, bucket="users", key="acme:2"), [False, True])
+        run_mirror(b, a, *tenant, "--switch")
+        equal(sorted(a.run("ls -b users").split()), ["acme:1", "acme:2"])
+
+
 def after_a_promotion_the_old_source_is_exported_first():
     folder = rig.scratch() / "lost"
     with two_clusters(1) as (a, b):
@@ -413,7 +533,10 @@ def fencing_tokens_grow_although_the_source_is_ahead():
 
 if __name__ == "__main__":
     main([a_switchover_under_load_loses_nothing, the_way_back_rewrites_nothing,
-          the_drain_carries_every_kind_of_change,
+          the_drain_carries_every_kind_of_change, the_drain_carries_writes_that_one_replica_has,
+          the_drain_carries_a_commit_whose_intents_are_unresolved,
+          writes_stop_only_after_the_index_builds,
+          a_moved_tenant_is_dropped_without_becoming_writable,
           draining_waits_for_every_member_and_keeps_the_fence_versions,
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
           of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
