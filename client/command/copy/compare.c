@@ -19,6 +19,7 @@
 /* 32 MiB. With ten million records, a key that differs has two or three others read with it. */
 #define COMPARE_CELLS (4u << 20)
 #define COMPARE_PASSES 4u
+#define COMPARE_RECORD_BYTES 4096u /* a larger value counts as several, so that hooks run in time */
 
 struct comparison {
     struct key_sync *sync;
@@ -80,9 +81,11 @@ static int read_bucket(struct comparison *m)
 
     if (r < 0)
         return s->hooks->failed(s->ctx, side->q, r, "");
-    for (uint64_t n = 1; code == CLI_OK && (r = quoit_iter_next(it, &record)) == 0; n++) {
+    for (uint64_t n = 0; code == CLI_OK && (r = quoit_iter_next(it, &record)) == 0;) {
+        n += 1 + record.value_len / COMPARE_RECORD_BYTES;
         code = visit(m, it, &record);
-        if (code == CLI_OK && n % COPY_BATCH_KEYS == 0) {
+        if (code == CLI_OK && n >= COPY_BATCH_KEYS) {
+            n = 0;
             show(m, it);
             code = s->hooks->meanwhile(s->ctx);
         }

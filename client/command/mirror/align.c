@@ -79,22 +79,81 @@ static int open_keys(struct mirrored *b, struct order_span span, size_t i)
     return commit(b, &e, 1);
 }
 
+static const struct quoit_archive_mark *find_mark(const struct quoit_policy *p, uint32_t period)
+{
+    for (size_t i = 0; i < p->n_archived; i++)
+        if (p->archived[i].first <= period && period < p->archived[i].end)
+            return &p->archived[i];
+    return NULL;
+}
+
+/* Nodes mark only closed periods. Between the two orders the period reads as empty. */
+static int archive_period(struct mirrored *b, struct quoit_edit drop, uint64_t archive_id)
+{
+    struct quoit_fence_request mark = {.size = sizeof(mark),
+                                       .order = QUOIT_FENCE_MARK,
+                                       .bucket = b->target,
+                                       .prefix = drop.prefix,
+                                       .archive_id = archive_id};
+    struct quoit_result r;
+
+    drop.is_now = true;
+    b->mirror->n_orders++;
+    if (reopen_commit(b->mirror->to.q, &drop, 1, &r) == 0)
+        quoit_fence(b->mirror->to.q, &mark, NULL, NULL, &r);
+    return mirror_judge(b->mirror, b->mirror->to.q, b->name, &r);
+}
+
 /* The target's steward would open the present period and those ahead again. */
 static int drop_keys(struct mirrored *b, struct order_span span)
 {
+    const struct quoit_policy *p = &b->wanted.policy;
+    const struct quoit_archive_mark *mark;
     struct quoit_edit e = edit_of(b, QUOIT_CHANGE_DROP, span);
     char now[QUOIT_PERIOD_NAME_BYTES] = "";
+    uint32_t period;
 
-    e.is_now = reopen_is_archived(&b->wanted, span.low);
-    if (!b->wanted.policy.is_manual && !e.is_now &&
-        quoit_period_name(b->wanted.policy.every, quoit_time_ms(b->mirror->to.q), now) == 0 &&
+    if (p->every && e.prefix.len > 0 && period_parse((enum period)p->every, span.low, &period) &&
+        (mark = find_mark(p, period)))
+        return archive_period(b, e, mark->id);
+    if (!p->is_manual && quoit_period_name(p->every, quoit_time_ms(b->mirror->to.q), now) == 0 &&
         slice_compare(span.low, slice_str(now)) >= 0)
         return CLI_OK;
     return commit(b, &e, 1);
 }
 
-/* Pins go into one plan, since a global index may need one tag for the whole bucket. */
-static int align_intervals(struct mirrored *b)
+/* Steps back to an open interval that has other hashes of the key prefix `low`. */
+static bool previous_part(const struct definition *d, struct slice low, size_t *i)
+{
+    return *i > 0 && slice_equal(bound_of(d, --*i), low) && !d->intervals[*i]->is_closed;
+}
+
+/* Has neither tag nor replicas if the target is placed well. A pin of some hashes holds for all,
+ * since the target hashes differently. Its steward may be the first to cool an unpinned period. */
+static struct quoit_edit pin_of(const struct mirrored *b, struct order_span span, size_t i,
+                                size_t k, uint32_t n_shared)
+{
+    struct quoit_edit e = edit_of(b, QUOIT_CHANGE_PIN, span);
+    const char *tag = b->wanted.intervals[i]->tag;
+    uint32_t n_wanted = b->wanted.intervals[i]->n_replicas, n_there = 0;
+
+    while (!*tag && previous_part(&b->wanted, span.low, &i))
+        tag = b->wanted.intervals[i]->tag;
+    do {
+        const struct quoit_interval *there = b->there.intervals[k];
+
+        if (strcmp(tag, there->tag) != 0 &&
+            (*tag || strcmp(there->tag, b->wanted.policy.cold) != 0))
+            e.tag = *tag ? tag : "any";
+        n_there = max_u32(n_there, there->n_replicas ? there->n_replicas : n_shared);
+    } while (previous_part(&b->there, span.low, &k));
+    e.n_replicas = n_wanted > n_there ? n_wanted : 0; /* they cannot be lowered */
+    return e;
+}
+
+/* Pins go into one plan, since a global index may need one tag for the whole bucket. The bucket's
+ * records wait until a pass finds all its tags in place. */
+static int align_intervals(struct mirrored *b, uint32_t n_shared)
 {
     const struct mirror *m = b->mirror;
     struct order_span rest = key_range_span(b->wanted.scheme == QUOIT_SCHEME_LIST ? &m->bare_key
@@ -105,22 +164,24 @@ static int align_intervals(struct mirrored *b)
     int code = CLI_OK;
 
     do {
-        const struct quoit_interval *v, *there;
+        bool is_closed;
 
         span = order_span_common(
             rest, order_span_common(seek(&b->wanted, rest.low, &i), seek(&b->there, rest.low, &k)));
-        v = b->wanted.intervals[i];
-        there = b->there.intervals[k];
-        if (v->is_closed != there->is_closed) {
-            code = v->is_closed ? drop_keys(b, span) : open_keys(b, span, i);
-        } else if (!v->is_closed && n_pins < LIMIT_CHANGES_MAX && strcmp(v->tag, there->tag) != 0 &&
-                   !(*there->tag && !strcmp(there->tag, b->wanted.policy.cold))) {
-            pins[n_pins] = edit_of(b, QUOIT_CHANGE_PIN, span);
-            pins[n_pins++].tag = *v->tag ? v->tag : "any";
+        is_closed = b->wanted.intervals[i]->is_closed;
+        if (is_closed != b->there.intervals[k]->is_closed) {
+            if (code == CLI_OK)
+                code = is_closed ? drop_keys(b, span) : open_keys(b, span, i);
+        } else if (!is_closed) {
+            struct quoit_edit pin = pin_of(b, span, i, k, n_shared);
+
+            b->is_held |= pin.tag && strcmp(pin.tag, "any") != 0;
+            if ((pin.tag || pin.n_replicas) && n_pins < LIMIT_CHANGES_MAX)
+                pins[n_pins++] = pin;
         }
         rest.low = span.high;
-    } while (code == CLI_OK && !slice_equal(span.high, rest.high));
-    return code == CLI_OK && n_pins > 0 ? commit(b, pins, n_pins) : code;
+    } while (!slice_equal(span.high, rest.high));
+    return code <= CLI_OK && n_pins > 0 ? mirror_worse(code, commit(b, pins, n_pins)) : code;
 }
 
 /* ---- settings, indexes and limits ---------------------------------------------------------- */
@@ -150,8 +211,8 @@ static void align_settings(struct mirrored *b)
                                                      mirror_done, b));
 }
 
-/* One that has changed is dropped, and created in the next pass. */
-static void align_indexes(struct mirrored *b)
+/* True if it drops any. One that has changed may block a pin, and is created in the next pass. */
+static bool drop_indexes(struct mirrored *b)
 {
     struct quoit *q = b->mirror->to.q;
     size_t n_before = b->mirror->n_orders;
@@ -165,8 +226,13 @@ static void align_indexes(struct mirrored *b)
             strcmp(wanted->path, index.path) != 0 || strcmp(wanted->tag, index.tag) != 0)
             mirror_sent(b, quoit_index_drop_async(q, &index, NULL, NULL, mirror_done, b));
     }
-    if (b->mirror->n_orders > n_before)
-        return;
+    return b->mirror->n_orders > n_before;
+}
+
+static void create_indexes(struct mirrored *b)
+{
+    struct quoit *q = b->mirror->to.q;
+
     for (size_t i = 0; i < b->wanted.n_indexes; i++) {
         struct quoit_index index = b->wanted.indexes[i];
 
@@ -201,18 +267,21 @@ static void align_limits(struct mirrored *b, const struct definition *naming)
     }
 }
 
-int align_bucket(struct mirrored *b)
+int align_bucket(struct mirrored *b, const struct quoit_status *target)
 {
     struct mirror *m = b->mirror;
     struct quoit_result r = {0};
-    int code = b->wanted.scheme ? align_intervals(b) : CLI_OK;
+    int code = drop_indexes(b) ? mirror_await(m, m->to.q) : CLI_OK;
 
+    if (b->wanted.scheme && code <= CLI_OK)
+        code = mirror_worse(code, align_intervals(b, target->n_replicas));
     if (!marks_equal(&b->wanted.policy, &b->there.policy))
         marks_carry(m->to.q, b->target, &b->wanted.policy, &b->there.policy, &r);
     code = mirror_worse(code, mirror_judge(m, m->to.q, b->name, &r));
     if (m->tenant.len == 0)
         align_settings(b);
-    align_indexes(b);
+    if (!b->is_held)
+        create_indexes(b);
     if (!b->replaced) { /* limits stay with the name */
         align_limits(b, &b->wanted);
         align_limits(b, &b->there);
@@ -222,24 +291,17 @@ int align_bucket(struct mirrored *b)
 
 /* ---- once the records are complete --------------------------------------------------------- */
 
-static bool has_mark(const struct quoit_policy *p, uint32_t period, uint64_t id)
-{
-    for (size_t i = 0; i < p->n_archived; i++)
-        if (p->archived[i].first <= period && period < p->archived[i].end)
-            return p->archived[i].id == id;
-    return false;
-}
-
 static void forget_mark(struct mirrored *b, struct quoit_archive_mark mark)
 {
     for (uint32_t n = mark.first; n < mark.end; n++) {
+        const struct quoit_archive_mark *wanted = find_mark(&b->wanted.policy, n);
         struct period_name name = period_name((enum period)b->there.policy.every, n);
         struct quoit_fence_request forget = {.size = sizeof(forget),
                                              .order = QUOIT_FENCE_FORGET,
                                              .bucket = b->target,
                                              .prefix = {name.s, strlen(name.s)}};
 
-        if (has_mark(&b->wanted.policy, n, mark.id))
+        if (wanted && wanted->id == mark.id)
             continue;
         mirror_sent(b, quoit_fence_async(b->mirror->to.q, &forget, NULL, NULL, mirror_done, b));
         b->mirror->is_aligned = false;

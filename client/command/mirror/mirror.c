@@ -47,7 +47,7 @@ static int refresh(struct mirror *m)
         code = mirror_worse(code, mirror_turn_on_feeds(m));
     for (struct mirrored *b = m->buckets; b && code <= CLI_OK && !m->must_restart; b = b->next)
         code = mirror_worse(code, records_prepare(b));
-    return code;
+    return code > CLI_OK || m->is_mending ? code : mirror_worse(code, records_mend(m));
 }
 
 static bool is_round_open(const struct mirror *m)
@@ -64,7 +64,7 @@ static int end_round(struct mirrored *b)
     int code = is_complete ? align_complete_bucket(b) : CLI_OK;
 
     if (is_complete && b->mirror->is_aligned) {
-        b->caught_up_ns = b->round_ns;
+        b->caught_up_ns = max_u64(b->caught_up_ns, b->round_ns);
         b->has_caught_up = true;
     }
     b->round_ns = 0;
@@ -118,9 +118,11 @@ int mirror_catch_up(struct mirror *m)
 
 /* ---- checkpoints --------------------------------------------------------------------------- */
 
+/* Before the first event a token may lack times and areas, so that it would miss deletes and drops
+ * without ever being too old. */
 static bool has_token_to_store(const struct mirrored *b)
 {
-    return b->feeds.n > 0 && !b->dirty && !b->is_broken;
+    return b->has_events && !b->dirty && !b->is_broken;
 }
 
 /* After a flush. A watch that has caught up also has all that was written before it was opened. */
@@ -148,20 +150,23 @@ int mirror_checkpoint(struct mirror *m)
     struct quoit_standby_request note = {
         .size = sizeof(note), .order = QUOIT_STANDBY_NOTE, .targets = targets, .mirror = m->run};
     struct quoit_result r = {0};
-    int code = records_flush(m);
+    int code = records_flush(m), rights = code == CLI_OK ? mirror_check_rights(m) : code;
 
+    if (rights > CLI_OK)
+        return rights;
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next) {
-        if (has_token_to_store(b))
+        if (has_token_to_store(b) && rights == CLI_OK)
             tokens_store(b, quoit_watch_token(b->feeds.sources[0].watch));
         if (b->target && b->caught_up_ns)
             targets[note.n_targets++] = times_of(b);
-        b->is_noted = b->has_caught_up;
     }
     if (note.n_targets > 0)
         quoit_standby(m->to.q, &note, NULL, NULL, &r);
     code = mirror_worse(code, mirror_judge(m, m->to.q, "", &r));
+    for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next)
+        b->is_noted = b->has_caught_up;
     code = mirror_worse(code, mirror_await(m, m->to.q));
-    return code == CLI_OK ? source_clock_store(m) : code;
+    return code == CLI_OK ? mirror_worse(rights, source_clock_store(m)) : code;
 }
 
 static bool is_checkpoint_urgent(const struct mirror *m)
@@ -174,20 +179,13 @@ static bool is_checkpoint_urgent(const struct mirror *m)
 
 /* ---- the service --------------------------------------------------------------------------- */
 
-struct service {
-    uint64_t checkpoint_ms, retry_ms;
-    uint64_t warn_ms;   /* when the present trouble is reported next; 0: there is none */
-    uint64_t behind_ns; /* it has not caught up since this time */
-    bool is_told;       /* its last word was that it has caught up */
-};
-
-static void tell(struct mirror *m, struct service *s, int code)
+static void tell(struct mirror *m, struct mirror_service *s, int code)
 {
     if (code == CLI_OK && caught_up_ns(m) >= s->behind_ns) {
         if (!s->is_told)
             mirror_say(m,
                        text_format("Caught up, after %s.", text_counted(m->n_changes, "change").s));
-        *s = (struct service){
+        *s = (struct mirror_service){
             .checkpoint_ms = s->checkpoint_ms, .behind_ns = caught_up_ns(m) + 1, .is_told = true};
     } else if (*m->trouble.s && !s->warn_ms) {
         s->warn_ms = clock_ms() + WARN_AFTER_MS;
@@ -198,8 +196,9 @@ static void tell(struct mirror *m, struct service *s, int code)
     }
 }
 
-static int serve(struct mirror *m, struct service *s)
+int mirror_serve(struct mirror *m)
 {
+    struct mirror_service *s = &m->service;
     int code;
 
     *m->trouble.s = '\0';
@@ -218,15 +217,16 @@ static int serve(struct mirror *m, struct service *s)
 
 int mirror_run(struct mirror *m)
 {
-    struct service s = {.behind_ns = clock_ns()};
+    struct mirror_service *s = &m->service;
     uint64_t well_ms = clock_ms();
     int code = CLI_OK;
 
     m->is_service = !m->cli->opt.of[OPT_ONCE];
-    while (code <= CLI_OK && (code = serve(m, &s)) <= CLI_OK) {
-        uint64_t next_ms = clock_ms() + (s.retry_ms ? s.retry_ms : MIRROR_ROUND_MS);
+    s->behind_ns = clock_ns();
+    while (code <= CLI_OK && (code = mirror_serve(m)) <= CLI_OK) {
+        uint64_t next_ms = clock_ms() + (s->retry_ms ? s->retry_ms : MIRROR_ROUND_MS);
 
-        if (!m->is_service && s.is_told)
+        if (!m->is_service && s->is_told)
             return CLI_OK;
         if (!m->is_service && code != CLI_OK && clock_ms() - well_ms > m->to.config.timeout_ms &&
             *m->trouble.s)

@@ -39,7 +39,7 @@ struct mirrored {
     uint64_t generation, since; /* of the standby */
     uint32_t n_watches;
     bool is_empty;    /* this run has created it, and has not written to it */
-    bool is_held;     /* the target lacks a tag for it */
+    bool is_held;     /* the target lacks a tag or a pin for it */
     bool is_broken;   /* a watch has failed permanently */
     uint64_t seen_ms; /* when it appeared; 0: before the start */
 
@@ -50,8 +50,16 @@ struct mirrored {
     struct key_sync sync;
     struct dirty_range *dirty;
     uint64_t opened_ms;
+    bool has_events;                 /* since then */
     bool has_caught_up, is_noted;    /* since then; the target was told so */
     uint64_t round_ns, caught_up_ns; /* starts of the round under way, and of the last; or 0 */
+};
+
+struct mirror_service {
+    uint64_t checkpoint_ms, retry_ms;
+    uint64_t warn_ms;   /* when the present trouble is reported next; 0: there is none */
+    uint64_t behind_ns; /* it has not caught up since this time */
+    bool is_told;       /* its last word was that it has caught up */
 };
 
 struct mirror {
@@ -77,6 +85,11 @@ struct mirror {
     uint32_t token_bucket;
     uint64_t source_epoch, target_epoch; /* of the last complete look; 0: look again */
     bool is_aligned;                     /* the target has the source's definitions and users */
+
+    struct mirror_service service;
+    struct mirrored *compared; /* by records_mend; NULL once that bucket is closed */
+    uint64_t serve_ms;         /* when the comparison next lets the loop run */
+    bool is_mending;
 
     struct sender sender;
     struct rejects rejects;
@@ -123,6 +136,8 @@ void mirror_deinit(struct mirror *m);
 int mirror_catch_up(struct mirror *m);
 /* Stores the resume tokens, and the times that the target's status shows. */
 int mirror_checkpoint(struct mirror *m);
+/* One turn of mirror_run's loop. It may free any bucket. */
+int mirror_serve(struct mirror *m);
 /* Until a signal or a refusal; with --once, until it has caught up. Returns the exit code. */
 int mirror_run(struct mirror *m);
 
@@ -160,6 +175,8 @@ int mirror_read_source(struct mirror *m);
 /* Fails unless the source is writable. It comes between reading the target and claiming it, so that
  * no mirror takes over from a switchover that has stopped the writes. */
 int mirror_check_source(struct mirror *m);
+/* Fails unless the source's user may still read all mirrored keys. */
+int mirror_check_rights(struct mirror *m);
 int mirror_turn_on_feeds(struct mirror *m);
 void mirrored_free(struct mirrored *b);
 /* Refuses a target that cannot hold the buckets. Changes nothing. */
@@ -169,7 +186,7 @@ int mirror_align_target(struct mirror *m);
 /* Ends a mirror that was replaced, or whose target was promoted, even while it is idle. */
 int mirror_check_claim(struct mirror *m);
 /* Sends the orders that bring `there` closer to `wanted`; mirror_await must follow. */
-int align_bucket(struct mirrored *b);
+int align_bucket(struct mirrored *b, const struct quoit_status *target);
 /* The changes that need all records first: removing archive marks, and a cutover. */
 int align_complete_bucket(struct mirrored *b);
 int mirror_read_users(struct mirror *m);
@@ -195,8 +212,10 @@ int records_exist(struct mirror *m, uint32_t target_bucket, enum quoit_level lev
 /* span: keys; in a list bucket, key prefixes. */
 int records_mark_dirty(struct mirrored *b, struct order_span span);
 bool records_need_mending(const struct mirrored *b);
-/* Opens the bucket's watches if it has none, and mends its dirty ranges. */
+/* Opens the bucket's watches if it has none. */
 int records_prepare(struct mirrored *b);
+/* Compares the dirty ranges. That can take hours, so it calls mirror_serve once a round. */
+int records_mend(struct mirror *m);
 void records_close(struct mirrored *b);
 /* Passes on the events that have arrived. If there are none, waits for up to wait_ms. */
 int records_pump(struct mirror *m, int wait_ms);

@@ -9,6 +9,7 @@
 
 #include "client/command/copy/copy.h"
 #include "client/command/mirror/mirror.h"
+#include "client/command/restore/restore.h"
 #include "proto/base/number.h"
 
 #define REMEMBERED 8192u /* events of each watch. A repeat costs only a write */
@@ -62,18 +63,20 @@ bool records_need_mending(const struct mirrored *b)
     for (const struct dirty_range *d = b->dirty; d; d = d->next)
         if (!d->is_mended || b->mirror->follows_replicas)
             return true;
-    return false;
+    return b == b->mirror->compared;
 }
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
-/* Keys that the target has closed were dropped, or have only just been opened. */
+/* Keys that the target has closed were dropped, or have only just been opened. An archived
+ * period keeps its records until it is dropped as a whole. */
 static int write_record(void *mirrored, const struct line_record *record, bool is_deleted)
 {
     struct mirrored *b = mirrored;
     struct mirror *m = b->mirror;
 
-    if (definition_closes(&b->there, record->key)) {
+    if (definition_closes(&b->there, record->key) || (reopen_is_archived(&b->wanted, record->key) &&
+                                                      definition_closes(&b->wanted, record->key))) {
         uint8_t end[LIMIT_KEY_BYTES + 1];
         struct slice part = order_first_part(b->target, record->key);
         struct order_span span = {part, slice_of(end, part.len + 1)};
@@ -115,8 +118,16 @@ static void note_version(void *mirrored, uint64_t hlc)
 static int meanwhile(void *mirrored)
 {
     struct mirror *m = ((struct mirrored *)mirrored)->mirror;
+    int code = m->follows_replicas ? mirror_check(m) : records_pump(m, 0);
 
-    return m->follows_replicas ? mirror_check(m) : records_pump(m, 0);
+    while (code == CLI_OK && !m->follows_replicas && clock_ms() >= m->serve_ms) {
+        m->serve_ms = UINT64_MAX;
+        code = mirror_serve(m);
+        m->serve_ms = min_u64(m->serve_ms, clock_ms() + MIRROR_ROUND_MS);
+        if (code <= CLI_OK) /* the trouble of others does not end the comparison */
+            code = m->compared && !m->compared->is_held ? mirror_check(m) : MIRROR_AGAIN;
+    }
+    return code;
 }
 
 const struct key_sync_hooks records_hooks = {.check = check,
@@ -147,7 +158,7 @@ static int take_event(void *mirrored, const struct quoit_event *e)
     int code;
 
     if (e->kind == QUOIT_EVENT_DROP) {
-        b->mirror->source_epoch = 0;
+        b->mirror->source_epoch = b->mirror->serve_ms = 0;
         return records_mark_dirty(
             b, (struct order_span){slice_of(e->start, e->start_len), slice_of(e->end, e->end_len)});
     }
@@ -183,6 +194,7 @@ int records_pump(struct mirror *m, int wait_ms)
             code = key_sync_all(&b->sync);
         if (code == CLI_OK && !b->is_held && !b->is_broken)
             code = feed_loop_take(&b->feeds, &sink, COPY_BATCH_KEYS, &n);
+        b->has_events |= n > 0;
         wait_ms = n > 0 ? 0 : wait_ms;
     }
     quoit_poll(m->cli->q, 0);
@@ -282,13 +294,16 @@ int records_exist(struct mirror *m, uint32_t target_bucket, enum quoit_level lev
 
 void records_close(struct mirrored *b)
 {
+    if (b->mirror->compared == b)
+        b->mirror->compared = NULL;
     feed_loop_deinit(&b->feeds);
     free(b->resume);
     b->resume = NULL;
     while (b->dirty)
         unlink_range(&b->dirty);
     b->round_ns = b->sync.n_suspects = 0;
-    b->is_broken = b->has_caught_up = b->is_noted = false;
+    b->sync.is_blind = true;
+    b->is_broken = b->has_events = b->has_caught_up = b->is_noted = false;
 }
 
 /* An earlier run's unacknowledged write may be on a single replica, where only `all` finds it. */
@@ -339,18 +354,15 @@ static int open_watches(struct mirrored *b)
 static int compare(struct mirrored *b, const struct key_range *keys)
 {
     bool were_equal;
-    int code = key_sync_all(&b->sync);
+    int code = meanwhile(b);
 
-    b->sync.is_blind = false;
-    if (code == CLI_OK)
-        code = key_sync_compare(&b->sync, keys, &were_equal);
-    b->sync.is_blind = true;
-    return code;
+    return code == CLI_OK ? key_sync_compare(&b->sync, keys, &were_equal) : code;
 }
 
 /* Ranges that become dirty meanwhile go to the front, and wait for the next call. */
 static int mend(struct mirrored *b)
 {
+    const struct mirror *m = b->mirror;
     int code = choose_level(b);
     bool is_final = b->sync.target.level == QUOIT_ALL;
 
@@ -361,6 +373,8 @@ static int mend(struct mirrored *b)
         code = tokens_forget(b);
         if (code == CLI_OK)
             code = compare(b, &d->keys);
+        if (!m->compared) /* b and d may be gone */
+            return code;
         d->is_mended &= code == CLI_OK;
     }
     for (struct dirty_range **link = &b->dirty; *link && is_final && code == CLI_OK;) {
@@ -388,6 +402,26 @@ int records_prepare(struct mirrored *b)
         records_close(b);
     if (code == CLI_OK && b->feeds.n == 0)
         code = open_watches(b);
-    return code == CLI_OK && b->feeds.n > 0 && (b->dirty || b->mirror->has_bare_key) ? mend(b)
-                                                                                     : code;
+    return code;
+}
+
+int records_mend(struct mirror *m)
+{
+    int code = CLI_OK;
+
+    m->is_mending = true;
+    m->serve_ms = clock_ms() + MIRROR_ROUND_MS;
+    for (struct mirrored *b = m->buckets; b && code <= CLI_OK && !m->must_restart; b = b->next) {
+        if (b->feeds.n == 0 || b->is_held || !(b->dirty || m->has_bare_key))
+            continue;
+        m->compared = b;
+        b->sync.is_blind = false;
+        code = mirror_worse(code, mend(b));
+        if (!m->compared)
+            break;
+        b->sync.is_blind = true;
+    }
+    m->compared = NULL;
+    m->is_mending = false;
+    return code;
 }

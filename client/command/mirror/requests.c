@@ -106,9 +106,9 @@ int cluster_view_fetch(struct mirror *m, struct quoit *q, struct cluster_view *v
             "its nodes, then `quoit admin upgrade %u`.",
             q == m->to.q ? "target" : "source", LEVEL_FENCES, LEVEL_FENCES);
     if (quoit_standby(q, &list, &v->standbys, NULL, &r) < 0 ||
-        quoit_whoami(q, &v->who, NULL, &r) < 0 ||
         quoit_buckets(q, QUOIT_BUCKET_LIST, NULL, &v->told, NULL, &r) < 0 ||
-        definition_fetch_all(q, &v->told, v->definitions, &r) < 0)
+        definition_fetch_all(q, &v->told, v->definitions, &r) < 0 ||
+        quoit_whoami(q, &v->who, NULL, &r) < 0) /* last, since hidden keys look dropped */
         return mirror_judge(m, q, "", &r);
     if (v->told.epoch < v->standbys.epoch || v->status->n_members == 0)
         return mirror_failed(m, q, "", -QUOIT_ERR_NOT_YET, "");

@@ -314,7 +314,7 @@ static int pass(struct mirror *m)
         code = mirror_worse(code, drop_if_unused(m, &v, i));
     for (struct mirrored *b = m->buckets; b && code <= CLI_OK; b = b->next) {
         if (!b->is_held && b->target)
-            code = mirror_worse(code, align_bucket(b));
+            code = mirror_worse(code, align_bucket(b, v.status));
         else if (!b->is_held)
             create(b);
     }

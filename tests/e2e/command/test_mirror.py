@@ -34,7 +34,7 @@ def definitions(c):
     for part in json.loads(next(folder.glob("run-*/manifest.json")).read_text())["buckets"]:
         d = part["definition"]
         d.pop("on_demand", None)
-        d["intervals"] = sorted({(v["low"].split("\0")[0], v.get("tag", ""))
+        d["intervals"] = sorted({(v["low"].split("\0")[0], v.get("tag", ""), v.get("replicas", 0))
                                  for v in d.get("intervals", [])
                                  if "low" in v and not v.get("closed")})
         found[d["name"]] = d
@@ -263,6 +263,61 @@ def a_missing_tag_holds_back_only_its_bucket():
         wait_equal(a, b)
 
 
+def later_pins_and_replicas_are_followed():
+    with two_clusters(1) as (a, b):
+        for c in a, b:
+            c.run("admin tag n0 eu hdd --yes")
+        do(a, """admin bucket create s --by list --listed acme,bolt
+            admin index create -b s by_mail .mail --global
+            admin bucket create h --by hash --parts 2
+            admin bucket create t --by time --every year --cold hdd --cold-after 1d
+            admin partitions open t 2020 --on hdd --yes""")
+        run_mirror(a, b, "--once")
+        do(a, """admin partitions pin s acme --on eu --index-on eu --yes
+            admin partitions pin s bolt --replicas 5 --yes
+            admin partitions pin h --on eu --yes
+            admin partitions pin t 2020 --on eu --yes""")
+        run_mirror(a, b, "--once")
+        check_same(a, b)
+
+
+def a_long_comparison_holds_up_nothing_else():
+    def phases():
+        return {s["bucket"]: s["state"] for s in b.told("admin status")["standbys"]}
+
+    with two_clusters(1, tls=True) as (a, b):
+        do(a, "admin bucket create s --by range\nput -b s k v\nadmin user add bob")
+        run_mirror(a, b, "--once")
+        a.run("admin bucket set s --feed off")
+        a.fill("s", "k", 60000)
+        do(a, "admin bucket set s --feed 1h\nadmin limit set s --rate 500")  # for two minutes
+        with Mirror(a, b) as m:
+            m.says("Comparing s")
+            do(a, "admin user drop bob --yes\nadmin bucket create new --feed 1h\nput -b new k v")
+            m.says("Dropped the user bob")
+            wait_until("the new bucket's lag is known", lambda: phases().get("new") == "following")
+            check("Caught up" not in m.said(), m.said())
+            a.run("admin bucket drop s --yes")
+            m.says("Caught up")
+            wait_equal(a, b)
+
+
+def a_lost_permission_costs_no_record():
+    with two_clusters(1, tls=True) as (a, b):
+        do(a, """admin bucket create s --by range --at m --feed 1h\nput -b s x v
+            admin role add all\nadmin role grant all read -b s
+            admin role add some\nadmin role grant some read -b s --prefix a
+            admin user add eye --role monitor,all,some""")
+        with Mirror(a, b, "-b", "s", user="eye") as m:
+            m.says("Caught up")
+            do(a, "admin user revoke eye all\nput -b s y hidden")
+            equal(m.wait(), DENIED)
+        has(b.run("get -b s x"), "v")
+        a.run("admin user grant eye all")
+        run_mirror(a, b, "-b", "s", "--once", user="eye")
+        equal(records(b, "s"), records(a, "s"))
+
+
 def users_and_revocations_follow_but_not_its_own_login():
     def access(c):
         return ([u for u in c.told("admin user list")["users"] if u["user"] != "link"],
@@ -407,7 +462,8 @@ if __name__ == "__main__":
         a_cutover_is_repeated_while_the_standby_stays_readable, a_tenant_moves_in_beside_others,
         it_refuses_what_would_lose_data, a_newer_mirror_or_a_promotion_ends_it,
         a_missing_tag_holds_back_only_its_bucket, a_token_that_is_too_old_loses_no_delete,
-        users_and_revocations_follow_but_not_its_own_login,
+        later_pins_and_replicas_are_followed, a_long_comparison_holds_up_nothing_else,
+        a_lost_permission_costs_no_record, users_and_revocations_follow_but_not_its_own_login,
         the_standby_grows_splits_and_heals_under_its_mirror,
         outages_cost_neither_memory_nor_a_renewed_key,
         it_starts_and_follows_with_a_dead_node_on_each_side, both_sides_are_equal_after_100_kills,
