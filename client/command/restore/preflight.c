@@ -375,12 +375,26 @@ static void check_level(struct restore *r, const struct quoit_status *s)
                         level, held, level);
 }
 
+/* A tenant's standby is left to the nodes: the backup may have none of its keys. */
+static void check_writable(struct restore *r, const struct target *t, const struct quoit_status *s)
+{
+    for (size_t i = 0; i < s->n_standbys; i++)
+        if (s->standbys[i]->bucket == bucket_plain_id(t->id) && s->standbys[i]->prefix.len == 0 &&
+            s->standbys[i]->state != QUOIT_STANDBY_PROMOTED)
+            outcome_blocker(r,
+                            "the bucket %s is a read-only standby: restore into its source, or "
+                            "run `quoit admin promote` first",
+                            t->name);
+}
+
 static void check_cluster(struct restore *r, const struct quoit_status *s)
 {
     check_level(r, s);
     check_room(r, s);
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
-        if (!t->existed)
+        if (t->existed)
+            check_writable(r, t, s);
+        else
             check_tags(r, t, s);
         check_index_tags(r, t, s);
     }
