@@ -6,6 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/core/redis/databases.h"
+#include "server/core/ring/write_fence.h"
 #include "server/edge/redis/connection.h"
 #include "server/edge/worker/question.h"
 #include <stdarg.h>
@@ -52,6 +53,21 @@ static const char *fault_of(const struct wire_ring *ring, const struct bucket *b
                : NULL;
 }
 
+bool redis_bucket_is_standby(const struct worker_loop *wl)
+{
+    const struct wire_write_fence *fence;
+    const struct wire_ring *ring;
+    int at;
+
+    if (!wl->ring)
+        return false;
+    ring = ring_wire(wl->ring);
+    at = wire_ring_find_bucket(ring, slice_str(wl->node->config.redis_bucket));
+    fence =
+        write_fence_find(ring, at < 0 ? BUCKET_DEFAULT : ring->buckets[at], (struct order_span){0});
+    return fence && fence->state;
+}
+
 /* Grants name buckets by id, so only a grant on all buckets covers one that is still missing. */
 static int create_database(struct worker_loop *wl, struct auth *auth, uint32_t database,
                            struct wire_error *ret)
@@ -67,6 +83,11 @@ static int create_database(struct worker_loop *wl, struct auth *auth, uint32_t d
                       "operator can run `quoit admin bucket create %s --kind strong "
                       "--redis-database on`, and grant you that bucket",
                       database, name.s);
+    if (redis_bucket_is_standby(wl)) /* the new bucket would be writable in both clusters */
+        return refuse(wl, ret, ERR_STANDBY,
+                      "database %u does not exist in this read-only standby. Use it in the primary "
+                      "cluster first",
+                      database);
     if (database_state(ring_wire(wl->ring), base, 0) == DATABASE_MISSING)
         return create(wl, base, database_marks_base(base), ret);
     return create(wl, name.s, true, ret);

@@ -28,5 +28,7 @@ struct redis_bucket {
  * sentence only at the deadline. Call again too after UNKNOWN_BUCKET and SWITCHED. */
 int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
                       struct wire_error *ret);
+/* True if database 0 is a standby; while that is missing, if the default bucket is one. */
+bool redis_bucket_is_standby(const struct worker_loop *wl);
 
 #endif

@@ -95,7 +95,7 @@ static void take_hello(struct redis_conn *rc, struct resp *out)
     resp_bulk(out, slice_str("id"));
     resp_integer(out, (int64_t)rc->id);
     write_pair(out, "mode", "standalone");
-    write_pair(out, "role", "master");
+    write_pair(out, "role", redis_bucket_is_standby(rc->client.wl) ? "replica" : "master");
     resp_bulk(out, slice_str("modules"));
     resp_array(out, 0);
     if (*zone) /* as in Valkey */

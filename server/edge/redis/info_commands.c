@@ -189,14 +189,17 @@ static bool wants_section(const struct redis_call *call, const char *name)
     return call->n_args == 1;
 }
 
-static void run_info(const char *zone, const struct redis_call *call, struct resp *out)
+static void run_info(const struct worker_loop *wl, const struct redis_call *call, struct resp *out)
 {
-    static const char *const sections[][2] = {
+    const char *zone = wl->node->config.zone;
+    const char *const sections[][2] = {
         {"server", "# Server\r\nredis_version:" REDIS_VERSION "\r\nquoit_version:" QUOIT_VERSION
                    "\r\nredis_mode:standalone\r\n"},
         {"memory", "# Memory\r\nmaxmemory:0\r\nmaxmemory_policy:noeviction\r\n"},
         {"persistence", "# Persistence\r\nloading:0\r\naof_enabled:1\r\n"},
-        {"replication", "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n"},
+        {"replication", redis_bucket_is_standby(wl)
+                            ? "# Replication\r\nrole:slave\r\nconnected_slaves:0\r\n"
+                            : "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n"},
         {"cluster", "# Cluster\r\ncluster_enabled:0\r\n"}};
     char text[512] = ""; /* all sections fit */
 
@@ -272,10 +275,13 @@ void conn_commands_about_node(struct redis_conn *rc, const struct redis_call *ca
         conn_commands_subcommand(rc, call, of_config, out);
         break;
     case REDIS_INFO:
-        run_info(rc->client.wl->node->config.zone, call, out);
+        run_info(rc->client.wl, call, out);
         break;
     case REDIS_ROLE:
-        resp_raw(out, slice_str("*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"));
+        resp_raw(out,
+                 slice_str(redis_bucket_is_standby(rc->client.wl)
+                               ? "*5\r\n$5\r\nslave\r\n$1\r\n?\r\n:0\r\n$9\r\nconnected\r\n:0\r\n"
+                               : "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"));
         break;
     case REDIS_TIME:
         run_time(out);

@@ -83,15 +83,23 @@ def a_standby_serves_reads_and_refuses_other_writers(c):
                  "admin index create by_n n -b s --global", f"backup -b s {c.root / 'backup'}"):
         c.run(line)
     has(c.run("query", "SELECT _key FROM s USE INDEX (by_n) WHERE n = 1"), "k")
+    has(c.run(f"restore {c.root / 'backup'} -b s --overwrite", ok=REFUSED), "its source")
     equal(c.problems("fence"), [])
 
 
 def redis_clients_get_readonly(c):
     with c.resp() as r:
+        become(c, "FOLLOWING", "default", 1)
+        c.settle()
+        has(str(r("SET", "k", "v")), "READONLY database 0 does not exist")
+        c.create("redis --kind strong --redis-database on")
         wait_until("the port serves", lambda: r("HSET", "h", "f", "v") in (0, 1))
         r("SET", "brief", "v", "PX", "300")
+        equal(r("ROLE")[0], b"master")
         become(c, "FOLLOWING", "redis", 1)
         c.settle()
+        equal((r("ROLE")[0], b"role:slave" in r("INFO"), b"replica" in r("HELLO", "2")),
+              (b"slave", True, True))
         for line in ("SET k v", "HSET h f w", "MSET a 1 b 2", "DEL h", "FLUSHDB", "EXPIRE h 1",
                      "EVAL return(redis.call('del',KEYS[1])) 1 h"):
             has(str(r(*line.split())), "READONLY")
@@ -99,6 +107,8 @@ def redis_clients_get_readonly(c):
         script = r("SCRIPT", "LOAD", "return redis.call('hget', KEYS[1], 'f')")
         equal(r("EVALSHA_RO", script, "1", "h"), b"v")
         wait_until("a key expires", lambda: r("GET", "brief") is None)
+        r("SELECT", "1")
+        has(str(r("SET", "k", "v")), "READONLY database 1 does not exist")
 
 
 def a_mirror_creates_and_drops_only_its_own(c):
