@@ -87,7 +87,7 @@ static const struct quoit_archive_mark *find_mark(const struct quoit_policy *p, 
     return NULL;
 }
 
-/* Nodes mark only closed periods. Between the two orders the period reads as empty. */
+/* The mark comes first, or the period would read as empty in between. */
 static int archive_period(struct mirrored *b, struct quoit_edit drop, uint64_t archive_id)
 {
     struct quoit_fence_request mark = {.size = sizeof(mark),
@@ -99,8 +99,8 @@ static int archive_period(struct mirrored *b, struct quoit_edit drop, uint64_t a
 
     drop.is_now = true;
     b->mirror->n_orders++;
-    if (reopen_commit(b->mirror->to.q, &drop, 1, &r) == 0)
-        quoit_fence(b->mirror->to.q, &mark, NULL, NULL, &r);
+    if (quoit_fence(b->mirror->to.q, &mark, NULL, NULL, &r) == 0)
+        reopen_commit(b->mirror->to.q, &drop, 1, &r);
     return mirror_judge(b->mirror, b->mirror->to.q, b->name, &r);
 }
 

@@ -174,6 +174,14 @@ static bool is_closed(const struct wire_ring *ring, struct cut cut)
     return at == end;
 }
 
+/* A mirror marks a period before it drops it, so that it never reads as empty. */
+static bool is_mirrored(const struct wire_ring *ring, struct cut cut)
+{
+    const struct wire_write_fence *f = write_fence_find(ring, cut.bucket, span_of(cut));
+
+    return f && !write_fence_fault(ring, cut.bucket, span_of(cut), f->mirror);
+}
+
 static int archive(struct partitions_edit *e, struct cut cut, uint64_t generation)
 {
     const struct wire_write_fence *f = find_exact(e->ring, cut);
@@ -211,7 +219,7 @@ int fence_edit_change(struct partitions_edit *e, const struct wire_fence_request
         return r;
     if (order->order == FENCE_ARCHIVE)
         return r == 0 && is_closed(e->ring, cut) ? 0 : archive(e, cut, order->generation);
-    if (r > 0 && !is_closed(e->ring, cut))
+    if (r > 0 && !is_closed(e->ring, cut) && !is_mirrored(e->ring, cut))
         return key_bounds_refuse(e->why,
                                  "%s has partitions, so it cannot be marked as archived: erase "
                                  "them with `quoit admin partitions drop --now`",
