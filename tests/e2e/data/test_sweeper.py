@@ -20,7 +20,7 @@ N_IN_FLIGHT = 32
 KILLS_MAX = 20
 # storage/README.md, and server/core/record/txn_decision.h.
 DECISIONS, OWN = 0x7fffffff, 0x80000000
-FLAG_MOMENT, FLAG_INTENT = 2, 32
+FLAG_DELETED, FLAG_MOMENT, FLAG_INTENT = 1, 2, 32
 
 
 class Three(rig.Cluster):
@@ -76,7 +76,8 @@ class Three(rig.Cluster):
                 kinds["receipt" if record[2] & FLAG_MOMENT else "decision"] += 1
             else:
                 kinds[("ranged " if bucket >= OWN else "shared ") +
-                      ("intent" if record[2] & FLAG_INTENT else "value")] += 1
+                      ("intent" if record[2] & FLAG_INTENT else
+                       "tombstone" if record[2] & FLAG_DELETED else "value")] += 1
         return kinds
 
     def n_on_shared_ring(self, i):
@@ -84,15 +85,15 @@ class Three(rig.Cluster):
             told = client.call(status={"ring": True})
         return sum(n - 1 for n in told.vnode_records if n)
 
-    def disks_have(self, kinds):
-        """If not, the nodes run again: a replica may have missed a write, and repairs it then."""
+    def disks_have(self, kinds, besides=None):
+        """The nodes then run again: a replica may have missed a write, and repairs it."""
         self.stop()
         found = [self.on_disk(i) for i in self.nodes(None)]
-        if found != [kinds] * len(found):
-            print(f"# {found}")
-            self.start()
-            self.wait_healthy()
-        return found == [kinds] * len(found)
+        print(f"# {found}")
+        self.start()
+        self.wait_healthy()
+        return all({kind: n for kind, n in each.items() if kind != besides} == kinds
+                   for each in found)
 
 
 def nothing_of_abandoned_transactions_stays_on_disk():
@@ -120,8 +121,13 @@ def nothing_of_abandoned_transactions_stays_on_disk():
         check(n >= N_IN_FLIGHT, f"only {n} transactions are done")
         wait_until("the shared ring has the values alone",
                    lambda: all(c.n_on_shared_ring(i) == n for i in c.nodes(None)))
-        wait_until("the disks have the values alone",
-                   lambda: c.disks_have({"shared value": n, "ranged value": n}))
+        wait_until("the disks have the values", lambda: c.disks_have(
+            {"shared value": n, "ranged value": n}, besides="ranged tombstone"))
+        # An aborted intent leaves a tombstone, and a few among many values are not worth a purge.
+        c.run("del -b ranged --prefix k --yes")
+        wait_until("the tombstones are purged", lambda: all(
+            node["load"]["keys"] == n for node in c.status(1)["nodes"]))
+        wait_until("the disks have nothing else", lambda: c.disks_have({"shared value": n}))
 
 
 if __name__ == "__main__":
