@@ -129,7 +129,7 @@ int fence_edit_check_marks(struct partitions_edit *e);
 int standby_edit_change(struct partitions_edit *e, const struct wire_standby_request *order);
 /* Makes a bucket that this ring creates follow the mirror. */
 int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mirror);
-/* Removes the standbys of a dropped bucket, or the promoted or detached tenants among dropped keys. */
+/* Removes the standbys of a dropped bucket, or of dropped tenants that have moved in or out. */
 int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket);
 /* Refuses a drop or undrop of these keys, unless e->mirror may write them all. */
 int standby_edit_check(struct partitions_edit *e, struct cut cut);

@@ -113,7 +113,8 @@ static void publish(struct control *c, struct ring *ring)
     }
 }
 
-/* Of the many rings of a job, only the first and the last are logged at level info. A mirror's reports are not. */
+/* Of the many rings of a job, only the first and the last are logged at level info. A mirror's
+ * reports are not. */
 static void log_serving(struct node *n, const struct wire_ring *wire, bool is_routine)
 {
     log_write(&n->log, is_routine ? LOG_DEBUG : LOG_INFO, "serving",
