@@ -98,6 +98,7 @@ int watch_spans_cut(struct watch_spans *all, size_t i, struct slice bound)
     rest->mark = s->mark;
     rest->source = s->source;
     rest->is_behind = s->is_behind;
+    rest->is_synced = s->is_synced;
     memmove(all->list + i + 2, all->list + i + 1, (all->n - i - 1) * sizeof(struct watch_span *));
     all->list[i + 1] = rest;
     all->n++;

@@ -56,6 +56,7 @@ struct watch_span {
     struct watch_span_source source;
     struct buf cursor;   /* PAGES */
     bool is_behind;      /* it has not caught up since the watch began */
+    bool is_synced;      /* it has been read to its journal's end since watcher_sync */
     bool is_fresh;       /* this watch has begun its listing, so the program has none of its keys */
     bool has_strayed;    /* a page of this catch-up has not come from `source` */
     uint64_t epoch;      /* CLOSED: a ring that has it so, or an older one */

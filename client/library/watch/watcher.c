@@ -347,6 +347,8 @@ static struct watcher_batch *finish_batch(struct watcher *w, uint64_t now_ms)
 
     w->first = b->next;
     w->bytes -= b->page->bytes;
+    if (w->sync_last == b)
+        w->sync_last = NULL;
     for (size_t i = 0; i < b->n_rises; i++)
         watch_span_advance(b->rises[i].watch_span, b->rises[i].time, b->rises[i].timeline);
     if (b->ends)
@@ -403,21 +405,30 @@ void watcher_sync(struct watcher *w)
 {
     w->has_told_ready = false;
     w->is_syncing = !w->config.once;
+    for (size_t i = 0; i < w->watch_spans.n; i++)
+        w->watch_spans.list[i]->is_synced = false;
     following_sync(w);
 }
 
+/* A sync waits for each span once: during a rebalance they may never all follow at the same time.
+ * With a named replica they must, since a move can give its number to a node with other writes. */
 static bool is_ready(const struct watcher *w)
 {
     if (w->has_told_ready || w->n_behind > 0)
         return false;
     if (!w->is_syncing)
         return true;
-    if (w->first || w->epoch > w->closed_epoch || !following_is_synced(w))
+    if (watcher_is_in_page(w)) /* saves a pass over the spans for each event */
+        return false;
+    if (w->sync_last || w->has_dropped || w->epoch > w->closed_epoch)
+        return false;
+    if (w->config.replica && (w->first || !following_is_synced(w)))
         return false;
     for (size_t i = 0; i < w->watch_spans.n; i++) {
-        enum watch_span_step step = w->watch_spans.list[i]->step;
+        const struct watch_span *s = w->watch_spans.list[i];
+        bool is_read = w->config.replica ? s->step == WATCH_SPAN_FOLLOW : s->is_synced;
 
-        if (step != WATCH_SPAN_FOLLOW && step != WATCH_SPAN_CLOSED)
+        if (!is_read && s->step != WATCH_SPAN_CLOSED)
             return false;
     }
     return true;

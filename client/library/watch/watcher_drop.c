@@ -102,7 +102,7 @@ static int forget(struct watcher *w, size_t i, struct order_span named)
     s = all->list[first];
     s->mark = (struct watch_span_checkpoint){.lists = true};
     s->source = (struct watch_span_source){0};
-    s->is_fresh = false;
+    s->is_fresh = s->is_synced = false;
     s->is_behind = !w->has_told_ready;
     watch_span_note_success(s);
     w->n_behind = w->n_behind - n_behind + s->is_behind;

@@ -304,6 +304,10 @@ void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal
         s->source.position = max_u64(s->source.position, result->position);
         s->n_losses = 0;
         watch_span_note_success(s);
+        if (result->at_end && !s->is_synced) {
+            s->is_synced = true;
+            w->sync_last = w->first ? w->last : NULL;
+        }
     }
     if (result->n_lost > 0)
         prune(w, j);

@@ -96,6 +96,7 @@ struct watcher {
     bool has_dropped;
     bool has_told_ready;
     bool is_syncing;                  /* the next READY is that of watcher_sync */
+    struct watcher_batch *sync_last;  /* the last batch that precedes it; NULL once taken */
     uint64_t closed_epoch, closed_ms; /* closed spans are probed after this ring; at this time */
     bool has_trouble;                 /* that it has not told yet */
     uint64_t trouble_ms;              /* it tells of no more before this time */

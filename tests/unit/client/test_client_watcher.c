@@ -179,6 +179,51 @@ static void a_sync_is_ready_after_all_that_was_stored(void **state)
     EXPECT("ready");
 }
 
+/* Begins a sync that waits only for the partition of "f:0". */
+static void sync_all_but_one(uint32_t replica)
+{
+    begin_story(SCHEME_RANGE, Q);
+    t.config.replica = replica;
+    begin_watch();
+    EXPECT("ready");
+    row_of("f:0")->refusal = -ERR_NO_QUORUM;
+    put("f:0");
+    watcher_sync(t.w);
+    EXPECT("");
+    row_of("f:0")->refusal = 0;
+}
+
+static void a_sync_waits_for_each_span_only_once(void **state)
+{
+    sync_all_but_one(0);
+    assign(2, 4, row_of("a:2")->area);
+    row_of("a:2")->is_mute = row_of("b:0")->is_mute = true;
+    row_of("b:0")->tenure = tick();
+    EXPECT("+f:0 ready");
+    watcher_sync(t.w);
+    EXPECT("");
+}
+
+static void a_sync_of_a_named_replica_waits_until_all_spans_follow(void **state)
+{
+    sync_all_but_one(1);
+    row_of("b:0")->refusal = -ERR_NO_QUORUM;
+    EXPECT("+f:0");
+    row_of("b:0")->refusal = 0;
+    EXPECT("ready");
+}
+
+static void a_sync_ends_although_events_are_always_waiting(void **state)
+{
+    follow(SCHEME_RANGE);
+    put("a:0");
+    watcher_sync(t.w);
+    serve_all();
+    put("a:1");
+    serve_all();
+    EXPECT("+a:0 ready +a:1");
+}
+
 /* Round trips of 80 ms, for probes and pages. */
 static void far_rounds(uint32_t n_rounds)
 {
@@ -672,6 +717,31 @@ static void a_copy_ends_equal_in_any_order_of_events(void **state)
         storm(seed, 1500, UINT32_MAX);
 }
 
+static void a_sync_misses_no_write_in_any_order_of_events(void **state)
+{
+    for (uint64_t seed = 0; seed < 40; seed++) {
+        struct test_random random = {seed};
+
+        follow(schemes[seed % ARRAY_LEN(schemes)]);
+        for (unsigned round = 0; round < 5; round++) {
+            uint64_t before = t.clock;
+
+            watcher_sync(t.w);
+            while (t.w->is_syncing) /* until READY, or until it is resumed */
+                stir(&random);
+            for (uint32_t i = 0; t.w->has_told_ready && i < N_KEYS; i++) {
+                const struct state *s = &t.states[i];
+
+                if (s->version.hlc > 0 && s->version.hlc <= before)
+                    assert_int_equal(t.copy[i], s->deleted ? 0 : s->version.hlc);
+            }
+            if (!t.w->has_told_ready)
+                pass(WATCHER_PAUSE_MAX_MS);
+            put_all();
+        }
+    }
+}
+
 static void without_memory_it_goes_on_or_keeps_a_good_token(void **state)
 {
     unsigned n = 0;
@@ -694,6 +764,9 @@ int main(void)
         cmocka_unit_test(failing_partitions_pause_and_hold_up_no_other),
         cmocka_unit_test(some_refusals_end_it),
         cmocka_unit_test(a_sync_is_ready_after_all_that_was_stored),
+        cmocka_unit_test(a_sync_waits_for_each_span_only_once),
+        cmocka_unit_test(a_sync_of_a_named_replica_waits_until_all_spans_follow),
+        cmocka_unit_test(a_sync_ends_although_events_are_always_waiting),
         cmocka_unit_test(a_distant_watch_opens_in_few_round_trips),
         cmocka_unit_test(a_map_lets_a_watch_probe_all_partitions_together),
         cmocka_unit_test(a_map_that_is_outdated_meanwhile_loses_no_key),
@@ -715,6 +788,7 @@ int main(void)
         cmocka_unit_test(a_token_is_refused_if_it_is_damaged_or_foreign),
         cmocka_unit_test(only_the_last_events_are_remembered),
         cmocka_unit_test(a_copy_ends_equal_in_any_order_of_events),
+        cmocka_unit_test(a_sync_misses_no_write_in_any_order_of_events),
         cmocka_unit_test(without_memory_it_goes_on_or_keeps_a_good_token),
     };
     int n_failed = cmocka_run_group_tests_name("client_watcher", tests, NULL, NULL);
