@@ -226,6 +226,18 @@ static int find_piece(struct store_log *s, uint32_t queue, struct slice key, str
     return r < 0 ? r : lmdb_env_piece(&s->env, queue, key, ret);
 }
 
+/* A walk that misses a page ends at once. It costs the work of its chunk all the same, or the try
+ * would go on and ask for hundreds of chunks that the turn never comes to. */
+static int walk_chunk(struct summing *m, struct store_range range, const struct store_info *chunk)
+{
+    uint64_t work = m->work + max_u64(chunk->n_records, chunk->n_bytes / WORK_VALUE_BYTES);
+    int r = walk(m, range);
+
+    if (lmdb_try_has_missed(&m->s->env, m->queue))
+        m->work = (size_t)max_u64(m->work, work);
+    return r;
+}
+
 /* Moves m->at up: over one piece at most, and not beyond `end`. */
 static int step(struct summing *m, struct slice end)
 {
@@ -242,7 +254,7 @@ static int step(struct summing *m, struct slice end)
     range = interval_of(store_bound_slice(&low), lower(store_bound_slice(&piece.high), end));
     if (!is_whole(m, &piece, range) || !overlay(m, range, &piece.chunk) ||
         !fits(m, piece.chunk.info.n_bytes))
-        return walk(m, range);
+        return walk_chunk(m, range, &piece.chunk.info);
     add_chunk(m, &piece);
     store_bound_set(&m->at, range.high);
     return 0;
@@ -329,12 +341,15 @@ static bool is_quiet(struct store_log *s, uint32_t queue, struct store_range ran
 int store_log_sum(struct store *store, uint32_t queue, struct store_range range,
                   const struct store_filter *filter, size_t *budget, struct store_sum *ret)
 {
+    /* The lookups for a chunk are not stopped by the budget. */
+    size_t n_ahead = (size_t)min_u64(max_u64(*budget, CHUNK_RECORDS_MAX), STORE_SUM_BUDGET);
     struct summing m;
     int r = summing_begin(&m, store, queue, range);
     bool uses_known, goes_on;
 
     if (r < 0)
         return r;
+    lmdb_try_expect(&m.s->env, queue, n_ahead, n_ahead * WORK_VALUE_BYTES);
     m.filter = filter;
     uses_known = !filter && is_quiet(m.s, queue, range);
     for (goes_on = is_before(&m, range.high); goes_on && r == 0 && (!m.work || m.work < *budget);

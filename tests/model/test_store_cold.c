@@ -27,14 +27,15 @@ static const struct store_index stamps = {.bucket = BUCKET_DEFAULT};
 static const struct store_range shared = {.first = 0, .last = UINT64_MAX / ZONES * N_ZONES};
 static struct rig rig;
 static uint64_t last_hlc;
+static uint8_t values[N_RECORDS * SMALL_BYTES + LARGE_BYTES];
 
 /* ---- data ---------------------------------------------------------------------------------- */
 
 static struct store_item item_of(unsigned i, bool is_own, char name[16])
 {
-    static const uint8_t zeroes[LARGE_BYTES];
     struct slice key = slice_of(name, (size_t)snprintf(name, 16, "%05u", i));
-    struct slice value = slice_of(zeroes, i % LARGE_ONE_IN ? SMALL_BYTES : LARGE_BYTES);
+    struct slice value =
+        slice_of(values + (size_t)i * SMALL_BYTES, i % LARGE_ONE_IN ? SMALL_BYTES : LARGE_BYTES);
 
     return (struct store_item){
         .token = is_own ? rig_area_token(area, key) : shared.last / N_RECORDS * i,
@@ -105,21 +106,26 @@ static struct rusage usage_of(int who)
     return usage;
 }
 
+static void evict_file(int fd, const uint8_t *map)
+{
+    struct stat file;
+
+    assert_non_null(map);
+    assert_int_equal(fstat(fd, &file), 0);
+    assert_int_equal(madvise((void *)(uintptr_t)map, (size_t)file.st_size, MADV_DONTNEED), 0);
+    assert_int_equal(fdatasync(fd), 0);
+    assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+    if (lmdb_is_in_memory(slice_of(map + file.st_size / 2, 1)) != 0)
+        test_skip("files stay in memory on this file system");
+}
+
 static void evict(void)
 {
     struct store_log *s = log_of(rig.s);
-    struct stat file;
     int fd;
 
-    assert_non_null(s->env.map);
     assert_int_equal(mdb_env_get_fd(s->env.env, &fd), 0);
-    assert_int_equal(fstat(fd, &file), 0);
-    assert_int_equal(madvise((void *)(uintptr_t)s->env.map, (size_t)file.st_size, MADV_DONTNEED),
-                     0);
-    assert_int_equal(fdatasync(fd), 0);
-    assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
-    if (lmdb_is_in_memory(slice_of(s->env.map + file.st_size / 2, 1)) != 0)
-        test_skip("files stay in memory on this file system");
+    evict_file(fd, s->env.map);
     digest_cache_clear(&s->parts[0].known);
 }
 
@@ -519,9 +525,84 @@ static void a_fetch_survives_a_page_that_is_gone(void **state)
         skip();
 }
 
+/* ---- how much a try asks for --------------------------------------------------------------- */
+
+/* Replaces the store by one that has the area in sorted runs, with values that do not compress. */
+static int set_up_runs(void **state)
+{
+    struct test_random r = {1};
+
+    for (size_t i = 0; i < sizeof(values); i++)
+        values[i] = (uint8_t)test_random_below(&r, 256);
+    rig_close(&rig);
+    rig_runs_mode = STORE_RUNS_ALWAYS;
+    rig_range_bytes = 0;
+    rig_open(&rig, RIG_LOG, RIG_MAP_BYTES);
+    write_records(1, true, false);
+    flush();
+    return 0;
+}
+
+static void evict_runs(void)
+{
+    struct store_log *s = log_of(rig.s);
+    const struct run_set *set;
+
+    assert_int_equal(layers_snapshot_next(&s->layers, 0), 0);
+    set = s->layers.readers[0].set;
+    for (size_t i = 0; i < set->n_runs; i++) {
+        const struct run *run = set->runs[i];
+        char path[FILE_PATH_BYTES];
+        int fd;
+
+        assert_int_equal(run_path(run->dir, run->id, path), 0);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        evict_file(fd, run->file.map);
+        close(fd);
+    }
+    layers_snapshots_end(&s->layers, 0);
+    s->env.readers[0].cold.n_tries = LMDB_COLD_TRIES;
+}
+
+/* What the tries of a sum's first turn ask for. With a filter, as for a purge, it reads records. */
+static size_t bytes_asked_by_a_turn(size_t budget)
+{
+    struct lmdb_env *e = &log_of(rig.s)->env;
+    struct slice missing, pages;
+    size_t n_bytes = 0, n_tries = 0;
+
+    evict_runs();
+    do {
+        struct rig_bounds bytes;
+        struct store_sum sum;
+        size_t left = budget;
+
+        lmdb_try_begin(e, 0);
+        (void)rig.s->ops->sum(rig.s, 0, rig_area_range(area, &bytes), &(struct store_filter){0},
+                              &left, &sum);
+        missing = lmdb_try_end(e, 0);
+        for (size_t at = 0; at < missing.len; at += sizeof(pages)) {
+            memcpy(&pages, missing.data + at, sizeof(pages));
+            n_bytes += pages.len;
+        }
+        lmdb_fetch(e, missing, true);
+        rig.s->ops->read_end(rig.s, 0);
+        assert_true(++n_tries <= STORE_TRIES_MAX / 4);
+    } while (missing.len > 0);
+    print_message("# budget %zu: %zu bytes in %zu tries\n", budget, n_bytes, n_tries);
+    return n_bytes;
+}
+
+/* Or the turns that are in flight evict each other's pages. The area has about 7 MB. */
+static void a_sum_reads_ahead_by_its_budget(void **state)
+{
+    assert_true(bytes_asked_by_a_turn(STORE_SUM_BUDGET) > (size_t)STORE_SUM_BUDGET * SMALL_BYTES);
+    assert_in_range(bytes_asked_by_a_turn(STORE_SUM_BUDGET / 16), 1, 4 * CHUNK_BYTES_MAX);
+}
+
 int main(void)
 {
-    /* They share one store, which the last one empties. */
+    /* They share one store, which the last two empty and replace. */
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(scans_do_not_wait),
         cmocka_unit_test(digests_and_counts_do_not_wait_for_what_the_tables_replace),
@@ -533,6 +614,7 @@ int main(void)
         cmocka_unit_test(passes_and_loads_read_ahead),
         cmocka_unit_test(an_index_is_built_and_scanned_without_waiting),
         cmocka_unit_test(wipes_and_purges_read_ahead),
+        cmocka_unit_test_setup(a_sum_reads_ahead_by_its_budget, set_up_runs),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
