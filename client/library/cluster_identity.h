@@ -6,6 +6,6 @@
 
 /* Of the cluster that has answered the handle. Unlike its id, this differs for a cluster that was
  * rebuilt with the same certificates. */
-uint64_t quoit_cluster_identity(const struct quoit *q);
+uint64_t handle_cluster_identity(const struct quoit *q);
 
 #endif

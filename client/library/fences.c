@@ -101,7 +101,7 @@ void quoit_set_mirror(struct quoit *q, uint64_t mirror)
     q->session.mirror = mirror;
 }
 
-uint64_t quoit_cluster_identity(const struct quoit *q)
+uint64_t handle_cluster_identity(const struct quoit *q)
 {
     return bytes_get_be(q->session.cluster_id.b, sizeof(uint64_t)) ^ q->session.ring_seed;
 }

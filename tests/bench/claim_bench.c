@@ -69,7 +69,7 @@ static void claim_once(struct cluster *c, const char *what)
     double best = 0;
 
     arena_init(&arena, 16u << 20);
-    for (unsigned k = 0; k < rounds; k++) {
+    for (unsigned k = 0; k == 0 || k < rounds; k++) {
         double before = now_ms(), took;
 
         arena_reset(&arena, 16u << 20);

@@ -159,8 +159,8 @@ void mirror_say(const struct mirror *m, struct text text);
 void mirror_sent(struct mirrored *b, int code);
 void mirror_done(struct quoit *q, const struct quoit_result *r, void *mirrored);
 int mirror_await(struct mirror *m, struct quoit *q);
-/* Fills the zeroed *ret, with a ring that was the newest during the call. */
-int cluster_view_fetch(struct mirror *m, struct quoit *q, struct cluster_view *ret);
+/* Fills the zeroed *v, with a ring that was the newest during the call. */
+int cluster_view_fetch(struct mirror *m, struct quoit *q, struct cluster_view *v);
 void cluster_view_deinit(struct cluster_view *v);
 /* The index of the bucket with this name, or -1. */
 int cluster_view_find(const struct cluster_view *v, const char *name);

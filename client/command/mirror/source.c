@@ -208,7 +208,7 @@ int mirror_read_source(struct mirror *m)
     code = cluster_view_fetch(m, q, &v);
     if (code != CLI_OK)
         return code;
-    m->peer = quoit_cluster_identity(q);
+    m->peer = handle_cluster_identity(q);
     remove_gone(m, &v.told);
     for (size_t i = 0; i < v.told.n_buckets && code == CLI_OK; i++) {
         const char *name = v.told.buckets[i].name;

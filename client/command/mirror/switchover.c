@@ -355,7 +355,7 @@ int switchover_run(struct mirror *m)
                                         .s)) != CLI_OK ||
         (code = roles_survey(m, pairs, &n)) != CLI_OK)
         return code;
-    s.source.peer = quoit_cluster_identity(m->to.q);
+    s.source.peer = handle_cluster_identity(m->to.q);
     s.target.peer = m->peer;
     if (gather(&s, pairs, n, QUOIT_STANDBY_DRAINING, true))
         return report_exit(CLI_SAFETY, "mirror: refused: " WAS_PROMOTED);

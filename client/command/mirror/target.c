@@ -150,7 +150,7 @@ int mirror_check_target(struct mirror *m, const struct cluster_view *v)
 {
     int code = CLI_OK;
 
-    if (quoit_cluster_identity(m->to.q) == m->peer)
+    if (handle_cluster_identity(m->to.q) == m->peer)
         return report_exit(CLI_SAFETY,
                            "mirror: refused: the source and the target are the same cluster.");
     for (struct mirrored *b = m->buckets; b && code <= CLI_OK; b = b->next)
