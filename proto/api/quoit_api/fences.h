@@ -16,7 +16,7 @@ enum quoit_fence_order {
     QUOIT_FENCE_SET = 0,     /* fence the keys. Repeat it until the fence is confirmed */
     QUOIT_FENCE_LIFT = 1,    /* end the fences that overlap the keys */
     QUOIT_FENCE_ARCHIVE = 2, /* erase and mark the periods, if their confirmed fence still holds */
-    QUOIT_FENCE_MARK = 3,    /* mark periods that are closed */
+    QUOIT_FENCE_MARK = 3,    /* mark periods that are closed or in a standby */
     QUOIT_FENCE_FORGET = 4   /* remove the periods' marks */
 };
 
