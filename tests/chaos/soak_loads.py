@@ -75,12 +75,12 @@ class Loads:
         self.lww = {"lww": self._open(Load, "lww", 1000, key_of),
                     "cold": self._open(ColdLoad, "cold", megabytes * 10**6 // COLD_BYTES,
                                        lambda i: b"%07d/cold" % i)}
-        self.library = Library(site.tools.strong_client, self.ids[BUCKET], site.cluster.addresses, {
+        self.clients = Library(site.tools.strong_client, self.ids[BUCKET], site.cluster.addresses, {
             "STRONG_TLS": str(site.cluster.root), "LD_LIBRARY_PATH": str(site.tools.quoit.parent)})
-        site.cleanups.callback(self.library.kill)
+        site.cleanups.callback(self.clients.kill)
         site.cleanups.callback(self._abandon)
         site.wait("the library finds the buckets", lambda: all(
-            self.library.learn(handle, TIMEOUT_MS, name)
+            self.clients.learn(handle, TIMEOUT_MS, name)
             for handle in range(FIRST_NODE + len(site.nodes)) for name in OF_A_ROUND))
         site.watchers.append(self.check)
         filling = self.lww["cold"].fill()
@@ -134,7 +134,7 @@ class Loads:
         for name in OF_A_ROUND if self.round else ():
             site.must(f"del -b {name} --start a --yes")
         self.round += 1
-        common = self.library, lambda: [n for n in site.nodes if n.runs()], self.round, site.seed
+        common = self.clients, lambda: [n for n in site.nodes if n.runs()], self.round, site.seed
         self.strong["bank"] = BankLoad(*common, self.rates["bank"], TIMEOUTS_MS, scan=self._scan,
                                        buckets={kind: self.ids[f"bank-{kind}"] for kind in KINDS})
         self.strong["strong"] = StrongLoad(*common, self.rates["strong"], TIMEOUTS_MS)
@@ -202,6 +202,6 @@ class Loads:
     def end(self):
         self.lww["cold"].sweep(0, QUORUM, patience_s=PATIENCE_S)
         self.check()
-        self.library.close()
+        self.clients.close()
         if short := self.shortfalls():
             raise Failed(f"too little was done of: {', '.join(short)}")

@@ -160,7 +160,7 @@ static void before_sort(lua_State *L)
 }
 
 static const struct borrowed {
-    const char *library;
+    const char *table;
     const char *names; /* each between spaces */
     /* What each argument is converted to: (n)umber, (s)tring or nothing. The last one repeats. */
     const char *arguments;
@@ -231,8 +231,7 @@ static void push_library(lua_State *L, const char *name)
 bool borrowed_push(lua_State *L, const char *library, const char *name)
 {
     for (size_t i = 0; i < sizeof borrowed / sizeof *borrowed; i++) {
-        if (strcmp(borrowed[i].library, library) != 0 ||
-            !globals_is_listed(borrowed[i].names, name))
+        if (strcmp(borrowed[i].table, library) != 0 || !globals_is_listed(borrowed[i].names, name))
             continue;
         push_library(L, library);
         lua_getfield(L, -1, name);
