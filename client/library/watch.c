@@ -38,6 +38,7 @@ struct quoit_watch {
     uint64_t now_ms;        /* when the clock was read last */
     uint64_t limit, actual; /* of the node's TOO_OLD */
     struct buf token;
+    bool has_failed; /* a call has returned a final failure; a read-ahead can meet it earlier */
 };
 
 static int tell_failure(struct quoit_watch *w, struct quoit_result *ret)
@@ -45,6 +46,7 @@ static int tell_failure(struct quoit_watch *w, struct quoit_result *ret)
     const char *text;
     int code = watcher_failure(w->watcher, &text);
 
+    w->has_failed = watcher_has_failed(w->watcher);
     handle_tell(w->q, code, text, ret);
     if (ret && code == -ERR_TOO_OLD) {
         ret->limit = w->limit;
@@ -368,7 +370,7 @@ int quoit_watch_next(struct quoit_watch *w, int wait_ms, struct quoit_event *eve
 
 bool quoit_watch_has_failed(const struct quoit_watch *w)
 {
-    return watcher_has_failed(w->watcher);
+    return w->has_failed;
 }
 
 void quoit_watch_sync(struct quoit_watch *w)

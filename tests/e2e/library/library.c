@@ -692,6 +692,30 @@ static void a_name_leads_to_the_bucket_that_has_it_now(const char *endpoint)
     quoit_free(q);
 }
 
+/* The failure arrives in a read-ahead, after the call that returns READY. */
+static void a_watch_returns_its_failure_before_it_counts_as_failed(const char *endpoint)
+{
+    struct quoit *q = open_handle(endpoint, true, 100);
+    const struct quoit_bucket bucket = {.name = "watched"};
+    struct quoit_event event = {.size = sizeof(event)};
+    struct quoit_options o = {0};
+    struct quoit_watch *watch;
+
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_CREATE, &bucket, NULL, NULL, NULL) == 0);
+    CHECK(quoit_bucket_set_feed(q, &bucket, 3600000, NULL, NULL, NULL) == 0);
+    CHECK(quoit_bucket_id(q, bucket.name, &o.bucket, NULL, NULL) == 0);
+    CHECK(quoit_watch_open(q, NULL, NULL, &o, &watch, NULL) == 0);
+    CHECK(quoit_watch_next(watch, -1, &event, NULL) == 0 && event.kind == QUOIT_EVENT_READY);
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_DROP, &bucket, NULL, NULL, NULL) == 0);
+    while (quoit_pending(q) > 0)
+        CHECK(quoit_poll(q, -1) >= 0);
+    CHECK(!quoit_watch_has_failed(watch));
+    CHECK(quoit_watch_next(watch, -1, &event, NULL) == -QUOIT_ERR_UNKNOWN_BUCKET);
+    CHECK(quoit_watch_has_failed(watch));
+    quoit_watch_close(watch);
+    quoit_free(q);
+}
+
 /* Also after dlclose: a thread of it may wait for the resolver. */
 static void stays_loaded(void)
 {
@@ -733,6 +757,7 @@ int main(int argc, char **argv)
     each_result_has_its_own_moment(argv[1]);
     wrong_lives_and_names_are_not_sent(argv[2]);
     a_name_leads_to_the_bucket_that_has_it_now(argv[1]);
+    a_watch_returns_its_failure_before_it_counts_as_failed(argv[1]);
     forked(argv[1]);
     forked_in_a_call(argv[1]);
     return 0;
