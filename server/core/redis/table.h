@@ -93,7 +93,8 @@
     X(RENAME, "rename", 3, ALL, REDIS_STORES, RUN, keys_rename, REDIS_MOVES)                       \
     X(RENAMENX, "renamenx", 3, ALL, REDIS_STORES, RUN, keys_rename, REDIS_MOVES)                   \
     X(RESET, "reset", 1, NONE, REDIS_BEFORE_AUTH, CONNECTION, NULL, "")                            \
-    X(ROLE, "role", 1, NONE, 0, CONNECTION, NULL, "Every node is a master without replicas.")      \
+    X(ROLE, "role", 1, NONE, 0, CONNECTION, NULL,                                                  \
+      "Every node is a master without replicas; in a standby cluster, a replica.")                 \
     X(SADD, "sadd", -3, ONE, REDIS_STORES, RUN, hashes_put, "")                                    \
     X(SCAN, "scan", -2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                            \
       "The cursor works on any node. A COUNT above 10,000 is taken as 10,000.")                    \
