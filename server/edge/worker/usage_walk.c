@@ -30,14 +30,21 @@ struct usage_walk {
     struct usage_pass pass;
 };
 
+static void update_cache(struct worker_loop *wl)
+{
+    if (wl->ring)
+        usage_cache_look(wl->usage->cache, wl->ring, loop_wall_ms(&wl->loop),
+                         meter_get(&wl->meters.records_in_memory));
+}
+
 static void look_at_store(struct worker_loop *wl)
 {
     struct store *s = wl->node->store;
     struct store_stats stats = {0};
 
-    (void)s->ops->stats(s, wl->index, &stats);
-    if (wl->ring)
-        usage_cache_look(wl->usage->cache, wl->ring, loop_wall_ms(&wl->loop), stats.n_in_memory);
+    if (s->ops->stats(s, wl->index, &stats) == 0)
+        meter_set(&wl->meters.records_in_memory, stats.n_in_memory);
+    update_cache(wl);
 }
 
 /* ---- questions ----------------------------------------------------------------------------- */
@@ -265,7 +272,7 @@ void usage_walk_look(struct worker_loop *wl)
 {
     struct usage_walk *u = wl->usage;
 
-    look_at_store(wl);
+    update_cache(wl);
     if (u->is_walking || u->cache->version == u->pass.since || loop_now_ms(&wl->loop) < u->due_ms)
         return;
     u->is_walking = true;
