@@ -62,11 +62,10 @@ static int own_slot(const struct worker *w, uint32_t partition, const struct rin
     return own;
 }
 
-/* The place of a request's key, if the event has it for this ring; else NULL. */
-static const struct ring_place *known_place(const struct worker *w, const struct event *in)
+/* The place that came with an event, if it is for this ring; else NULL. */
+static const struct ring_place *known_place(const struct worker *w,
+                                            const struct forwarding_place *place)
 {
-    const struct forwarding_place *place = in->u.request.place;
-
     return place && place->ring_epoch == ring_epoch(w->ring) ? &place->in_ring : NULL;
 }
 
@@ -108,7 +107,7 @@ static bool serves_client(const struct worker *w, const struct event *in, struct
     if (w->has_switch && (pause_error(w, req).code || trash_of_key(w->ring, &req->key)))
         return false;
     ret->left_ms = worker_patience_ms(req) - waited_ms;
-    if (!find_slot(w, &req->key, known_place(w, in), req->level, ret))
+    if (!find_slot(w, &req->key, known_place(w, in->u.request.place), req->level, ret))
         return false;
     if (ret->asks_others)
         return !coalesce_may_gather(w, ret->token) &&
@@ -117,9 +116,10 @@ static bool serves_client(const struct worker *w, const struct event *in, struct
     return req->level == LEVEL_ONE || ring_wire(w->ring)->n_drops == 0;
 }
 
-static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uint64_t waited_ms,
-                        struct fast_read *ret)
+static bool serves_peer(const struct worker *w, const struct event *in, struct fast_read *ret)
 {
+    const struct wire_peer *msg = in->u.peer.msg;
+    uint64_t waited_ms = in->u.peer.waited_ms;
     const struct wire_replica *asked = &msg->replica, *own = &ret->replica;
 
     if (msg->term || msg->u.get.validates || waited_ms >= msg->deadline_ms)
@@ -127,7 +127,7 @@ static bool serves_peer(const struct worker *w, const struct wire_peer *msg, uin
     if (w->has_switch && msg->ring_epoch < ring_epoch(w->ring))
         return false;
     ret->left_ms = msg->deadline_ms - waited_ms;
-    return find_slot(w, &msg->u.get.key, NULL, LEVEL_ONE, ret) &&
+    return find_slot(w, &msg->u.get.key, known_place(w, in->u.peer.place), LEVEL_ONE, ret) &&
            asked->partition == own->partition && asked->slot == own->slot &&
            asked->incarnation == own->incarnation && asked->fence == own->fence;
 }
@@ -140,7 +140,7 @@ static __attribute__((noinline)) bool serves_get(const struct worker *w, const s
         return false;
     if (in->type == EVENT_REQUEST)
         return serves_client(w, in, ret);
-    return serves_peer(w, in->u.peer.msg, in->u.peer.waited_ms, ret);
+    return serves_peer(w, in, ret);
 }
 
 bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret)
@@ -278,7 +278,7 @@ bool fast_path_write(struct worker *w, const struct event *in, struct effects *o
         !list_empty(&w->stamping))
         return false;
     op = coordinator_take_at(w, in->u.request.conn, req, in->u.request.waited_ms,
-                             known_place(w, in), out);
+                             known_place(w, in->u.request.place), out);
     if (!op)
         return true;
     if (op->is_strong || op->stamp || op->mirror) {

@@ -222,7 +222,9 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
         }
         if (at >= ahead && used < rest.len)
             ahead = at + c->handler->look_ahead(c, rest);
+        c->is_previewed = at < ahead;
         enum conn_verdict verdict = c->handler->on_frame(c, body);
+        c->is_previewed = false;
         at += used;
         if (verdict >= CONN_MOVE) {
             c->handler->on_move(c, verdict == CONN_MOVE_WITH ? rest : slice_from(in, at));

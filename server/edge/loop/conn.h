@@ -111,7 +111,7 @@ struct conn_handler {
      * whenever the frame needs more memory, and must refuse at LIMIT_FRAME_BYTES. */
     bool (*find_end)(struct conn *c, struct slice in, size_t *ret_len);
     /* Optional: a preview of the frames at the front of `in`, before on_frame gets them. It must
-     * change nothing. Returns the bytes that it need not see again. */
+     * not act on them. Returns the bytes that it need not see again. */
     size_t (*look_ahead)(struct conn *c, struct slice in);
     /* One frame; body is borrowed for the call. */
     enum conn_verdict (*on_frame)(struct conn *c, struct slice body);
@@ -191,6 +191,7 @@ struct conn {
     uint64_t turn_ms;     /* loop time of its last turn */
     uint64_t turn_ns;     /* start of that turn, by uv_hrtime */
     uint32_t n_quick;     /* quick frames since the last look at the clock */
+    bool is_previewed;    /* during on_frame: the last look_ahead has seen the frame, in place */
     uint64_t active_ms;   /* when bytes last arrived */
     uint64_t waited_ms;   /* during on_frame: minimum time that the frame has been buffered */
     uint64_t queued_ms;   /* the same, with its time in the socket, as far as that is known */

@@ -89,6 +89,16 @@ static void recv_hello_reply(struct link *link, const struct wire_peer *msg)
     peers_hello_reply(link->slot, msg);
 }
 
+static const struct forwarding_place *previewed_place(struct link *link, const struct key *key)
+{
+    struct link_preview *p = &link->wl->preview;
+
+    if (!link->conn.is_previewed || p->next == p->n ||
+        p->keys[p->next].partition.data != key->partition.data)
+        return NULL;
+    return &p->places[p->next++];
+}
+
 static void recv_message(struct link *link, const struct wire_peer *msg)
 {
     struct event event; /* an initializer would clear the whole union */
@@ -100,6 +110,7 @@ static void recv_message(struct link *link, const struct wire_peer *msg)
     event.u.peer.msg = msg;
     event.u.peer.owner = msg->type == PEER_PUT ? link->conn.large : NULL;
     event.u.peer.waited_ms = link->conn.waited_ms;
+    event.u.peer.place = msg->type == PEER_GET ? previewed_place(link, &msg->u.get.key) : NULL;
     if (!link->greeted) {
         conn_close(&link->conn, -ERR_BAD_REQUEST);
         return;
@@ -138,9 +149,9 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
  * their time on cache misses. */
 static size_t look_ahead(struct conn *c, struct slice in)
 {
-    const struct worker_loop *wl = ((struct link *)c)->wl;
+    struct worker_loop *wl = ((struct link *)c)->wl;
     struct store *s = wl->node->store;
-    struct key keys[STORE_PREFETCH_MAX];
+    struct key *keys = wl->preview.keys;
     uint64_t tokens[STORE_PREFETCH_MAX];
     size_t n = 0, at = 0, used, want;
     struct slice body;
@@ -153,9 +164,13 @@ static size_t look_ahead(struct conn *c, struct slice in)
         if (!wire_peer_peek_get(body, &keys[n]))
             continue;
         struct ring_place place = ring_locate(wl->ring, &keys[n]);
-        if (place.partition != RING_CLOSED) /* else it may have no store key */
-            tokens[n++] = place.token;
+        if (place.partition == RING_CLOSED) /* it may have no store key */
+            continue;
+        wl->preview.places[n] = (struct forwarding_place){place, ring_epoch(wl->ring)};
+        tokens[n++] = place.token;
     }
+    wl->preview.n = n;
+    wl->preview.next = 0;
     if (n > 1)
         s->ops->prefetch(s, wl->index, tokens, keys, n);
     return at;

@@ -2,7 +2,9 @@
 #ifndef QUOIT_EDGE_LINK_H
 #define QUOIT_EDGE_LINK_H
 
+#include "server/core/seam/forwarding.h"
 #include "server/edge/loop/conn.h"
+#include "storage/store.h"
 
 struct worker_loop;
 struct peer_slot;
@@ -18,6 +20,13 @@ struct link {
     uint32_t node;
     struct peer_slot *slot; /* the slot that dialled; NULL if given up, or if handed over */
     bool greeted;           /* the hello has been answered */
+};
+
+/* The gets of the last look-ahead on any link of a worker, so that no key is hashed twice. */
+struct link_preview {
+    struct key keys[STORE_PREFETCH_MAX]; /* point into the frames */
+    struct forwarding_place places[STORE_PREFETCH_MAX];
+    size_t n, next;
 };
 
 /* Dials for a slot. NULL: the attempt could not be started. */

@@ -12,6 +12,7 @@
 #include "server/edge/process/node.h"
 #include "server/edge/worker/dones.h"
 #include "server/edge/worker/forward.h"
+#include "server/edge/worker/link.h"
 #include "server/edge/worker/meter.h"
 #include "server/edge/worker/parked.h"
 #include "server/edge/worker/peers.h"
@@ -120,6 +121,7 @@ struct worker_loop {
     uv_thread_t thread;
     struct slow_reports slow;
     struct forward forward;
+    struct link_preview preview;
 };
 
 /* 0 or negative; call worker_loop_free after a failure too. Takes over fds, the worker's listening
