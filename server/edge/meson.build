@@ -14,7 +14,7 @@ edge_lib = static_library('edge', [
   'control/admin/access_requests.c', 'control/admin/activity.c', 'control/admin/admin.c',
   'control/admin/answers.c', 'control/admin/answers_send.c', 'control/admin/change_audit.c',
   'control/admin/index_list.c', 'control/admin/levels_survey.c', 'control/admin/limit_list.c',
-  'control/admin/trash_list.c',
+  'control/admin/job_list.c', 'control/admin/trash_list.c',
   'control/admin/partition_list.c', 'control/admin/planner.c', 'control/admin/rebalancer_driver.c',
   'control/admin/slow_log.c', 'control/admin/status.c',
   'control/cluster/caller.c', 'control/cluster/cluster_die.c', 'control/cluster/cluster_hello.c',

@@ -18,6 +18,7 @@
 #include "proto/os/clocks.h"
 #include "proto/results/activity.h"
 #include "server/core/ring/tenant_limits.h"
+#include "server/edge/control/admin/job_list.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/console_files.h"
@@ -224,7 +225,7 @@ static json_t *look_at_cluster(struct page *p, const struct console_viewer *view
     if (c->cluster.serving) {
         if (status_look(&c->admin, arena, &status) < 0 ||
             status_list_buckets(&c->cluster, NULL, arena, &status) < 0 ||
-            admin_look_at_jobs(&c->admin, arena, &jobs) < 0 || !look_at_limits(c, arena, &facts))
+            job_list_look(&c->admin, arena, &jobs) < 0 || !look_at_limits(c, arena, &facts))
             return NULL;
         follow_job(p, &jobs);
         facts.status = &status;

@@ -35,9 +35,6 @@ struct admin {
 
 /* Takes a question with a packed request, and answers now or when the register has decided. */
 void admin_take(struct admin *a, struct letter *letter);
-/* The last jobs, and how far the one under way is. There must be a ring; *ret borrows from it and
- * from the arena. 0 or -ERR_NO_MEMORY. */
-int admin_look_at_jobs(struct admin *a, struct arena *arena, struct wire_job_result *ret);
 /* Takes the question again that has waited for these sizes. */
 void admin_sized(struct admin *a, const struct sizes *sizes);
 /* Reports the outcome of an order: REBALANCER_DONE. */
