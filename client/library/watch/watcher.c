@@ -401,12 +401,28 @@ static bool take_event(struct watcher *w, uint64_t now_ms, struct quoit_event *r
     return false;
 }
 
+/* Closed keys may have been opened in a ring that no followed node has reported yet. One new probe
+ * is enough: a node checks its ring before it answers "closed", and a newer ring has the other
+ * spans probed too. Probes in flight may have been answered before the opening. */
+static void recheck_closed(struct watcher *w)
+{
+    for (size_t i = 0; i < w->n_flights; i++)
+        w->flights[i].epoch = 0;
+    for (size_t i = w->watch_spans.n; i-- > 0;) {
+        if (w->watch_spans.list[i]->step == WATCH_SPAN_CLOSED) {
+            w->watch_spans.list[i]->epoch = w->closed_epoch = 0;
+            break;
+        }
+    }
+}
+
 void watcher_sync(struct watcher *w)
 {
     w->has_told_ready = false;
     w->is_syncing = !w->config.once;
     for (size_t i = 0; i < w->watch_spans.n; i++)
         w->watch_spans.list[i]->is_synced = false;
+    recheck_closed(w);
     following_sync(w);
 }
 

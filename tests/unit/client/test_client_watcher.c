@@ -224,6 +224,54 @@ static void a_sync_ends_although_events_are_always_waiting(void **state)
     EXPECT("+a:0 ready +a:1");
 }
 
+static void follow_closed(void)
+{
+    begin_story(SCHEME_LIST, Q);
+    assign(0, N_KEYS, 0);
+    begin_watch();
+    EXPECT("ready");
+}
+
+static void a_sync_finds_the_first_partition_of_a_bucket(void **state)
+{
+    follow_closed();
+    watcher_sync(t.w);
+    EXPECT("ready");
+    assign(0, PART_KEYS, ++t.n_areas);
+    put("a:1");
+    watcher_sync(t.w);
+    EXPECT("+a:1 ready");
+}
+
+static void a_sync_does_not_trust_a_probe_from_before_it(void **state)
+{
+    struct wire_response closed = {.type = RESULT_SCAN, .u.scan.source = &(struct wire_source){0}};
+
+    follow_closed();
+    t.now_ms += WATCHER_CLOSED_MS;
+    send_all();
+    assert_int_equal(t.n_flights, 1);
+    closed.ring_epoch = t.epoch;
+    assign(0, PART_KEYS, ++t.n_areas);
+    put("a:1");
+    watcher_sync(t.w);
+    watcher_answer(t.w, t.now_ms, t.flights[0].id, &closed);
+    EXPECT("+a:1 ready");
+}
+
+static void a_sync_probes_only_one_of_the_closed_spans(void **state)
+{
+    begin_story(SCHEME_LIST, Q);
+    assign(0, PART_KEYS, 0);
+    assign(2 * PART_KEYS, 3 * PART_KEYS, 0);
+    begin_watch();
+    EXPECT("ready");
+    t.n_probes = 0;
+    watcher_sync(t.w);
+    EXPECT("ready");
+    assert_int_equal(t.n_probes, 1);
+}
+
 /* Round trips of 80 ms, for probes and pages. */
 static void far_rounds(uint32_t n_rounds)
 {
@@ -767,6 +815,9 @@ int main(void)
         cmocka_unit_test(a_sync_waits_for_each_span_only_once),
         cmocka_unit_test(a_sync_of_a_named_replica_waits_until_all_spans_follow),
         cmocka_unit_test(a_sync_ends_although_events_are_always_waiting),
+        cmocka_unit_test(a_sync_finds_the_first_partition_of_a_bucket),
+        cmocka_unit_test(a_sync_does_not_trust_a_probe_from_before_it),
+        cmocka_unit_test(a_sync_probes_only_one_of_the_closed_spans),
         cmocka_unit_test(a_distant_watch_opens_in_few_round_trips),
         cmocka_unit_test(a_map_lets_a_watch_probe_all_partitions_together),
         cmocka_unit_test(a_map_that_is_outdated_meanwhile_loses_no_key),
