@@ -5,9 +5,11 @@
 #include <assert.h>
 
 #include "client/library/handle.h"
+#include "client/library/unfiltered_reads.h"
 #include "proto/base/bytes.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
+#include "proto/unfiltered.h"
 
 static_assert((int)QUOIT_FENCE_FORGET == FENCE_FORGET && (int)QUOIT_STANDBY_NOTE == STANDBY_NOTE &&
                   (int)QUOIT_STANDBY_PROMOTED == STANDBY_PROMOTED,
@@ -99,6 +101,11 @@ int quoit_standby_async(struct quoit *q, const struct quoit_standby_request *req
 void quoit_set_mirror(struct quoit *q, uint64_t mirror)
 {
     q->session.mirror = mirror;
+}
+
+void handle_read_unfiltered(struct quoit *q)
+{
+    q->read_mirror = MIRROR_UNFILTERED;
 }
 
 uint64_t handle_cluster_identity(const struct quoit *q)

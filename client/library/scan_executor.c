@@ -224,6 +224,7 @@ int reader_submit(struct reader *r, struct session_request *req)
     req->lane = r->options.lane;
     req->flags |= SESSION_FIXED;
     req->wire.trace_id = r->trace_id;
+    req->wire.mirror = req->wire.op == OP_SCAN ? r->q->read_mirror : 0;
     req->wire.key.bucket = r->options.bucket;
     if (req->take == take_page)
         return local_reads_submit(r->q, req, req->ctx != walk_lane(&r->walk, 0));

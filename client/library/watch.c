@@ -87,6 +87,7 @@ static void submit(struct quoit_watch *w, const struct watcher_ask *ask)
     int e = -ERR_NO_MEMORY;
 
     req.wire.trace_id = w->trace_id;
+    req.wire.mirror = w->q->read_mirror;
     req.wire.key.bucket = w->options.bucket; /* it may have BUCKET_ITSELF */
     if (req.wire.op == OP_CHANGES) {
         changes = *ask->request.u.changes;

@@ -184,13 +184,14 @@ ROOMS = {
     "client/command/place": COMMAND + ("proto/tls/secret_file.h",),
     "client/command/backup": COMMAND + (
         "client/command/place",
-        "client/command/watch/feed_loop.h",
+        "client/command/watch/feed_loop.h", "client/library/unfiltered_reads.h",
         "client/command/import", "client/command/users/permissions.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
                                       "client/command/limit/view.h", "client/command/backup",
                                       "client/command/admin/bucket_policy.h",
+                                      "client/library/unfiltered_reads.h",
                                       "client/command/watch/feed_loop.h"),
     "client/command/follow": COMMAND + (
         "client/command/place",
@@ -208,7 +209,7 @@ ROOMS = {
         "client/command/backup", "client/command/copy", "client/command/restore/restore.h",
         "client/command/cert/cluster_requests.h", "client/command/watch/feed_loop.h",
         "client/library/cluster_identity.h", "proto/tls/secret_file.h",
-        "client/command/index/build_wait.h"),
+        "client/command/index/build_wait.h", "client/library/unfiltered_reads.h"),
     "client/command/range": COMMAND,
     "client/command/restore": COMMAND + (
         "client/command/index", "client/command/limit/view.h",

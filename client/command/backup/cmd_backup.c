@@ -19,6 +19,7 @@
 #include "client/command/backup/retain.h"
 #include "client/command/backup/upload.h"
 #include "client/command/backup/users.h"
+#include "client/library/unfiltered_reads.h"
 #include "proto/base/c_string.h"
 #include "proto/tls/secret_file.h"
 
@@ -101,6 +102,7 @@ int backup_connect(struct cli *cli)
         code = cli_greet(cli);
     if (code != CLI_OK)
         return code;
+    handle_read_unfiltered(cli->q);
     signal(SIGXFSZ, SIG_IGN); /* the write fails instead, and the staging directory is removed */
     interrupt_catch();
     interrupt_catch_hangup();

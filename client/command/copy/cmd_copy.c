@@ -6,6 +6,7 @@
 #include "client/command/confirm.h"
 #include "client/command/copy/copy.h"
 #include "client/command/limit/view.h"
+#include "client/library/unfiltered_reads.h"
 #include "proto/bucket_definition.h"
 #include "proto/order_key.h"
 
@@ -394,6 +395,7 @@ static int run(struct task *t)
     int code;
 
     quoit_set_live_only(c->cli->q, true); /* the target gets the marks */
+    handle_read_unfiltered(c->cli->q);
     code = check(t);
     if (code != CLI_OK)
         return code;

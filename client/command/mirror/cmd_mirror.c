@@ -4,6 +4,7 @@
 
 #include "client/command/login.h"
 #include "client/command/mirror/roles.h"
+#include "client/library/unfiltered_reads.h"
 
 static bool is_to_stop(void *mirror)
 {
@@ -78,6 +79,8 @@ int mirror_init(struct mirror *m, struct cli *cli)
     code = set_up_target(m);
     if (code == CLI_OK)
         code = connect_side(m, cli);
+    if (code == CLI_OK)
+        handle_read_unfiltered(cli->q);
     return code == CLI_OK ? connect_side(m, &m->to) : code;
 }
 

@@ -150,12 +150,12 @@ int mirror_checkpoint(struct mirror *m)
     struct quoit_standby_request note = {
         .size = sizeof(note), .order = QUOIT_STANDBY_NOTE, .targets = targets, .mirror = m->run};
     struct quoit_result r = {0};
-    int code = records_flush(m), rights = code == CLI_OK ? mirror_check_rights(m) : code;
+    int code = records_flush(m);
 
-    if (rights > CLI_OK)
-        return rights;
+    if (code > CLI_OK)
+        return code;
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next) {
-        if (has_token_to_store(b) && rights == CLI_OK)
+        if (has_token_to_store(b))
             tokens_store(b, quoit_watch_token(b->feeds.sources[0].watch));
         if (b->target && b->caught_up_ns)
             targets[note.n_targets++] = times_of(b);
@@ -166,7 +166,7 @@ int mirror_checkpoint(struct mirror *m)
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next)
         b->is_noted = b->has_caught_up;
     code = mirror_worse(code, mirror_await(m, m->to.q));
-    return code == CLI_OK ? mirror_worse(rights, source_clock_store(m)) : code;
+    return code == CLI_OK ? source_clock_store(m) : code;
 }
 
 static bool is_checkpoint_urgent(const struct mirror *m)

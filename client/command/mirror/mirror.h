@@ -175,8 +175,6 @@ int mirror_read_source(struct mirror *m);
 /* Fails unless the source is writable. It comes between reading the target and claiming it, so that
  * no mirror takes over from a switchover that has stopped the writes. */
 int mirror_check_source(struct mirror *m);
-/* Fails unless the source's user may still read all mirrored keys. */
-int mirror_check_rights(struct mirror *m);
 int mirror_turn_on_feeds(struct mirror *m);
 void mirrored_free(struct mirrored *b);
 /* Refuses a target that cannot hold the buckets. Changes nothing. */

@@ -111,25 +111,6 @@ static int define(struct mirrored *b, json_t *json, const struct cluster_view *v
     return CLI_OK;
 }
 
-/* A watch skips hidden keys without a word, and its token moves past them. */
-static bool may_read(const struct mirrored *b, const struct quoit_whoami *who)
-{
-    return key_range_is_granted(&b->mirror->keys, who, QUOIT_RIGHT_READ, b->source);
-}
-
-/* Grants also end with their bucket, so the next mirror_read_source decides. */
-int mirror_check_rights(struct mirror *m)
-{
-    struct quoit_whoami who = {.size = sizeof(who)};
-    struct quoit_result r;
-
-    quoit_whoami(m->cli->q, &who, NULL, &r);
-    for (const struct mirrored *b = m->buckets; b && r.code == 0; b = b->next)
-        if (!may_read(b, &who))
-            return mirror_trouble(m, text_format("keys of %s are hidden in the source", b->name));
-    return mirror_judge(m, m->cli->q, "", &r);
-}
-
 static int update(struct mirror *m, const struct cluster_view *v, size_t i)
 {
     struct mirrored *b = find_or_add(m, &v->told.buckets[i]);
@@ -137,7 +118,7 @@ static int update(struct mirror *m, const struct cluster_view *v, size_t i)
 
     if (!b)
         return mirror_out_of_memory();
-    if (!may_read(b, &v->who))
+    if (!key_range_is_granted(&m->keys, &v->who, QUOIT_RIGHT_READ, b->source))
         return report_exit(CLI_DENIED,
                            "mirror: you lack the read permission for keys of %s in the source. %s",
                            b->name, CLI_SEE_RIGHTS);

@@ -17,7 +17,7 @@ int slot_fill(struct session *s, struct session_slot *r, const struct session_re
     struct deep_copy c = {0};
 
     r->wire = req->wire;
-    r->wire.mirror = s->mirror;
+    r->wire.mirror |= s->mirror;
     r->wire.value.len -= lent; /* a deep copy leaves an empty slice where it is */
     copy_request(&c, &r->wire);
     if (buffer_pool_reserve(&s->buffer_pool, &r->bytes, c.len) < 0)

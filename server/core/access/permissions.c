@@ -285,6 +285,23 @@ int permissions_readable(const struct access_user *u, const struct need *need, s
     return 0;
 }
 
+bool permissions_cover(struct slice readable, struct slice prefix, struct order_span keys)
+{
+    uint8_t low[LIMIT_KEY_BYTES], high[LIMIT_KEY_BYTES];
+    struct slice list = readable, granted;
+
+    keys = order_span_common(keys, (struct order_span){prefix, range_prefix_end(prefix, high)});
+    while (prefixes_next(&list, &granted)) {
+        if (!slice_begins(keys.low, granted))
+            continue;
+        keys.low = range_prefix_end(granted, low);
+        if (keys.low.len == 0)
+            return true;
+        list = readable;
+    }
+    return readable.len == 0 || order_span_is_empty(keys);
+}
+
 enum limit_sight permissions_limit_sight(const struct access_user *u,
                                          const struct wire_limit *limit)
 {

@@ -7,6 +7,7 @@
 #ifndef QUOIT_CORE_PERMISSIONS_H
 #define QUOIT_CORE_PERMISSIONS_H
 
+#include "proto/order_span.h"
 #include "server/core/access/access.h"
 
 enum need_scope {
@@ -40,6 +41,8 @@ const char *permissions_name(enum access_right right);
  * bucket with partitions of its own only if it may read the whole bucket, since a scan there takes
  * an empty list to mean that no record is hidden. 0 or -ERR_NO_MEMORY. */
 int permissions_readable(const struct access_user *u, const struct need *need, struct buf *out);
+/* True if that list covers every key that begins with `prefix` and lies in `keys`. */
+bool permissions_cover(struct slice readable, struct slice prefix, struct order_span keys);
 
 enum limit_sight {
     SIGHT_NONE,

@@ -9,6 +9,7 @@
 
 #include "proto/scan_cursor.h"
 #include "proto/tls/crypto.h"
+#include "proto/unfiltered.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
@@ -109,11 +110,29 @@ static int open_cursor(struct auth *d, struct slice *cursor)
     return rc < 0 ? auth_refuse(d, -rc, "%s", err_text(rc)) : 0;
 }
 
+static int list_readable(struct auth *d, const struct wire_request *req, const struct need *need,
+                         struct order_span keys, struct slice *ret_only)
+{
+    struct buf *prefixes = &d->way->prefixes;
+
+    prefixes->len = 0;
+    if (need->scope == NEED_SOME_KEYS && permissions_readable(d->user, need, prefixes) < 0)
+        return auth_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    if (req->mirror == MIRROR_UNFILTERED &&
+        !permissions_cover(buf_slice(prefixes), need->key, keys))
+        return auth_refuse(d, ERR_DENIED,
+                           "the user %s may not read all keys that are to be copied. `quoit "
+                           "whoami` shows its permissions",
+                           d->name);
+    *ret_only = buf_slice(prefixes);
+    return 0;
+}
+
 static int narrow_scan(struct auth *d, struct wire_request *req, const struct need *need)
 {
     struct wire_scan_request *scan = &req->u.scan;
     struct key after = {.bucket = req->key.bucket, .partition = scan->after_key};
-    struct buf *prefixes = &d->way->prefixes;
+    struct order_span keys = {0};
 
     if (names_hidden_key(d, scan->cursor) || (after.partition.len > 0 && !may_read(d, &after)))
         return auth_refuse(
@@ -126,25 +145,19 @@ static int narrow_scan(struct auth *d, struct wire_request *req, const struct ne
                            "an index serves only users who may read the whole bucket, and user %s "
                            "may not: ask without USE INDEX",
                            d->name);
-    prefixes->len = 0;
-    if (need->scope == NEED_SOME_KEYS && permissions_readable(d->user, need, prefixes) < 0)
-        return auth_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
-    scan->only = buf_slice(prefixes);
+    if (scan->select)
+        keys = (struct order_span){scan->select->key_start, scan->select->key_end};
     scan->is_screened =
         need->scope == NEED_SOME_KEYS && !access_has(d->user, RIGHT_READ, 0, (struct slice){0});
-    return 0;
+    return list_readable(d, req, need, keys, &scan->only);
 }
 
 /* The request lies in the connection's arena, so it may be changed. */
 static int narrow_changes(struct auth *d, const struct wire_request *req, const struct need *need)
 {
-    struct buf *prefixes = &d->way->prefixes;
+    struct wire_changes_request *c = (struct wire_changes_request *)req->u.changes;
 
-    prefixes->len = 0;
-    if (need->scope == NEED_SOME_KEYS && permissions_readable(d->user, need, prefixes) < 0)
-        return auth_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
-    ((struct wire_changes_request *)req->u.changes)->only = buf_slice(prefixes);
-    return 0;
+    return list_readable(d, req, need, (struct order_span){c->key_start, c->key_end}, &c->only);
 }
 
 /* ---- transactions -------------------------------------------------------------------------- */

@@ -22,7 +22,7 @@ import rig
 import faked_clock
 from harness import START_S, Skip, check, chosen, equal, has, run_all, wait_until
 
-ERROR, USAGE, CONFLICT, REFUSED, PARTIAL = 1, 2, 4, 9, 10
+ERROR, USAGE, CONFLICT, DENIED, REFUSED, PARTIAL = 1, 2, 4, 7, 9, 10
 
 
 def now_ms():
@@ -547,6 +547,25 @@ def while_periods_are_archived_and_restored_each_is_whole_or_marked(c, folder):
     c.restores(c.records("e"), bucket="e")
 
 
+@case
+def a_permission_that_is_narrowed_for_a_moment_costs_no_record(c, _):
+    for line in ("bucket set b --feed 1h", "role add some", "role grant some read -b b --prefix a",
+                 "user add eye --role reader,some"):
+        c.run("admin " + line)
+    f = Follower(c, "-b", "b", user="eye")
+    f.point()
+    for line in ("admin user revoke eye reader", "put -b b a1 v", "put -b b hidden v",
+                 "put -b b a2 v", "admin user grant eye reader"):
+        c.run(line)
+    since = now_ms()
+    wait_until("it ends or catches up", lambda: f.poll() or f.last()["caught_up_ms"] >= since)
+    if f.poll():
+        equal(f.wait(), DENIED)
+    else:
+        f.stop()
+        c.restores(c.records())
+
+
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
          what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
@@ -564,6 +583,7 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          a_rival_run_with_the_number_of_the_base_does_not_hide_the_log,
          the_retention_of_a_rival_leaves_what_a_follower_needs,
          a_clock_that_is_far_ahead_deletes_no_run,
+         a_permission_that_is_narrowed_for_a_moment_costs_no_record,
          while_periods_are_archived_and_restored_each_is_whole_or_marked]
 
 

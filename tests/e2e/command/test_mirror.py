@@ -318,6 +318,24 @@ def a_lost_permission_costs_no_record():
         equal(records(b, "s"), records(a, "s"))
 
 
+def a_permission_that_is_narrowed_for_a_moment_costs_no_record():
+    with two_clusters(1, tls=True) as (a, b):
+        do(a, """admin bucket create s --by range --feed 1h
+            admin role add all\nadmin role grant all read -b s
+            admin role add some\nadmin role grant some read -b s --prefix a
+            admin user add eye --role monitor,all,some""")
+        with Mirror(a, b, "-b", "s", user="eye") as m:
+            m.says("Caught up")
+            for lines, key in (("admin user revoke eye all", "a1"), ("put -b s y hidden", "a2"),
+                               ("admin user grant eye all", "a3")):
+                do(a, f"{lines}\nput -b s {key} v")
+                wait_until(key, lambda: m.poll() is not None or key in b.run("ls -b s"))
+            if m.poll() is not None:
+                equal(m.wait(), DENIED)
+                run_mirror(a, b, "-b", "s", "--once", user="eye")
+            equal(records(b, "s"), records(a, "s"))
+
+
 def users_and_revocations_follow_but_not_its_own_login():
     def access(c):
         return ([u for u in c.told("admin user list")["users"] if u["user"] != "link"],
@@ -464,6 +482,7 @@ if __name__ == "__main__":
         a_missing_tag_holds_back_only_its_bucket, a_token_that_is_too_old_loses_no_delete,
         later_pins_and_replicas_are_followed, a_long_comparison_holds_up_nothing_else,
         a_lost_permission_costs_no_record, users_and_revocations_follow_but_not_its_own_login,
+        a_permission_that_is_narrowed_for_a_moment_costs_no_record,
         the_standby_grows_splits_and_heals_under_its_mirror,
         outages_cost_neither_memory_nor_a_renewed_key,
         it_starts_and_follows_with_a_dead_node_on_each_side, both_sides_are_equal_after_100_kills,

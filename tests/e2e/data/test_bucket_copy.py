@@ -638,6 +638,18 @@ def rights_follow_the_name_and_hidden_records_refuse_a_copy(_):
         run("get -b shop2 eu:1", "ada", DENIED)
 
 
+def a_copy_reads_unfiltered_and_finds_a_first_partition_in_its_pause(c):
+    c.create("closed --by list --listed gone --only-listed")
+    c.run("admin partitions drop closed gone --yes")
+    with Relay(c, "closed closed2 --by range --switch", IS_PAUSE) as copy:
+        c.run("admin partitions open closed acme --yes")
+        c.run("put -b closed acme:1 v")
+        copy.ends(OK)
+    equal(c.run("ls -b closed").split(), ["acme:1"])
+    equal({r.mirror for r in copy.requests
+           if r.WhichOneof("op") in ("select", "catch_up", "changes")}, {2**64 - 1})
+
+
 TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          a_bucket_becomes_strong_and_lww_again_with_other_replicas,
          a_bank_keeps_its_sum_and_a_lock_its_holder,
@@ -658,7 +670,8 @@ TESTS = [a_hashed_bucket_becomes_a_range_bucket_while_clients_write,
          a_node_that_dies_in_the_pause_ends_it_and_refuses_the_switch,
          rights_follow_the_name_and_hidden_records_refuse_a_copy,
          hashes_and_sets_are_copied_compared_and_mended_with_their_type,
-         options_change_only_what_they_name, a_pin_that_is_set_during_the_copy_prevents_the_switch]
+         options_change_only_what_they_name, a_pin_that_is_set_during_the_copy_prevents_the_switch,
+         a_copy_reads_unfiltered_and_finds_a_first_partition_in_its_pause]
 
 if __name__ == "__main__":
     with Small(3) as shared:

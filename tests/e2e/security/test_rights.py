@@ -400,6 +400,7 @@ def check_scans(ann, shown):
         told = list(pages(ann, partition_key=key, page_bytes=1, reverse=reverse))
         equal(keys_of(told), [(key, b""), (key, b"s")], "one key")
     refused(DENIED, lambda: list(pages_of_all(ann, key_prefix=b"hidden")))
+    refused(DENIED, lambda: list(old_scan_pages(ann, lambda s: {"scan": s, "mirror": 2**64 - 1})))
 
 
 def check_starts(root, ann):

@@ -184,6 +184,28 @@ static void a_prefix_within_a_grant_still_hides_the_rest_of_a_list_bucket(void *
     buf_deinit(&only);
 }
 
+static void adjacent_prefixes_cover_a_range_together(void **state)
+{
+    static const struct {
+        const char *prefix, *start, *end;
+        bool is_covered;
+    } cases[] = {{"", "", "", false},   {"b", "", "", true},    {"", "b1", "d", true},
+                 {"", "a", "c", false}, {"", "b", "d0", false}, {"", "c", "", false},
+                 {"c", "a", "z", true}, {"", "\xff", "", true}};
+    struct buf only = {0};
+
+    assert_true(permissions_cover(buf_slice(&only), slice_str(""), (struct order_span){0}));
+    for (const char *p = "cb\xff"; *p; p++)
+        assert_int_equal(prefixes_append(&only, slice_of(p, 1)), 0);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct order_span keys = {slice_str(cases[i].start), slice_str(cases[i].end)};
+
+        assert_int_equal(permissions_cover(buf_slice(&only), slice_str(cases[i].prefix), keys),
+                         cases[i].is_covered);
+    }
+    buf_deinit(&only);
+}
+
 static void admin_of_a_bucket_is_nothing_more(void **state)
 {
     const struct access_user *u = ANN({.rights = RIGHT_ADMIN, .bucket = ORDERS});
@@ -260,6 +282,7 @@ int main(void)
         cmocka_unit_test_teardown(a_scan_is_narrowed_to_the_readable_prefixes, forget),
         cmocka_unit_test_teardown(a_prefix_within_a_grant_still_hides_the_rest_of_a_list_bucket,
                                   forget),
+        cmocka_unit_test(adjacent_prefixes_cover_a_range_together),
         cmocka_unit_test_teardown(admin_of_a_bucket_is_nothing_more, forget),
         cmocka_unit_test_teardown(admin_of_the_cluster_may_watch_but_not_read, forget),
         cmocka_unit_test_teardown(a_cluster_without_users_has_root, forget),

@@ -1,0 +1,11 @@
+/* unfiltered_reads: for commands that copy data. libquoit does not export it. */
+#ifndef QUOIT_CLIENT_UNFILTERED_READS_H
+#define QUOIT_CLIENT_UNFILTERED_READS_H
+
+#include "proto/api/quoit.h"
+
+/* From now on the handle's scans and watches fail with DENIED unless the user may read their whole
+ * range. Polling quoit_whoami would miss a permission that is revoked and granted again. */
+void handle_read_unfiltered(struct quoit *q);
+
+#endif
