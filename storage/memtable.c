@@ -21,7 +21,7 @@
  * being filled in ascending order (the insertion before went just in front of this one) is cut at
  * that point: its left part fills up, then stays full. Any other leaf is cut in the middle.
  *
- * Memory: chunks of 1 MiB, used from the front; `current` is preferred, `spare` takes what does not
+ * Memory: chunks of up to 1 MiB, used from the front; `current` is preferred, `spare` takes what does not
  * fit into it. A reservation holds when one of the two alone has room for the worst case, whatever
  * the other one still takes. Memory behind `at` is not touched. The worst case of n puts: each
  * splits one node per level, and the levels that grow on top take at most one node per put: a node
@@ -37,6 +37,7 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "storage/local_index.h"
 #include "storage/record.h"
 #include "storage/store.h"
@@ -44,7 +45,12 @@
 #define NODE_WIDTH 64u
 #define NODE_LEVELS_MAX 16u /* 2 * 32^14 leaves: never reached */
 #define NO_INSERTION (2 * NODE_WIDTH)
-#define CHUNK_BYTES ((1u << 20) - 64u) /* in all, with room for malloc's own header */
+/* The unused end of a chunk is resident if malloc has recycled it, and each worker has up to 64
+ * memtables. So a chunk is one of CHUNK_PARTS of its table, but holds that many records. */
+#define CHUNK_PARTS 8u
+#define CHUNK_BYTES_MIN (32u << 10)
+#define CHUNK_BYTES_MAX (1u << 20)
+#define MALLOC_HEADER_BYTES 64u
 #define WORD_BYTES 8u
 #define FIELDS_BYTES_MAX (RECORD_HEADER_BYTES_MAX - RECORD_HEADER_BYTES)
 #define ALIGN_BYTES 8u
@@ -93,6 +99,7 @@ struct memtable {
     struct chunk *current, *spare; /* each NULL or in chunks */
     struct chunk *chunks;          /* all */
     struct ref *refs;
+    size_t chunk_bytes; /* for small records; 0: CHUNK_BYTES_MAX */
 };
 
 /* A search key, split into its first word and the rest. */
@@ -119,9 +126,16 @@ static size_t room(const struct chunk *c)
     return c ? (size_t)(c->end - c->at) : 0;
 }
 
-static struct chunk *chunk_new(size_t n)
+static size_t usual_chunk_bytes(const struct memtable *m, size_t record_bytes)
 {
-    size_t size = CHUNK_BYTES;
+    if (m->chunk_bytes == 0 || record_bytes > CHUNK_BYTES_MAX / CHUNK_PARTS)
+        return CHUNK_BYTES_MAX;
+    return max_u64(m->chunk_bytes, record_bytes * CHUNK_PARTS);
+}
+
+static struct chunk *chunk_new(size_t n, size_t usual_bytes)
+{
+    size_t size = usual_bytes - MALLOC_HEADER_BYTES;
     struct chunk *c;
 
     if (n > SIZE_MAX - sizeof(*c))
@@ -178,13 +192,13 @@ static void drop_untouched_spare(struct memtable *m)
     free(m->spare);
 }
 
-static int reserve_slowly(struct memtable *m, size_t need)
+static int reserve_slowly(struct memtable *m, size_t need, size_t n, size_t bytes)
 {
     struct chunk *c;
 
     if (room(m->spare) >= need)
         return 0;
-    c = chunk_new(need);
+    c = chunk_new(need, usual_chunk_bytes(m, n ? bytes / n : 0));
     if (!c)
         return -ERR_NO_MEMORY;
     drop_untouched_spare(m);
@@ -203,7 +217,7 @@ int memtable_reserve(struct memtable *m, size_t n, size_t bytes)
         return -ERR_NO_MEMORY;
     if (room(m->current) >= need)
         return 0;
-    return reserve_slowly(m, need);
+    return reserve_slowly(m, need, n, bytes);
 }
 
 struct memtable *memtable_new(void)
@@ -218,6 +232,11 @@ struct memtable *memtable_new_derived(void)
     if (m)
         m->is_derived = true;
     return m;
+}
+
+void memtable_expect(struct memtable *m, size_t bytes)
+{
+    m->chunk_bytes = min_u64(max_u64(bytes / CHUNK_PARTS, CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
 }
 
 void memtable_free(struct memtable *m)

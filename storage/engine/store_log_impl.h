@@ -112,6 +112,7 @@ struct table {
     /* Owner only: the first n_given_back ranges are on disk and no longer looked up here. */
     uint32_t n_given_back;
     size_t n_bytes;           /* memory in use, without freed ranges */
+    size_t range_bytes;       /* each range's share of the budget, at the first table_reserve */
     size_t frozen_bytes;      /* n_bytes when the table was frozen */
     struct table_wipe *wipes; /* in the order of their LSNs */
     size_t n_wipes, cap_wipes;

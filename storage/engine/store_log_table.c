@@ -92,6 +92,15 @@ void table_need_add(struct table_need *need, uint64_t token, size_t bytes)
     need->ranges |= 1ull << range_of(token);
 }
 
+/* False: out of memory. Not inlined, which would cost each put. */
+__attribute__((noinline)) static bool size_by_budget(struct table *t, uint64_t budget)
+{
+    t->range_bytes = (size_t)(budget / TABLE_RANGES);
+    for (uint32_t i = 0; i < TABLE_RANGES; i++)
+        memtable_expect(t->ranges[i], t->range_bytes);
+    return key_filter_init(&t->filter, (uint32_t)(budget / FILTER_PART_OF_BUDGET));
+}
+
 int table_reserve(struct table *t, const struct table_need *need, uint64_t budget)
 {
     int r = 0;
@@ -99,8 +108,7 @@ int table_reserve(struct table *t, const struct table_need *need, uint64_t budge
     for (uint64_t left = need->ranges; r == 0 && left; left &= left - 1) {
         uint32_t i = (uint32_t)__builtin_ctzll(left);
 
-        if (!t->filter.words &&
-            !key_filter_init(&t->filter, (uint32_t)(budget / FILTER_PART_OF_BUDGET)))
+        if (!t->filter.words && !size_by_budget(t, budget))
             return -ERR_NO_MEMORY;
         r = memtable_reserve(t->ranges[i], need->n[i], need->bytes[i]);
     }
@@ -154,8 +162,8 @@ int table_put_derived(struct table *t, struct slice store_key, struct slice entr
 {
     struct memtable **m = &t->derived[range_of_key(store_key)];
 
-    if (!*m)
-        *m = memtable_new_derived();
+    if (!*m && (*m = memtable_new_derived()))
+        memtable_expect(*m, t->range_bytes);
     if (!*m || memtable_reserve(*m, 1, entry.len) < 0)
         return -ERR_NO_MEMORY;
     t->n_bytes -= memtable_bytes(*m);

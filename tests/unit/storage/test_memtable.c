@@ -22,6 +22,7 @@
 #define ENTRY_COST_SPARSE (4 * 24)
 
 static _Thread_local bool no_malloc;
+static _Thread_local size_t malloc_bytes; /* the sum of all requests */
 
 void *__real_malloc(size_t n);
 void *__real_calloc(size_t n, size_t size);
@@ -32,6 +33,7 @@ void *__wrap_realloc(void *p, size_t n);
 
 void *__wrap_malloc(size_t n)
 {
+    malloc_bytes += n;
     return no_malloc ? NULL : __real_malloc(n);
 }
 
@@ -725,6 +727,26 @@ static void a_large_value_does_not_cost_the_room_of_small_ones(void **state)
     memtable_free(m);
 }
 
+static void a_small_table_allocates_little_more_than_it_uses(void **state)
+{
+    static uint8_t value[33u << 10];
+    static const size_t lens[] = {100, sizeof(value)};
+    uint8_t bytes[STORE_KEY_BYTES_MAX];
+
+    for (size_t k = 0; k < ARRAY_LEN(lens); k++) {
+        struct memtable *m = memtable_new();
+
+        assert_non_null(m);
+        memtable_expect(m, 512u << 10);
+        malloc_bytes = 0;
+        for (uint32_t i = 0; memtable_bytes(m) < 2u << 20; i++) {
+            put_value(m, numbered_key(i, i, bytes), slice_of(value, lens[k]), NULL);
+            assert_in_range(malloc_bytes, 1, memtable_bytes(m) / 5 * 6 + (72u << 10) + 8 * lens[k]);
+        }
+        memtable_free(m);
+    }
+}
+
 /* Of this process: all that is mapped, and what of it is in memory. */
 static void measure_bytes(size_t *ret_mapped, size_t *ret_resident)
 {
@@ -881,6 +903,7 @@ int main(void)
         cmocka_unit_test(a_reservation_for_references_needs_no_room_for_values),
         cmocka_unit_test(a_reservation_of_one_covers_a_split_of_every_level),
         cmocka_unit_test(a_large_value_does_not_cost_the_room_of_small_ones),
+        cmocka_unit_test(a_small_table_allocates_little_more_than_it_uses),
         cmocka_unit_test(reservations_that_grow_and_are_not_used_do_not_add_up),
         cmocka_unit_test(what_is_reserved_and_not_used_is_not_touched),
         cmocka_unit_test(a_put_of_the_newer_puts_nothing_older),
