@@ -7,28 +7,12 @@
 #include "server/edge/recover.h"
 #include "server/edge/start.h"
 #include <fcntl.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
-
-/* Free bytes at the end of the heap that the process keeps. The rest goes back to the kernel, which
- * zeroes each page when it is needed again. With malloc's default (twice the largest freed block) a
- * node that is being filled spends half of its time on that. When tables are no longer needed, all
- * of it is given back. */
-#define HEAP_KEPT_BYTES (16 << 20)
-/* Blocks larger than this get their own mapping. The blocks of tables and of messages with many
- * records stay below it. */
-#define HEAP_BLOCK_BYTES (4 << 20)
-
-static void set_up_heap(void)
-{
-    mallopt(M_TRIM_THRESHOLD, HEAP_KEPT_BYTES);
-    mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_BYTES);
-}
 
 /* Turns SIGPIPE and SIGXFSZ into error codes, detaches stdin, and raises the descriptor limit,
  * because each connection needs a descriptor. */
@@ -70,7 +54,6 @@ int main(int argc, char **argv)
     }
     if (rc == CONFIG_DONE)
         return 0;
-    set_up_heap();
     set_up_process();
     int status = joining_run(&config) < 0 ? 1 : node_run(&config);
     if (status != 0)

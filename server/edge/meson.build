@@ -8,7 +8,7 @@ console_table = custom_target(input: console_files, output: 'console_files.c',
   command: [python, '-B', files('monitor/embed.py'), '@OUTPUT@', '@INPUT@'])
 
 edge_lib = static_library('edge', [
-  'accept_loss.c', 'recover.c', 'start.c',
+  'accept_loss.c', 'heap.c', 'recover.c', 'start.c',
   'control/schema_change_log.c', 'control/control.c', 'control/dispatch.c', 'control/scrub.c',
   'control/tls_watch.c',
   'control/admin/access_requests.c', 'control/admin/activity.c', 'control/admin/admin.c',

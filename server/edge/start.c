@@ -19,6 +19,7 @@
 #include "server/core/access/non_member_access.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/control/control.h"
+#include "server/edge/heap.h"
 #include "server/edge/monitor/http.h"
 #include "server/edge/process/file_owner.h"
 #include "server/edge/process/node_cert_check.h"
@@ -47,6 +48,7 @@ struct daemon {
     struct directory directory;
     struct control control;
     struct http http;
+    struct heap heap;
 };
 
 /* The listening sockets, by worker. */
@@ -559,6 +561,7 @@ static int start(struct daemon *d)
     rc = control_init(&d->control);
     if (rc < 0)
         return cannot_watch(rc);
+    heap_start(&d->heap, &d->control.loop.uv, n->machine.memory_bytes);
     log_info(&n->log, "starting", "version=%s node=%s id=%s boot=%" PRIu64 " data=%s",
              QUOIT_VERSION, LOG_STR(n->disk.name), LOG_ID(&n->disk.node_id), n->disk.boot,
              LOG_STR(n->disk.dir));

@@ -247,6 +247,7 @@ unit_tests = {
     'edge_log': edge_dep,
     'edge_resolve': edge_dep,
     'edge_effects': [edge_dep, wrap_malloc_dep],
+    'edge_heap': edge_dep,
     'edge_machine': edge_dep,
     'edge_mailbox': edge_dep,
     'edge_congestion': edge_dep,
