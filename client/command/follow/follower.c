@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <poll.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -191,6 +192,7 @@ static void end_round(struct follower *f)
         s->base = s->awaited;
     s->awaited.run = 0;
     f->trouble.s[0] = '\0';
+    malloc_trim(0); /* or the heap would stay as large as the largest backlog */
 }
 
 /* ---- the lag ------------------------------------------------------------------------------- */
