@@ -21,11 +21,11 @@
  * being filled in ascending order (the insertion before went just in front of this one) is cut at
  * that point: its left part fills up, then stays full. Any other leaf is cut in the middle.
  *
- * Memory: chunks of up to 1 MiB, used from the front; `current` is preferred, `spare` takes what does not
- * fit into it. A reservation holds when one of the two alone has room for the worst case, whatever
- * the other one still takes. Memory behind `at` is not touched. The worst case of n puts: each
- * splits one node per level, and the levels that grow on top take at most one node per put: a node
- * born half full must take 31 more before it splits.
+ * Memory: chunks of up to 1 MiB, used from the front; `current` is preferred, `spare` takes what
+ * does not fit into it. A reservation holds when one of the two alone has room for the worst case,
+ * whatever the other one still takes. Memory behind `at` is not touched. The worst case of n puts:
+ * each splits one node per level, and the levels that grow on top take at most one node per put: a
+ * node born half full must take 31 more before it splits.
  *
  * Deliberately not done: no removal (a tombstone is a record), no locks, no parent pointers. Nor
  * pointers to the previous leaf, which puts would have to keep up: a walk in reverse searches from

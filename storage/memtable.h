@@ -43,7 +43,7 @@ struct memtable_iter {
 
 struct memtable *memtable_new(void); /* or NULL */
 struct memtable *memtable_new_derived(void);
-/* Sizes further allocations for a table of about this many bytes, so that it leaves little unused. */
+/* Sizes further allocations for a table of about this many bytes, to leave little unused. */
 void memtable_expect(struct memtable *m, size_t bytes);
 /* Frees the entries and drops their blob references. Accepts NULL. */
 void memtable_free(struct memtable *m);
