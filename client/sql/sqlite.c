@@ -58,7 +58,7 @@ static void load(void)
             snprintf(failure, sizeof(failure), NEEDS "this one lacks %s", symbols[i].name);
             return;
         }
-        memcpy((char *)&sqlite + symbols[i].offset, &function, sizeof(function));
+        memcpy((char *)&sqlite + symbols[i].offset, &(void *){function}, sizeof(function));
     }
     if (sqlite.libversion_number() < VERSION_MIN)
         snprintf(failure, sizeof(failure), NEEDS "this one is older");

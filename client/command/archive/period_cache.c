@@ -118,7 +118,7 @@ static bool write_period(struct load *load, struct cached_period *p, struct cata
 
     memset(load->slots, 0xff, table_bytes); /* NO_RECORD */
     p->begin = p->last = c->kept_bytes;
-    if ((!c->file && !open_file(c)) || !go_to(c, p->begin))
+    if (!go_to(c, p->begin))
         return false;
     if (!replay(catalog, &chain, load_record, load))
         return *catalog->why.s ? fail(c, catalog->why.s) : false;
@@ -133,6 +133,8 @@ bool period_cache_load(struct period_cache *c, struct cached_period *p, struct c
     struct load load = {.cache = c,
                         .n_slots = (uint32_t)min_u64(copy.part->n_puts / 2 + 1, SLOTS_MAX)};
 
+    if (!c->file && !open_file(c))
+        return false;
     if (c->passing)
         c->passing->is_loaded = false;
     c->passing = NULL;

@@ -22,18 +22,18 @@ static bool needs_full(const struct follower *f)
     CLEANUP(catalog_close) struct catalog a = {0};
     const struct manifest *run = catalog_open(&a, f->path) ? catalog_manifest(&a, 0) : NULL;
     uint64_t n_full = 0, n_increments = 0;
+    bool is_long = false;
 
-    for (size_t i = 0; run && i < run->n_parts; i++) {
+    for (size_t i = 0; run && !is_long && i < run->n_parts; i++) {
         CLEANUP(links_deinit) struct links chain = {0};
 
-        if (!catalog_chain(&a, (struct link){run, &run->parts[i]}, &chain))
-            continue;
-        if (chain.n >= CHAIN_RUNS_MAX)
-            return true;
-        for (size_t j = 0; j < chain.n; j++)
-            *(j == 0 ? &n_full : &n_increments) += chain.at[j].part->lines.n_bytes;
+        if (catalog_chain(&a, (struct link){run, &run->parts[i]}, &chain)) {
+            is_long = chain.n >= CHAIN_RUNS_MAX;
+            for (size_t j = 0; j < chain.n; j++)
+                *(j == 0 ? &n_full : &n_increments) += chain.at[j].part->lines.n_bytes;
+        }
     }
-    return n_increments > max_u64(n_full, CHAIN_BYTES_MIN);
+    return is_long || n_increments > max_u64(n_full, CHAIN_BYTES_MIN);
 }
 
 /* In the child. Leaves the run's checksum, number and nonce, if it is complete. */

@@ -24,7 +24,7 @@ const char *http_library_load(void)
 
         if (!function)
             return dlerror();
-        memcpy(symbols[i].member, &function, sizeof(function));
+        memcpy(symbols[i].member, &(void *){function}, sizeof(function));
     }
     return NULL;
 }

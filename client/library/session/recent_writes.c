@@ -40,8 +40,10 @@ static bool grow(struct recent_writes *w, uint64_t now_ms)
     if (grown.n_cells > CELLS_MAX || !(grown.cells = calloc(grown.n_cells, sizeof(*grown.cells))))
         return false;
     for (uint32_t i = 0; w->cells && i < w->n_cells; i++) {
-        if (now_ms < w->cells[i].until_ms)
-            *cell_of(&grown, w->cells[i].hash, now_ms) = w->cells[i];
+        struct recent_write *cell = cell_of(&grown, w->cells[i].hash, now_ms);
+
+        if (cell && now_ms < w->cells[i].until_ms)
+            *cell = w->cells[i];
     }
     free(w->cells);
     *w = grown;

@@ -25,9 +25,12 @@ struct needs {
 
 static struct wire_row *find_need(struct needs *needs, const struct wire_row *row)
 {
-    for (struct wire_row *need = needs->homes; need < needs->homes + needs->n; need++)
+    for (size_t i = 0; i < needs->n; i++) {
+        struct wire_row *need = &needs->homes[i];
+
         if (slice_equal(need->tag, row->tag) && slice_equal(need->lead, row->lead))
             return need;
+    }
     return NULL;
 }
 
