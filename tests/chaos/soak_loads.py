@@ -88,6 +88,8 @@ class Loads:
         filling.wait()
 
     def _create_buckets(self):
+        # The mirror would give it a day, and the longest retention holds back every purge.
+        self.site.must(f"admin bucket set default --feed {FEED}")
         for name, layout in BUCKETS.items():
             self.site.must(f"admin bucket create {name} {layout} --feed {FEED}")
         for name in ("index-lww", "index-strong"):
