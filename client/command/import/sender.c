@@ -9,8 +9,8 @@
 #include "proto/base/err.h"
 #include "proto/text/text.h"
 
-#define SENDER_WAIT_MS 1000           /* of one poll, which no signal ends */
-#define SENDER_KEEP_BYTES (16u << 10) /* a larger buffer is freed when its flight ends */
+#define SENDER_WAIT_MS 1000          /* of one poll, which no signal ends */
+#define SENDER_KEEP_BYTES (4u << 10) /* a larger buffer is freed when its flight ends */
 
 struct flight {
     struct sender *sender;
