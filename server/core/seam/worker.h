@@ -40,8 +40,10 @@ struct worker;
  * All workers together take at most one part in WORKER_KNOWN_PARTS of the node's memory. */
 #define WORKER_KNOWN_BYTES (32u << 20)
 #define WORKER_KNOWN_PARTS 32u
-/* Bytes of a worker's journal: 100,000 keys, which is some seconds of writes at full speed. */
+/* Bytes of a worker's journal: 100,000 keys, which is some seconds of writes at full speed.
+ * It has the same share of a small node's memory, but must outlast a reader's round trip. */
 #define WORKER_JOURNAL_BYTES (8u << 20)
+#define WORKER_JOURNAL_BYTES_MIN (1u << 20)
 
 struct worker_config {
     struct wire_id node_id;

@@ -575,6 +575,7 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
 {
     const struct node *node = wl->node;
     uint64_t share = node->machine.memory_bytes / WORKER_KNOWN_PARTS / node->n_workers;
+    size_t journal_bytes = min_u64(max_u64(share, WORKER_JOURNAL_BYTES_MIN), WORKER_JOURNAL_BYTES);
     struct worker_config config = {.node_id = node->disk.node_id,
                                    .node = 0,
                                    .worker = wl->index,
@@ -589,6 +590,7 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
                                    .software = slice_str("quoitd " QUOIT_VERSION),
                                    .compare_ms = WORKER_COMPARE_MS,
                                    .known_bytes = share < WORKER_KNOWN_BYTES ? (size_t)share : 0,
+                                   .journal_bytes = journal_bytes,
                                    .refuses_scripts = !node->config.redis_scripts,
                                    .slow_ms = node->config.slow_ms,
                                    .round_ms = node->config.steward_every_ms,
