@@ -67,7 +67,7 @@ static int add(struct pass *p, const struct key *key, const struct line_record *
         (struct wire_record){.key = *key,
                              .state = {.value.len = bytes->len - value_at,
                                        .expires_ms = record->expires_ms,
-                                       .type = record->type}};
+                                       .type = (uint8_t)record->type}};
     return r;
 }
 
