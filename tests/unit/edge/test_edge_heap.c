@@ -22,7 +22,7 @@ static bool is_returned(enum place place, uint64_t memory_bytes, uint64_t busy_m
     uv_loop_t loop;
 
     if (mallinfo2().arena == 0)
-        skip(); /* a sanitizer has replaced malloc */
+        test_skip("a sanitizer has replaced malloc");
     assert_int_equal(uv_loop_init(&loop), 0);
     heap_start(&heap, &loop, memory_bytes);
     for (size_t i = 0; i <= N_BLOCKS; i++) {
