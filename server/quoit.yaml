@@ -110,7 +110,7 @@ data: /var/lib/quoit
 # ---- resources -----------------------------------------------------------------------------------
 
 # Number of worker threads that serve requests. The default is the number of CPUs available to the
-# process, minus one. Example:
+# process, minus one, and at most one per 256 MiB of memory. Example:
 #workers: 4
 
 # Memory budget, used to size the node's buffers; not a hard limit. The default is all the memory of

@@ -299,20 +299,12 @@ static void settle_past(struct control *c)
         "node=%s data=%s", LOG_STR(n->disk.name), LOG_STR(n->disk.dir));
 }
 
-/* One processor is left to the threads of control and of the store. */
-static uint32_t default_workers(uint32_t processors)
-{
-    return processors <= 2                      ? 1
-           : processors - 1 < LIMIT_WORKERS_MAX ? processors - 1
-                                                : LIMIT_WORKERS_MAX;
-}
-
 static void settle_machine(struct node *n)
 {
     machine_look("", &n->machine);
     if (n->config.memory_bytes)
         n->machine.memory_bytes = n->config.memory_bytes;
-    n->n_workers = n->config.workers ? n->config.workers : default_workers(n->machine.processors);
+    n->n_workers = n->config.workers ? n->config.workers : machine_workers(&n->machine);
 }
 
 static void tell_machine(struct node *n)
@@ -323,6 +315,12 @@ static void tell_machine(struct node *n)
              "processors=%u of_processors=%u workers=%u memory_bytes=%" PRIu64
              " of_memory_bytes=%" PRIu64,
              m->processors, m->processors_all, n->n_workers, m->memory_bytes, m->memory_bytes_all);
+    if (n->n_workers * MACHINE_WORKER_BYTES > m->memory_bytes)
+        log_warn(&n->log,
+                 "too little memory for this many workers: slow clients could fill it with their "
+                 "buffers. Give the node more memory, or fewer --workers",
+                 "workers=%u memory_bytes=%" PRIu64 " needed_bytes=%" PRIu64, n->n_workers,
+                 m->memory_bytes, n->n_workers * MACHINE_WORKER_BYTES);
 }
 
 /* Clients get half of the file descriptors. Links need the rest: each worker has one to and one

@@ -107,8 +107,9 @@
                                                                                                    \
     HEADING("Running")                                                                             \
     OPTION("workers", number, workers, "N",                                                        \
-           "Worker threads that serve requests [available CPUs minus one]", .min = 1,              \
-           .max = LIMIT_WORKERS_MAX)                                                               \
+           "Worker threads that serve requests [available CPUs minus one, and at most one per "    \
+           "256 MiB of memory]",                                                                   \
+           .min = 1, .max = LIMIT_WORKERS_MAX)                                                     \
     OPTION("memory", size, memory_bytes, "SIZE",                                                   \
            "Memory budget, used to size the memtable and the request and reply buffers [the "      \
            "memory of the machine or container]",                                                  \

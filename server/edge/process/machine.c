@@ -5,6 +5,8 @@
  * use it up.
  */
 #include "server/edge/process/machine.h"
+#include "proto/base/limits.h"
+#include "proto/base/number.h"
 #include "server/edge/process/cgroup.h"
 #include <sched.h>
 #include <unistd.h>
@@ -39,4 +41,12 @@ void machine_look(const char *root, struct machine *ret)
     ret->memory_bytes_all = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     ret->memory_bytes =
         limits.memory_bytes < ret->memory_bytes_all ? limits.memory_bytes : ret->memory_bytes_all;
+}
+
+/* One processor is left to the threads of control and of the store. */
+uint32_t machine_workers(const struct machine *m)
+{
+    uint64_t n = min_u64(m->processors - 1, m->memory_bytes / MACHINE_WORKER_BYTES);
+
+    return (uint32_t)min_u64(max_u64(n, 1), LIMIT_WORKERS_MAX);
 }

@@ -4,6 +4,10 @@
 
 #include <stdint.h>
 
+/* Memory for each worker. Its connection buffers cannot shrink below two fifths of this
+ * (LOOP_PERCENT_LEAST), and all of them should fit in half of the memory. */
+#define MACHINE_WORKER_BYTES (UINT64_C(256) << 20)
+
 struct machine {
     uint32_t processors; /* at least 1 */
     uint64_t memory_bytes;
@@ -13,5 +17,7 @@ struct machine {
 
 /* root: see cgroup_read; "" for the machine itself. */
 void machine_look(const char *root, struct machine *ret);
+/* The default number of workers; at least 1. */
+uint32_t machine_workers(const struct machine *m);
 
 #endif

@@ -558,6 +558,13 @@ def three_nodes_form_one_cluster():
             node.stop()
 
 
+def too_many_workers_for_the_memory_cause_a_warning():
+    for workers, n_warnings in (2, 0), (3, 1):
+        with Node("--workers", workers, "--memory", "512MiB") as node:
+            node.stop()
+            equal(node.log().count("too little memory for this many workers"), n_warnings)
+
+
 def many_workers_have_few_links():
     workers, links = 10, 8  # PEER_LINKS_MAX; the first that a worker had may be one more
     least = workers * links
@@ -1383,6 +1390,7 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          the_peer_address_says_when_it_is_full, hellos_are_checked,
          a_copy_of_an_earlier_version_says_nothing_about_the_node,
          whoever_runs_an_earlier_version_is_down_at_once, candidates_come_and_go,
+         too_many_workers_for_the_memory_cause_a_warning,
          too_few_descriptors_are_a_sentence, running_out_of_descriptors,
          clients_leave_half_of_the_descriptors_to_other_nodes,
          data_that_is_not_in_memory_is_waited_for_by_others,

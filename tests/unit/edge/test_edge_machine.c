@@ -1,6 +1,8 @@
 /* What a process may use of its machine: files as the kernel writes them, in both forms. */
 #include "tests/unit/test.h"
 
+#include "proto/base/limits.h"
+#include "server/edge/loop/loop.h"
 #include "server/edge/process/cgroup.h"
 #include "server/edge/process/machine.h"
 #include <ftw.h>
@@ -178,6 +180,16 @@ static void a_process_has_the_processors_that_mask_and_group_allow(void **state)
     assert_int_equal(m.processors, 1);
 }
 
+static void workers_are_limited_by_processors_and_by_memory(void **state)
+{
+    assert_int_equal(machine_workers(&(struct machine){1, 16 * GIB}), 1);
+    assert_int_equal(machine_workers(&(struct machine){8, 16 * GIB}), 7);
+    assert_int_equal(machine_workers(&(struct machine){1024, 1024 * GIB}), LIMIT_WORKERS_MAX);
+    assert_int_equal(machine_workers(&(struct machine){64, GIB}), 4);
+    assert_int_equal(machine_workers(&(struct machine){64, GIB / 8}), 1);
+    assert_true(LOOP_BYTES_ALL / 100 * LOOP_PERCENT_LEAST <= MACHINE_WORKER_BYTES / 2);
+}
+
 #define IN_ROOT(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
 int main(void)
@@ -191,6 +203,7 @@ int main(void)
         IN_ROOT(version_1_shows_the_limit_of_a_group_above_the_mount),
         IN_ROOT(nonsense_is_no_limit),
         IN_ROOT(a_process_has_the_processors_that_mask_and_group_allow),
+        cmocka_unit_test(workers_are_limited_by_processors_and_by_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
