@@ -63,7 +63,7 @@ static void a_busy_node_is_trimmed_if_memory_is_short(void **state)
     assert_true(is_returned(IN_THE_MIDDLE, N_BLOCKS * MIB, HEAP_CHECK_MS));
 }
 
-int main(void)
+static void run_group(void *n_failed)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_busy_large_node_keeps_freed_memory),
@@ -71,5 +71,14 @@ int main(void)
         cmocka_unit_test(a_node_under_light_load_is_trimmed),
         cmocka_unit_test(a_busy_node_is_trimmed_if_memory_is_short),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    *(int *)n_failed = cmocka_run_group_tests(tests, NULL, NULL);
+}
+
+/* A thread has an arena like a worker's. The main arena uses brk, which qemu-user never shrinks. */
+int main(void)
+{
+    uv_thread_t thread;
+    int n_failed = 1;
+
+    return uv_thread_create(&thread, run_group, &n_failed) || uv_thread_join(&thread) || n_failed;
 }
