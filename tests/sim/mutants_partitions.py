@@ -65,8 +65,8 @@ PARTITION_MUTANTS = {
          "        t->bands_unseen", 10),
         # Pins hold.
         ("a slot is given to a node without the tag", CORE,
-         "s->members[i].weight > 0 && spread_fits(&s->members[i], tag) &&",
-         "s->members[i].weight > 0 &&", 2),
+         "return s->members[member].weight > 0 && spread_fits(&s->members[member], tag) &&",
+         "return s->members[member].weight > 0 &&", 2),
         # Tidying follows the pieces of an area.
         ("a dropped part is not noticed", CORE,
          "!= row->area)\n            is_dropped = true;",

@@ -8,6 +8,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/number.h"
+#include "proto/order_key.h"
 #include "server/core/placement/balance_overrides.h"
 #include "server/core/ring/lead.h"
 #include "server/core/ring/regions.h"
@@ -15,6 +16,10 @@
 /* A pass moves at most one slot of each partition, so LIMIT_SLOTS_MAX passes do nearly all that can
  * be done. The bound keeps the largest plan short. */
 #define PASSES_MAX (4u * LIMIT_SLOTS_MAX)
+/* The ring does not say how many workers a member has. All numbers up to this one are allowed for,
+ * which also serves their multiples. */
+#define WORKERS_MAX 8u
+#define TIES_MAX 16u /* members whose workers are compared; it keeps the largest plan short */
 
 bool spread_fits(const struct wire_member *member, struct slice tag)
 {
@@ -241,20 +246,34 @@ static uint32_t rank_of(const struct spread *s, const uint32_t *row, uint32_t me
     return ((n_in_region * 2 + !own->is_favoured) * LIMIT_SLOTS_MAX + n_in_zone) * 2 + !is_led;
 }
 
-/* Negative: member a suits a further slot of the row better than b. Neither has a slot of it. */
-static int compare_members(const struct spread *s, const uint32_t *row, uint32_t a, uint32_t b,
-                           bool weighs_bytes)
+/* The first three preferences of choose_replicas.h. */
+static int compare_in_bucket(const struct spread *s, const uint32_t *row, uint32_t a, uint32_t b)
 {
     const struct spread_load *x = &s->loads[a], *y = &s->loads[b];
     int order = compare(rank_of(s, row, a), rank_of(s, row, b));
 
     if (order == 0)
         order = compare(is_up(s, b), is_up(s, a));
-    if (order == 0)
-        order = by_weight(s, a, x->n_in_bucket + 1, b, y->n_in_bucket + 1);
+    return order ? order : by_weight(s, a, x->n_in_bucket + 1, b, y->n_in_bucket + 1);
+}
+
+/* Negative: member a suits a further slot of the row better than b. Neither has a slot of it. */
+static int compare_members(const struct spread *s, const uint32_t *row, uint32_t a, uint32_t b,
+                           bool weighs_bytes)
+{
+    const struct spread_load *x = &s->loads[a], *y = &s->loads[b];
+    int order = compare_in_bucket(s, row, a, b);
+
     if (order == 0 && weighs_bytes)
         order = by_weight(s, a, x->bytes, b, y->bytes);
     return order ? order : by_weight(s, a, x->n_in_all + 1, b, y->n_in_all + 1);
+}
+
+static bool is_candidate(const struct spread *s, const uint32_t *row, struct slice tag,
+                         uint32_t member)
+{
+    return s->members[member].weight > 0 && spread_fits(&s->members[member], tag) &&
+           !array_has_u32(row, s->n_slots, member);
 }
 
 /* The search begins at a member that depends on the partition. Otherwise ties would put the same
@@ -269,8 +288,7 @@ static uint32_t pick(const struct spread *s, const struct wire_bound *bound, boo
     for (size_t k = 0; k < s->n_members; k++) {
         uint32_t i = (uint32_t)((start + k) % s->n_members);
 
-        if (s->members[i].weight > 0 && spread_fits(&s->members[i], tag) &&
-            !array_has_u32(row, s->n_slots, i) &&
+        if (is_candidate(s, row, tag, i) &&
             (best == SPREAD_NONE || compare_members(s, row, i, best, weighs_bytes) < 0))
             best = i;
     }
@@ -284,10 +302,46 @@ uint32_t spread_pick(struct spread *s, const struct wire_bound *bound)
     return pick(s, bound, true);
 }
 
-uint32_t spread_pick_or_out(struct spread *s, const struct wire_bound *bound)
+/* The member's new partitions on this band's worker, relative to that worker's share, and summed
+ * over the numbers of workers that it may have. */
+static uint32_t worker_load(const struct spread *s, uint32_t member, uint32_t band)
+{
+    uint32_t n = 0;
+
+    for (uint32_t n_workers = 2; n_workers <= WORKERS_MAX; n_workers++)
+        for (uint32_t b = band % n_workers; b < ORDER_BANDS; b += n_workers)
+            n += (s->loads[member].new_bands >> b & 1) ? n_workers : 0;
+    return n;
+}
+
+static uint32_t pick_by_worker(struct spread *s, const struct wire_bound *bound, uint32_t first,
+                               size_t n_left)
+{
+    uint32_t band = wire_own_row(s->ring, bound->partition)->band, best = first, n_tied = 0;
+    uint32_t least = worker_load(s, first, band), n;
+    const uint32_t *row = row_of(s, bound);
+
+    for (uint32_t i = 0; i < s->n_members; i++) {
+        if (!is_candidate(s, row, tag_of(s, bound), i) || compare_in_bucket(s, row, i, first) != 0)
+            continue;
+        if (++n_tied <= TIES_MAX && (n = worker_load(s, i, band)) < least) {
+            least = n;
+            best = i;
+        }
+    }
+    best = n_tied <= n_left ? best : first;
+    s->loads[best].new_bands |= 1ull << band;
+    if (s->loads[best].new_bands == UINT64_MAX) /* its workers are even again */
+        s->loads[best].new_bands = 0;
+    return best;
+}
+
+uint32_t spread_pick_new(struct spread *s, const struct wire_bound *bound, size_t n_left)
 {
     uint32_t best = spread_pick(s, bound);
 
+    if (best != SPREAD_NONE)
+        return pick_by_worker(s, bound, best, n_left);
     for (uint32_t i = 0; best == SPREAD_NONE && i < s->n_members; i++)
         if (fits_but_is_out(&s->members[i], tag_of(s, bound)) &&
             !array_has_u32(row_of(s, bound), s->n_slots, i))

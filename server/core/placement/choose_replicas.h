@@ -10,6 +10,10 @@
  *   3. with the fewest slots of the partition's bucket, by weight;
  *   4. with the fewest bytes of all such partitions, by weight, and then the fewest slots.
  *
+ * By 3 and 4, members would take new partitions in a fixed cycle. So do workers, and two members
+ * with two workers each would leave one worker of each idle. Members that will all get one of the
+ * new partitions anyway are therefore ordered by how few of them the same worker has.
+ *
  * Rebalancing counts slots and never bytes, so that a balanced table stays balanced as its data
  * grows. A slot placed by load or size counts at its home (balance_overrides.h), and its partition
  * is moved only to reach a better zone.
@@ -38,6 +42,7 @@ struct spread {
         uint32_t zone, region;   /* the first member that is in the same one */
         uint32_t n_in_bucket, n_in_all;
         uint64_t bytes;
+        uint64_t new_bands; /* a bit for each band in which spread_pick_new has chosen it */
     } loads[LIMIT_MEMBERS_MAX];
 };
 
@@ -77,8 +82,8 @@ void spread_begin(struct spread *s);
 void spread_set(struct spread *s, const struct wire_bound *bound, uint32_t slot, uint32_t member);
 /* The best member for a further slot of the bound's partition; SPREAD_NONE: none is left. */
 uint32_t spread_pick(struct spread *s, const struct wire_bound *bound);
-/* The same for a new partition: if none is left, a member that is out. */
-uint32_t spread_pick_or_out(struct spread *s, const struct wire_bound *bound);
+/* The same for the first of n_left new partitions: if none is left, a member that is out. */
+uint32_t spread_pick_new(struct spread *s, const struct wire_bound *bound, size_t n_left);
 /* Moves slots until no single move improves zones or shares. Partitions with a holder that is down
  * or does not fit are left as they are. */
 void spread_balance(struct spread *s);

@@ -234,12 +234,15 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
                        .up = e->up,
                        .table = table_zeroed(e->arena, n_flat, sizeof(uint32_t)),
                        .n_slots = w->n_slots};
+    size_t n_left = 0;
     uint32_t bucket = 0;
 
     if (!s.table)
         return -ERR_NO_MEMORY;
     for (size_t k = 0; k < n_flat; k++)
         s.table[k] = t->state[k] == SLOT_READY ? t->member[k] : SPREAD_NONE;
+    for (size_t i = 0; i < w->n_rows; i++)
+        n_left += t->rows[i].area != 0 && t->rows[i].area >= first_area;
     spread_begin(&s);
     for (const struct wire_bound *b = w->bounds; b < w->bounds + w->n_bounds; b++) {
         uint32_t n_seats;
@@ -251,11 +254,12 @@ static int seat_rows(struct partitions_edit *e, struct table *t, uint32_t first_
         for (uint32_t slot = 0; slot < n_seats; slot++) {
             size_t at = (size_t)b->partition * w->n_slots + slot;
 
-            t->member[at] = spread_pick_or_out(&s, b);
+            t->member[at] = spread_pick_new(&s, b, n_left);
             t->state[at] = SLOT_READY;
             t->incarnation[at] = w->next_incarnation++;
             spread_set(&s, b, slot, t->member[at]);
         }
+        n_left--;
     }
     if (bucket)
         spread_primaries(&s, bucket, first_area, t->primary);

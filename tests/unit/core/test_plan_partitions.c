@@ -2,6 +2,7 @@
  * The rig checks in each ring that no slot is born, or begins to move, where it does not fit. */
 #include "placing.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/membership/cluster_limit_usage.h"
 #include "server/core/membership/pending_work.h"
@@ -54,6 +55,42 @@ static void slots_primaries_and_bands_of_a_new_bucket_are_even(void **state)
     }
     assert_int_equal(balance().n_steps, 0);
     assert_string_equal(status(), "5 of 5 nodes up; every key has its 3 replicas");
+}
+
+/* The most slots that one worker has, of the partitions from `first` on. */
+static uint32_t busiest_worker(uint32_t first, uint32_t parts, uint32_t n_workers)
+{
+    uint32_t n_held[N][ORDER_BANDS] = {0}, most = 0;
+    struct ring_entry e;
+
+    for (uint32_t p = first; p < first + parts; p++) {
+        uint32_t worker = ring_row(rig.ring, p)->band % n_workers;
+
+        ring_lookup(rig.ring, p, &e);
+        for (uint32_t slot = 0; slot < 3; slot++)
+            most = max_u32(most, ++n_held[e.slots[slot].member][worker]);
+    }
+    return most;
+}
+
+static void a_new_bucket_uses_all_workers_of_each_member(void **state)
+{
+    static const char *const zones[N] = {"a", "a", "b", "b", "c", "c", "a", "b"};
+    static const uint32_t sizes[] = {16, 64, 256};
+    uint32_t first = Q + 1;
+
+    rig_init_zones(&rig, 6, 3, zones);
+    allow_partitions(&rig);
+    create_hashed("uneven", 1);
+    for (size_t i = 0; i < ARRAY_LEN(sizes); first += sizes[i++]) {
+        create_hashed((char[]){(char)('a' + i), 0}, sizes[i]);
+        for (uint32_t n_workers = 2; n_workers <= 8; n_workers++) {
+            uint32_t share = (sizes[i] / 2 + n_workers - 1) / n_workers;
+
+            assert_in_range(busiest_worker(first, sizes[i], n_workers), share, share * 5 / 4 + 1);
+        }
+        assert_int_equal(balance().n_steps, 0);
+    }
 }
 
 static void replicas_lie_in_different_zones(void **state)
@@ -703,6 +740,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_limit_of_the_cluster_gets_a_note_from_80_percent, end),
         cmocka_unit_test_teardown(slots_primaries_and_bands_of_a_new_bucket_are_even, end),
+        cmocka_unit_test_teardown(a_new_bucket_uses_all_workers_of_each_member, end),
         cmocka_unit_test_teardown(replicas_lie_in_different_zones, end),
         cmocka_unit_test_teardown(a_create_may_be_repeated_but_not_varied, end),
         cmocka_unit_test_teardown(below_its_level_no_such_bucket_is_made_and_no_tag_given, end),
