@@ -29,7 +29,9 @@ OF_A_ROUND = {BUCKET: "--kind strong", "redis": "--kind strong",
               "bank-range": "--kind strong --by range --at range/4",
               "bank-hash": "--kind strong --by hash --parts 4",
               "index-lww": "--by range", "index-strong": "--kind strong --by hash --parts 4"}
-BUCKETS = {**LWW, **OF_A_ROUND, "cold": "--by hash --parts 16"}
+# Cold data comes first, or 0.3.0 gives all of it to one worker of each node. The other's record
+# cache would then take over an hour to fill, which looks like a leak.
+BUCKETS = {"cold": "--by hash --parts 16", **LWW, **OF_A_ROUND}
 FEED = "3m"  # tombstones stay for twice as long
 COLD_BYTES = 12_000  # of a value; sorted runs take up to 16 KiB
 TIMEOUTS_MS = (TIMEOUT_MS, 4 * TIMEOUT_MS)  # shorter and longer than most faults
