@@ -117,7 +117,7 @@ def the_shared_ring():
 
 
 def a_range_bucket():
-    told = is_foretold("range --at Lm,Lo:1,Lo:2,Lt,M,N,S,So:2 --replicas 2", reads=False)
+    told = is_foretold("range --at Lm,Lo:1,Lt,M,N,P,S,So:2 --replicas 2", reads=False)
     check(told["size_skew"]["low"] > 1.15, "an even scheme would prove little")
 
 
