@@ -119,7 +119,9 @@ class Site(Moving):
         self.cleanups.callback(group.rmdir)
         limit_mib = self.WORKERS[node.index] * LIMIT_MIB
         (group / "memory.limit_in_bytes").write_text(str(limit_mib << 20))
-        return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', group / "cgroup.procs"]
+        # The gate's MALLOC_PERTURB_ would make memory resident that a node only reserves.
+        return ["env", "-u", "MALLOC_PERTURB_",
+                "sh", "-c", 'echo $$ > "$0" && exec "$@"', group / "cgroup.procs"]
 
     def _start_with_tls(self, cluster):
         authority = Authority(cluster.directory)
