@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import time
 
+from rig.process import watched
 from rig.regions import OBSERVER
 from soak_checks import differences
 from soak_loads import BUCKETS
@@ -72,6 +73,7 @@ class Copies:
         site.must("restore --per-key", self.folder, on=restored)
         self._demand_equal("after a restore", restored)
         restored.nodes[0].terminate()
+        watched.remove(restored.nodes[0].process)  # its log goes too
         shutil.rmtree(restored.directory)
         self.n_restores += 1
 
