@@ -20,6 +20,7 @@
 
 #include "storage/disk/headroom.h"
 #include "storage/disk/suspect.h"
+#include "storage/engine/store_log_impl.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/clean_mark.h"
 #include "storage/log/log.h"
@@ -554,15 +555,36 @@ static int put_needed(struct world *w)
     return fault_store_do(&w->f, &op);
 }
 
-/* And leaves the other half to deletes. */
+/* What waits in the tables is counted with more than it takes. */
+static uint64_t used_bytes_after_flush(struct world *w)
+{
+    struct store_log *s = log_of(w->f.s);
+    time_t until = time(NULL) + WAIT_S;
+    struct store_stats stats;
+
+    do {
+        assert_true(time(NULL) < until);
+        for (uint32_t queue = 0; queue < s->n_owners; queue++) {
+            struct store_done none;
+
+            atomic_store(&s->parts[queue].wants_freeze, true);
+            assert_int_equal(w->f.s->ops->reap(w->f.s, queue, &none, 1), 0);
+        }
+    } while (store_log_waiting(s) > 0);
+    assert_int_equal(w->f.s->ops->stats(w->f.s, 0, &stats), 0);
+    return stats.used_bytes;
+}
+
+/* And leaves the other half to deletes. No compaction runs meanwhile: its output would count too,
+ * for as long as another key range needs the files of its input. */
 static void what_a_read_needs_uses_half_of_what_puts_leave(void **state)
 {
-    struct store_stats stats;
     struct world w;
     uint64_t n_puts;
     int r;
 
     set_up(&w, 64ull << 20, 4000);
+    atomic_store(&log_of(w.f.s)->compactor.full_until_ms, UINT64_MAX);
     put_until_refused(&w);
     n_puts = w.n_stored;
     while ((r = put_needed(&w)) == 0)
@@ -571,9 +593,8 @@ static void what_a_read_needs_uses_half_of_what_puts_leave(void **state)
     print_message("# %llu KiB more stored for reads\n",
                   (unsigned long long)((w.n_stored - n_puts) * w.len >> 10));
     assert_true(w.n_stored - n_puts > 100);
-    restart(&w); /* what waited in the tables was counted with more than it takes */
-    assert_int_equal(w.f.s->ops->stats(w.f.s, 0, &stats), 0);
-    assert_true(stats.used_bytes < w.map_bytes / 100 * 94);
+    assert_true(used_bytes_after_flush(&w) < w.map_bytes / 100 * 94);
+    restart(&w);
     while (w.n_deleted < w.n_stored / 2)
         delete_one(&w);
     restart(&w);
