@@ -30,6 +30,7 @@ import rig  # noqa: E402
 from harness import equal, wait_until  # noqa: E402
 
 ZONES, GROUPS, RING_CHANGES = 3, 10, 5
+LOG_WINDOW_S = 10  # in which a node logs ten lines with the same message, and drops the rest
 JOB_S_MAX = 600
 BUCKETS = {"fed": "--feed 1h", "strong": "--kind strong", "ranged": "--by range --at k3,k6"}
 SENT = "quoit_zone_sent_bytes_total"
@@ -130,16 +131,18 @@ def idle(c, seconds):
         yield f"{what} /s", (after[name] - before[name]) / passed
 
 
-def served_at(c, i, epoch):
+def served_at(c, i, epoch, which=min):
     """By the node's log, because asking 30 nodes takes longer than the change; None: not yet."""
     lines = re.findall(r'^time=(\S+) .*serving" .* epoch=(\d+) ', c.log(i), re.M)
-    return next((datetime.datetime.fromisoformat(at).timestamp()
-                 for at, served in lines if int(served) >= epoch), None)
+    return which((datetime.datetime.fromisoformat(at).timestamp()
+                  for at, served in lines if int(served) >= epoch), default=None)
 
 
 def ring_changes(c):
     """From the start of the command until the last node serves the new ring. The costs include
     the gossip that follows, and a second of idling."""
+    wait_until("the logs have room for the changes", lambda: all(
+        served_at(c, i, 0, max) + LOG_WINDOW_S < time.time() for i in c.running()))
     times, sent, cpu = [], c.total(SENT), servers.cpu_seconds(c.pids())
     for k in range(RING_CHANGES):
         epoch, began = c.epoch(0) + 1, time.time()
