@@ -20,7 +20,6 @@
 
 #include "storage/disk/headroom.h"
 #include "storage/disk/suspect.h"
-#include "storage/engine/store_log_impl.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/log/clean_mark.h"
 #include "storage/log/log.h"
@@ -555,36 +554,15 @@ static int put_needed(struct world *w)
     return fault_store_do(&w->f, &op);
 }
 
-/* What waits in the tables is counted with more than it takes. */
-static uint64_t used_bytes_after_flush(struct world *w)
-{
-    struct store_log *s = log_of(w->f.s);
-    time_t until = time(NULL) + WAIT_S;
-    struct store_stats stats;
-
-    do {
-        assert_true(time(NULL) < until);
-        for (uint32_t queue = 0; queue < s->n_owners; queue++) {
-            struct store_done none;
-
-            atomic_store(&s->parts[queue].wants_freeze, true);
-            assert_int_equal(w->f.s->ops->reap(w->f.s, queue, &none, 1), 0);
-        }
-    } while (store_log_waiting(s) > 0);
-    assert_int_equal(w->f.s->ops->stats(w->f.s, 0, &stats), 0);
-    return stats.used_bytes;
-}
-
-/* And leaves the other half to deletes. No compaction runs meanwhile: its output would count too,
- * for as long as another key range needs the files of its input. */
+/* And leaves the other half to deletes. */
 static void what_a_read_needs_uses_half_of_what_puts_leave(void **state)
 {
+    struct store_stats stats;
     struct world w;
     uint64_t n_puts;
     int r;
 
     set_up(&w, 64ull << 20, 4000);
-    atomic_store(&log_of(w.f.s)->compactor.full_until_ms, UINT64_MAX);
     put_until_refused(&w);
     n_puts = w.n_stored;
     while ((r = put_needed(&w)) == 0)
@@ -593,8 +571,9 @@ static void what_a_read_needs_uses_half_of_what_puts_leave(void **state)
     print_message("# %llu KiB more stored for reads\n",
                   (unsigned long long)((w.n_stored - n_puts) * w.len >> 10));
     assert_true(w.n_stored - n_puts > 100);
-    assert_true(used_bytes_after_flush(&w) < w.map_bytes / 100 * 94);
-    restart(&w);
+    restart(&w); /* what waited in the tables was counted with more than it takes */
+    assert_int_equal(w.f.s->ops->stats(w.f.s, 0, &stats), 0);
+    assert_true(stats.used_bytes < w.map_bytes / 100 * 94);
     while (w.n_deleted < w.n_stored / 2)
         delete_one(&w);
     restart(&w);
