@@ -25,6 +25,10 @@
 /* A file of less would be mostly LMDB's own pages, and cost a sync. */
 #define SHARED_BYTES_MAX (256u << 10)
 #define SHARED_PART_OF_RANGE 16u
+/* A shared run stays until all its ranges are compacted, so meanwhile its records are stored twice.
+ * Larger ones would take the space that a small disk keeps free for deletes. */
+#define SHARED_PART_OF_DISK 2048u
+#define SHARED_BYTES_MIN (16u << 10)
 /* A flush may take this part of the tables' budget beside them: two of their sixteenths. */
 #define FLUSH_PART_OF_TABLES 8u
 /* The record caches take at most this part of the node's memory. The rest of it caches the runs,
@@ -36,14 +40,23 @@
 
 /* ---- opening ------------------------------------------------------------------------------- */
 
-static uint64_t choose_range_bytes(const struct store_log *s)
+static uint64_t disk_bytes(const struct store_log *s)
 {
     uint64_t disk = UINT64_MAX, free_bytes;
 
     if (space_of_fs(&s->space, &disk, &free_bytes) < 0 || disk == 0)
         disk = UINT64_MAX;
-    if (s->runs.map_is_limit)
-        disk = min_u64(disk, s->env.map_bytes);
+    return s->runs.map_is_limit ? min_u64(disk, s->env.map_bytes) : disk;
+}
+
+static uint64_t choose_shared_bytes(uint64_t disk, uint64_t range_bytes)
+{
+    return min_u64(min_u64(range_bytes / SHARED_PART_OF_RANGE, SHARED_BYTES_MAX),
+                   max_u64(disk / SHARED_PART_OF_DISK, SHARED_BYTES_MIN));
+}
+
+static uint64_t choose_range_bytes(uint64_t disk)
+{
     return max_u64(min_u64(disk / RANGE_PART_OF_DISK, RANGE_BYTES_MAX), RANGE_BYTES_MIN);
 }
 
@@ -63,11 +76,11 @@ int runs_open(struct store_log *s, const struct store_log_options *o, char *why)
     x->mode = o->runs;
     x->map_is_limit = o->lmdb.map_bytes > 0;
     x->small_map_bytes = max_u64(STORE_LMDB_MAP_DEFAULT, atomic_load(&s->env.file_bytes) / 8 * 9);
-    x->range_bytes = o->range_bytes ? o->range_bytes : choose_range_bytes(s);
+    x->range_bytes = o->range_bytes ? o->range_bytes : choose_range_bytes(disk_bytes(s));
     r = layers_open(l, &s->env, (size_t)min_u64(DICTIONARY_SAMPLE_BYTES, x->range_bytes / 4), why);
     if (r < 0)
         return r;
-    l->shared_bytes = min_u64(x->range_bytes / SHARED_PART_OF_RANGE, SHARED_BYTES_MAX);
+    l->shared_bytes = choose_shared_bytes(disk_bytes(s), x->range_bytes);
     l->drains = x->mode == STORE_RUNS_NEVER;
     layers_cache_reads(l, s->n_owners,
                        max_u64(s->memory_bytes / CACHE_PART_OF_MEMORY,
