@@ -16,7 +16,7 @@ from pathlib import Path
 import soak_faults
 from soak_copies import Copies
 from soak_loads import Loads
-from soak_site import LIMIT_MIB, MEMORY_MIB, PATIENCE_S, Site
+from soak_site import LIMIT_MIB, MEMORY_MIB, Site
 from soak_usage import Usage
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e/promise"))
@@ -27,6 +27,7 @@ MEGABYTES = 450  # of cold data. A node holds half of it or all, and either exce
 KILLS_SHARE = 0.35  # of the time, with the upgrade
 HEAL_EVERY, RESTORE_EVERY = 3, 5  # rounds
 FAULT_S = 12  # at most
+RECOVERY_S = 120  # from the end of a fault until a node reaches all replicas
 
 
 class Soak(Site):
@@ -66,7 +67,7 @@ class Soak(Site):
             mark.value, mark.ended_ns = what, load.now_ns()
         self.tell(f"{time.strftime('%T', time.gmtime())} {name}: {what}")
         self.faults[name] += 1
-        self.cluster.wait_whole(PATIENCE_S)
+        self.cluster.wait_whole(RECOVERY_S)
         self.loads.wait_writes()
         self.run_for(self.rng.uniform(0, self.fault_s))
 
