@@ -6,7 +6,7 @@
  *   gossip --nodes 100 --rings 15 [--seed N]     that many new rings only
  *   gossip --nodes 100 --partitions 10000        their cost when nothing changes (quiet.h)
  *   gossip --large --nodes 1000 [--seed N]       one of each event, and the loss of a third
- *   gossip --check [--seed N]                    small clusters, against the goals; exit 1
+ *   gossip --check [--seed N]                    small clusters: the goals and gossip_cuts.c
  *   gossip --regions [--seed N]                  distances and slow nodes (gossip_regions.c)
  *
  * One heap of events, one generator: the seed is the run. Messages cross packed by proto/wire. They
@@ -100,6 +100,7 @@ static void send(struct world *w, const struct sim_node *from, uint32_t handle,
                  struct wire_peer *msg)
 {
     struct sim_node *to = &w->nodes[index_of_handle(from->index, handle)];
+    bool is_cut = from->unreachable >> to->index % 64 & 1;
     struct buf bytes;
 
     w->n_messages++;
@@ -108,7 +109,7 @@ static void send(struct world *w, const struct sim_node *from, uint32_t handle,
     if (wire_peer_pack(msg, &bytes) < 0)
         abort();
     w->n_bytes += bytes.len;
-    if (to->alive && prng_below(&w->prng, 100) >= w->lost_percent) {
+    if (to->alive && !is_cut && prng_below(&w->prng, 100) >= w->lost_percent) {
         struct slice body =
             slice_of(bytes.data + LIMIT_FRAME_HEADER_BYTES, bytes.len - LIMIT_FRAME_HEADER_BYTES);
 
@@ -415,7 +416,7 @@ bool all_see_it_down(const struct world *w, uint32_t about)
     return all_see(w, about, MEMBER_DOWN);
 }
 
-static bool all_see_it_alive(const struct world *w, uint32_t about)
+bool all_see_it_alive(const struct world *w, uint32_t about)
 {
     return all_see(w, about, MEMBER_ALIVE);
 }
@@ -768,7 +769,7 @@ int main(int argc, char **argv)
             minutes = strtoull(argv[i + 1], NULL, 10);
     }
     if (argc > 1 && strcmp(argv[1], "--check") == 0)
-        return check(seed);
+        return check_cuts(seed) || check(seed);
     if (argc > 1 && strcmp(argv[1], "--regions") == 0)
         return check_regions(seed);
     if (nodes < 2 || nodes > NODES_MAX - 1 || rings > ROUNDS || partitions > PARTITIONS_MAX) {

@@ -1,4 +1,4 @@
-/* gossip: the simulated cluster of gossip.c, as gossip_regions.c uses it. */
+/* gossip: the simulated cluster of gossip.c, as gossip_regions.c and gossip_cuts.c use it. */
 #ifndef QUOIT_SIM_GOSSIP_H
 #define QUOIT_SIM_GOSSIP_H
 
@@ -21,6 +21,7 @@ struct sim_node {
     struct ring *ring, *taken; /* served; being synced */
     uint8_t *linked; /* [NODES_MAX]: the boot of the other that it knows a link with, or 0 */
     bool alive, slow;
+    uint64_t unreachable;                          /* a bit for each node that it cannot send to */
     bool is_starved;                               /* it runs for 10 ms in each 100 */
     uint32_t link_ms;                              /* added to each of its round trips */
     struct membership_pace paces[ZONED_NODES_MAX]; /* by index, as announced */
@@ -54,9 +55,11 @@ void end_node(struct world *w, uint32_t index, bool reset);
 void restart(struct world *w, uint32_t index);
 void decide_ring(struct world *w);
 void serve(struct world *w, struct sim_node *n, struct ring *ring);
+bool all_see_it_alive(const struct world *w, uint32_t about);
 bool all_see_it_down(const struct world *w, uint32_t about);
 
-/* gossip_regions.c. Returns the exit code. */
+/* gossip_regions.c and gossip_cuts.c. Each returns the exit code. */
 int check_regions(uint64_t seed);
+int check_cuts(uint64_t seed);
 
 #endif

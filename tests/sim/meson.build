@@ -23,7 +23,7 @@ search_link = custom_target(input: exe, kwargs: as_link)
 test('sim search', env_exe, args: search_link[0], suite: 'unit', protocol: 'tap', env: unit_env)
 
 # Who is there: clusters of membership alone. See gossip.c.
-exe = executable('gossip', ['gossip.c', 'gossip_regions.c', 'heap.c', 'quiet.c'],
+exe = executable('gossip', ['gossip.c', 'gossip_cuts.c', 'gossip_regions.c', 'heap.c', 'quiet.c'],
   dependencies: core_dep, kwargs: for_tests)
 gossip_link = custom_target(input: exe, kwargs: as_link)
 

@@ -255,6 +255,8 @@ GOSSIP_MUTANTS = [
      "return r->state > n->state;", "return r->state != n->state;"),
     ("nobody refutes", "server/core",
      "self->refutation = r->refutation + 1;", "self->refutation = r->refutation;"),
+    ("a lost refutation is not repeated", "server/core",
+     "table_is_back(m);\n        tell_news(m, self, false);", "table_is_back(m);"),
     ("suspects are buried at once", "server/core",
      "return n->since_ms + least_ms + more_ms", "return n->since_ms + 0 * more_ms"),
     ("confirmations do not count", "server/core",

@@ -89,14 +89,16 @@ static void recv_link_up(struct membership *m, const struct membership_event *in
                          struct membership_effects *out)
 {
     struct node *n = table_intern(m, &in->u.link.id);
-    bool first = m->n_there <= 1;
+    bool first = m->n_there <= 1, is_candidate = m->nodes[0]->profile.candidate;
 
     if (!n || n->handle == 0)
         return;
     table_heard(m, n, in->u.link.boot);
     ring_said_hello(m, n, in->u.link.ring_epoch);
-    if (!node_is_there(n) || n->state == MEMBER_SUSPECT)
-        tell(m, n, GOSSIP_PING, ++m->next_number, NULL, out); /* carries the rumour about it */
+    if (is_candidate) /* no ring has its name, and its rumour may have ended before it had links */
+        tell_news(m, m->nodes[0], true);
+    if (n->state != MEMBER_ALIVE || is_candidate)
+        tell(m, n, GOSSIP_PING, ++m->next_number, NULL, out); /* carries the rumour about either */
     distance_measure(m, n, out);
     if (first)
         m->sync_ms = m->now_ms; /* fetch what we have missed */

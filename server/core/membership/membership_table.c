@@ -288,13 +288,16 @@ void table_postpone(struct membership *m, uint64_t ms)
 /* ---- this node ----------------------------------------------------------------------------- */
 
 /* A node that others took for down got no puts, because it stood still or was cut off. It counts as
- * behind even if it has already refuted the suspicion that came before. */
+ * behind even if it has already refuted the suspicion that came before. That refutation may have
+ * been lost, so it is repeated: nodes that take each other for down never compare their tables. */
 static void refute(struct membership *m, const struct wire_rumour *r)
 {
     struct node *self = m->nodes[0];
 
-    if (r->state == MEMBER_DOWN)
+    if (r->state == MEMBER_DOWN) {
         table_is_back(m);
+        tell_news(m, self, false);
+    }
     if (r->refutation < self->refutation || m->stopping)
         return;
     self->refutation = r->refutation + 1;

@@ -94,12 +94,13 @@ static struct wire_rumour rumour(uint32_t about, uint64_t boot, uint32_t refutat
 }
 
 /* A node that knows n others, all of them alive. */
-static void set_up(struct rig *rig, uint32_t n)
+static void set_up_as(struct rig *rig, uint32_t n, bool candidate)
 {
     struct wire_member members[16];
     struct membership_config config = {
         .profile = {.member = {.id = id_of(SELF), .name = slice_str("self")},
-                    .software = slice_str("quoitd")},
+                    .software = slice_str("quoitd"),
+                    .candidate = candidate},
         .boot = BOOT,
         .seed = 1,
         .now_ms = 1000,
@@ -115,6 +116,11 @@ static void set_up(struct rig *rig, uint32_t n)
                                         .u.expect = {.members = members, .n = n}});
     for (uint32_t i = 1; i <= n; i++)
         link_up(rig, i, 1);
+}
+
+static void set_up(struct rig *rig, uint32_t n)
+{
+    set_up_as(rig, n, false);
 }
 
 static void tear_down(struct rig *rig)
@@ -608,6 +614,39 @@ static void the_dead_are_asked_now_and_then(void **state)
     tear_down(&rig);
 }
 
+/* This node could hear but not send, and by now each side takes the other for down. */
+static void a_lost_refutation_is_repeated(void **state)
+{
+    struct wire_rumour down = rumour(SELF, BOOT, 0, MEMBER_DOWN);
+    const struct wire_rumour *answered;
+    struct rig rig;
+
+    set_up(&rig, 1);
+    tell(&rig, 1, rumour(SELF, BOOT, 0, MEMBER_SUSPECT));
+    run(&rig, (uint64_t)2 * MEMBERSHIP_SENDS * MEMBERSHIP_REVIVE_MS, 1);
+    assert_int_equal(state_of(&rig, 1), MEMBER_DOWN);
+    say(&rig, 1, (struct wire_gossip){.kind = GOSSIP_PING, .rumours = &down, .n_rumours = 1});
+    answered = rumour_in(find(&rig, 1, GOSSIP_ACK), SELF);
+    assert_true(answered && answered->state == MEMBER_ALIVE && answered->refutation == 1);
+    tear_down(&rig);
+}
+
+/* `admin add` may ask any member. */
+static void a_candidate_sends_its_profile_on_each_new_link(void **state)
+{
+    for (int candidate = 0; candidate <= 1; candidate++) {
+        const struct wire_rumour *own;
+        struct rig rig;
+
+        set_up_as(&rig, 1, candidate);
+        run(&rig, (uint64_t)2 * MEMBERSHIP_SENDS * MEMBERSHIP_RUMOUR_MS, NOBODY);
+        link_up(&rig, 2, 1);
+        own = rumour_in(find(&rig, 2, GOSSIP_PING), SELF);
+        assert_int_equal(own && own->profile, candidate);
+        tear_down(&rig);
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -630,6 +669,8 @@ int main(void)
         cmocka_unit_test(who_stops_says_so),
         cmocka_unit_test(a_goodbye_is_no_failed_probe),
         cmocka_unit_test(the_dead_are_asked_now_and_then),
+        cmocka_unit_test(a_lost_refutation_is_repeated),
+        cmocka_unit_test(a_candidate_sends_its_profile_on_each_new_link),
     };
 
     return cmocka_run_group_tests_name("membership", tests, NULL, NULL);
