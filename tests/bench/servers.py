@@ -101,9 +101,17 @@ def stop_all():
         Server.running.pop().stop()
 
 
-# The stores that speak the protocol of Redis, and their programs; None where there is none. Redis
-# is one program under two names; the second is in redis-tools, which starts no service.
-RESP_PROGRAMS = {"redis": shutil.which("redis-server") or shutil.which("redis-check-rdb"),
+def find_redis():
+    """Redis is one program under two names; the second is in redis-tools, which starts no service.
+    Valkey's packages link both names to Valkey."""
+    found = (shutil.which(name, path=folder) for name in ("redis-server", "redis-check-rdb")
+             for folder in os.get_exec_path())
+    return next((path for path in found
+                 if path and "valkey" not in os.path.basename(os.path.realpath(path))), None)
+
+
+# The stores that speak the protocol of Redis, and their programs; None where there is none.
+RESP_PROGRAMS = {"redis": find_redis(),
                  "valkey": shutil.which("valkey-server"), "kvrocks": shutil.which("kvrocks")}
 
 
