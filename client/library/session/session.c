@@ -392,6 +392,10 @@ static int submit(struct session *s, uint64_t now_ms, const struct session_reque
     if (i == POOL_NONE)
         return -ERR_FULL;
     r = &s->slots[i];
+    /* A watch has a few large requests, and bursts of small ones that shuffle the free slots.
+     * Over hours, every slot would come to keep a large buffer. */
+    if (req->flags & SESSION_PAGE)
+        buf_deinit(&r->bytes);
     e = slot_fill(s, r, req);
     if (e < 0)
         return e;

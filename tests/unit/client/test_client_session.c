@@ -33,6 +33,27 @@ static void test_a_request_waits_for_hello_then_is_sent_and_answered(void **stat
     end(&t);
 }
 
+static void test_a_page_does_not_inherit_a_large_buffer(void **state)
+{
+    static const uint8_t key[LIMIT_KEY_BYTES];
+    struct session_request large = {
+        .wire = {.op = OP_GET, .key = {.bucket = BUCKET_DEFAULT, .partition = {key, sizeof(key)}}},
+        .timeout_ms = 1,
+        .flags = SESSION_PAGE};
+    struct story t;
+
+    (void)state;
+    begin(&t, "a", true, 16);
+    assert_int_equal(session_submit(&t.s, t.now, &large), 0);
+    session_tick(&t.s, t.now += 10);
+    for (struct session_action action; session_next(&t.s, t.now, &action);)
+        continue;
+    assert_int_equal(submit(&t, OP_GET, "k", SESSION_PAGE), 0);
+    assert_int_equal(t.s.n_used, 1);
+    assert_true(t.s.slots[0].bytes.cap < sizeof(key));
+    end(&t);
+}
+
 static void test_fail_fast_reports_unreachable_once_every_endpoint_failed(void **state)
 {
     struct story t;
@@ -1914,6 +1935,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_request_waits_for_hello_then_is_sent_and_answered),
+        cmocka_unit_test(test_a_page_does_not_inherit_a_large_buffer),
         cmocka_unit_test(test_fail_fast_reports_unreachable_once_every_endpoint_failed),
         cmocka_unit_test(test_without_fail_fast_it_waits_for_the_node_to_come_back),
         cmocka_unit_test(test_never_connected_by_the_deadline_is_unreachable),
