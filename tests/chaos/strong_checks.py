@@ -110,26 +110,26 @@ def check_chain(calls):
         left.append(link.expected)
 
 
-def lease_end_ns(own, history, before_ns):
+def lease_end_ns(own, clock_faults, before_ns):
     """Until when the holder with these calls could rely on the lock, by those of them that began
     before a time. 0: not at all."""
     own = [c for c in own if c.began_ns < before_ns]
     last = max((c for c in own if c.wrote and c.f != "release"), key=lambda c: c.began_ns)
-    end_ns = last.began_ns + last.ttl_ms * 1_000_000 - LEASE_SLACK_NS - history.drift_ns
+    end_ns = last.began_ns + last.ttl_ms * 1_000_000 - LEASE_SLACK_NS
     if any(f.began_ns < end_ns and last.began_ns < f.ended_ns + CLOCK_KNOWN_NS
-           for f in history.faults if f.f == "clock"):
+           for f in clock_faults):
         return 0
     return min([end_ns, *(c.began_ns for c in own if c.f == "release" and c.outcome != FAIL)])
 
 
-def check_lock(calls, history):
+def check_lock(calls, clock_faults):
     by_holder = collections.defaultdict(list)
     for call in calls:
         by_holder[call.value].append(call)
     grants = sorted((c for c in calls if c.f == "acquire" and c.wrote), key=lambda c: c.version)
     for grant, following in zip(grants, grants[1:]):
         own = by_holder[grant.value]
-        if following.ended_ns < lease_end_ns(own, history, float("inf")):
+        if following.ended_ns < lease_end_ns(own, clock_faults, float("inf")):
             yield f"two holders: {following} lies inside the lease of {grant}"
         for call in own:
             if call.wrote and call.version > following.version:
@@ -138,7 +138,8 @@ def check_lock(calls, history):
         own = by_holder[grant.value]
         for call in own:
             sure = not any(c.outcome == INFO for c in own)
-            if call.looked and sure and call.ended_ns < lease_end_ns(own, history, call.began_ns):
+            if call.looked and sure and call.ended_ns < lease_end_ns(own, clock_faults,
+                                                                     call.began_ns):
                 yield f"the lock was lost inside its lease: {call} after {grant}"
     refused = {c.value: c for c in calls if c.f == "acquire" and c.outcome == FAIL}
     for call in calls:
@@ -146,12 +147,12 @@ def check_lock(calls, history):
             yield f"{refused[call.found]} holds the lock in {call}"
 
 
-def check_key(calls, history):
+def check_key(calls, clock_faults):
     workload = calls[0].workload
     if workload == "counter":
         yield from check_counter(calls)
     if workload == "lock":
-        yield from check_lock(calls, history)
+        yield from check_lock(calls, clock_faults)
     if workload == "chain":
         yield from check_chain(calls)
     if workload in ("chain", "register"):
@@ -162,8 +163,9 @@ def check_key(calls, history):
 
 def violations(history):
     """(key, sentence) of all that cannot be true."""
+    clock_faults = [f for f in history.faults if f.f == "clock"]
     return [(key, sentence) for key, calls in history.by_key().items()
-            for sentence in check_key(calls, history)]
+            for sentence in check_key(calls, clock_faults)]
 
 
 def shortfalls(history, n_least):

@@ -99,7 +99,6 @@ def longest_pause_s(calls):
 class StrongHistory:
     def __init__(self):
         self.calls, self.faults = [], []
-        self.drift_ns = 0  # by which the machine's own clock may shorten a lease: host_clock.py
 
     def begin(self, call, now_ns):
         call.began_ns = call.ended_ns = now_ns

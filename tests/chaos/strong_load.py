@@ -19,7 +19,6 @@ import subprocess
 import threading
 import time
 
-import host_clock
 from cluster import die_with_parent
 from load import Failed
 from strong_history import CONFLICT, FAIL, INFO, NEMESIS, OK, Call, StrongHistory
@@ -228,7 +227,6 @@ class StrongLoad:
         self._open_lanes(name, seed, rate)
 
     def _open_lanes(self, name, seed, rate):
-        self._spawn(host_clock.watch, self)
         self.pause_s = sum(map(sum, LANES.values())) / rate
         for workload, lanes in LANES.items():
             for i, n_clients in enumerate(lanes):

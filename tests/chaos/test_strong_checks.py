@@ -7,7 +7,6 @@ import random
 import sys
 from pathlib import Path
 
-import host_clock
 from linear import IMPOSSIBLE, after, check_linearizable
 from strong_checks import shortfalls, violations
 from strong_history import CONFLICT, FAIL, INFO, NEMESIS, OK, Call, StrongHistory
@@ -115,19 +114,6 @@ def a_clock_fault_excuses_a_lease_but_not_its_token():
     held().clock_fault(-6000, -5000).clock_fault(1200, 1300).do("acquire", "b").is_wrong("two hold")
     Story("lock").clock_fault(0, 900).do("acquire", "a", version=9).do("acquire", "b", version=8) \
         .is_wrong("version 8")
-
-
-def the_host_clock_excuses_only_what_it_has_gained():
-    def taken(at_ms, *offsets_ms, sampled_ms=500):
-        story = held()
-        host_clock.record(story.history, *((sampled_ms * MS, ms * MS) for ms in offsets_ms))
-        return story.do("acquire", "b", at=(at_ms - 1, at_ms))
-    taken(1089, 0, 0).is_wrong("two holders")
-    taken(1040, 49, 50).is_right()
-    taken(1039, 49, 50).is_wrong("two holders")
-    taken(959, 9000, 9001).is_wrong("two holders")
-    taken(600, 0, 2000).is_right()
-    taken(600, 0, 2000, sampled_ms=1200).is_wrong("two holders")
 
 
 def a_chain_has_no_fork():
@@ -250,8 +236,7 @@ def a_history_is_written_as_json_lines():
 
 TESTS = [a_counter_lies_between_done_and_possible, a_counter_answers_no_sum_twice_and_never_falls,
          a_lock_passes_on_after_its_release_or_lease, a_lock_has_one_holder_inside_a_lease,
-         a_clock_fault_excuses_a_lease_but_not_its_token,
-         the_host_clock_excuses_only_what_it_has_gained, a_chain_has_no_fork,
+         a_clock_fault_excuses_a_lease_but_not_its_token, a_chain_has_no_fork,
          a_register_may_show_an_unknown_write_late_or_never,
          a_register_that_is_not_linearizable_is_found, the_search_agrees_with_trying_all_orders,
          a_search_that_gives_up_is_a_failure, versions_grow_and_name_one_value,
