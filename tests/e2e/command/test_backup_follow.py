@@ -363,8 +363,6 @@ def the_successor_of_a_lost_cluster_is_not_followed(c, _):
 
 @case
 def a_clock_that_steps_begins_a_window(c, _):
-    if b"__tsan_init" in c.command.read_bytes():
-        raise Skip("TSan does not work with libfaketime")
     clock, states = rig.scratch() / "clock", []
     faked_clock.set_offset(clock, -600)
     f = Follower(c, env=faked_clock.environment(clock))
@@ -500,8 +498,6 @@ def the_retention_of_a_rival_leaves_what_a_follower_needs(c, folder):
 
 @case
 def a_clock_that_is_far_ahead_deletes_no_run(c, _):
-    if b"__tsan_init" in c.command.read_bytes():
-        raise Skip("TSan does not work with libfaketime")
     c.do("backup")
     c.do("backup", "--full")
     clock = rig.scratch() / "clock"
