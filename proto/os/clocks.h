@@ -47,6 +47,8 @@ static inline uint64_t clock_wall_ms(void)
     return clock_read_ms(CLOCK_REALTIME);
 }
 
+/* The wall clock minus the monotonic one, rounded up. A stall of the thread cannot raise it. */
+int64_t clock_offset_ms(void);
 /* User and system time of this process. */
 double clock_cpu_seconds(void);
 /* Milliseconds since 1970 as 2031-05-01T12:00:00Z or, with_ms, as 2031-05-01T12:00:00.250Z.

@@ -70,6 +70,9 @@
  * fewer). A reading is valid for CLOCK_SAID_MS. */
 #define MEMBERSHIP_CLOCK_SAID 3u
 #define MEMBERSHIP_CLOCK_SAID_MS 5000u
+/* A right clock is announced again when it has drifted by more than this, the error of rounding.
+ * The time by which records expire then makes up for the drift in one step. */
+#define MEMBERSHIP_CLOCK_DRIFT_MS 1u
 /* If no other member is up within this time, our wall clock is taken to be right. */
 #define MEMBERSHIP_CLOCK_ALONE_MS 2000u
 /* A node's distance is the least of this many round trips. */

@@ -32,6 +32,8 @@
 /* Readings kept to find the median: more than half of the nodes that can be probed within
  * MEMBERSHIP_CLOCK_SAID_MS, at one every MEMBERSHIP_PROBE_MS. */
 #define SAID_MAX 32u
+/* Difference up to which two lags count as the same: they vary with the delay of replies. */
+#define LAG_SAME_MS (LIMIT_CLOCK_AHEAD_MS / 4)
 
 void clock_watch(struct membership *m, uint64_t wall_ms)
 {
@@ -68,12 +70,14 @@ static bool is_fresh(const struct membership *m, const struct node *n)
            n->clock_said_ms + MEMBERSHIP_CLOCK_SAID_MS > m->now_ms;
 }
 
-/* Changes that are too small to be a step may add up. */
+/* Changes that are too small to be a step may add up. A lag is only known roughly, so a clock that
+ * is behind is followed no closer than that. */
 static bool has_moved(const struct membership *m)
 {
     int64_t by_ms = m->clock.offset_ms - m->clock.told_ms;
+    int64_t most_ms = m->clock.behind_ms ? LAG_SAME_MS : MEMBERSHIP_CLOCK_DRIFT_MS;
 
-    return by_ms > (int64_t)LIMIT_CLOCK_AHEAD_MS / 4 || by_ms < -(int64_t)LIMIT_CLOCK_AHEAD_MS / 4;
+    return by_ms > most_ms || by_ms < -most_ms;
 }
 
 static void decide(struct membership *m, bool right, uint64_t behind_ms,
@@ -83,8 +87,8 @@ static void decide(struct membership *m, bool right, uint64_t behind_ms,
     uint64_t more_ms = behind_ms > m->clock.behind_ms ? behind_ms - m->clock.behind_ms
                                                       : m->clock.behind_ms - behind_ms;
 
-    if (m->clock.verdict == verdict && more_ms <= LIMIT_CLOCK_AHEAD_MS / 4 &&
-        m->clock.witnesses == witnesses && !(right && has_moved(m)))
+    if (m->clock.verdict == verdict && more_ms <= LAG_SAME_MS && m->clock.witnesses == witnesses &&
+        !(right && has_moved(m)))
         return;
     m->clock.verdict = verdict;
     m->clock.behind_ms = behind_ms;

@@ -15,8 +15,8 @@ from rig.resp import Error, Map, Resp, encode
 
 N_TOLD = 40  # commands before a difference that a failure prints
 UNIT_MS = {"TTL": 1000, "PTTL": 1, "EXPIRETIME": 1000, "PEXPIRETIME": 1}
-# A node expires keys by its monotonic clock plus an offset, which it corrects once that is this far
-# from the wall clock (has_moved in membership_clock.c).
+# A node expires keys by its monotonic clock plus an offset, which follows a small step of the
+# wall clock only at the next probe (membership_clock.c).
 EXPIRY_CLOCK_MS = 125
 
 

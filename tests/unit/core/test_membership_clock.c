@@ -250,9 +250,24 @@ static void small_steps_that_add_up_are_told(void **state)
     begin(&rig, 2);
     two_small_steps_to_the_right_time(&rig);
     rig.n_judged = 0;
-    rig.error_ms += LIMIT_CLOCK_AHEAD_MS / 4; /* each within what a worker follows by itself */
+    rig.error_ms += MEMBERSHIP_CLOCK_DRIFT_MS;
     pass(&rig, 5000);
     assert_int_equal(rig.n_judged, 0);
+    tear_down(&rig);
+}
+
+/* Drift that is made up for later ends a lease early, by as much as had added up. */
+static void drift_does_not_add_up(void **state)
+{
+    struct rig rig;
+
+    begin(&rig, 2);
+    int64_t first_ms = rig.offset_ms;
+    for (int i = 0; i < 400; i++) {
+        rig.error_ms += i < 200 ? 1 : -1;
+        pass(&rig, 200);
+        assert_in_range(rig.offset_ms, first_ms + rig.error_ms - 1, first_ms + rig.error_ms + 1);
+    }
     tear_down(&rig);
 }
 
@@ -505,6 +520,7 @@ int main(void)
         cmocka_unit_test(a_step_to_the_right_time_is_right),
         cmocka_unit_test(a_clock_that_runs_ahead_slowly_is_found_out),
         cmocka_unit_test(small_steps_that_add_up_are_told),
+        cmocka_unit_test(drift_does_not_add_up),
         cmocka_unit_test(small_steps_of_the_only_member_are_told),
         cmocka_unit_test(small_steps_while_the_others_are_away_are_told),
         cmocka_unit_test(late_answers_feign_nothing),

@@ -10,6 +10,7 @@
 #include "server/edge/control/cluster/membership_driver.h"
 
 #include "proto/base/err.h"
+#include "proto/os/clocks.h"
 #include "server/core/ring/write_fence.h"
 #include "server/edge/control/cluster/cluster.h"
 #include "server/edge/control/cluster/levels.h"
@@ -194,10 +195,10 @@ static void feed(struct membership_driver *d, struct membership_event *event)
 
     if (!d->core || d->stopped)
         return;
-    loop_catch_up(d->cluster->loop); /* records expire by the difference of the two clocks */
+    loop_catch_up(d->cluster->loop);
     event->now_ms = loop_now_ms(d->cluster->loop);
     event->now_us = uv_hrtime() / 1000;
-    event->wall_ms = loop_wall_ms(d->cluster->loop);
+    event->wall_ms = event->now_ms + (uint64_t)clock_offset_ms(); /* records expire by it */
     do {
         r = membership_step(d->core, event, &d->effects);
         carry_out(d);
