@@ -25,7 +25,7 @@ def give_clocks(t):
     """Before the start: from now on every node's clock can be set."""
     for node in t.nodes:
         node.clock = t.cluster.directory / f"{node.name}.clock"
-        node.env = environment(node.clock)
+        node.env = environment(node.clock, t.tools.quoitd)
         set_clock(node, 0)
 
 

@@ -127,11 +127,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'admin': [1, [quoit_exe, meson.project_source_root()]],
     'gateway_openapi': [1, [quoitd, quoit_exe]],
     'gateway_smoke': [1, [quoitd, quoit_exe]],
+    'periods': [2, [quoitd, quoit_exe]],
+    'early_warnings': [1, [quoitd, quoit_exe]],
   }
-  # TSan and libfaketime do not go together.
-  if get_option('b_sanitize') != 'thread'
-    e2e_tests += {'periods': [2, [quoitd, quoit_exe]], 'early_warnings': [1, [quoitd, quoit_exe]]}
-  endif
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
   # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=7
   exe = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',

@@ -161,7 +161,7 @@ class Cluster(Commands):
         return ["--tls", self.folder(i)] if self.authority else []
 
     def environment(self, i):
-        faked = faked_clock.environment(self.clock_file(i)) if i in self.clocks else {}
+        faked = faked_clock.environment(self.clock_file(i), self.quoitd) if i in self.clocks else {}
         return {**os.environ, **faked}
 
     def program(self, _):

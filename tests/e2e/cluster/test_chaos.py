@@ -37,8 +37,6 @@ from trial import Skip, Tools, Trial, Violated  # noqa: E402
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
 SCRATCH = rig.scratch()
-# TSan does not see what libfaketime does in between to waits for a condition, and takes the next
-# lock for a double one. No thread more or less runs with a wrong clock than with a right one.
 TSAN = b"__tsan_init" in Path(sys.argv[1]).read_bytes()
 TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
               n_partitions=64, n_workers=4 if TSAN else None)
@@ -180,7 +178,7 @@ def strong_keys_hold_under_faults():
     rng = random.Random(SEED)
     with storm.Storm(LONG_JOBS, SCRATCH / "strong", 4, f"{SEED}/strong",
                      strong_rate=MOVE_RATE / 2, rate=20, keys=20, clients=2, tell=say,
-                     no_network=NO_NETWORK, no_clocks=TSAN) as t:
+                     no_network=NO_NETWORK) as t:
         t.begin()
         for n, faults in ((1, ["kill"]), (3, ["kill", "stop", "cut", "clock", "replace"])):
             t.begin_stage(n)
@@ -321,7 +319,9 @@ if QUICK:  # the case before it moves slots as well
     TESTS.remove(ten_keys_of_forty_clients_outlive_joins_and_a_drain)
 
 if TSAN:
-    TESTS.remove(a_node_whose_clock_is_ahead_refuses_to_stamp)
+    # At their rates these take two cores. Beside another test, healthy nodes miss their probes.
+    timed(nodes_come_and_go_under_load)
+    timed(a_region_that_is_cut_off_keeps_its_bank)
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[5:])

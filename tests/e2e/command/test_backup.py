@@ -624,10 +624,6 @@ TESTS = [a_run_holds_every_kind_of_bucket_to_the_byte, the_json_has_the_names_of
          versions_of_a_clock_that_was_ahead_need_a_reset_of_fencing_tokens,
          a_partition_without_quorum_leaves_no_run]
 
-# TSan takes libfaketime's waits for a condition for double locks, as cluster/test_chaos explains.
-if b"__tsan_init" in Path(sys.argv[1]).read_bytes():
-    TESTS.remove(versions_of_a_clock_that_was_ahead_need_a_reset_of_fencing_tokens)
-
 
 def main():
     with Shop(tls=True, purge_age="2s") as c:

@@ -5,19 +5,25 @@ what a wrong NTP server or a dead battery does.
 """
 
 import os
+import re
 from glob import glob
+from pathlib import Path
 
 from harness import Skip
 
 FILE_READ_S = 1  # interval at which libfaketime reads the file
 
 
-def environment(path):
-    """The variables for a process whose clock goes by that file. Raises Skip."""
+def environment(path, program=None):
+    """The variables for a process whose clock goes by that file. Raises Skip. A program with
+    threads must be named to run under TSan."""
     found = glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
     if not found:
         raise Skip("there is no libfaketimeMT.so.1 (Debian package libfaketime)")
-    return {"LD_PRELOAD": found[0], "FAKETIME_TIMESTAMP_FILE": str(path),
+    # Loaded after libfaketime, TSan misses waits for a condition, and reports double locks.
+    tsan = program and re.search(rb"libtsan\.so\.\d+", Path(program).read_bytes())
+    return {"LD_PRELOAD": f"{tsan[0].decode()} {found[0]}" if tsan else found[0],
+            "FAKETIME_TIMESTAMP_FILE": str(path),
             # It reads the file once more whole seconds than this have begun since its last read.
             "FAKETIME_CACHE_DURATION": str(FILE_READ_S - 1),
             "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",

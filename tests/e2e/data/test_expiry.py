@@ -11,18 +11,16 @@ import json
 import signal
 import sys
 import time
-from pathlib import Path
 
 import rig  # noqa: F401
 from expiry_nodes import (ALL, CLOCK, HOUR_MS, NO_SPACE, NOT_YET, QUORUM, UNKNOWN_BUCKET,
                           UNKNOWN_OUTCOME, YEAR_S, Cluster, code_of, group, key_of, now_ms)
 from harness import check, equal, main, wait_until
 
-QUOITD = Path(sys.argv[1]).resolve()
 NOT_FOUND = 3  # exit code
 JOB_RUNNING, JOB_DONE = 1, 3
 SHORT_MS = 500
-SLACK_MS = 150  # a node follows its wall clock in steps of 125 ms
+SLACK_MS = 150  # a node follows its lag behind the other clocks in steps of 125 ms
 
 # Live records share their partition keys with expired ones, so that each purge passes over them.
 # The groups are small because a purge syncs once for each partition.
@@ -411,11 +409,6 @@ TESTS = [records_expire_and_a_bucket_goes_while_slots_move,
          three_nodes_have_them_with_clocks_400_ms_apart, three_nodes_survive_kills,
          a_new_bucket_is_found_at_once_through_another_node, one_node_survives_kills,
          an_older_value_does_not_come_back_with_a_node_that_was_away]
-
-# TSan takes libfaketime's waits for a condition for double locks, as in test_chaos.py.
-if b"__tsan_init" in QUOITD.read_bytes():
-    TESTS = [test for test in TESTS if "clock" not in test.__name__ and
-             test is not a_node_alone_destroys_nothing_within_the_time_of_trust]
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[4:])

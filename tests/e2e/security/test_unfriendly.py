@@ -122,16 +122,11 @@ def client_hello(c):
 class Hurried(rig.Cluster):
     """Both clocks of n0 can be put forward, so that a minute passes at once."""
 
-    @staticmethod
-    def works_with(quoitd):
-        """TSan and libfaketime do not go together."""
-        return b"__tsan_init" not in quoitd.read_bytes()
-
     def environment(self, i):
         if i > 0:
             return os.environ
         self.hurry(0)
-        return {**os.environ, **faked_clock.environment(self.root / "clock"),
+        return {**os.environ, **faked_clock.environment(self.root / "clock", self.quoitd),
                 "FAKETIME_DONT_FAKE_MONOTONIC": "0"}
 
     def hurry(self, seconds):
@@ -286,9 +281,6 @@ TESTS = [a_user_has_a_limit_of_connections,
          a_flood_does_not_push_out_users_that_are_idle,
          the_audit_log_tells_who_from_where_what_and_the_outcome,
          no_secret_gets_into_a_log_a_metric_an_error_or_the_process_list]
-
-if not Hurried.works_with(PROGRAMS[0]):
-    TESTS.remove(a_flood_does_not_push_out_users_that_are_idle)
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[4:])
