@@ -11,6 +11,9 @@
 
 #define SENDER_WAIT_MS 1000          /* of one poll, which no signal ends */
 #define SENDER_KEEP_BYTES (4u << 10) /* a larger buffer is freed when its flight ends */
+#define PACE_PARTS 4u /* of the timeout. Nodes may suddenly be that many times slower */
+#define PACE_MIN_BYTES (128u << 10) /* always allowed in flight */
+#define PACE_RECORD_BYTES 2048u     /* added for each record: small ones take time to store too */
 
 struct flight {
     struct sender *sender;
@@ -83,6 +86,7 @@ static void make_ready(struct sender *s, struct flight *f)
     struct flight **bucket = bucket_of(s, f->hash);
 
     s->n_under_way++;
+    s->under_way_bytes += f->bytes.len + PACE_RECORD_BYTES;
     f->next = *bucket;
     *bucket = f;
     f->ready = s->ready;
@@ -143,6 +147,7 @@ static void end_flight(struct sender *s, struct flight *f)
         at = &(*at)->next;
     *at = f->next;
     s->n_under_way--;
+    s->under_way_bytes -= f->bytes.len + PACE_RECORD_BYTES;
     release_behind(s, f);
     recycle(s, f);
 }
@@ -164,6 +169,15 @@ static void window_halve(struct sender *s, const struct flight *f)
     s->window = s->n_under_way / 2 + 1;
     s->n_in_time = 0;
     s->eased_ns = clock_ns();
+}
+
+static uint64_t recently_stored_bytes(const struct sender *s)
+{
+    uint64_t period_ns = s->timeout_ns / PACE_PARTS, age_ns = clock_ns() - s->stored_ns;
+
+    if (age_ns >= period_ns)
+        return 0;
+    return (uint64_t)((double)s->recent_bytes * (double)(period_ns - age_ns) / (double)period_ns);
 }
 
 /* True if a record was stored, or this one was started, within the last time-out. */
@@ -293,6 +307,8 @@ static void count_stored(struct sender *s, const struct flight *f)
     s->stored++;
     s->n_deleted += f->is_delete;
     s->stored_bytes += f->key_len + f->sort_key_len + f->value_len;
+    if (s->paces)
+        s->recent_bytes = recently_stored_bytes(s) + f->bytes.len + PACE_RECORD_BYTES;
     s->stored_ns = clock_ns();
     s->full_ns = 0;
     if (!s->stopped && rejects_all(s->rejects) == s->rejects->n_named)
@@ -422,11 +438,16 @@ static int fill(struct flight *f, const struct line_record *record, struct slice
     return 0;
 }
 
-static bool has_room(struct sender *s, uint64_t hash)
+static bool has_room(struct sender *s, uint64_t hash, size_t value_len)
 {
     if (!s->free)
         return false;
-    return under_way(s, hash) ? s->held_bytes < SENDER_HELD_BYTES_MAX : s->n_under_way < s->window;
+    if (under_way(s, hash))
+        return s->held_bytes < SENDER_HELD_BYTES_MAX;
+    if (s->paces && s->n_under_way > 0 &&
+        s->under_way_bytes + value_len > PACE_MIN_BYTES + recently_stored_bytes(s))
+        return false;
+    return s->n_under_way < s->window;
 }
 
 static void add(struct sender *s, uint64_t line, const struct line_record *record,
@@ -435,7 +456,7 @@ static void add(struct sender *s, uint64_t line, const struct line_record *recor
     uint64_t hash = duplicates_hash(record) + s->bucket; /* a collision only costs a wait */
     struct flight *f, *first;
 
-    while (!has_room(s, hash))
+    while (!has_room(s, hash, record->value.len))
         sender_poll(s, -1);
     f = s->free;
     if (fill(f, record, s->rejects->file ? source : slice_of(NULL, 0)) < 0) {

@@ -15,6 +15,10 @@
  * of stored records. A put that found too few replicas up is also retried; the library has already
  * backed off between its attempts.
  *
+ * With `paces`, the sender avoids timeouts in the first place: it keeps little more in flight
+ * than was stored in the last quarter of a timeout. That is for callers who must start over after
+ * an unknown outcome, and would flood a slow cluster again each time.
+ *
  * When nothing has been stored for one timeout, the sender stops, because continuing would leave
  * gaps that nobody could list. The remaining records are *left*, and the first of their line
  * numbers is noted. A record that a full node refuses is an ordinary reject, because other nodes
@@ -54,7 +58,8 @@ struct sender {
     uint32_t bucket;        /* id, for the records added from now on; 0: the default */
     struct quoit_life life; /* of records without a moment */
     enum sender_guard guard;
-    bool coalesces;    /* a held record is replaced by the next one of its key */
+    bool coalesces; /* a held record is replaced by the next one of its key */
+    bool paces;
     uint64_t n_spared; /* records that the guard has kept from being stored */
     uint64_t timeout_ns;
     struct flight *flights, *free;
@@ -65,6 +70,8 @@ struct sender {
     uint64_t in_flight;           /* upper limit of the window */
     uint64_t n_under_way, window; /* records under way; the present limit on them */
     uint64_t held_bytes;          /* of records that are held back */
+    uint64_t under_way_bytes;
+    uint64_t recent_bytes; /* a decaying sum of those stored, as of stored_ns */
     /* When the window was last halved; puts stored since it last changed. */
     uint64_t eased_ns, n_in_time;
     uint64_t stored, stored_bytes; /* records, and bytes of keys and values */

@@ -24,7 +24,7 @@ static int restart(struct mirror *m)
         sender_init(&m->sender, MIRROR_IN_FLIGHT, m->to.config.timeout_ms, &m->rejects) < 0)
         return mirror_out_of_memory();
     m->sender.q = m->to.q;
-    m->sender.life.forever = m->sender.coalesces = true;
+    m->sender.life.forever = m->sender.coalesces = m->sender.paces = true;
     for (struct mirrored *b = m->buckets; b; b = b->next) {
         records_close(b);
         b->target = 0;

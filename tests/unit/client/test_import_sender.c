@@ -151,6 +151,31 @@ static void test_records_of_other_keys_pass_one_that_waits_for_its_own(void **st
     end();
 }
 
+static void add_large(uint64_t line)
+{
+    static const char value[100000];
+    struct line_record r = {.key = slice_of(&line, 1), .value = slice_of(value, sizeof(value))};
+
+    sender_add(&sender, line, &r, slice_of(NULL, 0));
+}
+
+static void test_a_paced_sender_sends_as_much_as_was_stored_lately(void **state)
+{
+    begin(64, UINT32_MAX);
+    sender.paces = true;
+    for (uint64_t line = 1; line <= 21; line++)
+        add_large(line);
+    assert_int_equal(sender.stored, 10);
+    assert_int_equal(sender.n_under_way, 11);
+    sender_finish(&sender);
+    sender.stored_ns -= sender.timeout_ns;
+    add_large(22);
+    add_large(23);
+    assert_int_equal(sender.n_under_way, 1);
+    sender_finish(&sender);
+    end();
+}
+
 static void test_a_guard_spares_records_that_exist(void **state)
 {
     (void)state;
@@ -281,6 +306,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_of_other_keys_pass_one_that_waits_for_its_own),
+        cmocka_unit_test(test_a_paced_sender_sends_as_much_as_was_stored_lately),
         cmocka_unit_test(test_a_guard_spares_records_that_exist),
         cmocka_unit_test(test_a_delete_keeps_its_place_among_the_puts_of_its_key),
         cmocka_unit_test(test_no_more_are_under_way_than_may_be),
