@@ -37,8 +37,10 @@ static int wait_for_writes(struct key_sync *s, uint64_t n)
 
 int key_sync_write(struct key_sync *s, const struct line_record *record, bool is_deleted)
 {
-    int code = wait_for_writes(s, s->sender->window - 1);
+    int code = s->hooks->check(s->ctx);
 
+    while (code == CLI_OK && sender_is_full(s->sender, record->value.len))
+        code = wait_for_writes(s, s->sender->n_under_way - 1);
     if (code != CLI_OK || s->is_dry)
         return code;
     if (s->hooks->write)

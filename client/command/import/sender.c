@@ -438,16 +438,21 @@ static int fill(struct flight *f, const struct line_record *record, struct slice
     return 0;
 }
 
+bool sender_is_full(const struct sender *s, size_t value_len)
+{
+    if (s->n_under_way == 0)
+        return false;
+    return s->n_under_way >= s->window ||
+           (s->paces && s->under_way_bytes + value_len > PACE_MIN_BYTES + recently_stored_bytes(s));
+}
+
 static bool has_room(struct sender *s, uint64_t hash, size_t value_len)
 {
     if (!s->free)
         return false;
     if (under_way(s, hash))
         return s->held_bytes < SENDER_HELD_BYTES_MAX;
-    if (s->paces && s->n_under_way > 0 &&
-        s->under_way_bytes + value_len > PACE_MIN_BYTES + recently_stored_bytes(s))
-        return false;
-    return s->n_under_way < s->window;
+    return !sender_is_full(s, value_len);
 }
 
 static void add(struct sender *s, uint64_t line, const struct line_record *record,

@@ -97,6 +97,8 @@ struct sender {
 int sender_init(struct sender *s, uint64_t in_flight, uint32_t timeout_ms, struct rejects *rejects);
 void sender_deinit(struct sender *s);
 
+/* True if a record of this size would have to wait for the window, or for the pace. */
+bool sender_is_full(const struct sender *s, size_t value_len);
 /* Copies the record; blocks while there is no room. `source` is the record's text in the file, kept
  * only for --rejects. */
 void sender_add(struct sender *s, uint64_t line, const struct line_record *record,
