@@ -234,6 +234,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'large_ring', 'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
+  # Under TSan these keep two cores busy for minutes.
+  e2e_alone = get_option('b_sanitize') == 'thread' ? ['indexes 2', 'mirror 1'] : []
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
   e2e_folders = ['cluster', 'command', 'data', 'library', 'pages', 'promise', 'python', 'redis',
     'security', 'gateway']
@@ -253,6 +255,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       length = name in e2e_long or title in e2e_long ? ['long'] : []
       length += name in e2e_medium or title in e2e_medium ? ['medium'] : []
       test(title, e2e_python, args: [command, '@0@/@1@'.format(part, t[0])], suite: suites + length,
+        is_parallel: title not in e2e_alone,
         kwargs: e2e_test + (name in e2e_first ? {'priority': 3} : {}))
     endforeach
     # Cases that assert a time or a rate run alone.
