@@ -67,7 +67,9 @@ def a_sort_that_outgrows_memory_starts_over_in_a_child(c, g):
                                          for i in range(1500)))
     with query(g, "SELECT n, text FROM wide ORDER BY n", headers=NDJSON, stream=True) as rows:
         child(g)
-        equal([line["row"]["n"] for line in rows.lines() if "row" in line], list(range(1500)))
+        *lines, last = rows.lines()
+        check(last.get("complete"), f"the stream ends with {str(last)[:300]}")
+        equal([line["row"]["n"] for line in lines if "row" in line], list(range(1500)))
     check("libsqlite3" not in proc(g.process.pid, "maps"), "the gateway has loaded SQLite")
 
 
