@@ -62,7 +62,7 @@ def large_results_are_paged_streamed_or_refused(c, g):
 
 
 def a_sort_that_outgrows_memory_starts_over_in_a_child(c, g):
-    c.create("wide --by range --replicas 1")
+    c.create("wide --by hash --parts 6 --replicas 1")  # several workers share the scan
     c.run("put -b wide -", stdin="".join(f'k{i}\t{{"n":{i},"text":"{i:050000}"}}\n'
                                          for i in range(1500)))
     with query(g, "SELECT n, text FROM wide ORDER BY n", headers=NDJSON, stream=True) as rows:
