@@ -6,7 +6,6 @@ of its own), and a start may name another data directory.
 """
 
 import ctypes
-import os
 import shutil
 import signal
 import subprocess
@@ -46,7 +45,9 @@ class Node:
         self.process = None
 
     def command(self, *options, data=None):
-        return [*self.wrap, str(self.cluster.quoitd), "--data", str(data or self.data),
+        """The variables do not reach the wrapper, which may hang on what they preload."""
+        return [*self.wrap, "env", *(f"{name}={value}" for name, value in self.env.items()),
+                str(self.cluster.quoitd), "--data", str(data or self.data),
                 "--name", self.name, "--listen", f"{self.host}:{self.client_port}",
                 "--peer-listen", f"{self.host}:{self.peer_port}", "--http-listen", "off",
                 *self.cluster.options, *self.options,
@@ -58,8 +59,7 @@ class Node:
 
     def start_command(self, command):
         self.log_began = self.log_path.stat().st_size if self.log_path.exists() else 0
-        self.process = rig.Process(command, self.log_path, {**os.environ, **self.env},
-                                   self.cluster.n_partitions)
+        self.process = rig.Process(command, self.log_path, partitions=self.cluster.n_partitions)
         return self
 
     def runs(self):

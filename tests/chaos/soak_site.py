@@ -61,10 +61,9 @@ class Service(Node):
         self.name, self.words = name, site.command(site.cluster, *words)
         self.data, self.log_path = site.directory / name, site.directory / f"{name}.log"
         self.data.mkdir()
-        self.env = {"TMPDIR": str(self.data)}
 
     def start(self):
-        return self.start_command(self.words)
+        return self.start_command(["env", f"TMPDIR={self.data}", *self.words])
 
 
 def copy_of(program, folder):
