@@ -488,8 +488,9 @@ static void a_log_that_has_grown_gives_its_room_to_puts(void **state)
         w.n_stored++;
     }
     put_until_the_disk_is_full(&w);
-    while (has_segment(&w, 3) && time(NULL) < until)
-        delete_one(&w);
+    /* Deletes of stored keys would free the disk, and the log could then keep its segment. */
+    for (uint64_t absent = w.n_stored + 1; has_segment(&w, 3) && time(NULL) < until; absent++)
+        assert_int_equal(delete (&w, absent), 0);
     assert_false(has_segment(&w, 3));
     restart(&w);
     assert_all_there(&w);
