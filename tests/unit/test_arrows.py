@@ -252,6 +252,7 @@ ROOMS = {
                    "tests/unit/core/redis_rig.h", "tests/unit/core/lua_scripts.h"),
     "tests/bench": ("server/core/*", "storage/*", "proto/api"),
     "tests/browser": ("server/core/*", "server/edge/monitor", "proto/json", "proto/results"),
+    "tests/e2e/common": (),
     "tests/e2e/library": ("proto/api",),
     "tests/e2e/promise": ("proto/api",),
     "tests/chaos": ("proto/api",),
