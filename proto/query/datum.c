@@ -6,6 +6,7 @@
 
 #include "proto/base/number.h"
 #include "proto/base/utf8.h"
+#include "proto/query/json_tokens.h"
 #include "proto/query/number_text.h"
 
 #include <stdio.h>
@@ -212,19 +213,27 @@ static int print_character(struct slice *s, struct buf *out)
     return buf_append_slice(out, slice_str(text));
 }
 
+static int print_escaped(struct slice s, struct buf *out)
+{
+    int r = 0;
+
+    while (r == 0 && s.len > 0) {
+        size_t n_plain = (size_t)(skip_plain(s.data, s.data + s.len) - s.data);
+
+        r = n_plain > 0 ? buf_append(out, s.data, n_plain) : print_character(&s, out);
+        s = slice_from(s, n_plain);
+    }
+    return r;
+}
+
 static int print_pieces(const struct datum *d, struct buf *out)
 {
     struct datum_pieces pieces = datum_pieces(d);
     size_t n_quotes = d->type == DATUM_STRING;
     int r = buf_append(out, "\"", n_quotes);
 
-    for (struct slice piece; r == 0 && datum_next_piece(&pieces, &piece);) {
-        if (d->type != DATUM_STRING)
-            r = buf_append_slice(out, piece);
-        else
-            while (r == 0 && piece.len > 0)
-                r = print_character(&piece, out);
-    }
+    for (struct slice piece; r == 0 && datum_next_piece(&pieces, &piece);)
+        r = d->type == DATUM_STRING ? print_escaped(piece, out) : buf_append_slice(out, piece);
     return r < 0 ? r : buf_append(out, "\"", n_quotes);
 }
 

@@ -287,6 +287,26 @@ static void rows_have_the_bytes_of_the_readme(void **state)
     assert_string_equal(rig_printed(&d), "\"\\\"\\u001B\xef\xbf\xbd\"");
 }
 
+static void a_character_prints_alike_at_every_offset_of_a_string(void **state)
+{
+    static const char *const cases[][2] = {{"\"", "\\\""},           {"\\", "\\\\"},
+                                           {"\x1f", "\\u001F"},      {" \x7f", " \x7f"},
+                                           {"\xc3\xa9", "\xc3\xa9"}, {"\xc3", "\xef\xbf\xbd"}};
+    static const char plain[] = "more than two words";
+    char text[64], json[64];
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        for (int at = 0; at < (int)sizeof(plain); at++) {
+            struct datum d;
+
+            snprintf(text, sizeof(text), "%.*s%s%s", at, plain, cases[i][0], plain + at);
+            snprintf(json, sizeof(json), "\"%.*s%s%s\"", at, plain, cases[i][1], plain + at);
+            d = datum_string(slice_str(text));
+            assert_string_equal(rig_printed(&d), json);
+        }
+    }
+}
+
 /* ---- the values of indexes ----------------------------------------------------------------- */
 
 static void an_encoded_value_never_reverses_an_order(void **state)
@@ -401,6 +421,7 @@ int main(void)
         cmocka_unit_test(a_printed_real_reads_as_the_same),
         cmocka_unit_test(data_have_one_order_and_equal_ones_pack_and_hash_alike),
         cmocka_unit_test(rows_have_the_bytes_of_the_readme),
+        cmocka_unit_test(a_character_prints_alike_at_every_offset_of_a_string),
         cmocka_unit_test(an_encoded_value_never_reverses_an_order),
         cmocka_unit_test(a_long_integer_has_the_entries_of_its_double),
         cmocka_unit_test(the_values_of_indexes_never_change),
