@@ -54,15 +54,12 @@ PATIENCE_S = 60
 class Cluster(rig.Cluster):
     def __init__(self, options: argparse.Namespace, n: int, has_tls: bool, *more: str) -> None:
         programs = options.build / "server/quoitd", options.build / "client/quoit"
-        super().__init__(n, programs=programs, tls=True, partitions=None,
+        super().__init__(n, programs=programs, tls=has_tls, partitions=None,
                          more=["--workers", "1", *more])
         self.root = Path(tempfile.mkdtemp(dir=options.scratch))  # on the disk that is measured
         self.has_tls = has_tls
         self.keys = ["--keys", options.keys, "--value-size", 100]
         self.name = "TLS" if has_tls else "plain"
-
-    def tls_options(self, i: int) -> list[str]:
-        return super().tls_options(i) if self.has_tls else []
 
     def arguments(self, nodes: Any, *args: object) -> list[str]:
         ends = ",".join(f"{self.host}:{self.clients[i]}" for i in self.nodes(nodes))
