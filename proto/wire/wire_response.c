@@ -73,37 +73,50 @@ int wire_general_pack_response(const struct wire_response *res, struct buf *out)
 
 /* The first byte of a field with a number below 16. */
 #define NUMBER_TAG(number) ((number) << 3)
+#define FIXED64_TAG(number) ((number) << 3 | 1)
 #define BYTES_TAG(number) ((number) << 3 | 2)
+/* The fields of a refusal without its text: twelve, each with a tag and at most ten bytes. */
+#define REFUSAL_FIELDS_BYTES_MAX (12 * 11)
 
-/* Refusals for a rate come in floods, and protobuf-c needs longer for one than a node for a get. So
- * their fields are written here. test_wire_direct.c compares the bytes. */
+static uint8_t *put_number(uint8_t *to, unsigned number, uint64_t value)
+{
+    return value ? direct_put_varint(to, NUMBER_TAG(number), value) : to;
+}
+
+static uint8_t *put_hlc(uint8_t *to, unsigned number, uint64_t hlc)
+{
+    return hlc ? direct_put_fixed64(to, FIXED64_TAG(number), hlc) : to;
+}
+
+/* Refusals for a rate or for overload come in floods, and protobuf-c needs longer for one than a
+ * node for a get. So their fields are written here. test_wire_direct.c compares the bytes. */
 static int pack_refusal(const struct wire_response *res, struct buf *out)
 {
     const struct wire_error *e = &res->error;
+    uint8_t error[REFUSAL_FIELDS_BYTES_MAX + LIMIT_ERROR_TEXT_BYTES], body[sizeof(error)];
+    uint8_t *to, *frame;
     size_t len;
-    uint8_t *to;
     int rc;
 
-    if (!e->retry_after_ms || !e->code || !e->retryable || !e->limit || !e->text.len || !res->id ||
-        e->actual || e->item || res->ring_epoch || res->hlc || res->now)
+    if (e->code <= 0 || e->text.len == 0 || e->text.len > LIMIT_ERROR_TEXT_BYTES)
         return wire_general_pack_response(res, out);
-    len = direct_size_varint(NUMBER_TAG(1), (uint64_t)e->code) +
-          direct_size_message(BYTES_TAG(2), e->text.len) + direct_size_varint(NUMBER_TAG(3), 1) +
-          direct_size_varint(NUMBER_TAG(4), e->limit) +
-          direct_size_varint(NUMBER_TAG(7), e->retry_after_ms);
-    rc = put_frame(
-        out, direct_size_varint(NUMBER_TAG(1), res->id) + direct_size_message(BYTES_TAG(4), len),
-        &to);
-    if (rc < 0)
-        return rc;
-    to = direct_put_varint(to, NUMBER_TAG(1), res->id);
-    to = direct_put_varint(to, BYTES_TAG(4), len);
-    to = direct_put_varint(to, NUMBER_TAG(1), (uint64_t)e->code);
+    to = put_number(error, 1, (uint64_t)e->code);
     to = direct_put_bytes(to, BYTES_TAG(2), pb_bytes(e->text));
-    to = direct_put_varint(to, NUMBER_TAG(3), 1);
-    to = direct_put_varint(to, NUMBER_TAG(4), e->limit);
-    direct_put_varint(to, NUMBER_TAG(7), e->retry_after_ms);
-    return 0;
+    to = put_number(to, 3, e->retryable);
+    to = put_number(to, 4, e->limit);
+    to = put_number(to, 5, e->actual);
+    to = put_number(to, 6, e->item);
+    len = (size_t)(put_number(to, 7, e->retry_after_ms) - error);
+
+    to = put_number(body, 1, res->id);
+    to = put_number(to, 2, res->ring_epoch);
+    to = put_hlc(to, 3, res->hlc);
+    to = direct_put_bytes(to, BYTES_TAG(4), pb_bytes(slice_of(error, len)));
+    len = (size_t)(put_hlc(to, 5, res->now) - body);
+    rc = put_frame(out, len, &frame);
+    if (rc == 0)
+        memcpy(frame, body, len);
+    return rc;
 }
 
 int wire_response_pack(const struct wire_response *res, struct buf *out)

@@ -97,6 +97,12 @@ static bool find_slot(const struct worker *w, const struct key *key, const struc
     return ring_has_bucket(w->ring, key->bucket);
 }
 
+/* Reading the record of a get that is then refused would add to the overload. */
+static bool has_room(const struct worker *w, const struct event *in)
+{
+    return w->ops_used - w->n_writes < w->reads.limit || in->u.request.is_forwarded;
+}
+
 static bool serves_client(const struct worker *w, const struct event *in, struct fast_read *ret)
 {
     const struct wire_request *req = in->u.request.request;
@@ -110,7 +116,7 @@ static bool serves_client(const struct worker *w, const struct event *in, struct
     if (!find_slot(w, &req->key, known_place(w, in->u.request.place), req->level, ret))
         return false;
     if (ret->asks_others)
-        return !coalesce_may_gather(w, ret->token) &&
+        return !coalesce_may_gather(w, ret->token) && has_room(w, in) &&
                !hedge_is_slow(&w->nodes[w->node], in->now_ms);
     /* A reopened partition must not answer "absent" while the old one may still serve. */
     return req->level == LEVEL_ONE || ring_wire(w->ring)->n_drops == 0;

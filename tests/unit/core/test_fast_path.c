@@ -348,6 +348,20 @@ static void test_a_hot_key_is_not_read_before_it_is_coalesced(void **state)
     cluster_free(c);
 }
 
+static void test_a_get_that_is_refused_for_overload_is_not_read(void **state)
+{
+    struct cluster *c = three_replicas();
+
+    c->workers[0]->reads.limit = 1;
+    quorum_get(c, 0, 1);
+    quorum_get(c, 1, 2);
+    assert_int_equal(c->n_short, 1);
+    assert_int_equal(c->beside[1].error, ERR_OVERLOADED);
+    assert_true(c->workers[0]->reads.full); /* so the limit can grow */
+    cluster_settle(c);
+    cluster_free(c);
+}
+
 static void test_a_pipeline_asks_one_other_node_whatever_its_primaries(void **state)
 {
     struct cluster *c = three_replicas();
@@ -391,6 +405,7 @@ int main(void)
         cmocka_unit_test(test_a_suspect_or_stopping_node_goes_the_long_way),
         cmocka_unit_test(test_a_quorum_get_reads_its_own_slot_in_place_and_asks_one_other),
         cmocka_unit_test(test_a_hot_key_is_not_read_before_it_is_coalesced),
+        cmocka_unit_test(test_a_get_that_is_refused_for_overload_is_not_read),
         cmocka_unit_test(test_a_pipeline_asks_one_other_node_whatever_its_primaries),
         cmocka_unit_test(test_a_timer_that_is_due_waits_for_the_last_step_of_a_batch),
     };

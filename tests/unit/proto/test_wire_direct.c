@@ -109,6 +109,34 @@ static void a_refusal_for_a_rate_has_the_bytes_of_protobuf_c(void **state)
     buf_deinit(&general);
 }
 
+/* Each field is absent or has its largest value. */
+static void any_error_has_the_bytes_of_protobuf_c(void **state)
+{
+    static const size_t text_lens[] = {0, 1, LIMIT_ERROR_TEXT_BYTES, LIMIT_ERROR_TEXT_BYTES + 1};
+    struct buf general = {0};
+
+    for (uint64_t n = 0; n < ARRAY_LEN(text_lens) << 9; n++) {
+        struct wire_response res = {.id = n & 1 ? UINT64_MAX : 0,
+                                    .ring_epoch = n & 2 ? UINT64_MAX : 0,
+                                    .hlc = n & 4 ? UINT64_MAX : 0,
+                                    .now = n & 8 ? UINT64_MAX : 0,
+                                    .type = RESULT_GET,
+                                    .error = {.code = INT32_MAX,
+                                              .text = slice_of(zeros, text_lens[n >> 9]),
+                                              .retryable = n & 16,
+                                              .limit = n & 32 ? UINT64_MAX : 0,
+                                              .actual = n & 64 ? UINT64_MAX : 0,
+                                              .item = n & 128 ? UINT32_MAX : 0,
+                                              .retry_after_ms = n & 256 ? UINT32_MAX : 0}};
+
+        general.len = 0;
+        assert_int_equal(wire_response_pack(&res, fresh()), 0);
+        assert_int_equal(wire_general_pack_response(&res, &general), 0);
+        assert_true(slice_equal(buf_slice(&out), buf_slice(&general)));
+    }
+    buf_deinit(&general);
+}
+
 static void fields_may_come_in_any_order(void **state)
 {
     assert_true(is_taken(BYTES("\x52\x09\x10\x01\x0a\x05\x12\x01k\x08\x02\x10\x05\x08\x07")));
@@ -224,6 +252,7 @@ int main(void)
         cmocka_unit_test(requests_for_a_key_go_directly),
         cmocka_unit_test(their_results_go_directly),
         cmocka_unit_test(a_refusal_for_a_rate_has_the_bytes_of_protobuf_c),
+        cmocka_unit_test(any_error_has_the_bytes_of_protobuf_c),
         cmocka_unit_test(fields_may_come_in_any_order),
         cmocka_unit_test(what_is_unusual_is_left_to_protobuf_c),
         cmocka_unit_test(an_unknown_kind_is_not_cut_to_a_known_one),
