@@ -749,8 +749,9 @@ void session_tick(struct session *s, uint64_t now_ms)
 {
     uint32_t i;
 
-    if (now_ms < s->wake_ms)
+    if (now_ms < s->wake_ms || now_ms < s->next_tick_ms)
         return;
+    s->next_tick_ms = now_ms + s->n_pending / SESSION_TICK_REQUESTS_PER_MS;
     s->wake_ms = SESSION_WAIT_FOREVER;
     buffer_pool_free_all(
         &s->buffer_pool); /* or a handle that is never idle would keep them for good */
@@ -816,5 +817,5 @@ uint64_t session_deadline(const struct session *s)
 {
     if (s->done.head != POOL_NONE || s->dirty_head != POOL_NONE)
         return 0;
-    return s->wake_ms;
+    return max_u64(s->wake_ms, s->next_tick_ms);
 }

@@ -74,6 +74,9 @@
 #define SESSION_REPEAT_PER_SUCCESSES 5u
 #define SESSION_REPEAT_BURST 100u
 #define SESSION_OVERLOADED_MS 1000u
+/* A tick visits every request, so ticks are 1 ms apart for this many pending ones. Otherwise the
+ * timeouts and retries of tens of thousands would take half of the thread's time. */
+#define SESSION_TICK_REQUESTS_PER_MS 4096u
 /* After a refusal by a limit for a tenant, the pause that the node names is lengthened by chance,
  * by up to one part in JITTER_SHARE. No attempt follows within the last part in LAST_SHARE of the
  * time-out. */
@@ -259,6 +262,7 @@ struct session {
     uint32_t n_pending, n_pages;     /* n_pages: those with SESSION_PAGE */
     uint32_t dirty_head, dirty_tail; /* connections with an action to hand out */
     uint64_t wake_ms;
+    uint64_t next_tick_ms;     /* no tick runs before this time */
     struct wire_id cluster_id; /* zero: none met yet */
     uint32_t ring_seed;        /* of that cluster; 0: not told */
     uint64_t hlc, epoch_seen;

@@ -838,6 +838,26 @@ static void test_refusals_that_wrote_nothing_are_tried_again(void **state)
     }
 }
 
+static void test_ticks_are_further_apart_with_thousands_of_requests(void **state)
+{
+    struct story t;
+
+    begin(&t, "a", true, 4 * SESSION_TICK_REQUESTS_PER_MS);
+    assert_int_equal(submit_for(&t, OP_GET, "1", 0, 1), 0);
+    assert_int_equal(submit_for(&t, OP_GET, "2", 0, 2), 0);
+    while (t.s.n_pending < 3 * SESSION_TICK_REQUESTS_PER_MS)
+        get(&t, "k");
+    at(&t, t.now + 1);
+    assert_int_equal(t.s.done.n, 1);
+    run(&t);
+    assert_int_equal(session_deadline(&t.s), t.now + 3);
+    at(&t, t.now + 2);
+    assert_int_equal(t.s.done.n, 0);
+    at(&t, t.now + 1);
+    assert_int_equal(t.s.done.n, 1);
+    end(&t);
+}
+
 /* Repeating soon is for nodes that were overloaded for a moment. */
 static void test_nodes_that_stay_overloaded_are_asked_seldom(void **state)
 {
@@ -1971,6 +1991,7 @@ int main(void)
         cmocka_unit_test(test_what_waits_is_sent_when_those_before_it_are_given_up),
         cmocka_unit_test(test_a_late_answer_to_an_abandoned_attempt_is_ignored),
         cmocka_unit_test(test_refusals_that_wrote_nothing_are_tried_again),
+        cmocka_unit_test(test_ticks_are_further_apart_with_thousands_of_requests),
         cmocka_unit_test(test_nodes_that_stay_overloaded_are_asked_seldom),
         cmocka_unit_test(test_not_ready_moves_on_at_once_if_another_node_is_up),
         cmocka_unit_test(test_a_node_that_shuts_down_is_left_alone_until_it_says_hello_again),
