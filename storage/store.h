@@ -298,6 +298,7 @@ struct store_index {
 struct store_index_info {
     bool is_built;
     bool is_paused;    /* the build waits for space */
+    bool awaits_flush; /* a memtable is older than the index, so scans cannot use it yet */
     uint32_t permille; /* the share of the ring that is built; 1000 only if is_built */
     uint64_t n_entries;
     uint64_t n_bytes; /* an estimate of their space on disk */

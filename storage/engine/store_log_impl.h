@@ -228,6 +228,8 @@ struct part {
     atomic_bool has_loaded;
     atomic_bool has_raised;      /* zone_raised has changed for one of its zones; set under lock */
     atomic_bool has_definitions; /* the store has newer ones */
+    /* The highest index number up to which both tables have all entries, for other threads. */
+    _Atomic uint32_t indexed_up_to;
     struct purge purge;
 } __attribute__((aligned(64)));
 

@@ -110,11 +110,12 @@ void store_log_index_info(struct store *store, uint32_t queue, uint32_t bucket, 
                           struct store_index_info *ret)
 {
     struct store_log *s = log_of(store);
+    const struct index_definition *defined;
     struct local_index_mark mark;
     uint64_t token;
 
     *ret = (struct store_index_info){0};
-    if (part_look(s, queue) < 0 || !index_set_find(s->parts[queue].indexes, bucket, id))
+    if (part_look(s, queue) < 0 || !(defined = index_set_find(s->parts[queue].indexes, bucket, id)))
         return;
     ret->is_paused = atomic_load(&s->indexes.is_paused);
     if (!lmdb_env_mark(&s->env, queue, bucket, id, &mark))
@@ -125,6 +126,8 @@ void store_log_index_info(struct store *store, uint32_t queue, uint32_t bucket, 
     ret->permille = mark.is_built ? 1000 : zone_of(token) * 1000 / ZONES;
     ret->n_entries = mark.n_entries;
     ret->n_bytes = mark.n_bytes;
+    for (uint32_t q = 0; q < s->n_owners; q++)
+        ret->awaits_flush |= defined->number > atomic_load(&s->parts[q].indexed_up_to);
 }
 
 /* ---- the owner ----------------------------------------------------------------------------- */
@@ -134,6 +137,19 @@ static void note_lack(struct table *t, uint32_t number)
 {
     if (t && !table_is_empty(t))
         t->lacks_from = t->lacks_from ? min_u32(t->lacks_from, number) : number;
+}
+
+static uint32_t indexed_up_to(const struct table *t)
+{
+    return t && t->lacks_from ? t->lacks_from - 1 : UINT32_MAX;
+}
+
+void part_publish_indexed(struct part *p)
+{
+    uint32_t number = p->indexes ? p->indexes->number_max : 0;
+
+    number = min_u32(number, min_u32(indexed_up_to(p->active), indexed_up_to(p->frozen)));
+    atomic_store(&p->indexed_up_to, number);
 }
 
 void part_take_definitions(struct store_log *s, struct part *p)
@@ -147,6 +163,7 @@ void part_take_definitions(struct store_log *s, struct part *p)
         return;
     note_lack(p->active, known + 1);
     note_lack(p->frozen, known + 1);
+    part_publish_indexed(p);
     if (p->active->lacks_from)
         atomic_store(&p->wants_freeze, true);
 }

@@ -46,6 +46,8 @@ void store_log_index_info(struct store *store, uint32_t queue, uint32_t bucket, 
                           struct store_index_info *ret);
 /* Owner: follows `define`, if p->has_definitions. */
 void part_take_definitions(struct store_log *s, struct part *p);
+/* Updates part.indexed_up_to. */
+void part_publish_indexed(struct part *p);
 /* Owner: adds the entries of a record to the active table, and returns their size on disk. */
 uint64_t part_derive(struct part *p, uint32_t bucket, struct slice store_key,
                      const struct state *state);

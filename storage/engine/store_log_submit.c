@@ -85,6 +85,7 @@ static void drop_applied(struct store_log *s, uint32_t queue)
     p->frozen->next = p->retired;
     p->retired = p->frozen;
     p->frozen = NULL;
+    part_publish_indexed(p);
     if (!p->read)
         part_free_retired(p);
     publish_active_bytes(p);

@@ -326,23 +326,44 @@ static void a_replay_knows_the_indexes(void **state)
     rig_close(&rig);
 }
 
-static void a_table_that_is_older_than_the_index_is_scanned(void **state)
+static struct store_index_info wait_built_by_other_queue(struct rig *rig)
 {
     struct store_index_info info = {0};
+
+    for (time_t since = time(NULL); !info.is_built && time(NULL) - since < RIG_WAIT_S;) {
+        rig->s->ops->index_info(rig->s, 1, by_n.bucket, by_n.id, &info);
+        rig->s->ops->read_end(rig->s, 1);
+        usleep(1000);
+    }
+    assert_true(info.is_built);
+    return info;
+}
+
+static void a_table_that_is_older_than_the_index_is_scanned(void **state)
+{
     struct rig rig;
 
     begin_with(&rig, RIG_MAP_BYTES);
     put_records(&rig, BUCKET_DEFAULT, 0, N_RECORDS, 10);
     define(&rig, &by_n, 1);
-    /* By another queue: the owner hears of the index only when it is built. */
-    for (time_t since = time(NULL); !info.is_built && time(NULL) - since < RIG_WAIT_S;) {
-        rig.s->ops->index_info(rig.s, 1, by_n.bucket, by_n.id, &info);
-        rig.s->ops->read_end(rig.s, 1);
-        usleep(1000);
-    }
-    assert_true(info.is_built);
+    wait_built_by_other_queue(&rig); /* the owner hears of the index only when it is built */
     for (time_t since = 0; n_given(&rig, &by_n, 4, 4) > N_RECORDS / N_VALUES;)
         rig_be_patient(&rig, &since);
+    rig_close(&rig);
+}
+
+static void a_built_index_awaits_the_flush_of_older_tables(void **state)
+{
+    struct rig rig;
+
+    begin_with(&rig, RIG_MAP_BYTES);
+    put_records(&rig, BUCKET_DEFAULT, 0, N_RECORDS, 10);
+    define(&rig, &by_n, 1);
+    rig.s->ops->reap(rig.s, 0, NULL, 0); /* the owner keeps the frozen table until its next call */
+    assert_true(wait_built_by_other_queue(&rig).awaits_flush);
+    for (time_t since = 0; rig_index_info(&rig, &by_n).awaits_flush;)
+        rig_be_patient(&rig, &since);
+    assert_int_equal(n_given(&rig, &by_n, 4, 4), N_RECORDS / N_VALUES);
     rig_close(&rig);
 }
 
@@ -655,6 +676,7 @@ int main(void)
         cmocka_unit_test(loaded_records_have_entries_and_wiped_ones_have_none),
         cmocka_unit_test(a_replay_knows_the_indexes),
         cmocka_unit_test(a_table_that_is_older_than_the_index_is_scanned),
+        cmocka_unit_test(a_built_index_awaits_the_flush_of_older_tables),
         cmocka_unit_test(a_put_without_memory_for_its_entry_is_stored_and_found),
         cmocka_unit_test(stamps_find_tombstones_and_intents),
         cmocka_unit_test(one_value_in_a_large_area_is_never_too_much),

@@ -14,6 +14,10 @@ static struct store_index_info ask_store(const struct cluster *c, uint32_t bucke
 
     s->ops->index_info(s, c->loop->index, bucket, id, &info);
     s->ops->read_end(s, c->loop->index);
+    if (info.is_built && info.awaits_flush) { /* "ready" means that queries are fast */
+        info.is_built = false;
+        info.permille--;
+    }
     return info;
 }
 
