@@ -1,6 +1,8 @@
 /* utf8: see utf8.h. The bounds of the second byte are those of table 3-7 of Unicode. */
 #include "proto/base/utf8.h"
 
+#include <string.h>
+
 size_t utf8_read(struct slice s, uint32_t *ret_code)
 {
     const uint8_t *b = s.data;
@@ -46,13 +48,23 @@ size_t utf8_write(uint32_t code, uint8_t ret[4])
     return n;
 }
 
+static bool begins_with_ascii_word(struct slice bytes)
+{
+    uint64_t word;
+
+    if (bytes.len < sizeof(word))
+        return false;
+    memcpy(&word, bytes.data, sizeof(word));
+    return (word & 0x8080808080808080u) == 0;
+}
+
 bool utf8_is_sound(struct slice bytes)
 {
     uint32_t code;
     size_t n;
 
     while (bytes.len > 0) {
-        n = utf8_read(bytes, &code);
+        n = begins_with_ascii_word(bytes) ? sizeof(uint64_t) : utf8_read(bytes, &code);
         if (n == 0)
             return false;
         bytes.data += n;

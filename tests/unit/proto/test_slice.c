@@ -1,10 +1,11 @@
-/* slice, buf, blob, arena, deep_copy, and the check of keys built on them.
+/* slice, buf, blob, arena, deep_copy, and the checks of keys and of UTF-8 built on them.
  */
 #include "tests/unit/test.h"
 
 #include "proto/base/err.h"
 #include "proto/base/limits.h"
 #include "proto/base/slice.h"
+#include "proto/base/utf8.h"
 #include "proto/state.h"
 #include "proto/wire/deep_copy.h"
 
@@ -302,6 +303,23 @@ static void a_copier_fills_the_block_that_it_has_measured(void **state)
     blob_unref(owner);
 }
 
+static void utf8_is_checked_at_every_offset(void **state)
+{
+    uint8_t text[27];
+
+    for (size_t i = 0; i < sizeof(text); i++) {
+        memset(text, 'a', sizeof(text));
+        text[i] = 0xa9;
+        assert_true(utf8_is_sound(slice_of(text, i)));
+        assert_false(utf8_is_sound(slice_of(text, sizeof(text))));
+        if (i == 0)
+            continue;
+        text[i - 1] = 0xc3;
+        assert_false(utf8_is_sound(slice_of(text, i)));
+        assert_true(utf8_is_sound(slice_of(text, sizeof(text))));
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -317,6 +335,7 @@ int main(void)
         cmocka_unit_test(arena_keeps_one_chunk_across_resets),
         cmocka_unit_test(a_copier_fills_the_block_that_it_has_measured),
         cmocka_unit_test(keys_have_limits),
+        cmocka_unit_test(utf8_is_checked_at_every_offset),
     };
     return cmocka_run_group_tests_name("slice", tests, NULL, NULL);
 }
