@@ -14,7 +14,7 @@ RELEASE = "d54b8488"  # `lint-new` reads what has changed since this commit
 # The analyzer's search of paths takes nine tenths of clang-tidy's time. In a file that has not
 # changed since it passed the full search at this commit, `lint-new` ends the search of a function
 # after 10,000 steps instead of 225,000. Advance this only to a commit that has passed .ci/run.
-ANALYZED = "e3e3d091"
+ANALYZED = "cdc501c6"
 SHORT_SEARCH = [f"--extra-arg={word}"
                 for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 PRODUCT = ("client/", "proto/", "server/", "storage/")
