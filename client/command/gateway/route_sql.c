@@ -122,6 +122,7 @@ static void run(struct answer *a)
     pool_return(a->x, q, a->outcome.status.code);
     if (a->outcome.may_need_sqlite &&
         pool_acquire(a->x, POOL_CHILD, a->job.options.timeout_ms, &a->problem)) {
+        a->job.is_too_big = a->outcome.is_too_big;
         sql_child_run(&a->job, a->x, &a->sink, &a->outcome);
         pool_release(a->x->config->pool, POOL_CHILD);
     }

@@ -3,6 +3,7 @@
 
 #include "client/command/gateway/pool.h"
 #include "client/command/query/printer.h"
+#include "client/sql/no_sqlite.h"
 #include "proto/os/clocks.h"
 
 struct rows {
@@ -97,6 +98,7 @@ static bool fail_rows(struct rows *r, int code, const char *text)
 {
     sql_outcome_fail(r->outcome, code, text);
     r->outcome->may_need_sqlite = code == -QUOIT_ERR_REFUSED && !r->has_rows;
+    r->outcome->is_too_big = sql_select_is_too_big(r->select);
     return false;
 }
 
@@ -156,6 +158,8 @@ static void run_select(const struct sql_job *job, struct quoit *q, struct sql_si
     }
     r.out->is_one_line = r.is_ndjson;
     write_columns(&r);
+    if (job->is_too_big)
+        sql_select_start_over(r.select);
     if (read_rows(&r, sink))
         write_end(&r);
     if (r.out->has_failed)

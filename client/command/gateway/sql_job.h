@@ -21,6 +21,7 @@ struct sql_job {
     const char *sql;
     struct quoit_select_how how;
     struct quoit_options options;
+    bool is_too_big; /* as an earlier outcome has shown */
 };
 
 /* Each function returns false to stop the statement. */
@@ -39,6 +40,7 @@ struct sql_outcome {
     } status;
     struct envelope tail; /* the end of a query's result; all the counts of an UPDATE or DELETE */
     bool may_need_sqlite; /* it was refused, and has given and written nothing */
+    bool is_too_big;      /* the reason was the size of its groups or sorted rows */
 };
 
 void sql_job_run(const struct sql_job *job, struct quoit *q, struct sql_sink *sink,

@@ -228,14 +228,20 @@ static const char *why_wrong(const struct quoit_select *s)
     return s->q->in_turn ? HANDLE_IN_CALLBACK : handle_why_wrong(s->q, &s->options);
 }
 
+bool sql_select_is_too_big(const struct quoit_select *s)
+{
+    return s->is_too_big;
+}
+
 /* If SQLite cannot take the select, its failure stands. */
-static void start_over(struct quoit_select *s)
+void sql_select_start_over(struct quoit_select *s)
 {
     struct quoit_mistake mistake = {0};
 
+    if (!may_use_sqlite(s))
+        return;
     s->is_too_big = false;
-    if (may_use_sqlite(s) && !sqlite_load() &&
-        sql_run_new(s, BINDER_PUSH_FILTERS, &s->sql, &mistake) == 0)
+    if (!sqlite_load() && sql_run_new(s, BINDER_PUSH_FILTERS, &s->sql, &mistake) == 0)
         select_forget_plan(s);
 }
 
@@ -250,7 +256,7 @@ int quoit_select_next(struct quoit_select *select, int wait_ms, const struct quo
     if (!select->sql)
         e = select_await(select, wait_ms, select_next_row);
     if (select->is_too_big)
-        start_over(select);
+        sql_select_start_over(select);
     if (select->sql)
         e = sql_run_next(select->sql, wait_ms);
     else if (e == QUOIT_END && select->code < 0)

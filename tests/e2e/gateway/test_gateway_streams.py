@@ -275,7 +275,7 @@ def a_dead_node_gives_the_whole_result_or_a_failure(c, g):
 
 
 def main(tests):
-    with rig.cluster(3, tls=True) as c:
+    with rig.cluster(3, tls=True, monitors=True) as c:
         c.add_user(ADA[0], grant(READ | WRITE), password=ADA[1])
         with Gateway(c, auth=ADA) as g:
             code = run_all(chosen(tests, sys.argv[3:]), c, g)

@@ -65,11 +65,14 @@ def a_sort_that_outgrows_memory_starts_over_in_a_child(c, g):
     c.create("wide --by hash --parts 6 --replicas 1")  # several workers share the scan
     c.run("put -b wide -", stdin="".join(f'k{i}\t{{"n":{i},"text":"{i:050000}"}}\n'
                                          for i in range(1500)))
+    pages_before = c.total("quoit_query_pages_total")
     with query(g, "SELECT n, text FROM wide ORDER BY n", headers=NDJSON, stream=True) as rows:
         child(g)
         *lines, last = rows.lines()
         check(last.get("complete"), f"the stream ends with {str(last)[:300]}")
         equal([line["row"]["n"] for line in lines if "row" in line], list(range(1500)))
+    passes = (c.total("quoit_query_pages_total") - pages_before) / 300  # 5 records fill a page
+    check(1 < passes < 2.5, f"gateway and child have read the bucket {passes:.1f} times")
     check("libsqlite3" not in proc(g.process.pid, "maps"), "the gateway has loaded SQLite")
 
 
