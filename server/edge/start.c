@@ -601,7 +601,6 @@ static void finish(struct daemon *d)
     directory_deinit(n->directory);
     user_conns_deinit(&n->user_conns);
     user_cert_expiry_deinit(&n->user_expiry);
-    script_cache_free(n->scripts);
     slow_history_deinit(&n->slow);
     access_cache_deinit(&n->access);
     limiter_cache_deinit(&n->limiters);
@@ -652,6 +651,7 @@ int node_run(const struct config *config)
         finish(d);
     }
     tls_files_close(d->node.tls);
+    script_cache_free(d->node.scripts);
     free(d);
     return status;
 }
