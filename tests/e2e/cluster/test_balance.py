@@ -178,7 +178,11 @@ def reads_at_one_are_evened_out_by_primaries_alone(c):
         for node, own in c.keys_by_node(keys).items():
             equal(c.quoit(int(node[1:]), "get", "--direct", "-c", "one", *own).returncode, 0)
 
-    by_node = c.keys_by_node(KEYS)
+    with c.client() as client:
+        ring = client.ring()
+    # One key per partition, so that the number of changes does not depend on the hash function.
+    by_node = c.keys_by_node({partition_of(ring, b"k%d" % i): f"k{i}"
+                              for i in range(3000)}.values())
     keys = [k for node, own in by_node.items() for k in own[:100 if node == "n1" else 20]]
     c.store(keys, "-c all")
     for _ in range(FAIR_ROUNDS):
@@ -188,7 +192,7 @@ def reads_at_one_are_evened_out_by_primaries_alone(c):
         for n in b["nodes"]), work=read)
     plan = c.told("admin balance --by load --yes")
     equal(plan["steps"], [])
-    check(plan["balance"]["primaries"] >= 40, plan["balance"])
+    check(plan["balance"]["primaries"] >= 56, plan["balance"])  # four nodes take 14 to 17 each
     c.await_even(work=read)
 
 
