@@ -120,6 +120,8 @@ static void run(struct answer *a)
         return;
     sql_job_run(&a->job, q, &a->sink, &a->outcome);
     pool_return(a->x, q, a->outcome.status.code);
+    if (a->outcome.may_need_sqlite)
+        a->outcome.status.place = 0; /* where the native planner gave up, which is no mistake */
     if (a->outcome.may_need_sqlite &&
         pool_acquire(a->x, POOL_CHILD, a->job.options.timeout_ms, &a->problem)) {
         a->job.is_too_big = a->outcome.is_too_big;

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import rig  # noqa: F401
 from gateway import Gateway, key_path
-from harness import check, equal, has, wait_until
+from harness import check, equal, has, timed, wait_until
 from test_gateway_streams import (ADA, ENDLESS, NDJSON, begin, changes, child, children, load, main,
                                   pages, proc, query, threads)
 
@@ -90,6 +90,7 @@ def a_stalled_reader_is_closed_and_an_idle_one_gets_heartbeats(c, g):
         check(idle.raw.read().count(b": heartbeat\nid: ") >= 3, "too few heartbeats")
 
 
+@timed  # 40 children must run within one request timeout
 def full_slots_refuse_only_their_own_kind(c, g):
     c.create("full --by range --replicas 1 --feed 1d")
     with Gateway(c, auth=ADA) as g, contextlib.ExitStack() as held:
@@ -101,7 +102,9 @@ def full_slots_refuse_only_their_own_kind(c, g):
         wait_until("four children run", lambda: len(children(g)) == 4)
         for pid in children(g):
             os.kill(pid, signal.SIGSTOP)
-        has(query(g, "SELECT 1", expect=503, query={"timeout": "1ms"}).json["detail"], "SQLite")
+        refusal = query(g, "SELECT 1", expect=503, query={"timeout": "1ms"}).json
+        has(refusal["detail"], "SQLite")
+        check("offset" not in refusal, "the refusal points at a mistake in a valid statement")
         query(g, "SELECT n FROM default")
         with ThreadPoolExecutor(40) as pool:  # they wait for the slots of the hung children
             equal(list(pool.map(lambda i: query(g, "SELECT ? AS i", i).json["rows"], range(40))),
@@ -210,6 +213,6 @@ if __name__ == "__main__":
           large_results_are_paged_streamed_or_refused,
           a_sort_that_outgrows_memory_starts_over_in_a_child,
           full_slots_refuse_only_their_own_kind,
+          a_resumed_watch_misses_no_last_state_while_processes_are_killed,
           writes_outlive_their_client_and_a_lost_child_is_an_unknown_outcome,
-          a_hung_node_is_reported_and_reads_that_wait_for_it_are_cancelled,
-          a_resumed_watch_misses_no_last_state_while_processes_are_killed])
+          a_hung_node_is_reported_and_reads_that_wait_for_it_are_cancelled])
