@@ -351,6 +351,7 @@ static int cmd_query(struct cli *cli)
         return report_usage(cli, "query: an archive is read-only, so --archive needs a SELECT");
     if (code == CLI_OK && run.select)
         code = archive_reader_open(cli, &run.archive);
+    run.selection.reads_archive = run.archive != NULL;
     if (code == CLI_OK && run.execute && !run.sql_text.explains)
         return write_statement_run(cli, run.execute);
     if (code == CLI_OK)

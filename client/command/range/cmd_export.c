@@ -336,6 +336,7 @@ static int cmd_export(struct cli *cli)
         code = archive_reader_open(cli, &archive);
     if (code != CLI_OK)
         return code;
+    selection.reads_archive = archive != NULL;
     return cli->opt.of[OPT_EXPLAIN] ? explain(cli, &selection) : export(cli, &selection);
 }
 

@@ -17,6 +17,7 @@ struct selection {
     struct buf key, prefix, start, end, from, to;
     uint32_t partition; /* of the key on the shared ring, set by selection_connect; else 0 */
     uint32_t n_shared;  /* partitions of the shared ring, set by selection_connect */
+    bool reads_archive; /* archived periods are read from --archive */
     char what[256];     /* "scan room:7", for messages */
 };
 

@@ -14,11 +14,13 @@ struct scan_summary scan_summary_of(const struct cli *cli, const struct selectio
                                  .progress = {.size = sizeof(struct quoit_progress), .text = ""}};
 }
 
-/* A scan stops at an archived period, so chance decides which live ones it has read by then. */
+/* A scan stops at an archived period, so chance decides which live ones it has read by then.
+ * Without --archive it is refused; with it, a gap means that the archive has failed. */
 bool scan_summary_is_partial(const struct scan_summary *e)
 {
-    return e->code < 0 && e->code != -QUOIT_ERR_ARCHIVED &&
-           (e->progress.n_records > 0 || e->progress.n_done > 0);
+    if (e->code == -QUOIT_ERR_ARCHIVED)
+        return e->selection->reads_archive && e->progress.n_gaps > 0;
+    return e->code < 0 && (e->progress.n_records > 0 || e->progress.n_done > 0);
 }
 
 bool scan_summary_is_refusal(const struct scan_summary *e)
