@@ -293,6 +293,7 @@ struct holes {
     uint64_t at;         /* as for lmdb_give_back */
     uint64_t given;      /* bytes, in this sweep */
     uint64_t used_bytes; /* of the data file, at the last look */
+    uint64_t put_bytes;  /* store_log_put_bytes, at the last look */
     uint64_t look_ms;    /* earliest time of the next look */
 };
 

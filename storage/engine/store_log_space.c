@@ -30,6 +30,7 @@
  * keep up to 16 MiB unused, and a page is cheaper to overwrite than a hole. */
 #define HOLES_PART 16u
 #define HOLES_BYTES_MIN (32u << 20)
+#define HOLES_IDLE_BYTES_MIN (20u << 20) /* without puts, little more than what passes keep */
 /* Fewer bytes of holes than this are pages that LMDB has skipped, and the reserve can fill them. */
 #define HOLES_FEW_BYTES (1u << 20)
 /* Least interval between two looks at whether a sweep is worth it. */
@@ -216,12 +217,14 @@ void apply_look_at_space(struct store_log *s)
 static bool is_worth_a_sweep(struct store_log *s)
 {
     struct store_stats file = {.used_bytes = atomic_load(&s->env.used_bytes)};
-    uint64_t before = s->apply.holes.used_bytes;
+    uint64_t before = s->apply.holes.used_bytes, put = store_log_put_bytes(s);
+    uint64_t least = put == s->apply.holes.put_bytes ? HOLES_IDLE_BYTES_MIN : HOLES_BYTES_MIN;
 
     lmdb_file_stats(&s->env, &file);
     s->apply.holes.used_bytes = file.used_bytes;
+    s->apply.holes.put_bytes = put;
     return (file.used_bytes >= before || atomic_load(&s->runs.is_converting)) &&
-           file.free_bytes >= HOLES_BYTES_MIN &&
+           file.free_bytes >= least &&
            file.free_bytes >= (file.used_bytes + file.free_bytes) / HOLES_PART;
 }
 
@@ -252,6 +255,6 @@ void holes_run(struct store_log *s)
     h->given += lmdb_give_back(&s->env, &h->at);
     schedule_charge(s, WORK_CLEANUP, begin_ns);
     /* A snapshot holds the pages, or the file system has no holes. */
-    if (h->at == 0 && h->given < HOLES_BYTES_MIN / 2)
+    if (h->at == 0 && h->given < HOLES_IDLE_BYTES_MIN / 2)
         h->look_ms = clock_ms() + GIVE_AGAIN_MS;
 }
