@@ -11,6 +11,8 @@ struct archive_reader;
 /* Call it on a connected `cli`, before anything is read. Does nothing without --archive. CLI_OK, or
  * an exit code after a message; the caller closes *ret in both cases. */
 int archive_reader_open(struct cli *cli, struct archive_reader **ret);
+/* True once a period could not be read. `reader` may be NULL. */
+bool archive_reader_has_failed(const struct archive_reader *reader);
 /* After the last scan or select is closed. *reader may be NULL. */
 void archive_reader_close(struct archive_reader **reader);
 

@@ -180,6 +180,11 @@ int archive_reader_open(struct cli *cli, struct archive_reader **ret)
     return CLI_OK;
 }
 
+bool archive_reader_has_failed(const struct archive_reader *reader)
+{
+    return reader && *reader->why.s;
+}
+
 void archive_reader_close(struct archive_reader **reader)
 {
     struct archive_reader *a = *reader;

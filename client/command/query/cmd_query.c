@@ -319,7 +319,9 @@ static int run_select(struct run *run)
     if (r == 0)
         r = look_at_progress(run);
     if (r == 0 && run->printer.n_rows == 0 && (gap = archived_gap(run)))
-        return report_exit(exit_of_code(gap->code), "query: %s.", gap->text);
+        return archive_reader_has_failed(run->archive)
+                   ? report_exit(CLI_PARTIAL, "query: INCOMPLETE: %s.", gap->text)
+                   : report_exit(exit_of_code(gap->code), "query: %s.", gap->text);
     if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
         return report_failure(run);
     if (r == 0 && e->code < 0 && run->progress.uses_sqlite)

@@ -65,8 +65,7 @@ class Bucket:
         for line in (["export", "-b", self.name], ["query", f"SELECT * FROM {self.name}"],
                      ["query", f"SELECT count(*) + 1 FROM {self.name}"]):
             p = self.c.quoit(0, *line, "--archive", place or self.place)
-            check(p.returncode > 0 and FIRST not in p.stdout, f"{line}: {p}")
-            check(line[0] != "export" or p.returncode == PARTIAL, f"{line}: {p}")
+            check(p.returncode == PARTIAL and FIRST not in p.stdout, f"{line}: {p}")
             has(" ".join(p.stderr.split()), words)
 
     def takes_write(self, key="new"):
