@@ -461,6 +461,36 @@ static uint64_t free_bytes(const struct world *w)
     return (uint64_t)v.f_bavail * v.f_frsize;
 }
 
+static uint64_t data_file_mib(const struct world *w)
+{
+    char path[128];
+    struct stat file;
+
+    snprintf(path, sizeof(path), "%s/data.mdb", w->dir);
+    assert_int_equal(stat(path, &file), 0);
+    return (uint64_t)file.st_blocks * 512 >> 20;
+}
+
+static void an_idle_store_returns_space_that_a_busy_one_would_keep(void **state)
+{
+    time_t until = time(NULL) + WAIT_S;
+    struct world w;
+
+    set_up(&w, 1ull << 30, 32u << 10);
+    for (; w.n_stored < 700; w.n_stored++)
+        assert_int_equal(put(&w, w.n_stored, 1, w.len), 0);
+    restart(&w); /* writes the tables out */
+    assert_in_range(data_file_mib(&w), 22, 30);
+    while (w.n_deleted < w.n_stored)
+        delete_one(&w);
+    restart(&w);
+    while (data_file_mib(&w) > 4 && time(NULL) < until)
+        sched_yield();
+    assert_in_range(data_file_mib(&w), 0, 4);
+    assert_all_there(&w);
+    tear_down(&w);
+}
+
 /* The first refusal may rest on the estimate for the tables, while the disk still has room. */
 static void put_until_the_disk_is_full(struct world *w)
 {
@@ -827,6 +857,7 @@ int main(void)
         cmocka_unit_test(a_disk_that_was_full_takes_puts_when_all_is_deleted),
         cmocka_unit_test(a_store_that_is_emptied_on_a_disk_that_others_fill_takes_puts),
         cmocka_unit_test(deletes_reach_a_data_file_with_holes_on_a_disk_that_others_fill),
+        cmocka_unit_test(an_idle_store_returns_space_that_a_busy_one_would_keep),
         cmocka_unit_test(a_log_that_has_grown_gives_its_room_to_puts),
         cmocka_unit_test(deletes_go_on_for_more_than_a_log_if_the_disk_was_full_early),
         cmocka_unit_test(a_full_map_refuses_puts_and_a_wipe_makes_room),
