@@ -228,11 +228,12 @@ def run_pause(options: argparse.Namespace, nodes: Nodes) -> None:
         results = [pause_after(options, nodes, fault) for _ in range(options.faults)]
         pauses_s = [result["max_us"] / 1e6 for result in results]
         n_failed = sum(result["errors"] for result in results)
+        codes = ", ".join(sorted({code for result in results for code in result["error_codes"]}))
         # A write that has failed is not among the slowest, so it may hide a longer pause.
         met = max(pauses_s) <= PAUSE_GOAL_S and n_failed == 0
         print(f"{fault.name + ' of a leader':24} {statistics.median(pauses_s):5.2f} s, at most "
-              f"{max(pauses_s):.2f} s, {n_failed} writes failed; goal {PAUSE_GOAL_S} s: "
-              f"{'met' if met else 'NOT met'}")
+              f"{max(pauses_s):.2f} s, {n_failed} writes failed{codes and f' ({codes})'}; "
+              f"goal {PAUSE_GOAL_S} s: {'met' if met else 'NOT met'}")
 
 
 def held_after_kill(options: argparse.Namespace, nodes: Nodes, n_accounts: int) -> float:
