@@ -102,10 +102,20 @@ static bool is_about_query(int code)
            code == -QUOIT_ERR_UNSUPPORTED;
 }
 
+/* A query that needs an archived period is refused, unless the fault is the archive's. */
+static int report_archived(const struct run *run, const char *text)
+{
+    if (archive_reader_has_failed(run->archive))
+        return report_exit(CLI_PARTIAL, "query: INCOMPLETE: %s.", text);
+    return report_exit(CLI_SAFETY, "query: %s.", text);
+}
+
 static int report_failure(const struct run *run)
 {
     const struct quoit_result *r = &run->result;
 
+    if (r->code == -QUOIT_ERR_ARCHIVED && run->archive)
+        return report_archived(run, r->text);
     if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET || r->code == -QUOIT_ERR_NOT_STRONG ||
         (r->code == -QUOIT_ERR_DEADLINE && run->cli->opt.of[OPT_DEADLINE]))
         return report_exit(exit_of_code(r->code), "query: %s.", r->text);
@@ -319,9 +329,7 @@ static int run_select(struct run *run)
     if (r == 0)
         r = look_at_progress(run);
     if (r == 0 && run->printer.n_rows == 0 && (gap = archived_gap(run)))
-        return archive_reader_has_failed(run->archive)
-                   ? report_exit(CLI_PARTIAL, "query: INCOMPLETE: %s.", gap->text)
-                   : report_exit(exit_of_code(gap->code), "query: %s.", gap->text);
+        return report_archived(run, gap->text);
     if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
         return report_failure(run);
     if (r == 0 && e->code < 0 && run->progress.uses_sqlite)
