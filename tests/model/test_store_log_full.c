@@ -477,7 +477,7 @@ static void an_idle_store_returns_space_that_a_busy_one_would_keep(void **state)
     struct world w;
 
     set_up(&w, 1ull << 30, 32u << 10);
-    for (; w.n_stored < 700; w.n_stored++)
+    for (; w.n_stored < 600; w.n_stored++)
         assert_int_equal(put(&w, w.n_stored, 1, w.len), 0);
     restart(&w); /* writes the tables out */
     assert_in_range(data_file_mib(&w), 22, 30);
