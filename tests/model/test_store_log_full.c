@@ -474,6 +474,7 @@ static uint64_t data_file_mib(const struct world *w)
 static void an_idle_store_returns_space_that_a_busy_one_would_keep(void **state)
 {
     time_t until = time(NULL) + WAIT_S;
+    uint64_t rest_mib; /* all but the values; tombstones and zone summaries stay */
     struct world w;
 
     set_up(&w, 1ull << 30, 32u << 10);
@@ -481,12 +482,13 @@ static void an_idle_store_returns_space_that_a_busy_one_would_keep(void **state)
         assert_int_equal(put(&w, w.n_stored, 1, w.len), 0);
     restart(&w); /* writes the tables out */
     assert_in_range(data_file_mib(&w), 22, 30);
+    rest_mib = data_file_mib(&w) - (w.n_stored * w.len >> 20);
     while (w.n_deleted < w.n_stored)
         delete_one(&w);
     restart(&w);
-    while (data_file_mib(&w) > 4 && time(NULL) < until)
+    while (data_file_mib(&w) > rest_mib && time(NULL) < until)
         sched_yield();
-    assert_in_range(data_file_mib(&w), 0, 4);
+    assert_in_range(data_file_mib(&w), 0, rest_mib);
     assert_all_there(&w);
     tear_down(&w);
 }
