@@ -290,14 +290,15 @@ static void give_up(struct world *w, struct task *t)
 static void retry(struct world *w, struct task *t)
 {
     bool is_wanted = t->must_succeed || w->clients[SIM_CLIENT_STRONG].active;
+    bool stays = t->next_mark || (t->txn && t->txn->home_advice); /* as the library does */
 
     if (!t->attempt.id || t->n_attempts >= ATTEMPTS_MAX || !is_wanted) {
         give_up(w, t);
         return;
     }
-    if (!t->next_mark)
+    if (!stays)
         t->node = (uint32_t)sim_below(w, w->n_nodes);
-    sim_push(w, w->now_us + (t->next_mark ? 0 : sim_delay(w, 300 * MS)),
+    sim_push(w, w->now_us + (stays ? 0 : sim_delay(w, 300 * MS)),
              (struct item){.type = ITEM_ATTEMPT, .a = t->what.name});
 }
 
