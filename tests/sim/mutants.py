@@ -19,7 +19,7 @@ COPY_MUTANTS with --copies. Those of COMMAND_MUTANTS name their command and thei
 Those of UNIT_MUTANTS must be caught by a unit test, and those of STORY_MUTANTS by
 the test that they name. Those of membership (GOSSIP_MUTANTS) by `gossip --check`; those of the
 register (REGISTER_MUTANTS) within REGISTER_SEEDS runs of registers; those of jobs (JOB_MUTANTS)
-within JOB_SEEDS runs of jobs.
+within JOB_SEEDS runs of jobs. A seed counts only if it passes without the mutant.
 """
 
 import concurrent.futures
@@ -206,6 +206,26 @@ def programs_of(program):
     return ["sim/sim" if program in SIM_MODES else f"sim/{program.split()[0]}"]
 
 
+def failure_of(run):
+    for line in run.stdout.strip().splitlines():
+        if " FAILED " in line or line.startswith("FAILED"):
+            return line
+    if run.returncode < 0 or "Assertion" in run.stdout:
+        return f"it crashes (signal {-run.returncode})"
+    return None
+
+
+def fails_unchanged(build, program, arguments, output):
+    """The control run: the seed at which the mutant failed, or all if its output names none. No
+    other test runs most of these seeds."""
+    seeds = re.findall(r"^seed (\d+)(?: FAILED |$)", output, re.M)
+    if seeds:
+        arguments = [*arguments[:-1], f"{seeds[-1]}..{seeds[-1]}"]
+    return failure_of(subprocess.run([os.path.join(build, "tests", program), *arguments],
+                                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                                     check=False))
+
+
 def try_mutant(source, build, program, folder, old, new, seed=1):
     """Returns (caught, what happened)."""
     arguments = ARGUMENTS.get(program)
@@ -227,13 +247,12 @@ def try_mutant(source, build, program, folder, old, new, seed=1):
                                  stderr=subprocess.STDOUT, text=True, timeout=600, check=False)
         except subprocess.TimeoutExpired:
             return False, "no end within ten minutes"
-    lines = run.stdout.strip().splitlines()
-    for line in lines:
-        if " FAILED " in line or line.startswith("FAILED"):
-            return True, line
-    if run.returncode < 0 or "Assertion" in run.stdout:
-        return True, f"it crashes (signal {-run.returncode})"
-    return False, f"survived {' '.join(arguments)}"
+    failure = failure_of(run)
+    if not failure:
+        return False, f"survived {' '.join(arguments)}"
+    if "--seeds" in arguments and fails_unchanged(build, made[0], arguments, run.stdout):
+        return False, f"the unchanged code fails too: {failure}"
+    return True, failure
 
 
 def every_mutant():

@@ -66,8 +66,6 @@ TXN_MUTANTS = {
          ("is_closed && op->key.bucket == BUCKET_HOMES",
           "reply->error.code || decision.kind == DECISION_NONE"),
          ("false", "reply->error.code"), 51),
-        ("a request waits for a lock at the former lead", CORE,  # found by the simulator
-         "if (route_has_lost_lead(w, op))", "if (false)", 65),
     ],
     "sim --txn": [
         # X1: every key is looked at again after all were taken
@@ -78,8 +76,6 @@ TXN_MUTANTS = {
         ("a key is looked at again before all were taken", TXN, ROUNDS, EARLY_LOOK, 2),
         ("round 2 does not compare versions", TXN,
          SAME_STATE, "return shown->existed == sight->existed;", 2),
-        ("round 2 takes an absent key for unchanged", TXN,
-         SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE, 411),
         ("round 2 ignores the intent of another transaction", TXN,
          UNCHANGED, "    if (!sight->was_taken && !version_is_none(shown->intent))\n"
          "        return true;\n" + UNCHANGED, 2),
@@ -155,6 +151,8 @@ TXN_MUTANTS = {
 # These need a drop, a split, an old ring, a wrong clock or a long fault at one instant.
 TXN_STORY_MUTANTS = {
     "unit/test_txn_conflicts": [
+        ("round 2 takes an absent key for unchanged", TXN,
+         SAME_STATE, "if (!shown->existed && !sight->existed)\n return true;\n" + SAME_STATE),
         ("round 2 judges an absent key by the closed floor of a born slot", CORE,
          "hlc = max_u64(hlc, floor_of(w, op->partition)->opened.hlc);", ""),
         ("round 2 does not compare areas", CORE,  # an absent key's origin tells the area, too
@@ -188,6 +186,8 @@ TXN_STORY_MUTANTS = {
          "        sight->intent = shown->intent;", "        return;"),
     ],
     "unit/test_txn_homes": [
+        ("a request waits for a lock at the former lead", CORE,  # found by the simulator
+         "if (route_has_lost_lead(w, op))", "if (false)"),
         ("a replica stores an intent whose home it lacks", CORE,
          "if (intent_lacks_home(state, w->ring))", "if (false)"),
         ("repair copies an intent whose home the node lacks", CORE,

@@ -403,8 +403,10 @@ static void a_slot_that_goes_down_between_questions_ends_the_round(void **state)
     round_start(&r);
     r.on_question = differ_at_once;
     round_launch(&r);
-    while (r.c->workers[0]->purge->rounds[0].stage != PURGE_WAITING)
+    for (uint32_t ms = 0; r.c->workers[0]->purge->rounds[0].stage != PURGE_WAITING; ms++) {
+        assert_true(ms < LIMIT_DEADLINE_MAX_MS);
         cluster_pass(r.c, 1);
+    }
     assert_int_equal(round_n_abandoned(&r), 0);
     cluster_tell_links(r.c, round_node(&r, 2), false);
     cluster_pass(r.c, PURGE_AGAIN_MS + CLUSTER_TICK_MS);

@@ -1,5 +1,5 @@
 /* test_txn_homes: transactions that are decided in a home (rules D1 to D4). The keys o and p get
- * the lead `eu`, which is the tag of A and B. */
+ * the lead `eu`, which is the tag of A and B. C has the tag `us`. */
 #include "proto/level.h"
 #include "server/core/placement/txn_home_edit.h"
 #include "server/core/ring/txn_homes.h"
@@ -18,6 +18,7 @@ static void set_lead(struct txn_scene *s, const char *lead)
     arena_init(&arena, WIRE_ARENA_BUDGET_RING);
     next.members = memcpy(members, next.members, sizeof(members));
     members[A].tags = members[B].tags = slice_str("eu");
+    members[C].tags = slice_str("us");
     next.level = LEVEL_REGIONS;
     next.epoch++;
     assert_int_equal(partitions_pin(&e, (struct cut){.bucket = s->own},
@@ -132,6 +133,22 @@ static void a_leader_that_lacks_the_home_keeps_the_intent(void **state)
     assert_int_not_equal(strong_ask(s->strong, A, get).error, 0);
     txn_publish(s);
     assert_string_equal(txn_read(s, A, "o p"), "1 2");
+}
+
+/* Heartbeats go to the new leader, so the former one would take both coordinators for dead. */
+static void a_request_that_waits_for_a_lock_follows_the_lead(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_publish(s);
+    txn_stop_at(s, UPDATE_COMMIT, NULL, "add o 1");
+    txn_begin(s, 1, C, "add o 1");
+    assert_string_equal(s->clients[1].text, "");
+    set_lead(s, "us");
+    txn_publish(s);
+    cluster_pass(s->c, 2ull * TXN_FREE_MS);
+    assert_string_equal(txn_go_on(s), "done 1");
+    assert_string_equal(txn_await(s, 1), "done 2");
 }
 
 /* A and B get an intent on o. C has the old value, and its ring lacks the home. */
@@ -271,6 +288,8 @@ int main(void)
             a_node_that_lacks_the_home_neither_answers_nor_stores_its_intents, setup,
             txn_scene_teardown),
         cmocka_unit_test_setup_teardown(a_leader_that_lacks_the_home_keeps_the_intent, setup,
+                                        txn_scene_teardown),
+        cmocka_unit_test_setup_teardown(a_request_that_waits_for_a_lock_follows_the_lead, setup,
                                         txn_scene_teardown),
         cmocka_unit_test_setup_teardown(a_commit_that_was_lost_with_its_home_is_not_run_again,
                                         setup, txn_scene_teardown),
