@@ -42,6 +42,8 @@ openssl_dep = dependency('openssl', version: '>= 3.0')
 sqlite_dep = [dependency('sqlite3', version: '>= 3.40').partial_dependency(compile_args: true),
   dependency('dl')]
 
+tsan_sources = get_option('b_sanitize') == 'thread' ? files('tests/e2e/common/tsan_close.c') : []
+
 subdir('proto')
 if for_wheel
   subdir('client')

@@ -101,8 +101,7 @@ import('pkgconfig').generate(
     '-ldl', '-lrt'])
 
 subdir('command')
-quoit_exe = executable('quoit', quoit_sources,
-  get_option('b_sanitize') == 'thread' ? files('../tests/e2e/common/tsan_close.c') : [],
+quoit_exe = executable('quoit', quoit_sources, tsan_sources,
   dependencies: [cert_dep, users_dep, top_dep, shell_dep, many_dep, import_dep, backup_dep,
     simulate_dep, xxhash_dep, gateway_dep,
     client_dep, threads_dep],

@@ -17,8 +17,7 @@ SANITIZER_ENV = {
     "ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1",
     "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
     # A process that a failing disk ends does not join its threads first.
-    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:report_thread_leaks=0:"
-                    f"suppressions={ROOT}/tests/tsan.supp",
+    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:report_thread_leaks=0",
 }
 # -O1 is the sanitizers' own advice. Their reports need line numbers, and no more than that.
 SANITIZER_OPTIONS = ("-Doptimization=1", "-Ddebug=false")

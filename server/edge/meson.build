@@ -72,6 +72,6 @@ edge_lib = static_library('edge', [
   dependencies: [core_dep, storage_dep, uv_dep, yaml_dep, json_dep, microhttpd_dep,
     zstd_dep, tls_dep, threads_dep],
   include_directories: root_inc)
-edge_dep = declare_dependency(link_with: edge_lib,
+edge_dep = declare_dependency(link_with: edge_lib, sources: tsan_sources,
   dependencies: [core_dep, storage_dep, uv_dep, yaml_dep, json_dep, microhttpd_dep,
     zstd_dep, tls_dep, threads_dep])
