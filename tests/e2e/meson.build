@@ -236,7 +236,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
   # Under TSan these need two cores to meet their deadlines.
   e2e_alone = get_option('b_sanitize') != 'thread' ? [] : [
-    'indexes 2', 'mirror 1', 'gateway_streams_long 1']
+    'indexes 2', 'mirror 1', 'gateway_streams_long 1', 'backup_follow 1']
   e2e_test = {'protocol': 'tap', 'timeout': 1200, 'priority': 2}
   e2e_folders = ['cluster', 'command', 'data', 'library', 'pages', 'promise', 'python', 'redis',
     'security', 'gateway']
