@@ -218,7 +218,7 @@ def failure_of(run):
 def fails_unchanged(build, program, arguments, output):
     """The control run: the seed at which the mutant failed, or all if its output names none. No
     other test runs most of these seeds."""
-    seeds = re.findall(r"^seed (\d+)(?: FAILED |$)", output, re.M)
+    seeds = re.findall(r"^seed (\d+)(?![\d:])", output, re.M)
     if seeds:
         arguments = [*arguments[:-1], f"{seeds[-1]}..{seeds[-1]}"]
     return failure_of(subprocess.run([os.path.join(build, "tests", program), *arguments],
