@@ -1,4 +1,4 @@
-/* tsan_close: shows TSan the descriptors that libuv closes. Linked into node and command.
+/* tsan_close: shows TSan the descriptors that libuv closes. Only the TSan build links it.
  *
  * libuv closes by syscall(), which TSan does not intercept. The next descriptor with that number
  * would look shared with the thread that had the last one.
