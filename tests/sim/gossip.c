@@ -729,7 +729,6 @@ static int check_large(uint32_t n, uint64_t seed)
 static int check(uint64_t seed)
 {
     static const uint32_t sizes[] = {3, 30, 100};
-    int status = 0;
 
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         struct line l;
@@ -743,10 +742,10 @@ static int check(uint64_t seed)
             l.false_slow > 0) {
             printf("FAILED: a goal is missed at %u nodes, seed %llu\n", sizes[i],
                    (unsigned long long)seed);
-            status = 1;
+            return 1;
         }
     }
-    return status;
+    return 0;
 }
 
 int main(int argc, char **argv)
