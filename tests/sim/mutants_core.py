@@ -233,8 +233,13 @@ UNIT_TESTS = ["test_coordinator", "test_replica", "test_core_values", "test_purg
 # Slots that change hands: caught with --moves.
 MOVE_MUTANTS = [
     ("takes over without a last comparison", "server/core",
+     "case FILL_STAGE_FINAL:\n        if (may_compare(w, f, &s))",
+     "case FILL_STAGE_FINAL:\n        if (f->stage == FILL_STAGE_FINAL)\n"
+     "            fill_enter(w, f, f->floors_changed ? FILL_STAGE_TAKE : FILL_STAGE_READY);\n"
+     "        else if (may_compare(w, f, &s))"),
+    ("takes over after a last comparison that left records out", "server/core",
      "        fill_enter(w, f, FILL_STAGE_FINAL);",
-     "        fill_enter(w, f, FILL_STAGE_READY);"),
+     "memset(f->n_whole, FILL_WHOLE, sizeof f->n_whole);\nfill_enter(w, f, FILL_STAGE_FINAL);"),
     ("a seal is not durable", "server/core",
      "if (!floor_note(w, partition, pending_cookie(w, p), out))\n"
      "        pending_refuse(w, p, ERR_NO_MEMORY, out);", "answer(w, p, out);"),
