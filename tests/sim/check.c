@@ -203,14 +203,6 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
     }
 }
 
-/* A ring forgets the kind of a dropped bucket, so a heal replaces a damaged record of it with an
- * lww tombstone. Its node neither serves nor sends that: a copy on another disk fails the run. */
-static bool is_heal_after_drop(const struct world *w, uint32_t node, const struct store_op *op)
-{
-    return op->heal && op->state.deleted && op->state.kind == STATE_LWW &&
-           ring_has_dropped(w->rings[w->nodes[node].ring], op->key.bucket);
-}
-
 void check_stored(struct world *w, uint32_t node, const struct store_op *op, bool kept)
 {
     uint32_t key = (uint32_t)client_key_index(w, &op->key);
@@ -219,8 +211,6 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
     struct call *c;
 
     if (strong_has(w, key)) {
-        if (is_heal_after_drop(w, node, op))
-            return;
         backups_note_stored(w, key, &op->state);
         txn_note_stored(w, node, key, &op->state);
         note_written(w, key, &op->state, strong_note_stored(w, key, &op->state));
