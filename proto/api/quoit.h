@@ -70,9 +70,9 @@ extern "C" {
 #endif
 
 /* Version of this header; quoit_version_string returns that of the library that is loaded. */
-#define QUOIT_VERSION "0.4.0"
+#define QUOIT_VERSION "0.5.0"
 #define QUOIT_VERSION_MAJOR 0
-#define QUOIT_VERSION_MINOR 4
+#define QUOIT_VERSION_MINOR 5
 #define QUOIT_VERSION_PATCH 0
 /* For #if: 1.2.3 is 10203. Not defined by the header of 0.1.0. */
 #define QUOIT_VERSION_NUMBER                                                                       \
