@@ -7,6 +7,9 @@ if cmocka_dep.found()
   for_tests = {'build_by_default': false, 'include_directories': root_inc}
   as_link = {'output': '@PLAINNAME@.link', 'command': ['ln', '-sf', '@PLAINNAME@', '@OUTPUT@']}
   env_exe = find_program('env')
+  # gold links a test of the core in less than half the time of ld.
+  cmocka_dep = declare_dependency(dependencies: cmocka_dep,
+    link_args: cc.get_supported_link_arguments('-fuse-ld=gold'))
   test_targets = []
   subdir('unit')
   foreach d : ['model', 'sim', 'fuzz', 'e2e', 'bench', 'browser']

@@ -339,12 +339,11 @@ unit_env.set('QUOIT_SOURCE', meson.project_source_root())
 memtable_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'MALLOC_PERTURB_': '0'})
 # The cases themselves compute little, and compile in half the time unoptimised. What they test is
 # optimised as it is shipped.
-unit_options = get_option('b_sanitize') == 'none' ? ['optimization=0'] : []
 foreach room, tests : unit_tests
   foreach name, deps : tests
     exe = executable('test_' + name, room / 'test_' + name + '.c',
       dependencies: [deps, cmocka_dep], kwargs: for_tests,
-      override_options: unit_options)
+      override_options: ['optimization=0'])
     link = custom_target(input: exe, kwargs: as_link)
     test_targets += link
     test(name, env_exe, args: link[0], protocol: 'tap', timeout: 400,
