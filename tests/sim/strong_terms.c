@@ -207,6 +207,11 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
         bucket_holds_decisions(op->key.bucket) ||
         (owner != OWNER_COMPARISON && owner != OWNER_HEAL))
         return;
+    if (strong_key_index(w, &op->key) < 0) {
+        if (!op->heal || !op->state.deleted || !ring_has_dropped(ring, op->key.bucket))
+            sim_fail(w, "%s stores a strong record in a last-write-wins bucket", n->name);
+        return;
+    }
     key = (uint32_t)strong_key_index(w, &op->key);
     if (op->token != check_token(w, key) || parts_is_closed(w, key))
         return;

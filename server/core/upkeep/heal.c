@@ -16,7 +16,9 @@
  *
  * If none of those slots has the key, nothing was acknowledged at quorum, or the key is deleted and
  * purged. A tombstone replaces the record, with their closed floor or the lowest possible version.
- * The same holds, and nobody is asked, for a key of a dropped bucket.
+ * The same holds, and nobody is asked, for a key of a dropped bucket. A bucket in the trash may
+ * come back, so it is healed like any other. The tombstone has the kind of its bucket, so it waits
+ * for a ring that has the bucket. For a dropped one see may_be_strong.
  *
  * The same steps fetch a single record when a purge floor refuses a get's write-back (floor.h).
  * They then ask only the slot that the get named: a reply to our own request cannot be a stale
@@ -29,8 +31,10 @@
  */
 #include "server/core/upkeep/heal.h"
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "server/core/record/intent.h"
 #include "server/core/report/usage_cache.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/feed_journal.h"
@@ -531,12 +535,29 @@ static uint64_t last_written(const struct worker *w, uint32_t partition, uint64_
     return f ? max_u64(closed, max_u64(f->opened.hlc, ring_born_hlc(w->ring, partition))) : closed;
 }
 
+/* A slot also stores records of a bucket that is newer than its ring. */
+static bool is_bucket_ahead(const struct ring *ring, uint32_t bucket)
+{
+    return !ring_has_bucket(ring, bucket) && !ring_has_dropped(ring, bucket) &&
+           !bucket_holds_decisions(bucket);
+}
+
+/* A ring forgets the kind of a dropped bucket, and the damaged record cannot be trusted to tell it.
+ * A strong tombstone suits both kinds: it has all the fields of a last-write-wins one, which in
+ * turn lacks a term and an origin. Below LEVEL_STRONG no bucket was strong, and the node may still
+ * be rolled back to a release that cannot read strong records. */
+static bool may_be_strong(const struct ring *ring, uint32_t bucket)
+{
+    return ring_has_dropped(ring, bucket) ? ring_wire(ring)->level >= LEVEL_STRONG
+                                          : ring_bucket_is_strong(ring, bucket);
+}
+
 static struct state tombstone_at(const struct worker *w, const struct heal *h, uint32_t bucket,
                                  uint64_t hlc)
 {
     struct state state = {.kind = STATE_LWW, .deleted = true, .version = {.hlc = hlc}};
 
-    if (ring_bucket_is_strong(w->ring, bucket)) {
+    if (may_be_strong(w->ring, bucket)) {
         state.kind = STATE_STRONG;
         state.version.actor = last_written(w, h->partition, hlc);
         state.origin = state.version;
@@ -567,7 +588,8 @@ static void merge(struct worker *w, struct heal *h, struct effects *out)
     if (!still_holds(w, h) || !floor_takes_healed(w, h->partition) ||
         intent_lacks_home(&h->state, w->ring) ||
         !purge_floor_covers(h->closed, floor_closed(w, h->partition)) ||
-        store_cursor_decode(heal_key_slice(h), &token, &key) < 0) {
+        store_cursor_decode(heal_key_slice(h), &token, &key) < 0 ||
+        (dead && is_bucket_ahead(w->ring, key.bucket))) {
         heal_later(w, h);
         return;
     }

@@ -2,7 +2,9 @@
  * when the bucket is dropped. Also what a slot that is filled takes over of both kinds of
  * removal. */
 #include "proto/level.h"
+#include "server/core/placement/partitions.h"
 #include "server/core/upkeep/floor.h"
+#include "server/core/upkeep/heal.h"
 #include "tests/unit/core/fill_scene.h"
 
 #define AGE_MS 10000u
@@ -205,35 +207,134 @@ static void a_late_record_is_not_sent_and_goes_at_the_next_turn(void **state)
     cluster_free(c);
 }
 
+/* ---- damaged records ----------------------------------------------------------------------- */
+
+static void write_on(uint32_t slot, enum state_kind kind)
+{
+    uint64_t hlc = version_hlc_from_ms(c->wall_ms - OLD_MS);
+    struct state record = {.kind = (uint8_t)kind, .version = {hlc, hlc}, .value = slice_str("a")};
+
+    if (kind == STATE_STRONG)
+        record.origin = record.version;
+    cluster_write_state(c, node_of(slot), key_in(bucket), record);
+}
+
+/* Gives slot 0 a damaged record of "a", and the time to heal it. */
+static void damage(enum state_kind kind)
+{
+    uint8_t bytes[STORE_CURSOR_BYTES_MAX];
+    struct event e = {.type = EVENT_DAMAGED};
+    struct key key = key_in(bucket);
+    uint64_t token = ring_token(c->ring, &key);
+
+    write_on(0, kind);
+    assert_int_equal(store_mem_corrupt(c->stores[node_of(0)], token, &key), 0);
+    e.u.damaged.store_key = slice_of(bytes, store_cursor_encode(token, &key, bytes));
+    cluster_step(c, node_of(0), &e);
+    cluster_pass(c, LIMIT_DEADLINE_MAX_MS + 2000);
+}
+
+static uint64_t n_healed(void)
+{
+    struct worker_stats stats;
+
+    worker_stats(c->workers[node_of(0)], &stats);
+    return stats.n_healed;
+}
+
+static void assert_healed_by_tombstone(enum state_kind kind)
+{
+    struct state healed = cluster_state(c, node_of(0), key_in(bucket));
+
+    assert_int_equal(n_healed(), 1);
+    assert_true(healed.deleted && state_kind_is_sound(&healed));
+    assert_int_equal(healed.kind, kind);
+}
+
 /* The other slots would refuse to tell, and with one replica there are none. */
 static void a_damaged_record_of_a_dropped_bucket_is_healed_without_asking(void **state)
 {
     for (uint32_t replicas = 1; replicas <= 3; replicas += 2) {
-        uint8_t bytes[STORE_CURSOR_BYTES_MAX];
-        struct event e = {.type = EVENT_DAMAGED};
-        struct worker_stats stats;
-        struct key key;
-        uint64_t token;
-
         c = cluster_new(&(struct cluster_options){.replicas = replicas}); /* no turns */
         cluster_set_level(c, LEVEL_BUCKETS);
         bucket = cluster_order_bucket(c, BUCKET_CREATE, "a", 0);
         drop();
         cluster_start(c);
         cluster_pass(c, 100);
-        key = key_in(bucket);
-        token = ring_token(c->ring, &key);
-        cluster_write_record(c, node_of(0), key, OLD_MS, slice_str("a"), false);
-        assert_int_equal(store_mem_corrupt(c->stores[node_of(0)], token, &key), 0);
-        e.u.damaged.store_key = slice_of(bytes, store_cursor_encode(token, &key, bytes));
-        cluster_step(c, node_of(0), &e);
-        cluster_pass(c, LIMIT_DEADLINE_MAX_MS + 2000);
-        worker_stats(c->workers[node_of(0)], &stats);
-        assert_int_equal(stats.n_healed, 1);
-        assert_true(cluster_state(c, node_of(0), key).deleted);
+        damage(STATE_LWW);
+        assert_healed_by_tombstone(STATE_LWW); /* a release of this level reads no other */
         assert_int_equal(c->n_sent[PEER_GET], 0);
         cluster_free(c);
     }
+}
+
+/* The ring does not tell the two kinds apart. The nodes that lack the drop must not get it. */
+static void a_dropped_bucket_that_may_have_been_strong_gets_a_strong_tombstone(void **state)
+{
+    for (int is_strong = 0; is_strong < 2; is_strong++) {
+        c = cluster_new(&(struct cluster_options){.replicas = 3});
+        cluster_set_level(c, LEVEL_STRONG);
+        bucket = is_strong ? cluster_create_strong(c, "a", 0)
+                           : cluster_order_bucket(c, BUCKET_CREATE, "a", 0);
+        cluster_start(c);
+        drop();
+        cluster_publish(c, node_of(0));
+        cluster_pass(c, 100);
+        damage(is_strong ? STATE_STRONG : STATE_LWW);
+        assert_healed_by_tombstone(STATE_STRONG);
+
+        cluster_pass(c, 2 * (uint64_t)CLUSTER_COMPARE_MS);
+        for (uint32_t slot = 1; slot < 3; slot++)
+            assert_int_equal(cluster_state(c, node_of(slot), key_in(bucket)).kind, STATE_NONE);
+        cluster_restart(c, node_of(0)); /* purges */
+        cluster_pass(c, 100);
+        assert_int_equal(cluster_state(c, node_of(0), key_in(bucket)).kind, STATE_NONE);
+        cluster_free(c);
+    }
+}
+
+static void a_tombstone_waits_for_the_ring_that_has_its_bucket(void **state)
+{
+    c = cluster_new(&(struct cluster_options){.replicas = 3});
+    cluster_set_level(c, LEVEL_STRONG);
+    cluster_start(c);
+    bucket = cluster_create_strong(c, "a", 0);
+    cluster_publish(c, node_of(1));
+    cluster_publish(c, node_of(2));
+    damage(STATE_STRONG);
+    assert_true(c->n_sent[PEER_GET_REPLY] >= 2);
+    assert_int_equal(n_healed(), 0);
+    cluster_publish(c, node_of(0));
+    cluster_pass(c, HEAL_AGAIN_MAX_MS);
+    assert_healed_by_tombstone(STATE_STRONG);
+    cluster_free(c);
+}
+
+/* An undrop must bring the value back. */
+static void a_damaged_record_in_the_trash_gets_its_value_back(void **state)
+{
+    struct wire_ring next;
+    struct arena arena;
+
+    c = cluster_new(&(struct cluster_options){.replicas = 3});
+    bucket = cluster_create_strong(c, "a", 0);
+    cluster_set_level(c, LEVEL_TRASH);
+    next = *ring_wire(c->ring);
+    next.epoch++;
+    next.trash_ms = LIMIT_TRASH_MS;
+    arena_init(&arena, SIZE_MAX);
+    assert_int_equal(
+        trash_edit_drop_bucket(&(struct partitions_edit){.ring = &next, .arena = &arena}, bucket),
+        0);
+    cluster_set_ring(c, &next);
+    arena_deinit(&arena);
+    cluster_start(c);
+    write_on(1, STATE_STRONG);
+    write_on(2, STATE_STRONG);
+    damage(STATE_STRONG);
+    assert_int_equal(n_healed(), 1);
+    assert_true(slice_equal(cluster_state(c, node_of(0), key_in(bucket)).value, slice_str("a")));
+    cluster_free(c);
 }
 
 /* ---- fills --------------------------------------------------------------------------------- */
@@ -321,6 +422,9 @@ int main(void)
         cmocka_unit_test(each_slot_removes_the_records_whoever_is_away),
         cmocka_unit_test(a_late_record_is_not_sent_and_goes_at_the_next_turn),
         cmocka_unit_test(a_damaged_record_of_a_dropped_bucket_is_healed_without_asking),
+        cmocka_unit_test(a_dropped_bucket_that_may_have_been_strong_gets_a_strong_tombstone),
+        cmocka_unit_test(a_tombstone_waits_for_the_ring_that_has_its_bucket),
+        cmocka_unit_test(a_damaged_record_in_the_trash_gets_its_value_back),
         cmocka_unit_test(a_move_ends_although_a_bucket_is_dropped_under_it),
         cmocka_unit_test(a_fill_takes_hollow_records_and_both_moments_over),
     };
