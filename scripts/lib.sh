@@ -38,12 +38,15 @@ require_writable() {
 
 # configure DIR [MESON OPTION...]: makes the build directory, anew if options, place or the packages
 # that decide what is built have changed (objects stay). One made by hand is only looked at again.
+# Without options any will do, so that scripts/test does not undo the -Werror of scripts/check.
 configure() {
-    local dir=$ROOT/$1 mark=$ROOT/$1/.configured wanted how=()
+    local dir=$ROOT/$1 mark=$ROOT/$1/.configured wanted had how=()
     shift
-    wanted="$ROOT ${CC:-cc} $* $(pkg-config --modversion cmocka 2>/dev/null || true)"
+    wanted="$ROOT ${CC:-cc} $(pkg-config --modversion cmocka 2>/dev/null || true): $*"
     if [[ -f $mark ]]; then
-        [[ -f $dir/build.ninja && $(<"$mark") == "$wanted" ]] && return 0
+        had=$(<"$mark")
+        (($# > 0)) || had=${had:0:${#wanted}}
+        [[ -f $dir/build.ninja && $had == "$wanted" ]] && return 0
         rm -rf "$dir/meson-private" "$dir/build.ninja"
     elif [[ -f $dir/build.ninja ]]; then
         how=(--reconfigure)

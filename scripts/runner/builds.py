@@ -3,6 +3,7 @@ environments, suites and time limits are read from its introspection files."""
 
 import functools
 import json
+import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -19,10 +20,9 @@ SANITIZER_ENV = {
     # A process that a failing disk ends does not join its threads first.
     "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:report_thread_leaks=0",
 }
-# -O1 is the sanitizers' own advice. Their reports need line numbers, and no more than that.
+# The sanitizers' reports need line numbers (-g1), and no more than that.
 SANITIZER_OPTIONS = ("-Doptimization=1", "-Ddebug=false")
 ADDRESS = "-Db_sanitize=address,undefined"
-WERROR = ("-Dwerror=true", "-Doptimization=2", "-Ddebug=false")
 # Of a test that has not run yet, by its meson priority: a higher one begins earlier.
 EXPECTED_S_PER_PRIORITY = 10
 
@@ -35,6 +35,16 @@ class Test:
 
     def is_in(self, *suites: str) -> bool:
         return not self.suites.isdisjoint(suites)
+
+    @property
+    def is_timed(self) -> bool:
+        """It asserts a time or a rate, and so runs alone."""
+        return not self.fields["is_parallel"]
+
+    @property
+    def runs_our_code(self) -> bool:
+        """The others check the tree or a script, with the same result in every build."""
+        return bool(self.fields["depends"])
 
 
 @dataclass(frozen=True, eq=False)
@@ -58,7 +68,8 @@ class Build:
         """Quiet, so that the end of its output has the errors."""
         command = ["ninja", "--quiet", "-C", self.name, "-j", str(CORES), "-k", "0",
                    *sorted(set(targets))]
-        return Task(self.name, command, alone=True, limit_s=BUILD_S_MAX, highlight="^$")
+        return Task(self.name, command, alone=True, limit_s=BUILD_S_MAX, highlight="^$",
+                    group=f"ninja -C {self.name}")
 
     @functools.cache
     def introspect(self, what: str) -> Any:
@@ -68,6 +79,14 @@ class Build:
     def outputs(self) -> dict[str, Path]:
         """By the id of a target."""
         return {target["id"]: Path(target["filename"][0]) for target in self.introspect("targets")}
+
+    @functools.cached_property
+    def sources(self) -> dict[Path, list[Path]]:
+        """By the output of a target."""
+        return {Path(target["filename"][0]): [Path(name).resolve() for sources in
+                                              target["target_sources"]
+                                              for name in sources.get("sources", [])]
+                for target in self.introspect("targets")}
 
     def tests(self, is_wanted: Callable[[Test], bool]) -> list[Task]:
         """Never empty: a suite that runs nothing must not look green."""
@@ -87,7 +106,7 @@ class Build:
             env={**self.test_env, **fields["env"]},
             inputs=lambda: self.inputs(test, programs), needs=[self.name],
             targets=["all"] * is_script + [str(p.relative_to(self.path)) for p in programs],
-            alone=not fields["is_parallel"], is_unit=test.is_in("unit"),
+            alone=test.is_timed, is_unit=test.is_in("unit"),
             is_tap=fields["protocol"] == "tap", limit_s=fields["timeout"],
             expected_s=EXPECTED_S_PER_PRIORITY * fields["priority"])
 
@@ -109,21 +128,19 @@ class Build:
                 if not name.endswith((".c", ".h"))]
 
 
-# scripts/test does without MALLOC_PERTURB_, which costs a quarter of the time.
-QUICK = Build("build")
-PLAIN = Build("build", test_env={"MALLOC_PERTURB_": "85"})
-GCC = Build("build-gcc", WERROR, "gcc")
-CLANG = Build("build-clang", WERROR, "clang")
-ASAN = Build("build-asan", [ADDRESS, *SANITIZER_OPTIONS, "-Dc_args=-g1"], "gcc", SANITIZER_ENV)
+WERROR = ["-Dwerror=true"]
+# scripts/test does without MALLOC_PERTURB_, which costs a quarter of the time. It has to pass with
+# a compiler that knows new warnings, so these are errors only where scripts/check follows it.
+QUICK = Build("build", WERROR if os.environ.get("CI") else [])
+PLAIN = Build("build", WERROR, test_env={"MALLOC_PERTURB_": "85"})
+# -Og compiles in four fifths of the time of -O1.
+ASAN = Build("build-asan", [ADDRESS, "-Doptimization=g", "-Ddebug=false", "-Dc_args=-g1"], "gcc",
+             SANITIZER_ENV)
 # The longer tests do less. That is enough for TSan: more rounds bring no other threads together.
 SHORT_ENV = {**SANITIZER_ENV, "QUOIT_TEST_QUICK": "1"}
 ASAN_SHORT = replace(ASAN, test_env=SHORT_ENV)
 TSAN = Build("build-tsan", ["-Db_sanitize=thread", *SANITIZER_OPTIONS, "-Dc_args=-g1"], "gcc",
              SHORT_ENV)
-# At -O0 no allocation is optimised away before it is analysed. To gcc 12 a pointer to a member
-# looks leaked, so leaks are left to clang-tidy and LeakSanitizer.
-ANALYZER = Build("build-analyzer", ["-Dwerror=true", "-Doptimization=0",
-                                    "-Dc_args=-fanalyzer -Wno-analyzer-malloc-leak"], "gcc")
 # clang's sanitizers do not link with -z defs, hence b_lundef.
 FUZZ = Build("build-fuzz", [ADDRESS, *SANITIZER_OPTIONS, "-Db_lundef=false",
                             "-Dc_args=-g1 -fsanitize=fuzzer-no-link"], "clang", SANITIZER_ENV)

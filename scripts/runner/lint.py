@@ -4,26 +4,36 @@ import functools
 import re
 import subprocess
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from .builds import PLAIN
+from .history import Scope, added_after
 from .inputs import files, tree
 from .task import PYTHON, ROOT, Task
 
-RELEASE = "d54b8488"  # `lint-new` reads what has changed since this commit
-# The analyzer's search of paths takes nine tenths of clang-tidy's time. In a file that has not
-# changed since it passed the full search at this commit, `lint-new` ends the search of a function
-# after 10,000 steps instead of 225,000. Advance this only to a commit that has passed .ci/run.
-ANALYZED = "cdc501c6"
-SHORT_SEARCH = [f"--extra-arg={word}"
-                for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
+LINTED_AFTER = "a5862935"  # the lint list: each C file that was added after this commit
 PRODUCT = ("client/", "proto/", "server/", "storage/")
+# The analyzer's search of paths takes nine tenths of clang-tidy's time. `lint-new` gives this many
+# changed files the full search. In the others it ends after 10,000 steps instead of 225,000.
+FULL_SEARCHES_MAX = 40
+FULL_SEARCH, SHORT_SEARCH, NO_SEARCH = "", " (short search)", " (no analyzer)"  # ends of names
+SEARCHES: dict[str, Sequence[str]] = {
+    FULL_SEARCH: [],
+    SHORT_SEARCH: [f"--extra-arg={word}"
+                   for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")],
+    NO_SEARCH: ["--checks=-clang-analyzer-*"],
+}
 # It knows no __VA_OPT__, and its idea of redundant conditions is not ours. Across calls it
 # takes outputs for inputs and misses that arguments are related, so that is left to clang-tidy.
 CPPCHECK = ("cppcheck", "-q", "--std=c11", "--enable=warning,performance,portability",
             "--inline-suppr", "--suppress=missingInclude", "--suppress=missingIncludeSystem",
             "--suppress=nullPointerRedundantCheck", "--suppress=ctunullpointer",
             "--suppress=ctuuninitvar", "--error-exitcode=1", "-I.", "-Ibuild")
+# At -O0 no allocation is optimised away before it is analysed. To gcc 12 a pointer to a member
+# looks leaked, so leaks are left to clang-tidy and LeakSanitizer.
+GCC_ANALYZER = ("-Werror", "-O0", "-g0", "-fanalyzer", "-Wno-analyzer-malloc-leak", "-S",
+                "-o", "/dev/null")
 # Trailing blanks and long lines, in whatever clang-format does not read.
 TEXT = r"""! git grep --untracked -nIE $'[ \t]+$' -- ':!LICENSE' ':!tests/**/kept/**' ':!*.bin' &&
 ! LC_ALL=C.UTF-8 git grep --untracked -nE '^.{101,}' -- '*.c' '*.h' '*.py' '*.proto' '*.js' \
@@ -40,7 +50,7 @@ STYLE = {
 }
 
 
-def style() -> list[Task]:
+def style(_: Scope) -> list[Task]:
     return [Task(name, ["bash", "-o", "pipefail", "-c", line], inputs=tree, is_unit=True)
             for name, line in STYLE.items()]
 
@@ -62,59 +72,99 @@ def compiled() -> dict[Path, set[Path]]:
 
 
 @functools.cache
-def in_build() -> dict[Path, str]:
-    """The C files of the plain build, with the options that they are compiled with."""
-    return {Path(name).resolve(): " ".join(sources["parameters"])
-            for target in PLAIN.introspect("targets") for sources in target["target_sources"]
-            if sources.get("language") == "c" for name in sources["sources"]}
+def in_build() -> dict[Path, Sequence[str]]:
+    """The C files of the plain build, with the options that they are first compiled with."""
+    found: dict[Path, Sequence[str]] = {}
+    for target in PLAIN.introspect("targets"):
+        for sources in target["target_sources"]:
+            for name in sources["sources"] if sources.get("language") == "c" else []:
+                found.setdefault(Path(name).resolve(), sources["parameters"])
+    return found
 
 
-def with_headers(sources: Iterable[Path]) -> Iterable[Path]:
-    """For a file that has not been compiled, the whole tree."""
-    return [path for source in sources for path in compiled().get(source) or tree()]
+def options_of(source: Path) -> list[str]:
+    """Fuzzers, examples and the like are not in the plain build. They get the options of the
+    daemon, and the public header as it is installed."""
+    options = in_build().get(source) or [*in_build()[ROOT / "server/main.c"], "-Iproto/api"]
+    return [word for word in options if word != "-Werror" and "diagnostics-color" not in word]
 
 
-def changed_since(commit: str) -> list[Path]:
-    """C files, tests too, that have changed by more than their place, includes and comments. For a
-    header, one file that includes it. Without that part of the history: the whole product."""
-    diff = subprocess.run(["git", "diff", "-M", "-z", "--numstat", "-I^ *#include", "-I^ */?[*]",
-                           commit, "--", "*.c", "*.h"], cwd=ROOT, capture_output=True, text=True)
-    if diff.returncode != 0:
-        return files(*PRODUCT, suffixes=(".c",))
-    changed = []
-    # Lines added, lines removed and the path; of a file that has moved, the old path and the new.
-    for n_added, name in re.findall(r"(\d+)\t\d+\t(?:\0[^\0]+\0)?([^\0]+)\0", diff.stdout):
-        if n_added != "0" and name.endswith(".h"):
-            changed += [path for path in files(suffixes=(".c",))
-                        if f'#include "{name}"'.encode() in path.read_bytes()][:1]
-        elif n_added != "0":
-            changed.append(ROOT / name)
-    return changed
+def task(tool: str, source: Path, command: Sequence[str], settings: Sequence[Path] = ()) -> Task:
+    """A file that has not been compiled depends on the whole tree."""
+    return Task(f"{tool} {source.relative_to(ROOT)}", command,
+                inputs=lambda: [*(compiled().get(source) or tree()), *settings],
+                needs=[PLAIN.name], targets=["all", "tests"])
 
 
-def tidy(source: Path, is_full: bool) -> Task:
+def tidy(source: Path, search: str) -> Task:
     """One file per process: in clang 14 the check of va_lists remembers the file before.
     The analyzer mostly searches large hash tables, which huge pages make a tenth faster."""
-    name = str(source.relative_to(ROOT))
-    note, options = ("", []) if is_full else (" (short search)", SHORT_SEARCH)
-    return Task(f"clang-tidy {name}{note}",
-                ["clang-tidy", "-p", "build", "--quiet", *options, name],
-                env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"},
-                inputs=lambda: [*with_headers([source]), *files(suffixes=(".clang-tidy",))],
-                definition=in_build()[source], needs=[PLAIN.name], targets=["all", "tests"])
+    command = ["clang-tidy", "--quiet", *SEARCHES[search], str(source), "--", *options_of(source)]
+    made = task("clang-tidy", source, command, files(suffixes=(".clang-tidy",)))
+    return replace(made, name=made.name + search, env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})
 
 
-def cppcheck(folder: Path, sources: Sequence[Path]) -> Task:
-    own = [source for source in sources if source.parent == folder]
-    return Task(f"cppcheck {folder.relative_to(ROOT)}",
-                [*CPPCHECK, *(str(source.relative_to(ROOT)) for source in own)],
-                inputs=lambda: with_headers(own), needs=[PLAIN.name], targets=["all"])
+def cppcheck(source: Path) -> Task:
+    return task("cppcheck", source, [*CPPCHECK, str(source.relative_to(ROOT))])
 
 
-def lint(only_new: bool) -> list[Task]:
-    product = files(*PRODUCT, suffixes=(".c",))
-    sources = {*changed_since(RELEASE), *([] if only_new else product)}
-    in_full = set(changed_since(ANALYZED)) if only_new else sources
-    folders = {source.parent for source in sources.intersection(product)}
-    return ([cppcheck(folder, product) for folder in sorted(folders)]
-            + [tidy(path, path in in_full) for path in sorted(sources) if path in in_build()])
+@functools.cache
+def includers() -> dict[Path, list[Path]]:
+    """For each header, the files that name it."""
+    found: dict[Path, list[Path]] = {}
+    for path in files(suffixes=(".c", ".h")):
+        for name in re.findall(r'^#include "(.+)"', path.read_text(errors="replace"), re.M):
+            for header in {ROOT / name, path.parent / name, ROOT / "proto/api" / name}:
+                found.setdefault(header, []).append(path)
+    return found
+
+
+def reader_of(header: Path, sources: set[Path]) -> Path | None:
+    """The one of these files that stands for the header: its own, or else the nearest includer."""
+    todo = [header.with_suffix(".c"), header]
+    for path in todo:
+        if path in sources:
+            return path
+        todo += [found for found in includers().get(path, []) if found not in todo]
+    return None
+
+
+def changed(sources: Iterable[Path], scope: Scope) -> list[Path]:
+    """The product first. A changed header adds one file that includes it, and not all of them."""
+    listed = set(sources)
+    headers = [path for path in files(suffixes=(".h",)) if scope.has_changed([path])]
+    found = {*(path for path in listed if scope.has_changed([path])),
+             *(reader_of(header, listed) for header in headers)}
+    product = set(files(*PRODUCT))
+    return sorted(listed.intersection(found), key=lambda path: (path not in product, path))
+
+
+def lint_list() -> list[Path]:
+    return [path for path in files(suffixes=(".c",)) if path in added_after(LINTED_AFTER)]
+
+
+def lint(scope: Scope, n_full_max: int | None = None) -> list[Task]:
+    """Every file of the list gets clang-tidy; a changed one also its analyzer, and cppcheck."""
+    has_new_rules = scope.has_changed(files(suffixes=(".clang-tidy",)))
+    sources = changed(lint_list(), Scope() if has_new_rules else scope)
+    searches = {**dict.fromkeys(lint_list(), NO_SEARCH), **dict.fromkeys(sources, SHORT_SEARCH),
+                **dict.fromkeys(sources[:n_full_max], FULL_SEARCH)}
+    return [*map(cppcheck, changed(lint_list(), scope)),
+            *(tidy(source, search) for source, search in searches.items())]
+
+
+def lint_older(_: Scope) -> list[Task]:
+    sources = sorted(set(files(*PRODUCT, suffixes=(".c",))).difference(lint_list()))
+    return [*map(cppcheck, sources), *(tidy(source, FULL_SEARCH) for source in sources)]
+
+
+def clang(_: Scope) -> list[Task]:
+    """gcc's warnings are errors in the plain build."""
+    return [task("clang", path, ["clang", *options_of(path), "-Werror", "-fsyntax-only", str(path)])
+            for path in files(suffixes=(".c",)) if path in in_build()]
+
+
+def analysis(scope: Scope) -> list[Task]:
+    sources = [path for path in files(*PRODUCT, suffixes=(".c",)) if path in in_build()]
+    return [task("gcc -fanalyzer", path, ["gcc", *options_of(path), *GCC_ANALYZER, str(path)])
+            for path in changed(sources, scope)]

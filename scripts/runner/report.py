@@ -6,7 +6,8 @@ import shutil
 import sys
 import textwrap
 import time
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
 
 from .results import Result, Results
 from .task import CORES, TASK_S_MAX, Task
@@ -30,7 +31,15 @@ class Report:
         self.reused: dict[Task, Result] = {}
         self.failed: list[Task] = []
         self.was_interrupted = False
-        self.began_at = self.shown_at = time.monotonic()
+        self.began_at = self.shown_at = self.shared_at = time.monotonic()
+        self.wall_s: dict[str, float] = defaultdict(float)  # by group
+
+    def share_time(self, running: Collection[Task]) -> None:
+        """Tasks that run side by side share the wall time, so that the groups add up to the run."""
+        now = time.monotonic()
+        for task in running:
+            self.wall_s[task.group] += (now - self.shared_at) / len(running)
+        self.shared_at = now
 
     def add_reused(self, task: Task, result: Result) -> None:
         self.reused[task] = result
@@ -63,6 +72,13 @@ class Report:
         print(CLEAR_LINE + line[:shutil.get_terminal_size((140, 0)).columns - 1],
               end="" if CLEAR_LINE else "\n", flush=True)
 
+    def show_groups(self) -> None:
+        say(f"  {'group':<22}{'tasks':>7}{'CPU s':>8}{'wall s':>8}")
+        for group in sorted(self.wall_s, key=lambda name: -self.wall_s[name]):
+            own = [result for task, result in self.ran.items() if task.group == group]
+            say(f"  {group:<22}{len(own):>7,}{sum(r.cpu_s for r in own):>8,.0f}"
+                f"{self.wall_s[group]:>8,.0f}")
+
     def show_times(self) -> None:
         ran = sorted(self.ran.items(), key=lambda item: -item[1].wall_s)
         if ran:
@@ -71,6 +87,8 @@ class Report:
         for task, result in ran:
             if task.inputs and result.wall_s > TASK_S_MAX:
                 say(f"  SLOW   {task.name} took more than {TASK_S_MAX} s: split it")
+        if any(self.wall_s):
+            self.show_groups()
         say(f"{time.monotonic() - self.began_at:.0f} s, with "
             f"{sum(r.cpu_s for _, r in ran):.0f} s of CPU time on {CORES} cores")
 

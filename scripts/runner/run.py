@@ -66,6 +66,7 @@ class Run:
             while self.start_tasks():
                 time.sleep(POLL_S)
                 self.load.sample()
+                self.report.share_time(self.running)
                 for task, process in list(self.running.items()):
                     if (code := process.poll()) is not None:
                         self.finish(task, code)

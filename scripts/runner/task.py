@@ -27,6 +27,7 @@ class Task:
     needs: Sequence[str] = ()  # names of tasks that have to pass first
     targets: Sequence[str] = ()  # what ninja has to make for it, in the build that it needs
     alone: bool = False  # it asserts a time or a rate, or uses all cores
+    group: str = ""  # whose time it adds to in the summary
     is_unit: bool = False
     is_tap: bool = False
     expected_s: float = 0  # decides the order until a run has been recorded

@@ -1,5 +1,5 @@
 # Real processes, driven by Debian's own Python, which sees python3-protobuf. The suite "nodes"
-# starts the most kinds of threads: .ci/run has its quick tests under the sanitizers, too.
+# starts the most kinds of threads: .ci/run has its quick tests under ASan, too.
 e2e_python = find_program('/usr/bin/python3')
 if is_variable('quoitd') and is_variable('quoit_exe')
   proto_dir = meson.project_source_root() / 'proto'
@@ -234,6 +234,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'large_ring', 'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']
+  # The gate runs these under TSan, beside "nodes", which has a gateway and a mirror.
+  e2e_threads = ['redis_port', 'sorted_runs 1']
   # Under TSan these need two cores to meet their deadlines.
   e2e_alone = get_option('b_sanitize') != 'thread' ? [] : [
     'indexes 2', 'mirror 1', 'gateway_streams_long 1', 'backup_follow 1']
@@ -255,6 +257,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       title = t[0] > 1 ? '@0@ @1@'.format(name, part) : name
       length = name in e2e_long or title in e2e_long ? ['long'] : []
       length += name in e2e_medium or title in e2e_medium ? ['medium'] : []
+      length += title in e2e_threads ? ['threads'] : []
       test(title, e2e_python, args: [command, '@0@/@1@'.format(part, t[0])], suite: suites + length,
         is_parallel: title not in e2e_alone,
         kwargs: e2e_test + (name in e2e_first ? {'priority': 3} : {}))
@@ -272,7 +275,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     test(name + ' short', e2e_python, suite: ['e2e', 'nodes'], kwargs: e2e_test,
       args: ['-B', files('cluster/test_' + name + '.py'), e2e_tests[name][1], case])
   endforeach
-  test('backup_follow short', e2e_python, suite: ['e2e', 'medium'], kwargs: e2e_test,
+  test('backup_follow short', e2e_python, suite: ['e2e', 'medium', 'threads'], kwargs: e2e_test,
     args: ['-B', files('command/test_backup_follow.py'), quoitd, quoit_exe,
       'each_restore_point_has_its_state_and_a_stop_loses_nothing'])
   foreach suite, case : {'nodes': 'a_bucket_is_copied_and_is_then_read_only',
@@ -310,18 +313,20 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     today = [quoitd, quoit_exe, libquoit] + get_variable('python_package', [])
     test('soak', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test, depends: libquoit,
       args: ['-B', files('cluster/test_soak.py'), quoitd, quoit_exe, programs['strong_client']])
-    # release: the number of its parts
-    foreach version, n_parts : {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8}
+    # release: the number of its parts. .ci/run tests only the newest.
+    releases = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8, '0.4.0': 8}
+    foreach version, n_parts : releases
       name = 'promise ' + version
-      test(name + ' build', e2e_python, suite: 'promise', protocol: 'tap', timeout: 1200,
+      suites = version == releases.keys()[-1] ? ['promise', 'newest'] : ['promise']
+      test(name + ' build', e2e_python, suite: suites, protocol: 'tap', timeout: 1200,
         priority: 3, is_parallel: false, args: ['-B', files('promise/releases.py'), roots, version])
       script = ['-B', files('promise/test_promise.py'), roots, version]
       foreach part : range(1, n_parts + 1)
-        test('@0@ @1@'.format(name, part), e2e_python, suite: 'promise', protocol: 'tap',
+        test('@0@ @1@'.format(name, part), e2e_python, suite: suites, protocol: 'tap',
           timeout: 1200, priority: 2, depends: today,
           args: script + '@0@/@1@'.format(part, n_parts))
       endforeach
-      test(name + ' timed', e2e_python, suite: 'promise', protocol: 'tap', timeout: 1200,
+      test(name + ' timed', e2e_python, suite: suites, protocol: 'tap', timeout: 1200,
         is_parallel: false, depends: today, args: script + 'timed')
     endforeach
   endif

@@ -49,7 +49,7 @@ sim_command = [sim_link[0], '--quiet']
 # Name: command, a few seeds, and the ranges of the long tests. Those are left out under a
 # sanitizer. They are long enough for all that has to happen to happen (COVERS_* in main.c).
 sim_runs = {
-  'seeds': [sim_command, '1..12', ['1..600', '1001..1600']],
+  'seeds': [sim_command, '1..12', ['1..400']],
   'expiry seeds': [[sim_command, '--expiry'], '1..5', ['1..100']],
   'scans seeds': [[sim_command, '--scans'], '1..3', ['1..60']],
   'strong seeds': [[sim_command, '--strong'], '1..6', ['1..100']],
@@ -122,8 +122,13 @@ foreach name, run : sim_runs
       suite: seeds == run[1] ? 'sim' : ['sim', 'long'], kwargs: sim_test)
   endforeach
 endforeach
+# Only `scripts/check --all` runs these.
+foreach seeds : sim_plain ? ['401..600', '1001..1600'] : []
+  test('sim seeds ' + seeds, env_exe, args: [sim_command, '--seeds', seeds],
+    suite: ['sim', 'long', 'extra'], kwargs: sim_test)
+endforeach
 test('sim kept seeds', env_exe, args: [sim_command, '--file', files('kept_seeds.txt')],
-  suite: 'sim', kwargs: sim_test)
+  suite: ['sim', 'kept'], kwargs: sim_test)
 foreach seed : sim_plain ? ['3', '4', '5'] : []
   test('sim a week with a dead node ' + seed, env_exe,
     args: [sim_command, '--week', '--seed', seed], suite: ['sim', 'long'], kwargs: sim_test)

@@ -601,7 +601,8 @@ def search(model, switches, gcc_options, pan_options):
 
 def main():
     if sys.argv[1:] == ["--list"]:
-        print("\n".join(json.dumps({"name": r[0], "model": r[1]}) for r in RUNS))
+        print("\n".join(json.dumps(dict(zip(("name", "model", "switches", "holds"), r)))
+                        for r in RUNS))
         return 0
     is_large = "--large" in sys.argv
     names = [n for n in sys.argv[1:] if n != "--large"]

@@ -340,6 +340,8 @@ memtable_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'MALLOC_PERTURB_': '
 # The cases themselves compute little, and compile in half the time unoptimised. What they test is
 # optimised as it is shipped.
 foreach room, tests : unit_tests
+  # What goes to the wire and to the disk is also tested on arm64.
+  suites = room in ['proto', 'storage'] ? ['unit', 'formats'] : ['unit']
   foreach name, deps : tests
     exe = executable('test_' + name, room / 'test_' + name + '.c',
       dependencies: [deps, cmocka_dep], kwargs: for_tests,
@@ -347,7 +349,7 @@ foreach room, tests : unit_tests
     link = custom_target(input: exe, kwargs: as_link)
     test_targets += link
     test(name, env_exe, args: link[0], protocol: 'tap', timeout: 400,
-      suite: name in unit_threads ? ['unit', 'threads'] : ['unit'],
+      suite: suites + (name in unit_threads ? ['threads'] : []),
       env: name == 'memtable' ? memtable_env : unit_env)
   endforeach
 endforeach
@@ -355,6 +357,8 @@ endforeach
 # Of scripts/test itself, in Debian's Python.
 test('runner', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap', timeout: 400,
   args: ['-B', files('test_runner.py'), meson.project_source_root(), meson.project_build_root()])
+test('runner_history', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  timeout: 400, args: ['-B', files('test_runner_history.py'), meson.project_source_root()])
 # The checker of scripts/chaos.
 test('history', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['-B', files('../chaos/test_history.py')])

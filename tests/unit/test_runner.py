@@ -175,6 +175,17 @@ def further_tasks_start_only_while_cores_are_free():
     equal(room(0), CORES * load.TASKS_PER_CORE_MAX, "tasks that all wait")
 
 
+def the_summary_has_the_times_of_each_group():
+    c = Checkout()
+    spin = f"{sys.executable} -c 'import time\nwhile time.process_time() < 1: pass'"
+    c.run([c.task("a", spin, group="spins"), c.task("b", group="idles"),
+           c.task("c", group="idles")])
+    rows = {name: [int(n) for n in figures] for name, *figures in map(
+        str.split, c.output.splitlines()) if name in ("spins", "idles")}
+    equal((rows["spins"][:2], rows["idles"][:2]), ([1, 1], [2, 0]), "tasks and CPU seconds")
+    check(rows["spins"][2] >= 1, f"the wall time in {rows}")
+
+
 def a_run_whose_time_is_over_is_unfinished():
     c = Checkout()
     equal(c.run([c.task("t")], replace(REUSE, start_until=time.monotonic())), (3, []))
@@ -234,6 +245,7 @@ if __name__ == "__main__":
           running_a_failed_task_again_does_not_make_it_pass,
           failed_tasks_come_first_and_then_unit_tests, a_timed_task_runs_alone,
           further_tasks_start_only_while_cores_are_free, a_run_whose_time_is_over_is_unfinished,
+          the_summary_has_the_times_of_each_group,
           a_killed_run_ends_its_processes_and_keeps_its_results,
           a_script_depends_on_its_modules_and_on_the_pages_that_it_names,
           a_plain_build_makes_no_test], sys.argv[3:])
