@@ -12,7 +12,7 @@ int main(int argc, char **argv) /* sql_group_by ENDPOINTS AGE */
     struct quoit_select *select = NULL;
     const struct quoit_value *row;
     struct quoit_config config;
-    struct quoit_result result;
+    struct quoit_result result = {0};
     struct quoit *q;
     int r;
 

@@ -100,7 +100,7 @@ static int record_after(const struct world *w, const struct query *q, int i)
 static struct outcome scan(struct world *w, const struct query *q, struct store_scan what)
 {
     uint8_t bad[STORE_CURSOR_BYTES_MAX];
-    struct wire_record items[N_SORTS];
+    struct wire_record items[N_SORTS] = {0};
     struct store_page page = {.items = items, .cap = q->cap};
     int next = record_after(w, q, q->reverse ? q->end : q->first - 1), r;
     struct store *s = w->rig.s;

@@ -486,8 +486,10 @@ static bool is_skipped(const struct world *w, uint32_t key, struct version v, ui
 static void check_time(struct world *w, const struct reader *r, uint32_t key, uint64_t time)
 {
     struct version v = w->history.floor[key];
-    struct state s = w->rotten[key] ? (struct state){0} : newest_stored(w, key);
+    struct state s = {0};
 
+    if (!w->rotten[key])
+        s = newest_stored(w, key);
     if (!strong_has(w, key) && v.hlc <= time && v.actor != VERSION_ACTOR_STAMPED &&
         !has_at_least(w, r, key, v) && !is_skipped(w, key, v, time))
         sim_fail(w, "the token of reader %u has passed %" PRIx64 ".%" PRIx64 " of key %u", r->index,

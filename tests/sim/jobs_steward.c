@@ -371,7 +371,7 @@ void stewards_check_ring(struct world *w, const struct wire_ring *next)
 
 static void check_bound_at_rest(const struct world *w, const struct wire_ring *ring, size_t i)
 {
-    struct told room;
+    struct told room = {0};
     struct wire_size left, size = weigh(w, ring, i, &room);
 
     if (size.n_bounds > 0)

@@ -41,7 +41,8 @@ static uint32_t span_new(struct world *w, uint32_t key)
     struct linear *l = &w->linear;
 
     l->spans = grow(l->spans, l->n_spans + 1, &l->cap_spans, sizeof(*l->spans));
-    l->spans[++l->n_spans] =
+    l->n_spans++;
+    l->spans[l->n_spans] =
         (struct sighting){.key = key, .number = (uint32_t)l->n_spans, .known_us = SIM_NEVER};
     return (uint32_t)l->n_spans;
 }

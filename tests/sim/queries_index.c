@@ -46,7 +46,7 @@ static const struct bucket_index *index_in(const struct wire_ring *ring,
                                            const struct wire_index_request *order)
 {
     int at = buckets_find(ring, order->bucket);
-    struct bucket b = at < 0 ? (struct bucket){0} : wire_ring_bucket(ring, (size_t)at);
+    struct bucket b = at >= 0 ? wire_ring_bucket(ring, (size_t)at) : (struct bucket){0};
 
     return indexes_named(&b, order->name);
 }

@@ -192,7 +192,7 @@ static void resume_readers(struct world *w, bool has_news)
 {
     uint64_t limit_us = w->now_us + RESUMED_US;
     struct reader *first = w->feed->readers, *end = first + FEED_READERS;
-    uint32_t n_watches[FEED_READERS];
+    uint32_t n_watches[FEED_READERS] = {0};
 
     for (struct reader *r = first; r < end; r++) {
         n_watches[r->index] = r->n_watches;

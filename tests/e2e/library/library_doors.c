@@ -121,7 +121,7 @@ static const struct quoit_user *user_in(struct quoit_access told, const char *na
 {
     for (size_t i = 0; i < told.n_users; i++)
         if (!strcmp(told.users[i].name, name))
-            return &told.users[i];
+            return told.users + i;
     return NULL;
 }
 
@@ -129,7 +129,7 @@ static const struct quoit_role *role_in(struct quoit_access told, const char *na
 {
     for (size_t i = 0; i < told.n_roles; i++)
         if (!strcmp(told.roles[i].name, name))
-            return &told.roles[i];
+            return told.roles + i;
     return NULL;
 }
 

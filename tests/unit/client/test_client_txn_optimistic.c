@@ -116,8 +116,10 @@ static bool answer_txn(const struct wire_request *req, struct wire_response *res
     step = shared->steps[at];
     note_txn(req);
     if (wire_txn_reserves(&req->u.txn)) {
-        res->u.txn = shared->reserves ? (struct wire_txn_result){.outcome = TXN_RESERVED}
-                                      : (struct wire_txn_result){TXN_REFUSED, results, 1};
+        if (shared->reserves)
+            res->u.txn = (struct wire_txn_result){.outcome = TXN_RESERVED};
+        else
+            res->u.txn = (struct wire_txn_result){TXN_REFUSED, results, 1};
         return true;
     }
     shared->n_txns++;

@@ -331,7 +331,7 @@ static uint32_t begin_pinning(void)
     begin(7);
     b = create_three("b", BUCKET_LWW);
     for (uint32_t n = 1, n_tagged = 0; n_tagged < 3; n++)
-        if (!strchr(holders(partition_of(b, "h")), (int)('0' + n))) {
+        if (!strchr(holders(partition_of(b, "h")), (unsigned char)('0' + n))) {
             commit_sound(plan_of(tag(CHANGE_TAG, n)));
             n_tagged++;
         }

@@ -40,7 +40,7 @@ static struct bucket bucket(const char *name)
 {
     int at = wire_ring_find_bucket(ring_wire(rig.ring), slice_str(name));
 
-    return at < 0 ? (struct bucket){0} : wire_ring_bucket(ring_wire(rig.ring), (size_t)at);
+    return at >= 0 ? wire_ring_bucket(ring_wire(rig.ring), (size_t)at) : (struct bucket){0};
 }
 
 /* The node has been deaf. It must not have answered by its old ring. */

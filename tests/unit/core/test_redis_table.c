@@ -226,8 +226,10 @@ static void the_manual_says_what_the_table_says(void **state)
     make_page();
     f = fopen(path, rewrites ? "w" : "r");
     assert_non_null(f);
-    is_same = rewrites ? fputs(page, f) >= 0
-                       : fread(stored, 1, sizeof stored - 1, f) && strcmp(stored, page) == 0;
+    if (rewrites)
+        is_same = fputs(page, f) >= 0;
+    else
+        is_same = fread(stored, 1, sizeof stored - 1, f) && strcmp(stored, page) == 0;
     assert_int_equal(fclose(f), 0);
     if (!is_same)
         fail_msg("%s is stale: QUOIT_SOURCE=. QUOIT_REWRITE=1 build/tests/unit/test_redis_table",

@@ -71,7 +71,7 @@ static void form_with(const char *roles, const char *zones, uint32_t replicas)
     bool has_regions = zones && strchr(zones, '/');
 
     arena_init(&arena, HEALING_ARENA_BUDGET);
-    for (uint32_t i = 0; i < MEMBERS && roles[i]; i++) {
+    for (uint32_t i = 0; i < MEMBERS && i < strlen(roles); i++) {
         snprintf(names[i], sizeof(names[i]), "n%x", i);
         members[i] = (struct wire_member){
             .id = {{(uint8_t)(i + 1)}},

@@ -60,7 +60,7 @@ static void write_keys(struct scene *s, uint32_t node, uint32_t bucket, unsigned
 
     for (unsigned i = first; i < end; i++)
         cluster_write_record(s->c, node, numbered(bucket, i, text), 0,
-                             deletes ? (struct slice){0} : a_value(), deletes);
+                             deletes ? slice_of(NULL, 0) : a_value(), deletes);
 }
 
 /* A pass over all partitions of buckets, as if it were one of n_ranges. Returns the number of

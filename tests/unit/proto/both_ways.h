@@ -16,7 +16,7 @@ static inline bool structs_agree(const void *direct, const void *general, size_t
         struct slice x, y;
         uintptr_t offset;
 
-        if (memcmp(a + at, b + at, sizeof(void *)) == 0)
+        if (memcmp(a + at, b + at, sizeof(uintptr_t)) == 0)
             continue;
         if (len - at < sizeof(x))
             return false;

@@ -156,7 +156,7 @@ static void both_sides_say_why_an_acceptor_is_refused(void **state)
 
 static void old_versions_and_weak_ciphers_are_refused(void **state)
 {
-    struct rig_talk t;
+    struct rig_talk t = {0};
 
     for (int is_acceptor = 0; is_acceptor < 2; is_acceptor++) {
         struct rig_side *old = is_acceptor ? &t.acceptor : &t.dialler;

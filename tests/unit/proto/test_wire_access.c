@@ -236,7 +236,7 @@ static void only_nodes_and_disks_get_the_access_value_of_a_ring(void **state)
     sample_responses(samples);
     for (size_t i = 0; i < SAMPLE_RESPONSES; i++) {
         struct wire_response res = samples[i];
-        struct wire_status_result status;
+        struct wire_status_result status = {0};
 
         if (res.type == RESULT_RING) {
             ring = *res.u.ring;

@@ -240,8 +240,11 @@ static void a_ring_without_definitions_keeps_its_bytes(void **state)
     uint64_t hash = TEST_FNV;
 
     assert_int_equal(send_ring(plain), 0);
-    for (size_t i = 0; i < out.len; i++)
-        hash = test_fnv(hash, &(uint32_t){out.data[i]}, 1);
+    for (size_t i = 0; i < out.len; i++) {
+        uint32_t byte = out.data[i];
+
+        hash = test_fnv(hash, &byte, 1);
+    }
     assert_int_equal(out.len, 1173);
     assert_int_equal(hash, 0x1c7d585325f8d71eu);
     assert_null(ring.definitions);

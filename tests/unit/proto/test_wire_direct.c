@@ -223,7 +223,7 @@ static void compare_mutants(struct slice sample, bool (*agree)(struct slice))
 
     assert(sample.len > 0);
     for (size_t i = 0; i < MUTANTS; i++) {
-        size_t len = i < sample.len ? i + 1 : sample.len;
+        size_t len = 1 + (i < sample.len ? i : sample.len - 1);
         uint8_t *bytes = malloc(len);
 
         assert_non_null(bytes);
