@@ -231,6 +231,181 @@ static void calls_of_0_3(struct quoit *q)
 }
 #endif
 
+#if QUOIT_VERSION_NUMBER >= 400
+static void settings_calls(struct quoit *q)
+{
+    struct quoit_heal_request heal = {
+        .size = sizeof(heal), .order = QUOIT_HEAL_SET_DELAY, .ms = 3600000};
+    struct quoit_heal_settings settings = {.size = sizeof(settings)};
+    struct quoit_compaction compaction = {.size = sizeof(compaction)};
+    int n;
+
+    CHECK(quoit_heal(q, &heal, &settings, NULL, NULL) == 0 && settings.after_ms == heal.ms);
+    heal.order = QUOIT_HEAL_MAINTENANCE;
+    heal.all = true;
+    AWAIT(quoit_heal_async, &heal, &settings);
+    CHECK(settings.maintenance.n == 1 && !strcmp(settings.maintenance.names[0], "n1"));
+    CHECK(quoit_compact(q, 0, &compaction, NULL, NULL) == 0);
+    CHECK(compaction.state == QUOIT_COMPACTION_NONE);
+    AWAIT(quoit_compact_async, settings.epoch, &compaction);
+    CHECK(compaction.state == QUOIT_COMPACTION_RUNNING ||
+          compaction.state == QUOIT_COMPACTION_DONE);
+}
+
+static void trash_calls(struct quoit *q, uint32_t id)
+{
+    struct quoit_bucket bucket = {.name = "ranged", .id = id};
+    struct quoit_trash_request grace = {
+        .size = sizeof(grace), .order = QUOIT_TRASH_SET_GRACE, .grace_ms = 3600000};
+    struct quoit_trash_request list = {.size = sizeof(list)};
+    struct quoit_trash_request undrop = {
+        .size = sizeof(undrop), .order = QUOIT_TRASH_UNDROP_BUCKET, .bucket = id, .name = "back"};
+    struct quoit_trash told = {.size = sizeof(told)};
+    int n;
+
+    CHECK(quoit_trash(q, &grace, &told, NULL, NULL) == 0 && told.grace_ms == grace.grace_ms);
+    CHECK(quoit_buckets(q, QUOIT_BUCKET_DROP, &bucket, NULL, NULL, NULL) == 0);
+    AWAIT(quoit_trash_async, &list, &told);
+    CHECK(told.n_items == 1 && told.items[0]->is_bucket && told.items[0]->keys->bucket == id);
+    CHECK(quoit_trash(q, &undrop, &told, NULL, NULL) == 0 && told.n_items == 0);
+}
+
+static void fence_calls(struct quoit *q, const struct quoit_options *options)
+{
+    struct quoit_fence_request request = {.size = sizeof(request), .bucket = options->bucket};
+    struct quoit_fence told = {.size = sizeof(told)};
+    int n;
+
+    while (!told.is_confirmed)
+        CHECK(quoit_fence(q, &request, &told, NULL, NULL) == 0 && told.generation > 0);
+    CHECK(quoit_put(q, "key", 3, "late", 4, options, NULL) == -QUOIT_ERR_REFUSED);
+    request.order = QUOIT_FENCE_LIFT;
+    AWAIT(quoit_fence_async, &request, &told);
+    CHECK(told.generation == 0);
+}
+
+static void standby_calls(struct quoit *q, const struct quoit_options *options)
+{
+    struct quoit_standby_target target = {.bucket = options->bucket};
+    struct quoit_standby_request request = {.size = sizeof(request),
+                                            .order = QUOIT_STANDBY_SET,
+                                            .state = QUOIT_STANDBY_FOLLOWING,
+                                            .targets = &target,
+                                            .n_targets = 1,
+                                            .peer = 5,
+                                            .mirror = 7};
+    struct quoit_standbys told = {.size = sizeof(told)};
+    int n;
+
+    AWAIT(quoit_standby_async, &request, &told);
+    CHECK(told.n == 1 && told.list[0]->peer == 5 && told.list[0]->mirror == 7);
+    while (!told.list[0]->is_confirmed)
+        CHECK(quoit_standby(q, &request, &told, NULL, NULL) == 0);
+    CHECK(quoit_standby(q, &request, NULL, NULL, NULL) == 0);
+    CHECK(quoit_put(q, "key", 3, "mine", 4, options, NULL) == -QUOIT_ERR_STANDBY);
+    quoit_set_mirror(q, 7);
+    CHECK(quoit_put(q, "key", 3, "copy", 4, options, NULL) == 0);
+    quoit_set_mirror(q, 0);
+}
+
+/* A transaction reserves its key and writes it. A barrier lists that key. */
+static void barrier_calls(struct quoit *q, const struct quoit_options *options)
+{
+    struct quoit_update put = {.size = sizeof(put), .value = "{\"n\":1}", .value_len = 7};
+    struct quoit_item item = {.key = "key", .key_len = 3};
+    struct quoit_txn txn = {.size = sizeof(txn)};
+    struct quoit_barrier_key key = {.size = sizeof(key)};
+    struct quoit_barrier *barrier;
+    int n, code;
+
+    CHECK(quoit_barrier_open(q, &options->bucket, 1, NULL, &barrier, NULL) == 0);
+    await(q, quoit_txn_reserved_async(q, &item, 1, 9, 1000, &txn, options, count, &n), &n);
+    item.update = &put;
+    CHECK(quoit_txn_reserved(q, &item, 1, 9, 0, &txn, options, NULL) == 0);
+    CHECK(quoit_barrier_hold(barrier, NULL) == 0);
+    for (n = 0; (code = quoit_barrier_next(barrier, &key, NULL)) == 0; n++)
+        CHECK(key.bucket == options->bucket && key.key_len == 3 && !memcmp(key.key, "key", 3));
+    CHECK(code == QUOIT_END && n > 0);
+    CHECK(quoit_barrier_release(barrier, NULL) == 0);
+    quoit_barrier_close(barrier);
+}
+
+static void execute_calls(struct quoit *q, const struct quoit_options *options)
+{
+    const char *sql = "UPDATE bank SET n = n + 1";
+    struct quoit_select_plan plan = {.size = sizeof(plan)};
+    struct quoit_execute_progress told = {.size = sizeof(told)};
+    struct quoit_execute *execute;
+    struct quoit_result r;
+
+    CHECK(quoit_sql_writes(sql) && !quoit_sql_writes("SELECT n FROM bank"));
+    for (int is_stopped = 0; is_stopped < 2; is_stopped++) {
+        CHECK(quoit_execute_open(q, sql, NULL, NULL, &execute, NULL) == 0);
+        CHECK(quoit_execute_explain(execute, -1, &plan, NULL) == 0);
+        CHECK(quoit_execute_count(execute, -1, NULL) == 0);
+        if (is_stopped)
+            quoit_execute_stop(execute);
+        CHECK(quoit_execute_write(execute, -1, NULL) == (is_stopped ? -QUOIT_ERR_CLOSED : 0));
+        CHECK(quoit_execute_progress(execute, &told) == 0 && !strcmp(told.bucket, "bank"));
+        CHECK(told.n_matched == 1 && told.n_changed == !is_stopped);
+        quoit_execute_close(execute);
+    }
+    CHECK(quoit_get(q, "key", 3, options, &r) == 0);
+    CHECK(r.value_len == 7 && !memcmp(r.value, "{\"n\":2}", 7));
+}
+
+static void local_calls(void)
+{
+    struct quoit_update patch = {.size = sizeof(patch),
+                                 .kind = QUOIT_UPDATE_PATCH,
+                                 .increments = &(struct quoit_increment){"n", "0.5"},
+                                 .n_increments = 1};
+    char name[QUOIT_PERIOD_NAME_BYTES];
+    void *patched;
+    size_t len;
+
+    CHECK(quoit_patch_apply(&patch, "{\"n\":1}", 7, &patched, &len) == 0);
+    CHECK(len == 9 && !memcmp(patched, "{\"n\":1.5}", len));
+    free(patched);
+    CHECK(quoit_period_name(QUOIT_PERIOD_DAY, 86400000, name) == 0 && !strcmp(name, "1970-01-02"));
+    CHECK(quoit_retry_after_ms(-QUOIT_ERR_OVERLOADED, "limit; retry after 20 ms") == 20);
+}
+
+static void calls_of_0_4(const char *endpoint)
+{
+    struct quoit_options ranged = {0}, bank = {0};
+    struct quoit_event event = {.size = sizeof(event)};
+    struct quoit_config config;
+    struct quoit_watch *watch;
+    struct quoit_result r;
+    struct quoit *q;
+
+    quoit_config_init(&config);
+    quoit_config_set_per_worker(&config, false);
+    quoit_config_set_zone(&config, "north");
+    config.endpoints = endpoint;
+    config.timeout_ms = QUOIT_TIMEOUT_MS_MAX;
+    CHECK(quoit_new(&config, &q) == 0);
+    quoit_set_live_only(q, true);
+    CHECK(quoit_bucket_id(q, "ranged", &ranged.bucket, NULL, NULL) == 0);
+    CHECK(quoit_bucket_id(q, "bank", &bank.bucket, NULL, NULL) == 0);
+    CHECK(quoit_note_backup(q, &bank.bucket, 1, 0, NULL, NULL) == 0);
+    CHECK(quoit_watch_open(q, NULL, NULL, &ranged, &watch, NULL) == 0);
+    CHECK(quoit_watch_next(watch, -1, &event, NULL) == 0 && event.kind == QUOIT_EVENT_READY);
+    CHECK(quoit_put(q, "key", 3, "not given", 9, &ranged, &r) == 0);
+    CHECK(quoit_watch_complete_ms(watch) <= r.version.hlc >> 16);
+    quoit_watch_close(watch);
+    local_calls();
+    barrier_calls(q, &bank);
+    execute_calls(q, &bank);
+    fence_calls(q, &bank);
+    trash_calls(q, ranged.bucket);
+    standby_calls(q, &ranged);
+    settings_calls(q);
+    quoit_free(q);
+}
+#endif
+
 static void calls(const char *endpoint)
 {
     struct quoit *q = open_handle(endpoint, QUOIT_TIMEOUT_MS_MAX);
@@ -258,6 +433,9 @@ static void calls(const char *endpoint)
 #endif
 #if QUOIT_VERSION_NUMBER >= 300
     calls_of_0_3(q);
+#endif
+#if QUOIT_VERSION_NUMBER >= 400
+    calls_of_0_4(endpoint);
 #endif
     quoit_free(q);
 }

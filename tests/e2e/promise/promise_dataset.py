@@ -1,6 +1,6 @@
-"""promise_dataset: a cluster with everything that level 5 can store, and a model of its records.
+"""promise_dataset: a cluster with everything that its level can store, and a model of its records.
 
-    dataset = Dataset(cluster)      creates buckets, indexes and limits, and writes generation 0
+    dataset = dataset_of(cluster)   creates buckets, indexes and limits, and writes generation 0
     dataset.advance()               overwrites, adds and deletes records in every bucket
     dataset.check()                 records, indexes, maps, limits and Redis types match the model
 
@@ -8,6 +8,7 @@ Everything is written and read with the cluster's current command, normally that
 """
 
 import base64
+import copy
 import json
 import shlex
 from typing import Any
@@ -63,6 +64,28 @@ admin partitions split ledger --at m --yes
 admin partitions drop listed asia --yes
 """ + "".join(f"admin index create by_n -b {bucket} .n\n"
               f"admin index create by_group -b {bucket} .group --global\n" for bucket in INDEXED)
+# What level 6 adds.
+SCHEMA_6 = """
+admin heal --after 2h
+admin bucket set redis --redis-database on
+admin bucket create led --kind strong --by range --lead ssd --steward off
+admin trash --grace 1d
+admin bucket create binned --feed 1d
+admin index create by_n -b binned .n
+admin bucket create tenants --by list --listed acme,bolt --only-listed --steward off
+put -b binned key '{{"n":1}}'
+put -b tenants acme:key value
+"""
+DROPS = """
+admin bucket drop binned --yes
+admin partitions drop tenants acme --yes
+"""
+UNDROPS = """
+admin bucket undrop binned
+admin partitions undrop tenants acme
+"""
+DATABASE, SCRIPT = 3, "return redis.call('INCR', KEYS[1])"
+NOT_FOUND = 3  # exit code
 
 
 def identify(record: Record) -> tuple[str, str]:
@@ -93,6 +116,13 @@ def replay(replica: Records, events: list[Record]) -> None:
             replica.pop(identify(event), None)
 
 
+def export(cluster: Any, bucket: str, options: str = "") -> Records:
+    lines = parse(cluster.run(f"export --jsonl -b {bucket} {options}"))
+    found = {identify(record): essence(record) for record in lines}
+    equal(len(found), len(lines), f"distinct records in the export of {bucket}")
+    return found
+
+
 def changes(prefixes: list[str], generation: int) -> tuple[list[Record], list[str]]:
     """The records that a generation puts, and the keys that it deletes afterwards."""
     keys = [f"{prefixes[i % len(prefixes)]}{i:02}" for i in range(N_KEYS)]
@@ -117,14 +147,22 @@ class Dataset:
         self.cluster = cluster
         self.generation = -1
         self.records: dict[str, Records] = {bucket: {} for bucket in PREFIXES}
+        self.history: list[dict[str, Records]] = []  # the records after each generation
         self.hash: dict[bytes, bytes] = {}
         self.set: set[bytes] = set()
         (cluster.root / "large").write_bytes(bytes(100_000))
         cluster.administer(SCHEMA)
         cluster.wait_bucket()
         self.advance()
-        cluster.administer(RESHAPE)
+        self.reshape()
         self.schema = self.definitions()
+
+    def reshape(self) -> None:
+        self.cluster.administer(RESHAPE)
+
+    def copy_in(self, cluster: Any) -> "Dataset":
+        """The present model, for a cluster that has a copy of the data."""
+        return copy.deepcopy(self, {id(self.cluster): cluster})
 
     def json(self, line: str) -> Any:
         return json.loads(self.cluster.run(line + " -o json"))
@@ -139,6 +177,7 @@ class Dataset:
             self.records[bucket].update({identify(record): record for record in puts})
             for key in deletes:
                 self.records[bucket].pop((key, ""), None)
+        self.history.append(copy.deepcopy(self.records))
         self.advance_redis()
 
     def advance_redis(self) -> None:
@@ -159,21 +198,18 @@ class Dataset:
             return [{name: row.get(name) for name in names.split()} for row in rows]
         status = self.json("admin status")
         return {"buckets": only(self.json("admin bucket list")["buckets"],
-                                "bucket id kind scheme ttl_ms feed_ms policy"),
+                                "bucket id kind scheme ttl_ms feed_ms policy redis_database"),
                 "partitions": only(self.json("admin partitions")["partitions"],
-                                   "bucket partition keys closed tag replicas bound_by"),
+                                   "bucket partition keys closed tag lead replicas bound_by"),
                 "indexes": only(self.json("admin index list")["indexes"],
                                 "index id bucket path kind index_on"),
                 "limits": only(self.json("admin limit list")["limits"],
                                "id bucket first_part user quota_bytes rate byte_rate"),
                 "nodes": only(status["nodes"], "node id tags"),
-                "auto_balance": status["auto_balance"]}
+                "settings": only([status], "auto_balance heal_after_ms trash_ms")}
 
     def export(self, bucket: str, options: str = "") -> Records:
-        lines = parse(self.cluster.run(f"export --jsonl -b {bucket} {options}"))
-        found = {identify(record): essence(record) for record in lines}
-        equal(len(found), len(lines), f"distinct records in the export of {bucket}")
-        return found
+        return export(self.cluster, bucket, options)
 
     def versions(self) -> dict[str, dict[tuple[str, str], str]]:
         return {bucket: {identify(event): event["version"] for event in parse(
@@ -184,10 +220,13 @@ class Dataset:
         nothing_lost(lost_in_json(self.schema, self.definitions(), exact=True), "definitions")
         self.check_contents()
 
-    def check_contents(self) -> None:
-        """What also holds in a cluster that was restored from a backup."""
+    def check_records(self) -> None:
         for bucket, records in self.records.items():
             same_records(self.export(bucket), records, f"records of {bucket}")
+
+    def check_contents(self) -> None:
+        """What also holds in a cluster that was restored from a backup."""
+        self.check_records()
         equal(self.cluster.run("get -b pinned here"), "value")
         for bucket in INDEXED:
             self.check_indexes(bucket)
@@ -226,3 +265,64 @@ class Dataset:
         has(closed.stderr, "partitions open")
         wait_until("the full quota refuses a put", lambda: "quota" in self.cluster.quoit(
             0, "put", "-b", "full", "more", "value").stderr)
+
+
+class Dataset6(Dataset):
+    """Also a Redis database, a stored script, patches, the trash, and a home with three nodes."""
+
+    n_updates = 0
+
+    def reshape(self) -> None:
+        self.cluster.run("admin compact n0")  # before the drops, for which it would wait
+        check(any(self.cluster.data(0).glob("store/run.*")), "n0 has no sorted runs")
+        super().reshape()
+        self.cluster.administer(SCHEMA_6)
+        self.cluster.administer(DROPS)
+        self.cluster.wait_bucket(DATABASE)
+        with self.cluster.resp() as redis:
+            self.script = redis("SCRIPT", "LOAD", SCRIPT)
+        self.update("EVAL", SCRIPT)
+        self.trash = self.listed_trash()
+        self.tickets = [self.cluster.ticket("led")]
+
+    def advance(self) -> None:
+        super().advance()
+        if self.generation > 0:
+            self.update("EVAL", SCRIPT)
+
+    def update(self, *script: Any) -> None:
+        self.n_updates += 1
+        with self.cluster.resp(self.cluster.asked) as redis:
+            equal(redis("SELECT", DATABASE), "OK")
+            equal(redis(*script, 1, "counter"), self.n_updates, "the counter of the script")
+        self.cluster.run("patch -b led doc --increment n=1 --upsert")
+
+    def check_redis(self) -> None:
+        super().check_redis()
+        with self.cluster.resp(self.cluster.asked) as redis:
+            equal(redis.pipeline([("SELECT", DATABASE), ("GET", "counter"), ("EXISTS", "hash")]),
+                  ["OK", b"%d" % self.n_updates, 0], f"database {DATABASE}")
+        equal(json.loads(self.cluster.run("get -b led doc")), {"n": self.n_updates})
+
+    def listed_trash(self) -> list[Record]:
+        return [{name: item[name] for name in ("id", "bucket", "keys", "dropped_ms", "until_ms")}
+                for item in self.json("admin trash")["trash"]]
+
+    def check(self) -> None:
+        """Also leaves new drops and a new decision, for the next version."""
+        super().check()
+        self.update("EVALSHA", self.script)
+        for ticket in self.tickets:
+            equal(self.json(f"txn --outcome {ticket}")["outcome"], "done", "the transaction")
+        self.tickets.append(self.cluster.ticket("led", f"paid {len(self.tickets)}"))
+        equal(self.listed_trash(), self.trash, "the trash")
+        self.cluster.run("get -b tenants acme:key", NOT_FOUND)
+        self.cluster.administer(UNDROPS)
+        equal(self.cluster.run("get -b tenants acme:key"), "value")
+        equal(self.select("binned", "USE INDEX (by_n) WHERE n = 1"), [("key", "")])
+        self.cluster.administer(DROPS)
+        self.trash = self.listed_trash()
+
+
+def dataset_of(cluster: Any) -> Dataset:
+    return (Dataset6 if cluster.level >= 6 else Dataset)(cluster)

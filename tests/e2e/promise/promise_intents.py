@@ -2,7 +2,8 @@
 
 The coordinator is killed with transactions in flight, and the data files of the other two nodes
 show which of them are committed, and which keys still have intents. The files are read in the
-format of level 5 (storage/README.md), which every version has to write at that level.
+format of level 5 (storage/README.md), which every version has to write at that level. From level 6
+on, every second transaction has its decision in a home.
 """
 
 import dataclasses
@@ -20,7 +21,7 @@ N_IN_FLIGHT = 64
 N_KEYS = 20 * N_IN_FLIGHT  # one for each transaction, which bounds the number of kills
 # Transaction n writes the n-th key, which is also its id of 16 bytes.
 KEYS = "".join(f"txn-{n:012}\n" for n in range(N_KEYS))
-DECISIONS = 0x7fffffff  # the id of their bucket
+DECISIONS = 0x7fffffff, 0xa0000000  # the ids of their buckets: on the shared ring, and in homes
 FLAG_EXPIRES, FLAG_INTENT = 2, 32  # only the decision COMMITTED has no expiry time
 
 
@@ -44,7 +45,7 @@ def read_disk(cluster: Secure, node: int, ids: dict[bytes, int]) -> Disk:
     records = [(int.from_bytes(key[8:12], "big"), key, record)
                for key, record in zip(lines[::2], lines[1::2])]
     # The key of a decision ends with an id, which the intents of its transaction have too.
-    decisions = {key[-16:]: record[2] for bucket, key, record in records if bucket == DECISIONS}
+    decisions = {key[-16:]: record[2] for bucket, key, record in records if bucket in DECISIONS}
     disk = Disk({name: set() for name in BUCKETS}, set(), set())
     for bucket, key, record in records:
         if record[2] & FLAG_INTENT:
@@ -67,6 +68,10 @@ class Transactions:
         for name, options in BUCKETS.items():
             cluster.administer(f"admin bucket create {name} --kind strong {options}")
             cluster.run(f"put -b {name} -", stdin=KEYS.replace("\n", "\told\n"))
+        self.n_homes = 2 if cluster.level >= 6 else 1
+        if self.n_homes > 1:
+            cluster.administer("""admin tag n1 near --yes
+                                  admin partitions pin ranged --all --lead near --yes""")
         with cluster.client(0) as client:
             self.ids = client.bucket("LIST")
 
@@ -76,7 +81,8 @@ class Transactions:
         items = [{"key": client.key(key, bucket=self.ids[name.encode()]),
                   "kind": "UPDATE_PUT", "value": b"new"} for name in BUCKETS]
         client.next_id = self.n_sent + 1
-        client.send(client.request(txn={"id": key, "items": items},
+        client.send(client.request(txn={"id": key, "items": items,
+                                        "home": self.n_sent % self.n_homes},
                                    attempt={"id": 1, "mark": mark}))
         self.n_sent += 1
 
@@ -100,7 +106,7 @@ class Transactions:
 
     def leave_open(self) -> None:
         """Returns with all nodes stopped, once each bucket has intents on a majority both of a
-        committed and of an undecided transaction."""
+        committed and of an undecided transaction, and each home has such a commit."""
         while True:
             self.kill_coordinator()
             first, second = (read_disk(self.cluster, node, self.ids) for node in (1, 2))
@@ -108,7 +114,8 @@ class Transactions:
             undecided = first.undecided & second.undecided
             self.committed |= committed
             intents = [first.intents[name] & second.intents[name] for name in BUCKETS]
-            if all(some & committed and some & undecided for some in intents):
+            if all(some & committed and some & undecided for some in intents) and \
+                    len({n % self.n_homes for n in committed}) == self.n_homes:
                 return
             self.cluster.start()
             self.cluster.wait_healthy()

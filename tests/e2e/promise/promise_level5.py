@@ -1,4 +1,4 @@
-"""promise_level5: data, tokens and backups of a release at level 5 in later versions, and back.
+"""promise_level5: data, tokens and backups of a release since 0.3.0 in later versions, and back.
 
 promise_dataset.py has the data. The release writes it; what comes back is compared with a model, so
 a fault that both versions share is found too.
@@ -16,7 +16,8 @@ from typing import Any
 
 import rig
 from harness import START_S, check, equal, has, timed, wait_until
-from promise_dataset import PREFIXES, Dataset, Records, identify, parse, replay, same_records
+from promise_dataset import (PREFIXES, Dataset, Records, dataset_of, identify, parse, replay,
+                             same_records)
 from promise_names import nothing_lost
 from promise_secure import Secure
 from promise_upgrade import Users, raise_level
@@ -45,10 +46,22 @@ def finish_upgrade(p: Any, cluster: Secure) -> None:
         raise_level(lambda *words: json.loads(cluster.run(f"admin {' '.join(words)} -o json")))
 
 
-def data_of_every_scheme_opens_whole_and_goes_back(p: Any) -> None:
+def is_locked_out(p: Any, cluster: Secure) -> None:
+    """The release refuses the directory of n2, which today's version then opens again."""
+    cluster.stop([2])
+    cluster.quoitd, logged = p.old.quoitd, len(cluster.log(2))
+    cluster.start([2])
+    equal(cluster.processes[2].wait(START_S), 1, "exit code of the release")
+    has(cluster.log(2)[logged:], "another version")
+    cluster.quoitd = p.new.quoitd
+    cluster.start([2])
+    cluster.wait_healthy()
+
+
+def data_opens_whole_and_goes_back(p: Any, n_nodes: int) -> None:
     """All nodes change at once, so no replica can repair what another version has lost."""
-    with Secure(p, p.old.quoitd) as cluster:
-        dataset = Dataset(cluster)
+    with Secure(p, p.old.quoitd, n_nodes) as cluster:
+        dataset = dataset_of(cluster)
         for programs, raises in (p.new, False), (p.old, False), (p.new, True):
             dataset.advance()
             versions = dataset.versions()
@@ -60,6 +73,10 @@ def data_of_every_scheme_opens_whole_and_goes_back(p: Any) -> None:
         dataset.advance()
         restart_all(cluster, p.new)
         dataset.check()
+
+
+def data_of_every_scheme_opens_whole_and_goes_back(p: Any) -> None:
+    data_opens_whole_and_goes_back(p, 3)
 
 
 def level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out(p: Any) -> None:
@@ -92,14 +109,7 @@ def level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out(p: Any) 
         restart_all(cluster, p.new)
         wait_until("all nodes know level 6", lambda: levels()[1] >= 6)
         finish_upgrade(p, cluster)
-        cluster.stop([2])
-        cluster.quoitd, logged = p.old.quoitd, len(cluster.log(2))
-        cluster.start([2])
-        equal(cluster.processes[2].wait(START_S), 1, "exit code of the release")
-        has(cluster.log(2)[logged:], "another version")
-        cluster.quoitd = p.new.quoitd
-        cluster.start([2])
-        cluster.wait_healthy()
+        is_locked_out(p, cluster)
         equal(cluster.run("get -b moved key -c all"), "value")
 
 
@@ -116,7 +126,7 @@ def a_mixed_cluster_forms_quorums_repairs_and_moves(p: Any) -> None:
     """n0 runs today's version, and n1 the release. While n2 is down, each quorum needs both. n2
     then catches up from them, once with each version. Last, a partition moves there and back."""
     with Secure(p, p.old.quoitd) as cluster:
-        dataset = Dataset(cluster)
+        dataset = dataset_of(cluster)
         cluster.stop([0])
         cluster.quoitd = p.new.quoitd
         cluster.start([0])
@@ -158,7 +168,7 @@ def watch(cluster: Secure, bucket: str, state: str, replica: Records, options: s
 def watch_tokens_resume_after_the_upgrade_and_the_way_back(p: Any) -> None:
     """A consumer that applies the events has the bucket's records, without the deleted ones."""
     with Secure(p, p.old.quoitd, 1) as cluster:
-        dataset = Dataset(cluster)
+        dataset = dataset_of(cluster)
         replicas: dict[str, Records] = {bucket: {} for bucket in PREFIXES}
         for bucket, replica in replicas.items():
             watch(cluster, bucket, bucket, replica, "--initial")
@@ -176,18 +186,10 @@ def watch_tokens_resume_after_the_upgrade_and_the_way_back(p: Any) -> None:
                 same_records(replica, dataset.records[bucket], f"the release's watch of {bucket}")
 
 
-def run_program(p: Any, cluster: Secure, verb: str, subject: str, bucket: str) -> list[str]:
-    """promise.c with the library of the release."""
-    return subprocess.run(
-        [p.program, verb, cluster.address(0), subject, bucket, cluster.folder_of("root")],
-        env={"LD_LIBRARY_PATH": p.old.libquoit.parent},
-        stdout=subprocess.PIPE, text=True, check=True, timeout=START_S).stdout.splitlines()
-
-
 def page_tokens_and_tickets_outlive_the_upgrade(p: Any) -> None:
     """The first page and the rest are the whole listing: in its order, and nothing twice."""
     with Secure(p, p.old.quoitd, 1) as cluster:
-        dataset = Dataset(cluster)
+        dataset = dataset_of(cluster)
         listings = [f"ls -b {bucket}" for bucket in PAGED] + [
             "ls -b ranged --reverse --start b", "scan -b shared klog --reverse",
             "scan -b ledger alog", "ls -b listed --start eu:1", "ls -b yearly --start 2020:1"]
@@ -196,9 +198,9 @@ def page_tokens_and_tickets_outlive_the_upgrade(p: Any) -> None:
         queries = {bucket: f"SELECT _key FROM {bucket} WHERE n >= 10 AND _sort = '' "
                            "AND _key > '0' AND NOT _key LIKE '~%'"
                    for bucket in PAGED}
-        rows = {bucket: run_program(p, cluster, "page", sql, bucket)
+        rows = {bucket: cluster.run_program("page", sql, bucket)
                 for bucket, sql in queries.items()}
-        ticket, = run_program(p, cluster, "ticket", "paid", "ledger")
+        ticket = cluster.ticket("ledger")
         restart_all(cluster, p.new)
         for programs in p.old, p.new:
             cluster.command = programs.quoit
@@ -235,7 +237,7 @@ def restored(schema: dict[str, Any]) -> set[str]:
 def full_and_incremental_backups_are_restored_and_continued(p: Any) -> None:
     """The release makes runs 1 and 2. Today's command adds run 3 after the upgrade."""
     with Secure(p, p.old.quoitd, 1) as source, Secure(p, p.new.quoitd, 1) as target:
-        dataset, folder = Dataset(source), source.root / "backup"
+        dataset, folder = dataset_of(source), source.root / "backup"
         source.run("admin user password tenant --new-password-file {root}/password")
         runs = []
         for parent in None, 1:
@@ -287,33 +289,43 @@ def watching(dataset: Dataset, bucket: str) -> Iterator[None]:
             process.kill()
 
 
+def roll(dataset: Dataset, programs: Any) -> None:
+    cluster = dataset.cluster
+    cluster.quoitd = programs.quoitd
+    for node in range(3):
+        cluster.stop([node])
+        cluster.start([node])
+        cluster.wait_healthy()
+        if node == 0:
+            dataset.advance()
+    dataset.check_contents()
+
+
 @timed
 def a_rolling_upgrade_and_the_way_back_fail_no_request(p: Any) -> None:
-    """Timed, because each request has to succeed within the library's default timeout."""
+    """Up and back; and up again if there is a level to raise. Timed, because each request has to
+    succeed within the library's default timeout."""
     with Secure(p, p.old.quoitd) as cluster, contextlib.ExitStack() as stack:
-        dataset = Dataset(cluster)
-        cluster.administer("""admin bucket create writes --by range --at "user 1"
-                              admin bucket create counts --kind strong
-                              admin bucket create transfers --kind strong --by range --at m""")
+        dataset = dataset_of(cluster)
+        lead = "--lead ssd" if p.release.level >= 6 else ""  # its decisions are in a home
+        cluster.administer(f"""admin bucket create writes --by range --at "user 1"
+            admin bucket create counts --kind strong
+            admin bucket create transfers --kind strong --by range --at m {lead}""")
         addresses, tls = [(cluster.host, port) for port in cluster.clients], cluster.certs
         loads = {verb: stack.enter_context(Users(p, addresses, [verb, bucket, tls / "users/root"]))
                  for verb, bucket in (("steady", "writes"), ("counts", "counts"),
                                       ("transfers", "transfers"))}
         with watching(dataset, "ranged"):
-            for programs in p.new, p.old, p.new:
-                cluster.quoitd = programs.quoitd
-                for node in range(3):
-                    cluster.stop([node])
-                    cluster.start([node])
-                    cluster.wait_healthy()
-                    if node == 0:
-                        dataset.advance()
-                dataset.check_contents()
-            finish_upgrade(p, cluster)
-            dataset.advance()
+            roll(dataset, p.new)
+            has_new_level = dataset.json("admin upgrade")["possible"] > p.release.level
+            roll(dataset, p.old)
+            if has_new_level:
+                roll(dataset, p.new)
+                finish_upgrade(p, cluster)
+                dataset.advance()
         for verb, users in loads.items():
             users.end()
-            print(f"# {verb}: {users.n_requests} requests during nine restarts, {users.n_failed} "
+            print(f"# {verb}: {users.n_requests} requests during the restarts, {users.n_failed} "
                   f"failed; the slowest took {users.slowest_ms} ms", flush=True)
             equal(users.errors, [], f"errors of {verb}")
             check(users.n_requests > 0, f"{verb} made no request")

@@ -97,7 +97,8 @@ FILE_ONLY = re.compile(r"([a-z-]+)\s+\((\w+)\)")
 DEFAULT = re.compile(r"\[(\S+)\]")
 VALUES = {"HOST:PORT": "127.0.0.1:7999", "PEER,PEER,...": "127.0.0.1:7401,127.0.0.1:7999",
           "PEER,...": "127.0.0.1:7999", "N": "2", "SIZE": "1GiB", "TIME": "10m", "LEVEL": "warn",
-          "FORMAT": "json"}
+          "FORMAT": "json", "SEVERITY": "warn", "WHEN": "never", "on|off": "off",
+          "CIDR,...": "127.0.0.0/8"}
 
 
 def options_of_daemon(quoitd):

@@ -2,13 +2,13 @@
 names, the bases and members of its classes, and the parameters of whatever can be called."""
 
 import dataclasses
-import importlib
+import importlib.util
 import inspect
 import json
 from collections.abc import Iterator
 from typing import Any
 
-MODULES = "quoit", "quoit.aio", "quoit.testing"
+MODULES = "quoit", "quoit.aio", "quoit.testing", "quoit.dbapi"
 PROTOCOLS = ("__init__", "__enter__", "__aenter__", "__iter__", "__aiter__", "__getitem__",
              "__len__")
 
@@ -45,9 +45,16 @@ def describe(name: str, thing: Any) -> Iterator[str]:
                     yield from parameters(f"{name}.{member}", value)
 
 
+def own_names(module: Any) -> list[str]:
+    """For a module without __all__: its public names that it has not imported."""
+    return [name for name, thing in vars(module).items()
+            if not name.startswith("_") and not inspect.ismodule(thing)
+            and getattr(thing, "__module__", module.__name__) == module.__name__]
+
+
 def interface() -> Iterator[str]:
-    for module in map(importlib.import_module, MODULES):
-        for name in module.__all__:
+    for module in map(importlib.import_module, filter(importlib.util.find_spec, MODULES)):
+        for name in getattr(module, "__all__", None) or own_names(module):
             yield from describe(f"{module.__name__}.{name}", getattr(module, name))
 
 

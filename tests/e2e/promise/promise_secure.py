@@ -8,14 +8,16 @@ before and after, so whatever today's command adds to its output plays no part.
 import json
 import shlex
 import signal
+import subprocess
 import time
 
 import rig
 from doors import refused
-from harness import equal, has, timed, wait_until
+from harness import START_S, equal, has, timed, wait_until
 from promise_names import lost_in_json, nothing_lost
 from promise_partitions import its_clients_get_and_put_in_the_new_buckets
 from promise_upgrade import Users, raise_level
+from rig.process import FEW_PARTITIONS
 
 NOT_FOUND, CONFLICT, NOT_PERMITTED = 3, 4, 7  # exit codes
 UNSUPPORTED, LEVEL_LOW = 3, 37  # errors
@@ -59,11 +61,14 @@ cert token n9 127.0.0.1 --file {root}/token --dir {certs}
 
 class Secure(rig.Cluster):
     """Nodes with TLS. The command is that of the release, as root unless told, and has made the
-    certificates."""
+    certificates. From level 6 on, n0 has sorted runs, and the ring has the rig's few
+    partitions."""
 
     def __init__(self, p, quoitd, n=3):
-        super().__init__(n, programs=(quoitd, p.old.quoit), partitions=None,
-                         redis=p.release.level >= 5)
+        self.level = p.release.level
+        super().__init__(n, programs=(quoitd, p.old.quoit), redis=self.level >= 5,
+                         partitions=FEW_PARTITIONS if self.level >= 6 else None)
+        self.p = p
         self.certs = self.root / "certs"
         (self.root / "password").write_text("open sesame\n")
         for i in range(n):
@@ -73,6 +78,9 @@ class Secure(rig.Cluster):
     def form(self):
         super().form()
         self.wait_healthy()
+
+    def options(self, i):
+        return ["--sorted-runs", "always"] if self.level >= 6 and i == 0 else []
 
     def folder(self, i):
         return self.certs / f"nodes/n{i}"
@@ -92,6 +100,18 @@ class Secure(rig.Cluster):
             self.run(line)
             if line.startswith(("admin", "restore", "cert revoke", "cert token")):
                 self.all_reach(max(map(self.epoch, self.running())))
+
+    def run_program(self, verb, subject, bucket):
+        """promise.c with the library of the release. Returns its lines."""
+        return subprocess.run(
+            [self.p.program, verb, self.address(0), subject, bucket, self.folder_of("root")],
+            env={"LD_LIBRARY_PATH": self.p.old.libquoit.parent},
+            stdout=subprocess.PIPE, text=True, check=True, timeout=START_S).stdout.splitlines()
+
+    def ticket(self, bucket, key="paid"):
+        """Commits a transaction of two new keys, and returns its id."""
+        ticket, = self.run_program("ticket", key, bucket)
+        return ticket
 
     def furnish(self):
         self.administer(FURNITURE)

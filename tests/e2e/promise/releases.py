@@ -90,15 +90,16 @@ def unpack(commit, folder):
 
 
 def compile_in(folder, version, lock):
-    """Daemon, command, shared library and Python package, and nothing else. The compilers hold the
-    lock as well, since they may outlive this process."""
+    """Daemon, command, shared library and Python package, and nothing else. Optimizing would take
+    longer than it saves. The compilers hold the lock as well, since they may outlive this
+    process."""
     def run(*command):
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               pass_fds=[lock], check=False)
         check(done.returncode == 0, f"{' '.join(map(str, command))}:\n{done.stdout[-5000:]}")
     source, build = folder / "source", folder / "build"
     (source / "tests/meson.build").write_text("")  # its tests are slow to configure
-    run("meson", "setup", build, source, "-Doptimization=1", "-Ddebug=false")
+    run("meson", "setup", build, source, "-Doptimization=0", "-Ddebug=false")
     python = ["python"] if (build / "client/python/quoit").is_dir() else []
     run("ninja", "-C", build, "-j", str(len(os.sched_getaffinity(0))), "server/quoitd",
         "client/quoit", f"client/libquoit.so.{version}", *python)
@@ -108,6 +109,7 @@ RELEASES = [
     Release("0.1.0", "7d268df6d5c6ffaca9d4ca42548b0b53da8473ff", 1),
     Release("0.2.0", "6080d82e2b46c36451b74c1a8d7ce41cf3369dfe", 4),
     Release("0.3.0", "d54b8488f76e94211303238571aa0ea695924632", 5),
+    Release("0.4.0", "9035002f8d744f6d5807a0945e5ab1128d95c7f4", 6),
 ]
 
 

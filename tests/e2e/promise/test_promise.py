@@ -13,23 +13,25 @@ BUILD holds today's programs, and keeps those of the releases in BUILD/releases.
 
 import functools
 import json
-import random
 import re
-import shlex
 import subprocess
 import sys
 import urllib.request
 from pathlib import Path
 
 import rig
+import promise_command as cli
 import promise_data as data
+import promise_gateway as gateway
 import promise_level5 as level5
+import promise_level6 as level6
 import promise_secure as secure
 from client import partition_of
 from harness import START_S, Skip, check, chosen, equal, free_port, run_all, wait_until
 from promise_buckets import an_upgraded_cluster_gets_buckets_and_expiry
+from promise_command import run
 from promise_intents import open_transactions_end_atomically_after_the_upgrade_and_the_way_back
-from promise_names import (declarations, fixed_structs, layout, lost_in_json, lost_in_tables,
+from promise_names import (declarations, fixed_structs, layout, lost_in_tables,
                            nothing_lost, options_of_daemon, schema, structs)
 from promise_upgrade import a_cluster_is_upgraded_node_by_node_under_load
 from releases import RELEASES, Programs
@@ -72,12 +74,6 @@ class Pair:
         done = subprocess.run([str(word) for word in command], capture_output=True, text=True,
                               check=False)
         check(done.returncode == 0, done.stderr)
-
-
-def run(*command, env=None, stdin="", cwd=None, timeout=START_S):
-    return subprocess.run([str(word) for word in command], input=stdin, capture_output=True,
-                          text=True, errors="backslashreplace", timeout=timeout, cwd=cwd,
-                          env={**rig.ENV, **(env or {})}, check=False)
 
 
 # ---- the library -----------------------------------------------------------------------------
@@ -208,359 +204,7 @@ def options_of_the_daemon_are_known(p):
                   and taken(p.old, word).returncode == 0), "abbreviations")
 
 
-# ---- what scripts see ------------------------------------------------------------------------
-
-# The same line with both commands, on today's nodes. {n} is 2, then 3.
-LINES = """
-put k1 v
-put --hex 6b32 --hex-value 00ff -o json
-put k3 --value @literal --repeat -o jsonl
-put k4 @value -c all
-put k5 -
-get k1
-get k1 -o json
-get k1 -o jsonl
-get k1 -o table
-get --hex 6b32
-get --direct -v -t 20s k4
-get nothing
-get nothing -o json
-QUOIT_OUTPUT=json QUOIT_TIMEOUT=20s QUOIT_CONSISTENCY=all QUOIT_DIRECT=1 get k1
-QUOIT_VERBOSE=1 get k1
-QUOIT_QUIET=1 get nothing
-import -
-import @lines -o json --in-flight 8 --max-errors 1
-export
-import --jsonl @objects -o json
-export --jsonl
-export -o json
-del k5
-del --hex 6b35 --repeat -o json
-where k1
-where k1 -o json
-where --hex 00
-ping
-ping -o json
-ping -e {dead} -o json
-get k1 -e {dead} -t 300ms
-get k1 --endpoints {dead} --timeout 300ms --verbose
-QUOIT_ENDPOINTS={dead} get k1 -t 300ms
-get k1 --consistency one --output json --quiet
-get --help
-bench --keys 50 --value-size 10 --clients 2 --duration 100ms --warmup 0s --seed 2 --prefix b: \
--o json
-bench --keys 50 --no-load --reads 100 --depth 2 --threads 2 --distribution zipf --duration 100ms \
---warmup 0s --prefix b: --repeat --assert errors=0 -o table
-bench --keys 50 --mix b --rate 500 --duration 100ms --warmup 0s --assert p99_us<1 -o json
-admin status
-admin status -o json
-admin status --vnodes -o json
-admin status --check -q
-admin status n0
-admin status nobody
-admin add n1 --dry-run
-admin add n1 --dry-run -o json
-admin add nobody --dry-run -o json
-admin add n1
-admin drain n0 --dry-run -o json
-admin remove n0 --yes -o json
-admin replace n0 n1 --dry-run -o json
-admin job -o json
-admin weight n0 {n} --yes -o json
-admin weight n0 1{n} -y --detach
-admin balance --dry-run -o json
-admin job
-admin job -o json
-admin job 1 pause
-admin job 77
-admin jobs
-admin jobs -o json
-admin history -o json
-admin recover
-help
-help exit-codes
---version
-get
-gte k1
-get k1 -t soon
-admin
-"""
-# For releases that know level 4, on a node with TLS. {certs} is the folder of its authority.
-SECURE_LINES = """
-admin bucket create s --kind strong -o json
-admin bucket create b{n} --ttl 1h -o json
-admin bucket set b{n} --ttl never -o json
-admin bucket show s -o json
-admin bucket list -o json
-admin bucket drop b{n} --dry-run -o json
-admin bucket drop b{n} --yes -o json
-admin bucket show nothing
-admin upgrade -o json
-put room --sort 1 one --ttl 1h -o json
-put room --sort 2 two
-put room --sort 3 three
-get room --sort 2 --with-version
-get room nothing -o jsonl
-get --bucket nothing room
-ttl room --sort 1 -o json
-ttl room --sort 2
-scan room
-scan room --from 2 --to 4 --reverse --keys-only
-scan room --prefix 2 -o jsonl
-scan room --count --deadline 1m
-scan room --limit 5 -o json
-scan room --page nonsense
-ls ro --values
-ls -o jsonl
-count ro -o json
-del room --all --dry-run -o json
-del room --from 3 -o json
-del --prefix ro --yes -o json
-put -b s k{n} v --if-absent -o json
-put -b s k2 v --if-absent -o json
-put -b s k2 v --if-present --keep-ttl --get
-put -b s k2 v --if-value v --with-version -o json
-put -b s k2 v --if-version 1
-del -b s k{n} --get -o json
-put k v --if-absent
-add -b s n 1 --ttl 1h -o json
-add -b s n 9223372036854775807
-expire -b s n 1h -o json
-persist -b s n -o json
-QUOIT_BUCKET=s get n
-lock -b s l --ttl 1m --wait 1m -- sh -c 'exit 42'
-lock -b s n --no-wait -- true
-import -b s table.csv --key id --value name -o json
-import -b s table.csv --format csv --separator , --no-header --key 1 --value 2 --dry-run -o json
-import -b s lines --format export --encoding utf-8 --stop-after 5 --rejects rejects{n} -o json
-export -b s --jsonl
-bench -b s --write add --keys 10 --clients 2 --duration 100ms --warmup 0s -o json
-admin role add r{n} read --all-buckets -o json
-admin role grant r{n} write --bucket s --prefix p -o json
-admin role list -o json
-admin user add u{n} --role r{n} --new-password-file password -o json
-admin user add v{n} --ask-password
-admin user list -o json
-whoami -o json
-whoami --user u{n} --password-file password -o json
-QUOIT_USER=u{n} QUOIT_PASSWORD_FILE=password put k v
-QUOIT_PASSWORD_FD=0 whoami --user u{n}
-whoami --user u{n} --password-fd 0
-admin user password u{n} --none -o json
-admin user drop u{n} --yes -o json
-admin role drop r{n} --yes -o json
-cert init n1 localhost --dir new{n} --valid 30d -o json
-cert init n1 localhost --dir new{n}
-cert node n2 localhost --dir new2 -o json
-cert show new2/nodes/n2 -o json
-cert show --dir new2 -o json
-cert authority --dir new{n} --next -o json
-cert authority --dir new{n} --retire
-cert authority --dir other{n} --cluster 0123456789abcdef0123456789abcdef -o json
-cert user w{n} --dir {certs} -o json
-cert revoke user w{n} --dir {certs} --older --yes
-cert revoke user w{n} --dir {certs} --force --yes -o json
-cert token m{n} localhost --dir {certs} --file token{n} -o json
-cert token m{n} --dir {certs} --drop -o json
-QUOIT_TLS=nowhere ping --tls {certs}/users/root -o json
-admin status -o json
-"""
-# For releases that know level 5, likewise. These must succeed, unless their exit code leads them.
-LEVEL_5_LINES = """
-admin tag n0 ssd t{n} --yes -o json
-9 admin tag n0 big --only --dry-run -o json
-admin untag n0 t{n} --yes -o json
-admin bucket create r --by range --at g,u --feed 1d --steward off --split-size 1GiB \
---split-rate 900 -o json
-admin bucket create l --by list --listed eu,us --only-listed --parts 2 --replicas 1 --on ssd -o json
-admin bucket create t --by time --every year --ahead 1 --keep 900d --cold ssd --cold-after 400d \
---steward off -o json
-admin bucket create s --kind strong
-admin bucket create c{n} --by hash
-admin bucket copy c{n} d{n} --by range --switch --yes -o json
-admin bucket copy c{n} d{n} --switch --back --yes -o json
-admin bucket resume c{n} -o json
-admin bucket list -o json
-import -b r table.csv --key id --types auto -o json
-put -b r h1 '{{"id":7}}' --trace 4bf92f3577b34da6a3ce929d0e0e4736
-TRACEPARENT=00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01 get -b r h1
-admin partitions r -o json
-admin partitions split r --at m{n} --yes -o json
-admin partitions merge r --start g --end u --dry-run -o json
-admin partitions pin r --all --on ssd --dry-run -o json
-admin partitions open l p{n} --yes -o json
-admin partitions drop l p{n} --yes -o json
-9 admin partitions drop r --partition 9999 --dry-run
-ls -b r --start 2 --end z
-ls -b r --explain -o json
-9 query "SELECT name FROM r" --max-partitions 1 --parallel 2
-admin index create i{n} -b r .id -o json
-admin index create g{n} -b r .name --global --index-on any -o json
-admin index list -o json
-admin index show i{n} -b r -o json
-admin index rebuild i{n} -b r -o json
-admin index drop g{n} -b r --yes -o json
-query "SELECT _key, id FROM r WHERE id > ? ORDER BY id DESC" 1
-query "SELECT _key, name FROM r" -o csv --no-header
-query "SELECT count(*), sum(id) FROM r" -o jsonl
-query "SELECT name FROM r" -o json
-query "SELECT name FROM r WHERE id = 1" --explain -o json
-2 query "SELECT FROM"
-watch -b r h1 --initial --once --state state{n} -o jsonl
-watch -b r h1 --initial --once
-9 watch -b s --initial --once
-add -b s ann 100
-add -b s ann -1 --if-at-least 1 -o json
-4 add -b s ann -1 --if-at-least 1000 -o json
-txn -b s transfer -o json
-2 txn --outcome nonsense
-add -b s hits 1 --spread 4 -o json
-get -b s hits --spread 4
-admin user add u{n} --role reader
-admin limit set r --quota 1GiB --rate 9000 --byte-rate 50MB -o json
-admin limit set --of-user u{n} --rate 100 -o json
-admin limit list -o json
-admin limit remove --of-user u{n} -o json
-admin balance --by size --dry-run -o json
-admin balance --auto on --budget {n}GiB --yes -o json
-admin balance --forget --dry-run -o json
-backup backup{n} -b r --full --exact --no-users -o json
-backup backup{n} -b r -o json
-backup backup2 --verify -o json
-backup backup2 --list -o json
-restore backup2 -b r --as r2 --run 1 --overwrite -o json
-admin hot -o json
-admin hot --record sample{n} --duration 1s -o json
-admin slow -o json
-admin clients -o json
-simulate counts.csv --key id --counts hits --nodes 4 shared 'range --at 2' -o json
-1 simulate counts.csv --key id --requests nothing
-2 top --interval 1s
-cert crl --dir {certs} -o json
-"""
-FILES = {"value": "the bytes\0 of a file\n", "lines": "a\t1\nb\\t\t2\nno tab\n",
-         "objects": '{"key":"c","value":"3"}\n'
-                    '{"key_b64":"/w==","value_b64":"/w==","sort_key":"s"}\n',
-         "table.csv": "id,name\n1,one\n2,two\n", "password": "open sesame\n",
-         "counts.csv": "id,hits\n1,10\n2,20\n3,5\n",
-         "transfer": "add ann -1 --if-at-least 1\nadd bob 1\nget ann\n"}
-# Scripts read their text.
-EXACT = re.compile(r"(\w+=\S+ )*(get|export|where|scan|ls|count|watch)\b(?!.*--help|.*--explain)"
-                   r"|query (?!.*-o json$)")
-
-
-def read_json(text):
-    """A document, or one a line; None: it is neither."""
-    try:
-        return json.loads(text)
-    except ValueError:
-        pass
-    try:
-        return [json.loads(line) for line in text.splitlines()] or None
-    except ValueError:
-        return None
-
-
-def compare_lines(p, lines, nodes, env, code=None, **places):
-    """code: the exit code of lines that name none; None: any. places: what the names in braces
-    stand for."""
-    for name, content in FILES.items():
-        (nodes.root / name).write_text(content)
-    env = {**env, "QUOIT_ENDPOINTS": f"127.0.0.1:{nodes.clients[0]}"}
-    nothing_lost((lost for line in lines.strip().splitlines()
-                  for lost in compare_line(p, line, nodes.root, dict(env), code, places)),
-                 "quoit")
-
-
-def compare_line(p, line, folder, env, code, places):
-    if line[0].isdigit():
-        code, line = int(line.split()[0]), line.split(maxsplit=1)[1]
-    words = [shlex.split(line.format(n=n, **places)) for n in "23"]
-    while words[0] and "=" in words[0][0]:
-        name, _, value = words[0].pop(0).partition("=")
-        env[name] = value
-        words[1].pop(0)
-    old, new = (run(v.quoit, *w, env=env, stdin="x\ty\n", cwd=folder)
-                for v, w in zip((p.old, p.new), words))
-    exact = bool(EXACT.match(line))
-    told = read_json(old.stdout)
-    if code not in (None, old.returncode):
-        yield f"{line}: the release exits {old.returncode}, not {code}: {old.stderr.strip()}"
-    elif old.returncode != new.returncode:
-        yield f"{line}: exits {new.returncode}, not {old.returncode}: {new.stderr.strip()}"
-    elif isinstance(told, (dict, list)):
-        yield from (f"{line}: {lost}"
-                    for lost in lost_in_json(told, read_json(new.stdout), exact))
-    elif exact and old.stdout != new.stdout:
-        yield f"{line}: prints {new.stdout[:200]!r}, not {old.stdout[:200]!r}"
-
-
-def both_commands_say_the_same(p):
-    """Exit codes, the names of JSON, and the text of what scripts read as text."""
-    tables = json.loads(run(p.old.quoit, "__tables").stdout)
-    names = [v["name"] for v in tables["verbs"]] + [f"--{o['name']}" for o in tables["options"]] + \
-        [o["env"] for o in tables["options"] if "env" in o]
-    lines = "".join(some for level, some in ((1, LINES), (4, SECURE_LINES), (5, LEVEL_5_LINES))
-                    if p.release.level >= level)
-    equal([name for name in names if not re.search(rf"(^|\s){name}[\s=]", lines)], [],
-          "what is not tried")
-    with rig.cluster(1, programs=(p.new.quoitd, p.new.quoit), partitions=None) as nodes:
-        nodes.join(nodes.add(), 0)
-        nodes.wait_candidates(["n1"], [0])
-        compare_lines(p, LINES, nodes, {}, dead=f"127.0.0.1:{free_port()}")
-
-
-def both_commands_say_the_same_of_buckets_order_and_users(p):
-    with secure.Secure(p, p.new.quoitd, 1) as nodes:
-        compare_lines(p, SECURE_LINES, nodes, {"QUOIT_TLS": str(nodes.certs / "users/root")},
-                      certs=nodes.certs)
-
-
-def both_commands_say_the_same_of_partitions_queries_and_backups(p):
-    with secure.Secure(p, p.new.quoitd, 1) as nodes:
-        compare_lines(p, LEVEL_5_LINES, nodes, {"QUOIT_TLS": str(nodes.folder_of("root"))}, 0,
-                      certs=nodes.certs)
-
-
-def random_lines(seed, n):
-    """Of an export: any bytes, some like the beginnings of other files, some like line ends."""
-    rng = random.Random(seed)
-    marks = [b"", b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd", b"\xef\xbb\xbf", b"\xff\xfe", b'"', b"{"]
-    lines = []
-    for i in range(n):
-        record = rng.choice(marks) + b"%d" % i + rng.randbytes(rng.randrange(20)), \
-            rng.randbytes(rng.randrange(50)) + rng.choice([b"", b"\r", b'"'])
-        lines.append(b"\t".join(part.replace(b"\\", b"\\\\").replace(b"\t", b"\\t")
-                                .replace(b"\n", b"\\n") for part in record))
-    return lines
-
-
-def lines_of(export):
-    """Sorted. An export begins with an empty line where it would look like another kind of file."""
-    return sorted(export.removeprefix(b"\n").split(b"\n")[:-1])
-
-
-def exports_come_back_to_the_byte(p):
-    lines = random_lines(1, 2000)
-    with data.One(p) as first, data.One(p) as second:
-        def quoit(programs, node, *args, stdin=b""):
-            done = subprocess.run([str(programs.quoit), "-q", "-e", f"127.0.0.1:{node.ports[0]}",
-                                   *args], input=stdin, capture_output=True, check=False)
-            equal((done.returncode, done.stderr), (0, b""), args)
-            return done.stdout
-        for node in first, second:
-            node.start(p.new)
-        quoit(p.old, first, "import", "-", stdin=b"\n".join(lines + [b""]))
-        exported = quoit(p.old, first, "export")
-        if p.release.level > 1:  # it escapes CR
-            lines = [line.replace(b"\r", b"\\r") for line in lines]
-        check(lines_of(exported) == sorted(lines), "the release exports what it has not imported")
-        (p.scratch / "backup").write_bytes(exported)
-        # What happens to be first may look like the mark of an editor: then it has to be said.
-        told = ["--format", "export"] if exported.startswith(b"\xef\xbb\xbf") else []
-        quoit(p.new, second, "import", *told, str(p.scratch / "backup"))
-        back = quoit(p.old, second, "export")
-        check(lines_of(back) == lines_of(exported), "a record has changed")
+# ---- what monitors see -----------------------------------------------------------------------
 
 
 def figures(node):
@@ -633,12 +277,14 @@ SPREAD = """a_counter_has_shares_and_one_sum
     the_library_reads_small_pages_and_refuses_the_flag_elsewhere"""
 TYPES = """python_gives_and_takes_hashes_and_sets
     the_library_tells_types_and_refuses_the_flags_elsewhere"""
+PATCHES = """a_patch_merges_and_increments_and_keeps_the_rest put_and_del_take_a_condition
+    python_patches_in_a_transaction the_c_library_patches"""
 # These use a Python package.
 PYTHON = {
     "test_python.py": """values_come_back_as_bytes_and_an_absent_key_is_none
         values_expire_and_tell_when codecs_turn_values_into_objects
         a_condition_that_fails_tells_the_present_record counters_count_and_keep_their_expiry
-        each_of_many_keys_has_its_own_fate scans_go_on_from_any_record
+        scans_go_on_from_any_record
         a_bucket_object_follows_its_name exceptions_keep_apart_and_can_be_pickled""",
     "test_python_queries.py": """rows_have_types_places_and_names parameters_keep_their_types
         indexes_are_created_used_listed_and_dropped limits_are_set_listed_and_removed""",
@@ -646,6 +292,15 @@ PYTHON = {
         a_token_leads_to_what_was_not_given a_drop_tells_which_keys_to_forget""",
     "test_python_txn.py": """each_item_has_its_result a_refusal_names_its_item_and_writes_nothing
         a_body_sees_its_own_writes_and_nobody_else_does""",
+}
+
+
+PYTHON_OF_LEVEL_6 = {
+    "test_python_dbapi.py": """a_cursor_describes_and_fetches
+        a_mistake_is_raised_by_execute_and_leaves_no_result""",
+    "test_python_cache.py": "each_write_of_the_client_evicts",
+    "test_python_barrier.py": "both_clients_get_the_keys_of_transactions",
+    "test_sql_writes.py": "set_keeps_other_bytes_types_and_the_expiry",
 }
 
 
@@ -712,8 +367,13 @@ def its_tests_of_spread_keys_and_types_pass_with_todays_library(p):
                        library=p.new.libquoit)
 
 
+def its_tests_of_patches_pass_with_todays_library_and_package(p):
+    released_tests(p, "test_patch.py", PATCHES, p.old.quoit, python_of(p.new),
+                   p.example("library_patch"), p.new.quoitd, library=p.new.libquoit)
+
+
 def released_python_tests(p, programs):
-    for script, names in PYTHON.items():
+    for script, names in (PYTHON | (PYTHON_OF_LEVEL_6 if p.release.level >= 6 else {})).items():
         proto = [p.old.source / "proto"] if script == "test_python_txn.py" else []
         released_tests(p, script, names, p.old.quoit, python_of(programs), *proto,
                        library=p.new.libquoit)
@@ -733,35 +393,49 @@ TESTS = [its_tests_of_the_command_pass,
          its_tests_of_the_client_protocol_pass, programs_of_the_release_run_with_todays_library,
          data.data_of_three_nodes_opens_whole, data.data_of_a_stopped_node_opens_whole,
          data.data_of_a_killed_node_opens_whole,
-         data.data_converts_to_sorted_runs_whole,
          data.the_released_daemon_refuses_a_newer_format,
-         both_commands_say_the_same, exports_come_back_to_the_byte,
+         cli.both_commands_say_the_same, cli.exports_come_back_to_the_byte,
          its_tests_of_status_pass, its_tests_of_jobs_pass,
          figures_for_monitors_are_there, options_of_the_daemon_are_known,
          options_of_the_command_are_known, the_header_means_the_same, messages_keep_their_numbers]
 FROM_LEVEL_4 = [secure.buckets_order_and_users_open_whole_and_go_back,
                 its_tests_of_order_strong_buckets_and_users_pass_with_todays_library,
-                both_commands_say_the_same_of_buckets_order_and_users]
+                cli.both_commands_say_the_same_of_buckets_order_and_users]
+FROM_LEVEL_5 = [level5.a_rolling_upgrade_and_the_way_back_fail_no_request,
+                level5.data_of_every_scheme_opens_whole_and_goes_back,
+                level5.a_mixed_cluster_forms_quorums_repairs_and_moves,
+                open_transactions_end_atomically_after_the_upgrade_and_the_way_back,
+                level5.watch_tokens_resume_after_the_upgrade_and_the_way_back,
+                level5.page_tokens_and_tickets_outlive_the_upgrade,
+                level5.full_and_incremental_backups_are_restored_and_continued,
+                its_tests_of_transactions_leases_and_switches_pass_with_todays_library,
+                its_tests_of_partitions_queries_and_indexes_pass_with_todays_library,
+                its_tests_of_spread_keys_and_types_pass_with_todays_library,
+                its_python_programs_run_with_todays_package,
+                its_python_package_runs_with_todays_library,
+                cli.both_commands_say_the_same_of_partitions_queries_and_backups,
+                the_python_package_keeps_its_interface, *FROM_LEVEL_4]
 # More cases, by the level of the release. Level 1 has neither buckets nor TLS, and its nodes do not
 # talk to today's.
 BY_LEVEL = {
-    1: [a_cluster_is_upgraded_node_by_node_under_load, an_upgraded_cluster_gets_buckets_and_expiry],
+    1: [a_cluster_is_upgraded_node_by_node_under_load, an_upgraded_cluster_gets_buckets_and_expiry,
+        data.data_converts_to_sorted_runs_whole],
     4: [secure.a_cluster_with_tls_is_upgraded_and_taken_back_without_a_failed_request,
-        secure.a_backup_of_its_cluster_is_restored_but_for_the_passwords, *FROM_LEVEL_4],
-    5: [level5.a_rolling_upgrade_and_the_way_back_fail_no_request,
-        level5.data_of_every_scheme_opens_whole_and_goes_back,
-        level5.level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out,
-        level5.a_mixed_cluster_forms_quorums_repairs_and_moves,
-        open_transactions_end_atomically_after_the_upgrade_and_the_way_back,
-        level5.watch_tokens_resume_after_the_upgrade_and_the_way_back,
-        level5.page_tokens_and_tickets_outlive_the_upgrade,
-        level5.full_and_incremental_backups_are_restored_and_continued,
-        its_tests_of_transactions_leases_and_switches_pass_with_todays_library,
-        its_tests_of_partitions_queries_and_indexes_pass_with_todays_library,
-        its_tests_of_spread_keys_and_types_pass_with_todays_library,
-        its_python_programs_run_with_todays_package, its_python_package_runs_with_todays_library,
-        both_commands_say_the_same_of_partitions_queries_and_backups,
-        the_python_package_keeps_its_interface, *FROM_LEVEL_4],
+        secure.a_backup_of_its_cluster_is_restored_but_for_the_passwords,
+        data.data_converts_to_sorted_runs_whole, *FROM_LEVEL_4],
+    5: [level5.level_5_stays_until_it_is_raised_and_then_the_release_is_locked_out,
+        data.data_converts_to_sorted_runs_whole, *FROM_LEVEL_5],
+    6: [level6.a_standby_is_resumed_switched_over_and_promoted,
+        level6.a_continuous_backup_is_restored_to_each_point_and_continued,
+        level6.data_of_every_scheme_in_sorted_runs_opens_whole_and_goes_back,
+        level6.compressed_runs_open_whole_go_back_and_convert,
+        level6.an_archive_is_queried_continued_and_restored,
+        level6.the_level_stays_until_it_is_raised,
+        gateway.the_http_api_keeps_its_routes_and_responses,
+        gateway.idempotency_keys_apply_once_across_versions,
+        gateway.http_tokens_and_etags_outlive_the_upgrade,
+        its_tests_of_patches_pass_with_todays_library_and_package,
+        cli.both_commands_say_the_same_of_healing_undo_archives_and_standbys, *FROM_LEVEL_5],
 }
 
 
