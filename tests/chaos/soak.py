@@ -8,6 +8,7 @@
 """
 
 import collections
+import json
 import random
 import sys
 import time
@@ -22,7 +23,7 @@ from soak_usage import Usage
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e/promise"))
 from releases import RELEASES  # noqa: E402
 
-OLD, LEVEL = RELEASES[-1], 6
+OLD = RELEASES[-1]
 MEGABYTES = 450  # of cold data. A node holds half of it or all, and either exceeds its memory limit
 KILLS_SHARE = 0.35  # of the time, with the upgrade
 HEAL_EVERY, RESTORE_EVERY = 3, 5  # rounds
@@ -52,12 +53,12 @@ class Soak(Site):
             self.wait_healthy()
             self.loads.wait_writes()
             self.tell(f"{node.name} is upgraded")
-        self.must(f"admin upgrade {LEVEL} --yes")
+        level = json.loads(self.must("admin upgrade -o json"))["possible"]
+        self.must(f"admin upgrade {level} --yes")
         self.wait_none("all stores have sorted runs", lambda: [
             node.name for node in self.nodes if not any(node.data.glob("store/run.*"))])
         self.loads.end_round()
-        self.level = LEVEL
-        self.tell(f"the level is {LEVEL}, and the stores have sorted runs")
+        self.tell(f"the level is {level}, and the stores have sorted runs")
 
     def _strike(self, fault, mortal):
         name = fault.__name__.replace("_", " ")

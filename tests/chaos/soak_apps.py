@@ -22,9 +22,9 @@ from soak_site import REDIS_PORT
 from strong_history import FAIL, INFO, OK, Call
 from strong_load import Lane, StrongLoad
 
-# Workload -> (its clients, the level that it needs).
-WORKLOADS = {"incr": (2, 5), "multi": (2, 5), "script": (2, 6), "http": (2, 5), "patch": (2, 6),
-             "index-lww": (1, 5), "index-strong": (1, 5)}
+# Workload -> the number of its clients.
+WORKLOADS = {"incr": 2, "multi": 2, "script": 2, "http": 2, "patch": 2, "index-lww": 1,
+             "index-strong": 1}
 SCRIPT = "return {redis.call('INCR', KEYS[1]), redis.call('INCR', KEYS[2])}"
 DOCUMENTS, COLOURS = 24, 4
 REDIS_TIMEOUT_S = 8  # a node retries for 5 s
@@ -153,7 +153,7 @@ class IndexApp(HttpApp):
         path, document = key_path(self.workload, key), {"near": colour, "far": colour, "n": serial}
         if colour is None:
             self.ask("DELETE", path)
-        elif self.workload == "index-strong" and self.site.level >= 6 and serial % 2:
+        elif self.workload == "index-strong" and serial % 2:
             self.ask("PATCH", path, {"merge": document, "upsert": True})
         else:
             self.ask("PUT", path, document)
@@ -195,10 +195,8 @@ class AppLoad(StrongLoad):
         super().__init__(None, None, name, site.seed, rate, ())
 
     def _open_lanes(self, name, seed, rate):
-        self.pause_s = sum(n for n, _ in WORKLOADS.values()) / rate
-        for workload, (n_clients, level) in WORKLOADS.items():
-            if level > self.site.level:
-                continue
+        self.pause_s = sum(WORKLOADS.values()) / rate
+        for workload, n_clients in WORKLOADS.items():
             kind = IndexApp if workload.startswith("index") else \
                 HttpApp if workload in ("http", "patch") else RedisApp
             self.lanes.append(lane := Lane(f"{workload}/{name}"))

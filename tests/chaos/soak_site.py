@@ -82,7 +82,7 @@ class Site(Moving):
                                               for name in ("quoitd", "quoit", "strong_client")})
         super().__init__(tools, directory, len(ZONES), seed, options=OPTIONS, tell=tell,
                          hosts=[self.network.host(i, 0) for i in range(len(ZONES))])
-        self.cluster.quoitd, self.level = copy_of(old_quoitd, programs / "old"), 5
+        self.cluster.quoitd = copy_of(old_quoitd, programs / "old")
         self.members, self.services, self.standby = list(self.nodes), {}, None
         self.http, self.watchers = Http(GATEWAY_PORT, auth=TOKEN), []
         self.no_limit = None  # why the nodes have no memory limit
