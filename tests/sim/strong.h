@@ -39,7 +39,8 @@ struct task {
     struct wire_attempt attempt; /* the latest */
     uint64_t next_mark;          /* that a refusal has named; 0: none */
     uint32_t node, n_attempts;
-    bool is_in_doubt; /* an attempt may have taken effect */
+    uint32_t n_locks_before; /* txn_n_locks_of_others when the latest attempt began */
+    bool is_in_doubt;        /* an attempt may have taken effect */
     bool must_succeed, has_ended;
     bool loses_answer;              /* the next one; it then waits for strong_repeat */
     bool selects;                   /* a scan of the keys from its own on, or of all in reverse */

@@ -25,6 +25,10 @@
 #define SKEW_MS 100u
 /* Tasks of a crowd. */
 #define CROWD 10u
+/* Locks that others must have taken during an attempt to explain its time-out. */
+#define QUEUE_LOCKS_MIN 2u
+/* A time-out may come this early: nodes keep time for the reply, and their clocks drift. */
+#define EARLY_US (150 * MS)
 
 /* ---- values ------------------------------------------------------------------------------ */
 
@@ -328,6 +332,7 @@ void strong_attempt(struct world *w, uint64_t name)
     bool is_hasty = !t->must_succeed && !w->healed && sim_chance(w, w->strong->hasty);
 
     t->n_attempts++;
+    t->n_locks_before = txn_n_locks_of_others(w, t);
     if (t->attempt.id)
         t->attempt.mark = t->next_mark ? t->next_mark : draw_mark(w);
     if (t->txn)
@@ -393,6 +398,16 @@ static bool is_outrun(const struct world *w, const struct task *t, const struct 
            version_wall_ms(t->attempt.mark) + w->purge_age_ms <= verdict_true_ms(w) + SKEW_MS;
 }
 
+/* Between regions each holder of a lock needs several long round trips, so a queue may outlast a
+ * deadline. The queue must have moved meanwhile: a lock that stays is no excuse. */
+static bool timed_out_in_queue(const struct world *w, const struct task *t, const struct call *c,
+                               int code)
+{
+    return w->options.regions && (code == ERR_DEADLINE || code == ERR_UNKNOWN_OUTCOME) &&
+           w->now_us - c->start_us + EARLY_US >= c->deadline_us &&
+           txn_n_locks_of_others(w, t) >= t->n_locks_before + QUEUE_LOCKS_MIN;
+}
+
 /* True if the task ends after an attempt that had no effect. */
 static bool stops_early(struct world *w, const struct task *t, const struct wire_error *error)
 {
@@ -442,6 +457,8 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
         end_task(w, t, "answered");
         return;
     }
+    if (res && t->must_succeed && timed_out_in_queue(w, t, &w->history.calls[id], code))
+        t->must_succeed = false;
     if (res && is_outrun(w, t, &res->error))
         t->must_succeed = false;
     if (res && code == ERR_UNKNOWN_OUTCOME && !w->demanding &&
@@ -557,8 +574,6 @@ static void begin_task(struct world *w, uint32_t key)
     else if (t->op == OP_SCAN)
         draw_scan(w, t);
     t->must_succeed = (w->demanding || w->is_calm) && w->nodes[t->node].alive && !meets_rot(w, t);
-    /* With long round trips a queue for a lock may outlast a deadline. Final tasks meet none. */
-    t->must_succeed &= !(w->options.regions && w->options.txn);
     strong_attempt(w, t->what.name);
 }
 

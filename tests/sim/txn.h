@@ -32,6 +32,7 @@ struct txn {
     struct version commit; /* of the newest COMMITTED that a disk was asked to keep */
     struct version listed[STRONG_KEYS_MAX]; /* the origins of the intents that it lists */
     uint32_t n_listed;
+    uint32_t n_locks;      /* intents that it has been given, in all attempts */
     struct version closed; /* the origin of the first CLOSED, or none */
     bool is_in_history;    /* its items have their outcomes */
     uint64_t void_keys;    /* a bit for each key that was dropped while it was under way */
@@ -48,10 +49,11 @@ struct txn_run {
     uint32_t jammed;     /* that key */
     uint64_t jammed_us;  /* until this time */
     uint32_t muting;     /* per mille of the commits: their sender's steps are held back */
-    const struct node *muted;      /* that node; NULL: answers instead */
-    uint64_t muted_us;             /* until this time */
-    uint64_t replaced_us;          /* when a blind put of a new term last replaced an intent */
-    struct search_history history; /* a key of it stands for a key of the world in one era */
+    const struct node *muted;          /* that node; NULL: answers instead */
+    uint64_t muted_us;                 /* until this time */
+    uint64_t replaced_us;              /* when a blind put of a new term last replaced an intent */
+    uint32_t n_locks[STRONG_KEYS_MAX]; /* intents that each key has had */
+    struct search_history history;     /* a key of it stands for a key of the world in one era */
     size_t cap_ops, cap_writes;
 };
 
@@ -85,6 +87,8 @@ void homes_prepare(struct world *w, struct task *t);
 
 /* An attempt has this result, NOT_NUMBER or OVERFLOW, which its client may never hear. */
 void txn_check_outcome(struct world *w, const struct task *t, const struct wire_response *res);
+/* How often other transactions have locked the task's keys so far. 0 without --txn. */
+uint32_t txn_n_locks_of_others(const struct world *w, const struct task *t);
 /* The task ends with that answer. res NULL: it may take effect at any time. */
 void txn_note_result(struct world *w, const struct task *t, const struct wire_response *res);
 /* A disk is asked to keep an intent. False: it only holds its key. Else *ret is its new state. */

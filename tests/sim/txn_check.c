@@ -11,8 +11,8 @@
  *              is committed after it
  *   barred     "not done" and "forgotten" are told only after a disk was given a bar
  *   fair       in runs without faults each transaction gets its result at the first attempt that
- *              has a good mark, unless a new term lets a blind put replace its intent
- *              (strong_client.c)
+ *              has a good mark, unless a new term lets a blind put replace its intent, or it times
+ *              out in a queue of transactions between regions (strong_client.c)
  *
  * A key that is dropped while a transaction is under way is *void* for it: what it has read there
  * is not judged, and its write may be in any later era of the key, or in none.
@@ -56,6 +56,16 @@ bool txn_note_intent(struct world *w, const struct state *record, struct state *
     return intent.changes;
 }
 
+static void note_lock(struct world *w, uint32_t key, const struct state *record)
+{
+    struct intent intent = intent_read(record);
+    const struct task *t = txn_task_of(w, &intent.id);
+
+    w->txn->n_locks[key - strong_first_key(w)]++;
+    if (t) /* else txn_note_intent fails the run */
+        t->txn->n_locks++;
+}
+
 void txn_note_stored(struct world *w, uint32_t node, uint32_t key, const struct state *state)
 {
     const struct written *held = check_written(w, w->nodes[node].disk.shadow.current[key], key);
@@ -63,6 +73,27 @@ void txn_note_stored(struct world *w, uint32_t node, uint32_t key, const struct 
     if (held && !version_is_none(held->intent) && !state->intent &&
         state->origin.hlc > held->version.hlc)
         w->txn->replaced_us = strong_now_us(w);
+    if (state->intent && version_compare(state->origin, state->version) == 0 &&
+        !check_written(w, state->version, key))
+        note_lock(w, key, state);
+}
+
+static bool needs_key(const struct task *t, uint32_t key)
+{
+    for (uint32_t i = 0; t->txn && i < t->txn->n_items; i++)
+        if (t->txn->items[i].key == key)
+            return true;
+    return !t->txn && (t->op == OP_SCAN || t->key == key);
+}
+
+uint32_t txn_n_locks_of_others(const struct world *w, const struct task *t)
+{
+    uint32_t n = 0;
+
+    for (uint32_t key = strong_first_key(w); w->txn && key < w->n_keys; key++)
+        if (needs_key(t, key))
+            n += w->txn->n_locks[key - strong_first_key(w)];
+    return n - (t->txn ? t->txn->n_locks : 0);
 }
 
 static bool lists(const struct txn *x, struct version origin)
