@@ -30,14 +30,14 @@ import schemes  # noqa: E402
 import splits  # noqa: E402
 import storm  # noqa: E402
 import watch  # noqa: E402
-from harness import check, has, main, timed, wait_until  # noqa: E402
+from harness import check, has, main, sanitizer_of, skip_if, timed, wait_until  # noqa: E402
 from trial import Skip, Tools, Trial, Violated  # noqa: E402
 
 # Why there is no namespace; if there can be one, this program starts anew in it.
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
 SCRATCH = rig.scratch()
-TSAN = b"__tsan_init" in Path(sys.argv[1]).read_bytes()
+TSAN = sanitizer_of(sys.argv[1]) == "tsan"
 TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
               n_partitions=64, n_workers=4 if TSAN else None)
 LONG_JOBS = dataclasses.replace(TOOLS, n_partitions=None)  # for faults in the middle of a job
@@ -166,6 +166,7 @@ def nodes_come_and_go_under_load():
 
 
 def ten_keys_of_forty_clients_outlive_joins_and_a_drain():
+    skip_if(QUICK, "QUOIT_TEST_QUICK leaves moves to nodes_come_and_go_under_load")
     with moves.Moving(LONG_JOBS, SCRATCH / "few", 7, f"{SEED}/few", rate=1500, keys=10,
                       clients=40, tell=say, deadline_ms=DEADLINE_MS) as t:
         t.begin()
@@ -314,9 +315,6 @@ TESTS = [killed_nodes_lose_nothing, a_killed_node_is_not_noticed_and_loses_nothi
          killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced,
          a_region_that_is_cut_off_keeps_its_bank]
 
-
-if QUICK:  # the case before it moves slots as well
-    TESTS.remove(ten_keys_of_forty_clients_outlive_joins_and_a_drain)
 
 if TSAN:
     # At their rates these take two cores. Beside another test, healthy nodes miss their probes.

@@ -28,7 +28,7 @@ from pathlib import Path
 import rig
 from client import Client, QuoitError, frame, load_schemas
 from harness import (START_S, Skip, check, equal, flip_where, free_ports, has, main, n_accepted,
-                     wait_until)
+                     sanitizer_of, skip_if, wait_until)
 from processes import suspend
 
 QUOITD = Path(sys.argv[1]).resolve()
@@ -320,6 +320,7 @@ def files_that_may_not_be_large_are_a_sentence():
 
 
 def a_map_that_does_not_fit_is_a_sentence():
+    skip_if(sanitizer_of(QUOITD), "a sanitizer needs more than 8 GiB of address space for itself")
     has(ends_under(resource.RLIMIT_AS, 8 << 30, "--map-size", "1TiB"), "smaller --map-size")
 
 
@@ -1396,10 +1397,6 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          data_that_is_not_in_memory_is_waited_for_by_others,
          a_damaged_record_is_found_without_being_asked_for,
          a_file_size_limit_that_is_lowered_later_is_named]
-
-# A sanitizer needs far more of the address space than that for itself.
-if any(mark in QUOITD.read_bytes() for mark in (b"__asan_init", b"__tsan_init")):
-    TESTS.remove(a_map_that_does_not_fit_is_a_sentence)
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[3:])

@@ -26,7 +26,7 @@ from pathlib import Path
 import rig
 from client import owners_of, partition_of
 from doors import refused
-from harness import START_S, check, chosen, equal, has, run_all, timed, wait_until
+from harness import START_S, check, chosen, equal, has, run_all, skip_if, timed, wait_until
 from processes import suspend, with_slow_writes
 from python_clients import load, raises
 
@@ -266,6 +266,7 @@ def the_command_sends_the_flag_or_the_variable(c):
 
 
 def python_tasks_and_threads_keep_their_own(c):
+    skip_if(not PYTHON, "this build has no Python package")
     load(PYTHON[0])
     import quoit.aio
     how = {"endpoints": f"127.0.0.1:{c.clients[0]}", "tls": c.folder_of("root"), "timeout": 30}
@@ -303,9 +304,8 @@ ON_THREE = [a_stopped_replica_is_named, a_request_that_times_out_after_its_clien
             a_reply_that_lay_unread_is_not_the_replicas_fault, below_the_threshold_nothing_is_kept,
             a_flood_is_counted_and_bounded_and_hides_no_trace,
             a_trace_id_of_another_length_is_refused]
-ON_SLOW_DISK = [a_slow_disk_is_blamed, the_command_sends_the_flag_or_the_variable]
-if PYTHON:  # a build with a sanitizer has no package
-    ON_SLOW_DISK.append(python_tasks_and_threads_keep_their_own)
+ON_SLOW_DISK = [a_slow_disk_is_blamed, the_command_sends_the_flag_or_the_variable,
+                python_tasks_and_threads_keep_their_own]
 
 if __name__ == "__main__":
     tests = chosen(ON_THREE + ON_SLOW_DISK, sys.argv[4 + len(PYTHON):])

@@ -29,7 +29,8 @@ import time
 from pathlib import Path
 
 import rig
-from harness import START_S, check, chosen, equal, free_port, has, run_all, timed, wait_until
+from harness import (START_S, check, chosen, equal, free_port, has, run_all, sanitizer_of, skip_if,
+                     timed, wait_until)
 from processes import suspend
 
 QUOIT, LIBRARY = (Path(a).resolve() for a in sys.argv[2:4])
@@ -510,6 +511,7 @@ def an_export_into_a_closed_pipe_ends(n):
 
 def an_interrupted_export_ends_with_a_whole_line(n):
     """Its pipe is full when the signal comes."""
+    skip_if(sanitizer_of(QUOIT) == "tsan", "TSan holds a signal back until the blocked write ends")
     quoit("import", "-", e=n, q=True,
           stdin=b"".join(b"cut:%d\t%s\n" % (i, b"z" * 100) for i in range(5000)))
     whole = quoit("export", e=n, ok=None).out  # some records have a sort key
@@ -1133,10 +1135,6 @@ TESTS = [put_get_del, options_before_and_after_the_verb, values_from_everywhere,
          a_repeated_write_is_not_undone_by_its_lost_attempt,
          the_library_through_its_header, a_blocking_result_outlives_other_answers,
          a_put_after_a_restart_is_no_unknown_outcome]
-
-# TSan keeps a signal back until a write has ended, and this one ends only after the signal.
-if b"__tsan_init" in QUOIT.read_bytes():
-    TESTS.remove(an_interrupted_export_ends_with_a_whole_line)
 
 if __name__ == "__main__":
     with one_node() as shared:

@@ -23,7 +23,8 @@ from pathlib import Path
 import rig
 from client import frame, load_schemas
 from fake_node import FakeNode
-from harness import START_S, check, chosen, equal, free_port, has, run_all, wait_until
+from harness import (START_S, check, chosen, equal, free_port, has, run_all, sanitizer_of, skip_if,
+                     wait_until)
 from json_reference import documented
 from terminal import CLEAN, CTRL_C, CTRL_D, PROMPT, UP, Terminal
 
@@ -239,6 +240,7 @@ def signals_that_end_the_printing_do_not_deny_the_commit(c):
     def has_ended():
         p.send_signal(signal.SIGINT)
         return p.poll() is not None
+    skip_if(sanitizer_of(QUOIT) == "tsan", "TSan holds a signal back until the blocked write ends")
     quoit(c, "put", "wide", "-", lines=b"w" * (2 << 20))  # more than a pipe holds
     with start(c.clients[0]) as p:
         p.stdin.write(b"add unread 1\nget wide")
@@ -488,10 +490,6 @@ TESTS = [each_verb_does_what_its_command_does,
          the_line_txn_may_name_the_bucket, a_hangup_gives_a_ticket_unless_it_is_ignored,
          a_repeat_that_fails_is_told_in_words_and_denies_no_write,
          the_end_of_the_shell_discards_and_says_so]
-
-# TSan keeps a signal back until a write has ended, as in test_command.py.
-if b"__tsan_init" in QUOIT.read_bytes():
-    TESTS.remove(signals_that_end_the_printing_do_not_deny_the_commit)
 
 if __name__ == "__main__":
     with rig.cluster(1) as shared:

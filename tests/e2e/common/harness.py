@@ -31,6 +31,18 @@ class Skip(Exception):
     """It cannot be tried here; the sentence says why."""
 
 
+def sanitizer_of(program):
+    """The one that the program was built with: "asan", "tsan" or None."""
+    found = re.search(rb"__([at]san)_init", Path(program).read_bytes())
+    return found and found[1].decode()
+
+
+def skip_if(condition, reason):
+    """Use this instead of leaving a case out, so that tests/skips has to permit it."""
+    if condition:
+        raise Skip(reason)
+
+
 def check(condition, text):
     if not condition:
         raise AssertionError(text)

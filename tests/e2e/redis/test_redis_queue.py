@@ -16,12 +16,11 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from pathlib import Path
 
 import redis
 
 import rig
-from harness import START_S, check, chosen, equal, has, run_all, wait_until
+from harness import START_S, check, chosen, equal, has, run_all, sanitizer_of, skip_if, wait_until
 from rig.resp import Error, encode
 
 MIB = 1 << 20
@@ -250,7 +249,13 @@ def incr_with_expire_on_one_key_from_64_clients_always_ends(c):
     equal(sorted(replies), [[n, 1] for n in range(1, 641)])
 
 
+def needs_quick_replication():
+    skip_if(sanitizer_of(sys.argv[1]) == "tsan",
+            "TSan may need a command's whole five seconds to replicate 8 MiB")
+
+
 def large_values_pass_in_pipelines_and_in_commands_on_many_keys(c):
+    needs_quick_replication()
     values = {f"large{k}": bytes([65 + k]) * 8 * MIB for k in range(6)}
     keys = list(values)
     with c.resp() as r:
@@ -270,6 +275,7 @@ def large_values_pass_in_pipelines_and_in_commands_on_many_keys(c):
 
 def a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room(c):
     """The write behind the reads shows how far the queue has come."""
+    needs_quick_replication()
     with c.resp() as r, c.resp() as other:
         equal(r("SET", "unread", b"x" * 8 * MIB), "OK")
         r.send(encode("GET", "unread") * 40 + encode("DEL", "unread"))
@@ -431,14 +437,9 @@ PARTS = {
                 a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
                 without_a_majority_errors_say_what_is_known_and_are_true,
                 a_node_that_stops_tells_the_truth_about_each_command_that_it_answers])}
-# A command has five seconds, and TSan on a busy machine needs that long to replicate 8 MiB.
-TOO_SLOW_UNDER_TSAN = [large_values_pass_in_pipelines_and_in_commands_on_many_keys,
-                       a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room]
 
 if __name__ == "__main__":
     n_nodes, tests = PARTS[sys.argv[3]]
-    if b"__tsan_init" in Path(sys.argv[1]).read_bytes():
-        tests = [test for test in tests if test not in TOO_SLOW_UNDER_TSAN]
     with rig.cluster(n_nodes, redis=True, replicas=n_nodes) as nodes:
         for node in range(n_nodes):
             with nodes.resp(node) as first:
