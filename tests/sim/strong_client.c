@@ -246,7 +246,7 @@ void strong_fill_request(const struct world *w, const struct call *c, struct wir
     if (t->op == OP_SCAN) {
         req->u.scan = t->scan;
         selection.key_start =
-            t->scan.range.reverse ? (struct slice){0} : strong_key(w, t->key).partition;
+            t->scan.range.reverse ? slice_of(NULL, 0) : strong_key(w, t->key).partition;
         req->u.scan.select = t->selects ? &selection : NULL;
         return;
     }
