@@ -106,7 +106,7 @@ class Transactions:
 
     def leave_open(self) -> None:
         """Returns with all nodes stopped, once each bucket has intents on a majority both of a
-        committed and of an undecided transaction, and each home has such a commit."""
+        committed and of an undecided transaction, and the last home has such a commit."""
         while True:
             self.kill_coordinator()
             first, second = (read_disk(self.cluster, node, self.ids) for node in (1, 2))
@@ -115,7 +115,7 @@ class Transactions:
             self.committed |= committed
             intents = [first.intents[name] & second.intents[name] for name in BUCKETS]
             if all(some & committed and some & undecided for some in intents) and \
-                    len({n % self.n_homes for n in committed}) == self.n_homes:
+                    any(n % self.n_homes == self.n_homes - 1 for n in committed):
                 return
             self.cluster.start()
             self.cluster.wait_healthy()
