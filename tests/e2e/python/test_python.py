@@ -171,7 +171,7 @@ def each_of_many_keys_has_its_own_fate(c, db, k):
     equal((error.results[0], error.results[1].code, error.results[2]),
           (b"b", "KEY_TOO_LARGE", None))
     raises(quoit.Invalid, "empty", db.delete_many, ["", "x" * 401])
-    db.put(k, bytes(5 << 20))  # the library holds 32 MiB of values in one call
+    db.put(k, bytes(5 << 20), consistency="all")  # the library holds 32 MiB of values in one call
     equal([len(value) for value in db.get_many([k] * 8, consistency="one")], [5 << 20] * 8)
 
 
