@@ -149,3 +149,5 @@ test('sim many partitions stay quiet', env_exe, suite: 'sim', kwargs: sim_test,
 # long gate.
 test('mutant texts', find_program('mutants.py'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['--texts', meson.project_source_root()])
+test('mutant judge', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  timeout: 400, args: ['-B', files('test_mutants.py')])
