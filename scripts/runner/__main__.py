@@ -103,12 +103,12 @@ def choose(lists: Iterable[Sequence[Task]], only: re.Pattern[str] | None) -> lis
 def run(groups: Mapping[str, Group], args: argparse.Namespace, folder: str,
         options: Options) -> int:
     head = history.clean_head() if folder == "check" and not args.only else ""
-    lists = {name: tasks_of(name, group, args.all) for name, group in groups.items()}
+    is_all = args.all or bool(args.only)  # a task that is asked for by name runs
+    lists = {name: tasks_of(name, group, is_all) for name, group in groups.items()}
     tasks = with_builds(choose(lists.values(), args.only),
                         [build for group in groups.values() for build in group.builds])
     if args.only and not tasks:
-        sys.exit("--only matches no task; --list prints their names"
-                 + (", and --all adds those that no change concerns" if folder == "check" else ""))
+        sys.exit("--only matches no task; --list prints their names")
     if args.list:
         say("\n".join(task.name for task in tasks))
         return 0

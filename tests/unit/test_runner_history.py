@@ -83,6 +83,7 @@ def a_group_runs_what_has_changed_since_it_passed():
     equal(r.tasks("toy"), ["committed", "edited", "untracked"])
     everything = ["committed", "edited", "same", "untracked"]
     equal(r.tasks("toy", "--all"), everything)
+    equal(r.tasks("toy", "--only", "same"), ["same"])
     r.write({"tests/passed": f"toy {'1' * 40}\n"})
     equal(r.tasks("toy"), everything, "with a commit that the clone lacks")
 
