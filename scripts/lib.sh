@@ -38,14 +38,14 @@ require_writable() {
 
 # configure DIR [MESON OPTION...]: makes the build directory, anew if options, place or the packages
 # that decide what is built have changed (objects stay). One made by hand is only looked at again.
-# Without options any will do, so that scripts/test does not undo the -Werror of scripts/check.
+# A call without options leaves the -Werror of scripts/check, which would compile everything again.
 configure() {
     local dir=$ROOT/$1 mark=$ROOT/$1/.configured wanted had how=()
     shift
     wanted="$ROOT ${CC:-cc} $(pkg-config --modversion cmocka 2>/dev/null || true): $*"
     if [[ -f $mark ]]; then
         had=$(<"$mark")
-        (($# > 0)) || had=${had:0:${#wanted}}
+        (($# > 0)) || had=${had%-Dwerror=true}
         [[ -f $dir/build.ninja && $had == "$wanted" ]] && return 0
         rm -rf "$dir/meson-private" "$dir/build.ninja"
     elif [[ -f $dir/build.ninja ]]; then

@@ -20,7 +20,7 @@ from .history import NoHistory, Scope
 from .report import FAILED, UNFINISHED, say
 from .results import Results
 from .run import Options, Run
-from .task import ROOT, Task
+from .task import IS_CI, ROOT, Task
 from .verdict import read_permitted_skips
 
 RESULTS = ROOT / "build/results"
@@ -135,7 +135,7 @@ def check(args: argparse.Namespace) -> int:
     names = [name for word in words for name in ALIASES.get(word, [word])]
     prepare([GROUPS[name] for name in names])
     gate = {name: group for name, group in GROUPS.items() if name in names and name not in SEARCHES}
-    options = Options(reuse=True, start_until=until)
+    options = Options(reuse=not IS_CI, start_until=until)
     code = run(gate, args, "check", options) if gate else 0
     while code == 0 and (searches := [name for name in names if name in SEARCHES]):
         for name in searches:

@@ -3,14 +3,13 @@ environments, suites and time limits are read from its introspection files."""
 
 import functools
 import json
-import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from . import inputs
-from .task import CORES, ROOT, Task
+from .task import CORES, IS_CI, ROOT, Task
 
 BUILD_S_MAX = 3600  # all tests with a sanitizer, on one slow core
 # Any report of a sanitizer ends its process.
@@ -128,14 +127,15 @@ class Build:
                 if not name.endswith((".c", ".h"))]
 
 
-WERROR = ["-Dwerror=true"]
+# Debug information takes a fifth of the build, and in CI nobody reads it.
+STRICT = ["-Dwerror=true", *(["-Ddebug=false"] if IS_CI else [])]
 # scripts/test does without MALLOC_PERTURB_, which costs a quarter of the time. It has to pass with
 # a compiler that knows new warnings, so these are errors only where scripts/check follows it.
-QUICK = Build("build", WERROR if os.environ.get("CI") else [])
-PLAIN = Build("build", WERROR, test_env={"MALLOC_PERTURB_": "85"})
-# -Og compiles in four fifths of the time of -O1.
-ASAN = Build("build-asan", [ADDRESS, "-Doptimization=g", "-Ddebug=false", "-Dc_args=-g1"], "gcc",
-             SANITIZER_ENV)
+QUICK = Build("build", STRICT if IS_CI else [])
+PLAIN = Build("build", STRICT, test_env={"MALLOC_PERTURB_": "85"})
+# -Og compiles in four fifths of the time of -O1, and checks that do not return save another tenth.
+ASAN = Build("build-asan", [ADDRESS, "-Doptimization=g", "-Ddebug=false",
+                            "-Dc_args=-g1 -fno-sanitize-recover=all"], "gcc", SANITIZER_ENV)
 # The longer tests do less. That is enough for TSan: more rounds bring no other threads together.
 SHORT_ENV = {**SANITIZER_ENV, "QUOIT_TEST_QUICK": "1"}
 ASAN_SHORT = replace(ASAN, test_env=SHORT_ENV)

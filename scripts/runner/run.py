@@ -56,6 +56,7 @@ class Run:
         self.report = Report(self.queue, results)
         self.load = Load(options.overload)
         self.running: dict[Task, Process] = {}
+        self.considered: set[Task] = set()  # for reuse
         self.keys: dict[Task, str] = {}
         self.passed: set[str] = set()
 
@@ -85,10 +86,11 @@ class Run:
         """Of the tasks whose inputs have become known, because what they need has passed. One that
         has skipped a case runs again: the machine may now have what it lacked."""
         for task in list(self.queue) if self.options.reuse else []:
-            if task not in self.keys and self.is_ready(task):
-                key = self.keys[task] = inputs.key(task)
+            if task not in self.considered and self.is_ready(task):
+                self.considered.add(task)
                 last = self.results.last(task.name)
-                if key and last and last.key == key and last.has_passed and not last.verdict.skips:
+                if (last and last.key and last.has_passed and not last.verdict.skips
+                        and last.key == inputs.key(task)):
                     self.queue.remove(task)
                     self.passed.add(task.name)
                     self.report.add_reused(task, last)

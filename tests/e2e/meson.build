@@ -198,8 +198,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   endif
   e2e_tests += {'gateway_streams': [1, [quoitd, quoit_exe]],
     'gateway_streams_long': [3, [quoitd, quoit_exe]]}
-  # What scripts/test leaves out; a name means all its parts. The medium ones run in .ci/run, and
-  # the long ones only in the whole gate.
+  # What scripts/test leaves out; a name means all its parts. The gate runs the medium ones
+  # under ASan too, and the long ones only in the plain build.
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'python_barrier',
     'gateway_streams',
@@ -319,7 +319,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       name = 'promise ' + version
       suites = version == releases.keys()[-1] ? ['promise', 'newest'] : ['promise']
       test(name + ' build', e2e_python, suite: suites, protocol: 'tap', timeout: 1200,
-        priority: 3, is_parallel: false, args: ['-B', files('promise/releases.py'), roots, version])
+        priority: 3, args: ['-B', files('promise/releases.py'), roots, version])
       script = ['-B', files('promise/test_promise.py'), roots, version]
       foreach part : range(1, n_parts + 1)
         test('@0@ @1@'.format(name, part), e2e_python, suite: suites, protocol: 'tap',

@@ -128,7 +128,7 @@ foreach seeds : sim_plain ? ['401..600', '1001..1600'] : []
     suite: ['sim', 'long', 'extra'], kwargs: sim_test)
 endforeach
 test('sim kept seeds', env_exe, args: [sim_command, '--file', files('kept_seeds.txt')],
-  suite: ['sim', 'kept'], kwargs: sim_test)
+  suite: ['sim', 'kept'], priority: 3, kwargs: sim_test)
 foreach seed : sim_plain ? ['3', '4', '5'] : []
   test('sim a week with a dead node ' + seed, env_exe,
     args: [sim_command, '--week', '--seed', seed], suite: ['sim', 'long'], kwargs: sim_test)
