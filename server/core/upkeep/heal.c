@@ -34,6 +34,7 @@
 #include "proto/level.h"
 #include "server/core/record/intent.h"
 #include "server/core/report/usage_cache.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
@@ -535,21 +536,22 @@ static uint64_t last_written(const struct worker *w, uint32_t partition, uint64_
     return f ? max_u64(closed, max_u64(f->opened.hlc, ring_born_hlc(w->ring, partition))) : closed;
 }
 
-/* A slot also stores records of a bucket that is newer than its ring. */
+/* A slot also stores records of a bucket that is newer than its ring. An unknown id below the next
+ * one never comes: its bucket was dropped, or lost with the rings that a recovery has skipped. */
 static bool is_bucket_ahead(const struct ring *ring, uint32_t bucket)
 {
-    return !ring_has_bucket(ring, bucket) && !ring_has_dropped(ring, bucket) &&
-           !bucket_holds_decisions(bucket);
+    return !bucket_holds_decisions(bucket) &&
+           bucket_number(bucket) >= buckets_next_id(ring_wire(ring));
 }
 
-/* A ring forgets the kind of a dropped bucket, and the damaged record cannot be trusted to tell it.
- * A strong tombstone suits both kinds: it has all the fields of a last-write-wins one, which in
- * turn lacks a term and an origin. Below LEVEL_STRONG no bucket was strong, and the node may still
- * be rolled back to a release that cannot read strong records. */
+/* A ring forgets the kind of a bucket that is gone, and the damaged record cannot be trusted to
+ * tell it. A strong tombstone suits both kinds: it has all the fields of a last-write-wins one,
+ * which in turn lacks a term and an origin. Below LEVEL_STRONG no bucket was strong, and the node
+ * may still be rolled back to a release that cannot read strong records. */
 static bool may_be_strong(const struct ring *ring, uint32_t bucket)
 {
-    return ring_has_dropped(ring, bucket) ? ring_wire(ring)->level >= LEVEL_STRONG
-                                          : ring_bucket_is_strong(ring, bucket);
+    return ring_bucket_is_strong(ring, bucket) ||
+           (!ring_has_bucket(ring, bucket) && ring_wire(ring)->level >= LEVEL_STRONG);
 }
 
 static struct state tombstone_at(const struct worker *w, const struct heal *h, uint32_t bucket,

@@ -3,6 +3,7 @@
  * removal. */
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "tests/unit/core/fill_scene.h"
@@ -310,6 +311,24 @@ static void a_tombstone_waits_for_the_ring_that_has_its_bucket(void **state)
     cluster_free(c);
 }
 
+/* A recovery skips the ids that lost rings may have used. No ring will ever have those. */
+static void a_tombstone_does_not_wait_for_a_bucket_that_a_recovery_has_lost(void **state)
+{
+    struct wire_ring next;
+
+    c = cluster_new(&(struct cluster_options){.replicas = 3});
+    cluster_set_level(c, LEVEL_STRONG);
+    next = *ring_wire(c->ring);
+    bucket = buckets_next_id(&next);
+    next.epoch++;
+    next.next_bucket = bucket + 1;
+    cluster_set_ring(c, &next);
+    cluster_start(c);
+    damage(STATE_STRONG);
+    assert_healed_by_tombstone(STATE_STRONG);
+    cluster_free(c);
+}
+
 /* An undrop must bring the value back. */
 static void a_damaged_record_in_the_trash_gets_its_value_back(void **state)
 {
@@ -424,6 +443,7 @@ int main(void)
         cmocka_unit_test(a_damaged_record_of_a_dropped_bucket_is_healed_without_asking),
         cmocka_unit_test(a_dropped_bucket_that_may_have_been_strong_gets_a_strong_tombstone),
         cmocka_unit_test(a_tombstone_waits_for_the_ring_that_has_its_bucket),
+        cmocka_unit_test(a_tombstone_does_not_wait_for_a_bucket_that_a_recovery_has_lost),
         cmocka_unit_test(a_damaged_record_in_the_trash_gets_its_value_back),
         cmocka_unit_test(a_move_ends_although_a_bucket_is_dropped_under_it),
         cmocka_unit_test(a_fill_takes_hollow_records_and_both_moments_over),
