@@ -202,8 +202,9 @@ def data_converts_to_sorted_runs_whole(p):
             file.write("sorted-runs: always\n")
         node.start(p.new)
         is_whole(node, *said)
-        equal(runs(), [], "sorted runs before the upgrade")
-        node.run("admin", "upgrade", "6", "--yes")
+        if p.release.level < 6:
+            equal(runs(), [], "sorted runs before the upgrade")
+            node.run("admin", "upgrade", "6", "--yes")
         wait_until("it converts", runs)
         node.end(signal.SIGKILL)
         node.start(p.new)

@@ -6,6 +6,7 @@ The requests are sent without the checks of gateway.py, which hold a response to
 
 import contextlib
 import dataclasses
+import contextlib
 import json
 import re
 import shlex
@@ -132,9 +133,13 @@ def send(gateway: Gateway, line: str, auth: Any = TOKEN) -> Reply:
     return Reply(dict(raw.headers), got)
 
 
-def gateway_of(programs: Any, cluster: Secure) -> Gateway:
+@contextlib.contextmanager
+def gateway_of(programs: Any, cluster: Secure) -> Iterator[Gateway]:
     with command_of(programs, cluster):
-        return Gateway(cluster, *OPTIONS.split(), certificate="root", token=TOKEN)
+        gateway = Gateway(cluster, *OPTIONS.split(), certificate="root", token=TOKEN)
+    with gateway:
+        wait_until("the gateway is ready", lambda: gateway.get("/readyz").status == 200)
+        yield gateway
 
 
 # ---- the OpenAPI file ------------------------------------------------------------------------
@@ -182,13 +187,12 @@ def masked(value: Any) -> Any:
             else masked(item) for name, item in value.items()}
 
 
-def replies_of(p: Any, programs: Any) -> dict[str, Reply]:
-    """By line, of a gateway and a node of one version."""
-    with Secure(p, programs.quoitd, 1) as cluster:
+def replies_of(p: Any, programs: Any, node: Any) -> dict[str, Reply]:
+    """By line, of a gateway and a node of these versions."""
+    with Secure(p, node.quoitd, 1) as cluster:
         cluster.administer(SCHEMA)
         ticket = cluster.ticket("once")
         with gateway_of(programs, cluster) as gateway:
-            wait_until("the gateway is ready", lambda: gateway.get("/readyz").status == 200)
             return {line: send(gateway, line.replace("TICKET", ticket))
                     for line in filter(None, (WRITES + OTHERS).splitlines())}
 
@@ -201,7 +205,8 @@ def metrics(page: str) -> set[str]:
 
 
 def the_http_api_keeps_its_routes_and_responses(p: Any) -> None:
-    old, new = replies_of(p, p.old), replies_of(p, p.new)
+    old, new, mixed = (replies_of(p, *versions)
+                       for versions in ((p.old, p.old), (p.new, p.new), (p.old, p.new)))
     files, pages = ([replies.pop(f"200 GET /v1/{name}").body for replies in (old, new)]
                     for name in ("openapi.json", "metrics"))
     routes = [f"200 {method.upper()} {re.sub('{.*?}', '[^/ ]+', path)}[?\\s]"
@@ -209,8 +214,9 @@ def the_http_api_keeps_its_routes_and_responses(p: Any) -> None:
     equal([route for route in routes if not re.search(route, WRITES + OTHERS)], [], "not tried")
     nothing_lost(lost_in_openapi(*files), "openapi.json")
     nothing_lost(sorted(metrics(pages[0]) - metrics(pages[1])), "/v1/metrics")
-    nothing_lost((f"{line:.60}: {lost}" for line in old for lost in lost_in_json(
-        masked(vars(old[line])), masked(vars(new[line])), exact=True)), "responses")
+    for what, later in ("responses", new), ("the release's responses with today's node", mixed):
+        nothing_lost((f"{line:.60}: {lost}" for line in old for lost in lost_in_json(
+            masked(vars(old[line])), masked(vars(later[line])), exact=True)), what)
 
 
 # ---- what outlives a gateway -----------------------------------------------------------------
@@ -242,9 +248,10 @@ def idempotency_keys_apply_once_across_versions(p: Any) -> None:
         for generation, (first, second) in enumerate(((p.old, p.new), (p.new, p.old))):
             with gateway_of(first, cluster) as gateway:
                 write(gateway, str(generation))
-            restart_all(cluster, second)
-            with gateway_of(second, cluster) as gateway:
-                retry(gateway, str(generation))
+            for node in first, second:
+                restart_all(cluster, node)
+                with gateway_of(second, cluster) as gateway:
+                    retry(gateway, str(generation))
             cluster.run("del -b docs a c")
 
 

@@ -42,8 +42,12 @@ def command_of(programs: Any, cluster: Secure) -> Iterator[None]:
 
 
 def finish_upgrade(p: Any, cluster: Secure) -> None:
+    def admin(*words: str) -> Any:
+        return json.loads(cluster.run(f"admin {' '.join(words)} -o json"))
+
     with command_of(p.new, cluster):
-        raise_level(lambda *words: json.loads(cluster.run(f"admin {' '.join(words)} -o json")))
+        wait_until("all nodes know the level", lambda: admin("upgrade")["possible"] == p.new_level)
+        raise_level(admin)
 
 
 def is_locked_out(p: Any, cluster: Secure) -> None:
@@ -317,9 +321,8 @@ def a_rolling_upgrade_and_the_way_back_fail_no_request(p: Any) -> None:
                                       ("transfers", "transfers"))}
         with watching(dataset, "ranged"):
             roll(dataset, p.new)
-            has_new_level = dataset.json("admin upgrade")["possible"] > p.release.level
             roll(dataset, p.old)
-            if has_new_level:
+            if p.new_level > p.release.level:
                 roll(dataset, p.new)
                 finish_upgrade(p, cluster)
                 dataset.advance()

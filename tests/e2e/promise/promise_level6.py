@@ -33,7 +33,7 @@ def the_level_stays_until_it_is_raised(p: Any) -> None:
         restart_all(cluster, p.new)
         equal(cluster.status(0)["level"], p.release.level, "level after the upgrade")
         finish_upgrade(p, cluster)
-        if cluster.status(0)["level"] > p.release.level:
+        if p.new_level > p.release.level:
             is_locked_out(p, cluster)
 
 
@@ -102,11 +102,11 @@ def a_continuous_backup_is_restored_to_each_point_and_continued(p: Any) -> None:
             follower.point()
             dataset.advance()
             points.append((follower.point(), dataset.copy_in(target)))
+            restart_all(source, p.new)  # the release's follower goes on with today's node
             dataset.advance()
             follower.point()
             reports.append(follower.last())
             follower.end()  # without the last steps of a clean stop
-            restart_all(source, p.new)
         nothing_lost(lost_in_json(*reports, exact=False), "the output of --follow")
         manifest = json.loads(max(source.place.glob("run-*/manifest.json")).read_text())
         equal({b["parent"] for b in manifest["buckets"] if b["name"] in dataset.records}, {1},

@@ -99,6 +99,8 @@ def compile_in(folder, version, lock):
         check(done.returncode == 0, f"{' '.join(map(str, command))}:\n{done.stdout[-5000:]}")
     source, build = folder / "source", folder / "build"
     (source / "tests/meson.build").write_text("")  # its tests are slow to configure
+    for test in source.glob("tests/e2e/**/test_python.py"):  # a read at one races with its put
+        test.write_text(test.read_text().replace('* 8, consistency="one")', "* 8)"))
     run("meson", "setup", build, source, "-Doptimization=0", "-Ddebug=false")
     python = ["python"] if (build / "client/python/quoit").is_dir() else []
     run("ninja", "-C", build, "-j", str(len(os.sched_getaffinity(0))), "server/quoitd",

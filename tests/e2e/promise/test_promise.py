@@ -49,6 +49,12 @@ class Pair:
         self.scratch = rig.scratch()
         self.sources = sorted((self.old.source / "tests/e2e").rglob("library*.c"))
 
+    @functools.cached_property
+    def new_level(self):
+        """Today's highest, at which a new cluster begins."""
+        with secure.Secure(self, self.new.quoitd, 1) as cluster:
+            return cluster.status(0)["level"]
+
     @property
     def program(self):
         return self.link(HERE / "promise.c")
@@ -284,7 +290,7 @@ PYTHON = {
     "test_python.py": """values_come_back_as_bytes_and_an_absent_key_is_none
         values_expire_and_tell_when codecs_turn_values_into_objects
         a_condition_that_fails_tells_the_present_record counters_count_and_keep_their_expiry
-        scans_go_on_from_any_record
+        each_of_many_keys_has_its_own_fate scans_go_on_from_any_record
         a_bucket_object_follows_its_name exceptions_keep_apart_and_can_be_pickled""",
     "test_python_queries.py": """rows_have_types_places_and_names parameters_keep_their_types
         indexes_are_created_used_listed_and_dropped limits_are_set_listed_and_removed""",
@@ -430,7 +436,7 @@ BY_LEVEL = {
         level6.data_of_every_scheme_in_sorted_runs_opens_whole_and_goes_back,
         level6.compressed_runs_open_whole_go_back_and_convert,
         level6.an_archive_is_queried_continued_and_restored,
-        level6.the_level_stays_until_it_is_raised,
+        level6.the_level_stays_until_it_is_raised, data.data_converts_to_sorted_runs_whole,
         gateway.the_http_api_keeps_its_routes_and_responses,
         gateway.idempotency_keys_apply_once_across_versions,
         gateway.http_tokens_and_etags_outlive_the_upgrade,
