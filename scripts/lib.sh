@@ -36,23 +36,23 @@ require_writable() {
     done
 }
 
-# configure DIR [MESON OPTION...]: makes the build directory, anew if options, place or the packages
-# that decide what is built have changed (objects stay). One made by hand is only looked at again.
-# A call without options leaves the -Werror of scripts/check, which would compile everything again.
+# configure DIR [MESON OPTION...]: makes the build directory, anew if its place, the compiler or the
+# packages that decide what is built have changed (objects stay). Options that are not named keep
+# their values, so that neither a directory made by hand nor a stricter one is compiled again.
 configure() {
-    local dir=$ROOT/$1 mark=$ROOT/$1/.configured wanted had how=()
+    local dir=$ROOT/$1 mark=$ROOT/$1/.configured system had='' how=()
     shift
-    wanted="$ROOT ${CC:-cc} $(pkg-config --modversion cmocka 2>/dev/null || true): $*"
-    if [[ -f $mark ]]; then
-        had=$(<"$mark")
-        (($# > 0)) || had=${had%-Dwerror=true}
-        [[ -f $dir/build.ninja && $had == "$wanted" ]] && return 0
+    system="$ROOT ${CC:-cc} $(pkg-config --modversion cmocka 2>/dev/null || true):"
+    [[ ! -f $mark ]] || had=$(<"$mark")
+    if [[ ! -f $dir/build.ninja || ${had:-$system} != "$system"* ]]; then
         rm -rf "$dir/meson-private" "$dir/build.ninja"
-    elif [[ -f $dir/build.ninja ]]; then
+    elif [[ $had == "$system $*" || (-n $had && $# == 0) ]]; then
+        return 0
+    else
         how=(--reconfigure)
     fi
     meson setup "${how[@]}" "$dir" "$ROOT" "$@" || return
-    printf '%s\n' "$wanted" >"$mark"
+    printf '%s\n' "$system $*" >"$mark"
 }
 
 # quietly LOG COMMAND...: prints how long it took, and what it printed only if it fails.

@@ -128,7 +128,7 @@ class Build:
 
 
 # Debug information takes a fifth of the build, and in CI nobody reads it.
-STRICT = ["-Dwerror=true", *(["-Ddebug=false"] if IS_CI else [])]
+STRICT = ["-Dwerror=true", "-Doptimization=2", f"-Ddebug={str(not IS_CI).lower()}"]
 # scripts/test does without MALLOC_PERTURB_, which costs a quarter of the time. It has to pass with
 # a compiler that knows new warnings, so these are errors only where scripts/check follows it.
 QUICK = Build("build", STRICT if IS_CI else [])

@@ -1,6 +1,7 @@
-"""What scripts/test, scripts/check and .ci/run run. Each list follows from the tree alone."""
+"""What scripts/test, scripts/check and .ci/run run."""
 
 import json
+import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -112,16 +113,17 @@ def rows(path: str, scope: Scope, sources: Callable[[Any], Iterable[Path]]) -> l
 
 def mutants(scope: Scope) -> list[Task]:
     def sources(row: Any) -> list[Path]:
-        """The files that it changes, the test that catches it, and the rigs beside that test."""
-        test = PLAIN.sources[PLAIN.path / row["program"]]
+        """The judge, the mutated files, the test that catches it, and the rigs beside that test."""
+        if not (test := PLAIN.sources.get(PLAIN.path / row["program"])):
+            sys.exit(f"mutant \"{row['name']}\": the build has no program {row['program']}")
         beside = inputs.files(f"{test[0].parent.relative_to(ROOT)}/", suffixes=(".c", ".h"))
-        return [*(ROOT / name for name in row["files"]), *test,
-                *(path for path in beside if not path.name.startswith("test_"))]
+        return [ROOT / path, *(ROOT / name for name in row["files"]), *test,
+                *(file for file in beside if not file.name.startswith("test_"))]
 
     def task(row: Any) -> Task:
         """A mutant is linked from the objects of its program, which so stands for all others."""
         return Task(f"mutant: {row['name']}", [*PYTHON, path, ".", PLAIN.name, row["name"]],
-                    inputs=lambda: [ROOT / path, PLAIN.path / row["program"], *sources(row)],
+                    inputs=lambda: [PLAIN.path / row["program"], *sources(row)],
                     definition=row["definition"], needs=[PLAIN.name],
                     targets=["all", row["program"]], is_tap=True)
 

@@ -159,12 +159,12 @@ def lint_older(_: Scope) -> list[Task]:
 
 
 def clang(_: Scope) -> list[Task]:
-    """gcc's warnings are errors in the plain build."""
+    """Generated files too. gcc's warnings are errors in the plain build."""
     return [task("clang", path, ["clang", *options_of(path), "-Werror", "-fsyntax-only", str(path)])
-            for path in files(suffixes=(".c",)) if path in in_build()]
+            for path in sorted(in_build())]
 
 
 def analysis(scope: Scope) -> list[Task]:
-    sources = [path for path in files(*PRODUCT, suffixes=(".c",)) if path in in_build()]
+    sources = [path for path in in_build() if not path.is_relative_to(ROOT / "tests")]
     return [task("gcc -fanalyzer", path, ["gcc", *options_of(path), *GCC_ANALYZER, str(path)])
             for path in changed(sources, scope)]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CORES = len(os.sched_getaffinity(0))
-IS_CI = bool(os.environ.get("CI"))  # no result is reused, so no input is hashed
+IS_CI = "QUOIT_CI" in os.environ  # set by .ci/run
 PYTHON = ("/usr/bin/python3", "-B")  # Debian's own: the only one that sees Debian's modules
 # A task should take five minutes at most. One that takes four times as long is taken to hang.
 TASK_S_MAX = 300

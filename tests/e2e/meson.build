@@ -198,8 +198,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   endif
   e2e_tests += {'gateway_streams': [1, [quoitd, quoit_exe]],
     'gateway_streams_long': [3, [quoitd, quoit_exe]]}
-  # What scripts/test leaves out; a name means all its parts. The gate runs the medium ones
-  # under ASan too, and the long ones only in the plain build.
+  # What scripts/test leaves out; a name means all its parts. The gate runs both kinds, and
+  # under ASan the medium ones and those of "nodes".
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'python_barrier',
     'gateway_streams',
@@ -316,8 +316,11 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     # release: the number of its parts. .ci/run tests only the newest.
     releases = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8, '0.4.0': 8}
     foreach version, n_parts : releases
+      newest = version
+    endforeach
+    foreach version, n_parts : releases
       name = 'promise ' + version
-      suites = version == releases.keys()[-1] ? ['promise', 'newest'] : ['promise']
+      suites = version == newest ? ['promise', 'newest'] : ['promise']
       test(name + ' build', e2e_python, suite: suites, protocol: 'tap', timeout: 1200,
         priority: 3, args: ['-B', files('promise/releases.py'), roots, version])
       script = ['-B', files('promise/test_promise.py'), roots, version]
