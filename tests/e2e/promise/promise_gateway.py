@@ -6,7 +6,6 @@ The requests are sent without the checks of gateway.py, which hold a response to
 
 import contextlib
 import dataclasses
-import contextlib
 import json
 import re
 import shlex
