@@ -283,13 +283,16 @@ ODD = [(b"\033]0;x\a\033[31m", 50, 0), ("a\u202eb".encode(), 40, 0), ("漢字か
 
 
 def odd_keys_stay_text_and_keep_their_columns():
+    def is_aligned(screen):
+        """tmux may be asked while it has only the upper part of a frame."""
+        wide, narrow = (re.search(f"^  {key}.*? {n} ", screen, re.M)
+                        for key, n in (("漢", 30), ("a", 40)))
+        return wide and narrow and len(wide[0]) + 4 == len(narrow[0])
+
     with Played(keys=ODD) as node, top(node.address, size=(100, 40)) as t:
         t.press("3")
-        screen = t.shows(re.escape(r"> \x1b]0;x\x07\x1b[31m"), re.escape(r"a\xe2\x80\xaeb"),
-                         r"\[3 keys\]")
-        wide, narrow = (re.search(f"^  {key}.*? {n} ", screen, re.M)[0]
-                        for key, n in (("漢", 30), ("a", 40)))
-        equal(len(wide) + 4, len(narrow), "columns")
+        t.shows(re.escape(r"> \x1b]0;x\x07\x1b[31m"), re.escape(r"a\xe2\x80\xaeb"), r"\[3 keys\]")
+        wait_until("the wide key keeps its columns", lambda: is_aligned(t.screen()))
         t.press("End", "Enter")
         has("".join(t.shows("with --hex").split()), r"\xff" * 399 + "!")
         t.press("8")
