@@ -61,17 +61,27 @@ def large_results_are_paged_streamed_or_refused(c, g):
         equal(sorted(changes(watch.until("ready"))), ["a", "b"])
 
 
+def pages_served(c):
+    """A worker publishes its counters once a second. A put makes each node's next ones differ."""
+    def messages():
+        return [c.total("quoit_peer_messages_total", [node]) for node in range(3)]
+    before = messages()
+    c.run("put marker 1 -c all")
+    wait_until("the counters are new", lambda: all(a != b for a, b in zip(before, messages())))
+    return c.total("quoit_query_pages_total")
+
+
 def a_sort_that_outgrows_memory_starts_over_in_a_child(c, g):
     c.create("wide --by hash --parts 6 --replicas 1")  # several workers share the scan
     c.run("put -b wide -", stdin="".join(f'k{i}\t{{"n":{i},"text":"{i:050000}"}}\n'
                                          for i in range(1500)))
-    pages_before = c.total("quoit_query_pages_total")
+    pages_before = pages_served(c)
     with query(g, "SELECT n, text FROM wide ORDER BY n", headers=NDJSON, stream=True) as rows:
         child(g)
         *lines, last = rows.lines()
         check(last.get("complete"), f"the stream ends with {str(last)[:300]}")
         equal([line["row"]["n"] for line in lines if "row" in line], list(range(1500)))
-    passes = (c.total("quoit_query_pages_total") - pages_before) / 300  # 5 records fill a page
+    passes = (pages_served(c) - pages_before) / 300  # 5 records fill a page
     check(1 < passes < 2.5, f"gateway and child have read the bucket {passes:.1f} times")
     check("libsqlite3" not in proc(g.process.pid, "maps"), "the gateway has loaded SQLite")
 
