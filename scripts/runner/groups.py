@@ -45,7 +45,7 @@ def plain(scope: Scope) -> list[Task]:
 
 def asan(scope: Scope) -> list[Task]:
     """A long test mostly repeats what a shorter one does, or waits."""
-    return ASAN.tests(lambda test: scope.is_all or (
+    return (ASAN if scope.is_all else ASAN_SHORT).tests(lambda test: scope.is_all or (
         test.runs_our_code and not test.is_timed
         and (not test.is_in("long") or test.is_in("model", "fault", "nodes"))))
 

@@ -32,7 +32,7 @@ static inline uint64_t test_random_u64(struct test_random *r)
     return z ^ (z >> 31);
 }
 
-/* The longer tests do less under QUOIT_TEST_QUICK: under TSan, and in CI's run under ASan. */
+/* The longer tests do less under QUOIT_TEST_QUICK: under TSan, and mostly under ASan. */
 static inline bool test_is_quick(void)
 {
     const char *s = getenv("QUOIT_TEST_QUICK");
