@@ -93,10 +93,11 @@ quoit_sources = files(
   'mirror/align.c', 'mirror/mirror.c', 'mirror/records.c', 'mirror/requests.c', 'mirror/source.c',
   'mirror/target.c', 'mirror/tokens.c', 'mirror/users.c',
   'mirror/overwrite.c', 'mirror/roles.c', 'mirror/source_clock.c', 'mirror/switchover.c',
-  'watch/event_line.c', 'watch/feed_loop.c', 'watch/state_file.c',
-  'copy/cmd_copy.c', 'copy/compare.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
+  'watch/event_line.c', 'watch/state_file.c',
+  'transfer/compare.c', 'transfer/feed_loop.c', 'transfer/key_sync.c',
+  'copy/cmd_copy.c', 'copy/copy.c', 'copy/follow_feed.c', 'copy/cutover.c',
   'copy/concurrent_copy_guard.c', 'copy/target_definition.c',
-  'copy/indexes.c', 'copy/key_sync.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',
+  'copy/indexes.c', 'index/build_wait.c', 'index/view.c', 'restore/indexes.c',
   'limit/view.c', 'restore/limits.c', 'restore/delta.c', 'restore/reopen.c',
   'restore/load.c', 'restore/preflight.c', 'restore/outcome.c', 'restore/users.c',
   'keys/patch_parse.c', 'keys/spread_counter.c',
@@ -130,11 +131,11 @@ zlib_dep = dependency('zlib')
 hiredis_dep = dependency('hiredis') # only the command links it
 import_lib = static_library('quoitimport', [
     'import/columns.c', 'import/csv.c', 'import/format.c', 'import/json_record.c',
-    'import/input_file.c', 'import/json_scanner.c', 'import/precheck.c', 'import/rejects.c',
+    'import/input_file.c', 'import/json_scanner.c', 'import/precheck.c', 'transfer/rejects.c',
     'import/record_parser.c', 'import/redis_info.c', 'import/redis_keys.c',
     'import/redis_connection.c',
     'import/redis_socket.c',
-    'import/warnings.c', 'import/duplicates.c', 'import/sender.c', 'import/text_decoder.c',
+    'import/warnings.c', 'transfer/duplicates.c', 'transfer/sender.c', 'import/text_decoder.c',
     'import/summary.c', 'import/decompress.c', 'import/text_file.c',
     'import/type_hints.c', 'import/date.c', 'import/number_format.c', 'import/types.c',
     'import/types_view.c', 'import/key_template.c', 'import/timestamp.c'],
@@ -152,11 +153,11 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 backup_lib = static_library('quoitbackup', [
     'place/place.c', 'place/remote.c', 'place/rclone.c', 'place/spool.c',
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
-    'backup/key_range.c', 'backup/archive_marks.c',
+    'schema/key_range.c', 'schema/archive_marks.c',
     'backup/instant.c', 'backup/log_reader.c', 'backup/segment.c',
     'restore/record_diff.c', 'restore/target_time.c',
-    'backup/definition.c', 'backup/limit_json.c', 'backup/json_members.c', 'backup/users.c',
-    'backup/definition_diff.c', 'backup/restorability.c', 'backup/replay.c'],
+    'schema/definition.c', 'schema/limit_json.c', 'schema/json_members.c', 'schema/users.c',
+    'schema/definition_diff.c', 'backup/restorability.c', 'backup/replay.c'],
   dependencies: import_dep, include_directories: root_inc)
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: import_dep)
 

@@ -28,6 +28,8 @@ COMMON = ("proto/base", "proto", "proto/wire", "proto/query")
 VALUES = ("server/core/value", "server/core/record", "server/core/ring")
 # What every room of the command may include.
 COMMAND = ("proto/api", "proto/text", "proto/json", "client/command", "client/command/text")
+# And those that move data.
+MOVER = COMMAND + ("client/command/schema", "client/command/transfer")
 
 # Room -> what its files may include besides files of the same room. A room stands for all of its
 # headers, a header for itself alone, "server/core/*" for server/core and every room in it.
@@ -179,47 +181,45 @@ ROOMS = {
     "client/command": ("proto/api", "proto/text", "proto/json", "client/command/text"),
     "client/command/admin": COMMAND + ("client/command/index/view.h",
                                        "client/command/limit/view.h",),
-    "client/command/archive": COMMAND + ("client/command/backup", "client/library/local_source.h",
-                                         "client/command/place"),
+    "client/command/schema": COMMAND + ("client/command/users/permissions.h",),
+    "client/command/transfer": COMMAND + ("client/command/schema/key_range.h",),
+    "client/command/archive": MOVER + ("client/command/backup", "client/library/local_source.h",
+                                       "client/command/place"),
     "client/command/place": COMMAND + ("proto/tls/secret_file.h",),
-    "client/command/backup": COMMAND + (
-        "client/command/place",
-        "client/command/watch/feed_loop.h", "client/library/unfiltered_reads.h",
+    "client/command/backup": MOVER + (
+        "client/command/place", "client/library/unfiltered_reads.h",
         "client/command/import", "client/command/users/permissions.h", "proto/tls/secret_file.h"),
     "client/command/bench": COMMAND,
     "client/command/cert": COMMAND + ("proto/tls",),
-    "client/command/copy": COMMAND + ("client/command/import/sender.h", "client/command/index",
-                                      "client/command/limit/view.h", "client/command/backup",
-                                      "client/command/admin/bucket_policy.h",
-                                      "client/library/unfiltered_reads.h",
-                                      "client/command/watch/feed_loop.h"),
-    "client/command/follow": COMMAND + (
-        "client/command/place",
-        "client/command/backup", "client/command/watch/feed_loop.h", "proto/tls/secret_file.h"),
+    "client/command/copy": MOVER + ("client/command/index", "client/command/limit/view.h",
+                                    "client/command/admin/bucket_policy.h",
+                                    "client/library/unfiltered_reads.h"),
+    "client/command/follow": MOVER + (
+        "client/command/place", "client/command/backup", "proto/tls/secret_file.h"),
     "client/command/gateway": COMMAND + ("client/command/users/view.h", "client/sql/no_sqlite.h",
                                          "proto/tls", "client/command/query/printer.h"),
-    "client/command/import": COMMAND + ("proto/tls/tls_files.h",),
+    "client/command/import": MOVER + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,
     "client/command/keys": COMMAND + ("client/command/import/text_file.h",),
     "client/command/lock": COMMAND,
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
-    "client/command/mirror": COMMAND + (
-        "client/command/backup", "client/command/copy", "client/command/restore/restore.h",
-        "client/command/cert/cluster_requests.h", "client/command/watch/feed_loop.h",
+    "client/command/mirror": MOVER + (
+        "client/command/copy/copy.h", "client/command/restore/restore.h",
+        "client/command/cert/cluster_requests.h",
         "client/library/cluster_identity.h", "proto/tls/secret_file.h",
         "client/command/index/build_wait.h", "client/library/unfiltered_reads.h"),
     "client/command/range": COMMAND,
-    "client/command/restore": COMMAND + (
+    "client/command/restore": MOVER + (
         "client/command/index", "client/command/limit/view.h",
         "client/command/backup", "client/command/cert/cluster_requests.h",
-        "client/command/import/date.h", "client/command/import/duplicates.h",
-        "client/command/import/sender.h", "proto/tls/secret_file.h"),
+        "client/command/import/date.h", "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,
     # The one room of the client that runs pure code of the nodes. libquoit never links that.
     "client/command/simulate": COMMAND + (
-        "client/command/import", "client/command/admin/partition_options.h",
+        "client/command/import", "client/command/transfer",
+        "client/command/admin/partition_options.h",
         "client/command/shell/words.h",
         "server/base/prng.h", "server/core/placement", *VALUES,
         "server/core/steward/steward.h", "server/core/report/key_sample.h"),
@@ -268,7 +268,7 @@ THIRD_PARTY = {
     "isa-l.h": r"storage/.*",
     "isa-l/crc.h": r"storage/.*",
     "xxhash.h": r"(storage/.*|server/edge/control/cluster/ring_shelf\.c|"
-                r"client/command/copy/key_sync\.c|tests/.*)",
+                r"client/command/transfer/key_sync\.c|tests/.*)",
     "zstd.h": r"(server/edge/control/cluster/ring_shelf\.c|client/command/import/decompress\.c|"
               r"client/command/backup/compressor\.c|storage/runs/dictionary\.c|tests/.*)",
     "zlib.h": r"(client/command/import/decompress\.c|tests/.*)",

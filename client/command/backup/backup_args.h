@@ -3,7 +3,7 @@
 #ifndef QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
 #define QUOIT_CLIENT_BACKUP_BACKUP_ARGS_H
 
-#include "client/command/backup/key_range.h"
+#include "client/command/schema/key_range.h"
 
 /* CLI_OK, or CLI_USAGE after a message. */
 int backup_args_check(const struct cli *cli);

@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/backup/archive_marks.h"
-#include "client/command/backup/definition.h"
 #include "client/command/backup/retain.h"
+#include "client/command/schema/archive_marks.h"
+#include "client/command/schema/definition.h"
 
 /* Passes that may find another bucket under the name; one switch costs one. */
 #define BUCKET_BACKUP_TRIES_MAX 4u

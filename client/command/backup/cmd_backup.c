@@ -18,7 +18,7 @@
 #include "client/command/backup/last_backup.h"
 #include "client/command/backup/retain.h"
 #include "client/command/backup/upload.h"
-#include "client/command/backup/users.h"
+#include "client/command/schema/users.h"
 #include "client/library/unfiltered_reads.h"
 #include "proto/base/c_string.h"
 #include "proto/tls/secret_file.h"

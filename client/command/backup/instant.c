@@ -8,8 +8,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/backup/json_members.h"
 #include "client/command/backup/log_reader.h"
+#include "client/command/schema/json_members.h"
 #include "proto/base/limits.h"
 #include "proto/base/number.h"
 

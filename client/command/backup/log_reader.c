@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/command/backup/json_members.h"
+#include "client/command/schema/json_members.h"
 #include "proto/base/err.h"
 
 /* A segment is read whole. The writer's are a tenth of this, unless definitions are huge. */

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "client/command/backup/json_members.h"
+#include "client/command/schema/json_members.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/bucket_definition.h"

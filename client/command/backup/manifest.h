@@ -9,7 +9,7 @@
 #define QUOIT_CLIENT_BACKUP_MANIFEST_H
 
 #include "client/command/backup/checksum.h"
-#include "client/command/backup/key_range.h"
+#include "client/command/schema/key_range.h"
 
 #define MANIFEST_NAME "manifest.json"
 /* A run gets the lowest format that fits. A reader of the first would take hashes for strings,

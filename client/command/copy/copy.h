@@ -8,10 +8,10 @@
 #ifndef QUOIT_CLIENT_COPY_H
 #define QUOIT_CLIENT_COPY_H
 
-#include "client/command/backup/definition.h"
 #include "client/command/cli.h"
-#include "client/command/copy/key_sync.h"
-#include "client/command/watch/feed_loop.h"
+#include "client/command/schema/definition.h"
+#include "client/command/transfer/feed_loop.h"
+#include "client/command/transfer/key_sync.h"
 
 #define COPY_LATE (-1)
 #define COPY_LABEL_COLUMNS 10

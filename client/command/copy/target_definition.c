@@ -6,10 +6,10 @@
  * only if all old partitions agree on it; otherwise an option must specify it.
  */
 #include "client/command/admin/bucket_policy.h"
-#include "client/command/backup/archive_marks.h"
-#include "client/command/backup/definition_diff.h"
-#include "client/command/backup/json_members.h"
 #include "client/command/copy/copy.h"
+#include "client/command/schema/archive_marks.h"
+#include "client/command/schema/definition_diff.h"
+#include "client/command/schema/json_members.h"
 #include "proto/bucket_definition.h"
 
 #define TARGET_LABEL_COLUMNS 16

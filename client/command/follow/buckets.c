@@ -8,9 +8,9 @@
 
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/compressor.h"
-#include "client/command/backup/definition.h"
-#include "client/command/backup/users.h"
 #include "client/command/follow/follower.h"
+#include "client/command/schema/definition.h"
+#include "client/command/schema/users.h"
 #include "proto/base/number.h"
 #include "proto/tls/secret_file.h"
 #include "proto/version.h"

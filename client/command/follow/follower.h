@@ -12,7 +12,7 @@
 #include "client/command/backup/checksum.h"
 #include "client/command/follow/log_writer.h"
 #include "client/command/progress.h"
-#include "client/command/watch/feed_loop.h"
+#include "client/command/transfer/feed_loop.h"
 
 #define FOLLOW_AGAIN (-1) /* an outcome: the next round tries again */
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/command/backup/json_members.h"
+#include "client/command/schema/json_members.h"
 #include "proto/os/clocks.h"
 #include "proto/os/file.h"
 

@@ -5,9 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "client/command/import/duplicates.h"
 #include "client/command/import/record_parser.h"
 #include "client/command/import/type_hints.h"
+#include "client/command/transfer/duplicates.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"
 

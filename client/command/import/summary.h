@@ -4,9 +4,9 @@
 
 #include "client/command/cli.h"
 #include "client/command/import/columns.h"
-#include "client/command/import/duplicates.h"
-#include "client/command/import/sender.h"
 #include "client/command/import/warnings.h"
+#include "client/command/transfer/duplicates.h"
+#include "client/command/transfer/sender.h"
 
 struct redis_keys;
 

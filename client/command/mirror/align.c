@@ -2,9 +2,9 @@
  * merges partitions by itself. A tenant's mirror changes nothing that other tenants depend on. */
 #include <poll.h>
 
-#include "client/command/backup/archive_marks.h"
 #include "client/command/mirror/mirror.h"
 #include "client/command/restore/restore.h"
+#include "client/command/schema/archive_marks.h"
 #include "proto/base/number.h"
 
 #define CUTOVER_LIMIT_MS 5000u /* after which the target ends the pause by itself */

@@ -6,10 +6,10 @@
 #ifndef QUOIT_CLIENT_MIRROR_H
 #define QUOIT_CLIENT_MIRROR_H
 
-#include "client/command/backup/definition.h"
-#include "client/command/backup/users.h"
-#include "client/command/copy/key_sync.h"
-#include "client/command/watch/feed_loop.h"
+#include "client/command/schema/definition.h"
+#include "client/command/schema/users.h"
+#include "client/command/transfer/feed_loop.h"
+#include "client/command/transfer/key_sync.h"
 #include "client/library/cluster_identity.h"
 
 /* A failure that may pass, or the deadline. `trouble` says which. The call may be repeated. */

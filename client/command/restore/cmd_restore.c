@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "client/command/backup/backup_args.h"
-#include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
 #include "client/command/restore/target_time.h"
+#include "client/command/transfer/sender.h"
 #include "proto/base/number.h"
 #include "proto/tls/secret_file.h"
 

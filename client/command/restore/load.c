@@ -8,11 +8,11 @@
 #include <inttypes.h>
 #include <poll.h>
 
-#include "client/command/backup/archive_marks.h"
 #include "client/command/backup/replay.h"
 #include "client/command/fencing_token_check.h"
-#include "client/command/import/sender.h"
 #include "client/command/restore/restore.h"
+#include "client/command/schema/archive_marks.h"
+#include "client/command/transfer/sender.h"
 #include "proto/base/number.h"
 
 #define LOAD_CHECK_MS 100u   /* between two looks at the cluster's time */

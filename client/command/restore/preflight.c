@@ -5,10 +5,10 @@
  */
 #include <inttypes.h>
 
-#include "client/command/backup/definition_diff.h"
 #include "client/command/fencing_token_check.h"
 #include "client/command/login.h"
 #include "client/command/restore/restore.h"
+#include "client/command/schema/definition_diff.h"
 #include "proto/base/limits.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"

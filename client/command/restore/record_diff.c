@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/command/backup/checksum.h"
-#include "client/command/import/duplicates.h"
+#include "client/command/transfer/duplicates.h"
 #include "proto/base/number.h"
 #include "proto/os/file.h"
 

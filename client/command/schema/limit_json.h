@@ -3,8 +3,8 @@
  *
  *     {"first_part": "acme", "quota_bytes": 10737418240, "rate": 500, "byte_rate": 0}
  */
-#ifndef QUOIT_CLIENT_BACKUP_LIMIT_JSON_H
-#define QUOIT_CLIENT_BACKUP_LIMIT_JSON_H
+#ifndef QUOIT_CLIENT_SCHEMA_LIMIT_JSON_H
+#define QUOIT_CLIENT_SCHEMA_LIMIT_JSON_H
 
 #include "client/command/cli.h"
 

@@ -1,7 +1,7 @@
 /* archive_marks: reads a bucket's archived periods from its definition, and gives them to another
  * bucket. ../partition_view.h writes them. */
-#ifndef QUOIT_CLIENT_BACKUP_ARCHIVE_MARKS_H
-#define QUOIT_CLIENT_BACKUP_ARCHIVE_MARKS_H
+#ifndef QUOIT_CLIENT_SCHEMA_ARCHIVE_MARKS_H
+#define QUOIT_CLIENT_SCHEMA_ARCHIVE_MARKS_H
 
 #include "client/command/partition_view.h"
 

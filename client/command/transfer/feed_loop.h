@@ -5,8 +5,8 @@
  * has all that the followed replicas had stored before the sync. The caller does the waiting, by
  * polling the handle whenever a turn has brought no event.
  */
-#ifndef QUOIT_CLIENT_WATCH_FEED_LOOP_H
-#define QUOIT_CLIENT_WATCH_FEED_LOOP_H
+#ifndef QUOIT_CLIENT_TRANSFER_FEED_LOOP_H
+#define QUOIT_CLIENT_TRANSFER_FEED_LOOP_H
 
 #include "proto/api/quoit.h"
 

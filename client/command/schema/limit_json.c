@@ -1,7 +1,7 @@
 /* limit_json: see limit_json.h. */
-#include "client/command/backup/limit_json.h"
+#include "client/command/schema/limit_json.h"
 
-#include "client/command/backup/json_members.h"
+#include "client/command/schema/json_members.h"
 #include "proto/base/c_string.h"
 
 int limit_json_fetch(struct quoit *q, const struct quoit_limit *of, struct quoit_limits *ret,

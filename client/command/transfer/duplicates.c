@@ -1,5 +1,5 @@
 /* duplicates: see duplicates.h. A hash selects one row of the table, which fills from its start. */
-#include "client/command/import/duplicates.h"
+#include "client/command/transfer/duplicates.h"
 
 #include <stdlib.h>
 

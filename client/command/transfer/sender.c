@@ -1,11 +1,11 @@
 /* sender: see sender.h. */
-#include "client/command/import/sender.h"
+#include "client/command/transfer/sender.h"
 
 #include <stdlib.h>
 
 #include "client/command/cli.h"
-#include "client/command/import/duplicates.h"
 #include "client/command/progress.h"
+#include "client/command/transfer/duplicates.h"
 #include "proto/base/err.h"
 #include "proto/text/text.h"
 

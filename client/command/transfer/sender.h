@@ -34,8 +34,8 @@
 #define QUOIT_CLIENT_SENDER_H
 
 #include "client/command/histogram.h"
-#include "client/command/import/rejects.h"
 #include "client/command/text/lines.h"
+#include "client/command/transfer/rejects.h"
 #include "proto/api/quoit.h"
 
 #define SENDER_IN_FLIGHT_DEFAULT 512u

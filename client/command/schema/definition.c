@@ -1,10 +1,10 @@
 /* definition: see definition.h. */
-#include "client/command/backup/definition.h"
+#include "client/command/schema/definition.h"
 
-#include "client/command/backup/archive_marks.h"
-#include "client/command/backup/json_members.h"
-#include "client/command/backup/limit_json.h"
 #include "client/command/login.h"
+#include "client/command/schema/archive_marks.h"
+#include "client/command/schema/json_members.h"
+#include "client/command/schema/limit_json.h"
 #include "client/command/text/ttl.h"
 #include "proto/base/c_string.h"
 #include "proto/json/status_json.h"

@@ -1,7 +1,7 @@
 /* archive_marks: see archive_marks.h. */
-#include "client/command/backup/archive_marks.h"
+#include "client/command/schema/archive_marks.h"
 
-#include "client/command/backup/json_members.h"
+#include "client/command/schema/json_members.h"
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
 #include "proto/time_period.h"

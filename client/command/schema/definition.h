@@ -12,8 +12,8 @@
  * between them. An interval has no `replicas` unless they were set explicitly, so it inherits the
  * replication factor of the cluster it is restored into.
  */
-#ifndef QUOIT_CLIENT_BACKUP_DEFINITION_H
-#define QUOIT_CLIENT_BACKUP_DEFINITION_H
+#ifndef QUOIT_CLIENT_SCHEMA_DEFINITION_H
+#define QUOIT_CLIENT_SCHEMA_DEFINITION_H
 
 #include "client/command/cli.h"
 #include "proto/order_span.h"

@@ -1,5 +1,5 @@
 /* json_members: see json_members.h. */
-#include "client/command/backup/json_members.h"
+#include "client/command/schema/json_members.h"
 
 #include "client/command/cli.h"
 

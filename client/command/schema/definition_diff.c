@@ -1,6 +1,6 @@
 /* definition_diff: see definition_diff.h. Two values differ if their untruncated descriptions
  * differ. */
-#include "client/command/backup/definition_diff.h"
+#include "client/command/schema/definition_diff.h"
 
 #include "client/command/text/ttl.h"
 #include "proto/json/status_json.h"

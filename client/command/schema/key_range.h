@@ -2,8 +2,8 @@
  *
  * A prefix is stored as its two bounds, so ranges compare alike however they were typed. Here a
  * struct order_span holds keys, not order keys. */
-#ifndef QUOIT_CLIENT_BACKUP_KEY_RANGE_H
-#define QUOIT_CLIENT_BACKUP_KEY_RANGE_H
+#ifndef QUOIT_CLIENT_SCHEMA_KEY_RANGE_H
+#define QUOIT_CLIENT_SCHEMA_KEY_RANGE_H
 
 #include "client/command/cli.h"
 #include "proto/order_span.h"

@@ -1,11 +1,11 @@
 /* key_sync: makes keys of a target bucket equal to those of a source bucket, in the same cluster or
  * in another. Functions return CLI_OK, or the first other result of a hook. */
-#ifndef QUOIT_CLIENT_COPY_KEY_SYNC_H
-#define QUOIT_CLIENT_COPY_KEY_SYNC_H
+#ifndef QUOIT_CLIENT_TRANSFER_KEY_SYNC_H
+#define QUOIT_CLIENT_TRANSFER_KEY_SYNC_H
 
-#include "client/command/backup/key_range.h"
-#include "client/command/import/sender.h"
 #include "client/command/progress.h"
+#include "client/command/schema/key_range.h"
+#include "client/command/transfer/sender.h"
 
 #define COPY_BATCH_KEYS 1024u /* keys that are read again at once; more gain no rate */
 #define COPY_POLL_MS 10       /* longest wait between two looks at the deadline and at Ctrl-C */

@@ -1,9 +1,9 @@
 /* users: see users.h. */
-#include "client/command/backup/users.h"
+#include "client/command/schema/users.h"
 
-#include "client/command/backup/json_members.h"
-#include "client/command/backup/limit_json.h"
 #include "client/command/login.h"
+#include "client/command/schema/json_members.h"
+#include "client/command/schema/limit_json.h"
 #include "client/command/users/permissions.h"
 
 /* Several times what the largest access value needs. */

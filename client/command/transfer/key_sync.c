@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "client/command/copy/key_sync.h"
+#include "client/command/transfer/key_sync.h"
 #include "proto/base/number.h"
 
 uint64_t key_sync_digest(const struct line_record *record)

@@ -4,10 +4,10 @@
  * field of a definition needs a property here. Limits are not compared: cutover and restore carry
  * them over by their own rules.
  */
-#ifndef QUOIT_CLIENT_BACKUP_DEFINITION_DIFF_H
-#define QUOIT_CLIENT_BACKUP_DEFINITION_DIFF_H
+#ifndef QUOIT_CLIENT_SCHEMA_DEFINITION_DIFF_H
+#define QUOIT_CLIENT_SCHEMA_DEFINITION_DIFF_H
 
-#include "client/command/backup/definition.h"
+#include "client/command/schema/definition.h"
 
 enum property {
     PROPERTY_KIND,

@@ -11,8 +11,8 @@
  * are omitted, and so are join tokens. If the cluster does not return hashes, the rest is still
  * saved: revoked keys must stay revoked after a restore.
  */
-#ifndef QUOIT_CLIENT_BACKUP_USERS_H
-#define QUOIT_CLIENT_BACKUP_USERS_H
+#ifndef QUOIT_CLIENT_SCHEMA_USERS_H
+#define QUOIT_CLIENT_SCHEMA_USERS_H
 
 #include "client/command/cli.h"
 #include "proto/wire/wire_access.h"

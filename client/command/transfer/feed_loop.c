@@ -1,5 +1,5 @@
 /* feed_loop: see feed_loop.h. */
-#include "client/command/watch/feed_loop.h"
+#include "client/command/transfer/feed_loop.h"
 
 #include <stdlib.h>
 

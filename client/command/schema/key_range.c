@@ -1,5 +1,5 @@
 /* key_range: see key_range.h. */
-#include "client/command/backup/key_range.h"
+#include "client/command/schema/key_range.h"
 
 #include "proto/scan_bounds.h"
 

@@ -1,5 +1,5 @@
 /* rejects: see rejects.h. */
-#include "client/command/import/rejects.h"
+#include "client/command/transfer/rejects.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -13,7 +13,7 @@
  */
 #include <stdlib.h>
 
-#include "client/command/copy/key_sync.h"
+#include "client/command/transfer/key_sync.h"
 #include "proto/base/number.h"
 
 /* 32 MiB. With ten million records, a key that differs has two or three others read with it. */
