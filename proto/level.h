@@ -69,6 +69,8 @@
 #define LEVEL_SCRIPTS LEVEL_HEALING
 /* And buckets that are marked as Redis databases. */
 #define LEVEL_DATABASES LEVEL_HEALING
+/* Adds what undo, standbys and self-healing need to know of the past. */
+#define LEVEL_RECOVERY 7u
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -131,9 +131,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'early_warnings': [1, [quoitd, quoit_exe]],
   }
   # A daemon that knows one level more than ours, as the next version will: one file is compiled
-  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=7
+  # anew. All of such a version: meson setup build-next -Dc_args=-DLEVEL_MAX=8
   exe = executable('quoitd-next', '../../server/main.c', '../../proto/level.c',
-    c_args: '-DLEVEL_MAX=7', dependencies: edge_dep, kwargs: for_tests)
+    c_args: '-DLEVEL_MAX=8', dependencies: edge_dep, kwargs: for_tests)
   quoitd_next = custom_target(input: exe, kwargs: as_link)
   test_targets += quoitd_next
   # And one that forms a cluster of level 4.

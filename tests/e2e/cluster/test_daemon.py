@@ -41,7 +41,7 @@ PEER = importlib.import_module("peer_pb2")
 BAD_REQUEST, UNSUPPORTED, OVERLOADED, TOO_MANY_CONNECTIONS = 2, 3, 9, 10
 NO_QUORUM, NOT_READY, SHUTTING_DOWN, IO = 13, 19, 20, 24
 WRONG_CLUSTER, STALE_BOOT, SLOW, LEVEL = 21, 22, 31, 36
-LEVEL_MAX = 6  # of the daemon
+LEVEL_MAX = 7  # of the daemon
 CANDIDATES_MAX = 64  # LIMIT_CANDIDATES_MAX
 LINE = re.compile(r'time=\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z level=(error|warn|info|debug) '
                   r'msg="quoitd: [^"]+"( [a-z_]+=("([^"\\]|\\.)*"|[^ "]+))*')

@@ -23,7 +23,7 @@ QUOITD, NEXT, QUOIT, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 SCRATCH = tempfile.TemporaryDirectory(prefix="quoit-levels-")
 LIBRARY = QUOIT.parent / "libquoit.so"
 KEYS = 200
-NOW, NEW = 6, 7  # the highest levels of quoitd and of quoitd-next
+NOW, NEW = 7, 8  # the highest levels of quoitd and of quoitd-next
 
 
 class Cluster(rig.Cluster):
