@@ -153,7 +153,7 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 backup_lib = static_library('quoitbackup', [
     'place/place.c', 'place/remote.c', 'place/rclone.c', 'place/spool.c',
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
-    'schema/key_range.c', 'schema/archive_marks.c',
+    'schema/key_range.c', 'schema/archive_marks.c', 'schema/apply.c', 'schema/members.c',
     'backup/instant.c', 'backup/log_reader.c', 'backup/segment.c',
     'restore/record_diff.c', 'restore/target_time.c',
     'schema/definition.c', 'schema/limit_json.c', 'schema/json_members.c', 'schema/users.c',

@@ -206,7 +206,6 @@ ROOMS = {
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
     "client/command/mirror": MOVER + (
-        "client/command/copy/copy.h", "client/command/restore/restore.h",
         "client/command/cert/cluster_requests.h",
         "client/library/cluster_identity.h", "proto/tls/secret_file.h",
         "client/command/index/build_wait.h", "client/library/unfiltered_reads.h"),

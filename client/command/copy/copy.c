@@ -3,6 +3,7 @@
 
 #include "client/command/fencing_token_check.h"
 #include "client/command/login.h"
+#include "client/command/schema/members.h"
 #include "proto/version.h"
 
 int copy_check_time(const struct copy *c)
@@ -60,14 +61,6 @@ void copy_note_states(struct copy *c, const struct quoit_buckets *told)
     }
 }
 
-const struct quoit_member *copy_absent_member(const struct quoit_status *status)
-{
-    for (size_t i = 0; i < status->n_members; i++)
-        if (status->members[i].state != QUOIT_UP && status->members[i].state != QUOIT_SUSPECT)
-            return &status->members[i];
-    return NULL;
-}
-
 int copy_check_members(struct copy *c)
 {
     const struct quoit_member *absent;
@@ -76,7 +69,7 @@ int copy_check_members(struct copy *c)
     if (quoit_status(c->cli->q, false, NULL, &r) < 0)
         return copy_failed(c, r.code, r.text);
     c->n_shared = r.status->n_replicas;
-    absent = copy_absent_member(r.status);
+    absent = members_absent(r.status);
     if (!absent)
         return CLI_OK;
     progress_clear(&c->progress);

@@ -61,8 +61,6 @@ void copy_say(struct copy *c, const char *label, struct text text);
 void copy_note_version(void *copy, uint64_t hlc);
 /* Takes the states of both buckets from a list, by their ids. */
 void copy_note_states(struct copy *c, const struct quoit_buckets *told);
-/* A member that is not up, or NULL. */
-const struct quoit_member *copy_absent_member(const struct quoit_status *status);
 /* Refuses a switch while a member is down. */
 int copy_check_members(struct copy *c);
 /* Refuses a user to whom records of either bucket are hidden. */

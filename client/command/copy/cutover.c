@@ -12,6 +12,7 @@
 
 #include "client/command/copy/copy.h"
 #include "client/command/fencing_token_check.h"
+#include "client/command/schema/members.h"
 #include "proto/base/limits.h"
 #include "proto/base/number.h"
 #include "proto/version.h"
@@ -248,7 +249,7 @@ static bool is_member_absent(struct copy *c)
     struct quoit_options options = {.timeout_ms = CLI_HINT_TIMEOUT_MS};
     struct quoit_result r;
 
-    return quoit_status(c->cli->q, false, &options, &r) == 0 && copy_absent_member(r.status);
+    return quoit_status(c->cli->q, false, &options, &r) == 0 && members_absent(r.status);
 }
 
 /* The cluster ends the pause when all members know of the exchange, so never if one is dead. The

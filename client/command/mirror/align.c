@@ -3,9 +3,11 @@
 #include <poll.h>
 
 #include "client/command/mirror/mirror.h"
-#include "client/command/restore/restore.h"
+#include "client/command/schema/apply.h"
 #include "client/command/schema/archive_marks.h"
+#include "client/command/schema/limit_json.h"
 #include "proto/base/number.h"
+#include "proto/time_period.h"
 
 #define CUTOVER_LIMIT_MS 5000u /* after which the target ends the pause by itself */
 
@@ -49,7 +51,7 @@ static int commit(struct mirrored *b, const struct quoit_edit *edits, size_t n)
     struct quoit_result r;
 
     m->n_orders++;
-    reopen_commit(m->to.q, edits, n, &r);
+    apply_edits(m->to.q, edits, n, &r);
     return mirror_judge(m, m->to.q, b->name, &r);
 }
 
@@ -71,20 +73,12 @@ static int open_keys(struct mirrored *b, struct order_span span, size_t i)
            slice_equal(bound_of(&b->wanted, i - e.n_parts), span.low))
         e.n_parts++;
     b->mirror->n_orders++;
-    if (reopen_commit(b->mirror->to.q, &e, 1, &r) != -QUOIT_ERR_REFUSED)
+    if (apply_edits(b->mirror->to.q, &e, 1, &r) != -QUOIT_ERR_REFUSED)
         return mirror_judge(b->mirror, b->mirror->to.q, b->name, &r);
     erase.is_now = true; /* the keys may be in the target's trash; and no node may have the lead */
     e.lead = NULL;
-    reopen_commit(b->mirror->to.q, &erase, 1, &r);
+    apply_edits(b->mirror->to.q, &erase, 1, &r);
     return commit(b, &e, 1);
-}
-
-static const struct quoit_archive_mark *find_mark(const struct quoit_policy *p, uint32_t period)
-{
-    for (size_t i = 0; i < p->n_archived; i++)
-        if (p->archived[i].first <= period && period < p->archived[i].end)
-            return &p->archived[i];
-    return NULL;
 }
 
 /* The mark comes first, or the period would read as empty in between. */
@@ -100,7 +94,7 @@ static int archive_period(struct mirrored *b, struct quoit_edit drop, uint64_t a
     drop.is_now = true;
     b->mirror->n_orders++;
     if (quoit_fence(b->mirror->to.q, &mark, NULL, NULL, &r) == 0)
-        reopen_commit(b->mirror->to.q, &drop, 1, &r);
+        apply_edits(b->mirror->to.q, &drop, 1, &r);
     return mirror_judge(b->mirror, b->mirror->to.q, b->name, &r);
 }
 
@@ -114,7 +108,7 @@ static int drop_keys(struct mirrored *b, struct order_span span)
     uint32_t period;
 
     if (p->every && e.prefix.len > 0 && period_parse((enum period)p->every, span.low, &period) &&
-        (mark = find_mark(p, period)))
+        (mark = marks_find(p, period)))
         return archive_period(b, e, mark->id);
     if (!p->is_manual && quoit_period_name(p->every, quoit_time_ms(b->mirror->to.q), now) == 0 &&
         slice_compare(span.low, slice_str(now)) >= 0)
@@ -222,8 +216,8 @@ static bool drop_indexes(struct mirrored *b)
         const struct quoit_index *wanted = definition_index(&b->wanted, index.name);
 
         index.bucket = b->sync.target.bucket;
-        if (!wanted || wanted->is_global != index.is_global ||
-            strcmp(wanted->path, index.path) != 0 || strcmp(wanted->tag, index.tag) != 0)
+        if (!wanted || !index_same_definition(wanted, &index) ||
+            strcmp(wanted->tag, index.tag) != 0)
             mirror_sent(b, quoit_index_drop_async(q, &index, NULL, NULL, mirror_done, b));
     }
     return b->mirror->n_orders > n_before;
@@ -294,7 +288,7 @@ int align_bucket(struct mirrored *b, const struct quoit_status *target)
 static void forget_mark(struct mirrored *b, struct quoit_archive_mark mark)
 {
     for (uint32_t n = mark.first; n < mark.end; n++) {
-        const struct quoit_archive_mark *wanted = find_mark(&b->wanted.policy, n);
+        const struct quoit_archive_mark *wanted = marks_find(&b->wanted.policy, n);
         struct period_name name = period_name((enum period)b->there.policy.every, n);
         struct quoit_fence_request forget = {.size = sizeof(forget),
                                              .order = QUOIT_FENCE_FORGET,

@@ -7,9 +7,8 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#include "client/command/copy/copy.h"
 #include "client/command/mirror/mirror.h"
-#include "client/command/restore/restore.h"
+#include "client/command/schema/members.h"
 #include "proto/base/number.h"
 
 #define REMEMBERED 8192u /* events of each watch. A repeat costs only a write */
@@ -75,8 +74,9 @@ static int write_record(void *mirrored, const struct line_record *record, bool i
     struct mirrored *b = mirrored;
     struct mirror *m = b->mirror;
 
-    if (definition_closes(&b->there, record->key) || (reopen_is_archived(&b->wanted, record->key) &&
-                                                      definition_closes(&b->wanted, record->key))) {
+    if (definition_closes(&b->there, record->key) ||
+        (definition_is_archived(&b->wanted, record->key) &&
+         definition_closes(&b->wanted, record->key))) {
         uint8_t end[LIMIT_KEY_BYTES + 1];
         struct slice part = order_first_part(b->target, record->key);
         struct order_span span = {part, slice_of(end, part.len + 1)};
@@ -312,7 +312,7 @@ static int choose_level(struct mirrored *b)
     struct quoit_result r;
 
     if (quoit_status(b->sync.target.q, false, NULL, &r) == 0)
-        b->sync.target.level = copy_absent_member(r.status) ? QUOIT_QUORUM : QUOIT_ALL;
+        b->sync.target.level = members_absent(r.status) ? QUOIT_QUORUM : QUOIT_ALL;
     return mirror_judge(b->mirror, b->sync.target.q, "", &r);
 }
 

@@ -3,7 +3,7 @@
 
 #include <poll.h>
 
-#include "client/command/copy/copy.h"
+#include "client/command/schema/members.h"
 
 void role_group_add(struct role_group *g, const struct quoit_standby *s)
 {
@@ -101,7 +101,7 @@ int roles_need_members(struct mirror *m, struct quoit *q)
     const struct quoit_member *absent;
     struct quoit_result r;
 
-    if (quoit_status(q, false, NULL, &r) < 0 || !(absent = copy_absent_member(r.status)))
+    if (quoit_status(q, false, NULL, &r) < 0 || !(absent = members_absent(r.status)))
         return mirror_judge(m, q, "", &r);
     return report_exit(CLI_SAFETY,
                        "mirror: refused: %s of the %s is down, and may hold writes that no other "

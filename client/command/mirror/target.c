@@ -11,7 +11,7 @@
 
 #include "client/command/login.h"
 #include "client/command/mirror/mirror.h"
-#include "client/command/restore/restore.h"
+#include "client/command/schema/members.h"
 
 #define PASSES_MAX 8u /* a bucket that is dropped, created, claimed and adjusted needs six */
 #define CONFIRM_POLL_MS 50
@@ -121,7 +121,7 @@ static bool is_in_scope(const struct mirror *m, const struct cluster_view *v, si
 static int check_bucket(struct mirrored *b, const struct cluster_view *v)
 {
     struct mirror *m = b->mirror;
-    const char *tag = preflight_missing_tag(&b->wanted, v->status);
+    const char *tag = members_missing_tag(&b->wanted, v->status);
     int i = cluster_view_find(v, b->name);
     uint32_t id = i < 0 ? 0 : v->told.buckets[i].id;
 

@@ -2,7 +2,7 @@
  * mirror's own login, its roles, and the keys of the target's nodes are never touched. */
 #include "client/command/cert/cluster_requests.h"
 #include "client/command/mirror/mirror.h"
-#include "client/command/restore/restore.h"
+#include "client/command/schema/apply.h"
 #include "proto/tls/secret_file.h"
 
 struct alignment {
@@ -140,27 +140,27 @@ static void revoke_key(struct alignment *a, const struct quoit_revoked *key,
     if (is_used)
         warn_of_own("key of", key->name);
     else
-        users_order(to->q, QUOIT_ACCESS_KEY_REVOKE, change, &a->result);
+        apply_access(to->q, QUOIT_ACCESS_KEY_REVOKE, change, &a->result);
 }
 
 static void put_role(struct alignment *a, const struct saved_role *role)
 {
     const struct saved_role *old = find_role(&a->there, role->name);
     struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX], old_grants[ACCESS_ROLE_GRANTS_MAX];
-    struct quoit_access_change change = {.name = role->name,
-                                         .grants = grants,
-                                         .n_grants =
-                                             users_resolve_grants(NULL, role, &a->told, grants)};
-    struct quoit_role held = {.grants = old_grants,
-                              .n_grants =
-                                  old ? users_resolve_grants(NULL, old, &a->told, old_grants) : 0};
+    struct quoit_access_change change = {
+        .name = role->name,
+        .grants = grants,
+        .n_grants = users_resolve_grants(role, &a->told, NULL, NULL, grants)};
+    struct quoit_role held = {
+        .grants = old_grants,
+        .n_grants = old ? users_resolve_grants(old, &a->told, NULL, NULL, old_grants) : 0};
 
     if (is_own_role(&a->who, role->name))
         warn_of_own("role", role->name);
     else if (old)
-        users_replace_role(a->mirror->to.q, &held, change, &a->result);
+        apply_role(a->mirror->to.q, &held, change, &a->result);
     else
-        users_order(a->mirror->to.q, QUOIT_ACCESS_ROLE_ADD, change, &a->result);
+        apply_access(a->mirror->to.q, QUOIT_ACCESS_ROLE_ADD, change, &a->result);
 }
 
 static void put_user(struct alignment *a, const struct saved_user *saved)
@@ -179,8 +179,8 @@ static void put_user(struct alignment *a, const struct saved_user *saved)
     limit.user = user->name;
     if (!strcmp(user->name, a->who.user))
         warn_of_own("user", user->name);
-    else if ((old ? users_replace_user(q, &old->user, change, &a->result)
-                  : users_order(q, QUOIT_ACCESS_USER_ADD, change, &a->result)) == 0 &&
+    else if ((old ? apply_user(q, &old->user, change, &a->result)
+                  : apply_access(q, QUOIT_ACCESS_USER_ADD, change, &a->result)) == 0 &&
              (saved->limit.size || (old && old->limit.size)))
         quoit_limit_set(q, &limit, QUOIT_LIMIT_ALL, NULL, NULL, &a->result);
 }
@@ -190,7 +190,7 @@ static void drop_surplus(struct alignment *a, enum quoit_access_order order, siz
     for (size_t i = first; i < first + n && a->result.code == 0; i++) {
         struct quoit_access_change change = {.name = surplus(a, i)};
 
-        if (change.name && users_order(a->mirror->to.q, order, change, &a->result) == 0)
+        if (change.name && apply_access(a->mirror->to.q, order, change, &a->result) == 0)
             mirror_say(a->mirror,
                        text_format("Dropped the %s %s.",
                                    order == QUOIT_ACCESS_USER_DROP ? "user" : "role", change.name));

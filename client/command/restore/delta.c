@@ -60,7 +60,7 @@ int delta_failed(struct restore *r, int error)
 /* A backup knows nothing of a period that was archived, so its records there are no extras. */
 static bool add(struct comparing *p, enum diff_source source, const struct line_record *record)
 {
-    if (!reopen_is_archived(&p->t->definition, record->key) &&
+    if (!definition_is_archived(&p->t->definition, record->key) &&
         !record_diff_add(p->t->delta.diff, source, p->n_lines, record))
         p->error = errno;
     if (++p->n_seen % DELTA_SHOW_RECORDS == 0)

@@ -42,11 +42,6 @@ static const struct quoit_limit *find(const struct quoit_limits *held, const str
     return NULL;
 }
 
-bool limits_equal(const struct quoit_limit *a, const struct quoit_limit *b)
-{
-    return a->quota_bytes == b->quota_bytes && a->rate == b->rate && a->byte_rate == b->byte_rate;
-}
-
 static int put(struct restore *r, const struct quoit_limits *held, const struct quoit_limit *l)
 {
     const struct quoit_limit *old = find(held, l);

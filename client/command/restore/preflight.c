@@ -9,6 +9,7 @@
 #include "client/command/login.h"
 #include "client/command/restore/restore.h"
 #include "client/command/schema/definition_diff.h"
+#include "client/command/schema/members.h"
 #include "proto/base/limits.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
@@ -193,21 +194,6 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
 
 /* ---- buckets to be made -------------------------------------------------------------------- */
 
-/* The members that may hold a partition with this tag, or with none (""); with NULL, any. */
-static uint32_t count_nodes(const struct quoit_status *s, const char *tag)
-{
-    uint32_t n = 0;
-
-    for (size_t i = 0; i < s->n_members; i++) {
-        bool fits = !tag || (!*tag && !s->tags[i].is_only);
-
-        for (size_t j = 0; tag && j < s->tags[i].n_tags; j++)
-            fits |= !strcmp(s->tags[i].tags[j], tag);
-        n += fits && s->members[i].weight > 0;
-    }
-    return n;
-}
-
 /* The most replicas that the intervals with this tag want, or the periods to come. */
 static uint32_t count_wanted(const struct definition *d, const char *tag, uint32_t n_shared)
 {
@@ -229,7 +215,7 @@ static void check_tag(struct restore *r, const struct target *t, const struct qu
                       const char *tag, bool is_used)
 {
     uint32_t n_wanted = count_wanted(&t->definition, tag, s->n_replicas);
-    uint32_t n_needed = min_u32(n_wanted, count_nodes(s, NULL)), n_fit = count_nodes(s, tag);
+    uint32_t n_needed = min_u32(n_wanted, members_count(s, NULL)), n_fit = members_count(s, tag);
 
     if (*tag && n_fit < n_needed && is_used)
         outcome_blocker(r,
@@ -269,35 +255,21 @@ static void check_tags(struct restore *r, const struct target *t, const struct q
     json_decref(seen);
 }
 
-const char *preflight_missing_tag(const struct definition *d, const struct quoit_status *s)
-{
-    for (size_t i = 0; i < d->n_intervals + d->n_indexes; i++) {
-        const struct quoit_interval *v = i < d->n_intervals ? d->intervals[i] : NULL;
-        const char *tag = v ? v->tag : d->indexes[i - d->n_intervals].tag;
-        uint32_t n_wanted = v && v->n_replicas ? v->n_replicas : s->n_replicas;
-
-        if (*tag && strcmp(tag, "any") != 0 &&
-            count_nodes(s, tag) < min_u32(n_wanted, count_nodes(s, NULL)))
-            return tag;
-    }
-    return NULL;
-}
-
 static void check_index_tags(struct restore *r, const struct target *t,
                              const struct quoit_status *s)
 {
-    uint32_t n_needed = min_u32(s->n_replicas, count_nodes(s, NULL));
+    uint32_t n_needed = min_u32(s->n_replicas, members_count(s, NULL));
 
     for (size_t i = 0; i < t->definition.n_indexes; i++) {
         const struct quoit_index *index = &t->definition.indexes[i];
         const char *tag = index->tag;
 
-        if (*tag && strcmp(tag, "any") != 0 && count_nodes(s, tag) < n_needed)
+        if (*tag && strcmp(tag, "any") != 0 && members_count(s, tag) < n_needed)
             outcome_blocker(
                 r,
                 "the index %s of the bucket %s needs %s with the tag %s, and the cluster "
                 "has %" PRIu32 ": `quoit admin tag NODE %s` gives it to a node",
-                index->name, t->name, text_counted(n_needed, "node").s, tag, count_nodes(s, tag),
+                index->name, t->name, text_counted(n_needed, "node").s, tag, members_count(s, tag),
                 tag);
     }
 }

@@ -8,13 +8,12 @@
 #include <inttypes.h>
 
 #include "client/command/restore/restore.h"
+#include "client/command/schema/apply.h"
 #include "client/command/text/shell_quote.h"
 #include "proto/base/c_string.h"
 #include "proto/bucket_definition.h"
 #include "proto/scan_bounds.h"
 #include "proto/time_period.h"
-
-#define OPEN_TRIES_MAX 8u /* the steward may change the ring between a plan and its commit */
 
 static struct slice first_part(struct slice key)
 {
@@ -147,44 +146,19 @@ int reopen_check(struct restore *r, struct target *t)
     return CLI_OK;
 }
 
-int reopen_commit(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
-                  struct quoit_result *ret)
-{
-    ret->code = -QUOIT_ERR_STALE_PLAN;
-    for (unsigned n = 0; n < OPEN_TRIES_MAX && ret->code == -QUOIT_ERR_STALE_PLAN; n++) {
-        if (quoit_plan_edits(q, edits, n_edits, 0, NULL, ret) == 0)
-            quoit_plan_edits(q, edits, n_edits, ret->plan->epoch, NULL, ret);
-    }
-    return ret->code;
-}
-
 int reopen_keys(struct restore *r, const struct target *t)
 {
     for (void *at = json_object_iter(t->closed); at; at = json_object_iter_next(t->closed, at)) {
         struct quoit_edit edit = edit_of(r, t, slice_str(json_object_iter_key(at)));
         struct quoit_result result;
 
-        if (reopen_commit(r->cli->q, &edit, 1, &result) < 0)
+        if (apply_edits(r->cli->q, &edit, 1, &result) < 0)
             return outcome_failed(r, command_of(t, &edit).s, &result);
     }
     return CLI_OK;
 }
 
 /* ---- archived periods ---------------------------------------------------------------------- */
-
-bool reopen_is_archived(const struct definition *d, struct slice key)
-{
-    const struct quoit_policy *p = &d->policy;
-    uint32_t number;
-
-    if (p->n_archived == 0 || !period_parse((enum period)p->every, first_part(key), &number))
-        return false;
-    for (size_t i = 0; i < p->n_archived; i++) {
-        if (p->archived[i].first <= number && number < p->archived[i].end)
-            return true;
-    }
-    return false;
-}
 
 /* False after a blocker. */
 static bool check_mark(struct restore *r, struct target *t, struct period_name name, uint64_t id)
@@ -195,7 +169,7 @@ static bool check_mark(struct restore *r, struct target *t, struct period_name n
 
     if (order_span_is_empty(order_span_common(keys, period)) ||
         definition_closes(&t->definition, period.low) ||
-        reopen_is_archived(&t->definition, period.low))
+        definition_is_archived(&t->definition, period.low))
         return true;
     if (target_last(t).run->archive_id != id)
         outcome_blocker(

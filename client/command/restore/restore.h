@@ -125,7 +125,6 @@ int reopen_check(struct restore *r, struct target *t);
 /* Before the records are stored, and after all of them are. */
 int reopen_keys(struct restore *r, const struct target *t);
 int reopen_forget_mark(struct restore *r, const struct target *t);
-bool reopen_is_archived(const struct definition *d, struct slice key);
 
 /* ---- load.c ---- */
 
@@ -159,23 +158,6 @@ int limits_put(struct restore *r);
 int restore_users_check(struct restore *r, const struct quoit_status *status);
 int restore_users_revoke_keys(struct restore *r);
 int restore_users_put(struct restore *r);
-
-/* ---- steps that a mirror shares. An int is 0, or -QUOIT_ERR_x with *ret ---- */
-
-/* A tag of the bucket's pins or indexes that too few nodes have, or NULL. */
-const char *preflight_missing_tag(const struct definition *d, const struct quoit_status *s);
-int reopen_commit(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
-                  struct quoit_result *ret);
-bool limits_equal(const struct quoit_limit *a, const struct quoit_limit *b);
-int users_order(struct quoit *q, enum quoit_access_order what, struct quoit_access_change change,
-                struct quoit_result *ret);
-/* Gives the grants their buckets' ids, and returns their number. `r` may be NULL. */
-size_t users_resolve_grants(struct restore *r, const struct saved_role *role,
-                            const struct quoit_buckets *told, struct quoit_grant *ret);
-int users_replace_role(struct quoit *q, const struct quoit_role *held,
-                       struct quoit_access_change wanted, struct quoit_result *ret);
-int users_replace_user(struct quoit *q, const struct quoit_user *held,
-                       struct quoit_access_change wanted, struct quoit_result *ret);
 
 /* ---- outcome.c ---- */
 

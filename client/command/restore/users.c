@@ -3,21 +3,14 @@
  * Revoked keys are restored before the records, so that none of those keys can read them. Users are
  * restored last, so that applications do not see a half-loaded bucket. ADD succeeds if an identical
  * user or role exists, and is refused if a different one has the name; only then, and only with
- * --overwrite, is it changed. A change revokes before it grants, so nobody ever has more
- * permissions than before or afterwards.
+ * --overwrite, is it changed.
  *
  * The user running the restore, and that user's roles, are never changed: the command may have to
  * be run again.
  */
 #include "client/command/cert/cluster_requests.h"
 #include "client/command/restore/restore.h"
-
-int users_order(struct quoit *q, enum quoit_access_order what, struct quoit_access_change change,
-                struct quoit_result *ret)
-{
-    change.size = sizeof(change);
-    return quoit_access(q, what, &change, NULL, NULL, ret);
-}
+#include "client/command/schema/apply.h"
 
 static const struct quoit_user *find_user(const struct quoit_access *a, const char *name)
 {
@@ -141,7 +134,7 @@ int restore_users_revoke_keys(struct restore *r)
         struct quoit_access_change change = {.name = key->name, .expires_ms = key->expires_ms};
 
         memcpy(change.key, key->key, sizeof(change.key));
-        if (interrupted() || users_order(r->cli->q, QUOIT_ACCESS_KEY_REVOKE, change, &result) < 0)
+        if (interrupted() || apply_access(r->cli->q, QUOIT_ACCESS_KEY_REVOKE, change, &result) < 0)
             return outcome_failed(r, "revoking keys", &result);
     }
     return CLI_OK;
@@ -165,45 +158,10 @@ static bool replaces(struct restore *r, const char *kind, const char *name, bool
     return restore_overwrites(r) && !is_own;
 }
 
-size_t users_resolve_grants(struct restore *r, const struct saved_role *role,
-                            const struct quoit_buckets *told, struct quoit_grant *ret)
+static void note_left_out(void *restore, const char *role, const char *bucket)
 {
-    size_t n = 0;
-
-    for (size_t i = 0; i < role->n_grants; i++) {
-        ret[n] = role->grants[i];
-        for (size_t k = 0; k < told->n_buckets; k++) {
-            if (!strcmp(told->buckets[k].name, role->buckets[i]))
-                ret[n].bucket = told->buckets[k].id;
-        }
-        if (ret[n].bucket || !*role->buckets[i])
-            n++;
-        else if (r)
-            outcome_note(r, "a grant of the role %s is left out: there is no bucket %s", role->name,
-                         role->buckets[i]);
-    }
-    return n;
-}
-
-int users_replace_role(struct quoit *q, const struct quoit_role *held,
-                       struct quoit_access_change wanted, struct quoit_result *ret)
-{
-    struct quoit_grant surplus[ACCESS_ROLE_GRANTS_MAX];
-    struct quoit_access_change less = {.name = wanted.name, .grants = surplus};
-
-    for (size_t i = 0; i < held->n_grants; i++) {
-        struct quoit_grant g = held->grants[i];
-
-        for (const struct quoit_grant *w = wanted.grants; w < wanted.grants + wanted.n_grants; w++)
-            if (w->bucket == g.bucket &&
-                slice_equal(slice_of(w->prefix, w->prefix_len), slice_of(g.prefix, g.prefix_len)))
-                g.rights &= ~w->rights;
-        if (g.rights)
-            surplus[less.n_grants++] = g;
-    }
-    if (less.n_grants > 0 && users_order(q, QUOIT_ACCESS_ROLE_REVOKE, less, ret) < 0)
-        return ret->code;
-    return wanted.n_grants > 0 ? users_order(q, QUOIT_ACCESS_ROLE_GRANT, wanted, ret) : 0;
+    outcome_note(restore, "a grant of the role %s is left out: there is no bucket %s", role,
+                 bucket);
 }
 
 static int put_role(struct restore *r, const struct saved_role *role,
@@ -211,40 +169,19 @@ static int put_role(struct restore *r, const struct saved_role *role,
 {
     const struct quoit_role *held = find_role(r->access.roles, r->access.n_roles, role->name);
     struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX];
-    struct quoit_access_change change = {.name = role->name,
-                                         .grants = grants,
-                                         .n_grants = users_resolve_grants(r, role, told, grants)};
-    int code = users_order(r->cli->q, QUOIT_ACCESS_ROLE_ADD, change, ret);
+    struct quoit_access_change change = {
+        .name = role->name,
+        .grants = grants,
+        .n_grants = users_resolve_grants(role, told, note_left_out, r, grants)};
+    int code = apply_access(r->cli->q, QUOIT_ACCESS_ROLE_ADD, change, ret);
 
     if (code == -QUOIT_ERR_REFUSED && held) {
         if (!replaces(r, "role", role->name, find_role(r->who.roles, r->who.n_roles, role->name)))
             return 0;
-        code = users_replace_role(r->cli->q, held, change, ret);
+        code = apply_role(r->cli->q, held, change, ret);
     }
     r->n_roles += code == 0;
     return code;
-}
-
-/* A password that the backup does not know is left as it is. */
-int users_replace_user(struct quoit *q, const struct quoit_user *held,
-                       struct quoit_access_change wanted, struct quoit_result *ret)
-{
-    const char *surplus[ACCESS_USER_ROLES_MAX];
-    struct quoit_access_change less = {.name = wanted.name, .roles = surplus};
-
-    for (size_t i = 0; i < held->n_roles; i++) {
-        bool is_wanted = false;
-
-        for (size_t k = 0; k < wanted.n_roles; k++)
-            is_wanted |= !strcmp(wanted.roles[k], held->roles[i]);
-        if (!is_wanted)
-            surplus[less.n_roles++] = held->roles[i];
-    }
-    if ((less.n_roles > 0 && users_order(q, QUOIT_ACCESS_USER_REVOKE, less, ret) < 0) ||
-        (wanted.hash && users_order(q, QUOIT_ACCESS_USER_PASSWORD, wanted, ret) < 0) ||
-        users_order(q, QUOIT_ACCESS_USER_LIMIT, wanted, ret) < 0)
-        return ret->code;
-    return wanted.n_roles > 0 ? users_order(q, QUOIT_ACCESS_USER_GRANT, wanted, ret) : 0;
 }
 
 static int put_user(struct restore *r, struct saved_user *saved, struct quoit_result *ret)
@@ -256,7 +193,7 @@ static int put_user(struct restore *r, struct saved_user *saved, struct quoit_re
                                          .n_roles = user->n_roles,
                                          .connections = user->connections,
                                          .hash = is_lost ? NULL : &saved->hash};
-    int code = users_order(r->cli->q, QUOIT_ACCESS_USER_ADD, change, ret);
+    int code = apply_access(r->cli->q, QUOIT_ACCESS_USER_ADD, change, ret);
 
     if (code == 0 && is_lost)
         outcome_note(r,
@@ -265,7 +202,7 @@ static int put_user(struct restore *r, struct saved_user *saved, struct quoit_re
     if (code == -QUOIT_ERR_REFUSED && held) {
         if (!replaces(r, "user", user->name, !strcmp(r->who.user, user->name)))
             return 0;
-        code = users_replace_user(r->cli->q, held, change, ret);
+        code = apply_user(r->cli->q, held, change, ret);
     }
     r->n_users += code == 0;
     saved->is_restored = code == 0;

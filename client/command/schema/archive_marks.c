@@ -36,6 +36,14 @@ bool marks_equal(const struct quoit_policy *a, const struct quoit_policy *b)
              !memcmp(a->archived, b->archived, a->n_archived * sizeof(*a->archived))));
 }
 
+const struct quoit_archive_mark *marks_find(const struct quoit_policy *p, uint32_t period)
+{
+    for (size_t i = 0; i < p->n_archived; i++)
+        if (p->archived[i].first <= period && period < p->archived[i].end)
+            return &p->archived[i];
+    return NULL;
+}
+
 /* The first period from `number` on that has a mark or a partition; UINT32_MAX: none. */
 static uint32_t next_taken(const struct quoit_policy *p, const struct quoit_map *map,
                            uint32_t number)

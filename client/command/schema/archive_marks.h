@@ -8,6 +8,8 @@
 /* Sets the marks of a policy that has its `every`. False: they are malformed, or memory lacks. */
 bool marks_read(const json_t *list, struct arena *arena, struct quoit_policy *p);
 bool marks_equal(const struct quoit_policy *a, const struct quoit_policy *b);
+/* The mark of a period, counted from 1970; or NULL. */
+const struct quoit_archive_mark *marks_find(const struct quoit_policy *p, uint32_t period);
 /* Gives an existing bucket, whose policy is `there`, the wanted marks of the periods that it has
  * neither marked nor open. 0, or -QUOIT_ERR_x with *ret. */
 int marks_carry(struct quoit *q, uint32_t bucket, const struct quoit_policy *wanted,

@@ -412,6 +412,11 @@ const struct quoit_index *definition_index(const struct definition *d, const cha
     return NULL;
 }
 
+bool index_same_definition(const struct quoit_index *a, const struct quoit_index *b)
+{
+    return a->is_global == b->is_global && !strcmp(a->path, b->path);
+}
+
 struct quoit_layout definition_layout(const struct definition *d)
 {
     return (struct quoit_layout){.size = sizeof(struct quoit_layout),
@@ -599,4 +604,14 @@ bool definition_closes(const struct definition *d, struct slice key)
            d->intervals[definition_interval_at(
                             d, order_key(bucket_id((enum scheme)d->scheme, 0), key, 0, room))]
                ->is_closed;
+}
+
+bool definition_is_archived(const struct definition *d, struct slice key)
+{
+    uint32_t period;
+
+    return d->policy.n_archived > 0 &&
+           period_parse((enum period)d->policy.every,
+                        order_first_part(bucket_id(SCHEME_LIST, 0), key), &period) &&
+           marks_find(&d->policy, period);
 }

@@ -67,6 +67,8 @@ struct order_span definition_span(const struct definition *d, size_t interval);
 
 /* NULL: it has none of that name. */
 const struct quoit_index *definition_index(const struct definition *d, const char *name);
+/* True if both have the same kind and path, and so the same entries. Their tags may differ. */
+bool index_same_definition(const struct quoit_index *a, const struct quoit_index *b);
 /* For quoit_bucket_create. It points into *d. */
 struct quoit_layout definition_layout(const struct definition *d);
 /* The lowest level of a cluster that can have the bucket. */
@@ -80,5 +82,7 @@ struct text definition_closed(const struct definition *wanted, const struct defi
                               uint64_t now_ms);
 /* True if the key lies in a closed interval, after definition_open_hashes. */
 bool definition_closes(const struct definition *d, struct slice key);
+/* True if the key lies in a period with an archive mark. */
+bool definition_is_archived(const struct definition *d, struct slice key);
 
 #endif

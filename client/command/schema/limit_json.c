@@ -35,3 +35,8 @@ bool limit_json_read(const json_t *json, struct arena *arena, struct quoit_limit
                                 .byte_rate = member_number(json, "byte_rate")};
     return ret->first_part != NULL;
 }
+
+bool limits_equal(const struct quoit_limit *a, const struct quoit_limit *b)
+{
+    return a->quota_bytes == b->quota_bytes && a->rate == b->rate && a->byte_rate == b->byte_rate;
+}

@@ -14,5 +14,7 @@ int limit_json_fetch(struct quoit *q, const struct quoit_limit *of, struct quoit
 json_t *limit_json_build(const struct quoit_limit *limit);
 /* Fills all but bucket and user. False: it is no such object, or memory lacks. */
 bool limit_json_read(const json_t *json, struct arena *arena, struct quoit_limit *ret);
+/* Compares the figures, not the subjects. */
+bool limits_equal(const struct quoit_limit *a, const struct quoit_limit *b);
 
 #endif

@@ -253,6 +253,25 @@ bool users_read(struct slice text, struct users *u)
     return is_sound;
 }
 
+size_t users_resolve_grants(const struct saved_role *role, const struct quoit_buckets *told,
+                            users_left_out left_out, void *ctx, struct quoit_grant *ret)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < role->n_grants; i++) {
+        ret[n] = role->grants[i];
+        for (size_t k = 0; k < told->n_buckets; k++) {
+            if (!strcmp(told->buckets[k].name, role->buckets[i]))
+                ret[n].bucket = told->buckets[k].id;
+        }
+        if (ret[n].bucket || !*role->buckets[i])
+            n++;
+        else if (left_out)
+            left_out(ctx, role->name, role->buckets[i]);
+    }
+    return n;
+}
+
 void users_deinit(struct users *u)
 {
     json_decref(u->json);

@@ -61,4 +61,10 @@ struct users {
 bool users_read(struct slice text, struct users *ret);
 void users_deinit(struct users *u);
 
+/* Gives the role's grants their buckets' ids in `told`, and returns their number. A grant whose
+ * bucket is not there goes to `left_out` instead, which may be NULL. */
+typedef void (*users_left_out)(void *ctx, const char *role, const char *bucket);
+size_t users_resolve_grants(const struct saved_role *role, const struct quoit_buckets *told,
+                            users_left_out left_out, void *ctx, struct quoit_grant *ret);
+
 #endif
