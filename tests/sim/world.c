@@ -4,7 +4,7 @@
  *   heal, settle; what changes hands gets there
  *   clients at work, every request must succeed
  *   each key read through each node, at quorum and all
- *   silence                                          nothing is in flight any more
+ *   silence                                          nothing is in flight, and no node is behind
  */
 #include "tests/sim/backups.h"
 #include "tests/sim/feed.h"
@@ -436,6 +436,31 @@ static void await_heals(struct world *w)
         run_until(w, w->now_us + SECOND);
 }
 
+/* A node that status would call behind, or NULL. */
+static const struct node *some_behind(const struct world *w)
+{
+    for (uint32_t i = 0; i < w->n_nodes; i++)
+        for (uint32_t k = 0; w->nodes[i].alive && k < w->nodes[i].n_workers; k++) {
+            struct worker_stats stats;
+
+            worker_stats(w->nodes[i].workers[k], &stats);
+            if (stats.n_behind > 0 && members_has(w, w->n_rings - 1, &w->nodes[i]))
+                return &w->nodes[i];
+        }
+    return NULL;
+}
+
+/* Equal disks are not enough: status says DEGRADED until each node knows that it has caught up. */
+static void await_caught_up(struct world *w)
+{
+    uint64_t limit_us = w->now_us + 60 * SECOND;
+
+    while (!w->failed && some_behind(w) && w->now_us < limit_us)
+        run_until(w, w->now_us + SECOND);
+    if (some_behind(w))
+        sim_fail(w, "%s stays behind although everything is healed", some_behind(w)->name);
+}
+
 /* A minute of comparing takes longer than all the rest of a run. */
 static bool is_tidy_awaited(struct world *w)
 {
@@ -490,6 +515,7 @@ static void run(struct world *w)
         parts_check_tidy(w);
         check_owners(w);
     }
+    await_caught_up(w);
 }
 
 void item_free(struct item *item)

@@ -80,7 +80,8 @@ static int own_slot(const struct worker *w, const struct ring_entry *entry)
     return own >= 0 && entry->slots[own].state == SLOT_READY ? own : -1;
 }
 
-/* True if we may lack something that the other slot of pairs[i] can give us now. */
+/* True if we may lack something that the other slot of pairs[i] can give us now. A slot that has
+ * left this node and come back may have the number of one that we had yet to compare with. */
 static bool is_behind_in(const struct worker *w, size_t i)
 {
     const struct antientropy *a = w->antientropy;
@@ -90,7 +91,7 @@ static bool is_behind_in(const struct worker *w, size_t i)
     if (!a->pairs[i].ours)
         return false;
     ring_lookup(w->ring, (uint32_t)(i / a->n_slots), &entry);
-    return own_slot(w, &entry) >= 0 && slot < entry.n_slots &&
+    return own_slot(w, &entry) >= 0 && slot < entry.n_slots && entry.slots[slot].node != w->node &&
            entry.slots[slot].state == SLOT_READY && worker_node_up(w, entry.slots[slot].node);
 }
 
