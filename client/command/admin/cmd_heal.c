@@ -166,6 +166,7 @@ const struct verb verb_admin_heal = {
              "  voters            no majority of the voters is up\n"
              "  zone_down         a whole zone or region of two or more nodes is down\n"
              "  many_down         more than one node and more than a fifth are down or out\n"
+             "                    (each spare, idle or in use, offsets one that is out)\n"
              "  few_nodes         fewer than three nodes would be left\n"
              "  job_paused        the running job is paused\n"
              "These block single partitions, while the others are rebuilt:\n"

@@ -1,6 +1,7 @@
 /* guards: the guards that hold all replicas of a member. See self_healing.h for A1 to A8. */
 #include "server/core/self_healing/self_healing_impl.h"
 
+#include "proto/base/number.h"
 #include "proto/region.h"
 
 /* More than one in this many members down is an outage, and not the death of a machine. */
@@ -15,18 +16,27 @@ static bool lacks_voters(const struct wire_ring *w, const struct healing_member 
     return w->n_voters < VOTERS_THREE_FROM || n_up <= w->n_voters / 2;
 }
 
+/* True for a spare, and for a member whose replicas a spare has taken. */
+static bool is_surplus(const struct wire_ring *w, uint32_t member)
+{
+    const struct wire_member *m = &w->members[member];
+
+    return m->parked == PARKED_SPARE ||
+           (m->parked == PARKED_OUT && m->comeback == COMEBACK_SPARE && parked_is_idle(w, member));
+}
+
 /* A spare that is up shows that its zone is reachable. One that is down is not missed. */
 static bool is_zone_down(const struct wire_ring *w, const struct healing_member *seen,
                          struct slice zone, bool is_region)
 {
     uint32_t n_down = 0;
 
-    for (size_t i = 0; i < w->n_members; i++) {
+    for (uint32_t i = 0; i < w->n_members; i++) {
         if (!slice_equal(is_region ? region_of_zone(w->members[i].zone) : w->members[i].zone, zone))
             continue;
         if (seen[i].is_up)
             return false;
-        n_down += w->members[i].parked != PARKED_SPARE;
+        n_down += !is_surplus(w, i);
     }
     return n_down >= 2;
 }
@@ -41,16 +51,26 @@ static bool has_zone_down(const struct wire_ring *w, const struct healing_member
     return false;
 }
 
+/* A member whose share the others carry counts, because a further share might overload them. A
+ * spare adds nothing to their load, so one that waits or is being filled offsets such a member. */
 static bool has_many_down(const struct wire_ring *w, const struct healing_member *seen)
 {
-    uint32_t n = 0, n_down = 0;
+    uint32_t n = 0, n_down = 0, n_healed = 0, n_spares = 0;
 
-    for (size_t i = 0; i < w->n_members; i++) {
-        if (w->members[i].parked == PARKED_SPARE)
+    for (uint32_t i = 0; i < w->n_members; i++) {
+        const struct wire_member *m = &w->members[i];
+
+        n_spares += m->parked == PARKED_SPARE && seen[i].is_up;
+        if (is_surplus(w, i))
             continue;
         n++;
         n_down += !seen[i].is_up;
+        if (m->parked == PARKED_OUT && parked_is_idle(w, i))
+            n_healed += !seen[i].is_up;
+        else if (m->parked == PARKED_OUT)
+            n_spares += !healing_keeps_share(m);
     }
+    n_down -= min_u32(n_healed, n_spares);
     return n_down > 1 && n_down * MANY_DOWN_DIVISOR > n;
 }
 

@@ -12,7 +12,8 @@
  *   A1  A majority of the voters have each seen the member down for the whole delay, by their
  *       monotonic clocks, and have reached a majority all the while.
  *   A2  Nothing begins while more than one member, and more than a fifth of them, are down. Those
- *       that are out count, so overload cannot take out one node after another.
+ *       that are out count, so overload cannot take out one node after another. One that a spare
+ *       has replaced does not count, and an idle spare offsets another.
  *   A3  Nothing begins while a whole zone of two or more is down. No step puts more replicas of a
  *       partition into one zone. Both hold for regions too.
  *   A4  The delay starts when a maintenance ends. It also starts again when A2 or A3 stops holding

@@ -348,6 +348,36 @@ static void a2_a_fifth_may_be_down_and_those_that_are_out_count(void **state)
     assert_held(2, GUARD_NONE);
 }
 
+static void a2_a_member_that_a_spare_has_replaced_does_not_count(void **state)
+{
+    form("mmmmss");
+    heal(0);
+    heal(1);
+    heal(2);
+}
+
+static void a2_an_idle_spare_offsets_a_member_that_is_out(void **state)
+{
+    form("mmmmms");
+    seen[5] = (struct healing_member){0};
+    heal(0);
+    lose(1);
+    assert_held(1, GUARD_MANY_DOWN);
+    for (uint32_t i = 2; i < 6; i++)
+        revive(i, DELAY_MS);
+    heal(1);
+    assert_int_equal(w->members[5].parked, PARKED_NONE);
+    lose(2);
+    assert_held(2, GUARD_MANY_DOWN);
+}
+
+static void a3_a_replaced_member_is_not_part_of_its_zone(void **state)
+{
+    form_with("mmmmms", "abcdea", 3);
+    heal(0);
+    heal(5);
+}
+
 static void a3_a_zone_that_is_down_holds_all(void **state)
 {
     struct wire_ring next;
@@ -811,6 +841,9 @@ int main(void)
         CASE(three_nodes_without_a_spare_wait),
         CASE(off_means_off),
         CASE(a2_a_fifth_may_be_down_and_those_that_are_out_count),
+        CASE(a2_a_member_that_a_spare_has_replaced_does_not_count),
+        CASE(a2_an_idle_spare_offsets_a_member_that_is_out),
+        CASE(a3_a_replaced_member_is_not_part_of_its_zone),
         CASE(a3_a_zone_that_is_down_holds_all),
         CASE(a3_no_zone_gets_a_second_replica),
         CASE(a3_a_region_that_is_down_holds_all),
