@@ -112,6 +112,8 @@ bool catalog_chain(struct catalog *a, struct link last, struct links *ret);
 /* Finds the newest run of the cluster of `run` that holds users, also behind `run`. *ret is NULL if
  * there is none. */
 bool catalog_users(struct catalog *a, const struct manifest *run, const struct manifest **ret);
+/* Likewise the newest run of all buckets, which holds the settings. It passes over damaged runs. */
+const struct manifest *catalog_settings(struct catalog *a, const struct manifest *run);
 /* The last run that is of another cluster than the newest, or 0. It passes over damaged runs. */
 uint32_t catalog_foreign_run(struct catalog *a);
 

@@ -179,6 +179,17 @@ bool catalog_users(struct catalog *a, const struct manifest *run, const struct m
     return true;
 }
 
+const struct manifest *catalog_settings(struct catalog *a, const struct manifest *run)
+{
+    for (size_t i = a->n_runs; i-- > 0;) {
+        const struct manifest *m = catalog_at(a, i);
+
+        if (m && m->has_all_buckets && manifest_same_cluster(m, run))
+            return m;
+    }
+    return NULL;
+}
+
 uint32_t catalog_foreign_run(struct catalog *a)
 {
     const struct manifest *newest = catalog_manifest(a, 0);

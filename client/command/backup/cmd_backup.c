@@ -60,8 +60,10 @@ static int ask_cluster(struct backup *b)
 {
     struct quoit_result r;
 
-    if (quoit_status(b->cli->q, false, NULL, &r) == 0)
+    if (quoit_status(b->cli->q, false, NULL, &r) == 0) {
         chars_hex(r.status->cluster_id, sizeof(r.status->cluster_id), b->manifest.cluster);
+        settings_take_status(&b->manifest.settings, r.status);
+    }
     return r.code == 0 || r.code == -QUOIT_ERR_DENIED ? CLI_OK : failed(b->cli, "backup", &r);
 }
 
@@ -76,6 +78,7 @@ static int list_buckets(struct backup *b, struct shares *ret)
     b->manifest.has_all_buckets = !one.name;
     if (bucket_backup_list(cli, &told, &r) < 0)
         return failed(cli, "backup: listing the buckets", &r);
+    b->manifest.settings.trash_ms = told.trash_ms;
     ret->at = calloc(told.n_buckets + 1, sizeof(*ret->at));
     if (!ret->at)
         return out_of_memory();

@@ -158,6 +158,7 @@ static json_t *manifest_json(const struct manifest *m)
         FIELD_IF(m->archive_id > 0, field_int("archive_id", m->archive_id)),
         FIELD_IF(m->archive_id > 0, field_int("fence", m->fence)),
         field_stored("users", &m->users),
+        FIELD_IF(m->has_all_buckets, field_json("settings", settings_json(&m->settings))),
         field_json("buckets", parts),
     });
 }
@@ -345,6 +346,7 @@ static void take_manifest(int *r, const json_t *object, struct manifest *ret)
         ret->fence = take_number(r, object, "fence", INT64_MAX);
     }
     take_stored(r, object, "users", &ret->users);
+    ret->settings = settings_read(json_object_get(object, "settings"));
     ret->parts = take_room(r, parts, sizeof(*ret->parts), &ret->n_parts);
     for (size_t i = 0; i < ret->n_parts && *r == 0; i++) {
         take_part(r, json_array_get(parts, i), ret->run, &ret->parts[i]);

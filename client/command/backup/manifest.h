@@ -10,6 +10,7 @@
 
 #include "client/command/backup/checksum.h"
 #include "client/command/schema/key_range.h"
+#include "client/command/schema/settings.h"
 
 #define MANIFEST_NAME "manifest.json"
 /* A run gets the lowest format that fits. A reader of the first would take hashes for strings,
@@ -65,6 +66,7 @@ struct manifest {
     /* Of an archived period, else 0: the id of its mark, and the generation of its write fence. */
     uint64_t archive_id, fence;
     struct stored users;
+    struct settings settings; /* stored only with has_all_buckets */
     struct part *parts;
     size_t n_parts;
     struct checksum sum; /* set by manifest_format and manifest_parse */

@@ -125,8 +125,9 @@ const struct verb verb_mirror = {
     .summary = "Keep a read-only standby in another cluster.",
     .about = "Copies all buckets, one bucket or one tenant to the target, and then follows the\n"
              "change feeds, which it turns on. It also repeats drops, cutovers, pins, indexes\n"
-             "and limits, and without -b users, roles and revoked keys. Records get new\n"
-             "versions and keep their expiry times. Transactions arrive key by key.\n\n"
+             "and limits, and without -b users, roles, revoked keys and a longer grace period\n"
+             "of the trash. Records get new versions and keep their expiry times.\n"
+             "Transactions arrive key by key.\n\n"
              "It retries through outages, and resumes from tokens in the target's bucket\n"
              "quoit-mirror. If a token is too old, it compares both sides and fixes what\n"
              "differs. A new mirror takes over, and the old one exits with code 9.\n\n"

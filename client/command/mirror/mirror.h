@@ -7,6 +7,7 @@
 #define QUOIT_CLIENT_MIRROR_H
 
 #include "client/command/schema/definition.h"
+#include "client/command/schema/settings.h"
 #include "client/command/schema/users.h"
 #include "client/command/transfer/feed_loop.h"
 #include "client/command/transfer/key_sync.h"
@@ -82,6 +83,8 @@ struct mirror {
     bool must_restart;
     struct mirrored *buckets;
     struct users users;
+    struct settings settings; /* of the source */
+    bool has_told_settings;   /* those in which the target differs */
     uint32_t token_bucket;
     uint64_t source_epoch, target_epoch; /* of the last complete look; 0: look again */
     bool is_aligned;                     /* the target has the source's definitions and users */
@@ -168,7 +171,7 @@ int cluster_view_find(const struct cluster_view *v, const char *name);
 const struct quoit_standby *mirror_standby(const struct mirror *m, const struct quoit_standbys *all,
                                            uint32_t bucket);
 
-/* ---- source.c, target.c, align.c, users.c: everything but the records ---- */
+/* ---- source.c, target.c, align.c, settings.c, users.c: everything but the records ---- */
 
 /* Updates the buckets and users if the source's ring has changed. */
 int mirror_read_source(struct mirror *m);
@@ -187,6 +190,8 @@ int mirror_check_claim(struct mirror *m);
 int align_bucket(struct mirrored *b, const struct quoit_status *target);
 /* The changes that need all records first: removing archive marks, and a cutover. */
 int align_complete_bucket(struct mirrored *b);
+void mirror_read_settings(struct mirror *m, const struct cluster_view *source);
+int mirror_align_settings(struct mirror *m, const struct cluster_view *target);
 int mirror_read_users(struct mirror *m);
 /* Refuses a target with users or roles that mirror_align_users would drop. */
 int mirror_check_users(struct mirror *m);

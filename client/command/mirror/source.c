@@ -190,6 +190,7 @@ int mirror_read_source(struct mirror *m)
     if (code != CLI_OK)
         return code;
     m->peer = handle_cluster_identity(q);
+    mirror_read_settings(m, &v);
     remove_gone(m, &v.told);
     for (size_t i = 0; i < v.told.n_buckets && code == CLI_OK; i++) {
         const char *name = v.told.buckets[i].name;

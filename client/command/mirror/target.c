@@ -307,6 +307,8 @@ static int pass(struct mirror *m)
         return tokens_create_bucket(m);
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next)
         code = attach(b, &v);
+    if (code == CLI_OK) /* before any drop */
+        code = mirror_align_settings(m, &v);
     if (code != CLI_OK || (code = tokens_load(m)) != CLI_OK)
         return code;
     m->n_orders = 0;

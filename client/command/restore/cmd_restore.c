@@ -311,6 +311,8 @@ static int change(struct restore *r)
 
     r->start_ms = clock_ms();
     code = restore_users_revoke_keys(r);
+    if (code == CLI_OK)
+        code = restore_settings_put(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = interrupted() ? CLI_INTERRUPTED : load_create_bucket(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
@@ -419,7 +421,8 @@ const struct verb verb_restore = {
              "Records get new versions and keep their expiry times. A time bucket gets all its\n"
              "periods, but no retention (--keep). Users always come from the newest run.\n"
              "Indexes are restored too; global ones are built after the restore finishes.\n"
-             "Bucket and user limits are set last, so that they do not reject any record.\n\n"
+             "Bucket and user limits are set last, so that they do not reject any record.\n"
+             "Another cluster also gets the grace period of the trash, if that is longer.\n\n"
              "A bucket that has records or a different definition needs --as, or a mode:\n"
              "  --missing     writes only absent records, which undoes a delete\n"
              "  --overwrite   also changed ones; keeps keys that the backup does not know\n"

@@ -5,13 +5,13 @@
  * puts, and no consumer can have a resume token for it yet.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 
 #include "client/command/backup/replay.h"
 #include "client/command/fencing_token_check.h"
 #include "client/command/restore/restore.h"
 #include "client/command/schema/archive_marks.h"
+#include "client/command/text/ttl.h"
 #include "client/command/transfer/sender.h"
 #include "proto/base/number.h"
 
@@ -87,27 +87,13 @@ int load_create_bucket(struct restore *r, struct target *t)
     return mark_for_redis(r, t);
 }
 
-/* "90d", as an option takes it. */
-static struct text typed_time(uint64_t ms)
-{
-    static const struct {
-        uint64_t ms;
-        const char *name;
-    } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
-    size_t i = 0;
-
-    while (ms % units[i].ms != 0)
-        i++;
-    return text_format("%" PRIu64 "%s", ms / units[i].ms, units[i].name);
-}
-
 void load_note_omissions(struct restore *r, const struct target *t)
 {
     if (t->existed ? t->lacks_keep : t->definition.policy.keep_ms > 0)
         outcome_note(r,
                      "the bucket %s keeps all its periods, so that none is dropped at once; `quoit "
                      "admin bucket set %s --keep %s` restores the retention",
-                     t->name, t->name, typed_time(t->definition.policy.keep_ms).s);
+                     t->name, t->name, ttl_typed(t->definition.policy.keep_ms).s);
     if (!t->existed && r->bucket && cli_logs_in(r->cli))
         outcome_note(r,
                      "-b restores no roles, so the bucket %s gets none of its former grants: "

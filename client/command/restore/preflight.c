@@ -20,6 +20,11 @@ bool preflight_has_permission(const struct restore *r, enum quoit_right right, u
     return login_reach_of(&r->who, right, bucket_plain_id(bucket)) == LOGIN_REACH_ALL;
 }
 
+bool preflight_is_origin(const struct quoit_status *status, const struct manifest *run)
+{
+    return !strcmp(text_hex(status->cluster_id, sizeof(status->cluster_id)).s, run->cluster);
+}
+
 /* ---- buckets that exist -------------------------------------------------------------------- */
 
 int preflight_scan(struct restore *r, const struct target *t, const struct quoit_query *query,
@@ -442,5 +447,6 @@ int preflight_check(struct restore *r)
     if (quoit_status(r->cli->q, false, NULL, &result) < 0)
         return outcome_failed(r, "asking the cluster", &result);
     check_cluster(r, result.status);
+    restore_settings_check(r, result.status);
     return restore_users_check(r, result.status);
 }

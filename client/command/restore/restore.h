@@ -65,6 +65,7 @@ struct restore {
     size_t n_targets;
     const struct manifest *users_run; /* NULL: no users are restored */
     struct users users;
+    struct settings settings, settings_there; /* zeroed if none is restored */
     struct quoit_whoami who;
     struct quoit_access access;         /* as the cluster had it */
     size_t n_users, n_roles, n_revoked; /* of the backup, that the cluster has as they were */
@@ -98,6 +99,8 @@ static inline bool restore_is_partial(const struct restore *r)
 int preflight_check(struct restore *r);
 /* True if the user has the right for a whole bucket, or with 0 for the cluster. */
 bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket);
+/* True if the run is known to come from this cluster. */
+bool preflight_is_origin(const struct quoit_status *status, const struct manifest *run);
 /* Gives the bucket's records to `take`, until that returns false. */
 int preflight_scan(struct restore *r, const struct target *t, const struct quoit_query *query,
                    bool (*take)(void *ctx, const struct line_record *record), void *ctx);
@@ -151,6 +154,11 @@ int indexes_make_last(struct restore *r, struct target *t);
 void limits_compare(struct restore *r, struct target *t, const struct definition *there);
 /* Sets those of the buckets, and of the users that restore_users_put has restored. */
 int limits_put(struct restore *r);
+
+/* ---- settings.c ---- */
+
+void restore_settings_check(struct restore *r, const struct quoit_status *status);
+int restore_settings_put(struct restore *r);
 
 /* ---- users.c: they do nothing without r->users_run ---- */
 

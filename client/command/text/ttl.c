@@ -1,6 +1,8 @@
 /* ttl: see ttl.h. */
 #include "client/command/text/ttl.h"
 
+#include <inttypes.h>
+
 #define TTL_EXACT_MS 10000u /* a shorter time is shown to the millisecond */
 
 static bool is_bare_number(const char *text)
@@ -39,4 +41,17 @@ struct text ttl_show(uint64_t ttl_ms)
     if (ttl_ms < TTL_EXACT_MS && ttl_ms % 1000 != 0)
         return text_format("%s ms", text_count(ttl_ms).s);
     return text_seconds(ttl_ms / 1000);
+}
+
+struct text ttl_typed(uint64_t ms)
+{
+    static const struct {
+        uint64_t ms;
+        const char *name;
+    } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+    size_t i = 0;
+
+    while (ms % units[i].ms != 0)
+        i++;
+    return text_format("%" PRIu64 "%s", ms / units[i].ms, units[i].name);
 }

@@ -10,5 +10,7 @@
 const char *ttl_parse(const char *text, struct quoit_life *ret);
 /* "1,500 ms", "9 min 58 s", "30 d"; "never" for 0. */
 struct text ttl_show(uint64_t ttl_ms);
+/* "90d", as an option takes it. */
+struct text ttl_typed(uint64_t ms);
 
 #endif
