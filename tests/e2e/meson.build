@@ -110,6 +110,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'restore': [1, [quoitd, quoit_exe]],
     'backup_remote': [3, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
+    'carriers': [1, [quoitd, quoit_exe]],
     'standby_states': [1, [quoitd, quoit_exe]],
     'certs': [1, [quoitd, quoit_exe]],
     'txn': [1, [quoitd, quoit_exe, proto_dir, meson.project_source_root()]],
@@ -215,6 +216,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
+    'carriers',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
@@ -275,6 +277,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     test(name + ' short', e2e_python, suite: ['e2e', 'nodes'], kwargs: e2e_test,
       args: ['-B', files('cluster/test_' + name + '.py'), e2e_tests[name][1], case])
   endforeach
+  test('carriers short', e2e_python, suite: 'e2e', kwargs: e2e_test,
+    args: ['-B', files('data/test_carriers.py'), quoitd, quoit_exe, 'every_field_has_a_row'])
   test('backup_follow short', e2e_python, suite: ['e2e', 'medium', 'threads'], kwargs: e2e_test,
     args: ['-B', files('command/test_backup_follow.py'), quoitd, quoit_exe,
       'each_restore_point_has_its_state_and_a_stop_loses_nothing'])

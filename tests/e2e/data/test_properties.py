@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 import rig
 from harness import check, chosen, equal, run_all, wait_until
 from partition_nodes import OK, REFUSED
+from test_carriers import own_fields
 
 TABLE = """
              copy cutover by into restore one existing split merge reopen growth replace
@@ -154,21 +155,10 @@ PROPERTIES = {
     # test_redis_databases.py follows the mark through copy, trash and restore.
     "redis": Property("--redis-bucket Bucket.is_redis", "Redis clients use", lambda s: s.by_redis),
 }
-# Fields that no user sets: identities, references, and the state of what is under way.
+# Carried fields that no option sets. test_carriers.py lists those that are not carried.
 NO_PROPERTIES = """
-Bucket.id Bucket.name Bucket.policy Bucket.feed Bucket.pause Bucket.formers Bucket.switched
-Bucket.base_bucket Index.id Limit.id Limit.bucket Limit.user Grant.bucket Bound.bucket
-Bound.is_leaving Row.band Row.area Row.waits_for Row.born_hlc Row.open_epoch Row.cut_epoch
-Row.obstacle Row.is_warm Row.fact Row.first_band Policy.on_demand Bucket.dropped_hlc
-Bucket.backup_ms
-Drop.epoch Drop.bucket Drop.low Drop.high Drop.name Drop.nodes Drop.quorums Drop.is_stalled
-Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id WriteFence.generation
-WriteFence.bucket WriteFence.low WriteFence.high WriteFence.is_confirmed
-WriteFence.state WriteFence.prefix WriteFence.since WriteFence.peer WriteFence.mirror
-WriteFence.reported_ms WriteFence.caught_up_ms WriteFence.complete_ms WriteFence.ends_mirror
-Row.lead_moved_ms Row.loss_epoch
-Bucket.trashed Row.trashed Row.feed_area Trashed.epoch Trashed.bucket Trashed.name Trashed.at_ms
-Trashed.until_ms Trashed.by Trashed.formers
+Bucket.name Bucket.policy Limit.bucket Limit.user Grant.bucket Bound.bucket Policy.on_demand
+Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id
 """
 
 
@@ -394,7 +384,7 @@ def every_property_has_a_row_and_a_value(c: Site) -> None:
                 kinds["ArchiveMark"], c.pb.Grant.DESCRIPTOR,
                 *(m for m in kinds.values() if "bucket" in m.fields_by_name and m.name != "Deed")]
     options = subprocess.run([c.quoitd, "--help"], capture_output=True, text=True, check=True)
-    stored = {f"{m.name}.{field.name}" for m in messages for field in m.fields}
+    stored = {f"{m.name}.{field.name}" for m in messages for field in m.fields} - set(own_fields())
     stored.update(re.findall(r"--[a-z-]*bucket[a-z-]*", options.stdout))
     known = " ".join([NO_PROPERTIES, *(p.fields for p in PROPERTIES.values())]).split()
     equal(stored ^ set(known), set(), "fields without a row, or rows without their field")
