@@ -8,6 +8,8 @@
 
 #include "client/command/progress.h"
 
+#define MONTHS_MAX 60u /* more are hardly meant as months */
+
 /* The user must be able to see what the question is about. */
 static bool has_terminal(const struct cli *cli)
 {
@@ -47,4 +49,17 @@ int confirm(const struct cli *cli, const char *question)
 int confirm_on_terminal(const struct cli *cli, const char *question)
 {
     return has_terminal(cli) && !cli->opt.of[OPT_DRY_RUN] ? confirm(cli, question) : CLI_OK;
+}
+
+bool warn_of_minutes(const struct cli *cli, enum opt_id id)
+{
+    const char *text = cli->opt.of[id];
+    uint64_t ms;
+
+    if (!text || text_duration_ms(text, &ms) < 0 || text[strlen(text) - 1] != 'm' || ms == 0 ||
+        ms >= MONTHS_MAX * 60000ull)
+        return false;
+    report("warning: --%s %s is in minutes. Write %so for months, or %sin to avoid this warning.",
+           opt_find(id)->name, text, text, text);
+    return true;
 }

@@ -12,5 +12,8 @@ int confirm_possible(const struct cli *cli, const char *yes, const char *dry_run
 int confirm(const struct cli *cli, const char *question);
 /* Like ask, but goes on unasked without a terminal, and with --dry-run. */
 int confirm_on_terminal(const struct cli *cli, const char *question);
+/* Warns if this option is a time below an hour with the unit m, which is months in some programs.
+ * For options that decide when data is deleted. True if it has warned. */
+bool warn_of_minutes(const struct cli *cli, enum opt_id id);
 
 #endif

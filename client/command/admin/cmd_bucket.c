@@ -673,6 +673,10 @@ static int cmd_admin_bucket(struct cli *cli)
         code = action->run == set ? read_setting(&t) : partition_options_read(cli, &t.layout);
     if (code == CLI_OK && action->run == create)
         code = bucket_policy_confirm_keep(cli, t.layout.policy.every, t.layout.policy.keep_ms);
+    if (code == CLI_OK) {
+        warn_of_minutes(cli, OPT_TTL);
+        warn_of_minutes(cli, OPT_FEED);
+    }
     if (code == CLI_OK && action->run != copy) /* which has a time-out of its own */
         code = cli_connect(cli);
     if (code == CLI_OK)

@@ -203,6 +203,7 @@ static int list(struct task *t)
          r.grace_ms < QUOIT_TRASH_MS_MIN || r.grace_ms > QUOIT_TRASH_MS_MAX))
         return report_usage(t->cli, "--grace %s: write a time from 1s to 366d, like 2d; or off",
                             text_safe(grace).s);
+    warn_of_minutes(t->cli, OPT_GRACE);
     if (code == CLI_OK)
         code = cli_connect(t->cli);
     if (code == CLI_OK)

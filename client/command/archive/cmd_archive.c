@@ -5,6 +5,7 @@
 #include "client/command/archive/archive_period.h"
 #include "client/command/backup/archived_copy.h"
 #include "client/command/backup/backup_args.h"
+#include "client/command/confirm.h"
 #include "client/command/progress.h"
 #include "client/command/text/ttl.h"
 
@@ -25,7 +26,10 @@ static int read_options(struct cli *cli, uint64_t *ret_age_ms)
         cli->config.level = QUOIT_ALL;
     if (cli->config.level == QUOIT_ONE)
         return report_usage(cli, "archive reads at all or quorum: one replica may lack writes");
-    return backup_args_check(cli);
+    if (backup_args_check(cli) != CLI_OK)
+        return CLI_USAGE;
+    return warn_of_minutes(cli, OPT_OLDER_THAN) ? confirm_on_terminal(cli, "Use this age?")
+                                                : CLI_OK;
 }
 
 static bool may_leave(const struct cli *cli, const char *tag)
@@ -162,7 +166,7 @@ const struct verb verb_archive = {
                 "  quoit archive -b events --older-than 90d /mnt/eu --on eu --dry-run\n"
                 "  quoit query --archive rclone:s3/events \"SELECT count(*) FROM events\"\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_OLDER_THAN, OPT_ON, OPT_DRY_RUN),
+    .options = OPTIONS(OPT_OLDER_THAN, OPT_ON, OPT_DRY_RUN, OPT_YES),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings =
         WORDINGS({OPT_BUCKET, "NAME", "the time bucket"},

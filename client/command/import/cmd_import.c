@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/command/confirm.h"
 #include "client/command/import/input_file.h"
 #include "client/command/import/record_parser.h"
 #include "client/command/import/redis_keys.h"
@@ -487,6 +488,7 @@ static int cmd_import(struct cli *cli)
     struct redis_keys redis = {0};
     int code = numbers(&im, &in_flight, &max_errors);
 
+    warn_of_minutes(cli, OPT_TTL);
     if (redis_connection_is_url(input))
         im.redis = &redis;
     else if (code == CLI_OK && cli->opt.of[OPT_REDIS_TLS])
