@@ -77,7 +77,7 @@ quoit_sources = files(
   'admin/round_trip_view.c',
   'admin/member_view.c', 'admin/bucket_policy.c',
   'backup/inspect.c', 'backup/compressor.c', 'backup/dump.c', 'backup/bucket_backup.c',
-  'backup/staging.c', 'backup/upload.c', 'backup/retain.c',
+  'backup/staging.c', 'backup/upload.c', 'backup/retain.c', 'backup/lease.c',
   'backup/consistent.c', 'backup/recopy.c', 'backup/last_backup.c',
   'backup/backup_args.c',
   'confirm.c', 'bench/bench_run.c', 'bench/bench_account_total.c', 'help.c', 'lock/process_tree.c',

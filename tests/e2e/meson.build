@@ -109,6 +109,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'restore_keys': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
     'backup_remote': [3, [quoitd, quoit_exe]],
+    'backup_s3': [1, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
     'carriers': [1, [quoitd, quoit_exe]],
     'standby_states': [1, [quoitd, quoit_exe]],
@@ -231,7 +232,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'levels', 'order_faults', 'periods 2', 'python_wheel', 'recover 1', 'redis_kills',
     'redis_scripts 2',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
-    'backup_remote 2', 'backup_remote 3', 'redis_databases 2',
+    'backup_remote 2', 'backup_remote 3', 'backup_s3', 'redis_databases 2',
     'gateway_rights 1', 'restore_keys',
     'large_ring', 'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.

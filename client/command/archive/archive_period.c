@@ -118,6 +118,8 @@ static int give_up(const struct attempt *a, int code)
 
 static bool has_other_copy(struct attempt *a, uint64_t id)
 {
+    if (!catalog_examine_before(&a->backup.catalog, UINT64_MAX))
+        return true;
     for (size_t i = 0; i < a->backup.catalog.n_runs; i++) {
         const struct manifest *m = catalog_at(&a->backup.catalog, i);
 

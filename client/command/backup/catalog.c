@@ -8,9 +8,10 @@
 #include <unistd.h>
 
 #include "client/command/backup/segment.h"
-#include "proto/base/array.h"
+#include "client/command/place/remote.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 #include "proto/time_period.h"
 
 #define RUN_NAME CATALOG_RUN_PREFIX "%06" PRIu32
@@ -19,6 +20,12 @@
 #define NONCE_DIGITS 8
 /* Of a file that is held in memory: a token, or a manifest with all bounds of a cluster. */
 #define LOAD_BYTES_MAX (128u << 20)
+/* Folders that are examined in one step. A step costs two processes, a folder five requests. */
+#define STEP_FOLDERS_MIN 16u
+#define STEP_FOLDERS_MAX 128u
+/* What the glances of a sparse catalog may cost: enough for a day's chain of six buckets. */
+#define GLANCE_FILES_MAX 2000u
+#define GLANCE_FOLDERS_MAX 2u
 
 struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix)
 {
@@ -44,6 +51,11 @@ static bool may_exist(const struct catalog *a, const char *name)
     if (a->place.remote)
         return listing_find(&a->files, name) != NULL;
     return access(place_path(&a->place, name).s, F_OK) == 0 || errno != ENOENT;
+}
+
+bool catalog_may_have(const struct catalog *a, const char *folder, const char *file)
+{
+    return may_exist(a, text_format("%s/%s", folder, file).s);
 }
 
 /* ---- the list of runs ---------------------------------------------------------------------- */
@@ -94,26 +106,17 @@ static bool is_deleted(const struct catalog *a, const char *run)
                            : access(place_path(&a->place, marker.s).s, F_OK) == 0;
 }
 
-static bool note_entry(struct catalog *a, const char *name, size_t *cap)
+static void note_entry(struct catalog *a, const char *name)
 {
-    bool has_suffix = catalog_remote_run_ms(name) > 0;
-    uint32_t number = run_named(name, has_suffix ? strrchr(name, '-') : "");
+    uint32_t number = run_named(name, catalog_remote_run_ms(name) ? strrchr(name, '-') : "");
     uint32_t unfinished = run_named(name, CATALOG_UNFINISHED);
-    struct catalog_run *runs;
 
     if (unfinished)
         a->unfinished = unfinished;
     else if (!number && is_stranger(name) && !(a->place.remote && !strcmp(name, LOG_FOLDER)))
         a->stranger = text_safe(name);
-    if (!number || is_deleted(a, name) ||
-        (has_suffix && !may_exist(a, text_format("%s/" CATALOG_COMPLETE, name).s)))
-        return true;
-    runs = array_grow(a->runs, cap, a->n_runs + 1, sizeof(*runs));
-    if (!runs)
-        return false;
-    a->runs = runs;
-    runs[a->n_runs++] = (struct catalog_run){.number = number, .name = name};
-    return true;
+    if (number)
+        a->folders[a->n_folders++] = (struct catalog_run){.number = number, .name = name};
 }
 
 static int compare_runs(const void *left, const void *right)
@@ -133,37 +136,166 @@ static void expect_matching(struct catalog *a, const char *run, const char *file
     }
 }
 
+static bool add_name(struct listing *names, const char *folder, const char *file)
+{
+    return !file || listing_add(names, text_format("%s/%s", folder, file).s, 0);
+}
+
+static bool probe_folders(struct catalog *a, size_t first, size_t end)
+{
+    CLEANUP(listing_deinit) struct listing names = {0};
+
+    for (const struct catalog_run *f = a->folders + first; f < a->folders + end; f++) {
+        if (!add_name(&names, f->name, MANIFEST_NAME) ||
+            !add_name(&names, f->name, CATALOG_COMPLETE) ||
+            !add_name(&names, f->name, CATALOG_DELETED))
+            return place_fail(&a->place, "out of memory");
+    }
+    return remote_probe(&a->place, &names, &a->files);
+}
+
+/* Adds the runs among these folders, which lie at one end of the gap. */
+static bool examine(struct catalog *a, size_t first, size_t end)
+{
+    if (a->is_sparse && (a->place.is_down || !probe_folders(a, first, end))) {
+        a->place.is_down = true;
+        return place_failed(a);
+    }
+    for (size_t i = end; i-- > first;) {
+        const char *name = a->folders[i].name;
+        const struct place_entry *manifest =
+            listing_find(&a->files, text_format("%s/" MANIFEST_NAME, name).s);
+
+        if (is_deleted(a, name) ||
+            (catalog_remote_run_ms(name) && !catalog_may_have(a, name, CATALOG_COMPLETE)))
+            continue;
+        if (a->n_runs == 0 && !a->is_sparse) {
+            expect_matching(a, name, "*.json");
+            expect_matching(a, name, "*.token");
+        }
+        if (manifest)
+            place_expect(&a->place, manifest->name, manifest->n_bytes);
+        a->runs[a->n_runs++] = a->folders[i];
+    }
+    qsort(a->runs, a->n_runs, sizeof(*a->runs), compare_runs);
+    if (end == a->gap_end)
+        a->gap_end = first;
+    else
+        a->gap_first = end;
+    return true;
+}
+
+bool catalog_is_unexamined(const struct catalog *a, uint32_t run)
+{
+    if (a->n_folders == 0 || run > a->folders[a->n_folders - 1].number)
+        return true; /* it may have come since the listing */
+    return a->gap_first < a->gap_end && run >= a->folders[a->gap_first].number &&
+           run <= a->folders[a->gap_end - 1].number;
+}
+
+/* Steps grow with what has been examined at that end. */
+static size_t next_step(const struct catalog *a, size_t n_examined)
+{
+    return min_u64(a->gap_end - a->gap_first,
+                   min_u64(max_u64(n_examined, STEP_FOLDERS_MIN), STEP_FOLDERS_MAX));
+}
+
+size_t catalog_examine_earlier(struct catalog *a)
+{
+    size_t n_before = a->n_runs;
+
+    while (a->n_runs == n_before && a->gap_first < a->gap_end &&
+           examine(a, a->gap_end - next_step(a, a->n_folders - a->gap_end), a->gap_end))
+        continue;
+    return a->n_runs - n_before;
+}
+
+/* Runs that share a number are examined together. */
+static bool examine_oldest(struct catalog *a, size_t end)
+{
+    while (end < a->gap_end && a->folders[end].number == a->folders[end - 1].number)
+        end++;
+    return examine(a, a->gap_first, end);
+}
+
+/* It loads all their manifests, which have arrived in one batch. */
+static bool oldest_reach(struct catalog *a, uint64_t ms)
+{
+    size_t i = a->gap_first ? catalog_index_behind(a, a->folders[a->gap_first - 1].number) : 0;
+    const struct manifest *last = i > 0 ? catalog_at(a, i - 1) : NULL;
+
+    while (last && --i > 0 && !a->runs[i - 1].manifest && catalog_at(a, i - 1))
+        continue;
+    return last && last->began_ms >= ms;
+}
+
+/* The name of a run that was copied from a local folder does not tell its time. */
+bool catalog_examine_before(struct catalog *a, uint64_t ms)
+{
+    size_t end = a->gap_end;
+
+    while (end > a->gap_first && (catalog_remote_run_ms(a->folders[end - 1].name) == 0 ||
+                                  catalog_remote_run_ms(a->folders[end - 1].name) >= ms))
+        end--;
+    if (end > a->gap_first && !examine_oldest(a, end))
+        return false;
+    while (a->gap_first < a->gap_end && !catalog_remote_run_ms(a->folders[a->gap_first].name) &&
+           !oldest_reach(a, ms)) {
+        if (!examine_oldest(a, a->gap_first + next_step(a, a->gap_first)))
+            return false;
+    }
+    return true;
+}
+
+static bool open_top(struct catalog *a, const char *path, bool may_be_sparse)
+{
+    *a = (struct catalog){.path = path};
+    if (!place_open(&a->place, path))
+        return place_failed(a);
+    a->is_sparse = may_be_sparse && a->place.remote;
+    if (!place_list(&a->place, "", a->place.remote && !a->is_sparse ? CATALOG_RUN_PREFIX : NULL,
+                    &a->files))
+        return place_failed(a);
+    a->folders = calloc(a->files.n + 1, sizeof(*a->folders));
+    a->runs = calloc(a->files.n + 1, sizeof(*a->runs));
+    if (!a->folders || !a->runs)
+        return catalog_fail(a, "out of memory");
+    for (size_t i = 0; i < a->files.n; i++) {
+        if (!strchr(a->files.at[i].name, '/'))
+            note_entry(a, a->files.at[i].name);
+    }
+    qsort(a->folders, a->n_folders, sizeof(*a->folders), compare_runs);
+    a->gap_end = a->n_folders;
+    return a->is_sparse ? catalog_examine_earlier(a) > 0 || !a->place.is_down
+                        : examine(a, 0, a->n_folders);
+}
+
 bool catalog_open(struct catalog *a, const char *path)
 {
-    size_t cap = 0;
+    return open_top(a, path, false);
+}
 
-    *a = (struct catalog){.path = path};
-    if (!place_open(&a->place, path) ||
-        !place_list(&a->place, "", a->place.remote ? CATALOG_RUN_PREFIX : NULL, &a->files))
-        return place_failed(a);
-    for (size_t i = 0; i < a->files.n; i++) {
-        if (!strchr(a->files.at[i].name, '/') && !note_entry(a, a->files.at[i].name, &cap))
-            return catalog_fail(a, "out of memory");
-    }
-    if (a->n_runs == 0)
-        return true;
-    qsort(a->runs, a->n_runs, sizeof(*a->runs), compare_runs);
-    expect_matching(a, a->runs[a->n_runs - 1].name, "*.json");
-    expect_matching(a, a->runs[a->n_runs - 1].name, "*.token");
-    expect_matching(a, "*", MANIFEST_NAME);
-    return true;
+bool catalog_open_sparse(struct catalog *a, const char *path)
+{
+    return open_top(a, path, true);
+}
+
+void catalog_forget(struct catalog *a, size_t i)
+{
+    if (a->runs[i].manifest)
+        manifest_deinit(a->runs[i].manifest);
+    free(a->runs[i].manifest);
+    memmove(a->runs + i, a->runs + i + 1, (--a->n_runs - i) * sizeof(*a->runs));
 }
 
 void catalog_close(struct catalog *a)
 {
-    for (size_t i = 0; i < a->n_runs; i++) {
-        if (a->runs[i].manifest)
-            manifest_deinit(a->runs[i].manifest);
-        free(a->runs[i].manifest);
-    }
+    while (a->n_runs > 0)
+        catalog_forget(a, a->n_runs - 1);
     free(a->runs);
-    a->runs = NULL;
-    a->n_runs = 0;
+    free(a->folders);
+    a->runs = a->folders = NULL;
+    a->n_runs = a->n_folders = a->gap_first = a->gap_end = 0;
     listing_deinit(&a->files);
     place_close(&a->place);
 }
@@ -190,8 +322,31 @@ struct text catalog_file_path(const struct catalog *a, const struct manifest *ru
 
 void catalog_expect(struct catalog *a, const struct manifest *run, const struct stored *file)
 {
-    if (file->name && !run->read)
+    if (file->name && !run->read && !a->is_sparse) /* which serves no restore */
         place_expect(&a->place, name_of(a, run, file->name).s, file->n_bytes);
+}
+
+/* NULL unless the catalog is sparse, and has not listed the run's folder. */
+static struct catalog_run *unlisted(struct catalog *a, const struct manifest *run)
+{
+    const struct catalog_run *found = a->is_sparse ? catalog_run_of(a, run->run, &run->sum) : NULL;
+
+    return found && !found->is_listed ? &a->runs[found - a->runs] : NULL;
+}
+
+static bool list_run(struct catalog *a, struct catalog_run *run)
+{
+    CLEANUP(listing_deinit) struct listing files = {0};
+    bool is_added = true;
+
+    if (a->place.is_down || !place_list(&a->place, run->name, NULL, &files))
+        return place_failed(a);
+    for (size_t i = 0; i < files.n && is_added; i++)
+        is_added = listing_add(&a->files, files.at[i].name, files.at[i].n_bytes);
+    listing_sort(&a->files);
+    run->is_listed = is_added;
+    expect_matching(a, run->name, "*.token"); /* after one, those of the other buckets are read */
+    return is_added || catalog_fail(a, "out of memory");
 }
 
 /* Once a remote is down, each further file would wait for rclone's retries. */
@@ -252,6 +407,7 @@ bool catalog_read(struct catalog *a, const struct manifest *run, const struct st
                   bool (*take)(void *ctx, struct slice bytes), void *ctx)
 {
     struct text name = name_of(a, run, file->name);
+    struct catalog_run *folder = unlisted(a, run);
     struct reading r = {.take = take, .ctx = ctx};
     struct checksum sum;
     struct stat st;
@@ -260,7 +416,7 @@ bool catalog_read(struct catalog *a, const struct manifest *run, const struct st
 
     if (run->read)
         return run->read(run, file, take, ctx);
-    if (!has_its_size(a, name.s, file, &st))
+    if ((folder && !list_run(a, folder)) || !has_its_size(a, name.s, file, &st))
         return false;
     r.summer = summer_new();
     if (!r.summer)
@@ -305,11 +461,56 @@ bool catalog_load(struct catalog *a, const struct manifest *run, const struct st
            catalog_read(a, run, file, load_piece, &load);
 }
 
+/* Asks for the files of this run, and of the later ones whose manifests are loaded. */
+static bool probe_from(struct catalog *a, struct catalog_run *run)
+{
+    CLEANUP(listing_deinit) struct listing names = {0};
+
+    for (; run < a->runs + a->n_runs && a->n_probed + names.n < GLANCE_FILES_MAX; run++) {
+        bool is_added;
+
+        if (!run->manifest || run->is_probed || run->is_listed)
+            continue;
+        is_added = add_name(&names, run->name, run->manifest->users.name);
+        for (size_t i = 0; i < run->manifest->n_parts && is_added; i++)
+            is_added = add_name(&names, run->name, run->manifest->parts[i].lines.name);
+        if (!is_added)
+            return catalog_fail(a, "out of memory");
+        run->is_probed = true;
+    }
+    a->n_probed += names.n;
+    return (!a->place.is_down && remote_probe(&a->place, &names, &a->files)) || place_failed(a);
+}
+
+/* Only a listing shows all pieces of a file. */
+static bool glance_unlisted(struct catalog *a, struct catalog_run *run, const struct stored *file)
+{
+    struct text name = text_format("%s/%s", run->name, file->name);
+    const struct place_entry *first;
+    struct stat st;
+
+    if (!run->is_probed && !probe_from(a, run))
+        return false;
+    if (!run->is_probed)
+        return true;
+    first = listing_find(&a->files, name.s);
+    if (first && first->n_bytes < file->n_bytes) {
+        if (a->n_listed++ >= GLANCE_FOLDERS_MAX)
+            return true;
+        if (!list_run(a, run))
+            return false;
+    }
+    return has_its_size(a, name.s, file, &st);
+}
+
 bool catalog_glance(struct catalog *a, const struct manifest *run, const struct stored *file)
 {
+    struct catalog_run *folder = unlisted(a, run);
     struct stat of_file, of_manifest;
     const struct timespec *touched = &of_file.st_ctim, *ended = &of_manifest.st_mtim;
 
+    if (folder)
+        return glance_unlisted(a, folder, file);
     if (!has_its_size(a, name_of(a, run, file->name).s, file, &of_file) ||
         !look_at(a, name_of(a, run, MANIFEST_NAME).s, &of_manifest))
         return false;

@@ -10,8 +10,12 @@
  * *pieces*: NAME has its start, and NAME.OFFSET continues it. A folder and a remote (place.h) are
  * read alike, so each may be a copy of the other.
  *
- * A finished run never changes, so readers take no lock. Entries with other names are ignored.
- * Manifests are loaded lazily, so a damaged run affects only what depends on it.
+ * A finished run never changes, so readers need only a lease (lease.h). Entries with other names
+ * are ignored. Manifests are loaded lazily, so a damaged run affects only what depends on it.
+ *
+ * Object storage charges for each request. So a backup opens a *sparse* catalog of a remote, which
+ * lists only the top, and has only the runs whose folders it has *examined*: the newest, those that
+ * a search or a chain leads to, and the oldest if they are asked for.
  *
  * The backup *as of* run N contains the buckets of the last all-buckets run up to N, plus those of
  * the single-bucket runs from there to N. Each bucket comes from the last of these runs that has
@@ -38,6 +42,8 @@ struct catalog_run {
     uint32_t number;
     const char *name;          /* of its folder */
     struct manifest *manifest; /* NULL: not read yet */
+    /* In a sparse catalog, `files` has all its files; those that a glance needs. */
+    bool is_listed, is_probed;
 };
 
 struct catalog {
@@ -46,7 +52,12 @@ struct catalog {
     struct listing files;     /* at the top; on a remote also those of the runs */
     struct catalog_run *runs; /* ascending */
     size_t n_runs;
-    uint32_t unfinished;  /* the number of a run that is not finished; 0: there is none */
+    struct catalog_run *folders; /* ascending: all that are named like runs, complete or not */
+    size_t n_folders;
+    size_t gap_first, gap_end; /* the folders that are not examined */
+    bool is_sparse;
+    size_t n_probed, n_listed; /* files and folders, by glances */
+    uint32_t unfinished;       /* the number of a run that is not finished; 0: there is none */
     struct text stranger; /* an entry that no backup, file system or file manager has made; or "" */
     /* The keys that the reader wants, which it may set after catalog_open. Runs that lack some of
      * them are passed over, and a replay gives no others. */
@@ -71,6 +82,8 @@ void links_deinit(struct links *links);
 
 /* Lists the runs, of which there may be none. `path` must outlive the catalog. */
 bool catalog_open(struct catalog *a, const char *path);
+/* The same, but the catalog of a remote is sparse. It has the newest run. */
+bool catalog_open_sparse(struct catalog *a, const char *path);
 /* Accepts a catalog that is zeroed, or whose opening has failed. */
 void catalog_close(struct catalog *a);
 /* The path of the folder in which a local run is written, with `suffix` behind it. */
@@ -91,6 +104,21 @@ const struct catalog_run *catalog_run_of(const struct catalog *a, uint32_t run,
                                          const struct checksum *sum);
 /* The index behind the last run whose number is at most `run`. */
 size_t catalog_index_behind(const struct catalog *a, uint32_t run);
+
+/* Takes a run out of the catalog, after it was deleted. */
+void catalog_forget(struct catalog *a, size_t i);
+/* For a file in a run's folder. True also if that cannot be found out; reading then reports why. */
+bool catalog_may_have(const struct catalog *a, const char *folder, const char *file);
+
+/* ---- sparse catalogs. Examining a folder changes the indexes of runs. ---- */
+
+/* True if a run with this number may exist, although the catalog lacks it. */
+bool catalog_is_unexamined(const struct catalog *a, uint32_t run);
+/* Examines further folders at the new end. Returns the number of runs that it has added: 0 if
+ * there are no more, or the place is down. */
+size_t catalog_examine_earlier(struct catalog *a);
+/* Examines the folders of all runs that began before this time. */
+bool catalog_examine_before(struct catalog *a, uint64_t ms);
 
 /* ---- chains: catalog_chain.c ---- */
 
@@ -133,7 +161,8 @@ bool catalog_read(struct catalog *a, const struct manifest *run, const struct st
 /* The same for a small file, whose bytes it appends to *out. */
 bool catalog_load(struct catalog *a, const struct manifest *run, const struct stored *file,
                   struct buf *out);
-/* A quick check: compares the size, and reads a local file if it was touched after its run. */
+/* A quick check: compares the size, and reads a local file if it was touched after its run. A
+ * sparse catalog spends a bounded number of requests on this, and then passes unknown files. */
 bool catalog_glance(struct catalog *a, const struct manifest *run, const struct stored *file);
 
 #endif

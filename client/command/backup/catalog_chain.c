@@ -86,10 +86,10 @@ static bool lacks_bucket(struct catalog *a, const struct manifest *run, const ch
 bool catalog_find(struct catalog *a, const struct manifest *run, const char *name,
                   struct links *ret)
 {
-    for (size_t i = a->n_runs; i-- > 0;) {
+    for (size_t i = a->n_runs; i > 0 || (i = catalog_examine_earlier(a)) > 0;) {
         const struct manifest *m;
 
-        if (a->runs[i].number > run->run)
+        if (a->runs[--i].number > run->run)
             continue;
         m = catalog_at(a, i);
         if (!m)
@@ -108,7 +108,7 @@ bool catalog_find(struct catalog *a, const struct manifest *run, const char *nam
         if (m->has_all_buckets || (name && ret->n > 0))
             break;
     }
-    return true;
+    return !a->is_sparse || !a->place.is_down;
 }
 
 bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *name,
@@ -124,8 +124,11 @@ bool catalog_buckets(struct catalog *a, const struct manifest *run, const char *
 /* Of several runs with the parent's number, the one that has its checksum. */
 static const struct manifest *parent_run(struct catalog *a, const struct part *part)
 {
-    size_t i = catalog_index_behind(a, part->parent);
+    size_t i;
 
+    while (catalog_is_unexamined(a, part->parent) && catalog_examine_earlier(a) > 0)
+        continue;
+    i = catalog_index_behind(a, part->parent);
     while (i-- > 0 && a->runs[i].number == part->parent) {
         const struct manifest *m = catalog_at(a, i);
 

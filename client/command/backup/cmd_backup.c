@@ -242,7 +242,20 @@ static int write_run(struct backup *b, struct shares *shares, struct text *said)
     return code == CLI_OK ? staging_finish(&b->staging, &b->catalog, &b->manifest) : code;
 }
 
-static int add_run(struct backup *b, struct shares *shares, const char *path, struct run_id *ret)
+/* The runs are listed again, since a remote may have got others meanwhile. */
+static int check_and_prune(struct backup *b, const char *path, int code)
+{
+    bool is_open;
+
+    catalog_close(&b->catalog);
+    is_open = catalog_open_sparse(&b->catalog, path);
+    if (is_open)
+        inspect_report_restore_check(b->cli, &b->catalog);
+    return code == CLI_OK ? retain_apply(b->cli, &b->catalog, is_open) : code;
+}
+
+static int add_run(struct backup *b, struct shares *shares, const char *path,
+                   bool (*needs_full)(struct catalog *a), struct run_id *ret)
 {
     struct cli *cli = b->cli;
     struct text users = {""};
@@ -262,6 +275,8 @@ static int add_run(struct backup *b, struct shares *shares, const char *path, st
     code = staging_begin(&b->staging, &b->catalog, path);
     if (code != CLI_OK)
         return code;
+    if (needs_full && needs_full(&b->catalog))
+        cli->opt.of[OPT_FULL] = "1";
     code = write_run(b, shares, &users);
     if (code != CLI_OK && b->staging.may_count)
         return report_exit(code, "backup: this run may be complete nevertheless; --list tells.");
@@ -279,17 +294,16 @@ static int add_run(struct backup *b, struct shares *shares, const char *path, st
     last_backup_report(cli, &b->manifest);
     code = inspect_tell_run(cli, &b->manifest, users.s);
     suggest_consistent(b, shares);
-    inspect_report_restore_check(cli, path);
-    if (code == CLI_OK)
-        code = retain_apply(cli, path);
+    code = check_and_prune(b, path, code);
     return code == CLI_OK && b->manifest.is_torn ? CLI_PARTIAL : code;
 }
 
-int backup_add_run(struct cli *cli, const char *path, struct run_id *ret)
+int backup_add_run(struct cli *cli, const char *path, bool (*needs_full)(struct catalog *a),
+                   struct run_id *ret)
 {
     struct backup b = {.cli = cli, .staging = STAGING_NONE};
     struct shares shares = {0};
-    int code = add_run(&b, &shares, path, ret);
+    int code = add_run(&b, &shares, path, needs_full, ret);
 
     shares_deinit(&shares);
     backup_deinit(&b);
@@ -309,12 +323,14 @@ static int cmd_backup(struct cli *cli)
         return report_usage(cli, "backup: give either --consistent or --exact");
     if (backup_args_check(cli) != CLI_OK || retain_check(cli) != CLI_OK)
         return CLI_USAGE;
+    if (of[OPT_DRY_RUN] && !of[OPT_VERIFY] && !of[OPT_LIST])
+        return retain_dry_run(cli, path);
     if (of[OPT_FOLLOW])
         return cmd_backup_follow(cli, path);
     if (of[OPT_CONSISTENT_EVERY])
         return report_usage(cli, "--consistent-every needs --follow");
     if (!of[OPT_VERIFY] && !of[OPT_LIST])
-        return backup_add_run(cli, path, &(struct run_id){0});
+        return backup_add_run(cli, path, NULL, &(struct run_id){0});
     if (cli_check_options(cli, of[OPT_VERIFY] ? "backup --verify" : "backup --list",
                           OPTIONS(of[OPT_VERIFY] ? OPT_VERIFY : OPT_LIST)) != CLI_OK)
         return CLI_USAGE;
@@ -344,7 +360,10 @@ const struct verb verb_backup = {
              "variables tune retries and bandwidth.\n\n"
              "--retain keeps what a restore to any time in that window needs, and the last\n"
              "backup of each cluster and key range. It starts a new chain once per window, so\n"
-             "runs stay for up to twice that time. It deletes nothing from a damaged backup.\n\n"
+             "runs stay for up to twice that time. It deletes no run that a damaged one was to\n"
+             "replace, and nothing during a restore. With --dry-run it names the runs that it\n"
+             "would delete, and adds none. The unit m is minutes, and mo is months: a time in\n"
+             "minutes deletes runs that are over a day old only with --yes.\n\n"
              "Both a backup and --verify report anything that would block a restore. --list\n"
              "shows which runs can be deleted. --verify and --list work without a cluster.",
     .examples = "  quoit backup /backups/shop\n"
@@ -354,10 +373,12 @@ const struct verb verb_backup = {
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_PREFIX, OPT_START_KEY, OPT_END_KEY, OPT_HEX, OPT_FULL, OPT_CONSISTENT,
                        OPT_EXACT, OPT_FOLLOW, OPT_CONSISTENT_EVERY, OPT_NO_USERS, OPT_RETAIN,
-                       OPT_UNMONITOR, OPT_VERIFY, OPT_LIST),
+                       OPT_DRY_RUN, OPT_YES, OPT_UNMONITOR, OPT_VERIFY, OPT_LIST),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},
+                         {OPT_DRY_RUN, NULL, "only show what --retain would delete"},
+                         {OPT_YES, NULL, "let --retain in minutes delete old runs too"},
                          {OPT_TIMEOUT, "5s", "wait this long for a partition [5s]"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"

@@ -2,8 +2,7 @@
 #ifndef QUOIT_CLIENT_BACKUP_CMD_BACKUP_H
 #define QUOIT_CLIENT_BACKUP_CMD_BACKUP_H
 
-#include "client/command/backup/checksum.h"
-#include "client/command/cli.h"
+#include "client/command/backup/catalog.h"
 
 struct run_id {
     uint32_t number;
@@ -13,8 +12,10 @@ struct run_id {
 
 /* Connects at quorum or all, and catches signals. */
 int backup_connect(struct cli *cli);
-/* Adds a run as the options say. Sets *ret once the run counts, even if a later step fails. */
-int backup_add_run(struct cli *cli, const char *path, struct run_id *ret);
+/* Adds a run as the options say. Sets *ret once the run counts, even if a later step fails.
+ * `needs_full` may be NULL. It is shown the earlier runs, and may turn on --full. */
+int backup_add_run(struct cli *cli, const char *path, bool (*needs_full)(struct catalog *a),
+                   struct run_id *ret);
 int cmd_backup_follow(struct cli *cli, const char *path); /* in ../follow/ */
 
 #endif

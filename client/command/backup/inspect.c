@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/command/backup/backup_args.h"
+#include "client/command/backup/lease.h"
 #include "client/command/backup/log_reader.h"
 #include "client/command/backup/restorability.h"
 #include "client/command/backup/retain.h"
@@ -104,13 +105,11 @@ static void report_restore_check(const struct cli *cli, const struct restore_che
         report("backup: warning: %s.", json_string_value(json_array_get(r->warnings, i)));
 }
 
-void inspect_report_restore_check(const struct cli *cli, const char *path)
+void inspect_report_restore_check(const struct cli *cli, struct catalog *a)
 {
-    CLEANUP(catalog_close) struct catalog a = {0};
-    CLEANUP(restore_check_deinit) struct restore_check r = {0};
+    CLEANUP(restore_check_deinit)
+    struct restore_check r = restore_check_of(a, cli->opt.of[OPT_BUCKET], clock_wall_ms());
 
-    if (catalog_open(&a, path))
-        r = restore_check_of(&a, cli->opt.of[OPT_BUCKET], clock_wall_ms());
     report_restore_check(cli, &r);
 }
 
@@ -171,7 +170,7 @@ static bool mark_needed(struct catalog *a, bool *is_needed)
     CLEANUP(links_deinit) struct links last = {0};
     const struct manifest *newest = catalog_manifest(a, 0), *users;
 
-    if (!newest || !catalog_buckets(a, newest, NULL, &last))
+    if (!newest || !catalog_find(a, newest, NULL, &last))
         return false;
     for (size_t i = 0; i < last.n; i++)
         mark(a, last.at[i].run->run, is_needed);
@@ -475,8 +474,11 @@ static int tell_check(struct check *c)
 int inspect_verify(const struct cli *cli, const char *path)
 {
     struct check c = {.cli = cli, .faults = json_array()};
-    int code = open_runs(cli, &c.catalog, path);
+    CLEANUP(lease_end) struct lease lease = {0};
+    int code;
 
+    lease_take(&lease, path, false);
+    code = open_runs(cli, &c.catalog, path);
     if (code == CLI_OK) {
         interrupt_catch();
         progress_init(&c.progress, cli, "verify");

@@ -277,7 +277,7 @@ static bool is_needed(const struct log *log, size_t i, uint64_t abandoned_ms)
     size_t end = session_end(log, i);
 
     for (unsigned n_later = 0; n_later <= 2; i++) {
-        if (has_base(log, i))
+        if (has_base(log, i) || catalog_is_unexamined(log->catalog, log->folders[i].base))
             return true;
         if (i == end)
             return end + 1 == log->n_folders ||

@@ -3,16 +3,33 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/backup/lease.h"
 #include "client/command/backup/log_reader.h"
+#include "client/command/confirm.h"
 #include "client/command/progress.h"
 #include "proto/base/number.h"
 #include "proto/os/file.h"
 
+#define DAY_MS 86400000ull
 #define HIDDEN_SUFFIX ".deleted"
 /* A younger upload may still be running. If an older one is, it finds its files gone, and fails. */
-#define ABANDONED_MS (2 * 86400000ull)
+#define ABANDONED_MS (2 * DAY_MS)
+/* A run is visible within this time after its end, also by the clock of another machine. */
+#define VISIBLE_MS (3 * 3600000ull)
+#define SWEEP_FOLDERS 64u /* at a time, so that a store that refuses deletes is not listed whole */
+
+struct pruning {
+    const struct cli *cli;
+    struct catalog *catalog;
+    uint64_t start_ms, abandoned_ms;
+    bool *is_needed; /* for each run */
+    struct log log;
+    struct lease lease;
+    struct text unreadable; /* why the oldest runs stay; or "" */
+};
 
 static uint64_t window_ms(const struct cli *cli)
 {
@@ -23,6 +40,8 @@ static uint64_t window_ms(const struct cli *cli)
 
 int retain_check(const struct cli *cli)
 {
+    if (cli->opt.of[OPT_DRY_RUN] && !cli->opt.of[OPT_RETAIN])
+        return report_usage(cli, "backup --dry-run shows what --retain would delete, and needs it");
     if (!cli->opt.of[OPT_RETAIN] || window_ms(cli) > 0)
         return CLI_OK;
     return report_usage(cli, "--retain %s: a time like 36h, 14d or 6mo",
@@ -32,7 +51,7 @@ int retain_check(const struct cli *cli)
 /* By the slower of two clocks: one that has jumped ahead would delete the whole history. */
 static uint64_t time_ago(const struct cli *cli, uint64_t ms)
 {
-    uint64_t cluster_ms = quoit_time_ms(cli->q);
+    uint64_t cluster_ms = cli->q ? quoit_time_ms(cli->q) : 0;
     uint64_t now_ms = min_u64(clock_wall_ms(), cluster_ms ? cluster_ms : UINT64_MAX);
 
     return now_ms - min_u64(now_ms, ms);
@@ -75,7 +94,8 @@ static void mark(const struct catalog *a, const struct manifest *run, bool *is_n
     is_needed[catalog_run_of(a, run->run, &run->sum) - a->runs] = true;
 }
 
-static bool mark_ancestors(struct catalog *a, bool *is_needed)
+/* Passes over parents that are not examined, and sets *ret_skipped to the number of one. */
+static bool mark_examined_ancestors(struct catalog *a, bool *is_needed, uint32_t *ret_skipped)
 {
     for (size_t i = a->n_runs; i-- > 0;) {
         const struct manifest *run = is_needed[i] ? a->runs[i].manifest : NULL;
@@ -84,12 +104,21 @@ static bool mark_ancestors(struct catalog *a, bool *is_needed)
         for (size_t j = 0; run && j < run->n_parts; j++) {
             if (run->parts[j].parent == 0)
                 continue;
+            if (catalog_is_unexamined(a, run->parts[j].parent)) {
+                *ret_skipped = run->parts[j].parent;
+                continue;
+            }
             if (!catalog_parent(a, (struct link){run, &run->parts[j]}, &parent))
                 return false;
             mark(a, parent.run, is_needed);
         }
     }
     return true;
+}
+
+static bool mark_ancestors(struct catalog *a, bool *is_needed)
+{
+    return mark_examined_ancestors(a, is_needed, &(uint32_t){0});
 }
 
 bool retain_mark_rest(struct catalog *a, bool *is_needed)
@@ -106,46 +135,78 @@ bool retain_mark_rest(struct catalog *a, bool *is_needed)
 /* It looks at all buckets of those runs, so that their chains end together. */
 bool retain_ends_chain(const struct cli *cli, struct catalog *a, const struct manifest *parent)
 {
-    bool *is_needed = window_ms(cli) > 0 ? calloc(a->n_runs, sizeof(bool)) : NULL, ends;
+    bool *is_needed = window_ms(cli) > 0 ? calloc(a->n_folders, sizeof(bool)) : NULL, ends;
     uint64_t start_ms = time_ago(cli, window_ms(cli));
+    uint32_t skipped;
 
     if (!is_needed)
         return false;
-    mark(a, parent, is_needed);
-    ends = !mark_ancestors(a, is_needed);
-    for (size_t i = 0; i < a->n_runs; i++)
-        ends |= is_needed[i] && a->runs[i].manifest->ended_ms < start_ms;
+    do {
+        skipped = 0;
+        memset(is_needed, 0, a->n_runs);
+        mark(a, parent, is_needed);
+        ends = !mark_examined_ancestors(a, is_needed, &skipped);
+        for (size_t i = 0; i < a->n_runs; i++)
+            ends |= is_needed[i] && a->runs[i].manifest->ended_ms < start_ms;
+    } while (!ends && skipped && catalog_examine_earlier(a) > 0);
     free(is_needed);
     return ends;
 }
 
 /* A restore takes strong buckets back to the last barrier, so that stays while barriers are in
- * use. */
-static bool mark_window(struct catalog *a, uint64_t start_ms, bool *is_needed)
+ * use. Returns the number of runs up to the last unreadable one, which may build on any of them. */
+static size_t mark_window(struct pruning *p)
 {
+    struct catalog *a = p->catalog;
     bool needs_barrier = false;
 
     for (size_t i = a->n_runs; i-- > 0;) {
         const struct manifest *run = catalog_at(a, i);
 
-        if (!run) /* its chain is unknown */
-            return false;
-        if (run->ended_ms >= start_ms || i + 1 == a->n_runs)
+        if (!run) {
+            p->unreadable = text_format("%s. So run %" PRIu32 " stays, and all runs before it",
+                                        a->why.s, a->runs[i].number);
+            return i + 1;
+        }
+        if (run->ended_ms >= p->start_ms || i + 1 == a->n_runs)
             needs_barrier |= run->barrier_ms || run->is_torn;
-        is_needed[i] = !is_superseded(a, i, start_ms, needs_barrier);
+        p->is_needed[i] = !is_superseded(a, i, p->start_ms, needs_barrier);
     }
-    return mark_ancestors(a, is_needed);
+    return 0;
 }
 
-/* The runs of another backup may supersede the one on which a follower's log still builds. */
-static bool mark_bases(struct catalog *a, uint64_t start_ms, bool *is_needed)
+static size_t count_due(const struct pruning *p, size_t first)
 {
-    CLEANUP(log_close) struct log log = {0};
+    size_t n = 0;
 
-    if (!log_open(&log, a) || !log_find_windows(&log))
-        return false;
-    log_mark_bases(&log, start_ms, is_needed);
-    return mark_ancestors(a, is_needed);
+    for (size_t i = first; i < p->catalog->n_runs; i++)
+        n += !p->is_needed[i];
+    return n;
+}
+
+/* In other programs 7m is seven months. */
+static void spare_old_runs(const struct pruning *p, size_t first)
+{
+    const struct cli *cli = p->cli;
+    const char *given = cli->opt.of[OPT_RETAIN];
+    uint64_t day_ago_ms = time_ago(cli, DAY_MS);
+    size_t n_spared = 0;
+
+    if (cli->opt.of[OPT_YES] || window_ms(cli) >= DAY_MS ||
+        (fnmatch("*m", given, 0) != 0 && fnmatch("*min", given, 0) != 0))
+        return;
+    for (size_t i = first; i < p->catalog->n_runs; i++) {
+        if (!p->is_needed[i] && p->catalog->runs[i].manifest->ended_ms < day_ago_ms) {
+            p->is_needed[i] = true;
+            n_spared++;
+        }
+    }
+    if (n_spared > 0)
+        report("backup: warning: --retain %s is in minutes, so it keeps %s from more than a day "
+               "ago, unless you add --yes. Months are mo, as in --retain 6mo.",
+               given, text_counted(n_spared, "run").s);
+    else if (count_due(p, first) > 0)
+        warn_of_minutes(cli, OPT_RETAIN);
 }
 
 static bool are_intact(struct catalog *a, const bool *is_needed)
@@ -153,7 +214,7 @@ static bool are_intact(struct catalog *a, const bool *is_needed)
     for (size_t i = 0; i < a->n_runs; i++) {
         const struct manifest *run = a->runs[i].manifest;
 
-        if (!is_needed[i] || run->archive_id)
+        if (!is_needed[i] || !run || run->archive_id)
             continue;
         if (run->users.name && !catalog_glance(a, run, &run->users))
             return false;
@@ -162,6 +223,39 @@ static bool are_intact(struct catalog *a, const bool *is_needed)
                 return false;
         }
     }
+    return true;
+}
+
+/* The runs of another backup may supersede the one on which a follower's log still builds. */
+static bool mark_bases(struct pruning *p)
+{
+    if (!log_open(&p->log, p->catalog) || !log_find_windows(&p->log))
+        return false;
+    log_mark_bases(&p->log, p->start_ms, p->is_needed);
+    return mark_ancestors(p->catalog, p->is_needed);
+}
+
+/* Fills is_needed. */
+static bool choose(struct pruning *p)
+{
+    struct catalog *a = p->catalog;
+    size_t n_unknown;
+
+    p->start_ms = time_ago(p->cli, window_ms(p->cli));
+    p->abandoned_ms = time_ago(p->cli, max_u64(window_ms(p->cli), ABANDONED_MS));
+    if (!catalog_examine_before(a, p->start_ms + VISIBLE_MS))
+        return false;
+    p->is_needed = calloc(a->n_runs + 1, sizeof(*p->is_needed));
+    if (!p->is_needed)
+        return catalog_fail(a, "out of memory");
+    n_unknown = mark_window(p);
+    if (a->place.is_down || !mark_ancestors(a, p->is_needed))
+        return false;
+    spare_old_runs(p, n_unknown);
+    if (!mark_ancestors(a, p->is_needed) ||
+        (count_due(p, n_unknown) > 0 && !(mark_bases(p) && are_intact(a, p->is_needed))))
+        return false;
+    memset(p->is_needed, true, n_unknown);
     return true;
 }
 
@@ -181,89 +275,179 @@ static bool hide(struct place *p, const char *run)
     return place_fail(p, "cannot delete %s: %s", path.s, strerror(errno));
 }
 
-static bool is_garbage(const struct listing *all, const char *folder, uint64_t abandoned_ms)
+/* What is left of a hidden run, or of an abandoned upload. `files` has those of the folder. */
+static bool is_garbage(const struct listing *files, const char *folder, uint64_t abandoned_ms)
 {
     uint64_t began_ms = catalog_remote_run_ms(folder);
 
-    if (fnmatch(CATALOG_RUN_PREFIX "[0-9][0-9][0-9][0-9][0-9][0-9]*", folder, 0) != 0)
-        return false;
     return fnmatch("*" HIDDEN_SUFFIX, folder, 0) == 0 ||
-           listing_find(all, text_format("%s/" CATALOG_DELETED, folder).s) ||
+           listing_find(files, text_format("%s/" CATALOG_DELETED, folder).s) ||
            (began_ms > 0 && began_ms < abandoned_ms &&
-            !listing_find(all, text_format("%s/" CATALOG_COMPLETE, folder).s));
+            !listing_find(files, text_format("%s/" CATALOG_COMPLETE, folder).s));
 }
 
-/* Removes the files of hidden runs and of abandoned uploads. What hides a run goes last. In a
- * run that was copied to a remote it stays: an empty folder would look like a damaged run. */
-static bool sweep(struct place *p, uint64_t abandoned_ms)
+/* Finds the folders that are worth a listing. */
+static bool find_garbage(const struct pruning *p, struct listing *ret)
 {
-    CLEANUP(listing_deinit) struct listing all = {0}, files = {0}, markers = {0};
+    struct catalog *a = p->catalog;
 
-    if (!place_list(p, "", CATALOG_RUN_PREFIX, &all))
-        return false;
-    for (size_t i = 0; i < all.n; i++) {
-        const char *name = all.at[i].name;
-        struct text folder = place_folder_of(name);
-        bool is_marker = fnmatch("*/" CATALOG_DELETED, name, 0) == 0;
+    for (const struct place_entry *e = a->files.at; e < a->files.at + a->files.n; e++) {
+        uint64_t began_ms = catalog_remote_run_ms(e->name);
 
-        if (all.at[i].is_folder || !is_garbage(&all, folder.s, abandoned_ms) ||
-            (is_marker && catalog_remote_run_ms(folder.s) == 0))
-            continue;
-        if (!listing_add(is_marker ? &markers : &files, name, 0))
-            return place_fail(p, "out of memory");
+        if (e->is_folder &&
+            fnmatch(CATALOG_RUN_PREFIX "[0-9][0-9][0-9][0-9][0-9][0-9]*", e->name, FNM_PATHNAME) ==
+                0 &&
+            (fnmatch("*" HIDDEN_SUFFIX, e->name, 0) == 0 ||
+             (catalog_may_have(a, e->name, CATALOG_DELETED) &&
+              (began_ms > 0 || catalog_may_have(a, e->name, MANIFEST_NAME))) ||
+             (began_ms > 0 && began_ms < p->abandoned_ms &&
+              !catalog_may_have(a, e->name, CATALOG_COMPLETE))) &&
+            !listing_add(ret, e->name, 0))
+            return catalog_fail(a, "out of memory");
     }
-    return place_remove(p, &files) && place_remove(p, &markers);
-}
-
-static bool prune(const struct cli *cli, struct catalog *a, bool *is_needed)
-{
-    uint64_t start_ms = time_ago(cli, window_ms(cli));
-    size_t n_hidden = 0;
-
-    if (!mark_window(a, start_ms, is_needed) ||
-        (memchr(is_needed, 0, a->n_runs) &&
-         !(mark_bases(a, start_ms, is_needed) && are_intact(a, is_needed))))
-        return false;
-    for (size_t i = a->n_runs; i-- > 0;) {
-        if (!is_needed[i] && !hide(&a->place, a->runs[i].name))
-            return catalog_fail(a, "%s", a->place.why.s);
-        n_hidden += !is_needed[i];
-    }
-    if (!sweep(&a->place, time_ago(cli, max_u64(window_ms(cli), ABANDONED_MS))))
-        return catalog_fail(a, "%s", a->place.why.s);
-    if (n_hidden > 0 && cli_talks(cli))
-        printf("Deleted %s older than %s.\n", text_counted(n_hidden, "run").s,
-               cli->opt.of[OPT_RETAIN]);
     return true;
 }
 
-/* The catalog is listed again, since it still has the runs that were just deleted. */
-static bool prune_log(const struct cli *cli, struct catalog *a, const char *path)
+/* What hides a run goes last. In a run that was copied to a remote it stays, since an empty folder
+ * would look like a damaged run; there the manifest goes last, and tells that all is gone. */
+static bool sort_files(struct place *place, const char *folder, uint64_t abandoned_ms,
+                       struct listing *first, struct listing *last)
 {
-    CLEANUP(log_close) struct log log = {0};
+    CLEANUP(listing_deinit) struct listing files = {0};
+    const char *last_name = catalog_remote_run_ms(folder) ? CATALOG_DELETED : MANIFEST_NAME;
 
-    if (!listing_find(&a->files, LOG_FOLDER))
-        return true;
-    catalog_close(a);
-    return catalog_open(a, path) && log_open(&log, a) &&
-           log_prune(&log, time_ago(cli, ABANDONED_MS));
+    if (!place_list(place, folder, NULL, &files))
+        return false;
+    for (size_t i = 0; i < files.n && is_garbage(&files, folder, abandoned_ms); i++) {
+        const char *name = files.at[i].name;
+        bool is_last = !strcmp(basename(name), last_name);
+
+        if (!files.at[i].is_folder && (is_last || strcmp(basename(name), CATALOG_DELETED) != 0) &&
+            !listing_add(is_last ? last : first, name, 0))
+            return place_fail(place, "out of memory");
+    }
+    return true;
 }
 
-int retain_apply(const struct cli *cli, const char *path)
+static bool sweep(struct place *place, const struct listing *folders, uint64_t abandoned_ms)
 {
-    CLEANUP(catalog_close) struct catalog a = {0};
-    bool is_done = window_ms(cli) == 0;
+    for (size_t i = 0; i < folders->n;) {
+        CLEANUP(listing_deinit) struct listing first = {0}, last = {0};
 
-    if (!is_done && catalog_open(&a, path)) {
-        bool *is_needed = calloc(a.n_runs + 1, sizeof(*is_needed));
-
-        is_done = is_needed ? prune(cli, &a, is_needed) : catalog_fail(&a, "out of memory");
-        free(is_needed);
-        is_done = is_done && prune_log(cli, &a, path);
+        for (size_t end = min_u64(i + SWEEP_FOLDERS, folders->n); i < end; i++) {
+            if (!sort_files(place, folders->at[i].name, abandoned_ms, &first, &last))
+                return false;
+        }
+        if (!place_remove(place, &first) || !place_remove(place, &last))
+            return false;
     }
-    if (is_done)
+    return true;
+}
+
+/* Takes the runs out of the catalog, and adds their folders to *garbage. */
+static bool hide_due(struct pruning *p, struct listing *garbage)
+{
+    struct catalog *a = p->catalog;
+
+    for (size_t i = a->n_runs; i-- > 0;) {
+        const char *name = a->runs[i].name;
+
+        if (p->is_needed[i])
+            continue;
+        if (!hide(&a->place, name))
+            return false;
+        if (!listing_add(garbage, text_format("%s%s", name, a->place.remote ? "" : HIDDEN_SUFFIX).s,
+                         0))
+            return place_fail(&a->place, "out of memory");
+        catalog_forget(a, i);
+    }
+    listing_sort(garbage);
+    return true;
+}
+
+/* The log of a remote is listed only when there are runs to remove, too. */
+static bool delete_due(struct pruning *p)
+{
+    CLEANUP(listing_deinit) struct listing garbage = {0};
+    struct catalog *a = p->catalog;
+    uint64_t expired_ms = time_ago(p->cli, LEASE_MS);
+    size_t n_due = count_due(p, 0);
+    struct text reader;
+
+    if (!find_garbage(p, &garbage))
+        return false;
+    if (n_due + garbage.n == 0 && a->place.remote)
+        return true;
+    if (!lease_exclude(&p->lease, &a->place, expired_ms, &reader) ||
+        (!*reader.s && n_due > 0 &&
+         !(hide_due(p, &garbage) && lease_exclude(&p->lease, &a->place, expired_ms, &reader))) ||
+        (!*reader.s && !sweep(&a->place, &garbage, p->abandoned_ms)))
+        return catalog_fail(a, "%s", a->place.why.s);
+    if (*reader.s && n_due > 0)
+        report("backup: --retain leaves %s for the next backup to delete, because %s.",
+               text_counted(n_due, "run").s, reader.s);
+    else if (n_due > 0 && cli_talks(p->cli))
+        printf("Deleted %s older than %s.\n", text_counted(n_due, "run").s,
+               p->cli->opt.of[OPT_RETAIN]);
+    return *reader.s || ((p->log.catalog || log_open(&p->log, a)) &&
+                         log_prune(&p->log, time_ago(p->cli, ABANDONED_MS)));
+}
+
+static void pruning_deinit(struct pruning *p)
+{
+    lease_end(&p->lease);
+    log_close(&p->log);
+    free(p->is_needed);
+}
+
+int retain_apply(const struct cli *cli, struct catalog *a, bool is_open)
+{
+    struct pruning p = {.cli = cli, .catalog = a};
+    bool is_done = window_ms(cli) == 0 || (is_open && choose(&p) && delete_due(&p));
+
+    pruning_deinit(&p);
+    if (is_done && !*p.unreadable.s)
         return CLI_OK;
     fflush(stdout);
     return report_exit(interrupted() ? CLI_OK : CLI_ERROR,
-                       "backup: the run is complete, but --retain has stopped: %s.", a.why.s);
+                       "backup: the run is complete, but --retain has stopped: %s.",
+                       is_done ? p.unreadable.s : a->why.s);
+}
+
+/* ---- --dry-run ----------------------------------------------------------------------------- */
+
+static int tell_due(const struct pruning *p)
+{
+    const struct catalog *a = p->catalog;
+    json_auto_t *list = json_array();
+
+    for (size_t i = 0; i < a->n_runs; i++) {
+        if (p->is_needed[i])
+            continue;
+        json_array_append_new(list, json_integer(a->runs[i].number));
+        if (cli_talks(p->cli))
+            printf("Would delete run %" PRIu32 " of %s.\n", a->runs[i].number,
+                   text_moment(a->runs[i].manifest->began_ms).s);
+    }
+    if (cli_talks(p->cli) && count_due(p, 0) == 0)
+        puts("No run would be deleted.");
+    if (!cli_is_json(p->cli))
+        return CLI_OK;
+    return cli_json_print(
+        p->cli, FIELDS({field_bool("dry_run", true), field_json("deleted", json_incref(list))}));
+}
+
+int retain_dry_run(const struct cli *cli, const char *path)
+{
+    CLEANUP(catalog_close) struct catalog a = {0};
+    struct pruning p = {.cli = cli, .catalog = &a};
+    bool is_chosen = catalog_open_sparse(&a, path) && catalog_manifest(&a, 0) && choose(&p);
+    int code = is_chosen ? tell_due(&p) : CLI_ERROR;
+
+    fflush(stdout);
+    if (!is_chosen || *p.unreadable.s)
+        code = report_exit(CLI_ERROR, "backup: --retain would stop: %s.",
+                           is_chosen ? p.unreadable.s : a.why.s);
+    pruning_deinit(&p);
+    return code;
 }

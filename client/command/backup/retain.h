@@ -2,8 +2,12 @@
  *
  * A run is *superseded* by a later one of the same cluster, buckets and key range that ended before
  * the window. It is deleted unless a run that stays, or a restore point in the window, builds on
- * it. So the last backup of anything stays, however old it is. Archives stay too. Nothing is
- * deleted while a manifest is unreadable, or a run that stays is damaged.
+ * it. So the last backup of anything stays, however old it is. Archives stay too. A run whose
+ * manifest is unreadable stays, with all runs before it. Nothing is deleted while a run that stays
+ * is damaged, or a reader has a lease (lease.h).
+ *
+ * On a remote only the runs at both ends are examined (catalog.h). Each of the others began well
+ * inside the window, so it saw every run that supersedes another, and builds on no superseded one.
  *
  * Each run is first hidden in one step, the newest first, and only then loses its files. After a
  * crash all visible runs therefore have their chains, and the next --retain removes the rest.
@@ -15,8 +19,11 @@
 
 /* CLI_OK, or CLI_USAGE after a message. */
 int retain_check(const struct cli *cli);
-/* Call it after a run is complete. It does nothing without --retain. Returns an exit code. */
-int retain_apply(const struct cli *cli, const char *path);
+/* Call it after a run is complete, with the outcome of opening the catalog again. It does nothing
+ * without --retain. Returns an exit code. */
+int retain_apply(const struct cli *cli, struct catalog *a, bool is_open);
+/* `backup --dry-run`. Returns the exit code. */
+int retain_dry_run(const struct cli *cli, const char *path);
 /* True if a run that built on `parent` would depend on one from before the window. It must then be
  * full, or no chain would ever end. */
 bool retain_ends_chain(const struct cli *cli, struct catalog *a, const struct manifest *parent);

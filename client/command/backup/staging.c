@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/command/backup/upload.h"
+#include "client/command/place/remote.h"
 #include "client/command/progress.h"
 #include "proto/tls/secret_file.h"
 
@@ -64,7 +65,7 @@ static int remove_folder(const char *path)
 static int open_catalog(struct catalog *catalog, const char *path)
 {
     catalog_close(catalog);
-    return catalog_open(catalog, path) ? CLI_OK : failed(&catalog->why);
+    return catalog_open_sparse(catalog, path) ? CLI_OK : failed(&catalog->why);
 }
 
 /* A folder that has never been locked is ours only if it is empty, or is a copy of runs. */
@@ -124,6 +125,7 @@ static int begin_remote(struct staging *s, struct catalog *catalog, const char *
         code = check_owner(catalog);
     if (code != CLI_OK)
         return code;
+    remote_make_top(&catalog->place);
     s->run = next_run(catalog);
     s->upload = calloc(1, sizeof(*s->upload));
     if (!s->upload)

@@ -30,7 +30,7 @@ struct staging {
         .lock_fd = -1, .dir_fd = -1                                                                \
     }
 
-/* Makes the folder `path` if need be, locks it, and opens *catalog with the runs that it has. */
+/* Makes the folder `path` if need be, locks it, and opens *catalog as catalog_open_sparse does. */
 int staging_begin(struct staging *s, struct catalog *catalog, const char *path);
 /* Writes the manifest, and makes the staging directory a run. */
 int staging_finish(struct staging *s, const struct catalog *catalog, struct manifest *m);

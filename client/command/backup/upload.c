@@ -41,16 +41,18 @@ static bool wait_for_all(struct upload *u)
     return !u->has_failed;
 }
 
-/* Starts moving a local file, or the files of a local folder, into the run's folder. */
+/* Starts moving a local file, or the files of a local folder, into the run's folder. With
+ * --checksum a retry skips what has arrived, but a remote without checksums goes by the size. */
 static bool start(struct upload *u, const char *from, uint64_t n_bytes)
 {
     struct rclone *job = &u->jobs[u->n_jobs++ % UPLOADS_MAX];
     struct text to = remote_path(&u->place, u->folder.s);
+    const char *skips = u->has_forgotten ? "--ignore-times" : "--checksum";
 
     if (!wait_for(u, job))
         return false;
     job->n_bytes = n_bytes;
-    return rclone_start(job, RCLONE_ARGS("move", "--ignore-times", from, to.s), slice_str("")) ||
+    return rclone_start(job, RCLONE_ARGS("move", skips, from, to.s), slice_str("")) ||
            note_failure(u, job);
 }
 
@@ -108,6 +110,7 @@ void upload_forget(struct upload *u, const struct stored *file)
         free(piece->name);
         *piece = u->sent.at[--u->sent.n];
         (void)wait_for_all(u);
+        u->has_forgotten = true;
     }
     if (!u->has_failed)
         (void)place_remove(&u->place, &pieces);
@@ -126,43 +129,50 @@ static bool send_rest(struct upload *u, const struct manifest *m, const struct s
     return is_cut && start(u, u->staged.path.s, n_bytes) && wait_for_all(u);
 }
 
-/* No lock keeps the --retain of another backup from deleting a parent. */
-static bool has_parent(const struct catalog *before, const struct catalog *now,
-                       const struct part *part)
+static bool has_arrived(struct upload *u)
 {
-    const struct catalog_run *parent = catalog_run_of(before, part->parent, &part->parent_sum);
+    CLEANUP(listing_deinit) struct listing files = {0};
 
-    for (size_t i = now->n_runs; parent && i-- > 0;) {
-        if (!strcmp(now->runs[i].name, parent->name))
-            return true;
-    }
-    return false;
-}
-
-static bool has_arrived(struct upload *u, const struct catalog *before, const struct manifest *m)
-{
-    CLEANUP(catalog_close) struct catalog now = {0};
-
-    if (!catalog_open(&now, u->place.path)) {
-        u->has_failed = true;
-        return place_fail(&u->place, "%s", now.why.s);
-    }
-    for (size_t i = 0; i < u->sent.n; i++) {
+    u->has_failed = !place_list(&u->place, u->folder.s, NULL, &files);
+    for (size_t i = 0; i < u->sent.n && !u->has_failed; i++) {
         const struct place_entry *sent = &u->sent.at[i];
-        const struct place_entry *found = listing_find(&now.files, sent->name);
+        const struct place_entry *found = listing_find(&files, sent->name);
 
         if (!found || found->n_bytes != sent->n_bytes)
             return place_fail(&u->place, "%s is missing or cut off, although rclone has sent it",
                               place_path(&u->place, sent->name).s);
     }
-    for (size_t i = 0; i < m->n_parts; i++) {
-        if (m->parts[i].parent && !has_parent(before, &now, &m->parts[i]))
+    return !u->has_failed;
+}
+
+static struct text in_parent(const struct catalog *a, const struct part *part, const char *file)
+{
+    const struct catalog_run *parent = catalog_run_of(a, part->parent, &part->parent_sum);
+
+    return text_format("%s/%s", parent ? parent->name : "", file);
+}
+
+/* No lock keeps the --retain of another backup from deleting a parent. */
+static bool has_parents(struct upload *u, const struct catalog *before, const struct manifest *m)
+{
+    CLEANUP(listing_deinit) struct listing asked = {0}, found = {0};
+
+    for (const struct part *part = m->parts; part < m->parts + m->n_parts; part++) {
+        if (part->parent && !(listing_add(&asked, in_parent(before, part, MANIFEST_NAME).s, 0) &&
+                              listing_add(&asked, in_parent(before, part, CATALOG_DELETED).s, 0)))
+            return place_fail(&u->place, "out of memory");
+    }
+    u->has_failed = !remote_probe(&u->place, &asked, &found);
+    for (const struct part *part = m->parts; part < m->parts + m->n_parts; part++) {
+        if (!u->has_failed && part->parent &&
+            (!listing_find(&found, in_parent(before, part, MANIFEST_NAME).s) ||
+             listing_find(&found, in_parent(before, part, CATALOG_DELETED).s)))
             return place_fail(&u->place,
                               "run %" PRIu32 ", on which this one builds, was deleted meanwhile. "
                               "Run the command again",
-                              m->parts[i].parent);
+                              part->parent);
     }
-    return true;
+    return !u->has_failed;
 }
 
 bool upload_finish(struct upload *u, const struct catalog *before, const struct manifest *m)
@@ -174,7 +184,7 @@ bool upload_finish(struct upload *u, const struct catalog *before, const struct 
     if (fstatat(u->staged.fd, name, &st, 0) < 0)
         return cannot_stage(u);
     manifest.n_bytes = (uint64_t)st.st_size;
-    if (!send_rest(u, m, &manifest) || !has_arrived(u, before, m))
+    if (!send_rest(u, m, &manifest) || !has_arrived(u) || !has_parents(u, before, m))
         return false;
     u->may_be_complete = true;
     return place_put(&u->place, in_run(u, CATALOG_COMPLETE).s, slice_str(CATALOG_MARK));

@@ -22,6 +22,7 @@ struct upload {
     unsigned n_jobs;      /* ever started */
     struct listing sent;  /* files that the remote must have */
     bool has_failed;      /* a transfer has */
+    bool has_forgotten;   /* a file may be sent again, with other bytes */
     bool may_be_complete; /* the last file was sent, perhaps without an answer */
 };
 

@@ -396,7 +396,7 @@ static int read_options(struct follower *f)
         return report_usage(f->cli, "--consistent contradicts --consistent-every off");
     return cli_check_options(f->cli, "backup --follow",
                              OPTIONS(OPT_FOLLOW, OPT_CONSISTENT, OPT_CONSISTENT_EVERY, OPT_RETAIN,
-                                     OPT_FULL, OPT_NO_USERS));
+                                     OPT_YES, OPT_FULL, OPT_NO_USERS));
 }
 
 int cmd_backup_follow(struct cli *cli, const char *path)

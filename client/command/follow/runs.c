@@ -17,17 +17,16 @@
 #define CHAIN_RUNS_MAX 288u /* a day's runs by default. Each run reads its chain's manifests */
 #define CHAIN_BYTES_MIN (16u << 20) /* of increments; fewer are quickly restored anyway */
 
-static bool needs_full(const struct follower *f)
+static bool needs_full(struct catalog *a)
 {
-    CLEANUP(catalog_close) struct catalog a = {0};
-    const struct manifest *run = catalog_open(&a, f->path) ? catalog_manifest(&a, 0) : NULL;
+    const struct manifest *run = catalog_manifest(a, 0);
     uint64_t n_full = 0, n_increments = 0;
     bool is_long = false;
 
     for (size_t i = 0; run && !is_long && i < run->n_parts; i++) {
         CLEANUP(links_deinit) struct links chain = {0};
 
-        if (catalog_chain(&a, (struct link){run, &run->parts[i]}, &chain)) {
+        if (catalog_chain(a, (struct link){run, &run->parts[i]}, &chain)) {
             is_long = chain.n >= CHAIN_RUNS_MAX;
             for (size_t j = 0; j < chain.n; j++)
                 *(j == 0 ? &n_full : &n_increments) += chain.at[j].part->lines.n_bytes;
@@ -47,10 +46,9 @@ static int take_run(void *follower, struct text *ret)
     f->cli->quiet = true;
     f->cli->output = OUTPUT_DEFAULT;
     of[OPT_CONSISTENT] = f->is_consistent ? "1" : NULL;
+    of[OPT_FULL] = f->has_run ? NULL : of[OPT_FULL];
     /* The first run of a session ends a gap, so it should be short. */
-    of[OPT_FULL] =
-        (f->has_run ? f->session.base.run && needs_full(f) : !!of[OPT_FULL]) ? "1" : NULL;
-    code = backup_add_run(f->cli, f->path, &id);
+    code = backup_add_run(f->cli, f->path, f->session.base.run ? needs_full : NULL, &id);
     if (!id.number)
         return code;
     *ret = text_format("%s%" PRIu32 " %" PRIu32, id.sum.hex, id.number, id.nonce);

@@ -41,6 +41,12 @@ static int compare_entries(const void *left, const void *right)
     return compare_name(((const struct place_entry *)left)->name, right);
 }
 
+void listing_sort(struct listing *l)
+{
+    if (l->n > 0)
+        qsort(l->at, l->n, sizeof(*l->at), compare_entries);
+}
+
 const struct place_entry *listing_find(const struct listing *l, const char *name)
 {
     return l->n > 0 ? bsearch(name, l->at, l->n, sizeof(*l->at), compare_name) : NULL;
@@ -167,8 +173,7 @@ bool place_list(struct place *p, const char *folder, const char *descend, struct
         listing_deinit(ret);
         return false;
     }
-    if (ret->n > 0)
-        qsort(ret->at, ret->n, sizeof(*ret->at), compare_entries);
+    listing_sort(ret);
     return true;
 }
 

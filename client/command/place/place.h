@@ -37,7 +37,8 @@ typedef bool (*place_take)(void *ctx, struct slice bytes);
 
 /* Appends a file, and copies its name. False: no memory. */
 bool listing_add(struct listing *l, const char *name, uint64_t n_bytes);
-/* Searches a result of place_list. */
+void listing_sort(struct listing *l);
+/* Searches a sorted listing, such as a result of place_list. */
 const struct place_entry *listing_find(const struct listing *l, const char *name);
 void listing_deinit(struct listing *l);
 
@@ -58,7 +59,8 @@ bool fail_because(struct text *ret_why, const char *format, ...)
 
 /* Fills the empty *ret with the entries of `folder` ("": the top), sorted by name. Unless `descend`
  * is NULL, adds the entries of the subfolders whose names begin with it. A folder that does not
- * exist is empty, except for the top of a local place. */
+ * exist is empty, except for the top of a local place. On object storage, each folder costs a
+ * request, and so do each 1,000 entries. */
 bool place_list(struct place *p, const char *folder, const char *descend, struct listing *ret);
 
 /* Passes a file to `take`, piece by piece. If `take` returns false, `why` is empty. */
@@ -67,8 +69,9 @@ bool place_read(struct place *p, const char *name, place_take take, void *ctx);
  * many files with one process. */
 void place_expect(struct place *p, const char *name, uint64_t n_bytes);
 
-/* Creates or replaces a file durably, and creates its folder. After a failure or a crash, a remote
- * that is a file system may hold only the start of the file; elsewhere the write is atomic. */
+/* Creates a file and its folder, durably unless the place is a remote file system. After a failure
+ * or a crash, that may hold only the start of the file; elsewhere the write is atomic. It may be
+ * repeated with the same bytes, also on a store that lets no file be replaced. */
 bool place_put(struct place *p, const char *name, struct slice bytes);
 /* Removes these files in any order, and then the folders that this has emptied. Files that do not
  * exist are skipped. */

@@ -51,7 +51,9 @@ static bool is_withheld(const char *variable)
                                            "RCLONE_QUIET=*",
                                            "RCLONE_LOG_*",
                                            "RCLONE_DUMP*",
-                                           "RCLONE_ASK_PASSWORD=*"};
+                                           "RCLONE_ASK_PASSWORD=*",
+                                           "RCLONE_S3_NO_HEAD_OBJECT=*",
+                                           "RCLONE_S3_NO_CHECK_BUCKET=*"};
 
     for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++) {
         if (fnmatch(patterns[i], variable, 0) == 0)
@@ -60,14 +62,16 @@ static bool is_withheld(const char *variable)
     return false;
 }
 
-static const char **environment_new(void)
+/* Left to itself, rclone tries to create the S3 bucket before it writes a file, which a key for one
+ * bucket may not do. Without HEAD requests, it would take any file for present. */
+static const char **environment_new(const struct rclone *r)
 {
     const char **kept;
     size_t n = 0;
 
     while (environ[n])
         n++;
-    kept = calloc(n + 2, sizeof(*kept));
+    kept = calloc(n + 4, sizeof(*kept));
     if (!kept)
         return NULL;
     n = 0;
@@ -75,7 +79,9 @@ static const char **environment_new(void)
         if (!is_withheld(*variable))
             kept[n++] = *variable;
     }
-    kept[n] = "RCLONE_ASK_PASSWORD=false";
+    kept[n++] = "RCLONE_ASK_PASSWORD=false";
+    kept[n++] = "RCLONE_S3_NO_HEAD_OBJECT=false";
+    kept[n] = r->makes_bucket ? NULL : "RCLONE_S3_NO_CHECK_BUCKET=true";
     return kept;
 }
 
@@ -106,7 +112,7 @@ static void close_if_open(int fd)
  * background. */
 bool rclone_start(struct rclone *r, const char *const *args, struct slice input)
 {
-    const char **env = environment_new();
+    const char **env = environment_new(r);
     int in_fd = memfd_create("input", MFD_CLOEXEC), out[2] = {-1, -1};
 
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, a child leaves no exit code */

@@ -14,9 +14,10 @@
 #define RCLONE_ARGS(...) ((const char *const[]){"rclone", __VA_ARGS__, NULL})
 
 struct rclone {
-    uint64_t n_bytes; /* set by the caller: what it transfers without output, which takes time */
-    bool is_read;     /* set by the caller: Ctrl-C ends it at once */
-    pid_t pid;        /* 0: it does not run */
+    uint64_t n_bytes;  /* set by the caller: what it transfers without output, which takes time */
+    bool is_read;      /* set by the caller: Ctrl-C ends it at once */
+    bool makes_bucket; /* set by the caller: it may create an S3 bucket */
+    pid_t pid;         /* 0: it does not run */
     int out_fd, log_fd;
     bool found_no_folder; /* that is why it failed */
     struct text why;      /* of a failure; safe to show. Empty if `take` returned false */

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "client/command/place/rclone.h"
 #include "client/command/place/spool.h"
@@ -21,6 +22,8 @@ struct remote {
     struct listing expected;
     size_t first, end; /* the expected files of the last batch */
     struct spool batch;
+    bool lacks_top;
+    bool knows_features, has_empty_folders;
 };
 
 /* A connection string is refused and not shown, since its options may hold a secret. */
@@ -75,6 +78,15 @@ static bool add_line(struct buf *lines, const char *line)
     return buf_append_slice(lines, slice_str(line)) == 0 && buf_append(lines, "\n", 1) == 0;
 }
 
+static bool add_names(struct buf *lines, const struct listing *files, size_t first, size_t end)
+{
+    for (size_t i = first; i < end && i < files->n; i++) {
+        if (!add_line(lines, files->at[i].name))
+            return false;
+    }
+    return true;
+}
+
 /* ---- listing ------------------------------------------------------------------------------- */
 
 static bool collect(void *text, struct slice bytes)
@@ -100,23 +112,19 @@ static bool parse_entry(struct place *p, const char *folder, const char *line, s
     return true;
 }
 
-bool remote_list(struct place *p, const char *folder, const char *descend, struct listing *ret)
+static bool read_listing(struct place *p, const char *folder, const char *const *args,
+                         struct slice input, struct listing *ret)
 {
     CLEANUP(buf_deinit) struct buf text = {0};
-    struct text path = remote_path(p, folder);
-    struct text filter = text_format("+ /*\n+ /*/\n+ /%s*/*\n- **\n", descend ? descend : "");
     struct rclone r = {0};
     char *rest = NULL;
-    bool is_listed = rclone_start(&r,
-                                  RCLONE_ARGS("lsf", "--format=sp", "-R", "--filter-from=-",
-                                              descend ? "--max-depth=2" : "--max-depth=1", path.s),
-                                  slice_str(filter.s)) &&
-                     rclone_finish(&r, collect, &text);
+    bool is_listed = rclone_start(&r, args, input) && rclone_finish(&r, collect, &text);
 
     /* After some output, "no such folder" is about a subfolder, and the listing is incomplete. */
     p->is_down = !is_listed && !(r.found_no_folder && text.len == 0);
     if (p->is_down)
         return failed(p, "list", folder, &r);
+    p->remote->lacks_top |= !is_listed && !*folder;
     if (buf_append(&text, "", 1) < 0)
         return place_fail(p, "out of memory");
     for (const char *line = strtok_r((char *)text.data, "\n", &rest); line;
@@ -125,6 +133,35 @@ bool remote_list(struct place *p, const char *folder, const char *descend, struc
             return false;
     }
     return true;
+}
+
+bool remote_list(struct place *p, const char *folder, const char *descend, struct listing *ret)
+{
+    struct text path = remote_path(p, folder);
+    struct text filter = text_format("+ /*\n+ /*/\n+ /%s*/*\n- **\n", descend ? descend : "");
+
+    return read_listing(p, folder,
+                        RCLONE_ARGS("lsf", "--format=sp", "-R", "--filter-from=-",
+                                    descend ? "--max-depth=2" : "--max-depth=1", path.s),
+                        slice_str(filter.s), ret);
+}
+
+bool remote_probe(struct place *p, const struct listing *files, struct listing *ret)
+{
+    bool is_done = true;
+
+    for (size_t first = 0; is_done && first < files->n; first += BATCH_FILES) {
+        CLEANUP(buf_deinit) struct buf names = {0};
+
+        is_done = add_names(&names, files, first, first + BATCH_FILES)
+                      ? read_listing(p, "",
+                                     RCLONE_ARGS("lsf", "--format=sp", "-R", "--files-only",
+                                                 BATCH_FLAGS, p->remote->root.s),
+                                     buf_slice(&names), ret)
+                      : place_fail(p, "out of memory");
+    }
+    listing_sort(ret);
+    return is_done;
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */
@@ -155,27 +192,23 @@ static uint64_t choose_batch(struct remote *m, size_t wanted)
     return n_bytes;
 }
 
-/* After a failure the files of the batch are read one by one, which tells the damaged one. */
+/* A file that has not arrived whole is then read alone, which tells why. */
 static void fetch_batch(struct remote *m, size_t wanted)
 {
     CLEANUP(buf_deinit) struct buf names = {0};
     struct rclone r = {.is_read = true, .n_bytes = choose_batch(m, wanted)};
 
     spool_close(&m->batch);
-    for (size_t i = m->first; i < m->end; i++) {
-        if (!add_line(&names, m->expected.at[i].name))
-            return;
-    }
-    if (spool_open(&m->batch, &r.why) &&
-        !run(&r, RCLONE_ARGS("copy", BATCH_FLAGS, "--retries=1", m->root.s, m->batch.path.s),
-             buf_slice(&names)))
-        spool_close(&m->batch);
+    if (add_names(&names, &m->expected, m->first, m->end) && spool_open(&m->batch, &r.why))
+        (void)run(&r, RCLONE_ARGS("copy", BATCH_FLAGS, "--retries=1", m->root.s, m->batch.path.s),
+                  buf_slice(&names));
 }
 
 struct text remote_fetch(struct place *p, const char *name)
 {
     struct remote *m = p->remote;
     struct text none = {""};
+    struct stat st;
 
     for (size_t n = 0; n < m->expected.n; n++) {
         size_t i = (m->first + n) % m->expected.n;
@@ -184,7 +217,8 @@ struct text remote_fetch(struct place *p, const char *name)
             continue;
         if (i < m->first || i >= m->end)
             fetch_batch(m, i);
-        if (*m->batch.path.s && file_exists(m->batch.path.s, name))
+        if (*m->batch.path.s && fstatat(m->batch.fd, name, &st, 0) == 0 &&
+            (uint64_t)st.st_size == m->expected.at[i].n_bytes)
             return spool_path(&m->batch, name);
         break;
     }
@@ -233,7 +267,17 @@ bool remote_read(struct place *p, const char *name, place_take take, void *ctx)
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
-/* Not `rclone rcat`, which cannot retry. */
+/* A failure shows when the first file is written. */
+void remote_make_top(struct place *p)
+{
+    struct rclone r = {.makes_bucket = true};
+
+    if (p->remote->lacks_top)
+        (void)run(&r, RCLONE_ARGS("mkdir", "--retries=1", p->remote->root.s), slice_str(""));
+}
+
+/* Not `rclone rcat`, which cannot retry. --checksum skips a file whose upload only lacked the
+ * reply. */
 bool remote_put(struct place *p, const char *name, struct slice bytes)
 {
     CLEANUP(spool_close) struct spool spool = {0};
@@ -245,11 +289,28 @@ bool remote_put(struct place *p, const char *name, struct slice bytes)
     from = spool_path(&spool, "file");
     if (secret_file_write(from.s, bytes) < 0)
         return place_fail(p, "cannot write to %s: %s", from.s, strerror(errno));
-    return run(&r, RCLONE_ARGS("copyto", "--ignore-times", from.s, to.s), slice_str("")) ||
+    return run(&r, RCLONE_ARGS("copyto", "--checksum", from.s, to.s), slice_str("")) ||
            failed(p, "write to", name, &r);
 }
 
-/* Only some remotes have empty folders, and they do no harm. */
+static bool has_empty_folders(struct remote *m)
+{
+    CLEANUP(buf_deinit) struct buf text = {0};
+    struct rclone r = {0};
+
+    if (!m->knows_features &&
+        rclone_start(&r, RCLONE_ARGS("backend", "features", m->root.s), slice_str("")) &&
+        rclone_finish(&r, collect, &text)) {
+        json_auto_t *told = json_loadb((const char *)text.data, text.len, 0, NULL);
+
+        m->has_empty_folders = json_is_true(
+            json_object_get(json_object_get(told, "Features"), "CanHaveEmptyDirectories"));
+    }
+    m->knows_features = true;
+    return m->has_empty_folders;
+}
+
+/* They do no harm. Object storage has none, and would charge for the search. */
 static void remove_empty_folders(const struct place *p, const struct place_entry *files, size_t n)
 {
     CLEANUP(buf_deinit) struct buf filter = {0};
@@ -264,7 +325,7 @@ static void remove_empty_folders(const struct place *p, const struct place_entry
             return;
         last = folder;
     }
-    if (filter.len > 0 && add_line(&filter, "- **"))
+    if (filter.len > 0 && add_line(&filter, "- **") && has_empty_folders(p->remote))
         (void)run(&r,
                   RCLONE_ARGS("rmdirs", "--leave-root", "--retries=1", "--filter-from=-",
                               p->remote->root.s),
@@ -277,10 +338,8 @@ bool remote_remove(struct place *p, const struct listing *files)
         CLEANUP(buf_deinit) struct buf names = {0};
         struct rclone r = {0};
 
-        for (size_t i = first; i < files->n && i < first + BATCH_FILES; i++) {
-            if (!add_line(&names, files->at[i].name))
-                return place_fail(p, "out of memory");
-        }
+        if (!add_names(&names, files, first, first + BATCH_FILES))
+            return place_fail(p, "out of memory");
         if (!run(&r, RCLONE_ARGS("delete", BATCH_FLAGS, p->remote->root.s), buf_slice(&names)))
             return failed(p, "delete files in", "", &r);
     }

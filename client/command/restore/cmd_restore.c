@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "client/command/backup/backup_args.h"
+#include "client/command/backup/lease.h"
 #include "client/command/restore/restore.h"
 #include "client/command/restore/target_time.h"
 #include "client/command/transfer/sender.h"
@@ -393,11 +394,13 @@ static int cmd_restore(struct cli *cli)
                         .blockers = json_array(),
                         .notes = json_array(),
                         .in_flight = SENDER_IN_FLIGHT_DEFAULT};
+    CLEANUP(lease_end) struct lease lease = {0};
     uint64_t run = 0;
     int code = read_options(&r, &run);
 
     if (code != CLI_OK)
         return code;
+    lease_take(&lease, cli->opt.args[1], !cli->opt.of[OPT_DRY_RUN]);
     progress_init(&r.progress, cli, "restore");
     if (!choose_state(&r, (uint32_t)run) || !choose_buckets(&r) || !choose_users(&r))
         return outcome_unreadable(&r);

@@ -4,8 +4,10 @@
     test_backup_remote.py QUOITD QUOIT        prints TAP
 """
 
+import json
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -49,11 +51,11 @@ def a_chain_restores_from_a_remote_and_from_its_copies(c):
     history(c, folder, *[(0, "", {})] * 12)
     c.run(f"del -b {c.bucket} first3")
     has(c.backup(RCLONE_DRY_RUN="true", RCLONE_PROGRESS="true", RCLONE_MIN_AGE="1d"), "1 change")
-    check(len(c.calls()) <= 7, c.calls())
+    check(len(c.calls()) <= 13, c.calls())
     has(c.backup("--verify", place=f"rclone:far:{NAME}/"), "intact: 13 runs")
     check(len(c.calls()) <= 3, c.calls())
     c.restores()
-    check(len(c.calls()) <= 4, c.calls())
+    check(len(c.calls()) <= 9, c.calls())
     has(c.backup(place=folder), "Run 14 is complete")
     c.restores(place=folder)
     equal(all_files(c.spool), {})
@@ -218,13 +220,73 @@ def retain_deletes_nothing_while_a_later_run_is_damaged(c):
     equal((abandoned.exists(), running.exists()), (False, True))
 
 
+def minutes_delete_no_old_run_without_yes_and_a_dry_run_deletes_none(c):
+    far(c)
+    folder = c.home / "local"
+    history(c, folder, (60, "", {}), (30, "--full", {}), (2, "--full", {}))
+    before = all_files(folder)
+    has(c.backup("--retain", "7d", "--dry-run", "-e", "127.0.0.1:1", place=folder),
+        "Would delete run 1 of")
+    equal(json.loads(c.backup("--retain", "7m", "--yes", "--dry-run", "-o", "json", place=folder)),
+          {"dry_run": True, "deleted": [1, 2]})
+    c.backup("--dry-run", place=folder, ok=USAGE)
+    equal(all_files(folder), before)
+    has(c.backup("--retain", "7m", "-q", place=folder), "in minutes, so it keeps 2 runs")
+    has(c.backup("--retain", "7m", "--yes", place=folder), "Deleted 2 runs")
+
+
+def other_times_that_delete_data_warn_of_minutes(c):
+    far(c)
+    c.create("events --by time --every day")
+    for line in (f"admin bucket set {c.bucket} --ttl", f"admin bucket set {c.bucket} --feed",
+                 f"archive {c.home}/a -b events --older-than", f"import -b {c.bucket} - --ttl",
+                 "admin trash --grace"):
+        for time, warns in ("6m", True), ("6min", False):
+            said = c.quoit(0, *line.split(), time, stdin='{"key":"k","value":"v"}\n').stderr
+            equal("Write 6mo for months" in said, warns, f"{line} {time}: {said}")
+    c.run("admin trash --grace off")
+
+
+def retain_waits_for_a_restore(c):
+    folder = far(c)
+    history(c, folder, (30, "", {}), (20, "--full", {}))
+    restore = c.begin("restore", "--run", "1", "--as", "oldest", hook=held_at("copy\\ *"))
+    wait_until("it reads the runs", (c.home / "held").exists)
+    for place in folder, c.place:
+        has(c.backup("--retain", "14d", place=place), "because a restore began at")
+    (c.home / "go").touch()
+    ended(restore)
+    with socket.create_server(("127.0.0.1", 0)) as silent:  # holds up a local restore
+        restore = c.begin("restore", "-e", f"127.0.0.1:{silent.getsockname()[1]}", "-t", "60s",
+                          place=folder)
+        with silent.accept()[0]:
+            restore.send_signal(signal.SIGSTOP)
+            has(c.backup("--retain", "14d", place=folder), "a restore or --verify is reading")
+            restore.kill()
+            ended(restore, KILLED)
+    (folder / ".restoring").mkdir()
+    (folder / ".restoring/1-of-a-killed-one").touch()
+    has(c.backup("--retain", "14d"), "Deleted 1 run")
+    check(not (folder / ".restoring").exists(), "an expired lease is left")
+
+
+def a_folder_with_only_ranges_of_keys_is_listed(c):
+    far(c)
+    for options in "--prefix a", "--prefix a --full", "--prefix b":
+        c.backup(*options.split(), place=c.home / "local")
+    equal([run["needed"] for run in json.loads(
+        c.backup("--list", "-o", "json", place=c.home / "local"))["runs"]], [False, True, True])
+
+
 TESTS = [a_chain_restores_from_a_remote_and_from_its_copies, a_large_file_goes_in_pieces,
          a_kill_at_any_call_harms_no_run, retain_keeps_what_the_window_needs,
          a_crypt_remote_hides_names_and_contents, concurrent_runs_both_count,
          mistakes_are_explained, rclone_neither_blocks_nor_outlives_the_command,
          a_run_needs_its_files_and_its_parent_in_the_end,
          a_failing_remote_is_neither_empty_nor_damaged,
-         retain_deletes_nothing_while_a_later_run_is_damaged]
+         retain_deletes_nothing_while_a_later_run_is_damaged, retain_waits_for_a_restore,
+         minutes_delete_no_old_run_without_yes_and_a_dry_run_deletes_none,
+         other_times_that_delete_data_warn_of_minutes, a_folder_with_only_ranges_of_keys_is_listed]
 
 if __name__ == "__main__":
     with Site(1) as site:
