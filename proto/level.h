@@ -71,6 +71,8 @@
 #define LEVEL_DATABASES LEVEL_HEALING
 /* Adds what undo, standbys and self-healing need to know of the past. */
 #define LEVEL_RECOVERY 7u
+/* And the names of dropped users and roles. */
+#define LEVEL_DROPPED_NAMES LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

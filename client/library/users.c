@@ -271,6 +271,18 @@ static const struct quoit_join_token *fill_tokens(const struct wire_access *from
     return to;
 }
 
+static const struct quoit_dropped_name *fill_dropped(const struct wire_access *from,
+                                                     struct arena *arena, bool *ok)
+{
+    struct quoit_dropped_name *to = list_of(arena, from->n_dropped, sizeof(*to), ok);
+
+    for (size_t i = 0; to && i < from->n_dropped; i++)
+        to[i] = (struct quoit_dropped_name){.name = status_text(arena, from->dropped[i].name, ok),
+                                            .is_role = from->dropped[i].is_role,
+                                            .at_ms = from->dropped[i].at_ms};
+    return to;
+}
+
 int users_fill_whoami(const struct wire_login_result *from, struct arena *arena,
                       struct quoit_whoami *theirs)
 {
@@ -301,6 +313,9 @@ int users_fill_access(const struct wire_access_result *from, struct arena *arena
         ours.n_revoked = list->n_revoked;
         ours.tokens = fill_tokens(list, arena, &ok);
         ours.n_tokens = list->n_tokens;
+        ours.dropped = fill_dropped(list, arena, &ok);
+        ours.n_dropped = list->n_dropped;
+        ours.forgotten_ms = list->forgotten_ms;
         ours.hashes = fill_hashes(from, arena, &ok);
     }
     if (!ok)

@@ -13,6 +13,7 @@
 #define ACCESS_USER_ROLES_MAX 8u /* with the next: a request is compared with 256 grants at most */
 #define ACCESS_ROLE_GRANTS_MAX 32u
 #define ACCESS_REVOKED_MAX 1024u
+#define ACCESS_DROPPED_MAX 256u             /* a quarter of all users, in 20 KiB */
 #define ACCESS_TOKENS_MAX 16u               /* machines that may be joining at one time */
 #define ACCESS_PARCEL_BYTES_MAX (16u << 10) /* a key and a few certificates */
 #define ACCESS_TOKEN_MS 3600000u            /* life of a join token */

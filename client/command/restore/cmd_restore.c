@@ -369,6 +369,8 @@ static int read_options(struct restore *r, uint64_t *ret_run)
 
     if (backup_args_check(cli) != CLI_OK || read_mode(r) != CLI_OK || read_time(r) != CLI_OK)
         return CLI_USAGE;
+    if (cli->opt.of[OPT_READMIT] && (cli->opt.of[OPT_BUCKET] || cli->opt.of[OPT_NO_USERS]))
+        return report_usage(cli, "--readmit restores users, so it excludes -b and --no-users");
     if (as && !cli->opt.of[OPT_BUCKET])
         return report_usage(cli, "--as gives one bucket another name: say which, with -b NAME");
     if (cli->config.level == QUOIT_ONE && opt_is_typed(&cli->opt, OPT_CONSISTENCY))
@@ -433,6 +435,8 @@ const struct verb verb_restore = {
              "It keeps its definition. The last two also replace users and roles that differ,\n"
              "except your own. --dry-run counts each kind of record. A restore is not atomic:\n"
              "after Ctrl-C or a failure, run the same command with its mode, or --overwrite.\n\n"
+             "In a cluster in use, it names the users and roles that it creates, and skips\n"
+             "those that were dropped since the run, unless you give --readmit.\n\n"
              "--prefix, --start and --end restore only some keys of one bucket, and need\n"
              "permissions only for those. A dropped tenant or period is opened with its pin.\n\n"
              "--at restores a continuous backup to the last point at or before TIME, which is\n"
@@ -447,8 +451,8 @@ const struct verb verb_restore = {
                 "  quoit restore /backups/shop -b users --prefix acme: --at '10m ago' --missing\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_AS, OPT_RUN, OPT_AT, OPT_PER_KEY, OPT_PREFIX, OPT_START_KEY, OPT_END_KEY,
-                       OPT_HEX, OPT_MISSING, OPT_OVERWRITE, OPT_REPLACE, OPT_NO_USERS, OPT_DRY_RUN,
-                       OPT_IN_FLIGHT, OPT_RESET_FENCING),
+                       OPT_HEX, OPT_MISSING, OPT_OVERWRITE, OPT_REPLACE, OPT_NO_USERS, OPT_READMIT,
+                       OPT_DRY_RUN, OPT_IN_FLIGHT, OPT_RESET_FENCING),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_AT, "TIME", "the state at this time [the latest]"},

@@ -166,6 +166,15 @@ int restore_settings_put(struct restore *r);
 int restore_users_check(struct restore *r, const struct quoit_status *status);
 int restore_users_revoke_keys(struct restore *r);
 int restore_users_put(struct restore *r);
+/* NULL: there is none of that name. */
+const struct quoit_user *restore_users_find(const struct quoit_access *a, const char *name);
+const struct quoit_role *restore_users_find_role(const struct quoit_role *roles, size_t n,
+                                                 const char *name);
+
+/* ---- dropped_users.c ---- */
+
+/* Removes from r->users what is not to come back, and names what the restore will create. */
+void dropped_users_skip(struct restore *r, const struct quoit_status *status);
 
 /* ---- outcome.c ---- */
 

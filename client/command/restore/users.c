@@ -12,7 +12,7 @@
 #include "client/command/restore/restore.h"
 #include "client/command/schema/apply.h"
 
-static const struct quoit_user *find_user(const struct quoit_access *a, const char *name)
+const struct quoit_user *restore_users_find(const struct quoit_access *a, const char *name)
 {
     for (size_t i = 0; i < a->n_users; i++) {
         if (!strcmp(a->users[i].name, name))
@@ -21,8 +21,8 @@ static const struct quoit_user *find_user(const struct quoit_access *a, const ch
     return NULL;
 }
 
-static const struct quoit_role *find_role(const struct quoit_role *roles, size_t n,
-                                          const char *name)
+const struct quoit_role *restore_users_find_role(const struct quoit_role *roles, size_t n,
+                                                 const char *name)
 {
     for (size_t i = 0; i < n; i++) {
         if (!strcmp(roles[i].name, name))
@@ -71,9 +71,9 @@ static void check_room(struct restore *r)
     for (size_t i = 0; i < a->n_roles; i++)
         n_roles += !users_role_is_built_in(a->roles[i].name);
     for (size_t i = 0; i < u->n_users; i++)
-        n_users += !find_user(a, u->users[i].user.name);
+        n_users += !restore_users_find(a, u->users[i].user.name);
     for (size_t i = 0; i < u->n_roles; i++)
-        n_roles += !find_role(a->roles, a->n_roles, u->roles[i].name);
+        n_roles += !restore_users_find_role(a->roles, a->n_roles, u->roles[i].name);
     for (size_t i = 0; i < u->n_revoked; i++)
         n_revoked += !lists_key(a->revoked, a->n_revoked, u->revoked[i].key);
     if (n_users > ACCESS_USERS_MAX || n_roles > ACCESS_ROLES_MAX || n_revoked > ACCESS_REVOKED_MAX)
@@ -117,6 +117,8 @@ int restore_users_check(struct restore *r, const struct quoit_status *status)
     } else if (result.code < 0 && result.code != -QUOIT_ERR_UNSUPPORTED) { /* the level tells */
         return outcome_failed(r, "listing the users", &result);
     }
+    if (result.code == 0)
+        dropped_users_skip(r, status);
     check_room(r);
     if (r->users.n_revoked > 0)
         check_keys(r, status);
@@ -155,6 +157,8 @@ static bool replaces(struct restore *r, const char *kind, const char *name, bool
                      "the %s %s differs from the backup's, and stays as it is; --overwrite "
                      "replaces it",
                      kind, name);
+    else
+        outcome_note(r, "it replaces the %s %s, which differs from the backup's", kind, name);
     return restore_overwrites(r) && !is_own;
 }
 
@@ -167,7 +171,8 @@ static void note_left_out(void *restore, const char *role, const char *bucket)
 static int put_role(struct restore *r, const struct saved_role *role,
                     const struct quoit_buckets *told, struct quoit_result *ret)
 {
-    const struct quoit_role *held = find_role(r->access.roles, r->access.n_roles, role->name);
+    const struct quoit_role *held =
+        restore_users_find_role(r->access.roles, r->access.n_roles, role->name);
     struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX];
     struct quoit_access_change change = {
         .name = role->name,
@@ -176,7 +181,8 @@ static int put_role(struct restore *r, const struct saved_role *role,
     int code = apply_access(r->cli->q, QUOIT_ACCESS_ROLE_ADD, change, ret);
 
     if (code == -QUOIT_ERR_REFUSED && held) {
-        if (!replaces(r, "role", role->name, find_role(r->who.roles, r->who.n_roles, role->name)))
+        if (!replaces(r, "role", role->name,
+                      restore_users_find_role(r->who.roles, r->who.n_roles, role->name)))
             return 0;
         code = apply_role(r->cli->q, held, change, ret);
     }
@@ -186,7 +192,8 @@ static int put_role(struct restore *r, const struct saved_role *role,
 
 static int put_user(struct restore *r, struct saved_user *saved, struct quoit_result *ret)
 {
-    const struct quoit_user *user = &saved->user, *held = find_user(&r->access, user->name);
+    const struct quoit_user *user = &saved->user,
+                            *held = restore_users_find(&r->access, user->name);
     bool is_lost = user->has_password && saved->hash.cost == 0;
     struct quoit_access_change change = {.name = user->name,
                                          .roles = user->roles,

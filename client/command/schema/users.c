@@ -185,6 +185,7 @@ static bool read_user(const json_t *json, struct arena *arena, struct saved_user
                  .n_roles = n,
                  .connections = (uint32_t)member_number(json, "connections"),
                  .has_password = json_is_true(json_object_get(json, "password"))},
+        .roles = roles,
         .hash.cost = (uint32_t)member_number(hash, "cost")};
     if (!roles || n > ACCESS_USER_ROLES_MAX || !access_name_is_valid(slice_str(to->user.name)))
         return false;

@@ -33,6 +33,7 @@ bool users_role_is_built_in(const char *role);
 
 struct saved_user {
     struct quoit_user user;
+    const char **roles;              /* user.roles, to change them */
     struct quoit_password_hash hash; /* cost 0 although it has a password: that is not known */
     struct quoit_limit limit;        /* size 0: it has none */
     bool is_restored;                /* the cluster has the user as it was */

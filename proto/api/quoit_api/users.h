@@ -68,6 +68,13 @@ struct quoit_join_token {
     bool is_used;
 };
 
+/* A user or role that was dropped at level 7, and has not been added again. Since 0.5.0. */
+struct quoit_dropped_name {
+    const char *name;
+    bool is_role;
+    uint64_t at_ms; /* since 1970 */
+};
+
 /* Only the two actions that list fill the lists. They have all changes that were made through this
  * handle, and are valid until the next call with one of those actions. */
 struct quoit_access {
@@ -82,6 +89,10 @@ struct quoit_access {
     const struct quoit_join_token *tokens;
     size_t n_tokens;
     const struct quoit_password_hash *hashes; /* [n_users]; NULL but after LIST_HASHES */
+    /* Since 0.5.0: the last 256 at most, oldest first. Drops up to forgotten_ms may be missing. */
+    const struct quoit_dropped_name *dropped;
+    size_t n_dropped;
+    uint64_t forgotten_ms;
 };
 
 /* Lists or changes who may do what. Needs the right admin, but a user that has logged in by

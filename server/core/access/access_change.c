@@ -112,6 +112,11 @@ static int pack(struct access_edit *e, const struct access_order *order, struct 
         access_forget_expired_keys(e, &order->request.revoked.key);
         rc = wire_access_pack(&e->next, out);
     }
+    if (rc == 0 && out->len - at > bytes_max(order) && e->next.n_dropped > 0) {
+        out->len = at;
+        access_edit_forget_names(e, 0);
+        rc = wire_access_pack(&e->next, out);
+    }
     if (rc < 0 || out->len - at <= bytes_max(order))
         return rc < 0 ? rc : ACCESS_TO_CHANGE;
     out->len = at;

@@ -169,6 +169,7 @@ static int add_role(struct access_edit *e, const struct wire_role *held,
     gap = access_edit_insert(e->roles, &e->next.n_roles, sizeof(*gap),
                              access_edit_role_at(e, role.name));
     *gap = role;
+    access_edit_note_name(e, role.name, true, false);
     return ACCESS_TO_CHANGE;
 }
 
@@ -183,6 +184,7 @@ static int drop_role(struct access_edit *e, struct slice name)
                                           "with `quoit admin user revoke`",
                                           ACCESS_NAME(e->users[i].name), ACCESS_NAME(name));
     access_edit_remove(e->roles, &e->next.n_roles, sizeof(*e->roles), access_edit_role_at(e, name));
+    access_edit_note_name(e, name, true, true);
     return ACCESS_TO_CHANGE;
 }
 

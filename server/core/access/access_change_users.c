@@ -85,6 +85,7 @@ static int add_user(struct access_edit *e, const struct wire_user *held,
     gap = access_edit_insert(e->users, &e->next.n_users, sizeof(*gap),
                              access_edit_user_at(e, user.name));
     *gap = user;
+    access_edit_note_name(e, user.name, false, false);
     return ACCESS_TO_CHANGE;
 }
 
@@ -124,5 +125,6 @@ int access_change_user(struct access_edit *e, enum wire_access_order order,
     if (order != ACCESS_USER_DROP)
         return set_user(&e->users[at], order, user);
     access_edit_remove(e->users, &e->next.n_users, sizeof(*e->users), at);
+    access_edit_note_name(e, user->name, false, true);
     return ACCESS_TO_CHANGE;
 }

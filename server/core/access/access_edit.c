@@ -5,6 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "proto/base/number.h"
+#include "proto/level.h"
+
 void *access_edit_copy(struct access_edit *e, const void *list, size_t n, size_t n_more,
                        size_t size)
 {
@@ -48,6 +51,26 @@ size_t access_edit_role_at(const struct access_edit *e, struct slice name)
     return at;
 }
 
+void access_edit_forget_names(struct access_edit *e, size_t n)
+{
+    while (e->next.n_dropped > n) {
+        e->next.forgotten_ms = max_u64(e->next.forgotten_ms, e->dropped[0].at_ms);
+        access_edit_remove(e->dropped, &e->next.n_dropped, sizeof(*e->dropped), 0);
+    }
+}
+
+void access_edit_note_name(struct access_edit *e, struct slice name, bool is_role, bool is_dropped)
+{
+    for (size_t i = e->next.n_dropped; i-- > 0;)
+        if (e->dropped[i].is_role == is_role && slice_equal(e->dropped[i].name, name))
+            access_edit_remove(e->dropped, &e->next.n_dropped, sizeof(*e->dropped), i);
+    if (!is_dropped || e->ring->level < LEVEL_DROPPED_NAMES)
+        return;
+    access_edit_forget_names(e, ACCESS_DROPPED_MAX - 1);
+    e->dropped[e->next.n_dropped++] =
+        (struct wire_dropped_name){.name = name, .is_role = is_role, .at_ms = e->wall_ms};
+}
+
 int access_edit_refuse(struct access_edit *e, int error, const char *fmt, ...)
 {
     va_list args;
@@ -85,7 +108,8 @@ int access_edit_open(struct access_edit *e)
         access_edit_copy(e, a->roles, a->n_roles, ACCESS_BUILT_IN_MAX, sizeof(*a->roles));
     a->revoked = e->revoked = access_edit_copy(e, a->revoked, a->n_revoked, 1, sizeof(*a->revoked));
     a->tokens = e->tokens = access_edit_copy(e, a->tokens, a->n_tokens, 1, sizeof(*a->tokens));
-    if (!e->users || !e->roles || !e->revoked || !e->tokens)
+    a->dropped = e->dropped = access_edit_copy(e, a->dropped, a->n_dropped, 1, sizeof(*a->dropped));
+    if (!e->users || !e->roles || !e->revoked || !e->tokens || !e->dropped)
         return -ERR_NO_MEMORY;
     for (size_t i = a->n_tokens; i-- > 0;)
         if (e->tokens[i].expires_ms <= e->wall_ms)

@@ -16,6 +16,7 @@ struct access_edit {
     struct wire_role *roles;
     struct wire_revoked *revoked;
     struct wire_join_token *tokens;
+    struct wire_dropped_name *dropped;
 };
 
 /* Unpacks the value of e->ring into e->next, without expired tokens and grants for dropped buckets.
@@ -30,6 +31,10 @@ void access_edit_remove(void *list, size_t *n, size_t size, size_t at);
 /* The index of the user or role with this name, or where it would be inserted. */
 size_t access_edit_user_at(const struct access_edit *e, struct slice name);
 size_t access_edit_role_at(const struct access_edit *e, struct slice name);
+/* Records that a user or role was dropped or added, from level 7 on. */
+void access_edit_note_name(struct access_edit *e, struct slice name, bool is_role, bool is_dropped);
+/* Evicts the oldest dropped names, until at most n are left. */
+void access_edit_forget_names(struct access_edit *e, size_t n);
 /* Writes the sentence to e->why, and returns -error. */
 __attribute__((format(printf, 3, 4))) int access_edit_refuse(struct access_edit *e, int error,
                                                              const char *fmt, ...);

@@ -46,7 +46,7 @@ keep         t    =       t  t    t       t   t        =     =     =      =     
 cold         =    =       t  t    =       =   t        =     =     =      =      =
 indexes      =    =       =  =    =       =   =        =     =     =      =      =
 limits       t    =       =  =    =       =   =        =     =     =      =      =
-grants       t    =       =  =    =       t   =        =     =     =      =      =
+grants       t    =       =  =    =       t   t        =     =     =      =      =
 redis        =    r       r  r    =       =   =        =     =     =      =      =
 """
 COLUMNS, *ROWS = (line.split() for line in TABLE.strip().splitlines())
@@ -150,7 +150,7 @@ PROPERTIES = {
                        lambda s: picked(s.bucket.get("limits", []),
                                         "first_part quota_bytes rate byte_rate")),
     "grants": Property("Grant.rights Grant.prefix",
-                       r"Permissions\s+and\s+limits\s+are\s+not|its former",
+                       r"Permissions\s+and\s+limits\s+are\s+not|its former|skips the role",
                        lambda s: picked(s.grants, "rights prefix")),
     # test_redis_databases.py follows the mark through copy, trash and restore.
     "redis": Property("--redis-bucket Bucket.is_redis", "Redis clients use", lambda s: s.by_redis),

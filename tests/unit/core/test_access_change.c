@@ -471,6 +471,55 @@ static void a_value_that_is_full_still_takes_a_revoked_key(void **state)
     assert_int_equal(role(ACCESS_ROLE_DROP, "n0000", 0, 0, ""), CHANGED);
 }
 
+static void add_and_drop(const char *name)
+{
+    assert_int_equal(user(ACCESS_USER_ADD, name, NULL), CHANGED);
+    assert_int_equal(user(ACCESS_USER_DROP, name, NULL), CHANGED);
+}
+
+static void dropped_names_are_listed_from_level_7_until_they_are_added_again(void **state)
+{
+    rig.ring.level = LEVEL_DROPPED_NAMES - 1;
+    add_and_drop("ann");
+    assert_int_equal(value()->n_dropped, 0);
+    rig.ring.level = LEVEL_DROPPED_NAMES;
+    add_and_drop("ann");
+    assert_int_equal(role(ACCESS_ROLE_ADD, "ann", 0, 0, ""), CHANGED);
+    assert_int_equal(role(ACCESS_ROLE_DROP, "ann", 0, 0, ""), CHANGED);
+    assert_int_equal(value()->n_dropped, 2);
+    assert_int_equal(user(ACCESS_USER_ADD, "ann", NULL), CHANGED);
+    assert_int_equal(value()->n_dropped, 1);
+    assert_true(value()->dropped[0].is_role && value()->dropped[0].at_ms == NOW_MS);
+    for (size_t i = 0; i < ACCESS_DROPPED_MAX; i++) {
+        assert_int_equal(value()->forgotten_ms, 0);
+        rig.wall_ms++;
+        add_and_drop(numbered(i));
+    }
+    assert_int_equal(value()->n_dropped, ACCESS_DROPPED_MAX);
+    assert_int_equal(value()->forgotten_ms, NOW_MS);
+}
+
+static void dropped_names_give_way_in_a_value_that_is_full(void **state)
+{
+    static char prefix[LIMIT_KEY_BYTES];
+    static struct wire_role roles[ACCESS_ROLES_MAX];
+    const struct wire_grant g = {RIGHT_READ, 0, slice_of(prefix, sizeof(prefix))};
+    const struct wire_grant five[] = {g, g, g, g, g};
+    const size_t role_bytes = 5 * (sizeof(prefix) + 8) + 12;
+    struct wire_access full = {.roles = roles};
+    int rc = CHANGED;
+
+    rig.ring.level = LEVEL_DROPPED_NAMES;
+    for (; full.n_roles < (ACCESS_BYTES_MAX - ACCESS_RESERVE_BYTES) / role_bytes; full.n_roles++)
+        roles[full.n_roles] = (struct wire_role){slice_str(numbered(full.n_roles)), five, 5};
+    preset(&full);
+    add_and_drop("a-name-that-takes-more-room-than-a-new-user");
+    for (size_t i = 0; rc == CHANGED && value()->n_dropped > 0; i++)
+        rc = user(ACCESS_USER_ADD, numbered(i), NULL);
+    assert_int_equal(rc, CHANGED);
+    assert_int_equal(value()->forgotten_ms, NOW_MS);
+}
+
 static void an_order_that_was_carried_out_does_not_undo_a_later_one(void **state)
 {
     struct access_order grant;
@@ -603,6 +652,8 @@ int main(void)
         TEST(in_a_full_list_a_used_token_gives_way),
         TEST(users_and_roles_have_limits),
         TEST(a_value_that_is_full_still_takes_a_revoked_key),
+        TEST(dropped_names_are_listed_from_level_7_until_they_are_added_again),
+        TEST(dropped_names_give_way_in_a_value_that_is_full),
         TEST(an_order_that_was_carried_out_does_not_undo_a_later_one),
         TEST(a_list_has_the_built_in_roles_and_no_secret),
         TEST(a_ring_with_users_needs_level_4_and_a_value_that_can_be_read),

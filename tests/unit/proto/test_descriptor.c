@@ -83,7 +83,7 @@ static size_t count_repeated(const ProtobufCMessageDescriptor *type)
 static void repeated_fields_are_the_known_ones(void **state)
 {
     assert_int_equal(count_repeated(&quoit__ring__descriptor), 24);
-    assert_int_equal(count_repeated(&quoit__access__descriptor), 5);
+    assert_int_equal(count_repeated(&quoit__access__descriptor), 6);
     assert_int_equal(count_repeated(&quoit__user__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__role__descriptor), 1);
     assert_int_equal(count_repeated(&quoit__login_result__descriptor), 1);
@@ -576,7 +576,8 @@ static void field_numbers_of_users_never_change(void **state)
                    {"parcel", 4}, {"used_by", 5});
     ASSERT_NUMBERS(quoit__access__descriptor, {"cursor_key", 1}, {"users", 2}, {"roles", 3},
                    {"revoked", 4}, {"tokens", 5}, {"n_changes", 6}, {"change_ids", 7},
-                   {"is_excerpt", 8});
+                   {"is_excerpt", 8}, {"dropped", 90}, {"forgotten_ms", 91});
+    ASSERT_NUMBERS(quoit__dropped_name__descriptor, {"name", 1}, {"is_role", 2}, {"at_ms", 3});
     ASSERT_NUMBERS(quoit__access_request__descriptor, {"order", 1}, {"user", 2}, {"role", 3},
                    {"revoked", 4}, {"token", 5});
     ASSERT_NUMBERS(quoit__access_result__descriptor, {"epoch", 1}, {"list", 2}, {"hashes", 3});
