@@ -108,6 +108,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_import': [1, [quoitd, quoit_exe]],
     'restore_keys': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
+    'restore_users': [1, [quoitd, quoit_exe]],
     'backup_remote': [3, [quoitd, quoit_exe]],
     'backup_s3': [1, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
@@ -217,7 +218,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'quota 2', 'rates 2', 'redis_full', 'redis_walk 1', 'redis_walk 2', 'redis_walk 4', 'restore',
     'rights 1', 'splits', 'spread 2', 'sql 2', 'status', 'steward', 'type_protocol', 'unfriendly',
     'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
-    'carriers',
+    'carriers', 'restore_users',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',

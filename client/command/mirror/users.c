@@ -163,6 +163,22 @@ static void put_role(struct alignment *a, const struct saved_role *role)
         apply_access(a->mirror->to.q, QUOIT_ACCESS_ROLE_ADD, change, &a->result);
 }
 
+/* An undrop in the target must not revive what the source has revoked since the drop. */
+static void revoke_in_trash(struct alignment *a, const struct trashed_grant *held)
+{
+    const struct users *u = &a->mirror->users;
+    struct quoit_grant g = held->grant;
+    struct quoit_access_change change = {.name = held->role, .grants = &g, .n_grants = 1};
+
+    for (const struct trashed_grant *w = u->in_trash; w < u->in_trash + u->n_in_trash; w++)
+        if (!strcmp(w->role, held->role) && !strcmp(w->bucket, held->bucket) &&
+            slice_equal(slice_of(w->grant.prefix, w->grant.prefix_len),
+                        slice_of(g.prefix, g.prefix_len)))
+            g.rights &= ~w->grant.rights;
+    if (g.rights)
+        apply_access(a->mirror->to.q, QUOIT_ACCESS_ROLE_REVOKE, change, &a->result);
+}
+
 static void put_user(struct alignment *a, const struct saved_user *saved)
 {
     const struct quoit_user *user = &saved->user;
@@ -208,6 +224,8 @@ int mirror_align_users(struct mirror *m, const struct quoit_status *target)
         for (size_t i = 0; i < u->n_revoked && a.result.code == 0; i++)
             if (lacks(&a, "revoked", i))
                 revoke_key(&a, &u->revoked[i], target);
+        for (size_t i = 0; i < a.there.n_in_trash && a.result.code == 0; i++)
+            revoke_in_trash(&a, &a.there.in_trash[i]);
         for (size_t i = 0; i < u->n_roles && a.result.code == 0; i++)
             if (lacks(&a, "roles", i))
                 put_role(&a, &u->roles[i]);

@@ -47,21 +47,31 @@ static json_t *users_json(const struct quoit_access *a, const struct quoit_limit
     return list;
 }
 
+static const char *bucket_name(const struct quoit_buckets *told, uint32_t id)
+{
+    for (size_t i = 0; i < told->n_buckets; i++)
+        if (told->buckets[i].id == id)
+            return told->buckets[i].name;
+    return NULL;
+}
+
+static json_t *grant_json(const struct quoit_grant *g, const char *bucket)
+{
+    return FIELDS({field_text("rights", permissions_show(g->rights).s),
+                   field_text("bucket", bucket),
+                   field_bytes("prefix", slice_of(g->prefix, g->prefix_len))});
+}
+
 /* The buckets are listed after the roles, so one that they lack was dropped with its grants. */
 static json_t *grants_json(const struct quoit_role *role, const struct quoit_buckets *told)
 {
     json_t *list = json_array();
 
     for (const struct quoit_grant *g = role->grants; g < role->grants + role->n_grants; g++) {
-        const char *bucket = NULL;
+        const char *bucket = bucket_name(told, g->bucket);
 
-        for (size_t i = 0; i < told->n_buckets; i++)
-            bucket = told->buckets[i].id == g->bucket ? told->buckets[i].name : bucket;
         if (bucket || !g->bucket)
-            json_array_append_new(
-                list, FIELDS({field_text("rights", permissions_show(g->rights).s),
-                              field_text("bucket", bucket),
-                              field_bytes("prefix", slice_of(g->prefix, g->prefix_len))}));
+            json_array_append_new(list, grant_json(g, bucket));
     }
     return list;
 }
@@ -81,6 +91,26 @@ static json_t *roles_json(const struct quoit_access *a, const struct quoit_bucke
             json_array_append_new(list, FIELDS({field_text("role", role->name),
                                                 field_json("grants", grants_json(role, told))}));
     }
+    return list;
+}
+
+static void add_trashed(json_t *list, const struct quoit_role *role,
+                        const struct quoit_interval *bucket)
+{
+    for (const struct quoit_grant *g = role->grants; g < role->grants + role->n_grants; g++)
+        if (g->bucket == bucket->bucket)
+            json_array_append_new(
+                list, FIELDS({field_text("role", role->name), field_int("id", g->bucket),
+                              field_json(NULL, grant_json(g, bucket->bucket_name))}));
+}
+
+static json_t *in_trash_json(const struct quoit_access *a, const struct quoit_trash *trash)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < trash->n_items; i++)
+        for (size_t k = 0; trash->items[i]->is_bucket && k < a->n_roles; k++)
+            add_trashed(list, &a->roles[k], trash->items[i]->keys);
     return list;
 }
 
@@ -105,11 +135,13 @@ static int append_text(const char *text, size_t len, void *out)
 
 /* It counts, because fields leave out what they have no memory for. */
 static bool write_text(const struct quoit_access *a, const struct quoit_buckets *told,
-                       const struct quoit_limits *limits, struct users_text *ret)
+                       const struct quoit_limits *limits, const struct quoit_trash *trash,
+                       struct users_text *ret)
 {
     json_t *json =
         FIELDS({field_json("users", users_json(a, limits)),
-                field_json("roles", roles_json(a, told)), field_json("revoked", revoked_json(a))});
+                field_json("roles", roles_json(a, told)), field_json("revoked", revoked_json(a)),
+                FIELD_IF(trash->n_items > 0, field_json("in_trash", in_trash_json(a, trash)))});
     bool is_written = json_dump_callback(json, append_text, &ret->bytes, JSON_INDENT(1)) == 0 &&
                       append_text("\n", 1, &ret->bytes) == 0;
 
@@ -139,11 +171,27 @@ static int list(struct quoit *q, struct quoit_access *a, struct text *note, stru
     return 0;
 }
 
+/* Listing the trash makes the node count records, so it is done only if a grant needs it. */
+static int list_trash(struct quoit *q, const struct quoit_access *a,
+                      const struct quoit_buckets *told, struct quoit_trash *ret,
+                      struct quoit_result *r)
+{
+    const struct quoit_trash_request request = {.size = sizeof(request)};
+
+    for (const struct quoit_role *role = a->roles; role < a->roles + a->n_roles; role++)
+        for (const struct quoit_grant *g = role->grants; g < role->grants + role->n_grants; g++)
+            if (g->bucket && !bucket_name(told, g->bucket))
+                return quoit_trash(q, &request, ret, NULL, r) == -QUOIT_ERR_UNSUPPORTED ? 0
+                                                                                        : r->code;
+    return 0;
+}
+
 int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
 {
     struct quoit_whoami who = {.size = sizeof(who)};
     struct quoit_access access = {.size = sizeof(access)};
     struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_trash trash = {.size = sizeof(trash)};
     struct quoit_limits limits;
 
     if (quoit_whoami(q, &who, NULL, r) < 0)
@@ -161,9 +209,9 @@ int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *r)
                                 "them only over TLS: add --tls with an administrator's folder.");
         return 0;
     }
-    if (limit_json_fetch(q, NULL, &limits, r) < 0)
+    if (limit_json_fetch(q, NULL, &limits, r) < 0 || list_trash(q, &access, &told, &trash, r) < 0)
         return r->code;
-    if (write_text(&access, &told, &limits, ret))
+    if (write_text(&access, &told, &limits, &trash, ret))
         return 0;
     *r = (struct quoit_result){
         .code = -QUOIT_ERR_NO_MEMORY, .text = quoit_error_text(QUOIT_ERR_NO_MEMORY), .node = ""};
@@ -201,6 +249,20 @@ static bool read_user(const json_t *json, struct arena *arena, struct saved_user
                      member_hex(hash, "hash", to->hash.hash, sizeof(to->hash.hash)));
 }
 
+static bool read_grant(const json_t *json, struct arena *arena, struct quoit_grant *to,
+                       const char **ret_bucket)
+{
+    struct slice prefix;
+
+    if (!permissions_parse(member_text(json, "rights"), &to->rights) ||
+        !member_bytes(json, "prefix", arena, &prefix) || !json_object_get(json, "bucket"))
+        return false;
+    to->prefix = prefix.data;
+    to->prefix_len = prefix.len;
+    *ret_bucket = member_text(json, "bucket");
+    return true;
+}
+
 static bool read_role(const json_t *json, struct arena *arena, struct saved_role *to)
 {
     const json_t *list = json_object_get(json, "grants");
@@ -208,17 +270,9 @@ static bool read_role(const json_t *json, struct arena *arena, struct saved_role
     *to = (struct saved_role){.name = member_text(json, "role"), .n_grants = json_array_size(list)};
     if (to->n_grants > ACCESS_ROLE_GRANTS_MAX || !access_name_is_valid(slice_str(to->name)))
         return false;
-    for (size_t i = 0; i < to->n_grants; i++) {
-        const json_t *grant = json_array_get(list, i);
-        struct slice prefix;
-
-        if (!permissions_parse(member_text(grant, "rights"), &to->grants[i].rights) ||
-            !member_bytes(grant, "prefix", arena, &prefix) || !json_object_get(grant, "bucket"))
+    for (size_t i = 0; i < to->n_grants; i++)
+        if (!read_grant(json_array_get(list, i), arena, &to->grants[i], &to->buckets[i]))
             return false;
-        to->grants[i].prefix = prefix.data;
-        to->grants[i].prefix_len = prefix.len;
-        to->buckets[i] = member_text(grant, "bucket");
-    }
     return true;
 }
 
@@ -227,6 +281,21 @@ static bool read_revoked(const json_t *json, struct quoit_revoked *to)
     to->name = member_text(json, "of");
     to->expires_ms = member_number(json, "expires_ms");
     return member_hex(json, "fingerprint", to->key, sizeof(to->key));
+}
+
+static bool read_in_trash(const json_t *list, struct users *u)
+{
+    u->in_trash = arena_alloc(&u->arena, (json_array_size(list) + 1) * sizeof(*u->in_trash));
+    for (; u->in_trash && u->n_in_trash < json_array_size(list); u->n_in_trash++) {
+        const json_t *json = json_array_get(list, u->n_in_trash);
+        struct trashed_grant *to = &u->in_trash[u->n_in_trash];
+
+        *to = (struct trashed_grant){.role = member_text(json, "role"),
+                                     .grant.bucket = (uint32_t)member_number(json, "id")};
+        if (!read_grant(json, &u->arena, &to->grant, &to->bucket))
+            return false;
+    }
+    return u->in_trash != NULL;
 }
 
 bool users_read(struct slice text, struct users *u)
@@ -251,7 +320,7 @@ bool users_read(struct slice text, struct users *u)
         is_sound = read_role(json_array_get(roles, i), &u->arena, &u->roles[u->n_roles++]);
     for (size_t i = 0; is_sound && i < json_array_size(revoked); i++)
         is_sound = read_revoked(json_array_get(revoked, i), &u->revoked[u->n_revoked++]);
-    return is_sound;
+    return is_sound && read_in_trash(json_object_get(u->json, "in_trash"), u);
 }
 
 size_t users_resolve_grants(const struct saved_role *role, const struct quoit_buckets *told,

@@ -7,9 +7,11 @@
  *                 "grants": [{"rights": "read", "bucket": "orders", "prefix": ""}]}],
  *      "revoked": [{"fingerprint": "5b..", "of": "user bob", "expires_ms": 1830000000000}]}
  *
- * Grants refer to buckets by name, because ids differ between clusters. Built-in users and roles
- * are omitted, and so are join tokens. If the cluster does not return hashes, the rest is still
- * saved: revoked keys must stay revoked after a restore.
+ * Grants refer to buckets by name, because ids differ between clusters. Those on buckets in the
+ * trash are listed apart, in "in_trash", each with its "role" and the bucket's "id".
+ *
+ * Built-in users and roles are omitted, and so are join tokens. If the cluster does not return
+ * hashes, the rest is still saved: revoked keys must stay revoked after a restore.
  */
 #ifndef QUOIT_CLIENT_SCHEMA_USERS_H
 #define QUOIT_CLIENT_SCHEMA_USERS_H
@@ -25,8 +27,8 @@ struct users_text {
 };
 
 /* Fills the zeroed *ret. Its bytes stay empty, with a note, if the user is no administrator; and
- * without one if the cluster is too old to have users. Ends the handle's last list of buckets. 0,
- * or -QUOIT_ERR_x with *ret_result for report_request. */
+ * without one if the cluster is too old to have users. Ends the handle's last lists of buckets and
+ * of the trash. 0, or -QUOIT_ERR_x with *ret_result for report_request. */
 int users_fetch(struct quoit *q, struct users_text *ret, struct quoit_result *ret_result);
 
 bool users_role_is_built_in(const char *role);
@@ -46,6 +48,11 @@ struct saved_role {
     size_t n_grants;
 };
 
+struct trashed_grant {
+    const char *role, *bucket; /* names */
+    struct quoit_grant grant;  /* with the bucket's id in its own cluster */
+};
+
 /* What the text holds. */
 struct users {
     json_t *json;
@@ -53,7 +60,8 @@ struct users {
     struct saved_user *users;
     struct saved_role *roles;
     struct quoit_revoked *revoked;
-    size_t n_users, n_roles, n_revoked;
+    struct trashed_grant *in_trash;
+    size_t n_users, n_roles, n_revoked, n_in_trash;
     bool has_limits;
 };
 

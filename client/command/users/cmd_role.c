@@ -8,12 +8,14 @@
 #include "client/command/users/permissions.h"
 #include "client/command/users/view.h"
 #include "proto/text/text.h"
+#include "proto/wire/wire_access.h"
 
 /* ---- the grant of the command line --------------------------------------------------------- */
 
 struct typed_grant {
     struct quoit_grant grant;
-    const char *bucket; /* NULL: all */
+    const char *bucket;       /* NULL: all */
+    struct quoit_trash trash; /* size 0: a bucket in the trash cannot be meant */
     uint8_t prefix[QUOIT_KEY_BYTES_MAX];
     char text[VIEW_GRANT_BYTES];
 };
@@ -54,18 +56,34 @@ static int read_prefix(const struct access_cmd *o, struct typed_grant *t)
     return CLI_OK;
 }
 
+/* The id of the i-th item of the trash, if that is a bucket of this name; else 0. */
+static uint32_t trashed_id(const struct typed_grant *t, size_t i)
+{
+    const struct quoit_trash_item *item = t->trash.items[i];
+
+    return item->is_bucket && !strcmp(item->keys->bucket_name, t->bucket) ? item->keys->bucket : 0;
+}
+
 static int find_bucket(struct access_cmd *o, struct typed_grant *t)
 {
+    const struct quoit_trash_request list = {.size = sizeof(list)};
     struct quoit_result r;
     int code = cli_bucket_name(o->cli, t->bucket);
 
     if (code == CLI_OK)
         code = cli_connect(o->cli);
+    if (code == CLI_OK && t->trash.size &&
+        quoit_trash(o->cli->q, &list, &t->trash, &cli_at_once, &r) < 0 &&
+        r.code != -QUOIT_ERR_UNSUPPORTED && r.code != -QUOIT_ERR_DENIED) /* the revoke tells */
+        return report_request(o->cli, o->what, &r);
     if (code != CLI_OK ||
         quoit_bucket_id(o->cli->q, t->bucket, &t->grant.bucket, &cli_at_once, &r) == 0)
         return code;
     if (r.code != -QUOIT_ERR_UNKNOWN_BUCKET)
         return report_change(o->cli, o->what, &r);
+    for (size_t i = 0; i < t->trash.n_items; i++)
+        if ((t->grant.bucket = trashed_id(t, i)))
+            return CLI_OK;
     report_no_bucket(o->cli, t->bucket, cli_bucket_meant(o->cli->q, t->bucket));
     return CLI_NOT_FOUND;
 }
@@ -195,9 +213,29 @@ static void print_rest(struct access_cmd *o)
     view_roles(role, 1, &buckets);
 }
 
+/* A name means the buckets in the trash too, or an undrop would revive their grants. Fills `ret`
+ * with what is to be revoked. False: the role seems to have none of it. */
+static bool gather_grants(struct access_cmd *o, const struct typed_grant *t,
+                          struct quoit_grant ret[ACCESS_ROLE_GRANTS_MAX])
+{
+    const struct quoit_role *role = access_cmd_find_role(o);
+    size_t n = 1;
+
+    ret[0] = t->grant;
+    for (size_t i = 0; i < t->trash.n_items && n < ACCESS_ROLE_GRANTS_MAX; i++) {
+        ret[n] = t->grant;
+        ret[n].bucket = trashed_id(t, i);
+        n += ret[n].bucket && ret[n].bucket != t->grant.bucket && has_grant(role, &ret[n]);
+    }
+    o->change.grants = ret;
+    o->change.n_grants = n;
+    return n > 1 || has_grant(role, &t->grant);
+}
+
 static int revoke_rights(struct access_cmd *o)
 {
-    struct typed_grant t = {0};
+    struct typed_grant t = {.trash.size = sizeof(t.trash)};
+    struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX];
     int code = read_grant(o, &t);
 
     if (code == CLI_OK)
@@ -205,7 +243,7 @@ static int revoke_rights(struct access_cmd *o)
     if (code == CLI_OK)
         code =
             access_cmd_take(o, QUOIT_ACCESS_ROLE_REVOKE,
-                            has_grant(access_cmd_find_role(o), &t.grant)
+                            gather_grants(o, &t, grants)
                                 ? NULL
                                 : "the role has no such grant with exactly this bucket and prefix");
     if (code != CLI_OK)
@@ -281,7 +319,8 @@ const struct verb verb_admin_role = {
              "(read and write).\n\n"
              "QUOIT_BUCKET and the shell's current bucket never apply here; if either is set,\n"
              "give --bucket or --all-buckets. `revoke` needs the same bucket and prefix as the\n"
-             "grant. A bucket that is dropped and created again does not inherit old grants.",
+             "grant, and also applies to the buckets of that name in the trash. A bucket that\n"
+             "is dropped and created again does not inherit old grants.",
     .examples = "  quoit admin role add shop\n"
                 "  quoit admin role grant shop read,write --bucket orders --prefix eu:\n"
                 "  quoit admin role grant shop read                  in all buckets\n"
