@@ -4,11 +4,12 @@
 #include <assert.h>
 
 #include "proto/order_key.h"
+#include "proto/results/policy.h"
 #include "proto/results/sized.h"
 #include "proto/results/status.h"
 
 static_assert((int)QUOIT_SCHEME_HASH == SCHEME_HASH && (int)QUOIT_CHANGE_MERGE == CHANGE_MERGE &&
-                  (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR && (int)QUOIT_POLICY_LEAD == POLICY_LEAD &&
+                  (int)QUOIT_PERIOD_YEAR == PERIOD_YEAR &&
                   (int)QUOIT_OBSTACLE_NO_ROOM == OBSTACLE_NO_ROOM,
               "the enums of quoit.h are those of the wire");
 
@@ -71,18 +72,7 @@ int partitions_read_policy(const struct quoit_policy *theirs, struct wire_policy
 
     if (!theirs || !sized_valid(theirs) || !sized_read(&p, sizeof(p), theirs))
         return wrong(WRONG_SIZE("quoit_policy"), ret_why);
-    *ret = (struct wire_policy){.is_manual = p.is_manual,
-                                .split_bytes = p.split_bytes,
-                                .split_rate = p.split_rate,
-                                .every = (enum period)p.every,
-                                .parts = p.n_parts,
-                                .ahead = p.n_ahead,
-                                .keep_ms = p.keep_ms,
-                                .cold = slice_of_text(p.cold),
-                                .cold_after_ms = p.cold_after_ms,
-                                .tag = slice_of_text(p.tag),
-                                .lead = slice_of_text(p.lead),
-                                .replicas = p.n_replicas};
+    *ret = policy_to_wire(&p);
     if (p.n_archived > LIMIT_ARCHIVE_MARKS_MAX)
         return wrong("a policy has too many archive marks", ret_why);
     if (p.n_on_demand > LIMIT_ON_DEMAND_MAX)

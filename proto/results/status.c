@@ -4,7 +4,7 @@
 #include <assert.h>
 
 #include "proto/order_key.h"
-#include "proto/wire/steward_policy.h"
+#include "proto/results/policy.h"
 
 #include "proto/base/c_string.h"
 
@@ -47,6 +47,7 @@ struct quoit_bucket status_bucket(struct arena *arena, const struct bucket *from
 const struct quoit_policy *status_policy(struct arena *arena, const struct bucket *from, bool *ok)
 {
     const struct wire_policy *p = policy_of(from);
+    const struct wire_policy filled = policy_filled(p);
     struct quoit_policy *to;
     uint32_t *on_demand;
     struct quoit_archive_mark *marks;
@@ -64,22 +65,11 @@ const struct quoit_policy *status_policy(struct arena *arena, const struct bucke
                                                p->archived[i].id};
     on_demand = memcpy(marks + p->n_archived, p->on_demand, p->n_on_demand * sizeof(*on_demand));
     *to = (struct quoit_policy){.size = sizeof(*to),
-                                .is_manual = p->is_manual,
-                                .split_bytes = policy_split_bytes(p),
-                                .split_rate = policy_split_rate(p),
-                                .every = (enum quoit_period)p->every,
-                                .n_ahead = p->every ? policy_ahead(p) : 0,
-                                .keep_ms = p->keep_ms,
-                                .cold = status_text(arena, p->cold, ok),
-                                .cold_after_ms = p->cold_after_ms,
-                                .n_parts = p->every && !p->parts ? 1 : p->parts,
-                                .n_replicas = p->replicas,
-                                .tag = status_text(arena, p->tag, ok),
-                                .lead = status_text(arena, p->lead, ok),
                                 .archived = marks,
                                 .n_archived = p->n_archived,
                                 .on_demand = on_demand,
                                 .n_on_demand = p->n_on_demand};
+    *ok &= policy_from_wire(&filled, arena, to);
     return to;
 }
 

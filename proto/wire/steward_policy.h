@@ -1,5 +1,5 @@
-/* steward_policy: defaults and limits of a bucket's policy (ring.proto), by which the steward
- * manages its partitions. */
+/* steward_policy: the fields, defaults and limits of a bucket's policy (ring.proto), by which the
+ * steward manages its partitions. */
 #ifndef QUOIT_PROTO_WIRE_STEWARD_POLICY_H
 #define QUOIT_PROTO_WIRE_STEWARD_POLICY_H
 
@@ -19,6 +19,67 @@
 #define POLICY_PARTS_MAX 256u
 /* Bytes that the automatic balance copies in an hour: two partitions of the default size. */
 #define POLICY_BUDGET_DEFAULT (1ull << 30)
+
+/* The fields that an operator sets one by one, in the order of the audit log's words.
+ *
+ *     X(bit of enum wire_policy_field, kind, scope, member of wire_policy, member of quoit_policy,
+ *       option of the command, its name there and in the audit log, name in JSON)
+ *
+ * Kinds: OFF is a flag whose option and JSON name have the opposite sense; NUMBER; MS; and TAG, in
+ * which "any" means none. Checks between fields are in server/core/ring/policies.c. */
+#define POLICY_TABLE(X)                                                                            \
+    X(IS_MANUAL, OFF, ALWAYS, is_manual, is_manual, OPT_STEWARD, "steward", "steward")             \
+    X(SPLIT_BYTES, NUMBER, ALWAYS, split_bytes, split_bytes, OPT_SPLIT_SIZE, "split-size",         \
+      "split_bytes")                                                                               \
+    X(SPLIT_RATE, NUMBER, ALWAYS, split_rate, split_rate, OPT_SPLIT_RATE, "split-rate",            \
+      "split_rate")                                                                                \
+    X(PARTS, NUMBER, PERIODS, parts, n_parts, OPT_PARTS, "parts", "parts")                         \
+    X(REPLICAS, NUMBER, PLACEMENT, replicas, n_replicas, OPT_REPLICAS, "replicas", "replicas")     \
+    X(AHEAD, NUMBER, PERIODS, ahead, n_ahead, OPT_AHEAD, "ahead", "ahead")                         \
+    X(KEEP, MS, PERIODS, keep_ms, keep_ms, OPT_KEEP, "keep", "keep_ms")                            \
+    X(COLD_AFTER, MS, PERIODS, cold_after_ms, cold_after_ms, OPT_COLD_AFTER, "cold-after",         \
+      "cold_after_ms")                                                                             \
+    X(LEAD, TAG, PLACEMENT, lead, lead, OPT_LEAD, "lead", "lead")                                  \
+    X(COLD, TAG, PERIODS, cold, cold, OPT_COLD, "cold", "cold")                                    \
+    X(TAG, TAG, PLACEMENT, tag, tag, OPT_ON, "on", "tag")
+
+enum policy_scope {
+    POLICY_SCOPE_ALWAYS = 1,    /* of any bucket with partitions of its own */
+    POLICY_SCOPE_PERIODS = 2,   /* of a time bucket */
+    POLICY_SCOPE_PLACEMENT = 4, /* of its new periods; in other buckets each partition has these */
+    POLICY_SCOPE_ALL = 7
+};
+
+/* The bits of the fields in some scopes. */
+static inline uint32_t policy_fields(unsigned scopes)
+{
+    uint32_t fields = 0;
+
+#define X(bit, kind, scope, ...) fields |= scopes & POLICY_SCOPE_##scope ? POLICY_##bit : 0;
+    POLICY_TABLE(X)
+#undef X
+    return fields;
+}
+
+/* The bits of the fields that a policy with this period has. */
+static inline uint32_t policy_fields_of(enum period every)
+{
+    return policy_fields(every ? POLICY_SCOPE_ALL : POLICY_SCOPE_ALWAYS);
+}
+
+/* Takes the fields whose bits are in `sets`. Tags are borrowed. */
+void policy_merge(struct wire_policy *p, const struct wire_policy *from, uint32_t sets);
+/* With the defaults in place of zeros. */
+struct wire_policy policy_filled(const struct wire_policy *p);
+/* True if both have the same effect. */
+bool policy_equal(const struct wire_policy *a, const struct wire_policy *b);
+
+static inline struct slice policy_tag_of(struct slice typed)
+{
+    if (slice_equal(typed, slice_str("any")))
+        typed.len = 0;
+    return typed;
+}
 
 /* Never NULL. */
 static inline const struct wire_policy *policy_of(const struct bucket *bucket)

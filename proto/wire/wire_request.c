@@ -18,6 +18,7 @@
  * Whether a bucket exists, whether a partition count is the ring's and how long a deadline may be
  * is judged where the ring and the clock are.
  */
+#include "proto/wire/steward_policy.h"
 #include "proto/wire/wire_codecs.h"
 #include "proto/wire/wire_pb.h"
 
@@ -377,7 +378,7 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
     pb_read_bucket_request_fields(pb, r, ret);
     if (b && ((unsigned int)b->kind > BUCKET_STRONG || b->base.n_unknown_fields))
         pb_fail(r, -ERR_UNSUPPORTED);
-    if (pb->sets >= 2 * POLICY_LEAD ||
+    if (pb->sets & ~policy_fields(POLICY_SCOPE_ALL) ||
         (b && b->policy &&
          ((unsigned int)b->policy->every > PERIOD_YEAR || b->policy->base.n_unknown_fields)))
         pb_fail(r, -ERR_UNSUPPORTED);

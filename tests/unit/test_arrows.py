@@ -193,6 +193,7 @@ ROOMS = {
     "client/command/cert": COMMAND + ("proto/tls",),
     "client/command/copy": MOVER + ("client/command/index", "client/command/limit/view.h",
                                     "client/command/admin/bucket_policy.h",
+                                    "proto/results/policy.h",
                                     "client/library/unfiltered_reads.h"),
     "client/command/follow": MOVER + (
         "client/command/place", "client/command/backup", "proto/tls/secret_file.h"),

@@ -53,25 +53,12 @@ static int read_age(const struct cli *cli, enum opt_id id, uint64_t *ret)
 
 static uint32_t given_fields(const struct cli *cli)
 {
-    static const struct {
-        enum opt_id id;
-        enum quoit_policy_field field;
-    } rows[] = {{OPT_STEWARD, QUOIT_POLICY_IS_MANUAL},
-                {OPT_SPLIT_SIZE, QUOIT_POLICY_SPLIT_BYTES},
-                {OPT_SPLIT_RATE, QUOIT_POLICY_SPLIT_RATE},
-                {OPT_PARTS, QUOIT_POLICY_PARTS},
-                {OPT_AHEAD, QUOIT_POLICY_AHEAD},
-                {OPT_KEEP, QUOIT_POLICY_KEEP},
-                {OPT_COLD, QUOIT_POLICY_COLD},
-                {OPT_COLD_AFTER, QUOIT_POLICY_COLD_AFTER},
-                {OPT_ON, QUOIT_POLICY_TAG},
-                {OPT_LEAD, QUOIT_POLICY_LEAD},
-                {OPT_REPLICAS, QUOIT_POLICY_REPLICAS}};
     uint32_t fields = 0;
 
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (cli->opt.of[rows[i].id])
-            fields |= rows[i].field;
+#define X(bit, kind, scope, member, field, option, ...)                                            \
+    fields |= cli->opt.of[option] ? QUOIT_POLICY_##bit : 0;
+    POLICY_TABLE(X)
+#undef X
     return fields;
 }
 

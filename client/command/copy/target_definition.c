@@ -11,12 +11,9 @@
 #include "client/command/schema/definition_diff.h"
 #include "client/command/schema/json_members.h"
 #include "proto/bucket_definition.h"
+#include "proto/results/policy.h"
 
 #define TARGET_LABEL_COLUMNS 16
-
-#define FIELDS_OF_PERIODS                                                                          \
-    (QUOIT_POLICY_PARTS | QUOIT_POLICY_AHEAD | QUOIT_POLICY_KEEP | QUOIT_POLICY_COLD |             \
-     QUOIT_POLICY_COLD_AFTER)
 
 static bool has(const struct copy *c, enum opt_id id)
 {
@@ -54,22 +51,13 @@ static const char *tag_of(const char *typed)
     return strcmp(typed, "any") ? typed : "";
 }
 
-static void take_policy(struct quoit_policy *p, const struct quoit_policy *typed, uint32_t fields)
+/* False: no memory. */
+static bool take_policy(struct definition *d, const struct copy_asked *asked)
 {
-    p->is_manual = (fields & QUOIT_POLICY_IS_MANUAL ? typed : p)->is_manual;
-    p->split_bytes = (fields & QUOIT_POLICY_SPLIT_BYTES ? typed : p)->split_bytes;
-    p->split_rate = (fields & QUOIT_POLICY_SPLIT_RATE ? typed : p)->split_rate;
-    if (!p->every)
-        return;
-    p->n_parts = (fields & QUOIT_POLICY_PARTS ? typed : p)->n_parts;
-    p->n_ahead = (fields & QUOIT_POLICY_AHEAD ? typed : p)->n_ahead;
-    p->keep_ms = (fields & QUOIT_POLICY_KEEP ? typed : p)->keep_ms;
-    p->cold = tag_of((fields & QUOIT_POLICY_COLD ? typed : p)->cold);
-    p->cold_after_ms = *p->cold ? p->cold_after_ms : 0;
-    p->cold_after_ms = (fields & QUOIT_POLICY_COLD_AFTER ? typed : p)->cold_after_ms;
-    p->tag = tag_of((fields & QUOIT_POLICY_TAG ? typed : p)->tag);
-    p->lead = tag_of((fields & QUOIT_POLICY_LEAD ? typed : p)->lead);
-    p->n_replicas = (fields & QUOIT_POLICY_REPLICAS ? typed : p)->n_replicas;
+    struct wire_policy p = policy_to_wire(&d->policy), typed = policy_to_wire(&asked->policy);
+
+    policy_merge(&p, &typed, asked->fields & policy_fields_of(p.every));
+    return policy_from_wire(&p, &d->arena, &d->policy);
 }
 
 static void take_placement(struct definition *d, const struct copy_asked *asked)
@@ -187,7 +175,7 @@ static int take_options(struct copy *c, const struct copy_asked *asked)
 
     if (has(c, OPT_BY))
         code = take_scheme(c, asked);
-    else if (!d->policy.every && asked->fields & FIELDS_OF_PERIODS)
+    else if (!d->policy.every && asked->fields & policy_fields(POLICY_SCOPE_PERIODS))
         code = report_usage(c->cli, "--ahead, --keep, --cold and --cold-after need --by time, and "
                                     "--parts needs --by, unless the bucket is a time bucket");
     else if (!d->scheme && asked->fields)
@@ -204,7 +192,8 @@ static int take_options(struct copy *c, const struct copy_asked *asked)
     d->kind = has(c, OPT_KIND) ? asked->kind : d->kind;
     d->ttl_ms = has(c, OPT_TTL) ? c->cli->life.ttl_ms : d->ttl_ms;
     d->feed_ms = has(c, OPT_FEED) ? asked->feed_ms : d->feed_ms;
-    take_policy(&d->policy, &asked->policy, asked->fields);
+    if (!take_policy(d, asked))
+        return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
     take_placement(d, asked);
     take_indexes(c);
     return CLI_OK;

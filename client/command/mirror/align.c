@@ -8,6 +8,7 @@
 #include "client/command/schema/limit_json.h"
 #include "proto/base/number.h"
 #include "proto/time_period.h"
+#include "proto/wire/steward_policy.h"
 
 #define CUTOVER_LIMIT_MS 5000u /* after which the target ends the pause by itself */
 
@@ -186,7 +187,7 @@ static void align_settings(struct mirrored *b)
     struct quoit_bucket bucket = {.id = b->target,
                                   .name = json_string_value(json_object_get(there->json, "name")),
                                   .ttl_ms = d->ttl_ms};
-    uint32_t fields = d->policy.every ? 2 * QUOIT_POLICY_LEAD - 1 : QUOIT_POLICY_PARTS - 1;
+    uint32_t fields = policy_fields_of((enum period)d->policy.every);
     struct quoit *q = b->mirror->to.q;
 
     if (d->ttl_ms != there->ttl_ms)

@@ -13,6 +13,7 @@
 #include "proto/order_span_text.h"
 #include "proto/time_period.h"
 #include "proto/wire/on_demand_periods.h"
+#include "proto/wire/steward_policy.h"
 
 /* The largest map, with each bound in base64, takes less than half of it. */
 #define DEFINITION_BYTES_MAX (32u << 20)
@@ -222,22 +223,20 @@ int definition_fetch_all(struct quoit *q, const struct quoit_buckets *told, json
 
 /* ---- from JSON ----------------------------------------------------------------------------- */
 
+#define READ_OFF(name) json_is_false(json_object_get(json, name))
+#define READ_NUMBER(name) member_number(json, name)
+#define READ_MS(name) member_number(json, name)
+#define READ_TAG(name) member_text(json, name)
+
 static bool read_policy(const json_t *json, struct quoit_policy *p)
 {
     const char *every = member_text(json, "every");
 
-    *p = (struct quoit_policy){.size = sizeof(*p),
-                               .is_manual = json_is_false(json_object_get(json, "steward")),
-                               .split_bytes = member_number(json, "split_bytes"),
-                               .split_rate = (uint32_t)member_number(json, "split_rate"),
-                               .n_ahead = (uint32_t)member_number(json, "ahead"),
-                               .keep_ms = member_number(json, "keep_ms"),
-                               .cold = member_text(json, "cold"),
-                               .lead = member_text(json, "lead"),
-                               .cold_after_ms = member_number(json, "cold_after_ms"),
-                               .n_parts = (uint32_t)member_number(json, "parts"),
-                               .n_replicas = (uint32_t)member_number(json, "replicas"),
-                               .tag = member_text(json, "tag")};
+    *p = (struct quoit_policy){.size = sizeof(*p)};
+#define X(bit, kind, scope, member, field, option, word, name)                                     \
+    p->field = (__typeof__(p->field))READ_##kind(name);
+    POLICY_TABLE(X)
+#undef X
     for (enum period period = PERIOD_NONE; period <= PERIOD_YEAR; period++) {
         p->every = (enum quoit_period)period;
         if (!strcmp(every, period_word(period)))

@@ -174,7 +174,7 @@ static int judge_taken(struct bucket held, const struct wire_bucket_request *ord
         return refuse("a bucket of this name exists, with another time to live: "
                       "`quoit admin bucket set` changes that",
                       ret_why);
-    if (!policies_equal(policy_of(&held), &policy))
+    if (!policy_equal(policy_of(&held), &policy))
         return refuse("a bucket of this name exists, with other settings for its partitions: "
                       "`quoit admin bucket set` changes those",
                       ret_why);
@@ -189,7 +189,7 @@ static int judge_policy(struct bucket held, const struct wire_bucket_request *or
 
     if (fault)
         return refuse(fault, ret_why);
-    return policies_equal(policy_of(&held), &policy) ? 0 : BUCKETS_TO_CHANGE;
+    return policy_equal(policy_of(&held), &policy) ? 0 : BUCKETS_TO_CHANGE;
 }
 
 static bool suits_redis(uint32_t id, uint32_t kind)

@@ -62,39 +62,6 @@ const char *policies_fault(enum scheme scheme, const struct wire_policy *p)
     return NULL;
 }
 
-bool policies_equal(const struct wire_policy *a, const struct wire_policy *b)
-{
-    return a->is_manual == b->is_manual && policy_split_bytes(a) == policy_split_bytes(b) &&
-           policy_split_rate(a) == policy_split_rate(b) && a->every == b->every &&
-           max_u64(a->parts, 1) == max_u64(b->parts, 1) && policy_ahead(a) == policy_ahead(b) &&
-           a->keep_ms == b->keep_ms && slice_equal(a->cold, b->cold) &&
-           a->cold_after_ms == b->cold_after_ms && slice_equal(a->tag, b->tag) &&
-           a->replicas == b->replicas && slice_equal(a->lead, b->lead);
-}
-
-static struct slice tag_of(struct slice typed)
-{
-    if (slice_equal(typed, slice_str("any")))
-        typed.len = 0;
-    return typed;
-}
-
-static void take_fields(struct wire_policy *p, const struct wire_policy *from, uint32_t sets)
-{
-    p->is_manual = (sets & POLICY_IS_MANUAL ? from : p)->is_manual;
-    p->split_bytes = (sets & POLICY_SPLIT_BYTES ? from : p)->split_bytes;
-    p->split_rate = (sets & POLICY_SPLIT_RATE ? from : p)->split_rate;
-    p->parts = (sets & POLICY_PARTS ? from : p)->parts;
-    p->ahead = (sets & POLICY_AHEAD ? from : p)->ahead;
-    p->keep_ms = (sets & POLICY_KEEP ? from : p)->keep_ms;
-    p->cold = tag_of((sets & POLICY_COLD ? from : p)->cold);
-    p->cold_after_ms = p->cold.len ? p->cold_after_ms : 0;
-    p->cold_after_ms = (sets & POLICY_COLD_AFTER ? from : p)->cold_after_ms;
-    p->tag = tag_of((sets & POLICY_TAG ? from : p)->tag);
-    p->lead = tag_of((sets & POLICY_LEAD ? from : p)->lead);
-    p->replicas = (sets & POLICY_REPLICAS ? from : p)->replicas;
-}
-
 struct wire_policy policies_of_order(const struct wire_bucket_request *order,
                                      const struct wire_policy *held)
 {
@@ -102,7 +69,7 @@ struct wire_policy policies_of_order(const struct wire_bucket_request *order,
     const struct wire_layout *l = order->layout;
     struct wire_policy p = held ? *held : (struct wire_policy){.every = asked->every};
 
-    take_fields(&p, asked, held ? order->sets : UINT32_MAX);
+    policy_merge(&p, asked, held ? order->sets : UINT32_MAX);
     if (!held) {
         p.archived = asked->archived;
         p.n_archived = asked->n_archived;
@@ -110,8 +77,8 @@ struct wire_policy policies_of_order(const struct wire_bucket_request *order,
     if (l && p.every) {
         p.parts = l->parts ? l->parts : p.parts;
         p.replicas = l->replicas ? l->replicas : p.replicas;
-        p.lead = l->lead.len ? tag_of(l->lead) : p.lead;
-        p.tag = l->tag.len ? tag_of(l->tag) : p.tag;
+        p.lead = l->lead.len ? policy_tag_of(l->lead) : p.lead;
+        p.tag = l->tag.len ? policy_tag_of(l->tag) : p.tag;
     }
     return p;
 }

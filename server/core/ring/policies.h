@@ -11,8 +11,6 @@
 
 /* NULL if a bucket of this scheme may have the policy; else a static sentence for operators. */
 const char *policies_fault(enum scheme scheme, const struct wire_policy *p);
-/* True if both have the same effect. */
-bool policies_equal(const struct wire_policy *a, const struct wire_policy *b);
 /* The policy that a bucket has after the order. held: the one before; NULL: the order creates it.
  * Tags are borrowed. */
 struct wire_policy policies_of_order(const struct wire_bucket_request *order,

@@ -149,7 +149,7 @@ void bucket_log_changes(struct logger *log, const struct wire_ring *before,
         tell_indexes(log, &old, &now, after->epoch);
         if (!bucket_is_own(now.id))
             continue;
-        if (!policies_equal(policy_of(&old), policy_of(&now)))
+        if (!policy_equal(policy_of(&old), policy_of(&now)))
             tell(log, "a bucket has new settings for its partitions", &now, after->epoch);
         tell_only_in(log, "partitions were dropped; their records are removed", before, after,
                      now.id, after->epoch);

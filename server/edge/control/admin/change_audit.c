@@ -100,32 +100,36 @@ static void say_job(struct words *w, const struct wire_request *req)
         say(w, " of job %u", req->u.job.number);
 }
 
+static void say_flag(struct words *w, const char *name, bool is_set, bool is_off)
+{
+    if (is_off || is_set)
+        say(w, " %s %s", name, is_off ? "off" : "on");
+}
+
+static void say_number(struct words *w, const char *name, bool is_set, uint64_t n, const char *unit)
+{
+    if (n || is_set)
+        say(w, " %s %" PRIu64 "%s", name, n, unit);
+}
+
+static void say_tag(struct words *w, const char *label, bool is_set, struct slice tag)
+{
+    if (tag.len || is_set)
+        say_word(w, label, tag.len ? tag : slice_str("any"));
+}
+
+#define SAY_OFF(name, is_set, value) say_flag(w, name, is_set, value)
+#define SAY_NUMBER(name, is_set, value) say_number(w, name, is_set, value, "")
+#define SAY_MS(name, is_set, value) say_number(w, name, is_set, value, "ms")
+#define SAY_TAG(name, is_set, value) say_tag(w, " " name " ", is_set, value)
+
 /* The fields that are not 0, and those that `sets` names. */
 static void say_policy(struct words *w, const struct wire_policy *p, uint32_t sets)
 {
-    const struct {
-        uint32_t field;
-        const char *name, *unit;
-        uint64_t value;
-    } numbers[] = {{POLICY_SPLIT_BYTES, "split-size", "", p->split_bytes},
-                   {POLICY_SPLIT_RATE, "split-rate", "", p->split_rate},
-                   {POLICY_PARTS, "parts", "", p->parts},
-                   {POLICY_REPLICAS, "replicas", "", p->replicas},
-                   {POLICY_AHEAD, "ahead", "", p->ahead},
-                   {POLICY_KEEP, "keep", "ms", p->keep_ms},
-                   {POLICY_COLD_AFTER, "cold-after", "ms", p->cold_after_ms}};
-
-    if (p->is_manual || sets & POLICY_IS_MANUAL)
-        say(w, " steward %s", p->is_manual ? "off" : "on");
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-        if (numbers[i].value || sets & numbers[i].field)
-            say(w, " %s %" PRIu64 "%s", numbers[i].name, numbers[i].value, numbers[i].unit);
-    if (p->lead.len || sets & POLICY_LEAD)
-        say_word(w, " lead ", p->lead.len ? p->lead : slice_str("any"));
-    if (p->cold.len || sets & POLICY_COLD)
-        say_word(w, " cold ", p->cold.len ? p->cold : slice_str("any"));
-    if (p->tag.len || sets & POLICY_TAG)
-        say_word(w, " on ", p->tag.len ? p->tag : slice_str("any"));
+#define X(bit, kind, scope, member, field, option, name, json)                                     \
+    SAY_##kind(name, (sets & POLICY_##bit) != 0, p->member);
+    POLICY_TABLE(X)
+#undef X
 }
 
 static void say_layout(struct words *w, const struct wire_layout *layout, enum period every)
