@@ -52,6 +52,7 @@ struct bucket {
     uint64_t backup_ms;
     uint64_t trashed;
     bool is_redis;
+    bool is_restoring;
 };
 
 /* A set of ids. */

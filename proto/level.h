@@ -73,6 +73,8 @@
 #define LEVEL_RECOVERY 7u
 /* And the names of dropped users and roles. */
 #define LEVEL_DROPPED_NAMES LEVEL_RECOVERY
+/* And the mark of a bucket that is partly restored. */
+#define LEVEL_RESTORE_MARKS LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

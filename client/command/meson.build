@@ -91,7 +91,7 @@ quoit_sources = files(
   'follow/background.c', 'follow/buckets.c', 'follow/follower.c', 'follow/log_writer.c',
   'follow/runs.c',
   'mirror/align.c', 'mirror/mirror.c', 'mirror/records.c', 'mirror/requests.c', 'mirror/source.c',
-  'mirror/settings.c', 'restore/settings.c', 'restore/dropped_users.c',
+  'mirror/settings.c', 'restore/settings.c', 'restore/dropped_users.c', 'restore/mark.c',
   'mirror/target.c', 'mirror/tokens.c', 'mirror/users.c',
   'mirror/overwrite.c', 'mirror/roles.c', 'mirror/source_clock.c', 'mirror/switchover.c',
   'watch/event_line.c', 'watch/state_file.c',

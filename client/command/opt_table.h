@@ -129,6 +129,7 @@
     X(OPT_CONSISTENT, 0, "consistent", NULL, NULL, "whole transactions: pauses them briefly")      \
     X(OPT_EXACT, 0, "exact", NULL, NULL, "snapshot: repeat until two passes agree")                \
     X(OPT_NO_USERS, 0, "no-users", NULL, NULL, "skip users, roles and revoked keys")               \
+    X(OPT_RESTORED, 0, "restored", NULL, NULL, "set: no longer show it as partly restored")        \
     X(OPT_READMIT, 0, "readmit", NULL, NULL, "also users and roles dropped since")                 \
     X(OPT_RETAIN, 0, "retain", "TIME", NULL, "then delete chains older than this")                 \
     X(OPT_UNMONITOR, 0, "unmonitor", NULL, NULL, "stop warning about an old backup; no DIR")       \

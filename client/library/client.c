@@ -566,7 +566,8 @@ static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
                                        .ttl_ms = bucket->ttl_ms,
                                        .policy = asked.bucket.policy,
                                        .feed_ms = asked.bucket.feed_ms,
-                                       .is_redis = asked.bucket.is_redis};
+                                       .is_redis = asked.bucket.is_redis,
+                                       .is_restoring = asked.bucket.is_restoring};
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -581,6 +582,10 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
     if (order == QUOIT_BUCKET_REDIS_ON || order == QUOIT_BUCKET_REDIS_OFF)
         asked = (struct wire_bucket_request){.order = BUCKET_SET_REDIS,
                                              .bucket.is_redis = order == QUOIT_BUCKET_REDIS_ON};
+    if (order == QUOIT_BUCKET_RESTORING_ON || order == QUOIT_BUCKET_RESTORING_OFF)
+        asked =
+            (struct wire_bucket_request){.order = BUCKET_SET_RESTORING,
+                                         .bucket.is_restoring = order == QUOIT_BUCKET_RESTORING_ON};
     return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 

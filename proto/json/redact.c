@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-static_assert(PROBLEM_LAST == PROBLEM_MIRROR_LAG,
+static_assert(PROBLEM_LAST == PROBLEM_RESTORING,
               "if the new problem names a bound, it needs a row");
 
 /* In place of the sentences that name a bound. A period is a bound too. */

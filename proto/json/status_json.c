@@ -9,20 +9,31 @@
 #include "proto/order_key.h"
 #include "proto/time_period.h"
 
-static const char *const problem_words[] = {
-    "other",        "down",          "stopped",        "never_came",
-    "no_space",     "clock",         "more",           "voters",
-    "behind",       "hangs",         "leaving",        "unfinished",
-    "unreached",    "low_space",     "uprooted",       "was_suspect",
-    "expired",      "tls_files",     "expires",        "plain_text",
-    "user_expires", "pin_unkept",    "pin_unmet",      "opening",
-    "no_period",    "next_period",   "overdue",        "no_cold",
-    "unsplit",      "skew",          "paused",         "index_lag",
-    "index_paused", "quota",         "capacity",       "healing",
-    "parked",       "gap",           "compaction",     "regions",
-    "slow",         "disk_forecast", "quota_forecast", "size_skew",
-    "fence",        "backup_old",    "redis_refused",  "redis_databases",
-    "mirror_lag"};
+static const char *const problem_words[] = {"other",          "down",
+                                            "stopped",        "never_came",
+                                            "no_space",       "clock",
+                                            "more",           "voters",
+                                            "behind",         "hangs",
+                                            "leaving",        "unfinished",
+                                            "unreached",      "low_space",
+                                            "uprooted",       "was_suspect",
+                                            "expired",        "tls_files",
+                                            "expires",        "plain_text",
+                                            "user_expires",   "pin_unkept",
+                                            "pin_unmet",      "opening",
+                                            "no_period",      "next_period",
+                                            "overdue",        "no_cold",
+                                            "unsplit",        "skew",
+                                            "paused",         "index_lag",
+                                            "index_paused",   "quota",
+                                            "capacity",       "healing",
+                                            "parked",         "gap",
+                                            "compaction",     "regions",
+                                            "slow",           "disk_forecast",
+                                            "quota_forecast", "size_skew",
+                                            "fence",          "backup_old",
+                                            "redis_refused",  "redis_databases",
+                                            "mirror_lag",     [PROBLEM_RESTORING] = "restoring"};
 
 const char *status_balance_word(enum quoit_balance_by by)
 {
@@ -124,8 +135,9 @@ const char *status_guard_word(enum quoit_heal_guard guard)
 
 static const char *problem_word(uint32_t kind)
 {
-    return kind < sizeof(problem_words) / sizeof(problem_words[0]) ? problem_words[kind]
-                                                                   : problem_words[0];
+    return kind < sizeof(problem_words) / sizeof(problem_words[0]) && problem_words[kind]
+               ? problem_words[kind]
+               : problem_words[0];
 }
 
 bool status_is_note(const struct quoit_problem *p)
@@ -133,7 +145,7 @@ bool status_is_note(const struct quoit_problem *p)
     return (p->kind >= PROBLEM_EXPIRES && p->kind <= PROBLEM_USER_EXPIRES) ||
            (p->kind >= PROBLEM_NEXT_PERIOD && p->kind <= PROBLEM_SKEW) ||
            (p->kind >= PROBLEM_INDEX_PAUSED && p->kind <= PROBLEM_CAPACITY) ||
-           p->kind == PROBLEM_PARKED ||
+           p->kind == PROBLEM_PARKED || p->kind == PROBLEM_RESTORING ||
            (p->kind >= PROBLEM_COMPACTION && p->kind <= PROBLEM_MIRROR_LAG);
 }
 
@@ -239,6 +251,7 @@ json_t *bucket_view_json(const struct bucket_view *v)
         field_bool("paused", v->state->pause > 0),
         field_known("successor", v->state->successor > 0, v->state->successor),
         field_bool("redis_database", v->state->is_redis),
+        field_bool("restoring", v->state->is_restoring),
     });
 }
 

@@ -89,6 +89,7 @@ const struct quoit_bucket_state *status_state(struct arena *arena, const struct 
                                           .request_id = status_request_id(from->id, successor),
                                           .is_successor = from->n_formers > 0,
                                           .is_redis = from->is_redis,
+                                          .is_restoring = from->is_restoring,
                                           .pause_limit_ms = from->pause.limit_ms};
     return to;
 }

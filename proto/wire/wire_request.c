@@ -402,7 +402,7 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
             ret->order != BUCKET_SET_FEED || (b && !b->feed_ms) ||
                 (b && b->feed_ms >= LIMIT_FEED_MS_MIN && b->feed_ms <= LIMIT_FEED_MS_MAX),
             WIRE_MALFORMED "a change feed's retention is at least a second and at most 366 days");
-    pb_need(r, ret->order < BUCKET_PAUSE || ret->order == BUCKET_SET_REDIS || ret->bucket.id,
+    pb_need(r, ret->order < BUCKET_PAUSE || ret->order > BUCKET_RESUME || ret->bucket.id,
             WIRE_MALFORMED "a pause, cutover or resume needs the bucket's id");
     pb_need(r, (pb->layout != NULL) == (ret->order == BUCKET_CREATE_OWN),
             WIRE_MALFORMED "layout must be set for CREATE_OWN, and for no other order");

@@ -46,6 +46,7 @@ core_lib = static_library('core', [
   'placement/claim.c', 'placement/claim_deal.c', 'placement/claim_path.c',
   'placement/claim_quota.c', 'placement/claim_roles.c', 'placement/claim_seats.c',
   'ring/lead.c', 'ring/regions.c', 'placement/claim_regions.c', 'placement/plan_regions.c',
+  'membership/trouble_restore.c',
   'membership/trouble_regions.c', 'strong/handover.c',
   'placement/claim_walk.c', 'placement/job.c', 'placement/job_members.c', 'placement/job_wait.c',
   'placement/job_restore_weights.c', 'placement/key_bounds.c', 'placement/partitions.c',

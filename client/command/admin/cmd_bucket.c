@@ -84,6 +84,8 @@ static int give(struct task *t, enum wire_bucket_order order, uint32_t id)
     else if (order == BUCKET_SET_REDIS)
         quoit_buckets(t->cli->q, t->redis_is_off ? QUOIT_BUCKET_REDIS_OFF : QUOIT_BUCKET_REDIS_ON,
                       &bucket, &t->told, &cli_at_once, &r);
+    else if (order == BUCKET_SET_RESTORING)
+        quoit_buckets(t->cli->q, QUOIT_BUCKET_RESTORING_OFF, &bucket, &t->told, &cli_at_once, &r);
     else if (order == BUCKET_DROP && t->cli->opt.of[OPT_NOW])
         quoit_buckets(t->cli->q, QUOIT_BUCKET_DROP_NOW, &bucket, &t->told, &cli_at_once, &r);
     else if (order == BUCKET_RESUME)
@@ -242,6 +244,8 @@ static void print_buckets(const struct task *task, const struct quoit_bucket *bu
         struct text standbys = standbys_text(task->status, buckets[i].id, clock_wall_ms());
 
         note_switch(task, buckets[i].name, states[i]);
+        if (states[i]->is_restoring)
+            fprintf(stderr, "Bucket %s is only partly restored.\n", buckets[i].name);
         if (*standbys.s)
             fprintf(stderr, "Read-only standby: %s.\n", standbys.s);
     }
@@ -439,6 +443,8 @@ static int set(struct task *t)
         return code;
     if (code == CLI_OK && t->cli->opt.of[OPT_REDIS_DATABASE])
         code = give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
+    if (code == CLI_OK && t->cli->opt.of[OPT_RESTORED])
+        code = give_and_find(t, BUCKET_SET_RESTORING, bucket.id, &bucket);
     if (code == CLI_OK && t->layout.fields)
         code = give_and_find(t, BUCKET_SET_POLICY, bucket.id, &bucket);
     if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
@@ -577,7 +583,8 @@ static const struct action {
     {"list", list, NULL},
     {"show", show, NULL},
     {"set", set,
-     OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_REDIS_DATABASE, OPT_YES, OPT_DRY_RUN)},
+     OPTIONS(OPT_TTL, OPT_FEED, OPTS_OF_POLICY, OPT_REDIS_DATABASE, OPT_RESTORED, OPT_YES,
+             OPT_DRY_RUN)},
     {"copy", copy, OPTIONS(OPTS_OF_COPY)},
     {"resume", resume, NULL},
     {"drop", drop, OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_NOW)},
@@ -634,7 +641,7 @@ static int read_setting(struct task *t)
     if (bucket_policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
         return CLI_USAGE;
     if (!t->layout.fields && !t->cli->opt.of[OPT_TTL] && !t->cli->opt.of[OPT_FEED] &&
-        !t->cli->opt.of[OPT_REDIS_DATABASE])
+        !t->cli->opt.of[OPT_REDIS_DATABASE] && !t->cli->opt.of[OPT_RESTORED])
         return report_usage(
             t->cli, "admin bucket set needs --ttl with a time, like 30d, or --ttl "
                     "never; or --feed 2d; or an option of the steward, like --split-size 1GiB");
@@ -752,7 +759,8 @@ const struct verb verb_admin_bucket = {
                 "  quoit admin bucket set cache --ttl never\n"
                 "  quoit admin bucket drop cache --yes\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPTS_OF_COPY, OPT_NOW, OPT_AS, OPT_DROP_ID, OPT_REDIS_DATABASE),
+    .options =
+        OPTIONS(OPTS_OF_COPY, OPT_NOW, OPT_AS, OPT_DROP_ID, OPT_REDIS_DATABASE, OPT_RESTORED),
     .wordings = WORDINGS({OPT_OVERWRITE, NULL, "copy: replace everything in NEW"},
                          {OPT_AS, "NAME", "undrop: under this name"},
                          {OPT_INDEX_ON, "TAG", "copy: node tag for its global indexes"}),

@@ -86,6 +86,9 @@ static int list_buckets(struct backup *b, struct shares *ret)
         if (one.name && strcmp(one.name, told.buckets[i].name) != 0)
             continue;
         first = one.name ? i : 0;
+        if (told.states[i]->is_restoring)
+            report("backup: warning: the bucket %s is only partly restored, and so is its backup.",
+                   told.buckets[i].name);
         if (!bucket_backup_add(b, ret, &told.buckets[i]))
             return out_of_memory();
     }

@@ -362,6 +362,8 @@ static void warn(const struct copy *c)
         report("warning: %s has other pins than %s (%s), so records may be stored on nodes that "
                "those exclude.",
                to, from, d.from.s);
+    if (c->source.state.is_restoring)
+        report("warning: %s is only partly restored, and so is its copy.", from);
     if (!has(c, OPT_SWITCH))
         return;
     if (old->kind == QUOIT_BUCKET_STRONG && new->kind != QUOIT_BUCKET_STRONG)

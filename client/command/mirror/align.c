@@ -7,6 +7,7 @@
 #include "client/command/schema/archive_marks.h"
 #include "client/command/schema/limit_json.h"
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "proto/time_period.h"
 #include "proto/wire/steward_policy.h"
 
@@ -181,7 +182,7 @@ static int align_intervals(struct mirrored *b, uint32_t n_shared)
 
 /* ---- settings, indexes and limits ---------------------------------------------------------- */
 
-static void align_settings(struct mirrored *b)
+static void align_settings(struct mirrored *b, uint32_t level)
 {
     const struct definition *d = &b->wanted, *there = &b->there;
     struct quoit_bucket bucket = {.id = b->target,
@@ -200,6 +201,10 @@ static void align_settings(struct mirrored *b)
         mirror_sent(
             b, quoit_buckets_async(q, d->is_redis ? QUOIT_BUCKET_REDIS_ON : QUOIT_BUCKET_REDIS_OFF,
                                    &bucket, NULL, NULL, mirror_done, b));
+    if (b->state.is_restoring != b->is_marked && level >= LEVEL_RESTORE_MARKS)
+        mirror_sent(b, quoit_buckets_async(
+                           q, b->is_marked ? QUOIT_BUCKET_RESTORING_OFF : QUOIT_BUCKET_RESTORING_ON,
+                           &bucket, NULL, NULL, mirror_done, b));
     if (d->scheme &&
         !json_equal(json_object_get(d->json, "policy"), json_object_get(there->json, "policy")))
         mirror_sent(b, quoit_bucket_set_policy_async(q, &bucket, &d->policy, fields, NULL, NULL,
@@ -274,7 +279,7 @@ int align_bucket(struct mirrored *b, const struct quoit_status *target)
         marks_carry(m->to.q, b->target, &b->wanted.policy, &b->there.policy, &r);
     code = mirror_worse(code, mirror_judge(m, m->to.q, b->name, &r));
     if (m->tenant.len == 0)
-        align_settings(b);
+        align_settings(b, target->level);
     if (!b->is_held)
         create_indexes(b);
     if (!b->replaced) { /* limits stay with the name */

@@ -122,6 +122,7 @@ static int update(struct mirror *m, const struct cluster_view *v, size_t i)
         return report_exit(CLI_DENIED,
                            "mirror: you lack the read permission for keys of %s in the source. %s",
                            b->name, CLI_SEE_RIGHTS);
+    m->is_aligned &= b->state.is_restoring == v->told.states[i]->is_restoring;
     b->state = *v->told.states[i];
     b->sync.source.bucket = b->state.request_id;
     if (m->follows_replicas)

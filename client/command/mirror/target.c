@@ -250,6 +250,7 @@ static int attach(struct mirrored *b, const struct cluster_view *v)
         return CLI_OK;
     b->generation = s->generation;
     b->since = s->since;
+    b->is_marked = v->told.states[i]->is_restoring;
     b->sync.target.bucket = v->told.states[i]->request_id;
     definition_deinit(&b->there);
     return definition_read(json_incref(json_array_get(v->definitions, (size_t)i)), &b->there)

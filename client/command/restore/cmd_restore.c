@@ -314,8 +314,11 @@ static int change(struct restore *r)
     code = restore_users_revoke_keys(r);
     if (code == CLI_OK)
         code = restore_settings_put(r);
-    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
         code = interrupted() ? CLI_INTERRUPTED : load_create_bucket(r, &r->targets[i]);
+        if (code == CLI_OK)
+            code = mark_begin(r, &r->targets[i]);
+    }
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = indexes_make_first(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
@@ -328,6 +331,8 @@ static int change(struct restore *r)
         code = restore_users_put(r);
     if (code == CLI_OK)
         code = limits_put(r);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        code = mark_end(r, &r->targets[i]);
     return code == CLI_OK && !is_whole ? CLI_PARTIAL : code;
 }
 

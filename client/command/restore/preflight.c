@@ -163,6 +163,7 @@ static int check_existing(struct restore *r, struct target *t, const struct quoi
     int code;
 
     t->existed = true;
+    t->is_marked = told->states[index]->is_restoring;
     t->id = told->states[index]->request_id;
     if (!key_range_is_granted(&r->keys, &r->who, QUOIT_RIGHT_READ, bucket_plain_id(t->id)) ||
         !key_range_is_granted(&r->keys, &r->who, QUOIT_RIGHT_WRITE, bucket_plain_id(t->id))) {

@@ -40,6 +40,7 @@ struct target {
     /* What the cluster has. */
     uint32_t id; /* for requests; 0: the bucket is yet to be made */
     bool existed, has_records, has_ttl;
+    bool is_marked;           /* as partly restored */
     bool gets_ttl, gets_feed; /* from the definition */
     bool lacks_keep;          /* the definition drops old periods, and the bucket does not */
     struct definition there;
@@ -138,6 +139,13 @@ int load_create_bucket(struct restore *r, struct target *t);
 int load_bucket(struct restore *r, struct target *t);
 /* How long the cluster's time has yet to run before the bucket may be written. */
 uint64_t load_wait_ms(const struct restore *r, const struct target *t);
+
+/* ---- mark.c ---- */
+
+/* Before the first write to a bucket, and after the last step. A target that is not done stays
+ * marked. */
+int mark_begin(struct restore *r, struct target *t);
+int mark_end(struct restore *r, struct target *t);
 
 /* ---- indexes.c ---- */
 

@@ -154,11 +154,12 @@ static PyObject *bucket_list(const struct quoit_buckets *told, size_t n)
 
     for (size_t i = 0; list && i < n; i++)
         list = native_append(
-            list, Py_BuildValue("sIsKiKiN", buckets[i].name, told->states[i]->request_id,
-                                WORD(kinds, buckets[i].kind), (unsigned long long)buckets[i].ttl_ms,
-                                (int)quoit_bucket_scheme(buckets[i].id),
-                                (unsigned long long)told->states[i]->feed_ms,
-                                told->states[i]->is_redis, policy_tuple(told->policies[i])));
+            list,
+            Py_BuildValue("sIsKiKiiN", buckets[i].name, told->states[i]->request_id,
+                          WORD(kinds, buckets[i].kind), (unsigned long long)buckets[i].ttl_ms,
+                          (int)quoit_bucket_scheme(buckets[i].id),
+                          (unsigned long long)told->states[i]->feed_ms, told->states[i]->is_redis,
+                          told->states[i]->is_restoring, policy_tuple(told->policies[i])));
     return list;
 }
 

@@ -26,7 +26,7 @@ Update: TypeAlias = tuple[int, Condition, bytes | Patch, int, Life, bool, bool]
 Request: TypeAlias = tuple[int, Options, bytes, bytes, tuple[Any, ...]]
 # Code, value, hlc, actor, expires_ms, ttl_ms, whether the key existed. In place of the value, a
 # failure has its sentence, STATUS the status, and BUCKETS a list of
-# (name, id, kind, ttl_ms, SCHEME_x, feed_ms, is_redis, policy or None).
+# (name, id, kind, ttl_ms, SCHEME_x, feed_ms, is_redis, is_restoring, policy or None).
 # _activity.py reads that of ACTIVITY.
 # A CONFLICT with a hash or set has its type there.
 # A TXN that the library has taken always has (sentence, an Answer for each result, the index of the

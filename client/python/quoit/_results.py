@@ -97,7 +97,8 @@ class Policy:
 class BucketInfo:
     """A bucket's definition. `kind` is "lww" or "strong". `ttl` is for puts that name none.
     `by` is "range", "list", "hash" or "time" if the bucket has partitions of its own, and then it
-    has a `policy`. `feed` is the time for which its changes can be followed, or None."""
+    has a `policy`. `feed` is the time for which its changes can be followed, or None.
+    `restoring` is true while a restore into it has begun and not ended."""
 
     name: str
     kind: str
@@ -106,6 +107,7 @@ class BucketInfo:
     policy: Policy | None = field(default=None, compare=False, repr=False)
     feed: timedelta | None = None
     redis_database: bool = field(default=False, compare=False, repr=False)
+    restoring: bool = field(default=False, compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -276,14 +278,15 @@ def _policy(told: "_native.Policy") -> Policy:
                   on=on or None, lead=lead or None)
 
 
-def buckets(told: "list[tuple[str, int, str, int, int, int, int, _native.Policy | None]]"
+def buckets(told: "list[tuple[str, int, str, int, int, int, int, int, _native.Policy | None]]"
             ) -> list[BucketInfo]:
     words = {scheme: by for by, scheme in SCHEMES.items()}
     policies = [_policy(bucket[-1]) if bucket[-1] else None for bucket in told]
     return [BucketInfo(name, kind, ttl_ms * _MS or None,
                        "time" if policy and policy.every else words.get(scheme), policy,
-                       feed_ms * _MS or None, bool(redis))
-            for (name, _, kind, ttl_ms, scheme, feed_ms, redis, _), policy in zip(told, policies)]
+                       feed_ms * _MS or None, bool(redis), bool(restoring))
+            for (name, _, kind, ttl_ms, scheme, feed_ms, redis, restoring, _), policy
+            in zip(told, policies)]
 
 
 def explanation(told: "_native.Reach") -> Explanation:

@@ -55,7 +55,10 @@ enum quoit_bucket_order {
     QUOIT_BUCKET_DROP_NOW = 32, /* permanently in any case. Since 0.4.0 */
     /* Set or clear is_redis of a strong bucket on the shared ring. Level 6; since 0.4.0. */
     QUOIT_BUCKET_REDIS_ON = 33,
-    QUOIT_BUCKET_REDIS_OFF = 34
+    QUOIT_BUCKET_REDIS_OFF = 34,
+    /* Set or clear is_restoring. Level 7; since 0.5.0. */
+    QUOIT_BUCKET_RESTORING_ON = 35,
+    QUOIT_BUCKET_RESTORING_OFF = 36
 };
 
 struct quoit_policy;
@@ -78,6 +81,8 @@ struct quoit_bucket_state {
     /* Since 0.4.0: it is a numbered Redis database. SELECT uses a bucket NAME-n only if that has
      * this mark, and creates it only if NAME has. */
     bool is_redis;
+    /* Since 0.5.0: a restore into it has begun and not ended, so it may lack records. */
+    bool is_restoring;
 };
 
 struct quoit_buckets {

@@ -72,6 +72,7 @@ static struct need of_bucket(const struct wire_bucket_request *req)
         return need;
     case BUCKET_SET:
     case BUCKET_SET_FEED:
+    case BUCKET_SET_RESTORING:
         need.what = "changing a bucket";
         return need;
     case BUCKET_PAUSE:

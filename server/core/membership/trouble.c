@@ -132,6 +132,10 @@ int trouble_list(const struct wire_status_result *status, const struct wire_ring
         r = trouble_of_standbys(phase, ring, status->now_ms, arena, &out[n_told]);
         n_told += r > 0;
     }
+    if (r >= 0 && ring && n_told < LIMIT_PROBLEMS_MAX) {
+        r = trouble_of_restore(ring, arena, &out[n_told]);
+        n_told += r > 0;
+    }
     if (r >= 0 && n_told < LIMIT_PROBLEMS_MAX) {
         r = trouble_of_regions(ring, arena, &out[n_told]);
         n_told += r > 0;
@@ -151,6 +155,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
            list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind != PROBLEM_PARKED &&
+           list[n_faults].kind != PROBLEM_RESTORING &&
            (list[n_faults].kind < PROBLEM_COMPACTION || list[n_faults].kind > PROBLEM_MIRROR_LAG) &&
            (list[n_faults].kind < PROBLEM_INDEX_PAUSED || list[n_faults].kind > PROBLEM_CAPACITY) &&
            (list[n_faults].kind < PROBLEM_NEXT_PERIOD || list[n_faults].kind > PROBLEM_SKEW))

@@ -38,6 +38,8 @@ int trouble_of_redis_databases(const struct wire_status_result *status,
 /* trouble_backup.c: the same for PROBLEM_BACKUP_OLD. */
 int trouble_of_backup(const struct wire_ring *ring, uint64_t now_ms, struct arena *arena,
                       struct wire_problem *ret);
+/* trouble_restore.c: the same for PROBLEM_RESTORING. */
+int trouble_of_restore(const struct wire_ring *ring, struct arena *arena, struct wire_problem *ret);
 /* trouble_pause.c: the same for a bucket whose pause lasts. */
 int trouble_of_pause(const struct wire_status_result *status, const struct wire_ring *ring,
                      struct arena *arena, struct wire_problem *ret);

@@ -220,6 +220,7 @@ static void exchange(const struct wire_ring *ring, struct bucket *old, struct bu
     old->backup_ms = 0;
     copy->is_redis = old->is_redis && copy->kind == BUCKET_STRONG && !bucket_is_own(copy->id);
     old->is_redis = false;
+    copy->is_restoring = old->is_restoring; /* it has the same records */
     copy->switched = old->pause.epoch;
     old->pause = (struct bucket_pause){
         .epoch = ring->epoch, .since_ms = old->pause.since_ms, .limit_ms = old->pause.limit_ms};

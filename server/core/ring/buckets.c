@@ -261,6 +261,10 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
                    : BUCKETS_TO_CHANGE;
     case BUCKET_SET_REDIS:
         return judge_redis(wire_ring_bucket(ring, (size_t)at), order->bucket.is_redis, ret_why);
+    case BUCKET_SET_RESTORING:
+        return wire_ring_bucket(ring, (size_t)at).is_restoring == order->bucket.is_restoring
+                   ? 0
+                   : BUCKETS_TO_CHANGE;
     case BUCKET_DROP:
         if (cutover_involve(ring, ring->buckets[at]))
             return refuse(CUTOVER_BUSY, ret_why);
@@ -290,6 +294,8 @@ uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
     if (backup_times_is_order(order))
         return LEVEL_BACKUP_TIMES;
+    if (order->order == BUCKET_SET_RESTORING)
+        return LEVEL_RESTORE_MARKS;
     if (order->mirror)
         return LEVEL_FENCES;
     if (order->order == BUCKET_SET_REDIS)
@@ -375,6 +381,8 @@ int buckets_change(struct wire_ring *ring, const struct wire_bucket_request *ord
         set_feed(&list[at], &order->bucket);
     else if (order->order == BUCKET_SET_REDIS)
         list[at].is_redis = order->bucket.is_redis;
+    else if (order->order == BUCKET_SET_RESTORING)
+        list[at].is_restoring = order->bucket.is_restoring;
     else
         list[at].ttl_ms = order->bucket.ttl_ms;
     qsort(list, n, sizeof(*list), compare_ids);

@@ -347,11 +347,26 @@ def one_that_is_stopped_or_killed_is_completed_with_overwrite(c, old):
             f"inject=write,writev:signal={name}:when=150"]).stderr
         check(0 < c.count("odd", "") < len(old["records"]["default"]), "it was not cut short")
         return said
+
+    def marks():
+        """In status, and in both forms of the list."""
+        c.settle()
+        return (bool(c.problems("restoring", "bucket odd is only partly restored")),
+                "Bucket odd is only partly restored" in c.quoit(0, "admin", "bucket").stderr,
+                c.told("admin bucket show odd")["restoring"])
     has(signalled("INT", INTERRUPTED), "interrupted. To complete it, run the same command with "
         "--overwrite")
     has(c.restore("-b default --as odd", REFUSED).stderr, "--overwrite")
+    equal(marks(), (True,) * 3)
+    for line in (f"backup -b odd {rig.scratch() / 'odd'}",
+                 "admin bucket copy odd other --ttl 1h --dry-run"):
+        has(c.quoit(0, *line.split()).stderr, "odd is only partly restored")
+    c.run(c.problem("restoring")["advice"].split("quoit ")[1])
+    equal(marks(), (False,) * 3)
     signalled("KILL", -signal.SIGKILL, "--overwrite")
+    equal(marks(), (True,) * 3)
     c.restore("-b default --as odd --overwrite")
+    equal(marks(), (False,) * 3)
     equal(c.records("odd"), old["records"]["default"])
 
 

@@ -409,6 +409,8 @@ CLUSTER = [
     Row("bucket, set a long feed", ADMINS, of_a_new_bucket("SET_FEED", True, feed_ms=10**9)),
     Row("bucket, unmark a Redis database", ADMINS,
         of_a_new_bucket("SET_REDIS", True, is_redis=False)),
+    Row("bucket, clear the mark of a restore", ADMINS | {"bucket_admin"},
+        of_a_new_bucket("SET_RESTORING", True, is_restoring=False)),
     Row("bucket, note a backup", EVERYWHERE | {"role_reader", "in_two_grants"},
         {"bucket": {"order": "BUCKET_NOTE_BACKUP", "ids": [STRONG], "backup_age_ms": 1}}),
     Row("bucket, note a backup of two", EVERYWHERE | {"role_reader"},

@@ -75,6 +75,8 @@ class Site(rig.Cluster):
         self.run("cert revoke --yes --dir", self.root / "none", self.folder_of("eve") / "tls.crt")
         for line in CHANGES.strip().splitlines():
             self.run(line)
+        with self.client() as root:
+            root.bucket("SET_RESTORING", b"single", is_restoring=True)
         self.settle()
 
     def items(self, line: str, member: str) -> list[dict[str, Any]]:
@@ -137,6 +139,7 @@ HELD = {
     "ttl": Row("= = = =", "Bucket.ttl_ms", of_buckets("ttl_ms")),
     "feed": Row("= = = =", "Bucket.feed_ms", of_buckets("feed_ms")),
     "redis": Row("= = = =", "Bucket.is_redis", of_buckets("redis_database")),
+    "partly restored": Row("- - = =", "Bucket.is_restoring", of_buckets("restoring")),
     "steward": Row("= = = =", "Policy.is_manual Policy.split_bytes Policy.split_rate",
                    of_policies("steward split_bytes split_rate")),
     "periods": Row("= = = =", "Policy.parts Policy.ahead Policy.cold Policy.cold_after_ms "

@@ -158,7 +158,7 @@ PROPERTIES = {
 # Carried fields that no option sets. test_carriers.py lists those that are not carried.
 NO_PROPERTIES = """
 Bucket.name Bucket.policy Limit.bucket Limit.user Grant.bucket Bound.bucket Policy.on_demand
-Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id
+Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id Bucket.is_restoring
 """
 
 

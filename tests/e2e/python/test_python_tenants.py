@@ -348,6 +348,9 @@ def dropped_partitions_come_back_and_a_database_is_marked(_):
                 db.set_redis_database("redis-1", on)
                 equal([b.name for b in db.buckets() if b.redis_database], ["redis-1"] * on)
             raises(quoit.Invalid, "strong", db.set_redis_database, "default", True)
+            with c.client() as root:
+                root.bucket("SET_RESTORING", b"shop", is_restoring=True)
+            equal([b.name for b in db.buckets() if b.restoring], ["shop"])
 
 
 @TESTS.append

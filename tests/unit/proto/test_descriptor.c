@@ -409,7 +409,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
                    {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20},
-                   {"trashed", 30}, {"backup_ms", 21}, {"is_redis", 31});
+                   {"trashed", 30}, {"backup_ms", 21}, {"is_redis", 31}, {"is_restoring", 90});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},

@@ -165,7 +165,8 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
         [BUCKET_SET_POLICY] = "bucket set ",    [BUCKET_SET_FEED] = "bucket set ",
         [BUCKET_NOTE_BACKUP] = "backup of ids", [BUCKET_FORGET_BACKUP] = "backup unmonitor ids",
         [BUCKET_PAUSE] = "bucket pause ",       [BUCKET_SWITCH] = "bucket switch ",
-        [BUCKET_RESUME] = "bucket resume ",     [BUCKET_SET_REDIS] = "bucket set "};
+        [BUCKET_RESUME] = "bucket resume ",     [BUCKET_SET_REDIS] = "bucket set ",
+        [BUCKET_SET_RESTORING] = "bucket set "};
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
     if (backup_times_is_order(req)) {
@@ -182,6 +183,8 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
         say(w, " ttl %" PRIu64 "ms", req->bucket.ttl_ms);
     if (req->order == BUCKET_SET_REDIS)
         say(w, " redis-database %s", req->bucket.is_redis ? "on" : "off");
+    if (req->order == BUCKET_SET_RESTORING)
+        say(w, req->bucket.is_restoring ? " restoring" : " restored");
     if (req->order == BUCKET_SET_FEED && req->bucket.feed_ms)
         say(w, " feed %" PRIu64 "ms", req->bucket.feed_ms);
     else if (req->order == BUCKET_SET_FEED)
