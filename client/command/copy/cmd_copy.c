@@ -21,6 +21,7 @@ struct task {
     const struct copy_asked *asked;
     bool switches;
     bool has_feed_for_us; /* the source's feed was turned on by this command */
+    bool has_made_target; /* it did not exist before */
     bool has_begun;       /* records may have been written */
 };
 
@@ -271,6 +272,7 @@ static int make_target(struct task *t)
         return report_order(c, &r);
     if (*told.warning)
         report("warning: %s.", told.warning);
+    t->has_made_target = !c->target.bucket.id;
     take_side(&c->target, &told);
     if (feed_ms != c->target.state.feed_ms && set_feed(c, &c->target, feed_ms, &r) < 0)
         return report_order(c, &r);
@@ -373,6 +375,18 @@ static int end_well(const struct task *t)
     return CLI_OK;
 }
 
+static struct text what_is_left(const struct task *t)
+{
+    const char *to = t->copy.target.bucket.name;
+
+    if (t->has_made_target)
+        return text_format("Bucket %s is left behind as an incomplete copy: `quoit admin bucket "
+                           "drop %s` removes it.",
+                           to, to);
+    return text_format("Bucket %s is an incomplete copy, and may have lost records of its own.",
+                       to);
+}
+
 static void tell_how_to_go_on(const struct task *t, int code)
 {
     const struct copy *c = &t->copy;
@@ -384,6 +398,8 @@ static void tell_how_to_go_on(const struct task *t, int code)
         text_append(&text, "`quoit admin bucket list` shows whether the cutover happened.");
     else
         text_append(&text, "Bucket %s is as it was, and accepts writes.", c->source.bucket.name);
+    if (!c->is_switched && !c->may_be_paused) /* otherwise that name may be the original's */
+        text_append(&text, " %s", what_is_left(t).s);
     if (!c->is_switched && c->sender.n_doubted == 0)
         text_append(&text, " To begin again, type: %s", again(t).s);
     report("%s", text.s);
@@ -421,7 +437,7 @@ static int run(struct task *t)
     end_feed(t);
     if (code == CLI_OK)
         return end_well(t);
-    if (t->has_begun && !copy_is_overtaken(c))
+    if ((t->has_begun || t->has_made_target) && !copy_is_overtaken(c))
         tell_how_to_go_on(t, code);
     return code;
 }

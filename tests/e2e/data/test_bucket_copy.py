@@ -574,7 +574,10 @@ def a_signal_in_the_pause_resumes_the_bucket(c):
         with Relay(c, "calm calm2 --by range --switch", in_pause(is_last_catch_up)) as copy:
             copy.command.send_signal(number)
             copy.command.send_signal(number)  # as timeout(1) does
-            has(copy.ends(INTERRUPTED), "calm is as it was")
+            said = copy.ends(INTERRUPTED)
+        has(said, "calm is as it was")
+        has(said, "calm2 is left behind as an incomplete copy: `quoit admin bucket drop calm2`"
+            if number == signal.SIGINT else "calm2 is an incomplete copy")
         equal([c.bucket("calm")[name] for name in ("scheme", "paused", "feed_ms")],
               ["hash", False, None])
 
