@@ -381,7 +381,7 @@ const struct verb verb_backup = {
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},
                          {OPT_DRY_RUN, NULL, "only show what --retain would delete"},
-                         {OPT_YES, NULL, "let --retain in minutes delete old runs too"},
+                         {OPT_YES, NULL, "let --retain in minutes delete old runs"},
                          {OPT_TIMEOUT, "5s", "wait this long for a partition [5s]"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another backup is\n"
