@@ -17,12 +17,11 @@ PRODUCT = ("client/", "proto/", "server/", "storage/")
 # The analyzer's search of paths takes nine tenths of clang-tidy's time. `lint-new` gives this many
 # changed files the full search. In the others it ends after 10,000 steps instead of 225,000.
 FULL_SEARCHES_MAX = 40
-FULL_SEARCH, SHORT_SEARCH, NO_SEARCH = "", " (short search)", " (no analyzer)"  # ends of names
+FULL_SEARCH, SHORT_SEARCH = "", " (short search)"  # ends of names
 SEARCHES: dict[str, Sequence[str]] = {
     FULL_SEARCH: [],
     SHORT_SEARCH: [f"--extra-arg={word}"
                    for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")],
-    NO_SEARCH: ["--checks=-clang-analyzer-*"],
 }
 # It knows no __VA_OPT__, and its idea of redundant conditions is not ours. Across calls it
 # takes outputs for inputs and misses that arguments are related, so that is left to clang-tidy.
@@ -97,11 +96,29 @@ def task(tool: str, source: Path, command: Sequence[str], settings: Sequence[Pat
 
 
 def tidy(source: Path, search: str) -> Task:
-    """One file per process: in clang 14 the check of va_lists remembers the file before.
+    """One file per process: in clang 14 the analyzer's check of va_lists remembers the file before.
     The analyzer mostly searches large hash tables, which huge pages make a tenth faster."""
     command = ["clang-tidy", "--quiet", *SEARCHES[search], str(source), "--", *options_of(source)]
     made = task("clang-tidy", source, command, files(suffixes=(".clang-tidy",)))
     return replace(made, name=made.name + search, env={"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})
+
+
+def tidy_without_analyzer(sources: Iterable[Path]) -> list[Task]:
+    """One process for the files of a folder that have the same options, apart from the folder of
+    their objects: starting clang-tidy takes a third of its time for a file."""
+    def batch_task(batch: list[Path]) -> Task:
+        tasks = [tidy(source, FULL_SEARCH) for source in batch]
+        command = ["clang-tidy", "--quiet", "--checks=-clang-analyzer-*", *map(str, batch), "--",
+                   *options_of(batch[0])]
+        more = f" and {len(batch) - 1} more" if batch[1:] else ""
+        return replace(tasks[0], name=f"{tasks[0].name}{more} (no analyzer)", command=command,
+                       inputs=lambda: [path for t in tasks if t.inputs for path in t.inputs()])
+
+    batches: dict[tuple[Path | str, ...], list[Path]] = {}
+    for source in sources:
+        shared = [word for word in options_of(source) if not word.endswith(".p")]
+        batches.setdefault((source.parent, *shared), []).append(source)
+    return [batch_task(batch) for batch in batches.values()]
 
 
 def cppcheck(source: Path) -> Task:
@@ -147,10 +164,11 @@ def lint(scope: Scope, n_full_max: int | None = None) -> list[Task]:
     """Every file of the list gets clang-tidy; a changed one also its analyzer, and cppcheck."""
     has_new_rules = scope.has_changed(files(suffixes=(".clang-tidy",)))
     sources = changed(lint_list(), Scope() if has_new_rules else scope)
-    searches = {**dict.fromkeys(lint_list(), NO_SEARCH), **dict.fromkeys(sources, SHORT_SEARCH),
+    searches = {**dict.fromkeys(sources, SHORT_SEARCH),
                 **dict.fromkeys(sources[:n_full_max], FULL_SEARCH)}
     return [*map(cppcheck, changed(lint_list(), scope)),
-            *(tidy(source, search) for source, search in searches.items())]
+            *(tidy(source, search) for source, search in searches.items()),
+            *tidy_without_analyzer(source for source in lint_list() if source not in searches)]
 
 
 def lint_older(_: Scope) -> list[Task]:
