@@ -1,17 +1,16 @@
 /* tree: see tree.h. */
 #include "server/core/value/tree.h"
 
-/* Four lanes that do not wait for each other: the compiler makes vector instructions of them. */
+/* Four leaves at a time, so that few steps wait for the one before. */
 uint64_t tree_digest(const uint64_t *leaves, uint32_t n)
 {
-    uint64_t lanes[4] = {0};
+    uint64_t digest = 0;
 
     for (; n >= 4; n -= 4, leaves += 4)
-        for (uint32_t i = 0; i < 4; i++)
-            lanes[i] ^= leaves[i];
+        digest ^= (leaves[0] ^ leaves[1]) ^ (leaves[2] ^ leaves[3]);
     for (uint32_t i = 0; i < n; i++)
-        lanes[0] ^= leaves[i];
-    return lanes[0] ^ lanes[1] ^ lanes[2] ^ lanes[3];
+        digest ^= leaves[i];
+    return digest;
 }
 
 void tree_parts(const uint64_t *leaves, uint32_t bits, uint32_t arc, uint64_t salt, uint32_t *out)
