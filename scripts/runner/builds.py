@@ -134,8 +134,11 @@ STRICT = ["-Dwerror=true", "-Doptimization=2", f"-Ddebug={str(not IS_CI).lower()
 QUICK = Build("build", STRICT if IS_CI else [])
 PLAIN = Build("build", STRICT, test_env={"MALLOC_PERTURB_": "85"})
 # -Og compiles in four fifths of the time of -O1, and checks that do not return save another tenth.
+# CI leaves UBSan's checks of pointers to the gate: they cost most, and overlap with ASan's.
+POINTER_CHECKS = " -fno-sanitize=null,object-size,pointer-overflow,alignment" if IS_CI else ""
 ASAN = Build("build-asan", [ADDRESS, "-Doptimization=g", "-Ddebug=false",
-                            "-Dc_args=-g1 -fno-sanitize-recover=all"], "gcc", SANITIZER_ENV)
+                            f"-Dc_args=-g1 -fno-sanitize-recover=all{POINTER_CHECKS}"],
+             "gcc", SANITIZER_ENV)
 # The longer tests do less. That is enough for TSan: more rounds bring no other threads together.
 SHORT_ENV = {**SANITIZER_ENV, "QUOIT_TEST_QUICK": "1"}
 ASAN_SHORT = replace(ASAN, test_env=SHORT_ENV)

@@ -319,8 +319,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     today = [quoitd, quoit_exe, libquoit] + get_variable('python_package', [])
     test('soak', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test, depends: libquoit,
       args: ['-B', files('cluster/test_soak.py'), quoitd, quoit_exe, programs['strong_client']])
-    # release: the number of its parts. .ci/run tests only the newest.
-    releases = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 8, '0.4.0': 8}
+    # release: into how many parts its short and its long cases are divided. .ci/run has only the
+    # short cases of the newest.
+    releases = {'0.1.0': [1, 1], '0.2.0': [2, 1], '0.3.0': [5, 3], '0.4.0': [6, 3]}
     foreach version, n_parts : releases
       newest = version
     endforeach
@@ -330,12 +331,14 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       test(name + ' build', e2e_python, suite: suites, protocol: 'tap', timeout: 1200,
         priority: 3, args: ['-B', files('promise/releases.py'), roots, version])
       script = ['-B', files('promise/test_promise.py'), roots, version]
-      foreach part : range(1, n_parts + 1)
-        test('@0@ @1@'.format(name, part), e2e_python, suite: suites, protocol: 'tap',
-          timeout: 1200, priority: 2, depends: today,
-          args: script + '@0@/@1@'.format(part, n_parts))
+      foreach length, n : {'short': n_parts[0], 'long': n_parts[1]}
+        foreach part : range(1, n + 1)
+          test('@0@ @1@-@2@'.format(name, length, part), e2e_python, protocol: 'tap',
+            suite: length == 'short' ? suites : 'promise', timeout: 1200, priority: 2,
+            depends: today, args: script + [length, '@0@/@1@'.format(part, n)])
+        endforeach
       endforeach
-      test(name + ' timed', e2e_python, suite: suites, protocol: 'tap', timeout: 1200,
+      test(name + ' timed', e2e_python, suite: 'promise', protocol: 'tap', timeout: 1200,
         is_parallel: false, depends: today, args: script + 'timed')
     endforeach
   endif

@@ -6,7 +6,7 @@ Each release of releases.py is built from history. Its data is opened, its comma
 its clients meet today's nodes, a cluster of it is upgraded under load, and the cases of its own
 tests that talk to nodes run with today's daemon.
 
-    test_promise.py SOURCE BUILD VERSION [N/M | timed | NAME...]       prints TAP
+    test_promise.py SOURCE BUILD VERSION [short | long] [N/M | timed | NAME...]       prints TAP
 
 BUILD holds today's programs, and keeps those of the releases in BUILD/releases.
 """
@@ -445,6 +445,13 @@ BY_LEVEL = {
 }
 
 
+def is_long(test):
+    """.ci/run leaves these to the gate. The data of every scheme is also opened in sorted runs."""
+    return test.__name__.startswith("its_tests_of_") or test in (
+        its_python_programs_run_with_todays_package,
+        level5.data_of_every_scheme_opens_whole_and_goes_back)
+
+
 def main():
     source, build = (Path(a).resolve() for a in sys.argv[1:3])
     release = {release.version: release for release in RELEASES}[sys.argv[3]]
@@ -452,7 +459,10 @@ def main():
 
     def case(test):  # the pair is made inside it, so that a missing git history skips it
         return functools.wraps(test)(lambda: test(pair()))
-    return run_all([case(test) for test in chosen(BY_LEVEL[release.level] + TESTS, sys.argv[4:])])
+    tests, names = BY_LEVEL[release.level] + TESTS, sys.argv[4:]
+    if names[:1] in (["short"], ["long"]):
+        tests, names = [test for test in tests if is_long(test) == (names[0] == "long")], names[1:]
+    return run_all([case(test) for test in chosen(tests, names)])
 
 
 if __name__ == "__main__":
