@@ -75,6 +75,8 @@
 #define LEVEL_DROPPED_NAMES LEVEL_RECOVERY
 /* And the mark of a bucket that is partly restored. */
 #define LEVEL_RESTORE_MARKS LEVEL_RECOVERY
+/* And commit barriers whose READ confirms, as a RELEASE does. */
+#define LEVEL_QUIET_POINTS LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

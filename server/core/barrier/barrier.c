@@ -287,13 +287,18 @@ static void hold(struct worker *w, struct barrier *b)
     b->until_ms = all->pause_ms + BARRIER_HOLD_MS;
 }
 
+static uint64_t voted_epoch(const struct worker *w)
+{
+    return w->voted_epoch ? atomic_load(w->voted_epoch) : 0;
+}
+
 static int release(struct worker *w, struct barrier *b, uint64_t position)
 {
     if (b->stage < STAGE_RELEASED) {
         bool is_whole = holds(w, b) && position == b->first + b->list.len;
 
         end(w, b, is_whole ? STAGE_RELEASED : STAGE_BROKEN);
-        b->epoch = w->voted_epoch ? atomic_load(w->voted_epoch) : 0;
+        b->epoch = voted_epoch(w);
     }
     if (b->stage == STAGE_BROKEN)
         return ERR_TOO_OLD;
@@ -323,6 +328,9 @@ int barrier_step(struct worker *w, const struct wire_barrier_request *req,
         return ERR_TOO_OLD;
     if (req->step == BARRIER_HOLD && b->stage == STAGE_LISTS)
         hold(w, b);
+    if (req->step == BARRIER_READ && b->stage == STAGE_LISTS &&
+        voted_epoch(w) > ring_epoch(w->ring))
+        return ERR_NOT_YET; /* an empty list confirms too (B4) */
     return b->stage == STAGE_LISTS || holds(w, b) ? hand_over(w, b, req->position, ret)
                                                   : ERR_TOO_OLD;
 }

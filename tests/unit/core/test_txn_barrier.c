@@ -203,6 +203,18 @@ static void a_ring_that_was_voted_for_is_checked_before_the_confirmation(void **
     assert_int_equal(step(s, A, 1, BARRIER_RELEASE), ERR_TOO_OLD);
 }
 
+static void an_empty_list_is_a_confirmation_too(void **state)
+{
+    struct txn_scene *s = opened(state);
+    struct wire_ring next = *ring_wire(s->c->ring);
+
+    s->c->voted_epochs[A] = ++next.epoch;
+    assert_int_equal(step(s, A, 1, BARRIER_READ), ERR_NOT_YET);
+    cluster_set_ring(s->c, &next);
+    txn_publish(s);
+    assert_int_equal(step_all(s, 1, BARRIER_READ), 0);
+}
+
 /* Drops all keys of "own" into the trash, or brings them back. Publishes nothing. */
 static void toggle_trash(struct txn_scene *s)
 {
@@ -299,6 +311,7 @@ int main(void)
         TXN_TEST(a_late_open_does_not_hide_a_restart),
         TXN_TEST(a_silent_member_is_left_out_but_no_majority_is),
         TXN_TEST(a_ring_that_was_voted_for_is_checked_before_the_confirmation),
+        TXN_TEST(an_empty_list_is_a_confirmation_too),
         TXN_TEST(keys_that_enter_or_leave_the_trash_end_it),
         TXN_TEST(an_erasing_drop_ends_it),
         TXN_TEST(lists_and_barriers_are_bounded),
