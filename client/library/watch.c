@@ -18,6 +18,11 @@
 #include "proto/version.h"
 
 #define STALE_PAUSE_MS 20u /* before the ring is asked for again, if a node's was too old */
+/* Long polls on one connection, beyond which watches poll. Other requests need room among the
+ * SESSION_CONN_FLIGHT_MAX. A sync sends a request beside each long poll, and a node that has
+ * stopped reading the connection resumes only at half that number. */
+#define LONG_POLLS_MAX 896u
+#define LONG_POLLS_SYNCED_MAX 256u
 #define NO_FEED "the bucket has no change feed: `quoit admin bucket set %.*s --feed 1d` turns it on"
 
 /* A request that the session holds. */
@@ -25,7 +30,7 @@ struct flight {
     struct flight *next;
     struct quoit_watch *watch;
     uint64_t id;
-    bool has_ended;
+    bool has_ended, is_long_poll;
 };
 
 struct quoit_watch {
@@ -38,6 +43,7 @@ struct quoit_watch {
     uint64_t now_ms;        /* when the clock was read last */
     uint64_t limit, actual; /* of the node's TOO_OLD */
     struct buf token;
+    bool has_synced;
     bool has_failed; /* a call has returned a final failure; a read-ahead can meet it earlier */
 };
 
@@ -74,6 +80,11 @@ static void take_answer(const struct session_done *done)
         watcher_answer(f->watch->watcher, client_uv_clock(), f->id, done->response);
 }
 
+static bool is_long_poll(const struct watcher_ask *ask)
+{
+    return ask->request.op == OP_CHANGES && ask->request.u.changes->wait_ms > 0;
+}
+
 static void submit(struct quoit_watch *w, const struct watcher_ask *ask)
 {
     struct flight *f = malloc(sizeof(*f));
@@ -102,17 +113,20 @@ static void submit(struct quoit_watch *w, const struct watcher_ask *ask)
         watcher_failed(w->watcher, w->now_ms, ask->id, e, (struct slice){0});
         return;
     }
-    *f = (struct flight){.next = w->flights, .watch = w, .id = ask->id};
+    *f = (struct flight){
+        .next = w->flights, .watch = w, .id = ask->id, .is_long_poll = is_long_poll(ask)};
     w->flights = f;
 }
 
-/* Frees the requests that have ended, and those that the watcher, if any, has withdrawn. */
+/* Frees the requests that have ended, and those that the watcher, if any, has withdrawn. Each sync
+ * withdraws the long polls, but their nodes keep them. So they stay in the session, and count. */
 static void sweep(struct quoit_watch *w)
 {
     for (struct flight **link = &w->flights; *link;) {
         struct flight *f = *link;
 
-        if (!f->has_ended && w->watcher && watcher_awaits(w->watcher, f->id)) {
+        if (!f->has_ended && w->watcher &&
+            ((f->is_long_poll && w->has_synced) || watcher_awaits(w->watcher, f->id))) {
             link = &f->next;
             continue;
         }
@@ -121,6 +135,15 @@ static void sweep(struct quoit_watch *w)
         *link = f->next;
         free(f);
     }
+}
+
+static bool may_wait(const struct quoit_watch *w, const struct wire_id *node)
+{
+    const struct session *s = &w->q->session;
+    uint32_t n = pool_n_long_polls(&s->pool, node);
+
+    return w->has_synced ? n < LONG_POLLS_SYNCED_MAX && s->n_pending < s->config.requests_max / 2
+                         : n < LONG_POLLS_MAX;
 }
 
 static void submit_all(struct quoit_watch *w)
@@ -132,7 +155,10 @@ static void submit_all(struct quoit_watch *w)
         watcher_set_crowded(w->watcher, s->n_pending >= s->config.requests_max / 2);
         if (!watcher_ask(w->watcher, w->now_ms, &ask))
             break;
-        submit(w, &ask);
+        if (is_long_poll(&ask) && !may_wait(w, &ask.request.u.changes->node))
+            watcher_postpone(w->watcher, w->now_ms, ask.id);
+        else
+            submit(w, &ask);
     }
     sweep(w);
 }
@@ -376,6 +402,7 @@ bool quoit_watch_has_failed(const struct quoit_watch *w)
 
 void quoit_watch_sync(struct quoit_watch *w)
 {
+    w->has_synced = true;
     watcher_sync(w->watcher);
 }
 

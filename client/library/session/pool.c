@@ -32,6 +32,21 @@ void pool_deinit(struct pool *p)
 }
 
 /* xorshift64*: jitter only, nothing depends on its quality. */
+uint32_t pool_n_long_polls(const struct pool *p, const struct wire_id *node)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < p->n_targets; i++) {
+        const struct pool_target *t = p->targets[i];
+
+        if (!t->known || !wire_id_equal(&t->node_id, node))
+            continue;
+        for (uint32_t lane = 0; lane < t->n_conns; lane++)
+            n = t->conns[lane].n_long_polls > n ? t->conns[lane].n_long_polls : n;
+    }
+    return n;
+}
+
 uint32_t pool_random(struct pool *p, uint32_t n)
 {
     p->random ^= p->random >> 12;

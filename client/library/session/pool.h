@@ -123,7 +123,8 @@ struct pool_conn {
     uint64_t now, now_ms;    /* the node's clock (hlc) in its last reply, and our time then */
     struct pool_list queued; /* requests not packed yet: certainly not sent */
     struct pool_list flight; /* requests packed: may have been sent */
-    size_t flight_bytes;     /* of the requests in `flight` */
+    uint32_t n_long_polls;   /* in these two lists */
+    size_t flight_bytes;     /* of the requests in `flight`, apart from long polls */
     size_t flight_bytes_max; /* no request is packed while flight_bytes is at or above it */
     uint64_t eased_ms;       /* when flight_bytes_max was last lowered; 0: never */
     uint64_t up_ms;          /* when it came up */
@@ -200,6 +201,9 @@ static inline struct pool_conn *pool_conn(const struct pool *p, uint32_t conn)
         return &p->targets[conn / POOL_AUTO_LANES]->conns[conn % POOL_AUTO_LANES];
     return &p->targets[conn / p->lanes]->conns[conn % p->lanes];
 }
+
+/* The most long polls on one connection to this node. */
+uint32_t pool_n_long_polls(const struct pool *p, const struct wire_id *node);
 
 /* Uniform in [0, n), n > 0. */
 uint32_t pool_random(struct pool *p, uint32_t n);

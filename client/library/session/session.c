@@ -61,15 +61,22 @@ static inline struct pool_list *list_of(struct session *s, const struct session_
     return &s->free;
 }
 
+static bool is_long_poll_of_conn(const struct session_slot *r)
+{
+    return r->is_long_poll && (r->state == SLOT_QUEUED || r->state == SLOT_FLIGHT);
+}
+
 void slot_move(struct session *s, struct session_slot *r, enum slot_state state, uint32_t conn)
 {
     uint32_t i = (uint32_t)(r - s->slots);
 
     list_remove(s, list_of(s, r), i);
+    if (is_long_poll_of_conn(r))
+        pool_conn(&s->pool, r->conn)->n_long_polls--;
     if (r->state == SLOT_FLIGHT) {
         struct pool_conn *c = pool_conn(&s->pool, r->conn);
 
-        c->flight_bytes -= r->size;
+        c->flight_bytes -= r->is_long_poll ? 0 : r->size;
         if (c->queued.n > 0 || c->state == POOL_DRAINING)
             session_mark(s, r->conn); /* there is room in flight again, or it can be closed */
     }
@@ -78,7 +85,9 @@ void slot_move(struct session *s, struct session_slot *r, enum slot_state state,
     r->state = (uint8_t)state;
     if (conn != POOL_NONE)
         r->conn = conn;
-    if (r->state == SLOT_FLIGHT)
+    if (is_long_poll_of_conn(r))
+        pool_conn(&s->pool, r->conn)->n_long_polls++;
+    else if (r->state == SLOT_FLIGHT)
         pool_conn(&s->pool, r->conn)->flight_bytes += r->size;
     list_push(s, list_of(s, r), i);
 }

@@ -28,6 +28,7 @@ int slot_fill(struct session *s, struct session_slot *r, const struct session_re
     r->bytes.len = c.len;
     r->size = c.len + lent;
     r->change = op_changes_cluster(&r->wire);
+    r->is_long_poll = r->wire.op == OP_CHANGES && r->wire.u.changes->wait_ms > 0;
     r->is_simplified = false;
     r->flags = req->flags;
     r->lane = req->lane;

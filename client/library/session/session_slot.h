@@ -21,10 +21,11 @@ struct session_slot {
     bool late;     /* write: the last attempt reached its node after `until` */
     bool delayed;  /* WAIT: stays until attempt_ms, even if a connection comes up */
     bool has_token;
-    bool change;    /* it may change the cluster */
-    bool wide;      /* has waited too long for a connection: try all nodes */
-    bool is_strong; /* the rules of session_strong_retry.c apply; decided when it is packed */
-    bool is_anew;   /* strong write: begun again with a new id */
+    bool change;       /* it may change the cluster */
+    bool wide;         /* has waited too long for a connection: try all nodes */
+    bool is_strong;    /* the rules of session_strong_retry.c apply; decided when it is packed */
+    bool is_anew;      /* strong write: begun again with a new id */
+    bool is_long_poll; /* its node keeps it until there is news, so it does not load the network */
     /* As in struct session_done. */
     bool is_simplified;
     uint32_t flags, lane;

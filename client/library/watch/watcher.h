@@ -85,6 +85,9 @@ void watcher_free(struct watcher *w); /* accepts NULL */
 bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
 /* While its handle is crowded, a watcher has no more requests in flight than at its start. */
 void watcher_set_crowded(struct watcher *w, bool is_crowded);
+/* Takes back a `changes` that would wait, if its node has too many of those. The watcher pauses
+ * instead, and then asks without waiting. */
+void watcher_postpone(struct watcher *w, uint64_t now_ms, uint64_t id);
 /* False: the request has been withdrawn, and its end would be ignored. */
 bool watcher_awaits(const struct watcher *w, uint64_t id);
 /* The request has needed several attempts. Call before watcher_answer. */

@@ -47,6 +47,7 @@ void following_join(struct watcher *w, struct watch_span *s)
     j->members = grown;
     j->members[j->n_members++] = s;
     j->is_synced = false;
+    j->poll_ms = j->pause_ms = 0;
     s->step = WATCH_SPAN_FOLLOW;
 }
 
@@ -87,6 +88,7 @@ void following_sync(struct watcher *w)
     for (size_t i = 0; i < w->n_journals; i++) {
         end_request(w, &w->journals[i]);
         w->journals[i].is_synced = false;
+        w->journals[i].poll_ms = 0;
     }
 }
 
@@ -179,7 +181,8 @@ static bool ask(struct watcher *w, struct watcher_journal *j, struct watcher_ask
         return false;
     }
     wait_ms = j->is_brisk ? WATCHER_BRISK_MS : WATCHER_WAIT_MS;
-    w->changes.wait_ms = w->is_syncing && !j->is_synced ? 0 : wait_ms;
+    w->changes.wait_ms = (w->is_syncing && !j->is_synced) || j->poll_ms ? 0 : wait_ms;
+    j->poll_ms = 0;
     j->request = ++w->last_id;
     w->n_following++;
     *ret =
@@ -207,10 +210,18 @@ bool following_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)
             end_request(w, j);
             j->keep_ms = now_ms + WATCHER_BRISK_MS;
         }
-        if (!j->request)
+        if (!j->request && now_ms >= j->poll_ms)
             return ask(w, j, ret);
     }
     return false;
+}
+
+void watcher_postpone(struct watcher *w, uint64_t now_ms, uint64_t id)
+{
+    struct watcher_journal *j = following_find(w, id);
+
+    end_request(w, j);
+    j->poll_ms = max_u64(now_ms + j->pause_ms, 1);
 }
 
 uint64_t following_wake_ms(const struct watcher *w, uint64_t now_ms)
@@ -222,6 +233,8 @@ uint64_t following_wake_ms(const struct watcher *w, uint64_t now_ms)
 
         if (is_outdated(w, j) && j->keep_ms > now_ms)
             wake_ms = min_u64(wake_ms, j->keep_ms);
+        if (j->poll_ms > now_ms)
+            wake_ms = min_u64(wake_ms, j->poll_ms);
     }
     return wake_ms;
 }
@@ -289,6 +302,7 @@ void following_answer(struct watcher *w, uint64_t now_ms, struct watcher_journal
         return;
     }
     end_request(w, j);
+    j->pause_ms = !result->at_end ? 0 : result->n_records > 0 ? WATCHER_BRISK_MS : WATCHER_POLL_MS;
     j->is_synced |= result->at_end && j->n_asked == j->n_members;
     for (size_t i = 0; i < result->n_lost; i++) {
         if (j->members[result->lost[i]]->step == WATCH_SPAN_FOLLOW)

@@ -15,6 +15,7 @@
 /* The same while more spans are about to join it. A node keeps a withdrawn request until its
  * wait ends, so one journal's are withdrawn at most once in this time, too. */
 #define WATCHER_BRISK_MS 100u
+#define WATCHER_POLL_MS 1000u   /* in place of that wait, after an answer without news */
 #define WATCHER_CLOSED_MS 1000u /* between probes of closed spans, if no `changes` waits */
 #define WATCHER_TEXT_BYTES 640u
 
@@ -46,11 +47,13 @@ struct watcher_journal {
     uint64_t id;
     struct watch_span **members;
     size_t n_members, cap;
-    uint64_t request; /* in flight; 0: none */
-    size_t n_asked;   /* the first members, which it names. They are sorted by partition */
-    bool is_brisk;    /* it waits for WATCHER_BRISK_MS only */
-    bool is_synced;   /* it has been read to its end, for all members, since watcher_sync */
-    uint64_t keep_ms; /* no request is withdrawn before this time */
+    uint64_t request;  /* in flight; 0: none */
+    size_t n_asked;    /* the first members, which it names. They are sorted by partition */
+    bool is_brisk;     /* it waits for WATCHER_BRISK_MS only */
+    bool is_synced;    /* it has been read to its end, for all members, since watcher_sync */
+    uint64_t keep_ms;  /* no request is withdrawn before this time */
+    uint32_t pause_ms; /* if the next request is postponed; by the last answer */
+    uint64_t poll_ms;  /* it has been postponed until this time; 0: it has not */
 };
 
 struct watcher_rise {

@@ -12,7 +12,8 @@
  *
  * A watch reads 16 to 512 partitions at a time, and about 16 MiB ahead (max_bytes if that is less).
  * Once it has caught up, it keeps one request waiting at each worker of each node. Other calls
- * and watches can share its handle. It leaves a node that is silent for 0.9 s, and retries a
+ * and watches can share its handle: with hundreds of requests waiting at a node, further watches
+ * ask it once a second instead. It leaves a node that is silent for 0.9 s, and retries a
  * failing partition at least once a second. Each event remembered for n_remembered takes 36
  * bytes. */
 enum quoit_event_kind {

@@ -505,6 +505,39 @@ static void a_wait_for_changes_goes_to_its_node_and_stays_until_that_is_silent(v
     end(&t);
 }
 
+static void long_polls_leave_the_window_of_a_connection_to_other_requests(void **state)
+{
+    static const uint32_t partitions[POOL_FLIGHT_BYTES_FIRST / sizeof(uint32_t)];
+    const struct wire_changes_request changes = {.bucket = LWW,
+                                                 .feed = 1,
+                                                 .node.b[0] = 'b',
+                                                 .wait_ms = 5000,
+                                                 .partitions = partitions,
+                                                 .n_partitions = ARRAY_LEN(partitions)};
+    const struct session_request req = {.wire = {.op = OP_CHANGES, .u.changes = &changes},
+                                        .timeout_ms = 10000};
+    struct story t;
+
+    begin_strong(&t);
+    t.s.config.direct = false;
+    session_ring_want(&t.s, t.now);
+    run(&t);
+    give_ring(&t, 1);
+    for (uint32_t n = 1; n <= 2; n++) {
+        struct session_action action;
+        struct buf out = {0};
+
+        assert_int_equal(session_submit(&t.s, t.now, &req), 0);
+        do
+            assert_true(session_next(&t.s, t.now, &action));
+        while (action.type != SESSION_SEND);
+        assert_true(session_pack(&t.s, t.now, action.slot, &out) >= 0);
+        buf_deinit(&out);
+        assert_int_equal(pool_n_long_polls(&t.s.pool, &changes.node), n);
+    }
+    end(&t);
+}
+
 static void no_lane_to_a_silent_node_gets_new_requests(void **state)
 {
     struct wire_response hello = {
@@ -645,6 +678,7 @@ int main(void)
         cmocka_unit_test(with_repeat_a_plain_write_is_begun_anew_but_not_forgotten),
         cmocka_unit_test(a_silent_node_is_probed_left_and_avoided),
         cmocka_unit_test(a_wait_for_changes_goes_to_its_node_and_stays_until_that_is_silent),
+        cmocka_unit_test(long_polls_leave_the_window_of_a_connection_to_other_requests),
         cmocka_unit_test(no_lane_to_a_silent_node_gets_new_requests),
         cmocka_unit_test(a_node_that_answers_probes_keeps_a_write),
         cmocka_unit_test(a_busy_node_is_not_even_probed_and_loses_only_reads),
