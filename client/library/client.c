@@ -358,6 +358,8 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
         req->flags |= SESSION_LENT;
     req->lane = o->lane;
     req->wire.trace_id = q->trace_id;
+    if (q->read_mirror && req->wire.op == OP_GET)
+        req->wire.mirror = q->read_mirror;
     req->wire.key.bucket = o->bucket;
     req->wire.key.sort = slice_of(o->sort_key, o->sort_key_len);
     req->callback = callback;

@@ -58,7 +58,7 @@ struct quoit {
     uint32_t n_runnable; /* selects that had no row yet, and wait only to be called again */
     struct handle_stop stop;
     struct wire_id trace_id; /* of the next requests; zero: none */
-    uint64_t read_mirror;    /* Request.mirror of scans and watches: MIRROR_UNFILTERED, or 0 */
+    uint64_t read_mirror;    /* Request.mirror of reads: MIRROR_UNFILTERED, or 0 */
     const char *wrong;       /* why the library itself refused the last request */
     size_t actual;           /* bytes of that request's key or value, if it was too large */
     struct handle_refusal refusal;

@@ -4,6 +4,8 @@
  * covers. If one limit refuses, the others are refunded. The response's bytes are charged when it
  * arrives; until then the connection keeps a *bill* for each limit.
  *
+ * Backups and mirrors read on behalf of the operator, so they use no tenant's allowance.
+ *
  * The holder of a lock may always renew and release it. Above the rate, such a request does not
  * return the key's value, so it cannot be used for anything else.
  */
@@ -12,8 +14,13 @@
 #include "proto/base/array.h"
 #include "proto/base/number.h"
 #include "proto/lock_holder.h"
+#include "proto/unfiltered.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/tenant_limits.h"
+
+/* Empty pages that cost one request together. A scan asks each partition, of which a bucket has
+ * 1024 by default, however few its records. */
+#define EMPTY_PAGES_PER_REQUEST 64u
 
 /* ---- which limits apply -------------------------------------------------------------------- */
 
@@ -107,6 +114,13 @@ static struct wire_limit subject_of(const struct wire_request *req)
     return subject_of_key(&req->key);
 }
 
+/* Any client can set the mark, but a tenant may not read all buckets. */
+static bool is_operators_copy(const struct auth *d, const struct wire_request *req)
+{
+    return req->mirror == MIRROR_UNFILTERED && !op_writes(req->op) &&
+           (!d->user || access_has(d->user, RIGHT_READ, 0, (struct slice){0}));
+}
+
 static void find_bills(const struct auth *d, const struct wire_request *req, struct bills *ret)
 {
     const struct limiters *g = d->way->limiters;
@@ -121,7 +135,10 @@ static void find_bills(const struct auth *d, const struct wire_request *req, str
         cost = (struct rate_cost){.bytes = req->key.partition.len + req->key.sort.len +
                                            wire_request_value_bytes(req),
                                   .reads = !op_writes(req->op)};
-        add_bills(ret, g, of_user, subject_of(req), cost, 0);
+        if (is_operators_copy(d, req))
+            add_bill(ret, g, of_user, cost, 0);
+        else
+            add_bills(ret, g, of_user, subject_of(req), cost, 0);
         return;
     }
     for (uint32_t i = 0; i < req->u.txn.n_items; i++) {
@@ -286,6 +303,14 @@ int auth_pay(struct auth *d, uint32_t bucket, size_t bytes)
 
 /* ---- answers ------------------------------------------------------------------------------- */
 
+static bool is_empty_page(const struct wire_response *res)
+{
+    const struct wire_scan_result *page = &res->u.scan;
+
+    return !res->error.code && res->type == RESULT_SCAN && page->n_records == 0 &&
+           page->count == 0 && page->cursor.len == 0 && (!page->tally || page->tally->n_read == 0);
+}
+
 /* After TERM the client sends the request again, and pays then. */
 static void settle(const struct auth *d, const struct auth_bill *bill,
                    const struct wire_response *res, size_t bytes)
@@ -302,7 +327,8 @@ static void settle(const struct auth *d, const struct auth_bill *bill,
     }
     pthread_mutex_lock(&limiter->lock);
     limiter->n_over_quota += bill->is_full && res->error.code == ERR_NO_SPACE && res->error.limit;
-    if (res->error.code == ERR_TERM)
+    if (res->error.code == ERR_TERM ||
+        (is_empty_page(res) && ++limiter->n_empty_pages % EMPTY_PAGES_PER_REQUEST != 0))
         rate_give_back(&limiter->rate, bill->cost);
     else
         rate_answered(&limiter->rate, bill->cost, bytes);

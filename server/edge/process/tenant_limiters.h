@@ -30,7 +30,7 @@ struct limiter {
     pthread_mutex_t lock;     /* for all below */
     struct rate rate;
     struct quota quota;
-    uint64_t n_over_quota;
+    uint64_t n_over_quota, n_empty_pages;
     struct limiter_use
         told; /* by limiter_use, whose counts never fall, though tokens are given back */
 };

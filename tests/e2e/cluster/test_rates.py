@@ -21,6 +21,7 @@ from partition_nodes import NOT_FOUND
 
 AUDIT = rig.scratch() / "audit"
 OVERLOADED = 9
+UNFILTERED = 2**64 - 1
 HOURS = b"v" * 20000
 LONG_MS = 50000  # only such a debt makes a pause this long
 
@@ -170,6 +171,33 @@ def a_backup_waits_for_the_debt_of_its_earlier_bucket(_):
         equal(said.returncode, 0, said.stderr)
 
 
+def a_backup_uses_no_allowance_of_a_tenant_who_cannot_pass_for_one(s):
+    spent = s.bucket("spent --kind strong --feed 1h")
+    s.add_user("tess", grant(READ, spent))
+    s.add_user("rita", grant(READ, 0))
+    s.limit("spent --byte-rate 1")
+    with s.enter() as root, s.enter("tess") as tess, s.enter("rita") as rita:
+        run_into_debt(root, b"large", spent)
+        read = {"get": {"key": root.key(b"large", bucket=spent)}}
+        check(refusal(rita.call, **read), "a plain read has passed")
+        check(refusal(tess.call, **read, mirror=UNFILTERED), "the tenant has passed")
+        check(not refusal(rita.call, **read, mirror=UNFILTERED), "a backup's read is refused")
+    said = s.quoit(0, "backup", rig.scratch() / "backup", "-b", "spent", user="rita")
+    equal(said.returncode, 0, said.stderr)
+    s.run("admin bucket drop spent --yes")
+
+
+def most_empty_pages_cost_no_request(_):
+    with Site(1, monitors=True) as s:
+        s.bucket("sparse")
+        s.run("put -b sparse k v")
+        s.limit("sparse --rate 100")
+        equal(s.count("sparse", "k"), 1)
+        spent, = (int(line.split()[-1]) for line in s.scrape(0).splitlines()
+                  if line.startswith("quoit_limit_requests_total"))
+        check(spent < s.n_partitions / 4, f"{spent} requests are charged")
+
+
 def ctrl_c_does_not_wait_for_all_that_a_rate_holds_back(s):
     """At the rate, the records under way would take minutes."""
     file = rig.scratch() / "lines"
@@ -218,7 +246,8 @@ TESTS = [each_kind_of_request_is_refused_and_nothing_else,
          commands_with_many_records_wait_and_lose_none, a_first_part_and_a_user_are_limited_alone,
          a_backup_waits_for_the_debt_of_its_earlier_bucket,
          a_transaction_pays_all_its_limits_or_none, nodes_share_a_debt_and_outlive_their_keeper,
-         a_lock_is_renewed_and_released_but_reads_nothing,
+         a_lock_is_renewed_and_released_but_reads_nothing, most_empty_pages_cost_no_request,
+         a_backup_uses_no_allowance_of_a_tenant_who_cannot_pass_for_one,
          ctrl_c_does_not_wait_for_all_that_a_rate_holds_back]
 
 if __name__ == "__main__":

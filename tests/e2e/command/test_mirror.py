@@ -290,8 +290,10 @@ def a_long_comparison_holds_up_nothing_else():
         run_mirror(a, b, "--once")
         a.run("admin bucket set s --feed off")
         a.fill("s", "k", 60000)
-        do(a, "admin bucket set s --feed 1h\nadmin limit set s --rate 500")  # for two minutes
-        with Mirror(a, b) as m:
+        do(a, """admin bucket set s --feed 1h
+                 admin user add slow --role admin
+                 admin limit set --of-user slow --rate 500""")  # for two minutes
+        with Mirror(a, b, user="slow") as m:
             m.says("Comparing s")
             do(a, "admin user drop bob --yes\nadmin bucket create new --feed 1h\nput -b new k v")
             m.says("Dropped the user bob")
