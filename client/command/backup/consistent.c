@@ -57,6 +57,25 @@ static int describe(struct recopy *r, uint32_t id, struct buf *out)
     return ok ? CLI_OK : out_of_memory();
 }
 
+/* A user who may not ask is refused the barrier too. */
+static int check_standbys(struct recopy *r)
+{
+    struct quoit_result result;
+
+    if (quoit_status(r->backup->cli->q, false, NULL, &result) < 0)
+        return result.code == -QUOIT_ERR_DENIED ? CLI_OK
+                                                : recopy_failed(r, result.code, result.text);
+    for (size_t i = 0; i < r->n_buckets; i++) {
+        struct quoit_bucket bucket = {.id = r->buckets[i].id, .kind = QUOIT_BUCKET_STRONG};
+
+        if (recopy_is_mirrored(result.status, &bucket)) {
+            (void)recopy_retry(r, RECOPY_STANDBY);
+            return RECOPY_REFUSED;
+        }
+    }
+    return CLI_OK;
+}
+
 /* Sets r->buckets to the run's strong buckets, and fills *ret_layout with what must not change. */
 static int survey(struct recopy *r, struct shares *shares, struct buf *ret_layout)
 {
@@ -84,7 +103,7 @@ static int survey(struct recopy *r, struct shares *shares, struct buf *ret_layou
         r->buckets[r->n_buckets++] = (struct recopy_bucket){.share = s, .id = bucket->id};
         code = describe(r, bucket->id, ret_layout);
     }
-    return code;
+    return code == CLI_OK && r->n_buckets > 0 ? check_standbys(r) : code;
 }
 
 static bool is_covered(const struct recopy *r, const struct bucket_backup *s)

@@ -41,17 +41,34 @@ int recopy_retry(struct recopy *r, const char *why)
     return RECOPY_RETRY;
 }
 
+const char *recopy_refusal(const struct quoit_result *r)
+{
+    if (r->code == -QUOIT_ERR_UNSUPPORTED)
+        return "a node runs a version before 0.4.0";
+    if (exit_of_code(r->code) != CLI_DENIED && r->code != -QUOIT_ERR_LEVEL_LOW)
+        return NULL;
+    return *r->text ? r->text : quoit_error_text(r->code);
+}
+
 int recopy_failed(struct recopy *r, int code, const char *text)
 {
+    const char *refusal = recopy_refusal(&(struct quoit_result){.code = code, .text = text});
+
     if (interrupted())
         return CLI_INTERRUPTED;
-    (void)recopy_retry(r, code == -QUOIT_ERR_UNSUPPORTED ? "a node runs a version before 0.4.0"
-                          : *text                        ? text
-                                                         : quoit_error_text(code));
-    return exit_of_code(code) == CLI_DENIED || code == -QUOIT_ERR_LEVEL_LOW ||
-                   code == -QUOIT_ERR_UNSUPPORTED
-               ? RECOPY_REFUSED
-               : RECOPY_RETRY;
+    (void)recopy_retry(r, refusal ? refusal : *text ? text : quoit_error_text(code));
+    return refusal ? RECOPY_REFUSED : RECOPY_RETRY;
+}
+
+bool recopy_is_mirrored(const struct quoit_status *status, const struct quoit_bucket *bucket)
+{
+    for (size_t i = 0; i < status->n_standbys; i++) {
+        const struct quoit_standby *standby = status->standbys[i];
+
+        if (standby->bucket == bucket->id && standby->state == QUOIT_STANDBY_FOLLOWING)
+            return bucket->kind == QUOIT_BUCKET_STRONG;
+    }
+    return false;
 }
 
 /* ---- records ------------------------------------------------------------------------------- */
@@ -248,7 +265,7 @@ static int catch_up(struct recopy *r)
             break;
         last_ms = took_ms;
     }
-    return recopy_retry(r, "transactions change keys faster than the backup reads them");
+    return recopy_retry(r, RECOPY_TOO_SLOW);
 }
 
 static int make_last_pass(struct recopy *r)

@@ -9,6 +9,9 @@
 
 #include "client/command/backup/bucket_backup.h"
 
+#define RECOPY_TOO_SLOW "transactions change keys faster than the backup reads them"
+#define RECOPY_STANDBY "the cluster is a standby, and its mirror copies transactions key by key"
+
 /* Outcomes besides the exit codes. Nothing has been reported, and `why` has the reason. */
 enum {
     RECOPY_RETRY = -1,
@@ -51,5 +54,9 @@ void recopy_deinit(struct recopy *r);
 int recopy_retry(struct recopy *r, const char *why);
 /* The outcome of a failed request. */
 int recopy_failed(struct recopy *r, int code, const char *text);
+/* Why the failure would recur with another barrier, or NULL. */
+const char *recopy_refusal(const struct quoit_result *r);
+/* True for a strong bucket that a mirror may write. Its puts pass no barrier. */
+bool recopy_is_mirrored(const struct quoit_status *status, const struct quoit_bucket *bucket);
 
 #endif
