@@ -89,7 +89,7 @@ quoit_sources = files(
   'query/result_table.c', 'query/printer.c', 'query/query_input.c', 'query/write_statement.c',
   'simulate/workload_reader.c', 'simulate/view.c',
   'follow/background.c', 'follow/buckets.c', 'follow/follower.c', 'follow/log_writer.c',
-  'follow/runs.c',
+  'follow/gaps.c', 'follow/runs.c', 'follow/whole.c',
   'mirror/align.c', 'mirror/mirror.c', 'mirror/records.c', 'mirror/requests.c', 'mirror/source.c',
   'mirror/settings.c', 'restore/settings.c', 'restore/dropped_users.c', 'restore/mark.c',
   'mirror/target.c', 'mirror/tokens.c', 'mirror/users.c',

@@ -20,13 +20,20 @@ static int out_of_memory(void)
     return report_exit(CLI_ERROR, "backup: out of memory");
 }
 
+void bucket_backup_await_ring(const struct cli *cli)
+{
+    uint32_t id;
+
+    (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &id, &cli_at_once, NULL);
+}
+
 int bucket_backup_list(const struct cli *cli, struct quoit_buckets *told, struct quoit_result *ret)
 {
     struct quoit_bucket one = {.name = cli->opt.of[OPT_BUCKET]};
 
     if (one.name)
         return quoit_buckets(cli->q, QUOIT_BUCKET_FIND, &one, told, NULL, ret);
-    (void)quoit_bucket_id(cli->q, UNKNOWN_NAME, &one.id, &cli_at_once, NULL);
+    bucket_backup_await_ring(cli);
     return quoit_buckets(cli->q, QUOIT_BUCKET_LIST, NULL, told, NULL, ret);
 }
 

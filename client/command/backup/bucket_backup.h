@@ -38,6 +38,8 @@ struct shares {
     size_t n;
 };
 
+/* Makes a node fetch the newest ring, which the handle's later requests then ask for. */
+void bucket_backup_await_ring(const struct cli *cli);
 /* Lists all buckets, as quoit_buckets does. With --bucket, it fails if that one is unknown. */
 int bucket_backup_list(const struct cli *cli, struct quoit_buckets *told, struct quoit_result *ret);
 /* Adds a share, for which there must be room. NULL: no memory. */

@@ -11,6 +11,7 @@
 #include "client/command/backup/restorability.h"
 #include "client/command/backup/retain.h"
 #include "client/command/progress.h"
+#include "client/command/schema/json_members.h"
 
 static const char *bucket_of(const struct cli *cli)
 {
@@ -207,17 +208,36 @@ static void add_row(struct table *table, const struct manifest *run, struct tota
               text_count(t.n_lines).s, text_bytes(t.n_bytes).s, is_needed ? "yes" : "no");
 }
 
-static json_t *windows_json(const struct log *log)
+/* Appends them to `list`, the oldest first. */
+static bool list_windows(const struct log *log, json_t *list)
 {
-    json_t *list = json_array();
+    for (size_t i = log->n_windows; i-- > 0;) {
+        const struct log_window *w = &log->windows[i];
+        json_t *gaps = json_array();
+        bool is_read = log_find_gaps(log, w, gaps);
 
-    for (const struct log_window *w = log->windows + log->n_windows; w > log->windows; w--)
-        json_array_append_new(
-            list, FIELDS({field_int("from_ms", w[-1].from_ms), field_int("to_ms", w[-1].to_ms)}));
-    return list;
+        json_array_append_new(list,
+                              FIELDS({field_int("from_ms", w->from_ms),
+                                      field_int("to_ms", w->to_ms), field_json("gaps", gaps)}));
+        if (!is_read)
+            return false;
+    }
+    return true;
 }
 
-static void print_windows(const struct log *log)
+static void print_gaps(const json_t *gaps)
+{
+    for (size_t i = 0; i < json_array_size(gaps); i++) {
+        const json_t *gap = json_array_get(gaps, i);
+        const char *bucket = member_text(gap, "bucket");
+
+        printf("    a gap from %s to %s: %s%s\n", text_moment(member_number(gap, "from_ms")).s,
+               text_moment(member_number(gap, "to_ms")).s,
+               *bucket ? "bucket " : "whole transactions", text_safe(bucket).s);
+    }
+}
+
+static void print_windows(const struct log *log, const json_t *listed)
 {
     if (log->n_windows > 0)
         printf("Restore points, for `quoit restore --at`; they need the runs of their time:\n");
@@ -226,6 +246,7 @@ static void print_windows(const struct log *log)
 
         printf("  %s to %s%s\n", text_moment(w->from_ms).s, text_moment(w->to_ms).s,
                w->is_damaged ? ", then DAMAGED" : "");
+        print_gaps(json_object_get(json_array_get(listed, log->n_windows - 1 - i), "gaps"));
         if (i > 0 && w[-1].from_ms > w->to_ms)
             printf("  a gap of %s\n", text_seconds((w[-1].from_ms - w->to_ms) / 1000).s);
     }
@@ -241,10 +262,11 @@ static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_n
                                       {"SIZE", COLUMN_RIGHT | COLUMN_GROWS},
                                       {"NEEDED", COLUMN_LEFT}}};
     json_t *list = cli_is_json(cli) ? json_array() : NULL;
+    json_auto_t *windows = json_array();
     CLEANUP(log_close) struct log log = {0};
     int code = CLI_OK;
 
-    if (!log_open(&log, a) || !log_find_windows(&log))
+    if (!log_open(&log, a) || !log_find_windows(&log) || !list_windows(&log, windows))
         code = report_exit(CLI_ERROR, "backup: %s.", a->why.s);
     for (size_t i = 0; i < a->n_runs; i++) {
         const struct manifest *run = catalog_at(a, i);
@@ -261,10 +283,11 @@ static int print_runs(const struct cli *cli, struct catalog *a, const bool *is_n
     }
     if (!cli_is_json(cli)) {
         table_print(&table);
-        print_windows(&log);
-    } else if (cli_json_print(cli, FIELDS({field_json("runs", list),
-                                           FIELD_IF(log.n_windows > 0,
-                                                    field_json("windows", windows_json(&log)))})) !=
+        print_windows(&log, windows);
+    } else if (cli_json_print(cli,
+                              FIELDS({field_json("runs", list),
+                                      FIELD_IF(log.n_windows > 0,
+                                               field_json("windows", json_incref(windows)))})) !=
                CLI_OK) {
         return CLI_ERROR;
     }

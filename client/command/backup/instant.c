@@ -17,27 +17,43 @@
  * than whole transactions are worth. */
 #define TORN_RUNS_MAX 12u
 
-struct instant_log {
+/* The log up to one restore point. */
+struct cut {
     struct manifest run; /* has a part for each bucket of the log. First: read_lines casts it */
     struct {
         uint64_t reset; /* the block from which the log alone holds the bucket; 0: none */
         bool is_strong, has_feed;
     } of[LIMIT_BUCKETS_MAX]; /* by the index of the part */
-    struct log log;
-    size_t from, folder; /* the first folder to replay; that of the restore point */
+    const struct log *log;
+    const struct manifest *base; /* NULL: there is no such point */
+    size_t base_index;           /* in the catalog */
+    size_t from, folder;         /* the first folder to replay; that of the restore point */
     uint64_t at_ms;
-    uint64_t last_block, caught_up_ms; /* of the restore point */
-    json_t *pending;                   /* headers since the last restore point */
+    json_t *point;   /* its header */
+    json_t *pending; /* headers since the last restore point */
 };
+
+struct instant_log {
+    struct log log;
+    struct cut plain, whole;
+};
+
+static void cut_deinit(struct cut *l)
+{
+    manifest_deinit(&l->run);
+    json_decref(l->point);
+    json_decref(l->pending);
+    *l = (struct cut){.log = l->log};
+}
 
 void instant_deinit(struct instant *instant)
 {
     links_deinit(&instant->lasts);
     if (!instant->log)
         return;
-    manifest_deinit(&instant->log->run);
+    cut_deinit(&instant->log->plain);
+    cut_deinit(&instant->log->whole);
     log_close(&instant->log->log);
-    json_decref(instant->log->pending);
     free(instant->log);
     instant->log = NULL;
 }
@@ -50,7 +66,7 @@ static bool is_set(const json_t *object, const char *name)
 /* ---- the lines of a part ------------------------------------------------------------------- */
 
 struct reading {
-    const struct instant_log *l;
+    const struct cut *l;
     size_t part;
     place_take take;
     void *ctx;
@@ -62,7 +78,7 @@ static bool pass_frame(struct log_walk *walk, const struct block *block)
     const json_t *entries = json_object_get(block->header, "buckets");
     struct slice rest = block->frames, frame;
 
-    walk->is_done = walk->block == r->l->last_block;
+    walk->is_done = walk->block == member_number(r->l->point, "block");
     for (size_t i = 0; walk->block >= r->l->of[r->part].reset && i < json_array_size(entries);
          i++) {
         const json_t *entry = json_array_get(entries, i);
@@ -77,12 +93,12 @@ static bool pass_frame(struct log_walk *walk, const struct block *block)
 static bool read_lines(const struct manifest *run, const struct stored *file, place_take take,
                        void *ctx)
 {
-    struct reading r = {.l = (const struct instant_log *)run, .take = take, .ctx = ctx};
+    struct reading r = {.l = (const struct cut *)run, .take = take, .ctx = ctx};
     struct log_walk walk = {.take = pass_frame, .ctx = &r};
 
     while (&run->parts[r.part].lines != file)
         r.part++;
-    return !take || file->n_bytes == 0 || log_walk(&r.l->log, r.l->from, r.l->folder, &walk);
+    return !take || file->n_bytes == 0 || log_walk(r.l->log, r.l->from, r.l->folder, &walk);
 }
 
 /* ---- from headers to parts ----------------------------------------------------------------- */
@@ -100,7 +116,7 @@ static bool add_drop(struct part *part, const json_t *drop)
     return true;
 }
 
-static bool add_entry(struct instant_log *l, uint64_t block, const json_t *entry)
+static bool add_entry(struct cut *l, uint64_t block, const json_t *entry)
 {
     const json_t *definition = json_object_get(entry, "definition");
     const json_t *drops = json_object_get(entry, "drops");
@@ -142,17 +158,16 @@ static bool add_entry(struct instant_log *l, uint64_t block, const json_t *entry
     return part->bucket && part->lines.name && part->definition;
 }
 
-static bool add_pending(struct instant_log *l)
+static bool add_pending(struct cut *l)
 {
     for (size_t i = 0; i < json_array_size(l->pending); i++) {
-        const json_t *header = json_array_get(l->pending, i);
+        json_t *header = json_array_get(l->pending, i);
         const json_t *entries = json_object_get(header, "buckets");
 
-        l->last_block = member_number(header, "block");
-        l->run.ended_ms = member_number(header, "point_ms");
-        l->caught_up_ms = member_number(header, "caught_up_ms");
+        json_decref(l->point);
+        l->point = json_incref(header);
         for (size_t j = 0; j < json_array_size(entries); j++) {
-            if (!add_entry(l, l->last_block, json_array_get(entries, j)))
+            if (!add_entry(l, member_number(header, "block"), json_array_get(entries, j)))
                 return false;
         }
     }
@@ -162,7 +177,7 @@ static bool add_pending(struct instant_log *l)
 /* The pass goes on to the first restore point after the time, which shows that none is missing. */
 static bool add_block(struct log_walk *walk, const struct block *block)
 {
-    struct instant_log *l = walk->ctx;
+    struct cut *l = walk->ctx;
     uint64_t point_ms = member_number(block->header, "point_ms");
     bool is_early = walk->folder < l->folder;
 
@@ -171,7 +186,7 @@ static bool add_block(struct log_walk *walk, const struct block *block)
         return true;
     return (json_array_append(l->pending, block->header) == 0 &&
             (!(is_early || is_set(block->header, "point")) || add_pending(l))) ||
-           catalog_fail(l->log.catalog, "out of memory");
+           catalog_fail(l->log->catalog, "out of memory");
 }
 
 /* ---- choosing ------------------------------------------------------------------------------ */
@@ -314,6 +329,26 @@ static const struct manifest *find_barrier(struct catalog *a, size_t base, const
     return NULL;
 }
 
+static bool is_wanted(const char *bucket, const char *name)
+{
+    return !bucket || !strcmp(bucket, name);
+}
+
+/* True if the bucket is strong, or with NULL any. */
+static bool has_strong(const struct cut *l, const char *bucket)
+{
+    for (size_t i = 0; i < l->run.n_parts; i++) {
+        if (l->of[i].is_strong && is_wanted(bucket, l->run.parts[i].bucket))
+            return true;
+    }
+    return false;
+}
+
+static bool is_whole(const struct cut *l)
+{
+    return member_number(l->point, "whole_ms") == l->run.ended_ms;
+}
+
 /* The run's part of the very same bucket, or none. */
 static struct link link_in(const struct manifest *run, const struct part *like)
 {
@@ -322,74 +357,177 @@ static struct link link_in(const struct manifest *run, const struct part *like)
     return (struct link){run, part && part->bucket_id == like->bucket_id ? part : NULL};
 }
 
-static bool choose_part(struct catalog *a, struct instant *t, size_t i,
-                        const struct manifest *barrier)
+static bool choose_part(struct catalog *a, struct instant *t, struct cut *l, size_t i)
 {
-    struct instant_log *l = t->log;
     struct part *part = &l->run.parts[i];
-    struct link in_base = link_in(t->run, part), last = link_in(barrier, part);
+    struct link in_base = link_in(l->base, part), last = link_in(t->barrier, part);
 
     if (l->of[i].is_strong && last.part) {
-        t->barrier = barrier;
+        t->strong_ms = t->barrier->barrier_ms;
     } else if (!l->of[i].has_feed) {
         text_append(&t->without_feed, "%s%s", *t->without_feed.s ? ", " : "", part->bucket);
         last = in_base;
     } else if (l->of[i].reset || in_base.part) {
-        part->parent = l->of[i].reset ? 0 : t->run->run;
-        part->parent_sum = t->run->sum;
-        t->may_split |= l->of[i].is_strong;
+        part->parent = l->of[i].reset ? 0 : l->base->run;
+        part->parent_sum = l->base->sum;
+        t->may_split |= l->of[i].is_strong && !is_whole(l);
         last = (struct link){&l->run, part};
     } else {
         return catalog_fail(a,
                             "run %" PRIu32 " lacks the bucket %s, which was dropped meanwhile; "
                             "choose a time before that run or after the next",
-                            t->run->run, part->bucket);
+                            l->base->run, part->bucket);
     }
     if (last.part)
         t->lasts.at[t->lasts.n++] = last;
     return true;
 }
 
-static bool choose_parts(struct catalog *a, struct instant *t, const char *bucket,
-                         const struct manifest *barrier)
+/* With a whole point, the strong buckets are those that existed then. */
+static bool choose_parts(struct catalog *a, struct instant *t, const char *bucket)
 {
-    const struct manifest *run = &t->log->run;
+    struct cut *plain = &t->log->plain, *whole = &t->log->whole;
 
-    t->lasts = (struct links){.at = calloc(run->n_parts + 1, sizeof(*t->lasts.at))};
+    t->lasts = (struct links){
+        .at = calloc(plain->run.n_parts + whole->run.n_parts + 1, sizeof(*t->lasts.at))};
     if (!t->lasts.at)
         return catalog_fail(a, "out of memory");
-    for (size_t i = 0; i < run->n_parts; i++) {
-        if ((!bucket || !strcmp(bucket, run->parts[i].bucket)) && !choose_part(a, t, i, barrier))
+    for (size_t i = 0; i < plain->run.n_parts; i++) {
+        const char *name = plain->run.parts[i].bucket;
+
+        if (is_wanted(bucket, name) &&
+            !(whole->base && (plain->of[i].is_strong || has_strong(whole, name))) &&
+            !choose_part(a, t, plain, i))
+            return false;
+    }
+    for (size_t i = 0; whole->base && i < whole->run.n_parts; i++) {
+        if (is_wanted(bucket, whole->run.parts[i].bucket) && whole->of[i].is_strong &&
+            !choose_part(a, t, whole, i))
             return false;
     }
     t->is_refused = t->lasts.n == 0;
     return !t->is_refused ||
            catalog_fail(a,
                         "as of %s the backup has no bucket%s%s; --at or --run chooses another time",
-                        text_moment(t->ms).s, bucket ? " " : "", bucket ? bucket : "");
+                        text_moment(t->strong_ms ? t->strong_ms : t->ms).s, bucket ? " " : "",
+                        bucket ? bucket : "");
 }
 
-static bool read_window(struct instant *t, const struct log_window *w, size_t *ret_base)
+/* ---- finding a point ----------------------------------------------------------------------- */
+
+static bool read_cut(struct cut *l, const struct log_window *w, uint64_t at_ms)
 {
-    struct instant_log *l = t->log;
-    struct catalog *a = l->log.catalog;
+    struct catalog *a = l->log->catalog;
     struct log_walk walk = {.take = add_block, .ctx = l};
 
-    for (l->folder = w->last; l->log.folders[l->folder].first_ms > l->at_ms;)
+    l->at_ms = at_ms;
+    for (l->folder = w->last; l->log->folders[l->folder].first_ms > at_ms;)
         l->folder--;
     l->pending = json_array();
     l->run.parts = calloc(LIMIT_BUCKETS_MAX, sizeof(*l->run.parts));
     if (!l->run.parts)
         return catalog_fail(a, "out of memory");
-    if (!log_find_base(&l->log, l->folder, ret_base, &l->from) ||
-        !log_walk(&l->log, l->from, w->last, &walk))
+    if (!log_find_base(l->log, l->folder, &l->base_index, &l->from) ||
+        !log_walk(l->log, l->from, w->last, &walk))
         return catalog_fail(a, "%s; --run restores a run without the log", a->why.s);
-    t->run = catalog_at(a, *ret_base);
-    t->ms = l->run.began_ms = l->run.ended_ms;
-    t->caught_up_ms = l->caught_up_ms;
-    l->run.run = l->log.folders[l->folder].base;
+    l->base = catalog_at(a, l->base_index);
+    l->run.began_ms = l->run.ended_ms = member_number(l->point, "point_ms");
+    l->run.run = l->log->folders[l->folder].base;
     l->run.read = read_lines;
-    return t->run != NULL;
+    return l->base != NULL;
+}
+
+/* The time of the cut's point if that will do, or else of the point to try instead. */
+static uint64_t usable_ms(const struct cut *l, const char *bucket, bool needs_whole,
+                          struct text *ret_lacking)
+{
+    uint64_t ms = needs_whole ? member_number(l->point, "whole_ms") : l->run.ended_ms;
+    json_t *lacks = json_object_get(l->point, "lacks");
+
+    for (void *at = json_object_iter(lacks); at; at = json_object_iter_next(lacks, at)) {
+        const char *name = json_object_iter_key(at);
+
+        if (is_wanted(bucket, name) && (!needs_whole || has_strong(l, name)) &&
+            member_number(lacks, name) < ms) {
+            ms = member_number(lacks, name);
+            *ret_lacking = text_safe(name);
+        }
+    }
+    return ms;
+}
+
+/* Reads the last point up to at_ms that has the wanted buckets, or with `needs_whole` the strong
+ * ones among them. There may be none. */
+static bool find_cut(struct cut *l, const struct log_window *w, uint64_t at_ms, const char *bucket,
+                     bool needs_whole, struct text *ret_lacking)
+{
+    for (; w; w = window_at(l->log, at_ms, bucket)) {
+        if (!read_cut(l, w, at_ms))
+            return false;
+        at_ms = usable_ms(l, bucket, needs_whole, ret_lacking);
+        if (at_ms >= l->run.ended_ms)
+            break;
+        cut_deinit(l);
+    }
+    return true;
+}
+
+/* Takes the later of the last whole point and the last consistent run. */
+static bool find_strong(struct instant *t, const struct log_window *w, uint64_t at_ms,
+                        const char *bucket)
+{
+    struct cut *plain = &t->log->plain, *whole = &t->log->whole;
+    bool has_whole_points = json_object_get(plain->point, "whole_ms") != NULL;
+    uint64_t asked_ms = min_u64(at_ms, w->to_ms), ms;
+    struct text lacking;
+
+    if (!has_strong(plain, bucket) || is_set(plain->point, "torn") ||
+        (is_whole(plain) && asked_ms <= t->ms + LOG_WHOLE_MS))
+        return true;
+    if (has_whole_points && !find_cut(whole, w, at_ms, bucket, true, &lacking))
+        return false;
+    ms = t->strong_ms = whole->run.ended_ms;
+    if (asked_ms <= ms + LOG_WHOLE_MS)
+        return true;
+    t->barrier = find_barrier(plain->log->catalog, plain->base_index, t);
+    if (t->barrier && t->barrier->barrier_ms > ms) {
+        cut_deinit(whole);
+        t->strong_ms = 0;
+        ms = t->barrier->barrier_ms;
+    } else {
+        t->barrier = NULL;
+    }
+    if (*t->shortfall.s || asked_ms <= ms + LOG_WHOLE_MS || (!ms && !has_whole_points))
+        return true;
+    t->is_only_strong = true;
+    t->shortfall =
+        text_format("the backup has no point with whole transactions in the %s before %s",
+                    text_seconds(LOG_WHOLE_MS / 1000).s, text_moment(asked_ms).s);
+    return true;
+}
+
+/* False also if --at names a time in a gap of a bucket. */
+static bool find_plain(struct instant *t, const struct log_window *w, uint64_t at_ms,
+                       const char *bucket)
+{
+    struct cut *plain = &t->log->plain;
+    uint64_t asked_ms = min_u64(at_ms, w->to_ms);
+    struct text lacking = {""};
+
+    if (!find_cut(plain, w, at_ms, bucket, false, &lacking))
+        return false;
+    if (plain->base) {
+        t->run = plain->base;
+        t->ms = plain->run.ended_ms;
+        t->caught_up_ms = member_number(plain->point, "caught_up_ms");
+    }
+    if (!*lacking.s || asked_ms <= t->ms + LOG_GAP_MS)
+        return true;
+    t->shortfall = text_format("%s is in a gap of the bucket %s, which --list shows%s",
+                               text_moment(asked_ms).s, lacking.s,
+                               bucket ? "" : "; -b restores the other buckets as of that time");
+    t->is_refused = at_ms != INSTANT_LATEST;
+    return !t->is_refused || catalog_fail(plain->log->catalog, "%s", t->shortfall.s);
 }
 
 bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *bucket,
@@ -398,11 +536,10 @@ bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *b
     struct instant_log *l = ret->log = calloc(1, sizeof(*l));
     const struct manifest *newest = NULL;
     const struct log_window *w;
-    size_t base = 0;
 
     if (!l)
         return catalog_fail(a, "out of memory");
-    l->at_ms = at_ms;
+    l->plain.log = l->whole.log = &l->log;
     if (!log_open(&l->log, a) || !log_find_windows(&l->log))
         return false;
     w = at_ms == INSTANT_LATEST ? latest_window(&l->log, bucket)
@@ -411,12 +548,12 @@ bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *b
         ret->is_refused = true;
         return refuse_time(&l->log, at_ms);
     }
-    if (at_ms == INSTANT_LATEST) {
-        ret->run = newest = catalog_manifest(a, 0);
-        if (!ret->run || !w)
-            return ret->run && catalog_buckets(a, ret->run, bucket, &ret->lasts);
-    }
-    return read_window(ret, w, &base) &&
-           choose_parts(a, ret, bucket, per_key ? NULL : find_barrier(a, base, ret)) &&
+    if (at_ms == INSTANT_LATEST && !(ret->run = newest = catalog_manifest(a, 0)))
+        return false;
+    if (w && !find_plain(ret, w, at_ms, bucket))
+        return false;
+    if (!w || !l->plain.base)
+        return catalog_buckets(a, ret->run, bucket, &ret->lasts);
+    return (per_key || find_strong(ret, w, at_ms, bucket)) && choose_parts(a, ret, bucket) &&
            (!newest || bucket || add_other_runs(a, ret, newest));
 }

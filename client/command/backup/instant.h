@@ -5,7 +5,7 @@
  * chain is resolved, checked and replayed like any other.
  *
  * The log is cut by the time at which the follower read a change, not by versions, which may lie
- * ahead. Strong buckets come from the last run that holds whole transactions instead.
+ * ahead. Strong buckets come from the last whole point, or else from a consistent run.
  */
 #ifndef QUOIT_CLIENT_BACKUP_INSTANT_H
 #define QUOIT_CLIENT_BACKUP_INSTANT_H
@@ -20,7 +20,12 @@ struct instant {
     struct links lasts;         /* the last part of each bucket */
     uint64_t ms; /* it holds all that was read before this time; 0: it is just `run`, with no log */
     uint64_t caught_up_ms;          /* when the follower had last caught up by then */
-    const struct manifest *barrier; /* the run to which strong buckets go back; NULL: none does */
+    uint64_t strong_ms;             /* the time of the strong buckets, if it is not `ms`; or 0 */
+    const struct manifest *barrier; /* the run to which they go back; NULL: none does */
+    /* A sentence, if buckets are further back than the time between two points, or the strong ones
+     * have no whole point; else "". With is_only_strong it concerns only those. */
+    struct text shortfall;
+    bool is_only_strong;
     bool may_split;  /* a strong bucket comes from the log, and may hold part of a transaction */
     bool is_refused; /* after a failure: the backup does not cover the time; nothing is damaged */
     struct text without_feed; /* names of buckets that are only as new as `run`, or absent; or "" */

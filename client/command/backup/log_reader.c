@@ -6,6 +6,7 @@
 
 #include "client/command/schema/json_members.h"
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 
 /* A segment is read whole. The writer's are a tenth of this, unless definitions are huge. */
 #define SEGMENT_BYTES_MAX (128u << 20)
@@ -36,6 +37,8 @@ bool log_open(struct log *log, struct catalog *a)
 
 void log_close(struct log *log)
 {
+    for (size_t i = 0; i < log->n_windows; i++)
+        json_decref(log->windows[i].header);
     free(log->folders);
     free(log->windows);
     *log = (struct log){0};
@@ -113,8 +116,9 @@ static bool take_block(struct catalog *a, const char *name, struct log_walk *wal
                        const struct block *block)
 {
     uint64_t number = member_number(block->header, "block");
+    uint64_t format = member_number(block->header, "format");
 
-    if (member_number(block->header, "format") != LOG_FORMAT)
+    if (format < LOG_FORMAT_COMPLETE || format > LOG_FORMAT)
         return damaged(a, name, walk, "needs a later version of quoit");
     if (walk->block && number != walk->block + 1)
         return damaged(a, name, walk, "follows a segment that is damaged or missing");
@@ -174,6 +178,8 @@ static bool note_end(struct log_walk *walk, const struct block *block)
 
     window->to_ms = member_number(block->header, "point_ms");
     window->caught_up_ms = member_number(block->header, "caught_up_ms");
+    json_decref(window->header);
+    window->header = window->to_ms ? json_incref(block->header) : NULL;
     return true;
 }
 
@@ -186,8 +192,10 @@ static bool find_end(const struct log *log, struct log_window *window)
     if (!list_files(log, window->last, false, &files))
         return false;
     for (size_t i = files.n; i-- > 0 && !window->to_ms;) {
-        if (!walk_segment(log->catalog, files.at[i].name, &walk) && !walk.is_damaged)
+        if (!walk_segment(log->catalog, files.at[i].name, &walk) && !walk.is_damaged) {
+            json_decref(window->header);
             return false;
+        }
     }
     window->is_damaged = walk.is_damaged;
     if (walk.is_damaged && !window->to_ms)
@@ -218,20 +226,21 @@ bool log_find_windows(struct log *log)
 
 /* ---- bases --------------------------------------------------------------------------------- */
 
-static bool note_base(struct log_walk *walk, const struct block *block)
+static bool note_first(struct log_walk *walk, const struct block *block)
 {
-    *(json_t **)walk->ctx = json_incref(json_object_get(block->header, "base"));
+    *(json_t **)walk->ctx = json_incref(block->header);
     walk->is_done = true;
     return true;
 }
 
-static bool read_base(const struct log *log, size_t folder, json_t **ret)
+static bool read_first(const struct log *log, size_t folder, json_t **ret)
 {
     struct text name = text_format("%s/000001", log_folder_path(&log->folders[folder]).s);
-    struct log_walk walk = {.take = note_base, .ctx = ret};
+    struct log_walk walk = {.take = note_first, .ctx = ret};
 
     return walk_segment(log->catalog, name.s, &walk) &&
-           (*ret || damaged(log->catalog, name.s, &walk, "is damaged at its start"));
+           (json_object_get(*ret, "base") ||
+            damaged(log->catalog, name.s, &walk, "is damaged at its start"));
 }
 
 bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret_from)
@@ -239,23 +248,74 @@ bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret
     const struct log_folder *f = &log->folders[i];
     struct catalog *a = log->catalog;
     struct text path = place_path(&a->place, log_folder_path(f).s);
-    json_auto_t *base = NULL;
+    json_auto_t *first = NULL;
     json_auto_t *start = NULL;
     const struct manifest *run;
+    const json_t *base;
     uint64_t n_back;
 
-    if (!read_base(log, i, &base))
+    if (!read_first(log, i, &first))
         return false;
+    base = json_object_get(first, "base");
     n_back = f->number - member_number(base, "from");
     if (n_back > i || !same_session(f - n_back, f) || (f - n_back)->number != f->number - n_back)
         return catalog_fail(a, "%s needs an earlier folder of the log, which is missing", path.s);
     *ret_from = i - n_back;
-    if (!read_base(log, *ret_from, &start)) /* a walk would not miss its very first blocks */
+    if (!read_first(log, *ret_from, &start)) /* a walk would not miss its very first blocks */
         return false;
     catalog_fail(a, "%s builds on another run %" PRIu32, path.s, f->base);
     *ret_run = base_index(log, i);
     run = log_base(log, i);
     return run && !strcmp(run->sum.hex, member_text(base, "sha256"));
+}
+
+/* A gap may have begun before the window, whose first points may also have been deleted. */
+static bool add_gap(const struct log_window *w, const char *bucket, uint64_t from_ms,
+                    uint64_t to_ms, json_t *list)
+{
+    return to_ms <= from_ms + LOG_WHOLE_MS || to_ms < w->from_ms ||
+           json_array_append_new(list, json_pack("{ss? sI sI}", "bucket", bucket, "from_ms",
+                                                 (json_int_t)max_u64(from_ms, w->from_ms), "to_ms",
+                                                 (json_int_t)to_ms)) == 0;
+}
+
+static bool names_strong_bucket(const json_t *header)
+{
+    const json_t *entries = json_object_get(header, "buckets");
+
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        const json_t *definition = json_object_get(json_array_get(entries, i), "definition");
+
+        if (!strcmp(member_text(definition, "kind"), "strong"))
+            return true;
+    }
+    return false;
+}
+
+bool log_find_gaps(const struct log *log, const struct log_window *w, json_t *list)
+{
+    json_t *lacks = json_object_get(w->header, "lacks");
+    json_auto_t *first = NULL;
+    const json_t *past;
+    bool ok = true;
+
+    if (w->is_damaged)
+        return true;
+    if (!read_first(log, w->last, &first))
+        return false;
+    past = json_object_get(first, "gaps");
+    for (size_t i = 0; ok && i < json_array_size(past); i++) {
+        const json_t *gap = json_array_get(past, i);
+
+        ok = add_gap(w, json_string_value(json_object_get(gap, "bucket")),
+                     member_number(gap, "from_ms"), member_number(gap, "to_ms"), list);
+    }
+    for (void *at = json_object_iter(lacks); ok && at; at = json_object_iter_next(lacks, at))
+        ok = add_gap(w, json_object_iter_key(at), member_number(lacks, json_object_iter_key(at)),
+                     w->to_ms, list);
+    if (ok && (json_object_get(w->header, "whole_ms") || names_strong_bucket(first)))
+        ok = add_gap(w, NULL, member_number(w->header, "whole_ms"), w->to_ms, list);
+    return ok || catalog_fail(log->catalog, "out of memory");
 }
 
 void log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base)

@@ -13,6 +13,7 @@ struct log_window {
     uint64_t from_ms, to_ms; /* its first and last restore point */
     uint64_t caught_up_ms;   /* as of the last one */
     bool is_damaged;         /* at its end, which may really be later */
+    json_t *header;          /* of its last block; may be NULL */
 };
 
 struct log {
@@ -45,6 +46,8 @@ bool log_walk(const struct log *log, size_t first, size_t last, struct log_walk 
 /* Reads the first block of folder i, whose window is not 0. Gives the catalog's index of the base,
  * and the index of the folder from which the log is replayed on top of it. */
 bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret_from);
+/* Appends the window's gaps to `list`, in the form of segment.h. */
+bool log_find_gaps(const struct log *log, const struct log_window *w, json_t *list);
 /* The manifest of a folder's base. NULL: it is deleted or unreadable. */
 const struct manifest *log_base(const struct log *log, size_t folder);
 /* After log_find_windows: flags the catalog's runs on which restore points since start_ms build. */

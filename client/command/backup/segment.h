@@ -14,13 +14,20 @@
  * name only those that changed. A clean stop adds a last block, which is no restore point, in a
  * segment of its own. Damage before it thus cannot pass for the torn end that a crash leaves.
  *
- *     {"format": 1, "block": 812, "point": true,
- *      "point_ms": ..., "caught_up_ms": ...,    both of the last restore point so far
+ *     {"format": 2, "block": 812, "point": true,
+ *      "point_ms": ..., "caught_up_ms": ...,    these and `lacks` are of the last point so far
+ *      "whole_ms": ..., "torn": true,           the last whole point; none is being attempted
+ *      "lacks": {"scratch": ...},               buckets that are behind: the point to take instead
+ *      "gaps": [{"bucket": "scratch", "from_ms": ..., "to_ms": ...}],    in a folder's first block
  *      "base": {"sha256": "...", "from": 4},    in a folder's first block: where a replay starts
  *      "buckets": [{"name": "old", "gone": true},
  *                  {"name": "sales", "new": false, "bytes": 310, "puts": 7, ...}]}
  *
  * A `new` bucket needs no run. `bytes` is the size of its frame; the rest is as in a manifest.
+ *
+ * At a *whole* point the strong buckets hold only whole transactions. Version 0.4.0 wrote no
+ * whole_ms. `gaps` has the window's past times without a bucket, or without whole points if they
+ * name none. The end of such a gap starts a folder.
  */
 #ifndef QUOIT_CLIENT_BACKUP_SEGMENT_H
 #define QUOIT_CLIENT_BACKUP_SEGMENT_H
@@ -28,8 +35,13 @@
 #include "client/command/cli.h"
 
 #define LOG_FOLDER "log"
-#define LOG_FORMAT 1
-#define SEGMENT_END 1 /* an outcome of segment_next */
+/* A block has the second format only with `lacks`, which a reader of the first would ignore. */
+#define LOG_FORMAT_COMPLETE 1
+#define LOG_FORMAT 2
+#define LOG_LAG_MS 5000u   /* a restore point has no bucket that has not caught up in this time */
+#define LOG_GAP_MS 10000u  /* restore points that are further apart have a gap between them */
+#define LOG_WHOLE_MS 5000u /* the same for whole points */
+#define SEGMENT_END 1      /* an outcome of segment_next */
 
 struct log_folder {
     uint32_t session, nonce; /* the nonce tells apart two followers of one remote */

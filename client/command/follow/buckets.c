@@ -8,29 +8,24 @@
 
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/compressor.h"
+#include "client/command/backup/recopy.h"
 #include "client/command/follow/follower.h"
 #include "client/command/schema/definition.h"
 #include "client/command/schema/users.h"
 #include "proto/base/number.h"
+#include "proto/level.h"
 #include "proto/tls/secret_file.h"
 #include "proto/version.h"
 
 #define FEED_MS (24 * 3600 * 1000ull) /* a restart within this time needs no full backup */
-#define REMEMBERED 8192u /* events of each watch. A repeat costs only space in the log */
-
-struct followed {
-    struct followed *next; /* in the order in which they appeared */
-    struct follower *follower;
-    uint64_t feed;
-    json_t *definition;
-    struct part part; /* name and id; counts and drops of the present block */
-    struct buf lines;
-    bool is_new, is_redefined, is_gone; /* since the last block */
-    bool is_broken, is_feed_refused;
-};
+#define REMEMBERED 8192u  /* events of each watch. A repeat costs only space in the log */
+#define TURN_EVENTS 1024u /* of each watch */
 
 static void followed_free(struct followed *b)
 {
+    feed_loop_deinit(&b->watch);
+    json_decref(b->due);
+    json_decref(b->got);
     json_decref(b->definition);
     part_deinit(&b->part);
     buf_deinit(&b->lines);
@@ -39,7 +34,7 @@ static void followed_free(struct followed *b)
 
 void buckets_deinit(struct session *s)
 {
-    feed_loop_deinit(&s->feeds);
+    whole_break(s);
     while (s->buckets) {
         struct followed *b = s->buckets;
 
@@ -48,10 +43,17 @@ void buckets_deinit(struct session *s)
     }
 }
 
-static void note_listing(struct session *s)
+/* The log lacks some of its keys until it has caught up with a later round. */
+static void note_listing(struct followed *b)
 {
-    s->is_listing = true;
-    s->round_ends_listing = false;
+    b->round_ms = b->caught_up_ms = 0;
+}
+
+bool buckets_is_behind(const struct followed *b)
+{
+    const struct session *s = &b->follower->session;
+
+    return b->caught_up_ms + LOG_LAG_MS < s->block_ms || b->caught_up_ms < s->base.round_ms;
 }
 
 static int failed(struct follower *f, const struct quoit_result *r)
@@ -64,10 +66,9 @@ static int failed(struct follower *f, const struct quoit_result *r)
 
 /* ---- changes ------------------------------------------------------------------------------- */
 
-static int take_event(void *ctx, const struct quoit_event *e)
+int buckets_add_event(struct followed *b, const struct quoit_event *e)
 {
     struct line_record record = line_record_of(&e->record, e->expires_ms, e->type);
-    struct followed *b = ctx;
     struct session *s = &b->follower->session;
     bool is_delete = e->kind == QUOIT_EVENT_DEL;
     int r = follower_tick(b->follower);
@@ -76,7 +77,7 @@ static int take_event(void *ctx, const struct quoit_event *e)
     if (r != CLI_OK)
         return r;
     if (e->kind == QUOIT_EVENT_DROP) {
-        note_listing(s);
+        note_listing(b);
         r = part_add_drop(&b->part, slice_of(e->start, e->start_len), slice_of(e->end, e->end_len),
                           e->by_first_part);
     } else {
@@ -90,19 +91,98 @@ static int take_event(void *ctx, const struct quoit_event *e)
     return r < 0 ? follower_out_of_memory() : CLI_OK;
 }
 
+static int take_event(void *ctx, const struct quoit_event *e)
+{
+    return whole_take(ctx, e);
+}
+
 static int watch_failed(void *ctx, const struct quoit_result *why, bool is_final)
 {
     struct followed *b = ctx;
     int code = b->is_broken ? FOLLOW_AGAIN : failed(b->follower, why);
 
-    if (is_final) {
+    if (is_final)
         b->is_broken = b->follower->session.is_stale = true;
-        b->follower->session.round_ms = 0;
-    }
     return code == FOLLOW_AGAIN ? CLI_OK : code;
 }
 
-const struct feed_sink buckets_sink = {take_event, watch_failed};
+static int take_from(struct followed *b, size_t *n_taken)
+{
+    static const struct feed_sink sink = {take_event, watch_failed};
+    size_t n = 0;
+    int code = feed_loop_take(&b->watch, &sink, TURN_EVENTS, &n);
+
+    b->is_polled = true;
+    *n_taken += n;
+    if (code != CLI_OK || !b->round_ms || !feed_loop_is_ready(&b->watch))
+        return code;
+    code = whole_note_ready(b);
+    if (code == CLI_OK)
+        b->caught_up_ms = b->round_ms;
+    b->round_ms = 0;
+    return code == FOLLOW_AGAIN ? CLI_OK : code;
+}
+
+int buckets_take(struct session *s, size_t *ret_n)
+{
+    int code = CLI_OK;
+
+    *ret_n = 0;
+    s->is_in_round = false;
+    for (struct followed *b = s->buckets; b && code == CLI_OK; b = b->next) {
+        if (b->watch.n == 0 || b->is_broken || (b->is_strong && s->whole.is_resting))
+            continue;
+        code = take_from(b, ret_n);
+        s->is_in_round |= b->round_ms != 0;
+    }
+    return code;
+}
+
+void buckets_sync(struct session *s, uint64_t round_ms)
+{
+    for (struct followed *b = s->buckets; b; b = b->next) {
+        if (b->is_feed_refused)
+            b->caught_up_ms = round_ms;
+        if (b->watch.n == 0 || b->round_ms)
+            continue;
+        feed_loop_sync(&b->watch);
+        b->round_ms = round_ms;
+        b->n_syncs++;
+    }
+}
+
+/* With neither a token nor `initial`, it begins now. */
+static int open_watch(struct followed *b, const char *token, bool initial)
+{
+    struct quoit_watch_how how = {.size = sizeof(how),
+                                  .token = token,
+                                  .initial = initial,
+                                  .n_remembered = REMEMBERED,
+                                  .lazy = 1};
+    struct feed_loop opened = {0};
+    struct quoit_result r;
+
+    if (feed_loop_open(&opened, b->follower->cli->q, NULL, &how, b->request_id, b, &r) < 0) {
+        feed_loop_deinit(&opened);
+        return failed(b->follower, &r);
+    }
+    feed_loop_deinit(&b->watch);
+    b->watch = opened;
+    b->is_polled = false;
+    b->round_ms = 0;
+    return CLI_OK;
+}
+
+/* A watch that has read nothing yet either lists all keys, or is followed by the first run. */
+int buckets_reopen(struct followed *b)
+{
+    const char *token;
+
+    if (!b->is_polled)
+        return CLI_OK;
+    token = quoit_watch_token(b->watch.sources[0].watch);
+    return token ? open_watch(b, token, false) : follower_out_of_memory();
+}
 
 /* Unlike FIELDS, json_pack leaves out no member without memory. */
 static bool pack(struct followed *b, bool defines, json_t *entries, struct buf *frames)
@@ -165,19 +245,16 @@ static void remove_gone(struct session *s, const struct quoit_buckets *told)
             i++;
         if (i < told->n_buckets)
             continue;
-        feed_loop_close(&s->feeds, b);
-        b->is_gone = true;
-        note_listing(s);
+        feed_loop_deinit(&b->watch);
+        s->is_changing = b->is_gone = true;
+        s->whole.is_resting &= !b->is_strong;
     }
 }
 
 static int add(struct follower *f, const struct quoit_buckets *told, size_t i, json_t *definition)
 {
     struct session *s = &f->session;
-    struct quoit_watch_how how = {
-        .size = sizeof(how), .initial = s->has_buckets, .n_remembered = REMEMBERED};
     struct followed *b = malloc(sizeof(*b)), **end = &s->buckets;
-    struct quoit_result r;
     int code;
 
     if (!b)
@@ -185,14 +262,17 @@ static int add(struct follower *f, const struct quoit_buckets *told, size_t i, j
     *b = (struct followed){
         .follower = f,
         .feed = told->states[i]->feed,
+        .request_id = told->states[i]->request_id,
         .definition = json_incref(definition),
         .part = {.bucket = strdup(told->buckets[i].name), .bucket_id = told->buckets[i].id},
-        .is_new = how.initial,
-        .is_redefined = true};
-    code = b->part.bucket ? CLI_OK : follower_out_of_memory();
-    if (code == CLI_OK && b->feed &&
-        feed_loop_open(&s->feeds, f->cli->q, NULL, &how, told->states[i]->request_id, b, &r) < 0)
-        code = failed(f, &r);
+        .is_new = s->has_buckets,
+        .is_redefined = true,
+        .is_strong = told->buckets[i].kind == QUOIT_BUCKET_STRONG,
+        .due = json_object(),
+        .got = json_object()};
+    code = b->part.bucket && b->due && b->got ? CLI_OK : follower_out_of_memory();
+    if (code == CLI_OK && b->feed)
+        code = open_watch(b, NULL, b->is_new);
     if (code != CLI_OK) {
         followed_free(b);
         return code;
@@ -200,8 +280,7 @@ static int add(struct follower *f, const struct quoit_buckets *told, size_t i, j
     while (*end)
         end = &(*end)->next;
     *end = b;
-    note_listing(s);
-    f->wants_run |= !b->feed || told->buckets[i].kind == QUOIT_BUCKET_STRONG;
+    f->wants_run |= !b->feed;
     return CLI_OK;
 }
 
@@ -225,7 +304,8 @@ static int update(struct follower *f, const struct quoit_buckets *told, size_t i
         return CLI_OK;
     /* A period that has lost its archive mark must not count before all its records are read. */
     if (told->policies[i] && told->policies[i]->every)
-        note_listing(&f->session);
+        note_listing(b);
+    f->session.whole.is_resting &= !b->is_strong;
     b->is_redefined = true;
     json_decref(b->definition);
     b->definition = json_incref(definition);
@@ -285,8 +365,20 @@ static int check_users(struct follower *f)
     return code;
 }
 
+/* What a new ring may change about whole points. */
+static void check_whole(struct whole *w, const struct quoit_buckets *told, const char *only,
+                        const struct quoit_status *status)
+{
+    w->can_confirm = status->level >= LEVEL_QUIET_POINTS;
+    w->refusal.s[0] = '\0';
+    for (const struct quoit_bucket *b = told->buckets; b < told->buckets + told->n_buckets; b++) {
+        if ((!only || !strcmp(only, b->name)) && recopy_is_mirrored(status, b))
+            w->refusal = text_format(RECOPY_STANDBY);
+    }
+}
+
 /* The empty successor of a lost cluster must not become the latest state of the backup. */
-static int check_cluster(struct follower *f)
+static int check_cluster(struct follower *f, const struct quoit_buckets *told)
 {
     struct quoit_result r;
     struct text id;
@@ -300,7 +392,8 @@ static int check_cluster(struct follower *f)
                            "it with this one, first back up once without --follow.",
                            f->path);
     f->cluster = id;
-    return CLI_OK;
+    check_whole(&f->session.whole, told, f->cli->opt.of[OPT_BUCKET], r.status);
+    return r.status->epoch < told->epoch ? FOLLOW_AGAIN : CLI_OK;
 }
 
 /* Nodes give a user fewer keys without a word. */
@@ -311,40 +404,55 @@ static int check_permissions(struct follower *f, const struct quoit_bucket *buck
     return code == CLI_OK || code == CLI_DENIED ? code : FOLLOW_AGAIN;
 }
 
-int buckets_refresh(struct follower *f)
+static int follow_ring(struct follower *f, const struct quoit_buckets *told)
 {
     const char *only = f->cli->opt.of[OPT_BUCKET];
-    struct quoit_buckets told = {.size = sizeof(told)};
     struct session *s = &f->session;
-    struct quoit_result r;
-    int code;
+    int code = check_cluster(f, told);
 
-    if (quoit_buckets(f->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
-        return failed(f, &r);
-    if (told.epoch == f->epoch && !s->is_stale)
-        return CLI_OK;
-    code = check_cluster(f);
-    if (code == CLI_OK && told.epoch < f->epoch) {
+    if (code == CLI_OK && told->epoch < f->epoch) {
         f->trouble = text_format("a node has an older ring than before; if the cluster was rolled "
                                  "back, restart this command with --full");
         return FOLLOW_AGAIN;
     }
     if (code != CLI_OK || (code = follower_tick(f)) != CLI_OK)
         return code;
-    f->epoch = told.epoch;
-    remove_gone(s, &told);
-    for (size_t i = 0; i < told.n_buckets && code == CLI_OK; i++) {
-        if (only && strcmp(only, told.buckets[i].name) != 0)
+    f->epoch = told->epoch;
+    s->is_stale = true;
+    remove_gone(s, told);
+    for (size_t i = 0; i < told->n_buckets && code == CLI_OK; i++) {
+        if (only && strcmp(only, told->buckets[i].name) != 0)
             continue;
-        code = check_permissions(f, &told.buckets[i]);
+        code = check_permissions(f, &told->buckets[i]);
         if (code == CLI_OK)
-            code = update(f, &told, i);
+            code = update(f, told, i);
     }
-    if (code == CLI_OK)
-        code = turn_on_feeds(f);
     if (code == CLI_OK && !only && !f->cli->opt.of[OPT_NO_USERS])
         code = check_users(f);
+    if (code != CLI_OK)
+        return code;
+    s->is_changing = false;
+    code = turn_on_feeds(f);
     s->is_stale = code != CLI_OK;
     s->has_buckets |= code == CLI_OK;
+    return code == FOLLOW_AGAIN && s->has_buckets ? CLI_OK : code;
+}
+
+int buckets_refresh(struct follower *f)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct session *s = &f->session;
+    bool has_fetched = s->whole.has_fetched;
+    struct quoit_result r;
+    int code = CLI_OK;
+
+    if (has_fetched) /* those transactions may also have written to a new bucket (P5) */
+        bucket_backup_await_ring(f->cli);
+    if (quoit_buckets(f->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
+        return failed(f, &r);
+    if (told.epoch != f->epoch || s->is_stale)
+        code = follow_ring(f, &told);
+    if (code == CLI_OK && has_fetched)
+        s->whole.has_fetched = false;
     return code;
 }

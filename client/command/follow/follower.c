@@ -17,13 +17,7 @@
 
 #define SECOND_MS 1000u
 #define ROUND_LEAD_MS 300u /* a round begins this long before its block ends */
-/* Each round leaves a request per watch at every worker for 5 s, and a worker holds 1024. So rounds
- * are a second further apart for each this many watches. */
-#define ROUND_WATCHES 64u
-#define POINT_LAG_MS 4000u /* beyond the time between rounds; a block with more is no point */
-#define GAP_MS 10000u      /* between two restore points, from which a window ends */
 #define BLOCK_BYTES (4u << 20)
-#define TURN_EVENTS 1024u
 #define BATCH_EVENTS 256u
 #define IDLE_MS 10
 #define RUN_EVERY_MS 300000u
@@ -57,21 +51,19 @@ static bool are_apart(uint64_t a_ms, uint64_t b_ms)
     return min_u64(a_ms - b_ms, b_ms - a_ms) > SECOND_MS;
 }
 
-static uint64_t round_every_ms(const struct session *s)
-{
-    return (s->feeds.n / ROUND_WATCHES + 1) * SECOND_MS;
-}
-
 /* ---- blocks -------------------------------------------------------------------------------- */
 
 static int write_block(struct follower *f, bool is_point, bool begins_folder)
 {
     CLEANUP(buf_deinit) struct buf frames = {0};
     struct session *s = &f->session;
-    json_auto_t *header =
-        json_pack("{si sI sb sI sI s[]}", "format", LOG_FORMAT, "block", (json_int_t)++s->n_blocks,
-                  "point", is_point, "point_ms", (json_int_t)s->point_ms, "caught_up_ms",
-                  (json_int_t)s->point_caught_up_ms, "buckets");
+    json_t *lacks = json_object_size(s->lacks) > 0 ? s->lacks : NULL;
+    json_auto_t *header = json_pack(
+        "{si sI sb sI sI sI sO* sO* sO* s[]}", "format", lacks ? LOG_FORMAT : LOG_FORMAT_COMPLETE,
+        "block", (json_int_t)++s->n_blocks, "point", is_point, "point_ms", (json_int_t)s->point_ms,
+        "caught_up_ms", (json_int_t)s->point_caught_up_ms, "whole_ms",
+        (json_int_t)s->whole.point_ms, "torn", whole_is_torn(f) ? json_true() : NULL, "lacks",
+        lacks, "gaps", begins_folder ? s->gaps : NULL, "buckets");
     json_t *entries = json_object_get(header, "buckets");
 
     if (!entries || !buckets_pack(s, begins_folder, entries, &frames))
@@ -90,24 +82,70 @@ static int write_block(struct follower *f, bool is_point, bool begins_folder)
     return f->writer.n_waiting < LOG_WRITER_BYTES_MAX ? CLI_OK : FOLLOW_OVERFLOW;
 }
 
+/* The round with which all buckets have caught up, apart from those that are behind. 0: there is no
+ * restore point. A window begins only with all buckets. */
+static uint64_t caught_up_ms(const struct session *s, bool begins_window)
+{
+    uint64_t ms = UINT64_MAX;
+    bool has_behind = false, has_watched = false;
+
+    for (const struct followed *b = s->buckets; b; b = b->next) {
+        if (b->is_gone)
+            continue;
+        if (buckets_is_behind(b)) {
+            has_behind = true;
+        } else {
+            has_watched |= b->feed != 0;
+            ms = min_u64(ms, b->caught_up_ms);
+        }
+    }
+    if (s->is_changing || (has_behind && (begins_window || !has_watched)))
+        return 0;
+    return min_u64(ms, s->round_ms);
+}
+
+/* Sets *ret_has_gap if the point ends a gap, which the first block of a folder has to record. */
+static int make_point(struct follower *f, uint64_t round_ms, bool begins_window, bool *ret_has_gap)
+{
+    struct session *s = &f->session;
+    size_t n_gaps = json_array_size(s->gaps);
+    bool is_whole;
+    int code = whole_confirm(f, &is_whole);
+
+    if (code != CLI_OK)
+        return code;
+    if (!gaps_note_point(s, begins_window, is_whole))
+        return follower_out_of_memory();
+    s->window_ms = begins_window ? s->block_ms : s->window_ms;
+    s->point_ms = s->block_ms;
+    s->point_caught_up_ms = round_ms;
+    *ret_has_gap = json_array_size(s->gaps) > n_gaps;
+    return CLI_OK;
+}
+
 /* `is_over`: the block has all that was read before block_ms. A run starts a folder if it can, so
  * that a restore from it replays no more than it must. */
 static int end_block(struct follower *f, bool is_over)
 {
     struct session *s = &f->session;
-    bool is_point = is_over && s->base.run && !s->is_listing &&
-                    s->block_ms <= s->caught_up_ms + round_every_ms(s) + POINT_LAG_MS;
-    bool begins_window = is_point && (s->is_window_over || s->block_ms > s->point_ms + GAP_MS);
-    bool begins_run = is_over && runs_is_due(f);
-    bool begins_folder = s->n_blocks == 0 || begins_window ||
-                         (is_point && (begins_run || s->base.run != s->folder.base));
+    bool begins_window = s->is_window_over || s->block_ms > s->point_ms + LOG_GAP_MS;
+    uint64_t round_ms = is_over ? caught_up_ms(s, begins_window) : 0;
+    bool is_point, begins_run, begins_folder, has_gap = false;
     int code;
 
-    if (is_point) {
-        s->point_ms = s->block_ms;
-        s->point_caught_up_ms = s->caught_up_ms;
-        s->is_window_over = false;
+    if (round_ms && s->awaited.run && round_ms >= s->awaited.round_ms) {
+        s->base = s->awaited;
+        s->awaited.run = 0;
     }
+    is_point = s->base.run && round_ms + LOG_LAG_MS >= s->block_ms;
+    begins_window &= is_point;
+    code = is_point ? make_point(f, round_ms, begins_window, &has_gap) : CLI_OK;
+    if (code != CLI_OK)
+        return code;
+    begins_run = is_over && runs_is_due(f);
+    begins_folder = s->n_blocks == 0 || begins_window || has_gap ||
+                    (is_point && (begins_run || s->base.run != s->folder.base));
+    s->whole.is_resting &= !is_over;
     if (begins_folder) {
         s->folder.number++;
         s->folder.window += begins_window;
@@ -134,7 +172,10 @@ static uint64_t read_clock(struct follower *f)
         report("backup: warning: this machine's clock has jumped from %s to %s.",
                text_moment(steady_ms + f->clock_offset_ms).s, text_moment(now_ms).s);
         s->is_window_over = true;
-        s->round_ms = s->next_round_ms = s->caught_up_ms = 0;
+        s->round_ms = s->next_round_ms = s->base.round_ms = s->awaited.round_ms = 0;
+        s->whole.point_ms = 0;
+        for (struct followed *b = s->buckets; b; b = b->next)
+            b->round_ms = b->caught_up_ms = 0;
         s->block_ms = next_second_ms(now_ms);
     }
     f->clock_offset_ms = now_ms - steady_ms;
@@ -156,41 +197,38 @@ int follower_tick(struct follower *f)
 
 /* ---- rounds -------------------------------------------------------------------------------- */
 
-/* A round that takes long is not begun again, since it might never end. */
 static int begin_round(struct follower *f)
 {
     struct session *s = &f->session;
-    uint64_t now_ms = read_clock(f);
+    uint64_t now_ms = read_clock(f), offset_ms = f->clock_offset_ms;
     int code;
 
-    if (s->round_ms || now_ms < s->next_round_ms)
+    if (now_ms < s->next_round_ms)
         return CLI_OK;
-    s->next_round_ms =
-        next_second_ms(now_ms + ROUND_LEAD_MS) - ROUND_LEAD_MS + round_every_ms(s) - SECOND_MS;
-    s->round_ms = now_ms;
-    code = buckets_refresh(f);
-    if (code != CLI_OK) {
-        s->round_ms = 0;
+    s->next_round_ms = next_second_ms(now_ms + ROUND_LEAD_MS) - ROUND_LEAD_MS;
+    code = follower_tick(f);
+    if (code == CLI_OK)
+        code = whole_read(f);
+    if (code == CLI_OK)
+        code = buckets_refresh(f);
+    if (code == CLI_OK)
+        code = whole_cover(f);
+    if (code != CLI_OK || are_apart(offset_ms, f->clock_offset_ms))
         return code == FOLLOW_AGAIN ? CLI_OK : code;
-    }
-    feed_loop_sync(&s->feeds);
-    s->round_ends_listing = true;
-    if (s->ended.run)
+    buckets_sync(s, now_ms);
+    s->round_ms = now_ms;
+    if (s->ended.run) {
         s->awaited = s->ended;
+        s->awaited.round_ms = now_ms;
+    }
     s->ended.run = 0;
+    f->is_round_open = true;
     return CLI_OK;
 }
 
 static void end_round(struct follower *f)
 {
-    struct session *s = &f->session;
-
-    s->caught_up_ms = s->round_ms;
-    s->round_ms = 0;
-    s->is_listing &= !s->round_ends_listing;
-    if (s->awaited.run)
-        s->base = s->awaited;
-    s->awaited.run = 0;
+    f->is_round_open = false;
     f->trouble.s[0] = '\0';
     malloc_trim(0); /* or the heap would stay as large as the largest backlog */
 }
@@ -202,6 +240,7 @@ static void warn_of_lag(struct follower *f, uint64_t lag_ms)
 {
     const struct log_writer *w = &f->writer;
     const char *why = *w->why.s ? w->why.s : f->trouble.s;
+    const char *why_torn = f->session.whole.why.s;
     bool is_overdue = f->has_run && clock_ms() - f->first_run_ms >= WARN_LAG_MS;
     bool is_behind = *w->why.s || (w->point_ms ? lag_ms >= WARN_LAG_MS : *why || is_overdue);
 
@@ -210,7 +249,7 @@ static void warn_of_lag(struct follower *f, uint64_t lag_ms)
     progress_clear(&f->progress);
     f->warned_ms = is_behind ? clock_ms() : 0;
     if (!*why)
-        why = w->upload.pid ? "the remote is slow" : "it has not caught up";
+        why = *why_torn ? why_torn : w->upload.pid ? "the remote is slow" : "it has not caught up";
     if (!is_behind)
         report("backup: the backup is making progress again.");
     else if (!w->point_ms)
@@ -220,13 +259,21 @@ static void warn_of_lag(struct follower *f, uint64_t lag_ms)
                text_seconds(lag_ms / SECOND_MS).s, why);
 }
 
+/* The time for which restore points have not been whole, although they should be. */
+static uint64_t whole_lag_ms(const struct follower *f)
+{
+    const struct session *s = &f->session;
+
+    return whole_is_torn(f) ? 0 : s->point_ms - max_u64(s->whole.point_ms, s->window_ms);
+}
+
 static void report_lag(struct follower *f)
 {
     const struct log_writer *w = &f->writer;
     uint64_t lag_ms = minus_u64(clock_wall_ms(), w->caught_up_ms);
     struct text line;
 
-    warn_of_lag(f, lag_ms);
+    warn_of_lag(f, max_u64(lag_ms, whole_lag_ms(f)));
     if (w->point_ms == f->said_point_ms)
         return;
     line = text_format("Restorable up to %s: lag %s, %s.", text_moment(w->point_ms).s,
@@ -235,7 +282,8 @@ static void report_lag(struct follower *f)
         (void)cli_json_print(
             f->cli,
             FIELDS({field_int("point_ms", w->point_ms), field_int("caught_up_ms", w->caught_up_ms),
-                    field_int("lag_ms", lag_ms), field_int("changes", f->n_changes)}));
+                    field_int("whole_ms", w->whole_ms), field_int("lag_ms", lag_ms),
+                    field_int("changes", f->n_changes)}));
         fflush(stdout);
     } else if (f->progress.shown) {
         progress_text(&f->progress, -1, line.s);
@@ -256,18 +304,18 @@ static int turn(struct follower *f)
 
     if (code == CLI_OK)
         code = begin_round(f);
-    if (code == CLI_OK)
-        code = feed_loop_take(&s->feeds, &buckets_sink, TURN_EVENTS, &n);
+    if (code == CLI_OK && s->has_buckets)
+        code = buckets_take(s, &n);
     if (code == CLI_OK)
         code = follower_tick(f);
-    if (code == CLI_OK && s->round_ms && feed_loop_is_ready(&s->feeds))
+    if (code == CLI_OK && f->is_round_open && !s->is_in_round)
         end_round(f);
     log_writer_pump(&f->writer, interrupted());
     report_lag(f);
     /* Between rounds, a short sleep lets the nodes answer with many changes at once. */
-    if (s->round_ms ? n == 0 : n < BATCH_EVENTS)
+    if (s->is_in_round ? n == 0 : n < BATCH_EVENTS)
         (void)poll(&(struct pollfd){.fd = quoit_fd(f->cli->q), .events = POLLIN},
-                   s->round_ms ? 1 : 0, IDLE_MS);
+                   s->is_in_round ? 1 : 0, IDLE_MS);
     return code;
 }
 
@@ -278,7 +326,19 @@ static bool is_to_stop(void *follower)
     return interrupt_is_older(STOP_NS) || (interrupted() && !f->has_run);
 }
 
-/* After a signal it goes on until a restore point has all that was written before that. */
+static bool is_point_whole(const struct follower *f)
+{
+    return f->session.whole.point_ms == f->session.point_ms || whole_is_torn(f);
+}
+
+static bool has_point_after(const struct follower *f, uint64_t ms)
+{
+    const struct session *s = &f->session;
+
+    return s->point_caught_up_ms >= ms && json_object_size(s->lacks) == 0 && is_point_whole(f);
+}
+
+/* After a signal it goes on until a whole point has all that was written before that. */
 static int run_session(struct follower *f, uint32_t number, uint64_t *stop_ms)
 {
     struct session *s = &f->session;
@@ -288,7 +348,7 @@ static int run_session(struct follower *f, uint32_t number, uint64_t *stop_ms)
     if (getrandom(&s->folder.nonce, sizeof(s->folder.nonce), 0) < 0)
         s->folder.nonce = (uint32_t)clock_ns();
     f->wants_run = true;
-    while (code == CLI_OK && !is_to_stop(f) && s->point_caught_up_ms < *stop_ms) {
+    while (code == CLI_OK && !is_to_stop(f) && !has_point_after(f, *stop_ms)) {
         if (interrupted() && *stop_ms == UINT64_MAX)
             *stop_ms = s->next_round_ms = clock_wall_ms();
         code = turn(f);
@@ -299,7 +359,10 @@ static int run_session(struct follower *f, uint32_t number, uint64_t *stop_ms)
         code = write_block(f, false, false);
     }
     progress_clear(&f->progress);
+    f->has_ended_whole = is_point_whole(f);
     buckets_deinit(s);
+    json_decref(s->lacks);
+    json_decref(s->gaps);
     return code;
 }
 
@@ -338,6 +401,10 @@ static int follow(struct follower *f, uint32_t session)
     if (f->writer.caught_up_ms < stop_ms)
         return report_exit(CLI_PARTIAL, "backup: stopped, but changes since %s may be missing.",
                            text_moment(f->writer.caught_up_ms).s);
+    if (!f->has_ended_whole)
+        return report_exit(CLI_PARTIAL,
+                           "backup: stopped, but the last restore point is not whole, so strong "
+                           "buckets may lack recent changes.");
     follower_say(f, text_format("Stopped. The last restore point is %s.",
                                 text_moment(f->writer.point_ms).s));
     return CLI_OK;

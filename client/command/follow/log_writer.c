@@ -21,7 +21,7 @@ struct queued {
     struct buf bytes; /* those behind n_stored */
     size_t n_stored;
     bool is_sealed; /* it grows no more, as when a second upload must send the same bytes */
-    uint64_t point_ms, caught_up_ms;
+    uint64_t point_ms, caught_up_ms, whole_ms;
 };
 
 bool log_writer_add(struct log_writer *w, const struct log_folder *folder, bool begins_folder,
@@ -43,6 +43,9 @@ bool log_writer_add(struct log_writer *w, const struct log_folder *folder, bool 
     if (!segment_append(&s->bytes, block))
         return false;
     w->n_waiting += s->bytes.len - n_before;
+    if (json_object_get(block->header, "lacks"))
+        return true;
+    s->whole_ms = member_number(block->header, "whole_ms");
     s->point_ms = member_number(block->header, "point_ms");
     s->caught_up_ms = member_number(block->header, "caught_up_ms");
     return true;
@@ -135,6 +138,7 @@ void log_writer_pump(struct log_writer *w, bool hurries)
     if (s->point_ms) {
         w->point_ms = s->point_ms;
         w->caught_up_ms = s->caught_up_ms;
+        w->whole_ms = s->whole_ms;
     }
 }
 

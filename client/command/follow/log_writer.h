@@ -21,7 +21,8 @@ struct log_writer {
     uint32_t n_segments; /* of the present folder */
     struct background upload;
     uint64_t again_ms;               /* on clock_ms: the next attempt is not made earlier */
-    uint64_t point_ms, caught_up_ms; /* of the last restore point that is stored; 0: none */
+    uint64_t point_ms, caught_up_ms; /* of the last stored point that has all buckets; 0: none */
+    uint64_t whole_ms;               /* the last whole point by then */
     struct text why;                 /* the last attempt has failed; or "" */
 };
 

@@ -1,7 +1,6 @@
 /* runs: takes the runs of a continuous backup, each in a child process while the log goes on.
  *
- * They are the points with whole transactions, hold the users, and bound the part of the log that a
- * restore replays.
+ * They hold the users, and bound the part of the log that a restore replays.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -13,7 +12,7 @@
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 
-#define EARLY_RUN_MS 5000u  /* after the last run, if users or strong buckets have changed */
+#define EARLY_RUN_MS 5000u  /* after the last run, if users have changed */
 #define CHAIN_RUNS_MAX 288u /* a day's runs by default. Each run reads its chain's manifests */
 #define CHAIN_BYTES_MIN (16u << 20) /* of increments; fewer are quickly restored anyway */
 

@@ -184,11 +184,11 @@ static void note_instant(struct restore *r)
 {
     const struct instant *at = &r->instant;
 
-    if (at->barrier)
+    if (at->strong_ms && at->strong_ms < at->ms)
         outcome_note(r,
                      "strong buckets go back to %s, the last point with whole transactions; "
                      "--per-key takes %s instead",
-                     text_moment(at->barrier->barrier_ms).s, text_moment(at->ms).s);
+                     text_moment(at->strong_ms).s, text_moment(at->ms).s);
     if (at->without_feed.s[0])
         outcome_note(r, "buckets without a change feed are as of run %" PRIu32 ", or absent: %s",
                      at->run->run, at->without_feed.s);
@@ -283,6 +283,36 @@ static int count_changes(struct restore *r)
     return code;
 }
 
+/* An older state than was asked for must not replace good records. */
+static void check_time(struct restore *r)
+{
+    const struct instant *at = &r->instant;
+    struct text older = {"--at with an earlier time"};
+    bool destroys = false;
+
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        const struct manifest *run = target_last(t).run;
+
+        if (!restore_overwrites(r) || !t->has_records)
+            continue;
+        destroys |= !at->is_only_strong || t->definition.kind == QUOIT_BUCKET_STRONG;
+        if (r->at_ms != INSTANT_LATEST && !run->read && run != at->barrier)
+            outcome_blocker(r,
+                            "the bucket %s had no change feed, so it has no restore point: --run "
+                            "%" PRIu32 " restores it as of %s",
+                            target_last(t).part->bucket, run->run, text_moment(run->began_ms).s);
+    }
+    if (!*at->shortfall.s)
+        return;
+    if (at->barrier)
+        older = text_format("--run %" PRIu32, at->barrier->run);
+    if (destroys)
+        outcome_blocker(r, "%s: %s restores an older state%s", at->shortfall.s, older.s,
+                        at->is_only_strong ? ", and --per-key may split a transaction" : "");
+    else
+        outcome_note(r, "%s", at->shortfall.s);
+}
+
 static int check(struct restore *r)
 {
     int code = cli_connect(r->cli);
@@ -296,6 +326,8 @@ static int check(struct restore *r)
     quoit_stop_when(r->cli->q, interrupt_stops, NULL);
     quoit_set_live_only(r->cli->q, true);
     code = preflight_check(r);
+    if (code == CLI_OK)
+        check_time(r);
     if (code == CLI_OK)
         code = outcome_refuse(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
@@ -446,7 +478,8 @@ const struct verb verb_restore = {
              "permissions only for those. A dropped tenant or period is opened with its pin.\n\n"
              "--at restores a continuous backup to the last point at or before TIME, which is\n"
              "like '2027-01-05 14:03Z', '2027-01-05 15:03+01:00', @1799157780 or '10m ago'.\n"
-             "Strong buckets go back further, to whole transactions, unless --per-key is set.\n\n"
+             "Strong buckets go back to whole transactions, by 5 s at most, unless --per-key\n"
+             "is set. Without such a point, --overwrite and --replace refuse.\n\n"
              "Stop all lock holders before a restore, which cannot know their fencing tokens.\n"
              "If a clock was once far ahead, a strong bucket needs --reset-fencing-tokens, and\n"
              "its new fencing tokens are then lower than the old ones.",

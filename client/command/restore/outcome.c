@@ -76,7 +76,7 @@ static uint64_t instant_of(const struct restore *r, const struct target *t)
 
     if (run == r->instant.barrier && t->definition.kind == QUOIT_BUCKET_STRONG)
         return run->barrier_ms;
-    return run->read ? r->instant.ms : 0;
+    return run->read ? run->ended_ms : 0;
 }
 
 /* A single bucket may go back further than the log does. */
@@ -171,6 +171,8 @@ static void print_done(const struct restore *r, bool is_trial)
 
     if (instant_of_all(r))
         run = text_format("The state of %s", text_moment(instant_of_all(r)).s);
+    if (r->instant.strong_ms && r->instant.strong_ms < instant_of_all(r))
+        text_append(&run, ", with strong buckets as of %s,", text_moment(r->instant.strong_ms).s);
     if (restore_is_partial(r))
         what = text_format("only the keys with %s", key_range_text(&r->keys).s);
     else if (is_trial)

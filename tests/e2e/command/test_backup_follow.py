@@ -21,7 +21,9 @@ from concurrent.futures import ThreadPoolExecutor
 import rig
 import faked_clock
 from harness import START_S, Skip, check, chosen, equal, has, run_all, wait_until
+from two_clusters import Mirror, run_mirror
 
+TORN = "may hold part of a transaction"
 ERROR, USAGE, CONFLICT, DENIED, REFUSED, PARTIAL = 1, 2, 4, 7, 9, 10
 
 
@@ -65,8 +67,9 @@ class Shop(rig.Cluster):
     place = env = followers = None  # of the case
 
     def line(self, verb, *args, user="root"):
-        return [str(word) for word in (self.command, "-e", self.endpoints, "--tls",
-                                       self.folder_of(user), verb, self.place, *args)]
+        tls = ["--tls", self.folder_of(user)] if self.authority else []
+        return [str(word) for word in (self.command, "-e", self.endpoints, *tls, verb, self.place,
+                                       *args)]
 
     def do(self, verb, *args, ok=0):
         p = subprocess.run(self.line(verb, "-t", "60s", *args), capture_output=True, text=True,
@@ -231,20 +234,99 @@ def under_load_a_point_has_the_earlier_writes_and_no_later_one(c, _):
         c.run("admin bucket drop back --yes")
 
 
+def gaps_of(c):
+    return [gap for window in c.listed()["windows"] for gap in window["gaps"]]
+
+
 @case
-def strong_buckets_go_back_to_the_last_barrier_and_users_get_a_run(c, _):
+def strong_buckets_are_restored_to_the_second_and_users_get_a_run(c, _):
     c.create("s --kind strong --by hash")
-    c.run("put -b s k 1")
-    f, before = Follower(c), c.records("s")
+    f = Follower(c)
     f.point()
-    c.run("put -b s k 2")
-    point = f.point()
+    c.run("put -b s k 1")
+    point, before = f.point(), c.records("s")
+    equal(f.last()["whole_ms"], f.last()["point_ms"], "the last whole point")
+    c.run("txn -b s", stdin="put k 2\nput other 2\n")
     c.add_user("ann")
     wait_until("a second run", lambda: len(c.listed()["runs"]) > 1)
+    c.run("txn -b s", stdin="del k\nput last --sort s 3 --ttl 1d\n")
     f.stop()
-    c.restores(before, at(point), bucket="s")
-    c.restores(c.records("s"), at(point), "--per-key", bucket="s")
     c.restores(c.records("s"), bucket="s")
+    told = json.loads(c.do("restore", "-b", "s", at(point), "--replace", "-o", "json"))
+    equal((c.records("s"), told["buckets"][0]["at_ms"], told["notes"]), (before, point, []))
+    equal(gaps_of(c), [])
+
+
+@case
+def in_a_gap_of_whole_points_nothing_is_overwritten(c, _):
+    """Other barriers keep pushing that of the follower out."""
+    def has_been_broken_for_long():
+        for _ in range(20):
+            client.call(barrier={"step": "BARRIER_OPEN", "id": random.getrandbits(63) + 1,
+                                 "node": nodes[0], "nodes": b"".join(nodes), "buckets": [number]})
+        return f.last()["point_ms"] > f.last()["whole_ms"] + 6000
+    c.create("s --kind strong --by hash")
+    c.run("put -b s k 1")
+    f, client = Follower(c), c.client()
+    nodes, number = [m.id for m in client.ring().members], client.bucket("LIST")[b"s"]
+    f.point()
+    wait_until("a gap", has_been_broken_for_long)
+    during, whole = f.last()["point_ms"], f.last()["whole_ms"]
+    c.run("put -b s good 1")
+    f.stop()
+    gap, = gaps_of(c)
+    check(gap["bucket"] is None and gap["from_ms"] == whole < during < gap["to_ms"], f"{gap}")
+    has(c.do("backup", "--list"), "whole transactions")
+    latest = c.records("s")
+    for args in ("--replace",), ("--overwrite", "-b", "s"):
+        has(c.do("restore", at(during), *args, ok=REFUSED), "no point with whole transactions")
+    equal(c.records("s"), latest)
+    has(c.restores(latest[1:], at(during), bucket="s"), "strong buckets go back to")
+    c.do("restore", "-b", "b", at(during), "--replace")
+    c.do("restore", at(during), "--replace", "--per-key")
+    equal(c.records("s"), latest[1:])
+
+
+@case
+def a_bucket_that_is_behind_makes_no_gap_for_the_others(c, _):
+    c.create("s --kind strong --by hash")
+    c.create("lone --by range --replicas 1 --feed 1h")
+    lost = int(next(iter(c.partitions("lone").values()))["nodes"][0][1:])
+    f = Follower(c)
+    f.point()
+    c.run("txn -b s", stdin="put k 1\nput other 1\n")
+    expected = {bucket: c.records(bucket) for bucket in "bs"}
+    c.stop([lost], signal.SIGKILL)
+    during = now_ms() + 15000
+    wait_until("a later point", lambda: c.listed()["windows"][-1]["to_ms"] >= during)
+    c.start([lost])
+    c.settle()
+    f.stop()
+    equal(len(c.listed()["windows"]), 1, "windows")
+    equal([gap["bucket"] for gap in gaps_of(c) if gap["from_ms"] < during - 1000 < gap["to_ms"]],
+          ["lone"])
+    for bucket, records in expected.items():
+        c.restores(records, at(during), bucket=bucket)
+    for args in (), ("-b", "lone"):
+        has(c.do("restore", at(during), "--overwrite", *args, ok=REFUSED), "gap of the bucket lone")
+    c.do("restore", "--overwrite")
+
+
+@case
+def a_scratch_bucket_costs_the_others_no_restore_point(c, _):
+    c.create("s --kind strong --feed 1h")
+    c.fill("s", "k", 300)
+    f = Follower(c)
+    first = f.point()
+    c.do("restore", "-b", "s", "--as", "old")
+    last = f.point()
+    f.stop()
+    for point in range(first, last + 1, 1000):
+        told = json.loads(c.do("restore", "-b", "s", at(point), "--missing", "--dry-run", "-o",
+                               "json"))
+        check(point - told["buckets"][0]["at_ms"] <= 5000, f"at {point}: {told}")
+    equal([gap for gap in gaps_of(c) if gap["bucket"] != "old"], [])
+    c.restores(c.records("s"), bucket="old")
 
 
 @case
@@ -261,6 +343,7 @@ def a_reader_follows_the_buckets_that_have_a_feed(c, _):
     c.settle()
     f.stop()
     has(c.restores(before, at(point)), "without a change feed")
+    has(c.do("restore", "-b", "b", at(point), "--replace", ok=REFUSED), "had no change feed")
     c.restores(c.records())
 
 
@@ -562,11 +645,53 @@ def a_permission_that_is_narrowed_for_a_moment_costs_no_record(c, _):
         c.restores(c.records())
 
 
+@case
+def a_standby_is_followed_and_its_points_are_marked(c, _):
+    with rig.cluster(1) as primary:
+        primary.create("s --kind strong --feed 1h")
+        primary.run("put -b s k 1")
+        run_mirror(primary, c, "-b", "s", "--once")
+    has(c.do("backup", "--consistent", ok=PARTIAL), "standby")
+    f = Follower(c)
+    point = f.point()
+    f.says("the restore points " + TORN)
+    f.stop()
+    equal([run["torn"] for run in c.listed()["runs"]], [True, True])
+    equal([gap["bucket"] for gap in gaps_of(c)], [None])
+    has(c.restores(c.records("s"), at(point), bucket="s"), TORN)
+    c.run("admin promote --yes")
+    has(c.do("backup", "--consistent"), "complete and consistent")
+
+
+def hundreds_of_buckets_are_followed_and_mirrored(_):
+    """Each has a long poll at each worker, which is more than a connection takes."""
+    with Shop(1, workers=8) as c, rig.cluster(1) as standby:
+        c.place, c.env, c.followers = rig.scratch() / "many", rig.ENV, []
+        for i in range(250):
+            c.run(f"admin bucket create b{i} --kind {'lww' if i % 2 else 'strong'} --feed 1h")
+        f = Follower(c)
+        try:
+            f.point()
+            c.fill("b248", "k", 3000)
+            f.stop()
+        finally:
+            f.end()
+        c.restores(c.records("b248"), bucket="b248")
+        with Mirror(c, standby) as m:
+            m.says("Caught up")
+            c.run("put -b b249 late 1")
+            wait_until("it is mirrored", lambda: not standby.quoit(0, "get", "-b", "b249",
+                                                                   "late").returncode)
+
+
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
          what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
          under_load_a_point_has_the_earlier_writes_and_no_later_one,
-         strong_buckets_go_back_to_the_last_barrier_and_users_get_a_run,
+         strong_buckets_are_restored_to_the_second_and_users_get_a_run,
+         in_a_gap_of_whole_points_nothing_is_overwritten,
+         a_bucket_that_is_behind_makes_no_gap_for_the_others,
+         a_scratch_bucket_costs_the_others_no_restore_point,
          a_reader_follows_the_buckets_that_have_a_feed,
          a_kill_leaves_a_gap_and_a_torn_tail_is_no_damage,
          retention_leaves_all_that_the_listed_points_need,
@@ -580,7 +705,9 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          the_retention_of_a_rival_leaves_what_a_follower_needs,
          a_clock_that_is_far_ahead_deletes_no_run,
          a_permission_that_is_narrowed_for_a_moment_costs_no_record,
-         while_periods_are_archived_and_restored_each_is_whole_or_marked]
+         while_periods_are_archived_and_restored_each_is_whole_or_marked,
+         a_standby_is_followed_and_its_points_are_marked,
+         hundreds_of_buckets_are_followed_and_mirrored]
 
 
 def main():

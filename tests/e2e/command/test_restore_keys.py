@@ -246,7 +246,6 @@ def the_second_before_a_range_delete_comes_back_and_no_other_tenant_is_touched(c
     with following(c, folder) as reach, \
             Repeating(lambda n: c.run(f"put -b users busy:{n} v")) as busy:
         reach(time.time())
-        at_barrier = c.records("users", "acme:")
         c.fill("users", "acme:1", 200, 2)
         c.run("del -b users acme:7 acme:8")
         c.run("put -b users acme:8 again")
@@ -266,9 +265,8 @@ def the_second_before_a_range_delete_comes_back_and_no_other_tenant_is_touched(c
           (others, 1, busy.n))
     said = c.says(restore + " --replace --per-key --at", moment(at_ms), TZ="KST-9")
     has(said, f"0 puts, as of {moment(at_ms)}. The state of {moment(at_ms)} is restored")
-    has(c.says(f"{restore} --as whole --at @{second}"),
-        f"The state of {moment(manifest(folder, 1)['barrier_ms'])} is restored")
-    equal(c.records("whole"), at_barrier)
+    has(c.says(f"{restore} --as whole --at @{second}"), f"The state of {moment(at_ms)} is restored")
+    equal(c.records("whole"), saved)
     in_gap = time.time()
     with following(c, folder) as reach:
         reach(time.time())

@@ -101,6 +101,8 @@ def a_continuous_backup_is_restored_to_each_point_and_continued(p: Any) -> None:
             follower = Follower(source, *FOLLOW.split())
             follower.point()
             dataset.advance()
+            late_ms = follower.last()["point_ms"] + 6000 * (programs is p.old)
+            wait_until("the run is old", lambda: follower.last()["point_ms"] >= late_ms)
             points.append((follower.point(), dataset.copy_in(target)))
             restart_all(source, p.new)  # the release's follower goes on with today's node
             dataset.advance()
@@ -118,12 +120,14 @@ def a_continuous_backup_is_restored_to_each_point_and_continued(p: Any) -> None:
             target.administer(f"""admin tag n0 ssd --yes
                                   restore {source.place} {at(first)} --per-key""")
         released.check_contents()
-        # Without --per-key a strong bucket goes back to the run, which has the generation before.
+        # In the release's log a strong bucket goes back to the run, with the generation before.
         for bucket, point, records in (("ranged", second, continued.records["ranged"]),
                                        ("bank", first, dataset.history[0]["bank"]),
-                                       ("ledger", second, dataset.history[2]["ledger"])):
+                                       ("ledger", second, continued.records["ledger"])):
             source.do("restore", "-b", bucket, "--as", f"{bucket}2", at(point))
             same_records(dataset.export(f"{bucket}2"), records, f"restored records of {bucket}")
+        has(source.do("restore", "-b", "bank", "--replace", at(first), ok=REFUSED), "--run 1")
+        equal([[gap["bucket"] for gap in w["gaps"]] for w in source.listed()["windows"]][0], [None])
 
 
 # ---- archives --------------------------------------------------------------------------------
