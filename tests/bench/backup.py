@@ -5,6 +5,8 @@
     lag-remote   the same for a remote
     rate         a full backup to a remote, beside one to a folder
     pause        the longest transaction during `backup --consistent`, and without it
+    points       with --buckets buckets and limits on tenants: the time to the first restore point,
+                 and what whole points cost transactions at 1,000 a second and at their peak
     memory       the peak memory of backup, --follow and restore with --records records
 
 The remote is rclone with a local folder. --remote names another, whose files are not deleted.
@@ -31,6 +33,8 @@ LAG_GOAL_S = {"folder": 2, "remote": 15}
 RATE_GOAL = 0.8
 PAUSE_GOAL_MS = 500
 SAMPLE_S = 0.05
+FIRST_POINT_GOAL_S, HOLD_GOAL_MS, PEAK_GOAL = 30, 25, 0.9
+TRANSFERS_PER_S = 1000
 
 
 def new_place(nodes: Nodes, kind: str) -> str:
@@ -66,13 +70,13 @@ def lag(nodes: Nodes, kind: str) -> None:
     """The lag peaks just before a restore point is stored, so that is when it is measured."""
     with started(nodes, "backup", new_place(nodes, kind), "--follow", "-o", "jsonl") as follower:
         assert follower.stdout
-        points = map(json.loads, follower.stdout)
-        last, peaks = next(points), []
+        stored = map(json.loads, follower.stdout)
+        last, peaks = next(stored), []
         with started(nodes, *bench(nodes, "-b", BUCKET, "--no-load", "--distribution", "uniform",
                                    "--keys", str(nodes.args.records), "--rate",
                                    str(nodes.args.rate))) as writer:
             while writer.poll() is None:
-                point = next(points)
+                point = next(stored)
                 peaks.append(time.time() - last["caught_up_ms"] / 1000)
                 last = point
             told = json.loads(writer.communicate()[0])
@@ -106,6 +110,70 @@ def pause(nodes: Nodes) -> None:
     print(f"longest transaction: {beside['max_us'] / 1000:.0f} ms during {len(runs)} backups, "
           f"{sum(bool(run.get('barrier_ms')) for run in runs)} of them consistent; "
           f"{alone['max_us'] / 1000:.0f} ms without (goal: under {PAUSE_GOAL_MS} ms)")
+
+
+@contextlib.contextmanager
+def following(nodes: Nodes, *words: str) -> Iterator[tuple[float, Path]]:
+    """Gives the seconds until the first restore point, and the file with the follower's output."""
+    lines, began = nodes.directory / "follower.jsonl", time.monotonic()
+    with open(lines, "w") as output, subprocess.Popen(
+            [*nodes.quoit, "backup", new_place(nodes, "folder"), "--follow", "-o", "jsonl", *words],
+            stdout=output) as follower:
+        try:
+            while not lines.stat().st_size:
+                if follower.poll() is not None:
+                    sys.exit("backup: the follower has failed")
+                time.sleep(SAMPLE_S)
+            yield time.monotonic() - began, lines
+        finally:
+            follower.terminate()
+
+
+def create_tenants(nodes: Nodes) -> None:
+    """Every other bucket is strong, and every tenth has a low rate."""
+    nodes.run("admin", "bucket", "create", "bank", "--kind", "strong", "--feed", "1d")
+    for i in range(nodes.args.buckets - 3):
+        nodes.run("admin", "bucket", "create", f"t{i}", "--kind", "lww" if i % 2 else "strong",
+                  "--feed", "1d")
+        nodes.run("put", "-b", f"t{i}", "key", "value")
+        if i % 10 == 0:
+            nodes.run("admin", "limit", "set", f"t{i}", "--rate", "20")
+
+
+def points(nodes: Nodes) -> None:
+    """A follower with --consistent-every off reads the feeds, and takes no barrier."""
+    def transfers(*words: str) -> list[str]:
+        return bench(nodes, "-b", "bank", "--write", "transfer", "--keys", "10000",
+                     "--distribution", "uniform", *words)
+
+    def measure(*words: str) -> dict[str, float]:
+        told: dict[str, float] = json.loads(servers.run([*nodes.quoit, *transfers(*words)]))
+        return told
+    steady = "--no-load", "--rate", str(TRANSFERS_PER_S)
+    create_tenants(nodes)
+    measure("--duration", "1s")
+    with following(nodes, "--consistent-every", "off"):
+        feed, feed_peak = measure(*steady), measure("--no-load")
+    with contextlib.ExitStack() as stack:
+        with subprocess.Popen([*nodes.quoit, *transfers(*steady, "--duration", "1h")],
+                              stdout=subprocess.DEVNULL) as load:
+            try:
+                first_s, lines = stack.enter_context(following(nodes))
+            finally:
+                load.kill()
+        whole = measure(*steady)
+        times = sorted({json.loads(line)["whole_ms"] for line in lines.read_text().splitlines()})
+        whole_peak = measure("--no-load")
+    apart_s = max((b - a for a, b in zip(times, times[1:]) if a), default=0) / 1000
+    print(f"first restore point of {nodes.args.buckets} buckets: {first_s:.1f} s "
+          f"(goal: {FIRST_POINT_GOAL_S} s); whole points at most {apart_s:.0f} s apart (goal: 5 s)")
+    for name in "p99", "p999", "max":
+        print(f"{name} at {whole['ops_per_s']:,.0f} transfers/s: {whole[name + '_us'] / 1000:.1f} "
+              f"ms with holds, {feed[name + '_us'] / 1000:.1f} ms without"
+              + f" (goal: under {HOLD_GOAL_MS} ms more)" * (name == "p99"))
+    print(f"peak transfers/s: {whole_peak['ops_per_s']:,.0f} with whole points, "
+          f"{feed_peak['ops_per_s']:,.0f} with the feed alone: "
+          f"{whole_peak['ops_per_s'] / feed_peak['ops_per_s']:.2f} x (goal: {PEAK_GOAL} x)")
 
 
 def tree_mib(pid: int | str) -> float:
@@ -146,7 +214,7 @@ def memory(nodes: Nodes) -> None:
 CASES: dict[str, Callable[[Nodes], None]] = {
     "lag-folder": lambda nodes: lag(nodes, "folder"),
     "lag-remote": lambda nodes: lag(nodes, "remote"),
-    "rate": rate, "pause": pause, "memory": memory}
+    "rate": rate, "pause": pause, "points": points, "memory": memory}
 
 
 def main() -> None:
@@ -156,6 +224,7 @@ def main() -> None:
     parser.add_argument("--only", choices=list(CASES))
     for name, default in ("records", 1_000_000), ("rate", 5000), ("seconds", 30), ("rounds", 3):
         parser.add_argument(f"--{name}", type=int, default=default, help=f"[{default}]")
+    parser.add_argument("--buckets", type=int, default=250, help="of `points` [250]")
     parser.add_argument("--remote", metavar="rclone:REMOTE/PATH")
     parser.add_argument("--directory", help="where data lives [the build directory]")
     args = parser.parse_args()

@@ -109,6 +109,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'restore_keys': [1, [quoitd, quoit_exe]],
     'restore': [1, [quoitd, quoit_exe]],
     'restore_users': [1, [quoitd, quoit_exe]],
+    'restore_points': [1, [quoitd, quoit_exe]],
     'backup_remote': [3, [quoitd, quoit_exe]],
     'backup_s3': [1, [quoitd, quoit_exe]],
     'properties': [1, [quoitd, quoit_exe]],
@@ -234,7 +235,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_scripts 2',
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'backup_remote 2', 'backup_remote 3', 'backup_s3', 'redis_databases 2',
-    'gateway_rights 1', 'restore_keys',
+    'gateway_rights 1', 'restore_keys', 'restore_points',
     'large_ring', 'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']

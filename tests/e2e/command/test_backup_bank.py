@@ -146,8 +146,9 @@ def consistent_backups_have_the_right_sum_under_kills_and_splits(bank):
     bank.check_runs(place, runs)
 
 
-with rig.cluster(3) as source, rig.cluster(1) as target:
-    sys.exit(run_all([a_plain_backup_has_a_wrong_sum,
-                      consistent_backups_to_a_remote_have_the_right_sum,
-                      consistent_backups_have_the_right_sum_under_kills_and_splits],
-                     Bank(source, target)))
+if __name__ == "__main__":
+    with rig.cluster(3) as source, rig.cluster(1) as target:
+        sys.exit(run_all([a_plain_backup_has_a_wrong_sum,
+                          consistent_backups_to_a_remote_have_the_right_sum,
+                          consistent_backups_have_the_right_sum_under_kills_and_splits],
+                         Bank(source, target)))
