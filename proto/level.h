@@ -77,6 +77,8 @@
 #define LEVEL_RESTORE_MARKS LEVEL_RECOVERY
 /* And commit barriers whose READ confirms, as a RELEASE does. */
 #define LEVEL_QUIET_POINTS LEVEL_RECOVERY
+/* And the salvage of replaced replicas: their offers, and their file. */
+#define LEVEL_SALVAGE LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

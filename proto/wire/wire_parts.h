@@ -159,8 +159,12 @@ enum wire_load_flag {
     LOAD_GAP = 16384,           /* records are lost in a key range, and not yet repaired */
     LOAD_SLOWED = 32768,        /* it slows writes, because compaction is behind */
     LOAD_NO_COMPACTION = 65536, /* a compaction lacks disk space */
-    LOAD_COMPRESSES = 131072    /* it has sorted runs, or will before its disk is half full */
+    LOAD_COMPRESSES = 131072,   /* it has sorted runs, or will before its disk is half full */
+    LOAD_SALVAGED = 262144,     /* it has a LOAD_SALVAGE_FILE */
 };
+
+/* In the data directory: the records of replaced replicas that no current one would take. */
+#define LOAD_SALVAGE_FILE "salvaged.jsonl"
 
 /* Notice that is given of a certificate's end: time enough for a holiday. */
 #define LOAD_EXPIRES_MS (30ull * 24 * 3600 * 1000)

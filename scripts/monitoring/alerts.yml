@@ -68,6 +68,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is out, and other nodes have taken its replicas"
           description: Repair or remove it. Until then, a small cluster will not heal another node.
+      - alert: QuoitRecordsSalvaged
+        expr: quoit_salvage_file_bytes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has saved records that the cluster may have lost"
+          description: Review salvaged.jsonl in its data directory, and then remove it.
       - alert: QuoitCapacityNearlyUsed
         expr: max by (job, resource) (quoit_capacity_used / quoit_capacity_limit) >= 0.8
         for: 5m

@@ -96,7 +96,7 @@ core_lib = static_library('core', [
   'upkeep/feed_timeline.c',
   'upkeep/floor.c', 'upkeep/feed_journal.c', 'upkeep/feed_watermarks.c', 'upkeep/split_handoff.c',
   'upkeep/heal.c', 'upkeep/heal_gap.c',
-  'upkeep/purge.c', 'upkeep/purge_turns.c', 'upkeep/tidy.c',
+  'upkeep/purge.c', 'upkeep/purge_turns.c', 'upkeep/salvage.c', 'upkeep/tidy.c',
   'value/admission.c', 'value/format_units.c', 'ring/buckets.c', 'value/clock.c',
   'ring/store_indexes.c',
   'value/disk_watch.c', 'ring/floor_facts.c', 'value/latency.c', 'value/quorum.c',

@@ -34,6 +34,7 @@
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/heal_gap.h"
 #include "server/core/upkeep/purge.h"
+#include "server/core/upkeep/salvage.h"
 #include "server/core/upkeep/split_handoff.h"
 #include "server/core/upkeep/tidy.h"
 #include <assert.h>
@@ -129,6 +130,10 @@ static void recv_reply(struct worker *w, struct addr from, uint32_t node,
         if (msg->type == PEER_FILL_REPLY)
             fill_recv_reply(w, msg);
         break;
+    case OWNER_SALVAGE:
+        if (msg->type == PEER_GET_REPLY || msg->type == PEER_PUT_REPLY)
+            salvage_recv_reply(w, msg);
+        break;
     case OWNER_CHANGES:
         changes_recv_reply(w, msg, out);
         break;
@@ -195,7 +200,7 @@ static bool drain_timers(struct worker *w, struct effects *out)
 }
 
 /* Parts that have PART_deadline_ms, and PART_go_on, which does one unit of the work that is due. */
-#define TIMED_PARTS(X) X(feed) X(index) X(purge) X(sweeper) X(barrier)
+#define TIMED_PARTS(X) X(feed) X(index) X(purge) X(salvage) X(sweeper) X(barrier)
 
 #define DEFINE_DRAIN(part)                                                                         \
     static bool drain_##part(struct worker *w, struct effects *out)                                \
@@ -336,8 +341,8 @@ static int drain(struct worker *w, enum event_type step, struct effects *out)
                    drain_sweep(w, out) && drain_stamping(w, out) && heal_gap_drain(w, out) &&
                    heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
                    fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_sweeper(w, out) && drain_barrier(w, out) && drain_strong(w, out) &&
-                   drain_epoch_read(w, out) && list_empty(&w->gathered)
+                   drain_salvage(w, out) && drain_sweeper(w, out) && drain_barrier(w, out) &&
+                   drain_strong(w, out) && drain_epoch_read(w, out) && list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -446,6 +451,7 @@ static void recv_ring(struct worker *w, const struct event *in)
 
     if (w->ring && ring_epoch(ring) <= ring_epoch(w->ring))
         return;
+    salvage_note_slots(w, ring);
     if (floors_recv_ring(w, ring, in->u.ring.facts, in->u.ring.n_facts) < 0)
         return; /* no memory: keep the old ring */
     held = w->ring;
@@ -465,6 +471,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     gauges_recv_ring(w);
     slot_load_recv_ring(w, held);
     (void)fill_recv_ring(w); /* no memory: retried with the next ring */
+    salvage_recv_ring(w, held);
     tidy_recv_ring(w, held);
     split_handoff_recv_ring(w, held);
     sweeper_recv_ring(w);
@@ -497,6 +504,9 @@ static void recv_stored(struct worker *w, const struct event *in, struct effects
         break;
     case OWNER_FILL:
         fill_recv_stored(w, in);
+        break;
+    case OWNER_SALVAGE:
+        salvage_recv_saved(w, in->u.stored.error);
         break;
     case OWNER_TIDY:
         tidy_recv_stored(w, in->u.stored.error);
@@ -544,6 +554,9 @@ static void recv_scanned(struct worker *w, const struct event *in, struct effect
         break;
     case OWNER_HEAL:
         heal_recv_scanned(w, in);
+        break;
+    case OWNER_SALVAGE:
+        salvage_recv_scanned(w, in, out);
         break;
     case OWNER_TIDY:
         tidy_recv_scanned(w, in);

@@ -20,6 +20,7 @@
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/purge.h"
+#include "server/core/upkeep/salvage.h"
 #include "server/core/upkeep/tidy.h"
 #include <stdlib.h>
 
@@ -103,7 +104,7 @@ struct worker *worker_new(const struct worker_config *config)
         antientropy_init(w, config->compare_ms, config->load_bytes) < 0 || heal_init(w) < 0 ||
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
         recent_writes_init(w) < 0 || gauges_init(w, config->round_ms) < 0 || settles_init(w) < 0 ||
-        strong_init(w, config->known_bytes) < 0 || sweeper_init(w) < 0) {
+        strong_init(w, config->known_bytes) < 0 || sweeper_init(w) < 0 || salvage_init(w) < 0) {
         worker_free(w);
         return NULL;
     }
@@ -130,6 +131,7 @@ void worker_free(struct worker *w)
     purge_deinit(w);
     fill_deinit(w);
     tidy_deinit(w);
+    salvage_deinit(w);
     recent_writes_deinit(w);
     gauges_deinit(w);
     usage_cache_free(w->usage);
@@ -174,6 +176,7 @@ void worker_stats(const struct worker *w, struct worker_stats *ret)
     ret->n_pairs_differ = w->antientropy->n_pairs_differ;
     ret->n_behind = antientropy_n_behind(w);
     ret->n_untidy = tidy_n_left(w);
+    ret->n_unsalvaged = salvage_n_pending(w);
     ret->n_damaged = heal_n_damaged(w);
     ret->unsettled_ms = floors_unsettled_ms(w);
     strong_measure(w, ret);

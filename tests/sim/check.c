@@ -599,8 +599,7 @@ void check_forgotten(struct world *w, const struct node *n, uint32_t key)
     }
 }
 
-/* Durably, or it is deleted there for good, perhaps by something newer. */
-static bool has(const struct world *w, uint32_t node, uint32_t key, struct version v)
+bool check_has(const struct world *w, uint32_t node, uint32_t key, struct version v)
 {
     return check_is_dropped(w, key) || !older(w->nodes[node].disk.shadow.durable[key], v) ||
            !older(hidden(w, key, closed_at(w, node, key)), v);
@@ -611,7 +610,7 @@ void check_switched(struct world *w, uint32_t partition, uint32_t from, uint32_t
     for (uint32_t key = 0; key < w->n_keys; key++) {
         struct version v = w->nodes[from].disk.shadow.durable[key];
 
-        if (check_partition(w, key) == partition && !has(w, to, key, v))
+        if (check_partition(w, key) == partition && !check_has(w, to, key, v))
             sim_fail(w, "n%u takes over from n%u without %llx.%llx of key %u", to, from, VERSION(v),
                      key);
     }
@@ -644,7 +643,7 @@ void check_owners(struct world *w)
             continue;
         ring_lookup(rings_newest(w), check_partition(w, key), &e);
         for (uint32_t s = 0; s < e.n_slots; s++)
-            n += e.slots[s].state == SLOT_READY && has(w, e.slots[s].node, key, v);
+            n += e.slots[s].state == SLOT_READY && check_has(w, e.slots[s].node, key, v);
         if (e.n_ready - n >= e.n_counted / 2 + 1 && !deletes_nothing(w, &e, key, v))
             sim_fail(w, "%u of %u slots have what was at a quorum of key %u: %llx.%llx", n,
                      e.n_ready, key, VERSION(v));

@@ -491,8 +491,10 @@ static void shadow_wipe(struct world *w, struct node *n, uint64_t keys)
     struct shadow *s = &n->disk.shadow;
 
     for (uint32_t key = 0; key < w->n_keys; key++)
-        if ((keys >> key & 1) && !parts_is_closed(w, key))
+        if ((keys >> key & 1) && !parts_is_closed(w, key)) {
+            salvage_check_wipe(w, n, key);
             check_forgotten(w, n, key);
+        }
     forget(w, s->current, keys);
     shadow_add(s, (struct shadow_op){.lsn = store_mem_last_lsn(n->disk.store), .keys = keys});
     for (uint32_t key = 0; key < w->n_keys; key++)
@@ -626,6 +628,7 @@ bool disk_rot(struct world *w, struct node *n, uint32_t key)
     if (store_mem_corrupt(d->store, check_token(w, key), &k) != 0)
         sim_fail(w, "%s has no record of a key that its shadow knows", n->name);
     d->rotten[key] = true;
+    salvage_note_loss(w, n, key);
     return true;
 }
 
@@ -708,8 +711,10 @@ void disk_lose(struct world *w, struct node *n)
     if (n->alive)
         node_crash(w, n);
     sim_trace(w, "%s has lost its disk", n->name);
-    for (uint32_t key = 0; key < w->n_keys; key++)
+    for (uint32_t key = 0; key < w->n_keys; key++) {
+        salvage_note_loss(w, n, key);
         check_forgotten(w, n, key);
+    }
     free(ops);
     n->disk.store->ops->close(n->disk.store);
     n->disk = (struct disk){0};

@@ -204,7 +204,9 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "outages in which tokens advanced",
                                                     "requests for a root in purge rounds",
                                                     "pages confirmed by their digest",
-                                                    "pulls that asked to be cut for lanes"};
+                                                    "pulls that asked to be cut for lanes",
+                                                    "records of replaced slots offered",
+                                                    "those saved to a file"};
 static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "",
     "remote clocks not adopted",
@@ -361,6 +363,9 @@ static int count_unseen(const struct report *r)
     const uint64_t *covers = r->stats.covers;
     int zeros = 0;
 
+    if (r->options.salvage)
+        return r->n_seeds >= COVERS_MAJORITY &&
+               !(covers[COVER_SALVAGE_OFFERED] && covers[COVER_SALVAGE_SAVED]);
     if (r->options.timelines) {
         for (uint32_t i = 0; r->options.feed && i < COVER_TRACE; i++)
             zeros += is_of_timelines(i) && covers[i] == 0;
@@ -420,6 +425,7 @@ static int summary(const struct report *r)
             (is_of_feeds(i) && !r->options.feed) || (is_of_queries(i) && !r->options.queries) ||
             (i >= COVER_BALANCE_PRIMARY && i < COVER_DROP_EARLY && !r->options.balance) ||
             (i >= COVER_FAR_ROOT && i <= COVER_FAR_CUT && !r->options.regions) ||
+            (i >= COVER_SALVAGE_OFFERED && i <= COVER_SALVAGE_SAVED && !r->options.salvage) ||
             (i == COVER_HOME && !r->options.homes) ||
             ((i == COVER_BACKUP || i == COVER_BACKUP_WITHOUT) && !r->options.barrier) ||
             (i == COVER_DROP_EARLY && !r->options.majority) ||
@@ -453,7 +459,7 @@ static int usage(void)
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
           "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
-          "           [--barrier] [--trash]\n"
+          "           [--barrier] [--trash] [--salvage]\n"
           "           [--majority] [--week] [--busy] [--regions] [--homes] [--patches]\n",
           stderr);
     return 2;
@@ -498,6 +504,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.skew = true;
     if (strcmp(argv[0], "--healing") == 0)
         return r->options.healing = true;
+    if (strcmp(argv[0], "--salvage") == 0)
+        return r->options.salvage = r->options.moves = r->options.purge = true;
     if (strcmp(argv[0], "--barrier") == 0)
         return r->options.barrier = r->options.majority = r->options.partitions = r->options.txn =
                    r->options.strong = true;
@@ -588,6 +596,7 @@ int main(int argc, char **argv)
         i += taken;
     }
     if (!option || (r.options.scans && r.options.strong) || is_story_mixed(&r) ||
+        (r.options.salvage && r.options.partitions && !r.options.majority) ||
         (r.options.timelines && !r.options.feed && !r.options.queries) ||
         (r.options.cutover && (r.options.feed || r.options.queries)))
         return usage();
@@ -596,7 +605,7 @@ int main(int argc, char **argv)
         return result;
     zeros = summary(&r);
     if (r.options.partitions || r.options.feed || r.options.queries || r.options.balance ||
-                r.options.cutover
+                r.options.cutover || r.options.salvage
             ? count_unseen(&r) > 0
             : r.n_seeds >= covers_of_mode[mode_of(&r)] && zeros > 0) {
         printf("something that should have happened never did: see the zeros\n");

@@ -125,6 +125,9 @@ static void carry_out(struct world *w, struct node *n, uint32_t worker)
         case EFFECT_WIPE:
             disk_wipe(w, n, worker, e);
             break;
+        case EFFECT_SAVE:
+            salvage_save(w, n, worker, e);
+            break;
         case EFFECT_FILLING:
             report(w, n, e);
             break;
@@ -230,10 +233,11 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     join_batch(w, n, worker, in);
     do {
         const struct worker_stats *counters = worker_counters(n->workers[worker]);
-        uint64_t n_shared = counters->n_shared;
+        uint64_t n_shared = counters->n_shared, n_offered = counters->n_offered;
 
         r = worker_step(n->workers[worker], in, &w->effects);
         w->stats.covers[COVER_SHARED] += counters->n_shared - n_shared;
+        w->stats.covers[COVER_SALVAGE_OFFERED] += counters->n_offered - n_offered;
         strong_check_step(w, n, worker, in);
         parts_check_step(w, n, worker, in);
         timelines_look(w, n, worker);

@@ -1,4 +1,4 @@
-/* rests: keys that rest, and disks that refuse them, in runs with feeds or queries.
+/* rests: keys that rest, and disks that refuse them, in runs with feeds, queries or salvage.
  *
  * A later write of a key would make up for a lost event or a lost entry. So keys rest for seconds,
  * in which floors and tokens pass their last write. Often a *jam* begins just before: some disks
@@ -50,7 +50,7 @@ bool rests_spare(struct world *w, uint32_t key)
 bool rests_jam(const struct world *w, const struct node *n, const struct store_op *ops,
                size_t n_ops)
 {
-    for (size_t i = 0; (w->feed || w->queries) && i < n_ops; i++) {
+    for (size_t i = 0; (w->feed || w->queries || w->options.salvage) && i < n_ops; i++) {
         int key = ops[i].type == STORE_OP_MERGE ? client_key_index(w, &ops[i].key) : -1;
         const struct rest *rest = key < 0 ? NULL : &w->rests.keys[key];
 

@@ -243,6 +243,7 @@ static void begin_one(struct world *w, struct job_edit *e)
     struct wire_step step = {.kind = STEP_MOVE,
                              .partition = some_partition(w),
                              .slot = (uint32_t)sim_below(w, e->next.n_slots)};
+    bool is_aimed = salvage_aim(w, step.partition, &step.slot);
     struct row row = row_of(w, e, step.partition);
     size_t at = (size_t)step.partition * e->next.n_slots + step.slot;
     int to = some_target(w, e, &row);
@@ -257,7 +258,7 @@ static void begin_one(struct world *w, struct job_edit *e)
         step.slot = row.none;
     } else if (e->slot_state[at] != SLOT_READY) {
         return;
-    } else if (sim_chance(w, 300) && can_lose_one(w, &row, step.partition)) {
+    } else if ((is_aimed || sim_chance(w, 300)) && can_lose_one(w, &row, step.partition)) {
         step.kind = STEP_REPLACE; /* whoever held it may be alive, and not know */
     }
     begin(w, e, step);
@@ -584,6 +585,26 @@ int rings_move_away(struct world *w, uint32_t partition, uint32_t node)
     }
     rings_close_edit(w, &e, &arena);
     return to;
+}
+
+void rings_replace(struct world *w, uint32_t partition, uint32_t slot)
+{
+    struct job_edit e;
+    struct arena arena;
+    struct row row;
+    int to;
+
+    rings_open_edit(w, &e, &arena);
+    orders_press(w, &e);
+    row = row_of(w, &e, partition);
+    to = some_target(w, &e, &row);
+    if (to >= 0 && step_of(&e, partition) < 0 && can_lose_one(w, &row, partition))
+        begin(w, &e,
+              (struct wire_step){.kind = STEP_REPLACE,
+                                 .partition = partition,
+                                 .slot = slot,
+                                 .member = (uint32_t)to});
+    rings_close_edit(w, &e, &arena);
 }
 
 /* ---- lost disks ---------------------------------------------------------------------------- */

@@ -15,6 +15,7 @@
  *   balance  balances by load, beside any mode or as a story on twelve nodes
  *   cutover  the strong bucket is switched to a copy, while nodes are cut off
  *   healing  two of five nodes die, and the cluster heals itself
+ *   salvage  no wipe destroys what only a replaced slot has
  *   majority drops and opens at level 6             week     one node is dead for seven days
  *   background   the time of background work, of which none may starve
  *   disk     store_mem behind delays, and a shadow of what is durable
@@ -264,6 +265,8 @@ enum cover {
     COVER_FAR_ROOT, /* these three only in runs with --regions */
     COVER_FAR_PAGE,
     COVER_FAR_CUT,
+    COVER_SALVAGE_OFFERED, /* these two only in runs with --salvage */
+    COVER_SALVAGE_SAVED,
     COVER_TRACE, /* + enum trace_type */
     N_COVERS = COVER_TRACE + TRACE_NO_ROOM + 1
 };
@@ -547,6 +550,7 @@ struct sim_options {
     bool balance;    /* balances by load change primaries and move slots */
     bool skew;       /* the run begins with the story of a skewed cluster */
     bool healing;    /* the run is the story of two nodes that die */
+    bool salvage;    /* as moves and purge, at level 7: old copies are salvaged */
     bool cutover;    /* as strong, and that bucket is switched to a copy and back */
     bool barrier;    /* as majority and txn, with backups under commit barriers */
     bool homes;      /* as majority and txn: transactions are decided in homes */
@@ -604,6 +608,8 @@ struct world {
     struct queries *queries;   /* the same */
     struct cutover *cutover;   /* the same */
     struct rests rests;
+    struct version excused[SIM_KEYS_MAX]; /* the newest that was saved to a file, or destroyed */
+    uint64_t file_full_us;                /* until then nothing can be saved to a file */
     uint32_t salts[SIM_KEYS_MAX]; /* with --skew: they put each key into its partition */
     uint32_t n_strong_keys;       /* the last of n_keys */
     bool is_calm;                 /* the run has no fault */
@@ -744,6 +750,8 @@ void check_tenure(struct world *w, const struct node *n, uint32_t worker,
 void check_switched(struct world *w, uint32_t partition, uint32_t from, uint32_t to);
 void check_replaced(struct world *w, uint32_t partition, uint32_t slot, uint32_t node);
 void check_owners(struct world *w);
+/* True if the node has the version durably, or it is deleted there for good. */
+bool check_has(const struct world *w, uint32_t node, uint32_t key, struct version v);
 /* The node forgets what it has of a key. */
 void check_forgotten(struct world *w, const struct node *n, uint32_t key);
 /* Checks a message that has waited in a mailbox against the number of requests dropped for it. */
@@ -1046,6 +1054,16 @@ void healing_choose(struct world *w);
 void healing_draw_cluster(struct world *w);
 void healing_form(const struct world *w, struct wire_ring *first);
 
+/* salvage.c. These draw nothing in runs without --salvage. */
+void salvage_raise_level(struct world *w);
+void salvage_tell(struct world *w);
+void salvage_save(struct world *w, struct node *n, uint32_t worker, const struct effect *e);
+/* True, and the slot: it alone has the newest version of a key, and is to be replaced. */
+bool salvage_aim(struct world *w, uint32_t partition, uint32_t *ret_slot);
+/* A fault destroys the node's record of the key; the node is about to wipe it. */
+void salvage_note_loss(struct world *w, const struct node *n, uint32_t key);
+void salvage_check_wipe(struct world *w, const struct node *n, uint32_t key);
+
 /* Draws whether keys rest and disks jam. Without this call they do not. */
 void rests_init(struct world *w);
 /* True while clients leave the key alone. */
@@ -1120,6 +1138,8 @@ bool rings_lose_disk(struct world *w, struct node *n);
 /* The step of the partition, if one has begun. */
 void rings_give_up(struct world *w, uint32_t partition);
 void rings_cancel(struct world *w);
+/* Begins to rebuild the slot on another node, if there is one and the others suffice. */
+void rings_replace(struct world *w, uint32_t partition, uint32_t slot);
 /* The node's slot of the partition. Returns where it goes, or -1. */
 int rings_move_away(struct world *w, uint32_t partition, uint32_t node);
 

@@ -318,6 +318,7 @@ static void build(struct world *w)
     timelines_init(w);
     cutover_init(w);
     majority_init(w);
+    salvage_raise_level(w);
     parts_init(w);
     balance_init(w);
     backups_init(w);
@@ -436,7 +437,7 @@ static void await_heals(struct world *w)
         run_until(w, w->now_us + SECOND);
 }
 
-/* A node that status would call behind, or NULL. */
+/* A node that status would call behind, or that has yet to salvage something; or NULL. */
 static const struct node *some_behind(const struct world *w)
 {
     for (uint32_t i = 0; i < w->n_nodes; i++)
@@ -444,7 +445,8 @@ static const struct node *some_behind(const struct world *w)
             struct worker_stats stats;
 
             worker_stats(w->nodes[i].workers[k], &stats);
-            if (stats.n_behind > 0 && members_has(w, w->n_rings - 1, &w->nodes[i]))
+            if (stats.n_behind + stats.n_unsalvaged > 0 &&
+                members_has(w, w->n_rings - 1, &w->nodes[i]))
                 return &w->nodes[i];
         }
     return NULL;
@@ -502,6 +504,7 @@ static void run(struct world *w)
     strong_finish(w);
     expiry_tell_absence(w);
     feed_finish(w);
+    salvage_tell(w);
     for (int i = 0; i < 1000 && !w->failed && !is_idle(w); i++) /* replicas go on comparing */
         run_until(w, w->now_us + MS);
     if (!w->failed) {

@@ -155,7 +155,7 @@ size_t trouble_count_faults(const struct wire_problem *list, size_t n)
     while (n_faults < n && list[n_faults].kind != PROBLEM_EXPIRES &&
            list[n_faults].kind != PROBLEM_PLAIN_TEXT &&
            list[n_faults].kind != PROBLEM_USER_EXPIRES && list[n_faults].kind != PROBLEM_PARKED &&
-           list[n_faults].kind != PROBLEM_RESTORING &&
+           list[n_faults].kind != PROBLEM_RESTORING && list[n_faults].kind != PROBLEM_SALVAGED &&
            (list[n_faults].kind < PROBLEM_COMPACTION || list[n_faults].kind > PROBLEM_MIRROR_LAG) &&
            (list[n_faults].kind < PROBLEM_INDEX_PAUSED || list[n_faults].kind > PROBLEM_CAPACITY) &&
            (list[n_faults].kind < PROBLEM_NEXT_PERIOD || list[n_faults].kind > PROBLEM_SKEW))

@@ -236,6 +236,23 @@ static void tell_gap(const struct subject *s, char *text, char *advice)
              s->name_len, s->name);
 }
 
+static bool has_salvaged(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && (m->load.flags & LOAD_SALVAGED);
+}
+
+static void tell_salvaged(const struct subject *s, char *text, char *advice)
+{
+    snprintf(text, TROUBLE_TEXT_BYTES,
+             "%.*s has saved records for review in " LOAD_SALVAGE_FILE " in its data directory: "
+             "writes that the cluster lost when its replicas were rebuilt, or keys deleted since",
+             s->name_len, s->name);
+    snprintf(advice, TROUBLE_TEXT_BYTES,
+             "move that file out of the data directory of %.*s, and write the records that you "
+             "need again, as with quoit import",
+             s->name_len, s->name);
+}
+
 static bool compacts_late(const struct wire_member_status *m)
 {
     return verdict_is_up(m->state) && (m->load.flags & (LOAD_SLOWED | LOAD_NO_COMPACTION));
@@ -451,6 +468,7 @@ static const struct {
     {PROBLEM_LEAVING, stays, tell_stays, .of_idleness = true},
     {PROBLEM_EXPIRES, expires, tell_expiry},
     {PROBLEM_PARKED, is_parked, tell_healing},
+    {PROBLEM_SALVAGED, has_salvaged, tell_salvaged},
     {PROBLEM_COMPACTION, compacts_late, tell_compaction},
     {PROBLEM_DISK_FORECAST, will_be_full, tell_forecast},
     {PROBLEM_SLOW, is_slow, tell_slow},
@@ -570,7 +588,7 @@ int trouble_of_member(size_t kind, const struct wire_status_result *status, size
     *ret = (struct wire_problem){.kind = kinds[kind].kind, .member = (uint32_t)index + 1};
     /* Released commands take an unknown kind for a fault: their `status NODE --check` would fail
      * for two weeks on a healthy node. */
-    if (ret->kind == PROBLEM_DISK_FORECAST)
+    if (ret->kind == PROBLEM_DISK_FORECAST || ret->kind == PROBLEM_SALVAGED)
         ret->member = 0;
     return trouble_keep(arena, text, &ret->text) < 0 ||
                    trouble_keep(arena, advice, &ret->advice) < 0

@@ -143,11 +143,14 @@ static uint64_t epoch_allowed(const struct worker *w, const struct key *key, boo
     return holds_back(b, writes, is_txn) ? b->pause.epoch - 1 : UINT64_MAX;
 }
 
-/* Writes that were handed here count too: their coordinator may have given up on them. */
+/* Writes that were handed here count too: their coordinator may have given up on them. So do
+ * the offers of salvage. */
 uint64_t worker_reached_epoch(const struct worker *w)
 {
     uint64_t epoch = w->ring ? ring_epoch(w->ring) : 0;
 
+    if (w->has_switch && w->offer_epoch)
+        epoch = w->offer_epoch;
     for (const struct op *op = w->ops; w->has_switch && op < w->ops + w->ops_high; op++) {
         const struct wire_txn_request *txn;
 

@@ -54,6 +54,7 @@ struct floors;
 struct purge;
 struct fills;
 struct tidy;
+struct salvage;
 struct gauges;
 struct recent_writes;
 struct settles;
@@ -216,6 +217,8 @@ struct worker {
     bool refuses_scripts;
     struct fills *fills;
     struct tidy *tidy;
+    struct salvage *salvage;
+    uint64_t offer_epoch; /* of the oldest ring by which salvage has offers in flight; 0: none */
     struct gauges *gauges;
     struct usage_cache *usage;
     struct recent_writes *recent_writes;

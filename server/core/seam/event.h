@@ -86,7 +86,7 @@ enum event_type {
     EVENT_DAMAGED,   /* a record of ours fails its checksum: heal.h */
     EVENT_GAP,       /* records of ours are lost in a key range: heal_gap.h */
     EVENT_REMADE,    /* wrong leaves of our hash tree were rebuilt: antientropy.h */
-    EVENT_STORED,    /* done: EFFECT_STORE, EFFECT_LOAD, EFFECT_PURGE, EFFECT_WIPE; durable */
+    EVENT_STORED,    /* done and durable: EFFECT_STORE, _LOAD, _PURGE, _WIPE or _SAVE */
     EVENT_DURABLE,   /* store.durable has moved */
     EVENT_RING,      /* a ring was published; newer than the last */
     EVENT_STOP       /* the node is stopping: finish what is in flight, take nothing new */
@@ -203,6 +203,7 @@ enum effect_type {
     EFFECT_INFO,      /* count the records of a range -> EVENT_INFO */
     EFFECT_PURGE,     /* remove what is deleted, expired or dropped -> EVENT_STORED */
     EFFECT_WIPE,      /* remove all records of a range for good -> EVENT_STORED */
+    EFFECT_SAVE,      /* append records to the file of salvage.h -> EVENT_STORED */
     EFFECT_FILLING,   /* report the progress of a slot's filling to control */
     EFFECT_DEMAND,    /* ask control to have a period opened; may be lost */
     EFFECT_CLOSE_GAP, /* tell the store how far a gap is repaired; may be lost */
@@ -284,6 +285,11 @@ struct effect {
             uint64_t cookie;
             struct store_range range;
         } wipe;
+        struct {
+            uint64_t cookie;
+            const struct wire_record *records;
+            size_t n;
+        } save;
         struct {
             /* FILL_PHASE_NONE: the fill has ended. The slot is READY, or is no longer to be filled
              * here. */

@@ -61,6 +61,12 @@
       "Purge and watermark rounds that were abandoned; they are retried.")                         \
     X(n_untidy, gauge, "quoit_partitions_untidy",                                                  \
       "Moved or dropped partitions of buckets whose records this node has yet to clean up.")       \
+    X(n_unsalvaged, gauge, "quoit_salvage_partitions_left",                                        \
+      "Partitions to be searched for writes that only a replaced replica of this node has.")       \
+    X(n_offered, counter, "quoit_salvage_offers_total",                                            \
+      "Records of replaced replicas that this node offered to the current ones.")                  \
+    X(n_salvaged, counter, "quoit_salvage_saved_records_total",                                    \
+      "Records of replaced replicas that this node saved to its file for review.")                 \
     X(n_healed, counter, "quoit_repair_healed_records_total",                                      \
       "Corrupt records repaired from other replicas.")                                             \
     X(n_damaged, gauge, "quoit_repair_damaged_records", "Corrupt records waiting for repair.")     \

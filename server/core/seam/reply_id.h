@@ -29,6 +29,7 @@ enum id_owner {
     OWNER_FLOOR,      /* upkeep/floor.c */
     OWNER_PURGE,      /* upkeep/purge.c */
     OWNER_FILL,       /* upkeep/fill.c */
+    OWNER_SALVAGE,    /* upkeep/salvage.c */
     OWNER_TIDY,       /* upkeep/tidy.c */
     OWNER_SWEEPER,    /* txn/sweeper.c */
     OWNER_CHANGES     /* feed/changes.c */

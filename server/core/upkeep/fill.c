@@ -14,6 +14,7 @@
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
+#include "server/core/upkeep/salvage.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -679,7 +680,7 @@ static void go_on(struct worker *w, struct fill *f, struct effects *out)
         fill_enter(w, f, FILL_STAGE_STUCK);
     switch ((enum fill_stage)f->stage) {
     case FILL_STAGE_WIPE:
-        if (is_something_on_its_way(w, f->partition))
+        if (salvage_delays_fill(w, f->partition) || is_something_on_its_way(w, f->partition))
             later(w, f, FILL_AGAIN_MS);
         else
             wipe(w, f, out);

@@ -17,7 +17,7 @@
  * acknowledged under the old one can be missing.
  *
  *   WIPE          removes all that an earlier incarnation left in the range, also damaged records,
- *                 which no count shows
+ *                 which no count shows. It waits for their salvage (salvage.h)
  *   FLOORS, NOTE  takes over the source's purge floors, and notes on disk that it began clean
  *   COPY          compares and fetches until its sources have nothing more (MOVE: little more)
  *   WAIT          MOVE: waits for permission to seal, withheld while no ring can be decided

@@ -2,6 +2,7 @@
 #include "server/core/upkeep/tidy.h"
 
 #include "server/core/upkeep/floor.h"
+#include "server/core/upkeep/salvage.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -37,11 +38,13 @@ static bool is_left_behind(const struct worker *w, uint32_t partition)
            ring_home(w->ring, partition, w->node).stay == STAY_NONE;
 }
 
-bool tidy_awaits_rebuild(const struct worker *w, uint32_t partition)
+bool tidy_must_wait(const struct worker *w, uint32_t partition)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
     struct ring_entry entry;
 
+    if (salvage_is_pending(w, partition))
+        return true;
     ring_lookup(w->ring, partition, &entry);
     for (uint32_t i = 0; entry.n_ready < entry.n_counted && i < ring->n_members; i++)
         if (ring_member_node(w->ring, i) == w->node)
@@ -145,13 +148,14 @@ static void count(struct worker *w, struct effects *out)
     e->u.info.feeds = (struct bucket_ids){0};
 }
 
-/* Wipes the partition, unless its slot has come back meanwhile. */
+/* Wipes the partition, unless its slot has come back meanwhile, or has left again. */
 static void wipe(struct worker *w, struct effects *out)
 {
     struct effect *e;
 
-    if (w->tidy->partition >= w->tidy->n || !is_left_behind(w, w->tidy->partition)) {
-        next(w, 0);
+    if (w->tidy->partition >= w->tidy->n || !is_left_behind(w, w->tidy->partition) ||
+        salvage_is_pending(w, w->tidy->partition)) {
+        next(w, TIDY_AGAIN_MS);
         return;
     }
     e = worker_emit(out, EFFECT_WIPE);
@@ -166,7 +170,7 @@ static void choose(struct worker *w, struct effects *out)
 
     t->look_ms = UINT64_MAX;
     for (uint32_t p = 0; p < t->n; p++)
-        if (t->due_ms[p] && t->due_ms[p] <= w->now_ms && tidy_awaits_rebuild(w, p))
+        if (t->due_ms[p] && t->due_ms[p] <= w->now_ms && tidy_must_wait(w, p))
             t->due_ms[p] = w->now_ms + TIDY_GRACE_MS;
     for (uint32_t p = t->n_shared; p < t->n; p++)
         if (t->due_ms[p] && t->due_ms[p] <= w->now_ms) {

@@ -72,8 +72,8 @@ static inline uint64_t tidy_deadline_ms(const struct worker *w)
 /* Changes the stage. Asserts that the table in tidy.c allows the move. */
 void tidy_move(struct tidy *t, enum tidy_stage to);
 /* True if this node is out, and a replica of the partition is still being rebuilt. Its old copy
- * serves nothing, but is kept until the partition is whole. */
-bool tidy_awaits_rebuild(const struct worker *w, uint32_t partition);
+ * serves nothing, but is kept until the partition is whole. Also true until it is salvaged. */
+bool tidy_must_wait(const struct worker *w, uint32_t partition);
 /* Notes what a new ring means for a row of this worker. held: the ring before, or NULL. */
 void tidy_note_row(struct worker *w, const struct ring *held, uint32_t partition);
 /* After a start: all bands of this worker are due, since one may have records but no row left. */

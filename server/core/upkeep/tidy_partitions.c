@@ -196,7 +196,7 @@ static bool stays(struct worker *w, uint32_t partition)
         return true;
     if (!t->due_ms[partition] && t->bands_unseen & bit_of(t->band))
         t->due_ms[partition] = w->now_ms + TIDY_GRACE_MS;
-    if (t->due_ms[partition] <= w->now_ms && tidy_awaits_rebuild(w, partition))
+    if (t->due_ms[partition] <= w->now_ms && tidy_must_wait(w, partition))
         t->due_ms[partition] = w->now_ms + TIDY_GRACE_MS;
     return t->due_ms[partition] > w->now_ms;
 }

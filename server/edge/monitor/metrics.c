@@ -171,6 +171,9 @@ static void write_requests(struct prometheus *p, const struct control *c)
     write_background(p, c);
     write_unsettled(p, n);
     metrics_write_trends(p, c);
+    prom_gauge(p, "quoit_salvage_file_bytes",
+               "Size of this node's file of salvaged records; 0 if there is none.",
+               c->usage.load.salvaged_bytes);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is out of sync, so that it timestamps no writes.",
                (c->usage.load.now.flags & LOAD_CLOCK) != 0);

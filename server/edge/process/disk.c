@@ -5,6 +5,7 @@
  *                      "cluster_id": "<32 hex>" or "", "name": "n1"}
  *   DATA/store/       the storage engine's files
  *   DATA/growth       samples for forecasts (../control/usage/forecast.h)
+ *   DATA/salvaged.jsonl  records for an operator to review (../worker/salvage_file.h)
  *
  * quoit.json is replaced atomically: write quoit.json.new, sync, rename, sync the directory.
  * quoit.json.new is recreated at once to reserve its space, so that a node can start on a full

@@ -18,6 +18,7 @@
  */
 #include "proto/base/err.h"
 #include "server/edge/worker/client.h"
+#include "server/edge/worker/salvage_file.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
 #include <inttypes.h>
@@ -410,6 +411,14 @@ static void run_wipe(struct worker_loop *wl, const struct effect *e)
         store_failed(wl, e->u.wipe.cookie, error);
 }
 
+static void run_save(struct worker_loop *wl, const struct effect *e)
+{
+    int error = salvage_file_append(wl, e);
+
+    if (error < 0)
+        store_failed(wl, e->u.save.cookie, error);
+}
+
 /* A letter lost for lack of memory is made up for by the next change, or when a report misses
  * it. */
 static void run_filling(struct worker_loop *wl, const struct effect *e)
@@ -684,6 +693,9 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
             break;
         case EFFECT_WIPE:
             run_wipe(wl, e);
+            break;
+        case EFFECT_SAVE:
+            run_save(wl, e);
             break;
         case EFFECT_FILLING:
             run_filling(wl, e);

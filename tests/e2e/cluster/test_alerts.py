@@ -104,6 +104,7 @@ SCENES = {
                        for values in (stays(0), becomes(0, 7, 50), f"500-1x{MINUTES}")]),
     "QuoitHealingHeld": lasts('quoit_heal_state{node="n3",state="held",guard="disk"}', 30),
     "QuoitNodeOut": lasts('quoit_heal_state{node="n3",state="out"}', 5),
+    "QuoitRecordsSalvaged": lasts("quoit_salvage_file_bytes", 5),
     "QuoitCapacityNearlyUsed": tuple(
         [{**scene, 'quoit_capacity_limit{resource="users"}': stays(100)} for scene in scenes]
         for scenes in lasts('quoit_capacity_used{resource="users"}', 5, value=80, fine=79)),

@@ -146,6 +146,7 @@ static bool note_effect(struct story *s, const struct effect *e)
         assert_true(e->u.purge.what.dropped.n > 0 && e->u.purge.what.opened.hlc == 0);
         break;
     case EFFECT_WIPE:
+    case EFFECT_SAVE:
     case EFFECT_CLOSE_GAP:
     case EFFECT_FILLING:
     case EFFECT_LOAD:

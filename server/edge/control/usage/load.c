@@ -14,6 +14,7 @@
 #include "server/edge/control/usage/usage_tracker.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
+#include <sys/stat.h>
 
 /* A node keeps a part of what it receives in its log and tree, where nothing is compressed. */
 #define SAVED_PERMILLE_MAX 900u
@@ -367,6 +368,16 @@ static void look_at_anchors(struct load *l)
                  "data=%s", LOG_STR(u->node->disk.dir));
 }
 
+static void look_at_salvage(struct load *l, const struct node *n)
+{
+    struct stat st;
+
+    l->salvaged_bytes =
+        fstatat(n->disk.dir_fd, LOAD_SALVAGE_FILE, &st, 0) == 0 ? (uint64_t)st.st_size : 0;
+    l->now.flags &= ~(uint32_t)LOAD_SALVAGED;
+    l->now.flags |= l->salvaged_bytes ? LOAD_SALVAGED : 0;
+}
+
 /* Rounded up, so that 0 means that the time has come. */
 static uint32_t seconds_until(uint64_t then_ms, uint64_t wall_ms)
 {
@@ -461,6 +472,7 @@ static void measure(struct load *l, bool ends_second)
     l->now.flags &= ~(uint32_t)LOAD_WAS_SUSPECT;
     if (u->node->was_suspect && (!u->cluster->ring || ring_has_strong_bucket(u->cluster->ring)))
         l->now.flags |= LOAD_WAS_SUSPECT;
+    look_at_salvage(l, u->node);
     look_at_work(l, u->node, loop_now_ms(u->loop));
     look_at_syncs(l, u->node, loop_now_ms(u->loop));
     look_at_strong(l, u->node);

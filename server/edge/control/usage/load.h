@@ -35,6 +35,7 @@ struct load {
     struct strong_waits waits;                 /* of all workers together */
     struct wire_load now;                      /* gossiped to the other nodes */
     uint64_t lags_since_ms[LIMIT_NODES_MAX];   /* by handle; 0: it does not lag */
+    uint64_t salvaged_bytes;                   /* of LOAD_SALVAGE_FILE; 0: there is none */
     struct data_paths data_paths;
     bool uprooted; /* a data file is out of place (data_path_check.h); the workers know */
 };
