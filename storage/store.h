@@ -481,6 +481,8 @@ struct store_stats {
     uint64_t durable;
     bool space_low; /* puts are refused, or some were a moment ago */
     bool map_low;   /* the cause of space_low is the map, not a disk */
+    /* The cause of space_low is memory, mappings or descriptors. room_bytes then means nothing. */
+    bool lacks_memory;
 };
 
 /* ---- scrub: what lies on disk is read again, a slice at a time ---- */

@@ -161,6 +161,10 @@ enum wire_load_flag {
     LOAD_NO_COMPACTION = 65536, /* a compaction lacks disk space */
     LOAD_COMPRESSES = 131072,   /* it has sorted runs, or will before its disk is half full */
     LOAD_SALVAGED = 262144,     /* it has a LOAD_SALVAGE_FILE */
+
+    LOAD_FEW_MAPPINGS = 524288,     /* it uses most of the memory mappings that it may have */
+    LOAD_FEW_DESCRIPTORS = 1048576, /* the same of its file descriptors */
+    LOAD_NO_MEMORY = 2097152,       /* with NO_SPACE: it lacks one of those or memory, not disk */
 };
 
 /* In the data directory: the records of replaced replicas that no current one would take. */

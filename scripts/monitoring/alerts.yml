@@ -75,6 +75,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has saved records that the cluster may have lost"
           description: Review salvaged.jsonl in its data directory, and then remove it.
+      - alert: QuoitProcessNearLimit
+        expr: quoit_process_used / quoit_process_limit >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses 80 % of the {{ $labels.resource }} it may have"
+          description: At the limit it refuses writes. `quoit admin status` says what to raise.
       - alert: QuoitCapacityNearlyUsed
         expr: max by (job, resource) (quoit_capacity_used / quoit_capacity_limit) >= 0.8
         for: 5m

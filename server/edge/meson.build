@@ -27,7 +27,7 @@ edge_lib = static_library('edge', [
   'control/cluster/ring_shelf.c', 'control/cluster/ring_transfer.c',
   'control/cluster/stale_access_driver.c',
   'control/usage/holdings.c', 'control/usage/index_stats.c', 'control/usage/latency_snapshot.c',
-  'control/usage/store_upkeep.c',
+  'control/usage/store_upkeep.c', 'control/usage/os_limits.c',
   'control/usage/limit_usage.c', 'control/usage/load.c', 'control/usage/pauses.c',
   'control/usage/peer_disk_clock_flags.c', 'control/usage/quotas.c', 'control/usage/rate_driver.c',
   'control/usage/partition_stats.c', 'control/usage/slot_loads.c', 'control/usage/traffic.c',

@@ -365,6 +365,7 @@ static int run_slice(struct store_log *s, slice_fn *slice, void *what)
         r = apply_try_slice(s, slice, what, max);
         if (r <= 0)
             break;
+        atomic_store(&s->starved_ms, r == COMMIT_NO_MEMORY ? clock_ms() : 0);
         space_ran_out(&s->space);
         notify_held_up(s); /* so that they get -ERR_NO_SPACE */
         if (max > SLICE_RECORDS_FEW)

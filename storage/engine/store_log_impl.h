@@ -411,6 +411,7 @@ struct store_log {
     _Atomic uint32_t format;   /* the lower of those two formats */
     struct store_log_counts counts;
     _Atomic uint64_t refused_ms; /* when a put was last refused for lack of space; 0: never */
+    _Atomic uint64_t starved_ms; /* when memory, a mapping or a descriptor was last lacking */
 };
 
 static inline struct store_log *log_of(struct store *s)
@@ -514,7 +515,7 @@ bool store_log_pass_makes_room(struct store_log *s, bool grows);
 bool store_log_has_room_to_build(const struct store_log *s);
 /* Bytes that must become free before a put of `bytes` fits, counting all that waits in tables. */
 uint64_t store_log_missing(const struct store_log *s, size_t bytes);
-/* Sets in_memory_bytes, room_bytes, missing_bytes, space_low and map_low. */
+/* Sets in_memory_bytes, room_bytes, missing_bytes, space_low, map_low and lacks_memory. */
 void store_log_space_stats(const struct store_log *s, struct store_stats *ret);
 /* Apply thread: measures map and file system, and tells the log its share of the disk. */
 void apply_look_at_space(struct store_log *s);

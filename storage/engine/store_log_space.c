@@ -22,6 +22,8 @@
 /* Time for which stats report space_low after a refused put, so that a poll every few seconds sees
  * it even if only some puts are refused. */
 #define REFUSED_TOLD_MS 10000u
+/* Time for which a lack of memory explains refusals: they go on until a retry has succeeded. */
+#define STARVED_TOLD_MS (2 * REFUSED_TOLD_MS)
 /* Interval between checks for other processes that read the data file. */
 #define OTHERS_MS 1000u
 /* Pause before the data file is asked again, after it gave back fewer pages than wanted. */
@@ -138,13 +140,21 @@ static bool map_refuses_puts(const struct store_log *s)
            (atomic_load_explicit(&s->space.low, memory_order_relaxed) || !log_is_short(s->log));
 }
 
+static bool was_starved(const struct store_log *s)
+{
+    uint64_t starved_ms = atomic_load(&s->starved_ms);
+
+    return starved_ms && clock_ms() - starved_ms < STARVED_TOLD_MS;
+}
+
 void store_log_space_stats(const struct store_log *s, struct store_stats *ret)
 {
     ret->in_memory_bytes = store_log_waiting(s);
     ret->room_bytes = room_left(s);
     ret->missing_bytes = atomic_load_explicit(&s->space.missing, memory_order_relaxed);
     ret->space_low = refuses_puts(s);
-    ret->map_low = map_refuses_puts(s);
+    ret->lacks_memory = ret->space_low && was_starved(s);
+    ret->map_low = !ret->lacks_memory && map_refuses_puts(s);
 }
 
 /* ---- the apply thread ---------------------------------------------------------------------- */

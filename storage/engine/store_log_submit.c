@@ -259,6 +259,8 @@ static int list_state(struct submit *m, struct slice store_key, const struct sto
 
 static int refuse(struct submit *m)
 {
+    if (log_lacks_memory(m->s->log))
+        atomic_store(&m->s->starved_ms, clock_ms());
     atomic_store_explicit(&m->s->refused_ms, clock_ms(), memory_order_relaxed);
     return -ERR_NO_SPACE;
 }

@@ -365,6 +365,11 @@ bool log_is_short(const struct log *l)
     return atomic_load_explicit(&l->no_space, memory_order_relaxed);
 }
 
+bool log_lacks_memory(const struct log *l)
+{
+    return log_is_short(l) && atomic_load_explicit(&l->no_memory, memory_order_relaxed);
+}
+
 bool log_goes_round(struct log *l)
 {
     bool round;

@@ -158,6 +158,8 @@ bool log_goes_round(struct log *l);
 uint64_t log_used_bytes(const struct log *l);
 /* True if the disk has no space for a needed segment: only log_release can make room. */
 bool log_is_short(const struct log *l);
+/* True if it is short for lack of memory or descriptors instead. */
+bool log_lacks_memory(const struct log *l);
 uint64_t log_n_syncs(const struct log *l);
 /* The last durable group. Call only after the threads have ended. */
 struct log_place log_last(const struct log *l);

@@ -101,10 +101,11 @@ struct log {
     bool wanted, wanted_reserve;
     size_t wanted_bytes;
     int wanted_error;
-    int64_t spare_bytes;  /* from log_share, adjusted for segments made or removed since */
-    atomic_bool no_space; /* the keeper's last attempt to make a segment found no space */
-    bool try_again;       /* log_release was called since that attempt */
-    bool log_waits;       /* the log thread sleeps */
+    int64_t spare_bytes;   /* from log_share, adjusted for segments made or removed since */
+    atomic_bool no_space;  /* the keeper's last attempt to make a segment found no space */
+    atomic_bool no_memory; /* with no_space: what it lacked was memory or a descriptor */
+    bool try_again;        /* log_release was called since that attempt */
+    bool log_waits;        /* the log thread sleeps */
     bool keeper_waits;
     uint64_t unshare_s; /* keeper only: monotonic time of the next fs_kind_unshare round */
     bool started;

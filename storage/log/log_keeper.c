@@ -171,6 +171,7 @@ static int extend(struct log *l, bool *told, char why[LOG_WHY_BYTES])
     r = may ? make_segment(l, why) : -ERR_NO_SPACE;
     if (r < 0 && !may_pass(r))
         return r;
+    l->no_memory = r == -ERR_NO_MEMORY;
     l->no_space = may_pass(r);
     tell(l);
     if (may && l->no_space && !*told)

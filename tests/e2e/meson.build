@@ -50,6 +50,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'rates': [2, [quoitd, quoit_exe, proto_dir]],
     'healing': [3, [quoitd, quoit_exe]],
     'salvage': [1, [quoitd, quoit_exe]],
+    'os_limits': [1, [quoitd, quoit_exe]],
     'steward': [1, [quoitd, quoit_exe]],
     'balance': [4, [quoitd, quoit_exe, proto_dir]],
     'auto_balance': [1, [quoitd, quoit_exe]],
@@ -237,7 +238,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_queue 2', 'redis_twin 2', 'redis_twin 3', 'redis_twin 4', 'residency',
     'backup_remote 2', 'backup_remote 3', 'backup_s3', 'redis_databases 2',
     'gateway_rights 1', 'restore_keys', 'restore_points',
-    'salvage',
+    'salvage', 'os_limits',
     'large_ring', 'distant_scans', 'rings', 'skew', 'worker_skew', 'sqlite', 'healing', 'volume']
   # These mostly wait, for half a minute or more, and so begin first.
   e2e_first = ['command', 'daemon', 'status', 'periods', 'docs', 'strong', 'watch']

@@ -610,9 +610,9 @@ struct world {
     struct rests rests;
     struct version excused[SIM_KEYS_MAX]; /* the newest that was saved to a file, or destroyed */
     uint64_t file_full_us;                /* until then nothing can be saved to a file */
-    uint32_t salts[SIM_KEYS_MAX]; /* with --skew: they put each key into its partition */
-    uint32_t n_strong_keys;       /* the last of n_keys */
-    bool is_calm;                 /* the run has no fault */
+    uint32_t salts[SIM_KEYS_MAX];         /* with --skew: they put each key into its partition */
+    uint32_t n_strong_keys;               /* the last of n_keys */
+    bool is_calm;                         /* the run has no fault */
     bool is_dense; /* it has few faults but those of strong_ambush.c, and many tasks */
     bool is_duel;  /* it has hardly any fault but slow steps: see txn.c */
     struct history history;

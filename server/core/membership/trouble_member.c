@@ -4,6 +4,7 @@
 #include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
+#include "server/core/membership/cluster_limit_usage.h"
 #include "server/core/membership/verdict.h"
 #include "server/core/value/format_units.h"
 #include "server/core/value/growth.h"
@@ -169,10 +170,43 @@ static void advise_room(const struct subject *s, char *advice)
         chars_append(advice, TROUBLE_TEXT_BYTES, ", such as what `quoit admin trash` lists");
 }
 
+static bool nears_os_limit(const struct wire_member_status *m)
+{
+    return verdict_is_up(m->state) && !(m->load.flags & LOAD_NO_MEMORY) &&
+           (m->load.flags & (LOAD_FEW_MAPPINGS | LOAD_FEW_DESCRIPTORS));
+}
+
+static void tell_os_limit(const struct subject *s, char *text, char *advice)
+{
+    uint32_t flags = s->m->load.flags;
+    const char *what = "memory", *fix = "free memory, or raise its limit,";
+
+    if (flags & LOAD_FEW_DESCRIPTORS) {
+        what = "file descriptors";
+        fix = "raise the limit of open files (LimitNOFILE, ulimit -n) for quoitd";
+    } else if (flags & LOAD_FEW_MAPPINGS) {
+        what = "memory mappings";
+        fix = "raise vm.max_map_count with sysctl";
+    }
+    if (flags & LOAD_NO_MEMORY)
+        snprintf(text, TROUBLE_TEXT_BYTES, "%.*s has run out of %s: it refuses writes; reads work",
+                 s->name_len, s->name, what);
+    else
+        snprintf(
+            text, TROUBLE_TEXT_BYTES,
+            "%.*s uses %u %% or more of the %s that it may have; at the limit it refuses writes",
+            s->name_len, s->name, CAPACITY_WARN_PERCENT, what);
+    snprintf(advice, TROUBLE_TEXT_BYTES, "%s on %.*s", fix, s->name_len, s->name);
+}
+
 static void tell_full(const struct subject *s, char *text, char *advice)
 {
     uint64_t missing = s->m->load.disk_missing_bytes;
 
+    if (s->m->load.flags & LOAD_NO_MEMORY) {
+        tell_os_limit(s, text, advice);
+        return;
+    }
     snprintf(text, TROUBLE_TEXT_BYTES,
              "%.*s is out of space%s%s: it refuses writes; reads and deletes work", s->name_len,
              s->name, missing ? ", and lacks " : "", missing ? format_units_bytes(missing).s : "");
@@ -469,6 +503,7 @@ static const struct {
     {PROBLEM_EXPIRES, expires, tell_expiry},
     {PROBLEM_PARKED, is_parked, tell_healing},
     {PROBLEM_SALVAGED, has_salvaged, tell_salvaged},
+    {PROBLEM_CAPACITY, nears_os_limit, tell_os_limit},
     {PROBLEM_COMPACTION, compacts_late, tell_compaction},
     {PROBLEM_DISK_FORECAST, will_be_full, tell_forecast},
     {PROBLEM_SLOW, is_slow, tell_slow},

@@ -148,6 +148,17 @@ static void write_unsettled(struct prometheus *p, const struct node *n)
               (double)most_ms / 1e3);
 }
 
+static void write_os_limits(struct prometheus *p, const struct os_limits *os)
+{
+    prom_head(p, METRIC_GAUGE, "quoit_process_used",
+              "Memory mappings and file descriptors that this process has.");
+    prom_labelled(p, "resource", "mappings", os->mappings.used);
+    prom_labelled(p, "resource", "descriptors", os->descriptors.used);
+    prom_head(p, METRIC_GAUGE, "quoit_process_limit", "The most that it may have; 0 if unknown.");
+    prom_labelled(p, "resource", "mappings", os->mappings.limit);
+    prom_labelled(p, "resource", "descriptors", os->descriptors.limit);
+}
+
 static void write_requests(struct prometheus *p, const struct control *c)
 {
     const struct node *n = c->node;
@@ -174,6 +185,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
     prom_gauge(p, "quoit_salvage_file_bytes",
                "Size of this node's file of salvaged records; 0 if there is none.",
                c->usage.load.salvaged_bytes);
+    write_os_limits(p, &c->usage.load.os);
     prom_gauge(p, "quoit_clock_off",
                "1 while this node's clock is out of sync, so that it timestamps no writes.",
                (c->usage.load.now.flags & LOAD_CLOCK) != 0);

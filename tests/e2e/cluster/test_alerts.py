@@ -105,6 +105,9 @@ SCENES = {
     "QuoitHealingHeld": lasts('quoit_heal_state{node="n3",state="held",guard="disk"}', 30),
     "QuoitNodeOut": lasts('quoit_heal_state{node="n3",state="out"}', 5),
     "QuoitRecordsSalvaged": lasts("quoit_salvage_file_bytes", 5),
+    "QuoitProcessNearLimit": tuple(
+        [{**scene, 'quoit_process_limit{resource="mappings"}': stays(100)} for scene in scenes]
+        for scenes in lasts('quoit_process_used{resource="mappings"}', 5, value=80, fine=79)),
     "QuoitCapacityNearlyUsed": tuple(
         [{**scene, 'quoit_capacity_limit{resource="users"}': stays(100)} for scene in scenes]
         for scenes in lasts('quoit_capacity_used{resource="users"}', 5, value=80, fine=79)),

@@ -64,8 +64,9 @@ def writes_return_under_their_own_versions():
         keys = {bucket: keys_of_last(c, bucket, "abc") for bucket in ("default", "own")}
         for bucket, (_, deleted, _) in keys.items():
             c.run(f"put -c all -b {bucket} {deleted} old")
-        write_alone_and_heal(c, [line for b, (new, deleted, overwritten) in keys.items() for line in (
-            f"put -b {b} {new} alone", f"del -b {b} {deleted}", f"put -b {b} {overwritten} alone")])
+        write_alone_and_heal(c, [
+            f"{line} -b {bucket}" for bucket, (new, deleted, overwritten) in keys.items()
+            for line in (f"put {new} alone", f"del {deleted}", f"put {overwritten} alone")])
         for bucket, (_, deleted, overwritten) in keys.items():
             c.run(f"put -b {bucket} {overwritten} later")
             equal(records(c, bucket), {(deleted, None): "old", (overwritten, None): "later"})

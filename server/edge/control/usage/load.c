@@ -143,9 +143,31 @@ static void look_at_room(struct load *l)
         tell_room(l, before);
 }
 
+/* before: the flags of the last measurement. */
+static void tell_os_limits(const struct load *l, uint32_t before)
+{
+    struct logger *log = &l->usage->node->log;
+    uint32_t news = l->now.flags & ~before;
+
+    if (news & LOAD_FEW_MAPPINGS)
+        log_warn(log, "few memory mappings are left: raise vm.max_map_count",
+                 "used=%" PRIu64 " limit=%" PRIu64, l->os.mappings.used, l->os.mappings.limit);
+    if (news & LOAD_FEW_DESCRIPTORS)
+        log_warn(log, "few file descriptors are left: raise the limit of open files",
+                 "used=%" PRIu64 " limit=%" PRIu64, l->os.descriptors.used,
+                 l->os.descriptors.limit);
+    if (news & LOAD_NO_MEMORY)
+        log_error(log, "out of memory, mappings or descriptors: writes are refused", "data=%s",
+                  LOG_STR(l->usage->node->disk.dir));
+    if (before & ~l->now.flags & LOAD_NO_MEMORY && !l->store.space_low)
+        log_info(log, "writes are accepted again", "room_bytes=%" PRIu64, l->store.room_bytes);
+}
+
 static void look_at_store(struct load *l, struct node *n)
 {
     struct store_stats *s = &l->store;
+    uint64_t room_bytes = s->room_bytes;
+    uint32_t before = l->now.flags;
 
     if (n->store->ops->stats(n->store, l->usage->loop->index, s) < 0)
         return; /* keep the last measurement */
@@ -155,7 +177,15 @@ static void look_at_store(struct load *l, struct node *n)
                                           .logical_bytes = s->runs.logical_bytes,
                                           .physical_bytes = s->runs.bytes,
                                           .debt_bytes = s->runs.debt_bytes};
-    look_at_room(l);
+    if (s->lacks_memory) { /* the disk is as it was */
+        s->room_bytes = room_bytes;
+        l->now.flags = LOAD_NO_SPACE | LOAD_NO_MEMORY;
+    } else {
+        look_at_room(l);
+    }
+    os_limits_tick(&l->os, &l->usage->loop->uv, s->lacks_memory);
+    l->now.flags |= os_limits_flags(&l->os);
+    tell_os_limits(l, before);
     l->now.flags |= s->runs.from_bytes < l->now.disk_bytes / 2 ? LOAD_COMPRESSES : 0;
     l->now.flags |= (s->runs.n_gaps ? LOAD_GAP : 0) | (s->runs.slows_writes ? LOAD_SLOWED : 0) |
                     (s->runs.lacks_bytes ? LOAD_NO_COMPACTION : 0);

@@ -6,6 +6,7 @@
 #include "server/core/membership/load_skew.h"
 #include "server/core/value/disk_watch.h"
 #include "server/edge/control/usage/latency_snapshot.h"
+#include "server/edge/control/usage/os_limits.h"
 #include "server/edge/control/usage/pauses.h"
 #include "server/edge/process/data_path_check.h"
 #include "server/edge/worker/meter.h"
@@ -29,6 +30,7 @@ struct load {
     struct latency_snapshot from, next; /* the window's start, and its start LOAD_WINDOW_MS later */
     struct store_stats store;           /* of the last measurement; all zero before the first */
     struct disk_watch disk;             /* how full the disk is */
+    struct os_limits os;
     struct pauses pauses;
     uint64_t n_syncs, sync_wait_ms, synced_ms; /* the workers' totals, and when they last grew */
     struct skew skew;                          /* of the whole cluster */
