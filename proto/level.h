@@ -79,6 +79,8 @@
 #define LEVEL_QUIET_POINTS LEVEL_RECOVERY
 /* And the salvage of replaced replicas: their offers, and their file. */
 #define LEVEL_SALVAGE LEVEL_RECOVERY
+/* And disk positions in resume tokens. */
+#define LEVEL_TOKEN_HISTORY LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

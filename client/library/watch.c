@@ -10,6 +10,7 @@
 #include "client/library/handle.h"
 #include "client/library/scan/query_args.h"
 #include "client/library/watch/watcher.h"
+#include "client/library/watch_history.h"
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -409,6 +410,17 @@ void quoit_watch_sync(struct quoit_watch *w)
 const char *quoit_watch_token(struct quoit_watch *w)
 {
     return watcher_token(w->watcher, &w->token) < 0 ? NULL : (const char *)w->token.data;
+}
+
+uint64_t watch_history_id(const struct quoit_watch *w)
+{
+    return watcher_history_id(w->watcher);
+}
+
+const char *watch_renew_token(struct quoit_watch *w, const char *token)
+{
+    return watcher_renew_token(w->watcher, token, &w->token) < 0 ? NULL
+                                                                 : (const char *)w->token.data;
 }
 
 uint64_t quoit_watch_complete_ms(const struct quoit_watch *w)

@@ -88,6 +88,8 @@
 #define LIMIT_JOURNAL_RISES 1024u
 /* Requests that wait for news in one worker's journal. Each write is compared with all of them. */
 #define LIMIT_JOURNAL_WAITERS 1024u
+/* The disk positions in a resume token: 26 bytes for each of three nodes, so two may be down. */
+#define LIMIT_HISTORY_BYTES 78u
 /* Keys in one result of a commit barrier: less than the bytes of a page. */
 #define LIMIT_BARRIER_KEYS 1024u
 

@@ -98,7 +98,8 @@ static int pack_refusal(const struct wire_response *res, struct buf *out)
     size_t len;
     int rc;
 
-    if (e->code <= 0 || e->text.len == 0 || e->text.len > LIMIT_ERROR_TEXT_BYTES)
+    if (e->code <= 0 || e->text.len == 0 || e->text.len > LIMIT_ERROR_TEXT_BYTES ||
+        e->is_rolled_back)
         return wire_general_pack_response(res, out);
     to = put_number(error, 1, (uint64_t)e->code);
     to = direct_put_bytes(to, BYTES_TAG(2), pb_bytes(e->text));

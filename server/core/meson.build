@@ -38,6 +38,7 @@ core_lib = static_library('core', [
   'redis/context.c', 'redis/django.c',
   'membership/join_rules.c', 'membership/form.c', 'membership/form_peers.c',
   'membership/cluster_limit_usage.c', 'membership/disk_rollback.c', 'membership/load_skew.c',
+  'membership/token_history.c',
   'membership/membership.c', 'membership/membership_clock.c', 'membership/membership_probe.c',
   'membership/membership_distance.c', 'membership/membership_slow.c',
   'membership/membership_ring.c', 'membership/membership_table.c', 'membership/membership_tell.c',

@@ -105,6 +105,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'backup': [4, [quoitd, quoit_exe, meson.project_source_root()]],
     'backup_follow': [3, [quoitd, quoit_exe]],
     'mirror': [3, [quoitd, quoit_exe]],
+    'snapshot': [1, [quoitd, quoit_exe]],
     'archive': [2, [quoitd, quoit_exe]],
     'import_templates': [1, [quoitd, quoit_exe]],
     'redis_import': [1, [quoitd, quoit_exe]],
@@ -226,7 +227,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'sql_joins', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'gateway_streams_long', 'fences', 'standby_states', 'switchover',
-    'mirror', 'backup_bank', 'backup_consistent 2',
+    'mirror', 'snapshot', 'backup_bank', 'backup_consistent 2',
     'archive 2', 'cold 2', 'sorted_runs 2', 'sorted_runs 3', 'sorted_runs 4', 'sorted_runs 5',
     'sorted_runs 6', 'sorted_runs 7', 'distances 2', 'region_txn', 'sql_writes 2',
     'chaos', 'containers', 'expiry', 'forecast', 'indexes 2', 'indexes 3', 'indexes 4', 'jobs',

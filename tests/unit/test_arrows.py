@@ -103,7 +103,7 @@ ROOMS = {
     # The headers are those of limits and defaults that options have.
     "server/edge/process": ("server/core/membership/form.h", "server/core/seam/worker.h",
                             "storage/store.h", "storage/lmdb/store_lmdb.h", "server/core/access",
-                            "server/core/membership/disk_rollback.h", "proto/tls",
+                            "server/core/membership/token_history.h", "proto/tls",
                             "server/core/limits", "server/core/ring/ring.h"),
     "server/edge/security": ("server/edge/process", "server/core/access", "proto/tls"),
     "server/edge/loop": ("server/edge/security", "server/edge/process", "server/core/seam", *VALUES,
@@ -207,7 +207,7 @@ ROOMS = {
     "client/command/many": COMMAND + ("client/command/import", "client/command/keys/kv_view.h"),
     "client/command/query": COMMAND + ("client/command/import/text_file.h", "client/command/range"),
     "client/command/mirror": MOVER + (
-        "client/command/cert/cluster_requests.h",
+        "client/command/cert/cluster_requests.h", "client/library/watch_history.h",
         "client/library/cluster_identity.h", "proto/tls/secret_file.h",
         "client/command/index/build_wait.h", "client/library/unfiltered_reads.h"),
     "client/command/range": COMMAND,

@@ -48,6 +48,7 @@ struct mirrored {
     char *token;  /* as the target has it; NULL: none */
     char *resume; /* one that was forgotten before the watches were opened; valid with `dirty` */
     struct quoit_version token_version; /* of that record; 0: not loaded */
+    uint64_t history;                   /* the id of the token's (watch_history.h) */
     struct feed_loop feeds;
     struct key_sync sync;
     struct dirty_range *dirty;
@@ -207,6 +208,8 @@ int tokens_load(struct mirror *m);
 void tokens_store(struct mirrored *b, const char *token);
 /* Must precede each change of the target that a replay from the token would not repeat. */
 int tokens_forget(struct mirrored *b);
+/* Must precede the write of each event, so that a rollback of the source voids the token. */
+int tokens_renew_history(struct mirrored *b);
 void tokens_delete(struct mirror *m, uint32_t bucket);
 
 /* ---- records.c ---- */

@@ -9,6 +9,7 @@
 
 #include "client/command/mirror/mirror.h"
 #include "client/command/schema/members.h"
+#include "client/library/watch_history.h"
 #include "proto/base/number.h"
 
 #define REMEMBERED 8192u /* events of each watch. A repeat costs only a write */
@@ -162,6 +163,8 @@ static int take_event(void *mirrored, const struct quoit_event *e)
         return records_mark_dirty(
             b, (struct order_span){slice_of(e->start, e->start_len), slice_of(e->end, e->end_len)});
     }
+    if ((code = tokens_renew_history(b)) != CLI_OK) /* then a new run replays the event */
+        return code;
     note_version(b, e->record.version.hlc);
     if (b->mirror->follows_replicas)
         return is_repeat(b, record, e->record.version) ? CLI_OK
@@ -344,6 +347,7 @@ static int open_watches(struct mirrored *b)
         return watch_failed(b, &r,
                             r.code == -QUOIT_ERR_TOO_OLD || r.code == -QUOIT_ERR_BAD_REQUEST);
     }
+    b->history = watch_history_id(b->feeds.sources[0].watch);
     if (!how.token)
         mirror_say(m, text_format(compares ? "Comparing %s, which has no valid resume token."
                                            : "Copying %s.",

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "client/command/mirror/mirror.h"
+#include "client/library/watch_history.h"
 
 static struct quoit_options options_of(const struct mirror *m)
 {
@@ -45,6 +46,8 @@ void tokens_store(struct mirrored *b, const char *token)
 
     free(b->token);
     b->token = kept;
+    if (b->feeds.n > 0)
+        b->history = watch_history_id(b->feeds.sources[0].watch);
     if (len >= 0) {
         quoit_set_mirror(m->to.q, 0);
         r = quoit_update_async(m->to.q, key.s, strlen(key.s), &update, &options, on_stored, b);
@@ -62,6 +65,16 @@ int tokens_forget(struct mirrored *b)
     if (b->feeds.n == 0 && !b->resume)
         b->resume = strdup(b->token);
     tokens_store(b, NULL);
+    return mirror_await(b->mirror, b->mirror->to.q);
+}
+
+int tokens_renew_history(struct mirrored *b)
+{
+    struct quoit_watch *watch = b->feeds.sources[0].watch;
+
+    if (!b->token || watch_history_id(watch) == b->history)
+        return CLI_OK;
+    tokens_store(b, watch_renew_token(watch, b->token));
     return mirror_await(b->mirror, b->mirror->to.q);
 }
 

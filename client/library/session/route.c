@@ -67,6 +67,11 @@ void route_free(struct route *route)
     free(route);
 }
 
+void route_outdate(struct route *route)
+{
+    route->ring.epoch = 0;
+}
+
 const struct wire_ring *route_ring(const struct route *route)
 {
     return &route->ring;

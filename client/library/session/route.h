@@ -15,6 +15,8 @@ struct route;
 /* Copies the ring. 0, -ERR_BAD_REQUEST (not a ring), -ERR_NO_MEMORY. */
 int route_new(const struct wire_ring *ring, struct route **ret);
 void route_free(struct route *route); /* accepts NULL */
+/* Gives its ring the epoch 0, so that any other replaces it. */
+void route_outdate(struct route *route);
 
 const struct wire_ring *route_ring(const struct route *route);
 uint64_t route_token(const struct route *route, const struct key *key);

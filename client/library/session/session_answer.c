@@ -540,6 +540,17 @@ static int answer_ok(struct session *s, uint64_t now_ms, struct session_slot *r,
     return 1;
 }
 
+/* The cluster was put back to a snapshot, so its ring may be older than all that we know. */
+static void forget_epochs(struct session *s, uint64_t now_ms)
+{
+    s->epoch_seen = 1;
+    s->bucket_cache = (struct bucket_cache){0};
+    map_cache_deinit(&s->maps);
+    if (s->route)
+        route_outdate(s->route);
+    session_ring_want(s, now_ms);
+}
+
 int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
                    const struct wire_response *res, struct session_done *ret)
 {
@@ -587,6 +598,8 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     }
     if (res->error.code) {
         answer_refused(s, now_ms, r, &res->error);
+        if (res->error.is_rolled_back)
+            forget_epochs(s, now_ms);
         return 0;
     }
     if (!answer_fits(r, res))

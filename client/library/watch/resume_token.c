@@ -4,6 +4,7 @@
  * Like a page token, it is base64url of some bytes and their checksum, and is untrusted input.
  * Fixed-size numbers are big-endian; `v` is a varint, 7 bits per byte, lowest first:
  *
+ *     1   only with a history: FORMAT_HISTORY, then 8 bytes of its id, and its positions
  *     1   format, FORMAT or FORMAT_TIMELINES; so the text begins with 'W'
  *     16  the cluster id
  *     v   bucket        v  feed        v  hash of the query        v  epoch
@@ -20,6 +21,7 @@
  *
  * It contains no journal positions: a watch catches up when it is opened, and gets new ones then.
  * FORMAT_TIMELINES is written only if some span needs it, so that version 0.3 can read the others.
+ * Likewise there is no history below cluster level 7, so that version 0.4 can read those tokens.
  */
 #include "client/library/scan/page_token.h"
 #include "client/library/watch/watcher_state.h"
@@ -28,11 +30,13 @@
 
 #define FORMAT 0x58u
 #define FORMAT_TIMELINES 0x59u
+#define FORMAT_HISTORY 0x5au
 #define FORMAT_LAST 0x5bu /* the highest that begins with 'W' */
 /* Events in the token of a watch without `once`, which a program may store many times a second. */
 #define FOLLOWING_EVENTS 256u
 #define HASH_BYTES 16u
 #define TIMELINE_ID_BYTES 8u
+#define HISTORY_BYTES (1u + 8u + LIMIT_HISTORY_BYTES)
 #define NUMBER_BYTES_MAX 10u
 #define COUNTER_MASK ((1u << VERSION_COUNTER_BITS) - 1)
 
@@ -57,6 +61,16 @@ static void put_number(struct buf *b, uint64_t number)
     for (; number >= 0x80; number >>= 7)
         b->data[b->len++] = (uint8_t)(number | 0x80);
     b->data[b->len++] = (uint8_t)number;
+}
+
+static void put_history(struct buf *b, const struct wire_feed_history *history)
+{
+    if (!history->id)
+        return;
+    b->data[b->len] = FORMAT_HISTORY;
+    bytes_put_be(b->data + b->len + 1, history->id, 8);
+    memcpy(b->data + b->len + 9, history->positions, LIMIT_HISTORY_BYTES);
+    b->len += HISTORY_BYTES;
 }
 
 /* The index behind the run that begins at i. */
@@ -169,8 +183,9 @@ int watcher_token(const struct watcher *w, struct buf *out)
     for (size_t i = 0; i < w->watch_spans.n; i++)
         size +=
             5 * (size_t)NUMBER_BYTES_MAX + TIMELINE_ID_BYTES + w->watch_spans.list[i]->span.low.len;
-    if (buf_reserve(&b, size) < 0)
+    if (buf_reserve(&b, HISTORY_BYTES + size) < 0)
         return -ERR_NO_MEMORY;
+    put_history(&b, &w->history);
     b.data[b.len++] = format;
     buf_append(&b, c->cluster.b, WIRE_ID_BYTES);
     put_number(&b, c->bucket);
@@ -285,6 +300,16 @@ static int take_body(struct watcher *w, struct input *in, struct order_span span
     return 0;
 }
 
+/* Returns the rest of the token. */
+static struct slice take_history(struct slice bytes, struct wire_feed_history *ret)
+{
+    if (bytes.len <= HISTORY_BYTES || bytes.data[0] != FORMAT_HISTORY)
+        return bytes;
+    ret->id = bytes_get_be(bytes.data + 1, 8);
+    memcpy(ret->positions, bytes.data + 9, LIMIT_HISTORY_BYTES);
+    return slice_from(bytes, HISTORY_BYTES);
+}
+
 static int refuse(int code, const char *why, const char **ret_why)
 {
     *ret_why = why;
@@ -296,7 +321,7 @@ static int unpack(struct watcher *w, struct slice bytes, struct order_span span,
                   const char **ret_why)
 {
     const struct watcher_config *c = &w->config;
-    struct input in = {.left = bytes};
+    struct input in = {.left = take_history(bytes, &w->history)};
     struct slice format = take_bytes(&in, 1), cluster = take_bytes(&in, WIRE_ID_BYTES);
     uint64_t bucket = take_number(&in, UINT32_MAX), feed = take_number(&in, UINT64_MAX);
     uint64_t hash = take_number(&in, UINT32_MAX), epoch = take_number(&in, UINT64_MAX);
@@ -342,5 +367,23 @@ int resume_token_read(struct watcher *w, const char *text, struct order_span spa
     if (r == -ERR_NO_MEMORY)
         *ret_why = err_text(r);
     buf_deinit(&bytes);
+    return r;
+}
+
+int watcher_renew_token(const struct watcher *w, const char *token, struct buf *out)
+{
+    struct buf old = {0}, b = {0};
+    struct wire_feed_history replaced;
+    int r = page_token_unseal(slice_str(token), &old);
+
+    if (r == 0)
+        r = buf_reserve(&b, HISTORY_BYTES + old.len);
+    if (r == 0) {
+        put_history(&b, &w->history);
+        buf_append_slice(&b, take_history(buf_slice(&old), &replaced));
+        r = page_token_seal(&b, out);
+    }
+    buf_deinit(&old);
+    buf_deinit(&b);
     return r;
 }

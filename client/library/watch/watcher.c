@@ -265,6 +265,7 @@ void watcher_answer(struct watcher *w, uint64_t now_ms, uint64_t id,
                     const struct wire_response *res)
 {
     struct watcher_journal *j = following_find(w, id);
+    const struct wire_feed_history *history;
     struct watcher_flight flight;
 
     if (w->code)
@@ -274,6 +275,9 @@ void watcher_answer(struct watcher *w, uint64_t now_ms, uint64_t id,
         return;
     }
     w->epoch = max_u64(w->epoch, res->ring_epoch);
+    history = j ? res->u.changes.history : &res->u.scan.source->history;
+    if (history && history->id)
+        w->history = *history;
     if (w->begun == 0)
         w->begun = max_u64(res->now, res->hlc);
     if (j)
@@ -488,6 +492,11 @@ uint64_t watcher_complete_hlc(const struct watcher *w)
                 min_u64(hlc, s->mark.lists ? 0 : max_u64(s->mark.time, s->mark.timeline.watermark));
     }
     return hlc == UINT64_MAX ? w->begun : hlc;
+}
+
+uint64_t watcher_history_id(const struct watcher *w)
+{
+    return w->history.id;
 }
 
 bool watcher_is_in_page(const struct watcher *w)

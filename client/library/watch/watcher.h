@@ -120,6 +120,9 @@ int watcher_failure(struct watcher *w, const char **ret_text);
 int watcher_progress(struct watcher *w, struct quoit_progress *ret);
 /* Replaces the content of `out` by the token and its NUL. 0 or -ERR_NO_MEMORY. */
 int watcher_token(const struct watcher *w, struct buf *out);
+/* These two are as in ../watch_history.h. */
+uint64_t watcher_history_id(const struct watcher *w);
+int watcher_renew_token(const struct watcher *w, const char *token, struct buf *out);
 /* True if the event is a DROP that names this key. */
 bool watcher_drops(const struct quoit_event *event, struct slice key);
 

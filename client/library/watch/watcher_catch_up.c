@@ -101,7 +101,8 @@ static struct wire_since since_of(const struct watcher *w, const struct watch_sp
                                .area = s->mark.area,
                                .replica = w->config.replica,
                                .probes = s->step == WATCH_SPAN_PROBE,
-                               .timeline = s->mark.timeline};
+                               .timeline = s->mark.timeline,
+                               .history = w->history};
 
     if (s->n_failures < FAITHFUL_FAILURES)
         since.node = s->source.node;

@@ -175,7 +175,8 @@ static bool ask(struct watcher *w, struct watcher_journal *j, struct watcher_ask
                                                .range = c->range,
                                                .key_start = c->keys.low,
                                                .key_end = c->keys.high,
-                                               .keys_only = c->keys_only};
+                                               .keys_only = c->keys_only,
+                                               .history = w->history};
     if (!name_members(w, j)) {
         watcher_fail(w, -ERR_NO_MEMORY, (struct slice){0});
         return false;

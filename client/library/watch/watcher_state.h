@@ -77,7 +77,8 @@ struct watcher {
     struct watcher_config config;
     struct watch_spans watch_spans;
     struct dedup dedup;
-    uint64_t epoch; /* the highest that it or its token has seen */
+    uint64_t epoch;                   /* the highest that it or its token has seen */
+    struct wire_feed_history history; /* from the last answer, or from its token */
     uint64_t last_id;
     struct watcher_window windows[WATCHER_N_LANES];
     struct watcher_flight *flights; /* of all windows, by ascending id */

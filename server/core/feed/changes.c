@@ -32,6 +32,7 @@ struct changes {
     uint32_t bucket, node, n_spans;
     uint32_t span; /* by whose slot the followed worker was addressed */
     bool keys_only;
+    struct wire_feed_history history; /* for the reply: the edge has renewed it */
     /* Once the journal has answered. */
     struct wire_journal_reply told;
     struct blob *bytes;  /* of `told` */
@@ -113,16 +114,6 @@ static void refuse(struct worker *w, struct changes *c, int err, struct effects 
     changes_free(w, c);
 }
 
-static void reply(struct worker *w, struct changes *c, const struct wire_changes_result *result,
-                  struct effects *out)
-{
-    w->tag = c->tag;
-    w->stats.n_events += result->n_records;
-    w->stats.n_spans_lost += result->n_lost;
-    worker_emit_reply(w, c->conn, c->id, RESULT_CHANGES, out)->u.changes = *result;
-    changes_free(w, c);
-}
-
 /* Bytes that last until the next step. NULL: no memory. */
 static void *room_new(struct worker *w, size_t bytes)
 {
@@ -130,6 +121,21 @@ static void *room_new(struct worker *w, size_t bytes)
 
     worker_bury(w, blob);
     return blob ? blob->data : NULL;
+}
+
+static void reply(struct worker *w, struct changes *c, struct wire_changes_result *result,
+                  struct effects *out)
+{
+    struct wire_feed_history *history = c->history.id ? room_new(w, sizeof *history) : NULL;
+
+    if (history)
+        *history = c->history;
+    result->history = history;
+    w->tag = c->tag;
+    w->stats.n_events += result->n_records;
+    w->stats.n_spans_lost += result->n_lost;
+    worker_emit_reply(w, c->conn, c->id, RESULT_CHANGES, out)->u.changes = *result;
+    changes_free(w, c);
 }
 
 static void reply_lost(struct worker *w, struct changes *c, uint32_t first, uint32_t n,
@@ -340,6 +346,7 @@ static void ask(struct worker *w, struct changes *c, const struct wire_changes_r
     }
     asked.wait_ms = (uint32_t)min_u64(min_u32(req->wait_ms, FEED_WAIT_MS), left_ms / 2);
     asked.only = (struct slice){0};
+    asked.history = (struct wire_feed_history){0};
     bytes = wire_peer_keep(&msg);
     if (!bytes) {
         refuse(w, c, ERR_NO_MEMORY, out);
@@ -385,6 +392,7 @@ void changes_recv_request(struct worker *w, uint64_t conn, const struct wire_req
     c->bucket = req->u.changes->bucket;
     c->n_spans = (uint32_t)req->u.changes->n_partitions;
     c->keys_only = req->u.changes->keys_only;
+    c->history = req->u.changes->history;
     ask(w, c, req->u.changes, out);
 }
 

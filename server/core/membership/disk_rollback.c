@@ -14,6 +14,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/number.h"
+#include "proto/level.h"
 
 #define SEEN_BYTES (WIRE_ID_BYTES + DISK_ROLLBACK_POSITION_BYTES)
 
@@ -108,6 +109,9 @@ void disk_rollback_set_ring(struct disk_rollback *l, const struct ring *ring,
 
     n = n < DISK_ROLLBACK_WITNESSES_MAX ? n : DISK_ROLLBACK_WITNESSES_MAX;
     l->is_binding = has_spares(ring);
+    l->has_feed = false;
+    for (size_t i = 0; w->level >= LEVEL_TOKEN_HISTORY && member >= 0 && i < w->n_buckets; i++)
+        l->has_feed |= wire_ring_bucket(w, i).feed != 0;
     if (!l->has_ring)
         l->ask_until_ms = now_ms + DISK_ROLLBACK_ASK_MS;
     l->has_ring = true;
@@ -221,10 +225,32 @@ bool disk_rollback_hear(struct disk_rollback *l, const struct wire_id *id,
     return is_new;
 }
 
+struct wire_position disk_rollback_last_heard(const struct disk_rollback *l,
+                                              const struct wire_id *id)
+{
+    uint32_t i = find_seen(l, id);
+
+    return i < l->n_seen ? l->seen[i].at : (struct wire_position){0};
+}
+
+bool disk_rollback_has_lost(struct slice past, const struct wire_position *at)
+{
+    if (!is_past_len(past.len) || at->boot < bytes_get_le(past.data, 8))
+        return false;
+    for (size_t i = 8; i < past.len; i += DISK_ROLLBACK_POSITION_BYTES) {
+        struct wire_position last = get_position(past.data + i);
+
+        if (last.boot == at->boot)
+            return last.start != at->start || last.count < at->count;
+    }
+    return at->count > 0;
+}
+
 size_t disk_rollback_write(struct disk_rollback *l, uint64_t durable_lsn,
                            uint8_t out[DISK_ROLLBACK_FACT_BYTES])
 {
-    bool counts = l->n_witnesses > 0 && !l->unasked && (l->has_moved || durable_lsn > l->own_lsn);
+    bool counts = (l->n_witnesses > 0 || l->has_feed) && !l->unasked &&
+                  (l->has_moved || durable_lsn > l->own_lsn);
 
     if (l->is_writing || (!counts && !l->has_news))
         return 0;

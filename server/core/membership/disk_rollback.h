@@ -75,6 +75,7 @@ struct disk_rollback {
     uint32_t n_seen;
 
     bool has_ring;
+    bool has_feed;   /* resume tokens are witnesses too (token_history.h) */
     bool is_binding; /* the shared ring, or a bucket's partition, has three replicas or more */
     struct wire_id witnesses[DISK_ROLLBACK_WITNESSES_MAX];
     uint32_t n_witnesses;
@@ -120,6 +121,13 @@ bool disk_rollback_is_asking(const struct disk_rollback *l);
  * the last one, which is worth writing at once. */
 bool disk_rollback_hear(struct disk_rollback *l, const struct wire_id *id,
                         const struct wire_position *at);
+
+/* The last position that the node has told; zero if there is none. */
+struct wire_position disk_rollback_last_heard(const struct disk_rollback *l,
+                                              const struct wire_id *id);
+/* True if a node with these earlier starts never was at that position of an earlier boot. With
+ * the count 0, the position is of a start that may have written no fact. */
+bool disk_rollback_has_lost(struct slice past, const struct wire_position *at);
 
 /* Packs the fact and returns its length; 0: nothing has changed, or a write is under way. The
  * caller submits it, and calls disk_rollback_submitted unless that fails, and then

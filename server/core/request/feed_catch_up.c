@@ -248,6 +248,7 @@ static void take_source(const struct worker *w, struct op *op)
                                      .position = place->position,
                                      .tenure = place->tenure,
                                      .settled = place->settled,
+                                     .history = c->since.history,
                                      .kept = kept_of(op)};
     c->source.timeline = timeline_above(latest_timeline(op), place->settled);
     c->source.from_watermark = c->since.timeline.watermark != 0;

@@ -15,6 +15,7 @@
 #include "server/edge/process/directory.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
+#include "proto/os/clocks.h"
 
 #include <stdio.h>
 
@@ -35,6 +36,7 @@ void directory_init(struct directory *d, const struct wire_id *own_id, uint64_t 
 {
     pthread_mutex_init(&d->lock, NULL);
     d->n = 1;
+    d->started_ms = clock_wall_ms();
     disk_rollback_init(&d->rollback, (struct slice){0}, own_boot, own_start, own_boot);
     d->nodes[0] = (struct directory_node){.id = *own_id, .boot = own_boot, .start = own_start};
     memset(d->by_id, 0, sizeof(d->by_id));
@@ -43,6 +45,8 @@ void directory_init(struct directory *d, const struct wire_id *own_id, uint64_t 
 
 void directory_deinit(struct directory *d)
 {
+    for (uint32_t i = 0; i < d->n; i++)
+        blob_unref(d->nodes[i].past);
     pthread_mutex_destroy(&d->lock);
 }
 
@@ -88,18 +92,47 @@ static bool is_outdated(const struct directory_node *n, uint64_t boot, uint64_t 
     return boot < n->boot || (boot == n->boot && boot > 0 && start != n->start);
 }
 
-int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint64_t start)
+int directory_check_boot(struct directory *d, uint32_t node, const struct wire_hello *hello)
 {
     struct directory_node *n = &d->nodes[node];
     int rc = 0;
 
     pthread_mutex_lock(&d->lock);
-    if (is_outdated(n, boot, start)) {
+    if (is_outdated(n, hello->boot, hello->start)) {
         rc = -ERR_STALE_BOOT;
-    } else {
-        n->boot = boot;
-        n->start = start;
+    } else if (!n->past || hello->boot != n->boot) {
+        n->boot = hello->boot;
+        n->start = hello->start;
+        blob_unref(n->past);
+        n->past = blob_copy(hello->starts);
     }
+    pthread_mutex_unlock(&d->lock);
+    return rc;
+}
+
+static bool find_hello(void *directory, const struct wire_id *id, struct wire_position *ret_at,
+                       struct slice *ret_past)
+{
+    struct directory *d = directory;
+    uint32_t node = find(d, id);
+
+    if (node == DIRECTORY_NONE || !d->nodes[node].past)
+        return false;
+    *ret_at = (struct wire_position){.boot = d->nodes[node].boot, .start = d->nodes[node].start};
+    *ret_past = blob_slice(d->nodes[node].past);
+    return true;
+}
+
+int directory_renew_history(struct directory *d, const struct wire_ring *ring, uint64_t wall_ms,
+                            struct wire_feed_history *history)
+{
+    const struct token_history_checker checker = {
+        ring, &d->nodes[0].id, &d->rollback, d->started_ms, wall_ms, find_hello, d};
+    int rc = 0;
+
+    pthread_mutex_lock(&d->lock);
+    if (!token_history_renew(&checker, history))
+        rc = disk_rollback_is_asking(&d->rollback) ? -ERR_NOT_YET : -ERR_TOO_OLD;
     pthread_mutex_unlock(&d->lock);
     return rc;
 }

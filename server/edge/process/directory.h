@@ -3,7 +3,7 @@
 #define QUOIT_EDGE_DIRECTORY_H
 
 #include "proto/wire/wire.h"
-#include "server/core/membership/disk_rollback.h"
+#include "server/core/membership/token_history.h"
 #include "server/edge/process/sockaddr.h"
 #include <pthread.h>
 
@@ -24,10 +24,12 @@ struct directory_speech {
 struct directory {
     pthread_mutex_t lock;
     uint32_t n;
+    uint64_t started_ms; /* wall clock */
     struct directory_node {
         struct wire_id id;
         uint64_t boot;          /* highest heard of; 0 = none yet */
         uint64_t start;         /* start number of the first process heard with that boot */
+        struct blob *past;      /* the earlier starts in that process's hello; may be NULL */
         struct address address; /* the peer address that it announced; host "": unknown */
         struct directory_speech speech;
     } nodes[DIRECTORY_NODES_MAX];
@@ -54,7 +56,11 @@ bool directory_set_speech(struct directory *d, uint32_t node, const struct wire_
 uint32_t directory_n(struct directory *d);
 /* Checks a node's boot and start. 0: they are recorded. -ERR_STALE_BOOT: a higher boot was heard
  * before, or the same boot with another start. */
-int directory_check_boot(struct directory *d, uint32_t node, uint64_t boot, uint64_t start);
+int directory_check_boot(struct directory *d, uint32_t node, const struct wire_hello *hello);
+/* Checks and renews a feed consumer's history. 0; -ERR_TOO_OLD: it was abandoned; -ERR_NOT_YET: or
+ * else this node is an old copy, which it is about to learn. */
+int directory_renew_history(struct directory *d, const struct wire_ring *ring, uint64_t wall_ms,
+                            struct wire_feed_history *history);
 
 /* The rollback state, for use until directory_unlock. */
 struct disk_rollback *directory_lock_rollback(struct directory *d);

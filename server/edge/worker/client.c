@@ -156,6 +156,26 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
     }
 }
 
+/* For a feed consumer's request, whose history the core then returns. False: it was refused. */
+static bool renew_history(struct client *cl, struct wire_request *req)
+{
+    const struct wire_feed_history *theirs =
+        req->op == OP_CHANGES ? &req->u.changes->history : &req->u.scan.since->history;
+    struct worker_loop *wl = cl->wl;
+    int rc =
+        directory_renew_history(wl->node->directory, ring_wire(wl->ring), loop_wall_ms(&wl->loop),
+                                (struct wire_feed_history *)(uintptr_t)theirs);
+
+    if (rc == 0)
+        return true;
+    meter_refused(&wl->meters, req->op, meter_outcome_of(rc));
+    client_refuse(&cl->conn, req->id,
+                  (struct wire_error){.code = rc,
+                                      .text = slice_str(TOKEN_HISTORY_ROLLED_BACK),
+                                      .is_rolled_back = rc == -ERR_TOO_OLD});
+    return false;
+}
+
 bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
 {
     struct worker_loop *wl = cl->wl;
@@ -169,6 +189,9 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
         client_refuse(&cl->conn, req->id, doorway_error(&wl->doorway, rc));
         return false;
     }
+    if ((req->op == OP_CHANGES || (req->op == OP_SCAN && req->u.scan.since)) && wl->ring &&
+        !renew_history(cl, req))
+        return false;
     hand_on(cl, req, body, rc == AUTH_BLIND);
     if (req->op != OP_SCAN)
         return true;

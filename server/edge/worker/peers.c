@@ -275,7 +275,7 @@ static int check_reply(const struct peer *peer, const struct wire_peer *msg)
     directory_unlock(d);
     if (verdict == DISK_ROLLBACK_SENDER_IS_COPY || verdict == DISK_ROLLBACK_WE_ARE_COPY)
         return ERR_STALE_BOOT; /* the copy learns it on its control link */
-    return -directory_check_boot(d, peer->node, hello->boot, hello->start);
+    return -directory_check_boot(d, peer->node, hello);
 }
 
 /* A refusal for TLS meets control's link to that node too, which logs the sentence. */

@@ -16,7 +16,7 @@ from harness import check, equal, main, wait_until
 
 DOWN = 2
 KEYS = [f"k{i:03}" for i in range(200)]
-SHORT_TOKEN = 400  # characters; each listed event takes 21
+SHORT_TOKEN = 520  # characters; each listed event takes 21
 
 
 def run(c, *args, via=0, stdin=None):

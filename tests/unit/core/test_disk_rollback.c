@@ -3,7 +3,8 @@
  *
  * `node` is member 1, `witness` member 2. A disk is the fact and the number of boots. */
 #include "proto/base/err.h"
-#include "server/core/membership/disk_rollback.h"
+#include "proto/level.h"
+#include "server/core/membership/token_history.h"
 
 #include "tests/unit/core/own_ring.h"
 #include "tests/unit/test.h"
@@ -404,6 +405,84 @@ static void a_witness_forgets_the_node_that_was_silent_longest(void **state)
     assert_int_equal(restart(f), DISK_ROLLBACK_FITS);
 }
 
+/* ---- resume tokens --------------------------------------------------------------------------- */
+
+static bool find_hello(void *process, const struct wire_id *id, struct wire_position *ret_at,
+                       struct slice *ret_past)
+{
+    const struct process *p = process;
+
+    if (!p || !wire_id_equal(&p->id, id))
+        return false;
+    *ret_at = p->rollback.own;
+    *ret_past = slice_of(p->rollback.past, p->rollback.past_len);
+    return true;
+}
+
+/* greeted: the one other node whose hello `asked` has, or NULL. The time is always 10. */
+static bool renews(const struct fixture *f, const struct process *asked, struct process *greeted,
+                   uint64_t started_ms, struct wire_feed_history *history)
+{
+    struct wire_ring ring = *ring_wire(f->ring);
+
+    ring.level = LEVEL_TOKEN_HISTORY;
+    return token_history_renew(&(struct token_history_checker){&ring, &asked->id, &asked->rollback,
+                                                               started_ms, 10, find_hello, greeted},
+                               history);
+}
+
+static void a_token_outlives_restarts_but_not_an_image_of_the_running_node(void **state)
+{
+    struct fixture *f = *state;
+    struct wire_feed_history before = {0}, after;
+    struct disk image = f->node.disk;
+
+    assert_true(renews(f, &f->node, NULL, 0, &before));
+    after = before;
+    work(&f->node, 1);
+    assert_true(renews(f, &f->node, NULL, 0, &after));
+    assert_int_equal(after.id, before.id);
+    f->node.disk = image;
+    start(f, &f->node);
+    work(&f->node, 100);
+    assert_false(renews(f, &f->node, NULL, 0, &after));
+    assert_false(renews(f, &f->witness, &f->node, 0, &after));
+    assert_true(renews(f, &f->node, NULL, 0, &before));
+    assert_int_not_equal(after.id, before.id);
+}
+
+static void a_token_of_a_start_that_wrote_no_fact_passes_unless_its_boot_came_twice(void **state)
+{
+    struct fixture *f = *state;
+    struct wire_feed_history history = {0}, copy;
+    struct disk image = f->node.disk;
+
+    begin(f, &f->node);
+    assert_true(renews(f, &f->node, NULL, 0, &history));
+    copy = history;
+    start(f, &f->node);
+    assert_true(renews(f, &f->node, NULL, 0, &copy));
+    f->node.disk = image;
+    for (int i = 0; i < 2; i++) {
+        start(f, &f->node);
+        assert_false(renews(f, &f->node, NULL, 0, &history));
+    }
+}
+
+static void a_position_that_a_node_cannot_check_stays_in_the_token(void **state)
+{
+    struct fixture *f = *state;
+    struct wire_feed_history history = {0};
+    struct process old = f->node;
+
+    start(f, &f->node);
+    assert_true(renews(f, &f->node, NULL, 0, &history));
+    assert_true(renews(f, &f->witness, NULL, 0, &history));
+    assert_true(renews(f, &f->witness, &old, 10, &history)); /* the hello may be outdated */
+    assert_false(renews(f, &f->witness, &old, 11, &history));
+    assert_false(renews(f, &old, NULL, 0, &history));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -429,6 +508,9 @@ int main(void)
         TEST(a_start_waits_for_each_witness_but_not_for_ever),
         TEST(the_witnesses_are_the_next_members_and_a_candidate_has_none),
         TEST(a_witness_forgets_the_node_that_was_silent_longest),
+        TEST(a_token_outlives_restarts_but_not_an_image_of_the_running_node),
+        TEST(a_token_of_a_start_that_wrote_no_fact_passes_unless_its_boot_came_twice),
+        TEST(a_position_that_a_node_cannot_check_stays_in_the_token),
     };
     return cmocka_run_group_tests_name("disk_rollback", tests, NULL, NULL);
 }

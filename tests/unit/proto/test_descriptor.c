@@ -177,7 +177,8 @@ static void field_numbers_never_change(void **state)
                    {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"fence", 45},
                    {"standby", 46}, {"trash", 40}, {"barrier", 31});
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
-                   {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7});
+                   {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7},
+                   {"is_rolled_back", 80});
     ASSERT_NUMBERS(quoit__key__descriptor, {"bucket", 1}, {"partition_key", 2}, {"sort_key", 3});
     ASSERT_NUMBERS(quoit__put_request__descriptor, {"key", 1}, {"level", 2}, {"value", 3});
     ASSERT_NUMBERS(quoit__get_result__descriptor, {"found", 1}, {"value", 2}, {"version", 3},
@@ -592,20 +593,22 @@ static void numbers_of_feeds_never_change(void **state)
 {
     ASSERT_NUMBERS(quoit__since__descriptor, {"feed", 1}, {"epoch", 2}, {"time", 3}, {"lists", 4},
                    {"deletes", 5}, {"area", 6}, {"probes", 7}, {"node", 8}, {"replica", 9},
-                   {"timeline", 10});
+                   {"timeline", 10}, {"history", 80});
+    ASSERT_NUMBERS(quoit__feed_history__descriptor, {"id", 1}, {"positions", 2});
     ASSERT_NUMBERS(quoit__timeline__descriptor, {"id", 1}, {"watermark", 2});
     ASSERT_NUMBERS(quoit__advance__descriptor, {"span", 1}, {"timeline", 2});
     ASSERT_NUMBERS(quoit__catch_up_request__descriptor, {"keys", 1}, {"range", 2}, {"since", 3});
     ASSERT_NUMBERS(quoit__source__descriptor, {"partition", 1}, {"area", 2}, {"low", 3},
                    {"high", 4}, {"node", 5}, {"journal", 6}, {"position", 7}, {"tenure", 8},
-                   {"settled", 9}, {"kept", 10}, {"timeline", 11}, {"from_watermark", 12});
+                   {"settled", 9}, {"kept", 10}, {"timeline", 11}, {"from_watermark", 12},
+                   {"history", 80});
     ASSERT_NUMBERS(quoit__changes_request__descriptor, {"bucket", 1}, {"feed", 2}, {"node", 3},
                    {"journal", 4}, {"wait_ms", 5}, {"partition_key", 6}, {"key_prefix", 7},
                    {"sort_from", 8}, {"sort_to", 9}, {"key_start", 10}, {"key_end", 11},
                    {"keys_only", 12}, {"position", 13}, {"partitions", 14}, {"ahead", 15},
-                   {"bounds", 16});
+                   {"bounds", 16}, {"history", 80});
     ASSERT_NUMBERS(quoit__changes_result__descriptor, {"records", 1}, {"position", 2}, {"lost", 3},
-                   {"risen", 4}, {"settled", 5}, {"at_end", 6}, {"advances", 7});
+                   {"risen", 4}, {"settled", 5}, {"at_end", 6}, {"advances", 7}, {"history", 80});
     ASSERT_NUMBERS(quoit__peer__place__descriptor, {"journal", 1}, {"position", 2}, {"tenure", 3},
                    {"settled", 4}, {"kept", 5}, {"timeline", 6});
     ASSERT_NUMBERS(quoit__peer__journal__descriptor, {"changes", 1}, {"only", 2});

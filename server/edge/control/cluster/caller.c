@@ -105,7 +105,7 @@ static int check_hello(struct caller *caller, const struct wire_hello *hello,
     if (caller->node == DIRECTORY_NONE)
         return ERR_OVERLOADED;
     if (disk_rollback_driver_is_copy(c, hello) ||
-        directory_check_boot(c->node->directory, caller->node, hello->boot, hello->start) < 0)
+        directory_check_boot(c->node->directory, caller->node, hello) < 0)
         return ERR_STALE_BOOT;
     if (verdict.role == JOIN_RULES_WORKER && disk_rollback_is_asking(&c->node->directory->rollback))
         return ERR_NOT_READY;

@@ -132,7 +132,7 @@ static int check_reply(struct cluster *c, const struct control_peer *p, const st
     if (error)
         return error;
     if (c->links.hooks->is_copy(c, hello) ||
-        directory_check_boot(c->node->directory, p->node, hello->boot, hello->start) < 0)
+        directory_check_boot(c->node->directory, p->node, hello) < 0)
         return ERR_STALE_BOOT;
     if (msg->error == ERR_LEVEL && hello->ring_level > level_max())
         levels_die(c, hello->ring_level);
