@@ -138,8 +138,9 @@ const struct verb verb_mirror = {
              "roles. It needs all nodes of the source, and an administrator there. If the\n"
              "copy exceeds --timeout, the source resumes. After a kill, run it again.\n\n"
              "--overwrite makes a former primary a standby. Its records that differ are first\n"
-             "saved in DIR, for `quoit import --jsonl`; its deletes are not. It needs all\n"
-             "nodes of the target. Never give it to a service.",
+             "saved in DIR, for `quoit import --jsonl`; its deletes are not. Without -b,\n"
+             "buckets that the source lacks are saved whole, and dropped. It needs all nodes\n"
+             "of the target. Never give it to a service.",
     .examples = "  quoit mirror --to b1:7400,b2:7400 --to-tls /etc/quoit/site-b\n"
                 "  quoit mirror --to b1:7400 -b orders --prefix acme:\n",
     .outputs = "table",

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include "client/command/schema/members.h"
+#include "proto/base/c_string.h"
 
 void role_group_add(struct role_group *g, const struct quoit_standby *s)
 {
@@ -65,11 +66,28 @@ struct quoit_standby role_of(const struct mirror *m, const struct quoit_standbys
     return role;
 }
 
+static void take_target(const struct mirror *m, const struct cluster_view *there, size_t i,
+                        struct role_pair *p)
+{
+    p->target = role_of(m, &there->standbys, there->told.buckets[i].id);
+    p->target_request_id = there->told.states[i]->request_id;
+}
+
+static bool is_mirrored(const struct mirror *m, const char *name)
+{
+    const struct mirrored *b = m->buckets;
+
+    while (b && strcmp(b->name, name) != 0)
+        b = b->next;
+    return b != NULL;
+}
+
 int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_n)
 {
     CLEANUP(cluster_view_deinit) struct cluster_view there = {0};
     struct quoit_standby_request list = {.size = sizeof(list)};
     struct quoit_standbys here = {.size = sizeof(here)};
+    const char *const *of = m->cli->opt.of;
     struct quoit_result r;
     int code = cluster_view_fetch(m, m->to.q, &there);
 
@@ -88,10 +106,17 @@ int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_
         int i = cluster_view_find(&there, b->name);
 
         *p = (struct role_pair){.bucket = b, .source = role_of(m, &here, b->source)};
-        if (i >= 0) {
-            p->target = role_of(m, &there.standbys, there.told.buckets[i].id);
-            p->target_request_id = there.told.states[i]->request_id;
-        }
+        chars_copy(p->name, sizeof(p->name), slice_str(b->name));
+        if (i >= 0)
+            take_target(m, &there, (size_t)i, p);
+    }
+    for (size_t i = 0; of[OPT_OVERWRITE] && !of[OPT_BUCKET] && i < there.told.n_buckets; i++) {
+        if (mirror_is_own_bucket(there.told.buckets[i].name) ||
+            is_mirrored(m, there.told.buckets[i].name))
+            continue;
+        ret[*ret_n] = (struct role_pair){0};
+        chars_copy(ret[*ret_n].name, sizeof(ret->name), slice_str(there.told.buckets[i].name));
+        take_target(m, &there, i, &ret[(*ret_n)++]);
     }
     return CLI_OK;
 }

@@ -4,7 +4,7 @@
 
 #include "client/command/mirror/mirror.h"
 
-#define ROLES_MAX (LIMIT_BUCKETS_MAX + 1)
+#define ROLES_MAX (2 * LIMIT_BUCKETS_MAX) /* the two clusters may share no bucket */
 #define ROLES_POLL_MS 20
 
 /* Buckets or tenants of one cluster that change their role together, by compare-and-set. */
@@ -15,9 +15,10 @@ struct role_group {
     size_t n;
 };
 
-/* A mirrored bucket on both sides. Keys that are no standby have the state NONE. */
+/* A bucket on both sides. Keys that are no standby have the state NONE. */
 struct role_pair {
-    const struct mirrored *bucket;
+    const struct mirrored *bucket; /* NULL: the source has none of that name */
+    char name[LIMIT_NAME_BYTES + 1];
     struct quoit_standby source, target; /* target.bucket 0: there is none of that name */
     uint32_t target_request_id;
 };
@@ -38,7 +39,8 @@ void role_group_add(struct role_group *g, const struct quoit_standby *s);
  * Returns ret->code. */
 int role_group_set(struct role_group *g, enum quoit_standby_state state, uint64_t mirror,
                    uint64_t until_ms, struct quoit_result *ret);
-/* Reads both clusters, the target first, and changes nothing. */
+/* Reads both clusters, the target first, and changes nothing. For the --overwrite of a whole
+ * cluster, it also lists the buckets that only the target has. */
 int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_n);
 /* Refuses while a member of this cluster is down. */
 int roles_need_members(struct mirror *m, struct quoit *q);

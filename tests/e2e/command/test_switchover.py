@@ -25,7 +25,7 @@ from harness import START_S, check, comes_true, equal, has, main, wait_until
 from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
 from python_clients import load
-from two_clusters import Mirror, records, run_mirror, two_clusters, wait_equal
+from two_clusters import Mirror, bucket_names, records, run_mirror, two_clusters, wait_equal
 
 load(sys.argv[3])
 import quoit  # noqa: E402
@@ -496,6 +496,25 @@ def after_a_promotion_the_old_source_is_exported_first():
         equal(records(b, "rescued"), lost)
 
 
+def a_failback_exports_and_drops_the_buckets_that_only_the_old_source_has():
+    folder = rig.scratch() / "lost"
+    with two_clusters(1) as (a, b):
+        a.create("dropped --feed 1h")
+        run_mirror(a, b, "--once")
+        a.create("unsent --by range --kind strong")
+        b.run("admin promote --yes")
+        b.run("admin bucket drop dropped --yes")
+        for name in "dropped", "unsent":
+            a.run(f"put -b {name} k v --sort s --ttl 1h")
+        lost = {name: records(a, name) for name in ("dropped", "unsent")}
+        run_mirror(b, a, "-b", "default", "--overwrite", folder, "--once")
+        equal(records(a, "unsent"), lost["unsent"])
+        has(run_mirror(b, a, "--overwrite", folder, "--once"), "has the bucket unsent")
+        equal({file.name.split(".")[0]: set(file.read_text().splitlines())
+               for file in folder.iterdir()}, lost)
+        equal(bucket_names(a), ["default"])
+
+
 def a_promotion_warns_of_an_unfinished_first_copy():
     with two_clusters(1) as (a, b):
         a.run("put unsent 1")
@@ -542,5 +561,6 @@ if __name__ == "__main__":
           of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
           a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
           after_a_promotion_the_old_source_is_exported_first,
+          a_failback_exports_and_drops_the_buckets_that_only_the_old_source_has,
           a_promotion_warns_of_an_unfinished_first_copy,
           fencing_tokens_grow_although_the_source_is_ahead], sys.argv[4:])
