@@ -18,6 +18,7 @@ static int restart(struct mirror *m)
 {
     m->sender.stopped = true;
     sender_finish(&m->sender);
+    m->is_full |= m->sender.n_full > 0;
     sender_deinit(&m->sender);
     rejects_deinit(&m->rejects);
     if (rejects_init(&m->rejects, 1) < 0 ||
@@ -60,7 +61,7 @@ static bool is_round_open(const struct mirror *m)
 
 static int end_round(struct mirrored *b)
 {
-    bool is_complete = b->mirror->is_aligned && !records_need_mending(b);
+    bool is_complete = b->mirror->is_aligned && !b->mirror->is_full && !records_need_mending(b);
     int code = is_complete ? align_complete_bucket(b) : CLI_OK;
 
     if (is_complete && b->mirror->is_aligned) {
@@ -69,6 +70,19 @@ static int end_round(struct mirrored *b)
     }
     b->round_ns = 0;
     return code;
+}
+
+/* Call once the deletes are through. The next run replays the puts that this one has left out. */
+static int await_space(struct mirror *m)
+{
+    struct quoit_result r;
+
+    if (quoit_status(m->to.q, false, NULL, &r) < 0)
+        return mirror_judge(m, m->to.q, "", &r);
+    m->is_full = r.status->n_no_write > r.status->n_no_quorum;
+    m->must_restart = !m->is_full;
+    return mirror_trouble(m, text_format("the target is out of space, so only deletes and drops "
+                                         "are repeated. Add space there, or delete in the source"));
 }
 
 /* While definitions or users differ, records go on flowing, but the lag grows. */
@@ -92,6 +106,8 @@ static int step(struct mirror *m)
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next)
         if (b->round_ns && feed_loop_is_ready(&b->feeds))
             code = end_round(b);
+    if (code <= CLI_OK && m->is_full && !m->must_restart && !m->is_mending && !is_round_open(m))
+        code = mirror_worse(code, await_space(m));
     return code;
 }
 
@@ -152,7 +168,7 @@ int mirror_checkpoint(struct mirror *m)
     struct quoit_result r = {0};
     int code = records_flush(m);
 
-    if (code > CLI_OK)
+    if (code > CLI_OK || m->is_full)
         return code;
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next) {
         if (has_token_to_store(b))

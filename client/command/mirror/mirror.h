@@ -83,6 +83,7 @@ struct mirror {
     uint64_t run;     /* the id that its writes carry */
     bool has_claimed; /* the target has followed this process */
     bool must_restart;
+    bool is_full; /* the target lacks space: this run sends no put, and stores no token */
     struct mirrored *buckets;
     struct users users;
     struct settings settings; /* of the source */
@@ -204,7 +205,8 @@ int mirror_align_users(struct mirror *m, const struct quoit_status *target);
 int tokens_create_bucket(struct mirror *m);
 /* Reads the tokens that are not loaded, and keeps earlier runs from replacing them. */
 int tokens_load(struct mirror *m);
-/* Begins to store one, or with NULL its absence; mirror_await must follow. */
+/* Begins to store one, or with NULL its absence; mirror_await must follow. A full target can store
+ * only the absence. */
 void tokens_store(struct mirrored *b, const char *token);
 /* Must precede each change of the target that a replay from the token would not repeat. */
 int tokens_forget(struct mirrored *b);

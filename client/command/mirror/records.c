@@ -87,6 +87,8 @@ static int write_record(void *mirrored, const struct line_record *record, bool i
             span = definition_span(&b->there, definition_interval_at(&b->there, record->key));
         return records_mark_dirty(b, span);
     }
+    if (m->is_full && !is_deleted)
+        return CLI_OK;
     m->n_changes++;
     m->sender.bucket = b->sync.target.bucket;
     if (is_deleted)
@@ -399,7 +401,7 @@ int records_prepare(struct mirrored *b)
 {
     int code;
 
-    if (!b->target || !b->token_version.hlc || !b->state.feed || b->is_held)
+    if (!b->target || !(b->token_version.hlc || b->mirror->is_full) || !b->state.feed || b->is_held)
         return CLI_OK;
     code = b->is_broken ? tokens_forget(b) : CLI_OK;
     if (code == CLI_OK && (b->is_broken || (b->feeds.n > 0 && b->feeds.n < b->n_watches)))

@@ -5,6 +5,9 @@
  *
  * Every write is conditional on the version, and a run first rewrites the record. So a late write
  * of an earlier run fails.
+ *
+ * A full target takes no such write. A run that only deletes needs none, since a delete that the
+ * source has made too leaves every token valid. To forget a token, it deletes the record.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -26,6 +29,7 @@ static void on_stored(struct quoit *q, const struct quoit_result *r, void *mirro
 
     b->token_version = r->version;
     b->mirror->must_restart |= r->code != 0;
+    b->mirror->is_full |= r->code == -QUOIT_ERR_NO_SPACE;
     mirror_done(q, r->code > 0 ? &conflict : r, b);
 }
 
@@ -50,7 +54,9 @@ void tokens_store(struct mirrored *b, const char *token)
         b->history = watch_history_id(b->feeds.sources[0].watch);
     if (len >= 0) {
         quoit_set_mirror(m->to.q, 0);
-        r = quoit_update_async(m->to.q, key.s, strlen(key.s), &update, &options, on_stored, b);
+        r = m->is_full ? quoit_del_async(m->to.q, key.s, strlen(key.s), &options, on_stored, b)
+                       : quoit_update_async(m->to.q, key.s, strlen(key.s), &update, &options,
+                                            on_stored, b);
         quoit_set_mirror(m->to.q, m->run);
         free(value);
     }
@@ -74,7 +80,7 @@ int tokens_renew_history(struct mirrored *b)
 
     if (!b->token || watch_history_id(watch) == b->history)
         return CLI_OK;
-    tokens_store(b, watch_renew_token(watch, b->token));
+    tokens_store(b, b->mirror->is_full ? NULL : watch_renew_token(watch, b->token));
     return mirror_await(b->mirror, b->mirror->to.q);
 }
 
@@ -101,9 +107,13 @@ static void on_loaded(struct quoit *q, const struct quoit_result *r, void *mirro
         b->token_version = r->version;
         b->is_empty = false; /* another mirror has created it at the same time */
     }
-    if (r->code >= 0)
+    if (r->code >= 0 && (!b->mirror->is_full || (r->code == 0 && !token))) {
         tokens_store(b, token);
-    free(token);
+        free(token);
+    } else {
+        free(b->token);
+        b->token = token;
+    }
     mirror_done(q, r, b);
 }
 

@@ -337,6 +337,7 @@ static void on_outcome(struct quoit *q, const struct quoit_result *r, void *ctx)
     (void)q;
     f->maybe_stored = f->maybe_stored || r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
     s->n_doubted += r->code == -QUOIT_ERR_UNKNOWN_OUTCOME;
+    s->n_full += r->code == -QUOIT_ERR_NO_SPACE;
     if (f->is_reading && r->code == QUOIT_NOT_FOUND) {
         f->is_reading = false;
         f->ready = s->ready;

@@ -81,6 +81,7 @@ struct sender {
     uint64_t n_denied;             /* records for which the user lacks the right */
     uint64_t n_closed;             /* records whose keys lie in no partition of the bucket */
     uint64_t n_doubted;            /* writes that the library has ended with an unknown outcome */
+    uint64_t n_full;               /* writes that were refused for lack of space */
     char refused_key[60];          /* of the first mistake, for people */
     uint64_t stored_ns;            /* when the last record was stored */
     uint64_t full_ns;          /* first refusal for lack of space since the last success; 0: none */

@@ -171,6 +171,24 @@ def a_token_that_is_too_old_loses_no_delete():
         check_same(a, b)
 
 
+def a_full_standby_recovers_by_the_deletes_of_its_source():
+    lines = "".join(f"old:{i}\t{random.Random(i).randbytes(50_000).hex()}\n" for i in range(400))
+    with rig.Cluster(1) as a, rig.Cluster(1, map_size="16MiB") as b:
+        do(a, "admin bucket create logs --by list --feed 1h\nput gone v")
+        with Mirror(a, b) as m:
+            m.says("Caught up")
+            a.run("put -b logs -", stdin=lines)
+            m.says("only deletes and drops")
+            do(a, "put new v\ndel gone")
+            wait_until("the delete arrives", lambda: b.quoit(0, "get", "gone").returncode != 0)
+        has(run_mirror(a, b, "--once", ok=PARTIAL), "out of space")
+        a.run("del -b logs --prefix old: --yes")
+        with Mirror(a, b) as m:
+            m.says("Caught up")
+            check("Comparing" not in m.said(), m.said())
+        check_same(a, b)
+
+
 def a_cutover_is_repeated_while_the_standby_stays_readable():
     for scope in [], ["-b", "s"]:
         with two_clusters(1) as (a, b):
@@ -479,6 +497,7 @@ if __name__ == "__main__":
         a_bucket_is_copied_and_is_then_read_only, every_kind_of_bucket_and_change_is_followed,
         a_restart_finds_all_that_happened_meanwhile,
         without_a_token_only_the_differences_are_written,
+        a_full_standby_recovers_by_the_deletes_of_its_source,
         a_cutover_is_repeated_while_the_standby_stays_readable, a_tenant_moves_in_beside_others,
         it_refuses_what_would_lose_data, a_newer_mirror_or_a_promotion_ends_it,
         a_missing_tag_holds_back_only_its_bucket, a_token_that_is_too_old_loses_no_delete,
