@@ -81,6 +81,8 @@
 #define LEVEL_SALVAGE LEVEL_RECOVERY
 /* And disk positions in resume tokens. */
 #define LEVEL_TOKEN_HISTORY LEVEL_RECOVERY
+/* And to standbys their primary, the start of a switchover, and tenants that have moved away. */
+#define LEVEL_STANDBY_ROLES LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -149,6 +149,7 @@ static int fill_success(struct quoit *q, const struct session_done *done, struct
         out->name = chars_copy(q->name, sizeof(q->name), res->u.ping.name);
         out->software = chars_copy(q->software, sizeof(q->software), res->u.ping.software);
         out->serving = res->u.ping.serving;
+        q->has_standby = res->u.ping.has_standby;
         return 0;
     case RESULT_SCAN:
         return fill_records(q, &res->u.scan, out);

@@ -1,4 +1,5 @@
-/* cluster_identity: tells two clusters apart. For the command; libquoit does not export it. */
+/* cluster_identity: tells two clusters apart, and which of them is the standby. For the command;
+ * libquoit does not export it. */
 #ifndef QUOIT_CLIENT_CLUSTER_IDENTITY_H
 #define QUOIT_CLIENT_CLUSTER_IDENTITY_H
 
@@ -7,5 +8,7 @@
 /* Of the cluster that has answered the handle. Unlike its id, this differs for a cluster that was
  * rebuilt with the same certificates. */
 uint64_t handle_cluster_identity(const struct quoit *q);
+/* True if the last quoit_ping has found a bucket that is a standby as a whole. */
+bool handle_has_standby(const struct quoit *q);
 
 #endif

@@ -94,7 +94,8 @@ int quoit_standby_async(struct quoit *q, const struct quoit_standby_request *req
                                           .targets = targets,
                                           .n_targets = r.n_targets,
                                           .peer = r.peer,
-                                          .mirror = r.mirror};
+                                          .mirror = r.mirror,
+                                          .primary = slice_str(r.primary ? r.primary : "")};
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -111,4 +112,9 @@ void handle_read_unfiltered(struct quoit *q)
 uint64_t handle_cluster_identity(const struct quoit *q)
 {
     return bytes_get_be(q->session.cluster_id.b, sizeof(uint64_t)) ^ q->session.ring_seed;
+}
+
+bool handle_has_standby(const struct quoit *q)
+{
+    return q->has_standby;
 }

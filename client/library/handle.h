@@ -72,7 +72,8 @@ struct quoit {
     char name[LIMIT_NAME_BYTES + 1], software[LIMIT_NAME_BYTES + 1];
     struct quoit_result waited; /* of the blocking call, of which there is one at a time */
     bool is_waiting;
-    struct buf kept; /* bytes of the last blocking result */
+    bool has_standby; /* as in the last ping's result */
+    struct buf kept;  /* bytes of the last blocking result */
     char kept_text[SESSION_TEXT_BYTES], kept_node[LIMIT_ADDRESS_BYTES + 1];
     char kept_name[LIMIT_NAME_BYTES + 1], kept_software[LIMIT_NAME_BYTES + 1];
     struct arena place; /* strings of quoit_locate */

@@ -69,6 +69,7 @@ json_t *standbys_json(const struct quoit_status *s, uint32_t bucket, uint64_t no
                         STANDBY_LAG_MS(b, now_ms)),
             field_known("caught_up_ms", b->caught_up_ms > 0, b->caught_up_ms),
             field_known("complete_ms", b->complete_ms > 0, b->complete_ms),
+            field_text("primary", *b->primary ? b->primary : NULL),
         });
         json_array_append_new(list, row);
     }

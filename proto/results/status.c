@@ -373,7 +373,9 @@ status_standbys(struct arena *arena, const struct wire_write_fence *from, size_t
                                         .mirror = from[i].mirror,
                                         .reported_ms = from[i].reported_ms,
                                         .caught_up_ms = from[i].caught_up_ms,
-                                        .complete_ms = from[i].complete_ms};
+                                        .complete_ms = from[i].complete_ms,
+                                        .primary = status_text(arena, from[i].primary, ok),
+                                        .stopped_ms = from[i].stopped_ms};
         list[i] = &all[i];
     }
     return list;

@@ -198,7 +198,8 @@ ROOMS = {
     "client/command/follow": MOVER + (
         "client/command/place", "client/command/backup", "proto/tls/secret_file.h"),
     "client/command/gateway": COMMAND + ("client/command/users/view.h", "client/sql/no_sqlite.h",
-                                         "proto/tls", "client/command/query/printer.h"),
+                                         "proto/tls", "client/command/query/printer.h",
+                                         "client/library/cluster_identity.h"),
     "client/command/import": MOVER + ("proto/tls/tls_files.h",),
     "client/command/index": COMMAND,
     "client/command/limit": COMMAND,

@@ -132,10 +132,16 @@ void route_healthz(struct exchange *x)
 
 void route_readyz(struct exchange *x)
 {
-    if (exchange_is_stopping(x))
+    struct slice writable = target_param(&x->target, "writable");
+
+    if (writable.len > 0)
+        problem_reply(x, 400, "BAD_REQUEST", "`writable` takes a bucket only on a node's /readyz");
+    else if (exchange_is_stopping(x))
         problem_reply(x, 503, "SHUTTING_DOWN", "the gateway is stopping");
     else if (!request_of(x)->loop->server->is_ready)
         problem_reply(x, 503, "NOT_READY", "the gateway reaches no serving node; its log says why");
+    else if (writable.data && request_of(x)->loop->server->has_standby)
+        problem_reply(x, 503, "NOT_READY", "the cluster is a read-only standby");
     else
         exchange_reply(x, 200, TEXT_TYPE, slice_str("ready\n"));
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/command/cli.h"
+#include "client/library/cluster_identity.h"
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
 
@@ -93,6 +94,7 @@ static void on_ping(struct quoit *q, const struct quoit_result *result, void *ct
                     result->code ? result->text : "the node is in no ring");
     else if (is_ready && !a->server->is_ready)
         gateway_log("info", "ready: %s answers", result->node);
+    a->server->has_standby = handle_has_standby(q);
     a->server->is_ready = is_ready;
     a->has_pinged = true;
     a->ping_ms = clock_ms() + (is_ready ? PING_MS : SERVER_TICK_MS);

@@ -25,6 +25,7 @@ struct server {
     atomic_uint n_connections, n_requests;
     atomic_size_t memory_bytes;
     atomic_bool is_ready;        /* a node has answered the last ping */
+    atomic_bool has_standby;     /* and has told of a read-only bucket */
     _Atomic uint64_t stop_at_ms; /* after SIGTERM, when the remaining connections are closed */
     struct route_metrics *metrics;
 };

@@ -56,6 +56,10 @@ static void add(struct promotion *p, struct quoit_standby s, const char *name)
         screen_words("", 0, "%s: %s.", name, loss_text(&s).s);
     else if (follows && !s.caught_up_ms)
         report("warning: %s: %s.", name, loss_text(&s).s);
+    if (follows && *s.primary)
+        report("warning: %s: a switchover has moved its writes to %s. Unless that cluster is lost, "
+               "both will accept writes.",
+               name, s.primary);
     p->may_lose |= follows;
     s.prefix.data = p->cli->opt.of[OPT_PREFIX]; /* the list's bytes do not outlive an order */
     role_group_add(&p->group, &s);

@@ -40,7 +40,8 @@ int role_group_set(struct role_group *g, enum quoit_standby_state state, uint64_
                                         .targets = g->targets,
                                         .n_targets = g->n,
                                         .peer = g->peer,
-                                        .mirror = mirror};
+                                        .mirror = mirror,
+                                        .primary = g->primary};
     struct quoit_standbys all = {.size = sizeof(all)};
 
     while (quoit_standby(g->cli->q, &set, &all, NULL, ret) == 0 && !take_generations(g, &all) &&
@@ -63,6 +64,7 @@ struct quoit_standby role_of(const struct mirror *m, const struct quoit_standbys
     if (s)
         role = *s;
     role.prefix = (struct quoit_bytes){m->tenant.data, m->tenant.len};
+    role.primary = "";
     return role;
 }
 

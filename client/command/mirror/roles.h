@@ -11,6 +11,7 @@
 struct role_group {
     const struct cli *cli;
     uint64_t peer;
+    char primary[LIMIT_ADDRESS_BYTES + 1]; /* as in the request; may be empty */
     struct quoit_standby_target targets[ROLES_MAX];
     size_t n;
 };
@@ -30,7 +31,7 @@ static inline bool role_is_primary(const struct quoit_standby *s)
     return s->state == QUOIT_STANDBY_NONE || s->state == QUOIT_STANDBY_PROMOTED;
 }
 
-/* A copy of what mirror_standby finds, which lasts as long as the mirror. */
+/* A copy of what mirror_standby finds, without `primary`. It lasts as long as the mirror. */
 struct quoit_standby role_of(const struct mirror *m, const struct quoit_standbys *all,
                              uint32_t bucket);
 /* The group borrows the prefix. */

@@ -340,6 +340,34 @@ static size_t gather(struct switchover *s, const struct role_pair *pairs, size_t
     return s->source.n;
 }
 
+/* The source tells its clients as many of the target's endpoints as fit. */
+static void name_primary(struct switchover *s)
+{
+    struct slice all = slice_str(s->m->to.config.endpoints);
+    const uint8_t *comma;
+
+    while (all.len > LIMIT_ADDRESS_BYTES && (comma = memrchr(all.data, ',', all.len)))
+        all.len = (size_t)(comma - all.data);
+    text_show(all, s->source.primary, sizeof(s->source.primary));
+}
+
+/* The steps that follow the promotion's order. */
+static int tidy_up(struct switchover *s, const struct role_pair *p)
+{
+    int code = CLI_OK;
+
+    s->source.n = s->target.n = 0;
+    role_group_add(&s->source, &p->source);
+    role_group_add(&s->target, &p->target);
+    if (p->target.state == QUOIT_STANDBY_PROMOTED && !p->target.is_confirmed)
+        code = set(s, &s->target, QUOIT_STANDBY_PROMOTED, clock_ms() + s->m->to.config.timeout_ms);
+    s->nonce = 0;
+    if (code == CLI_OK && role_is_primary(&p->target) && p->source.stopped_ms &&
+        p->source.state == QUOIT_STANDBY_FOLLOWING && p->source.peer == s->source.peer)
+        code = set(s, &s->source, QUOIT_STANDBY_FOLLOWING, 0);
+    return code;
+}
+
 int switchover_run(struct mirror *m)
 {
     struct switchover s = {.m = m, .source.cli = m->cli, .target.cli = &m->to, .nonce = m->run + 1};
@@ -357,6 +385,7 @@ int switchover_run(struct mirror *m)
         return code;
     s.source.peer = handle_cluster_identity(m->to.q);
     s.target.peer = m->peer;
+    name_primary(&s);
     if (gather(&s, pairs, n, QUOIT_STANDBY_DRAINING, true))
         return report_exit(CLI_SAFETY, "mirror: refused: " WAS_PROMOTED);
     if (gather(&s, pairs, n, QUOIT_STANDBY_DRAINING, false)) {
@@ -370,15 +399,9 @@ int switchover_run(struct mirror *m)
         return switch_over(&s);
     if (n_committed > 0 && (code = finish(&s)) != CLI_OK)
         return code;
-    for (const struct role_pair *p = pairs; p < pairs + n; p++) {
-        if (p->target.state == QUOIT_STANDBY_PROMOTED && !p->target.is_confirmed) {
-            s.target.n = 0;
-            role_group_add(&s.target, &p->target);
-            if ((code = set(&s, &s.target, QUOIT_STANDBY_PROMOTED,
-                            clock_ms() + m->to.config.timeout_ms)) != CLI_OK)
-                return code;
-        }
-    }
+    for (const struct role_pair *p = pairs; p < pairs + n; p++)
+        if ((code = tidy_up(&s, p)) != CLI_OK)
+            return code;
     if (n_done + n_committed < n)
         return report_exit(CLI_PARTIAL,
                            "mirror: only %zu of %zu buckets are switched over. Switch the others "

@@ -98,9 +98,10 @@ static PyObject *standby_list(const struct quoit_status *s)
             if (s->buckets[k].bucket.id == b->bucket)
                 list = native_append(
                     list, Py_BuildValue(
-                              "sy#sK", s->buckets[k].bucket.name, b->prefix.data,
+                              "sy#sKs", s->buckets[k].bucket.name, b->prefix.data,
                               (Py_ssize_t)b->prefix.len, standby_phase_word(STANDBY_PHASE(b)),
-                              (unsigned long long)STANDBY_LAG_MS(b, (uint64_t)time(NULL) * 1000)));
+                              (unsigned long long)STANDBY_LAG_MS(b, (uint64_t)time(NULL) * 1000),
+                              b->primary));
     }
     return list;
 }

@@ -211,12 +211,14 @@ class StandbyInfo:
 
     state: "copying", "following", "detached", "draining", "diverged" or "promoting".
     lag: None unless it is following. It also grows while the mirror is down.
+    primary: the endpoints to which a switchover has moved the writes, if any.
     """
 
     bucket: str
     prefix: bytes
     state: str
     lag: timedelta | None
+    primary: str | None = None
 
 
 @dataclass(frozen=True)
@@ -313,8 +315,8 @@ def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int,
                   tuple((a, b, timedelta(microseconds=us)) for a, b, us in told[10]),
                   moment(told[11]) if told[11] else None,
                   tuple(StandbyInfo(bucket, prefix or b"", state,
-                                    lag_ms * _MS if state == "following" else None)
-                        for bucket, prefix, state, lag_ms in told[12]))
+                                    lag_ms * _MS if state == "following" else None, primary or None)
+                        for bucket, prefix, state, lag_ms, primary in told[12]))
 
 
 @dataclass(frozen=True)

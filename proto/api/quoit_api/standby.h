@@ -31,6 +31,9 @@ struct quoit_standby {
     uint64_t reported_ms;  /* the last NOTE, or when it began to follow */
     uint64_t caught_up_ms; /* when the mirror last had caught up */
     uint64_t complete_ms;  /* no write of the source before this time is missing */
+    /* Since 0.5.0; they need level 7. */
+    const char *primary; /* where a switchover has moved the writes; "": not known */
+    uint64_t stopped_ms; /* when a switchover that has not ended stopped the writes; 0: none */
 };
 
 enum quoit_standby_order {
@@ -58,6 +61,10 @@ struct quoit_standby_request {
     size_t n_targets;
     uint64_t peer;   /* identifies the other cluster; nodes only store it */
     uint64_t mirror; /* a random id, new for each start of a mirror; 0: nobody may write */
+    /* Since 0.5.0. The peer's endpoints, for people: at most 262 printable bytes, or NULL. They
+     * stay as long as the state and the peer. A switchover lasts from DRAINING until a SET to
+     * another state lacks a mirror or a primary. */
+    const char *primary;
 };
 
 /* All standbys after the order. Valid until the handle's next such result. */

@@ -69,6 +69,10 @@ static int list_of_cluster(const struct wire_status_result *status, const struct
         r = trouble_of_pause(status, ring, arena, &out[n]);
     if (r >= 0 && ring) {
         n += r;
+        r = trouble_of_switchover(ring, status->now_ms, arena, &out[n]);
+    }
+    if (r >= 0 && ring) {
+        n += r;
         r = trouble_list_pins(status, ring, idle && ring->n_steps == 0, arena, &out[n]);
     }
     if (r >= 0) {

@@ -36,5 +36,8 @@ int trouble_of_user_expiry(const struct wire_status_result *status, struct arena
 /* trouble_standby.c: the same for the standbys in one phase. now_ms: 0 if the clock is wrong. */
 int trouble_of_standbys(enum standby_phase phase, const struct wire_ring *ring, uint64_t now_ms,
                         struct arena *arena, struct wire_problem *ret);
+/* The same for a switchover that has kept writes stopped for too long, which is no mere note. */
+int trouble_of_switchover(const struct wire_ring *ring, uint64_t now_ms, struct arena *arena,
+                          struct wire_problem *ret);
 
 #endif

@@ -1,4 +1,5 @@
-/* trouble_standby: status notes for standbys that lag, or are between two roles. */
+/* trouble_standby: status notes for standbys that lag, or are between two roles, and the problem of
+ * a switchover that does not end. */
 #include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
@@ -7,6 +8,8 @@
 
 /* Twice the time for which a report is current, so that restarting a mirror causes no note. */
 #define LAG_NOTED_MS (2 * STANDBY_REPORT_VALID_MS)
+/* A switchover that goes well stops the writes for a few seconds. */
+#define STRANDED_MS 30000u
 
 static const struct {
     const char *text, *advice;
@@ -30,6 +33,27 @@ static struct bucket bucket_of(const struct wire_ring *ring, const struct wire_w
     return wire_ring_bucket(ring, (size_t)buckets_find(ring, f->bucket));
 }
 
+int trouble_of_switchover(const struct wire_ring *ring, uint64_t now_ms, struct arena *arena,
+                          struct wire_problem *ret)
+{
+    char text[TROUBLE_TEXT_BYTES] = "", age[TROUBLE_DURATION_BYTES];
+
+    for (size_t i = 0; i < ring->n_write_fences; i++) {
+        const struct wire_write_fence *f = &ring->write_fences[i];
+
+        if (!f->stopped_ms || minus_u64(now_ms, f->stopped_ms) < STRANDED_MS)
+            continue;
+        trouble_duration(now_ms - f->stopped_ms, age);
+        chars_append(text, sizeof(text),
+                     "a switchover stopped the writes to %sbucket %s %s ago, and has not ended",
+                     f->prefix.len ? "a tenant of " : "",
+                     key_bounds_show(bucket_of(ring, f).name).s, age);
+        return trouble_keep_problem(PROBLEM_PAUSED, text, notes[STANDBY_PHASE_DRAINING].advice,
+                                    arena, ret);
+    }
+    return 0;
+}
+
 int trouble_of_standbys(enum standby_phase phase, const struct wire_ring *ring, uint64_t now_ms,
                         struct arena *arena, struct wire_problem *ret)
 {
@@ -43,7 +67,7 @@ int trouble_of_standbys(enum standby_phase phase, const struct wire_ring *ring, 
                     STANDBY_LAG_MS(f, now_ms) >= LAG_NOTED_MS;
 
         if (STANDBY_PHASE(f) != phase || bucket_of(ring, f).trashed ||
-            (f->state == STANDBY_FOLLOWING && !lags))
+            (f->state == STANDBY_FOLLOWING && (!lags || f->stopped_ms)))
             continue;
         n++;
         if (!worst || STANDBY_LAG_MS(f, now_ms) > STANDBY_LAG_MS(worst, now_ms))

@@ -64,6 +64,18 @@ static bool is_immediate(const struct wire_write_fence *old, const struct wire_w
            (!write_fence_follows(old, old->mirror) || write_fence_follows(next, old->mirror));
 }
 
+/* A mirror that starts, or the switchover's last order, ends the switchover. */
+static void take_switchover(const struct draft *d, const struct wire_write_fence *old,
+                            struct wire_write_fence *f)
+{
+    if (d->order->primary.len || f->state != old->state || f->peer != old->peer)
+        f->primary = d->order->primary;
+    if (f->state == STANDBY_DRAINING && !f->stopped_ms)
+        f->stopped_ms = d->e->wall_ms;
+    else if (f->state != STANDBY_DRAINING && !(f->mirror && d->order->primary.len))
+        f->stopped_ms = 0;
+}
+
 static struct wire_write_fence successor(const struct draft *d, const struct wire_write_fence *old)
 {
     struct wire_write_fence f = *old;
@@ -74,6 +86,8 @@ static struct wire_write_fence successor(const struct draft *d, const struct wir
     f.mirror = d->order->mirror;
     f.is_confirmed = is_immediate(old, &f);
     f.ends_mirror = !f.is_confirmed && (old->ends_mirror || write_fence_follows(old, old->mirror));
+    if (d->e->ring->level >= LEVEL_STANDBY_ROLES)
+        take_switchover(d, old, &f);
     if (f.state == old->state && f.peer == old->peer)
         return f;
     f.since = f.generation;

@@ -141,6 +141,7 @@ static int renew_standbys(struct wire_ring *ring, struct arena *arena)
     for (struct wire_write_fence *f = list; f < list + n; f++) {
         f->generation = f->since = ring->epoch;
         f->mirror = 0;
+        f->stopped_ms = f->state == STANDBY_DRAINING ? f->stopped_ms : 0;
         f->ends_mirror = write_fence_holds(f);
         f->is_confirmed = !f->ends_mirror;
     }

@@ -30,6 +30,7 @@
 #include "server/core/request/scan_global_index.h"
 #include "server/core/request/slow_trace.h"
 #include "server/core/ring/txn_homes.h"
+#include "server/core/ring/write_fence.h"
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
@@ -384,11 +385,13 @@ static void reply_ping(struct worker *w, uint64_t conn, const struct wire_reques
 {
     struct wire_response res = {.id = req->id, .type = RESULT_PING};
 
-    res.u.ping = (struct wire_ping_result){.node_id = w->node_id,
-                                           .name = blob_slice(w->name),
-                                           .software = blob_slice(w->software),
-                                           .serving = w->ring && !w->stopping,
-                                           .is_slow = w->nodes[w->node].slow};
+    res.u.ping = (struct wire_ping_result){
+        .node_id = w->node_id,
+        .name = blob_slice(w->name),
+        .software = blob_slice(w->software),
+        .serving = w->ring && !w->stopping,
+        .has_standby = w->has_fence && write_fence_has_standby(ring_wire(w->ring), 0),
+        .is_slow = w->nodes[w->node].slow};
     worker_reply(w, conn, &res, out);
 }
 

@@ -52,6 +52,31 @@ uint64_t fence_check_draining(const struct worker *w, const struct key *key)
     return f && write_fence_awaits_quiet(f) ? f->generation : 0;
 }
 
+/* The text lasts until the next step. */
+static struct wire_error error_with_copy(struct worker *w, int code, const char *text)
+{
+    struct wire_error error = op_error_of(code, err_text(code));
+    struct blob *kept = blob_copy(slice_str(text));
+
+    worker_bury(w, kept);
+    if (kept)
+        error.text = blob_slice(kept);
+    return error;
+}
+
+static struct wire_error refer_to_primary(struct worker *w, const struct wire_write_fence *f)
+{
+    char text[LIMIT_ERROR_TEXT_BYTES] = "";
+
+    chars_append(text, sizeof(text),
+                 f->stopped_ms ? "these keys are a read-only standby: a switchover to %.*s has not "
+                                 "ended. If it was killed, run `quoit mirror --switch` again"
+                               : "these keys are a read-only standby since a switchover: change "
+                                 "them in the primary, at %.*s",
+                 (int)f->primary.len, (const char *)f->primary.data);
+    return error_with_copy(w, ERR_STANDBY, text);
+}
+
 struct wire_error fence_check_refusal(struct worker *w, const struct op *op)
 {
     const struct wire_write_fence *f = fence_of(w, &op->key);
@@ -61,6 +86,8 @@ struct wire_error fence_check_refusal(struct worker *w, const struct op *op)
     w->stats.n_fenced++;
     if (f && !f->state)
         return op_error_of(ERR_REFUSED, FENCE_CHECK_REFUSED);
+    if (f && f->primary.len && !op->mirror)
+        return refer_to_primary(w, f);
     return op_error_of(ERR_STANDBY, op->mirror ? WRITE_FENCE_REPLACED : WRITE_FENCE_STANDBY);
 }
 
@@ -104,9 +131,7 @@ struct wire_error fence_check_archived(struct worker *w, uint32_t bucket,
                                        struct period_range periods)
 {
     enum period every = fence_check_policy(w, bucket)->every;
-    struct wire_error error = op_error_of(ERR_ARCHIVED, err_text(ERR_ARCHIVED));
     char text[LIMIT_ERROR_TEXT_BYTES] = "";
-    struct blob *kept;
 
     if (periods.end - periods.first == 1)
         chars_append(text, sizeof(text), "the period %s is", period_name(every, periods.first).s);
@@ -116,11 +141,7 @@ struct wire_error fence_check_archived(struct worker *w, uint32_t bucket,
     chars_append(
         text, sizeof(text),
         " archived: ask for the live periods only (--live), or use `quoit query --archive PLACE`");
-    kept = blob_copy(slice_str(text));
-    worker_bury(w, kept);
-    if (kept)
-        error.text = blob_slice(kept);
-    return error;
+    return error_with_copy(w, ERR_ARCHIVED, text);
 }
 
 /* A lookup in a global index has the id of the index's entries. */

@@ -25,7 +25,7 @@ struct wire_error fence_check_error(const struct worker *w, const struct wire_re
 
 /* True if this mirror, or with 0 anybody else, may not write the key. */
 bool fence_check_is_fenced(const struct worker *w, const struct key *key, uint64_t mirror);
-/* Counts such a write, and returns its error. */
+/* Counts such a write, and returns its error, whose text lasts until the next step. */
 struct wire_error fence_check_refusal(struct worker *w, const struct op *op);
 /* The generation of a fence that waits for the writes to this key to end (N7), or 0. */
 uint64_t fence_check_draining(const struct worker *w, const struct key *key);

@@ -113,7 +113,8 @@ static size_t strings_bytes(const struct wire_ring *w)
     n += w->auto_balance.extra.len;
     for (size_t i = 0; i < w->n_write_fences; i++)
         n += w->write_fences[i].low.len + w->write_fences[i].high.len +
-             w->write_fences[i].prefix.len + w->write_fences[i].extra.len;
+             w->write_fences[i].prefix.len + w->write_fences[i].primary.len +
+             w->write_fences[i].extra.len;
     for (size_t i = 0; w->definitions && i < w->n_buckets; i++)
         for (size_t k = 0; k < policy_of(&w->definitions[i])->n_archived; k++)
             n += w->definitions[i].policy->archived[k].extra.len;
@@ -190,6 +191,7 @@ static void copy_fences(struct wire_ring *w, struct wire_write_fence *to, uint8_
     for (size_t i = 0; i < w->n_write_fences; i++) {
         to[i] = w->write_fences[i];
         to[i].prefix = slice_keep(text, to[i].prefix);
+        to[i].primary = slice_keep(text, to[i].primary);
         to[i].low = slice_keep(text, to[i].low);
         to[i].high = slice_keep(text, to[i].high);
         to[i].extra = slice_keep(text, to[i].extra);

@@ -35,6 +35,18 @@ const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, ui
     return NULL;
 }
 
+bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket)
+{
+    for (size_t i = 0; i < ring->n_write_fences; i++) {
+        const struct wire_write_fence *f = &ring->write_fences[i];
+
+        if (write_fence_is_whole_standby(f) && (!bucket || f->bucket == bucket) &&
+            !wire_ring_bucket(ring, (size_t)buckets_find(ring, f->bucket)).trashed)
+            return true;
+    }
+    return false;
+}
+
 const char *write_fence_fault(const struct wire_ring *ring, uint32_t bucket, struct order_span keys,
                               uint64_t mirror)
 {

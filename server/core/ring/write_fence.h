@@ -50,8 +50,8 @@
     "some of these keys are behind a write fence, as during `quoit archive`: wait for that, or "   \
     "lift it with `quoit admin partitions unfence`"
 #define WRITE_FENCE_STANDBY                                                                        \
-    "these keys are a read-only standby of another cluster: change them there, or make them "      \
-    "writable with `quoit admin promote`"
+    "these keys are a read-only standby of another cluster: change them there. Only if that "      \
+    "cluster is lost, make them writable with `quoit admin promote`"
 #define WRITE_FENCE_REPLACED                                                                       \
     "these keys do not follow this mirror: they were promoted, or another mirror has taken over"
 
@@ -62,6 +62,11 @@
 static inline bool write_fence_holds(const struct wire_write_fence *fence)
 {
     return fence->state != STANDBY_PROMOTED || !fence->is_confirmed;
+}
+
+static inline bool write_fence_is_whole_standby(const struct wire_write_fence *fence)
+{
+    return fence->state && !fence->prefix.len && write_fence_holds(fence);
 }
 
 static inline bool write_fence_awaits_quiet(const struct wire_write_fence *fence)
@@ -85,6 +90,8 @@ bool write_fence_overlaps(const struct wire_write_fence *fence, uint32_t bucket,
 /* The oldest fence that holds some of these order keys, or NULL. No key is held by two. */
 const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, uint32_t bucket,
                                                 struct order_span keys);
+/* True if the bucket, or with 0 any bucket outside the trash, is a standby as a whole. */
+bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket);
 /* Why this mirror, or with 0 anybody else, may not change all of these keys; or NULL. */
 const char *write_fence_fault(const struct wire_ring *ring, uint32_t bucket, struct order_span keys,
                               uint64_t mirror);

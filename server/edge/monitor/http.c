@@ -3,7 +3,8 @@
  *   GET /metrics   figures for Prometheus (metrics.c)
  *   GET /healthz   200 while the control thread runs; otherwise restart the process
  *   GET /readyz    200 while this node serves clients; otherwise 503 with the reason. With ?tag=TAG
- *                  the partitions pinned to that tag count in place of the shared ring
+ *                  the partitions pinned to that tag count in place of the shared ring. With
+ *                  ?writable no bucket may be a standby, and with ?writable=BUCKET not that one
  *   GET /          the page for browsers, with its files and /api/ (console.c)
  *
  * libmicrohttpd speaks HTTP, without a thread of its own. The control loop runs it when its epoll
@@ -29,6 +30,7 @@
 #include "proto/base/err.h"
 #include "proto/os/clocks.h"
 #include "proto/tls/crypto.h"
+#include "server/core/ring/write_fence.h"
 #include "server/edge/control/admin/status.h"
 #include "server/edge/control/control.h"
 #include "server/edge/monitor/metrics.h"
@@ -184,11 +186,26 @@ const char *http_not_ready(const struct control *c)
     return why_not_ready(c, (struct slice){0});
 }
 
+static const char *why_not_writable(const struct wire_ring *ring, const char *bucket)
+{
+    bool is_named = bucket && *bucket;
+    int at = is_named ? wire_ring_find_bucket(ring, slice_str(bucket)) : 0;
+
+    if (at < 0)
+        return "not writable: there is no such bucket\n";
+    return write_fence_has_standby(ring, is_named ? ring->buckets[at] : 0)
+               ? "not writable: this is a read-only standby\n"
+               : NULL;
+}
+
 static enum MHD_Result get_ready(struct http *h, const struct http_seat *seat)
 {
     const char *tag = MHD_lookup_connection_value(seat->conn, MHD_GET_ARGUMENT_KIND, "tag");
-    const char *why_not = why_not_ready(h->control, slice_str(tag ? tag : ""));
+    const char *why_not = why_not_ready(h->control, slice_str(tag ? tag : "")), *bucket = NULL;
 
+    if (!why_not && MHD_lookup_connection_value_n(seat->conn, MHD_GET_ARGUMENT_KIND, "writable",
+                                                  strlen("writable"), &bucket, NULL) == MHD_YES)
+        why_not = why_not_writable(ring_wire(h->control->cluster.ring), bucket);
     return why_not ? say(seat, MHD_HTTP_SERVICE_UNAVAILABLE, why_not)
                    : say(seat, MHD_HTTP_OK, "ready\n");
 }

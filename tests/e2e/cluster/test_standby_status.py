@@ -4,6 +4,8 @@
     test_standby_status.py QUOITD QUOIT FOLDER_OF_THE_PACKAGE [NAME...]       prints TAP
 """
 
+import contextlib
+import http.client
 import json
 import re
 import sys
@@ -11,6 +13,7 @@ import urllib.request
 from datetime import timedelta
 
 import rig
+from gateway import Gateway
 from harness import check, equal, has, main, wait_until
 from json_reference import documented
 from python_clients import load
@@ -21,6 +24,7 @@ load(sys.argv[3])
 import quoit  # noqa: E402
 
 HOUR_S = 3600
+REFUSED, UNHEALTHY = 9, 11
 
 
 class Target(rig.Cluster):
@@ -118,6 +122,45 @@ def an_unfinished_switchover_is_noted_and_the_console_hides_its_tenant():
         check("acme" not in json.dumps(told), told)
 
 
+def readiness(c, query):
+    with contextlib.closing(http.client.HTTPConnection(c.host, c.monitors[0])) as connection:
+        connection.request("GET", "/readyz" + query)
+        return connection.getresponse().status
+
+
+def a_switchover_that_does_not_end_is_unhealthy_and_then_names_the_primary():
+    with Target() as c:
+        c.become("DRAINING", "default")
+        c.run("admin status --check")
+        c.set_clock(0, 40)
+        has(c.problem("paused", "a switchover stopped the writes")["advice"], "--switch")
+        c.become("FOLLOWING", "default", primary=b"b1:7400")
+        c.run("admin status --check", ok=UNHEALTHY)
+        has(" ".join(c.run("put k v", ok=REFUSED).split()), "switchover to b1:7400 has not ended")
+        for mirror in 0, 8:  # the switchover ends; the reverse mirror starts
+            c.become("FOLLOWING", "default", mirror=mirror)
+            c.run("admin status --check")
+            said = c.run("put k v", ok=REFUSED)
+            check("b1:7400" in said and "promote" not in said, said)
+        with quoit.connect(c.endpoints) as db:
+            equal(db.status().standbys[0].primary, "b1:7400")
+        c.become("FOLLOWING", "default", peer=2)
+        equal(c.status(0)["standbys"][0]["primary"], None)
+
+
+def only_a_writable_cluster_is_ready_for_writes():
+    queries = "", "?writable", "?writable=default", "?writable=users", "?writable=missing"
+    with Target() as c, Gateway(c) as g:
+        c.create("users --by list --listed acme")
+        c.become("FOLLOWING", "users", b"acme")
+        wait_until("it is ready", lambda: readiness(c, "") == 200)
+        for state, status in ("FOLLOWING", 503), ("PROMOTED", 200):
+            c.become(state, "default", mirror=0)
+            equal([readiness(c, query) for query in queries], [200, status, status, 200, 503])
+            wait_until("the gateway agrees", lambda: [
+                g.get("/readyz" + query).status for query in queries[:3]] == [200, status, 400])
+
+
 def an_idle_source_is_not_lag():
     with rig.cluster(1) as a, Target() as b, Mirror(a, b) as mirror:
         mirror.says("Caught up")
@@ -131,4 +174,6 @@ if __name__ == "__main__":
     main([each_bucket_and_tenant_has_its_own_lag_until_it_is_promoted,
           silence_counts_as_lag_across_restarts_of_nodes_and_mirrors,
           an_unfinished_switchover_is_noted_and_the_console_hides_its_tenant,
+          a_switchover_that_does_not_end_is_unhealthy_and_then_names_the_primary,
+          only_a_writable_cluster_is_ready_for_writes,
           an_idle_source_is_not_lag], sys.argv[4:])

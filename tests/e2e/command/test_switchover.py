@@ -357,6 +357,23 @@ def a_rerun_finishes_after_a_kill_at_each_step():
             a, b = b, a
 
 
+def a_killed_switchover_lasts_in_the_source_until_the_rerun():
+    def lasts():
+        with a.client() as client:
+            return any(s.stopped_ms for s in client.call(standby={}).standbys)
+
+    with two_clusters(1) as (a, b):
+        for step in COMMIT, PROMOTE, TIDY:
+            with Held(a, b, step, "--switch"):
+                pass
+            check(lasts(), "the source has forgotten it")
+            run_mirror(a, b, "--switch")
+            check(not lasts(), "the rerun has not ended it")
+            has(a.run("put k v", ok=REFUSED), b.endpoints)
+            has(a.quoit(0, "admin", "promote", "--dry-run").stderr, b.endpoints)
+            a, b = b, a
+
+
 def a_switchover_that_fails_resumes_the_source():
     with two_clusters(1) as (a, b):
         with Held(a, b, SEAL, "--switch") as held:
@@ -558,6 +575,7 @@ if __name__ == "__main__":
           a_moved_tenant_is_dropped_without_becoming_writable,
           draining_waits_for_every_member_and_keeps_the_fence_versions,
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
+          a_killed_switchover_lasts_in_the_source_until_the_rerun,
           of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
           a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
           after_a_promotion_the_old_source_is_exported_first,

@@ -205,7 +205,7 @@ OWN = {
         Ring.write_fences WriteFence.generation WriteFence.bucket WriteFence.low WriteFence.high
         WriteFence.is_confirmed WriteFence.state WriteFence.prefix WriteFence.since WriteFence.peer
         WriteFence.mirror WriteFence.reported_ms WriteFence.caught_up_ms WriteFence.complete_ms
-        WriteFence.ends_mirror""",
+        WriteFence.ends_mirror WriteFence.primary WriteFence.stopped_ms""",
 }
 
 

@@ -237,7 +237,8 @@ def each_parameter_is_accepted(g):
         "ttl": "1h", "where": "none IS NULL", "key": "k", "prefix": "k", "start": "a", "end": "z",
         "keys_only": "true", "reverse": "true", "limit": 10000, "initial": "true", "live": "true",
         "page": call(g, "scan", query={"limit": 1}).json["page"], "If-Match": "*",
-        "deadline": "30s", "If-None-Match": "*", "Last-Event-ID": resume_token(g, "docs")}
+        "deadline": "30s", "If-None-Match": "*", "Last-Event-ID": resume_token(g, "docs"),
+        "writable": ""}
     for name, operation in OPERATIONS.items():
         for parameter in (p for p in operation["parameters"] if p["in"] != "path"):
             key = examples["Idempotency-Key"] = new_key(g)

@@ -201,11 +201,11 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__write_fence__descriptor, {"generation", 1}, {"bucket", 2}, {"low", 3},
                    {"high", 4}, {"is_confirmed", 5}, {"state", 6}, {"prefix", 7}, {"since", 8},
                    {"peer", 9}, {"mirror", 10}, {"reported_ms", 11}, {"caught_up_ms", 12},
-                   {"complete_ms", 13}, {"ends_mirror", 14});
+                   {"complete_ms", 13}, {"ends_mirror", 14}, {"primary", 80}, {"stopped_ms", 81});
     ASSERT_NUMBERS(quoit__standby_target__descriptor, {"bucket", 1}, {"prefix", 2},
                    {"generation", 3}, {"caught_up_age_ms", 4}, {"complete_age_ms", 5});
     ASSERT_NUMBERS(quoit__standby_request__descriptor, {"order", 1}, {"state", 2}, {"targets", 3},
-                   {"peer", 4}, {"mirror", 5});
+                   {"peer", 4}, {"mirror", 5}, {"primary", 80});
     ASSERT_NUMBERS(quoit__standby_result__descriptor, {"epoch", 1}, {"standbys", 2});
     ASSERT_NUMBERS(quoit__archive_mark__descriptor, {"first", 1}, {"end", 2}, {"id", 3});
     ASSERT_NUMBERS(quoit__fence_request__descriptor, {"order", 1}, {"keys", 2}, {"generation", 3},
