@@ -540,3 +540,12 @@ int cli_json_print(const struct cli *cli, json_t *object)
     json_decref(object);
     return r < 0 ? CLI_ERROR : CLI_OK;
 }
+
+const char *cli_implied_bucket(const struct cli *cli)
+{
+    if (cli->opt.from_env[OPT_BUCKET])
+        return "QUOIT_BUCKET names";
+    /* A line that inherits the shell's bucket has its very pointer. */
+    return cli->shell_bucket && cli->shell_bucket == cli->opt.of[OPT_BUCKET] ? "the shell is in"
+                                                                             : NULL;
+}

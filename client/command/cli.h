@@ -201,6 +201,8 @@ void cli_disconnect(struct cli *cli);
 int cli_greet(const struct cli *cli);
 /* Checks the spelling of a bucket's name. CLI_OK, or CLI_USAGE after a message. */
 int cli_bucket_name(const struct cli *cli, const char *name);
+/* If the bucket does not stand on the line, where it comes from: "the shell is in". Else NULL. */
+const char *cli_implied_bucket(const struct cli *cli);
 /* The buckets, for a hint: none if the cluster does not tell them in time. They and the result of
  * cli_bucket_meant last until the handle's next request. */
 struct quoit_buckets cli_buckets(struct quoit *q);

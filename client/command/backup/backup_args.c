@@ -117,12 +117,3 @@ void backup_args_warn_of_place(const char *path)
                "belongs to a mounted disk, check the mount.",
                text_safe(path).s);
 }
-
-const char *backup_args_implied(const struct cli *cli)
-{
-    if (cli->opt.from_env[OPT_BUCKET])
-        return "QUOIT_BUCKET names";
-    /* A line that inherits the shell's bucket has its very pointer. */
-    return cli->shell_bucket && cli->shell_bucket == cli->opt.of[OPT_BUCKET] ? "the shell is in"
-                                                                             : NULL;
-}

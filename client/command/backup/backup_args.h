@@ -11,7 +11,5 @@ int backup_args_check(const struct cli *cli);
 int backup_args_keys(const struct cli *cli, struct key_range *ret);
 /* Before a run is written: warns if the folder may lie elsewhere than the user thinks. */
 void backup_args_warn_of_place(const char *path);
-/* If the bucket does not stand on the line, where it comes from: "the shell is in". Else NULL. */
-const char *backup_args_implied(const struct cli *cli);
 
 #endif

@@ -291,9 +291,9 @@ static int add_run(struct backup *b, struct shares *shares, const char *path,
     if (b->staging.upload)
         ret->nonce = catalog_remote_run_nonce(b->staging.upload->folder.s);
     /* Also with --quiet: such a run would pass for a backup of all. */
-    if (backup_args_implied(cli))
+    if (cli_implied_bucket(cli))
         report("backup: this run holds only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
-               backup_args_implied(cli));
+               cli_implied_bucket(cli));
     last_backup_report(cli, &b->manifest);
     code = inspect_tell_run(cli, &b->manifest, users.s);
     suggest_consistent(b, shares);

@@ -15,7 +15,7 @@
 
 static const char *bucket_of(const struct cli *cli)
 {
-    return backup_args_implied(cli) ? NULL : cli->opt.of[OPT_BUCKET];
+    return cli_implied_bucket(cli) ? NULL : cli->opt.of[OPT_BUCKET];
 }
 
 static bool is_wanted(const struct cli *cli, const struct part *part)

@@ -109,6 +109,9 @@ static int cmd_mirror(struct cli *cli)
     int code = mirror_init(&m, cli);
 
     interrupt_catch();
+    if (code == CLI_OK && cli_implied_bucket(cli))
+        report("mirror: this covers only the bucket %s, which %s.", cli->opt.of[OPT_BUCKET],
+               cli_implied_bucket(cli));
     if (code == CLI_OK && cli->opt.of[OPT_OVERWRITE])
         code = overwrite_run(&m, cli->opt.args[1]);
     if (code == CLI_OK)

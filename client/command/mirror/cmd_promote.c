@@ -78,9 +78,13 @@ static int gather(struct promotion *p)
     if (quoit_standby(p->cli->q, &list, &all, &cli_at_once, &r) < 0 ||
         quoit_buckets(p->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
         return report_level_6(p->cli, WHAT, false, &r);
-    for (size_t i = 0; i < told.n_buckets; i++)
+    for (size_t i = 0; i < told.n_buckets; i++) {
         if (!strcmp(told.buckets[i].name, MIRROR_OWN_BUCKET) && !of[OPT_RESET_FENCING])
             p->token_bucket = told.buckets[i].id;
+        if (of[OPT_BUCKET] && !strcmp(told.buckets[i].name, of[OPT_BUCKET]) &&
+            roles_check_implied(p->cli, &all, told.buckets[i].id, 0) != CLI_OK)
+            return CLI_SAFETY;
+    }
     for (size_t i = 0; i < all.n; i++) {
         const struct quoit_standby *s = all.list[i];
         const char *name = NULL;

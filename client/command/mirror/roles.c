@@ -68,6 +68,21 @@ struct quoit_standby role_of(const struct mirror *m, const struct quoit_standbys
     return role;
 }
 
+int roles_check_implied(const struct cli *cli, const struct quoit_standbys *all, uint32_t bucket,
+                        uint64_t peer)
+{
+    const char *why = cli->opt.of[OPT_PREFIX] ? NULL : cli_implied_bucket(cli);
+
+    for (size_t i = 0; why && i < all->n; i++)
+        if (all->list[i]->bucket != bucket && !all->list[i]->prefix.len &&
+            (!peer || all->list[i]->peer == peer))
+            return report_exit(CLI_SAFETY,
+                               "%s: refused: %s the bucket %s, but the standby has others too. "
+                               "Unset that for all of them, or give -b for this one.",
+                               cli->verb->name, why, cli->opt.of[OPT_BUCKET]);
+    return CLI_OK;
+}
+
 static void take_target(const struct mirror *m, const struct cluster_view *there, size_t i,
                         struct role_pair *p)
 {
@@ -120,7 +135,12 @@ int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_
         chars_copy(ret[*ret_n].name, sizeof(ret->name), slice_str(there.told.buckets[i].name));
         take_target(m, &there, i, &ret[(*ret_n)++]);
     }
-    return CLI_OK;
+    if (*ret_n == 0)
+        return CLI_OK;
+    return of[OPT_SWITCH]
+               ? roles_check_implied(m->cli, &there.standbys, ret->target.bucket, m->peer)
+               : roles_check_implied(m->cli, &here, ret->source.bucket,
+                                     handle_cluster_identity(m->to.q));
 }
 
 int roles_need_members(struct mirror *m, struct quoit *q)

@@ -286,8 +286,12 @@ static int finish(struct switchover *s)
     if (s->stopped_ms)
         text_append(&done, " Writes were stopped for %s.",
                     text_us((clock_ms() - s->stopped_ms) * 1000).s);
-    text_append(&done, " Point the clients there. The source is read-only; to keep it current, run "
-                       "with each side's credentials:");
+    text_append(&done,
+                " Point the clients%s there. The source is read-only; to keep it current, run "
+                "with each side's credentials:",
+                m->tenant.len                ? " of this tenant"
+                : m->cli->opt.of[OPT_BUCKET] ? " of this bucket"
+                                             : "");
     role_group_set(&s->source, QUOIT_STANDBY_FOLLOWING, 0, 0, &r); /* status: it has no mirror */
     mirror_say(m, done);
     if (cli_talks(m->cli))

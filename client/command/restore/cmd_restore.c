@@ -170,9 +170,9 @@ static void note_choice(struct restore *r)
     const struct cli *cli = r->cli;
     uint32_t foreign = cli->opt.of[OPT_RUN] ? 0 : catalog_foreign_run(&r->catalog);
 
-    if (backup_args_implied(cli))
+    if (cli_implied_bucket(cli))
         outcome_note(r, "only the bucket %s is restored, which %s", cli->opt.of[OPT_BUCKET],
-                     backup_args_implied(cli));
+                     cli_implied_bucket(cli));
     if (foreign)
         outcome_note(r,
                      "run %" PRIu32 " is from another cluster than the newest, and is not used; "

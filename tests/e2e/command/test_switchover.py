@@ -25,7 +25,8 @@ from harness import START_S, check, comes_true, equal, has, main, wait_until
 from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
 from python_clients import load
-from two_clusters import Mirror, bucket_names, records, run_mirror, two_clusters, wait_equal
+from two_clusters import (Mirror, bucket_names, mirror_line, records, run_mirror, two_clusters,
+                          wait_equal)
 
 load(sys.argv[3])
 import quoit  # noqa: E402
@@ -532,6 +533,26 @@ def a_failback_exports_and_drops_the_buckets_that_only_the_old_source_has():
         equal(bucket_names(a), ["default"])
 
 
+def the_environment_does_not_narrow_a_change_of_roles_to_one_bucket():
+    def run(line, ok):
+        p = subprocess.run(line, env={**rig.ENV, "QUOIT_BUCKET": "users"}, capture_output=True,
+                           text=True, stdin=subprocess.DEVNULL)
+        equal(p.returncode, ok, p.stderr)
+        has(p.stderr, "QUOIT_BUCKET")
+
+    with two_clusters(1) as (a, b):
+        a.create("users")
+        run(mirror_line(a, b, "--switch"), 0)  # the target has no other standby
+        run(mirror_line(b, a, "--switch"), 0)
+        run_mirror(a, b, "--once")
+        run(mirror_line(a, b, "--switch"), REFUSED)
+        run([b.command, "-e", b.endpoints, "admin", "promote", "--yes"], REFUSED)
+        equal(writable(a, b, bucket="users"), [True, False])
+        b.run("admin promote --yes")
+        run(mirror_line(b, a, "--overwrite", rig.scratch() / "lost", "--once"), REFUSED)
+        equal(writable(a, bucket="users"), [True])
+
+
 def a_promotion_warns_of_an_unfinished_first_copy():
     with two_clusters(1) as (a, b):
         a.run("put unsent 1")
@@ -580,5 +601,6 @@ if __name__ == "__main__":
           a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
           after_a_promotion_the_old_source_is_exported_first,
           a_failback_exports_and_drops_the_buckets_that_only_the_old_source_has,
+          the_environment_does_not_narrow_a_change_of_roles_to_one_bucket,
           a_promotion_warns_of_an_unfinished_first_copy,
           fencing_tokens_grow_although_the_source_is_ahead], sys.argv[4:])
