@@ -146,6 +146,8 @@ static void on_call(void *context, const struct slice *args, size_t n_args, stru
         run_without_keys(s, &call, out);
     else if (s->run->id == REDIS_EVAL_RO && call.command->flags & REDIS_WRITES)
         resp_error(out, "ERR Write commands are not allowed from read-only scripts.");
+    else if (s->in.scripting.is_standby && call.command->flags & REDIS_WRITES)
+        resp_error(out, "READONLY You can't write against a read-only standby.");
     else
         run_on_keys(s, &call, out);
 }

@@ -59,6 +59,7 @@ struct redis_scripting {
     bool is_off;
     uint64_t now_ms;        /* monotonic */
     uint64_t *pause_end_ms; /* of the pause after its last long run (eval.c); NULL: no pauses */
+    bool is_standby;        /* their write commands fail */
 };
 
 struct redis_input {

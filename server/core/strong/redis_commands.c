@@ -48,11 +48,12 @@ int commands_run(struct worker *w, const struct update_rule_input *in, const str
                  struct evaluation *ret)
 {
     struct redis_key one = {.name = key->partition, .present = in->present};
-    struct redis_input input = {.keys = &one,
-                                .n_keys = 1,
-                                .time_ms = in->time_ms,
-                                .bucket_ttl_ms = in->bucket_ttl_ms,
-                                .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms}};
+    struct redis_input input = {
+        .keys = &one,
+        .n_keys = 1,
+        .time_ms = in->time_ms,
+        .bucket_ttl_ms = in->bucket_ttl_ms,
+        .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms, false}};
     struct buf replies;
     int r;
 

@@ -116,10 +116,11 @@ void amend_prepare(struct worker *w, struct txn *txn, struct blob *ret[LIMIT_TXN
 {
     struct redis_key keys[LIMIT_TXN_ITEMS];
     struct state states[LIMIT_TXN_ITEMS];
-    struct redis_input in = {.keys = keys,
-                             .n_keys = txn->n_keys,
-                             .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, txn->keys[0].key.bucket),
-                             .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms}};
+    struct redis_input in = {
+        .keys = keys,
+        .n_keys = txn->n_keys,
+        .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, txn->keys[0].key.bucket),
+        .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms, false}};
     struct redis_needs needs = {0};
     struct buf replies = {0};
     int rc;

@@ -111,6 +111,7 @@ static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct a
     struct database_name name = database_name(base, bucket->database);
     const struct wire_ring *ring = ring_wire(wl->ring);
     enum database_state state = database_state(ring, base, bucket->database);
+    const struct wire_write_fence *fence;
     struct bucket found;
 
     if (ring->level < LEVEL_TXN)
@@ -129,8 +130,14 @@ static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct a
                       "ring. Start quoitd with another name in --redis-bucket: the node creates "
                       "a bucket that is missing",
                       name.s, fault);
-    *bucket = (struct redis_bucket){
-        .epoch = ring->epoch, .id = found.id, .database = bucket->database, .ttl_ms = found.ttl_ms};
+    fence = write_fence_find(ring, found.id, (struct order_span){0});
+    *bucket = (struct redis_bucket){.epoch = ring->epoch,
+                                    .id = found.id,
+                                    .database = bucket->database,
+                                    .ttl_ms = found.ttl_ms,
+                                    .is_standby = fence && fence->state &&
+                                                  fence->state != STANDBY_PROMOTED &&
+                                                  !write_fence_awaits_quiet(fence)};
     return 0;
 }
 

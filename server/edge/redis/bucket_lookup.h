@@ -19,6 +19,7 @@ struct redis_bucket {
     uint32_t id;
     uint32_t database; /* the one to look up; to change it, zero the rest */
     uint64_t ttl_ms;   /* time to live of a write that names none; 0: for ever */
+    bool is_standby;   /* it refuses writes, and not just for the moment of a change of roles */
 };
 
 /* Brings *bucket up to date with the worker's ring. auth: of the connection that wants data.

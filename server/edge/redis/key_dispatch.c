@@ -6,7 +6,8 @@
  *   write one key         at the key's leader     an update of kind UPDATE_COMMANDS
  *   write several keys    in the coordinator      a transaction with commands
  *
- * A blind write is sent as a plain put or delete, which needs no read permission.
+ * A blind write is sent as a plain put or delete, which needs no read permission. On a standby,
+ * scripts count as reading, and only their writes fail.
  */
 #include "server/core/seam/script_pause.h"
 #include "server/edge/redis/pipeline_impl.h"
@@ -90,6 +91,8 @@ void keys_batch_add(struct redis_batch *batch, const struct redis_call *call)
 
     batch->commands.len =
         (size_t)(redis_write_call(call, commands + batch->commands.len) - commands);
+    batch->has_plain_write |=
+        call->command->flags & REDIS_WRITES && !redis_is_script(call->command);
     for (size_t i = 0; i < redis_count_keys(call); i++) {
         struct wire_update *update = &keys_batch_item(batch, redis_key_at(call, i))->update;
 
@@ -141,7 +144,8 @@ static void run_batch(struct redis_job *job, const struct wire_response *res)
     struct worker_loop *wl = job->rc->client.wl;
     struct redis_input in = {.keys = keys,
                              .scripting = {.now_ms = loop_now_ms(&wl->loop),
-                                           .pause_end_ms = worker_script_pause(wl->core)}};
+                                           .pause_end_ms = worker_script_pause(wl->core),
+                                           .is_standby = batch->is_on_standby}};
     struct buf replies = {0};
     int rc;
 
@@ -188,12 +192,27 @@ static void on_batch(struct redis_job *job, size_t tag, const struct wire_respon
         batch->on_replies(job, replies);
 }
 
+/* For a batch in which only scripts may write. True if it is on a standby, and now only reads. */
+static bool turn_into_reads(struct redis_batch *batch)
+{
+    struct redis_bucket *bucket = &batch->rc->pipeline.bucket;
+    struct client *cl = &batch->rc->client;
+    struct wire_error error;
+
+    batch->is_on_standby =
+        redis_bucket_find(bucket, cl->wl, &cl->auth, &error) == 0 && bucket->is_standby;
+    for (size_t i = 0; batch->is_on_standby && i < batch->n_items; i++)
+        if (batch->items[i].update.kind == UPDATE_COMMANDS)
+            batch->items[i].update.kind = UPDATE_GET;
+    return batch->is_on_standby;
+}
+
 void keys_batch_send(struct redis_job *job)
 {
     struct redis_batch *batch = job->state;
     struct wire_txn_request txn = {.items = batch->items, .n_items = batch->n_items};
     struct wire_request req = {.level = LEVEL_QUORUM}; /* stays empty for scripts without keys */
-    bool writes = wire_txn_writes(&txn);
+    bool writes = wire_txn_writes(&txn) && (batch->has_plain_write || !turn_into_reads(batch));
 
     if (batch->n_items == 1)
         req.key = batch->items[0].key;

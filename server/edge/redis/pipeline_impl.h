@@ -109,6 +109,8 @@ struct redis_batch {
     /* Takes the replies, or NULL if a condition has failed. */
     void (*on_replies)(struct redis_job *job, const struct slice *replies);
     struct slice commands; /* encoded (run.h) */
+    bool has_plain_write;  /* a command other than a script may write */
+    bool is_on_standby;    /* so its scripts may only read */
     size_t n_items;
     struct wire_txn_item items[]; /* one for each key; the commands follow them */
 };

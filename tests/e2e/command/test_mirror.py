@@ -119,6 +119,24 @@ def every_kind_of_bucket_and_change_is_followed():
             m.stop()
 
 
+def a_standby_runs_scripts_until_they_write():
+    reads, writes = "return redis.call('MGET', unpack(KEYS))", "redis.call('SET', KEYS[1], 2)"
+    with two_clusters(1, redis=True) as (a, b):
+        a.wait_bucket()
+        with a.resp() as r:
+            r("SET", "k", "1")
+        run_mirror(a, b, "--once")
+        with b.resp() as r:
+            equal(r("EVAL", reads, 1, "k"), [b"1"])
+            equal(r("EVALSHA", r("SCRIPT", "LOAD", reads), 2, "k", "none"), [b"1", None])
+            equal([r("MULTI"), r("EVAL", reads, 1, "k"), r("EXEC")][2], [[b"1"]])
+            has(str(r("EVAL", writes, 1, "k")), "READONLY")
+            *_, mixed = r("MULTI"), r("EVAL", reads, 1, "k"), r("INCR", "k"), r("EXEC")
+            has(str(mixed), "READONLY")
+            b.run("admin promote --yes")
+            equal([r("EVAL", writes, 1, "k"), r("GET", "k")], [None, b"2"])
+
+
 def a_restart_finds_all_that_happened_meanwhile():
     with two_clusters(1) as (a, b):
         stock(a, b)
@@ -495,7 +513,7 @@ def both_sides_are_equal_after_100_kills():
 if __name__ == "__main__":
     harness.main([
         a_bucket_is_copied_and_is_then_read_only, every_kind_of_bucket_and_change_is_followed,
-        a_restart_finds_all_that_happened_meanwhile,
+        a_restart_finds_all_that_happened_meanwhile, a_standby_runs_scripts_until_they_write,
         without_a_token_only_the_differences_are_written,
         a_full_standby_recovers_by_the_deletes_of_its_source,
         a_cutover_is_repeated_while_the_standby_stays_readable, a_tenant_moves_in_beside_others,
