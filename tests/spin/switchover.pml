@@ -11,6 +11,8 @@
  *
  *   FORCE   side 1 is promoted without side 0, and mirrors may have --overwrite. Both sides may
  *           then be writable, but each acknowledged write is on one of them, or was exported
+ *   MOVE    a tenant moves to a third cluster. Its fence is one more write, which a primary must
+ *           have. It does not keep the bucket from draining
  *   BACK    the failed assertion shows that a switchover there and back is reached
  *
  * Mistakes:
@@ -25,6 +27,8 @@
  *   BUG_NO_RECOMMIT      a rerun promotes without a commit of its own
  *   BUG_CLAIMS_DRAINING  with FORCE: a draining side is mirrored into without an export
  *   BUG_EXPORTS_LATE     with FORCE: the old source is a standby before its export
+ *   BUG_LEAVES_FENCE     with MOVE: a mirror does not carry the tenant's fence
+ *   BUG_MOVES_LATE       with MOVE: a tenant's role changes while its bucket is draining
  */
 #ifndef RUNS
 #define RUNS 3
@@ -68,8 +72,19 @@
 #ifndef BUG_EXPORTS_LATE
 #define BUG_EXPORTS_LATE 0
 #endif
+#ifndef MOVE
+#define MOVE 0
+#endif
+#ifndef BUG_LEAVES_FENCE
+#define BUG_LEAVES_FENCE 0
+#endif
+#ifndef BUG_MOVES_LATE
+#define BUG_MOVES_LATE 0
+#endif
 
 #define WRITES 2
+#define FENCE (1 << WRITES)
+#define carried(side) (BUG_LEAVES_FENCE -> data[side] & ~FENCE : data[side])
 #define to (1 - from)
 #define source_holds (generation[from] == at_source)
 #define target_holds (generation[to] == at_target)
@@ -122,13 +137,13 @@ end:
     :: d_step { step == CLAIM && BUG_SOURCE_FIRST && state[to] == STANDBY ->
         at_target = generation[to] }
     :: d_step { step == READ && target_holds && !FORCE -> data[to] = 0 } /* it replays a drop */
-    :: d_step { step == READ -> copy = data[from]; step = WRITE }
+    :: d_step { step == READ -> copy = carried(from); step = WRITE }
     :: d_step { step == WRITE && target_holds -> data[to] = copy; copy = 0; step = READ }
 
     :: d_step { step == READ && state[from] == PRIMARY ->
         set(from, DRAINING); at_source = generation[from]; step = DRAIN }
     :: d_step { step == DRAIN && (!pending[from] || BUG_NOT_QUIET) ->
-        copy = data[from]; step = FLUSH }
+        copy = carried(from); step = FLUSH }
     :: d_step { step == FLUSH && (target_holds || data[to] == copy) -> /* equal: nothing is sent */
         data[to] = copy; copy = 0; step = SEAL }
     :: d_step { step == SEAL && BUG_NO_CHECK -> step = COMMIT }
@@ -163,6 +178,9 @@ end:
         pending[i] = 1 << n_writes; n_writes++ }
     :: d_step { pending[i] ->
         data[i] = data[i] | pending[i]; acknowledged = acknowledged | pending[i]; pending[i] = 0 }
+    :: d_step { MOVE && !(acknowledged & FENCE) &&
+                (state[i] == PRIMARY || (BUG_MOVES_LATE && state[i] == DRAINING)) ->
+        data[i] = data[i] | FENCE; acknowledged = acknowledged | FENCE }
     :: d_step { state[i] == DRAINING -> set(i, PRIMARY) }
     :: d_step { FORCE && i == 1 && state[i] == STANDBY && !is_forced ->
         set(i, PRIMARY); is_forced = true }
