@@ -92,6 +92,7 @@ quoit_sources = files(
   'follow/gaps.c', 'follow/runs.c', 'follow/whole.c',
   'mirror/align.c', 'mirror/mirror.c', 'mirror/records.c', 'mirror/requests.c', 'mirror/source.c',
   'mirror/settings.c', 'restore/settings.c', 'restore/dropped_users.c', 'restore/mark.c',
+  'restore/tenants.c',
   'mirror/target.c', 'mirror/tokens.c', 'mirror/users.c',
   'mirror/overwrite.c', 'mirror/roles.c', 'mirror/source_clock.c', 'mirror/switchover.c',
   'watch/event_line.c', 'watch/state_file.c',
@@ -154,7 +155,8 @@ simulate_dep = declare_dependency(link_with: simulate_lib, dependencies: [import
 backup_lib = static_library('quoitbackup', [
     'place/place.c', 'place/remote.c', 'place/rclone.c', 'place/spool.c',
     'backup/catalog.c', 'backup/catalog_chain.c', 'backup/checksum.c', 'backup/manifest.c',
-    'schema/key_range.c', 'schema/archive_marks.c', 'schema/apply.c', 'schema/members.c',
+    'schema/key_range.c', 'schema/archive_marks.c', 'schema/standby_tenants.c',
+    'schema/apply.c', 'schema/members.c',
     'schema/settings.c',
     'backup/instant.c', 'backup/log_reader.c', 'backup/segment.c',
     'restore/record_diff.c', 'restore/target_time.c',

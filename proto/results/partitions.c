@@ -286,6 +286,9 @@ int partitions_fill_map(const struct wire_map_result *from, struct arena *arena,
     ours.intervals = partitions_list(arena, from->intervals, from->n_intervals, names, &ok);
     ours.unheard = pick(arena, names, from->unheard, from->n_unheard, &ok);
     ours.untidy = pick(arena, names, from->untidy, from->n_untidy, &ok);
+    ours.standby_tenants =
+        status_standbys(arena, from->standby_tenants, from->n_standby_tenants, &ok);
+    ours.n_standby_tenants = from->n_standby_tenants;
     if (!ok)
         return -ERR_NO_MEMORY;
     sized_write(theirs, &ours, sizeof(ours));

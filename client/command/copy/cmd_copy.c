@@ -348,7 +348,7 @@ static int copy_all(struct task *t)
     quoit_stop_when(c->cli->q, NULL, NULL);
     progress_clear(&c->progress);
     sender_finish(&c->sender); /* so that no write of this run lands in the next */
-    return code;
+    return code == CLI_OK ? target_fence_tenants(c, true) : code;
 }
 
 static int end_well(const struct task *t)
@@ -430,6 +430,8 @@ static int run(struct task *t)
         code = make_target(t);
     if (code == CLI_OK)
         code = target_carry_marks(c);
+    if (code == CLI_OK)
+        code = target_fence_tenants(c, false);
     if (code == CLI_OK)
         code = indexes_carry(c);
     if (code == CLI_OK)

@@ -311,6 +311,31 @@ int target_carry_marks(struct copy *c)
     }
 }
 
+int target_fence_tenants(struct copy *c, bool is_fenced)
+{
+    const struct standby_tenants *all = &(is_fenced ? &c->original : &c->planned)->standby_tenants;
+    struct quoit_result r;
+
+    for (size_t i = 0; i < all->n; i++)
+        if (standby_tenant_fence(c->cli, c->target.bucket.id, &all->list[i], is_fenced, &r) < 0)
+            return copy_failed(c, r.code, r.text);
+    return CLI_OK;
+}
+
+/* Nodes refuse the cutover of a bucket with a fence, and another scheme has other tenants. */
+static int check_tenants(const struct copy *c)
+{
+    const struct standby_tenants *all = &c->original.standby_tenants;
+
+    if (all->n == 0 || (!has(c, OPT_SWITCH) && c->planned.scheme == c->original.scheme))
+        return CLI_OK;
+    return report_exit(
+        CLI_SAFETY,
+        "%s: refused: the tenant %s of %s has its primary in another cluster, and "
+        "would become writable here. If it has moved away, drop its partitions first.",
+        c->what.s, text_shown(all->list[0].prefix, CLI_REASON_BYTES).s, c->source.bucket.name);
+}
+
 int target_plan(struct copy *c, const struct copy_asked *asked)
 {
     struct text redis;
@@ -323,6 +348,8 @@ int target_plan(struct copy *c, const struct copy_asked *asked)
     if (code == CLI_OK)
         code = take_options(c, asked);
     if (code != CLI_OK)
+        return code;
+    if ((code = check_tenants(c)) != CLI_OK)
         return code;
     if (has(c, OPT_SWITCH) && (code = check_database(c, redis.s)) != CLI_OK)
         return code;

@@ -267,6 +267,55 @@ static void align_limits(struct mirrored *b, const struct definition *naming)
     }
 }
 
+/* Returns an exit code for a switchover, which would make the tenant writable in two clusters. */
+static int report_unfenced(struct mirrored *b, const struct standby_tenant *t)
+{
+    const struct mirror *m = b->mirror;
+    struct text why = text_format(
+        "the tenant %s of %s has its primary in another cluster, and would become writable in the "
+        "target. Drop its partitions in the source%s",
+        text_shown(t->prefix, CLI_REASON_BYTES).s, b->name,
+        m->tenant.len ? "" : ", or run `quoit admin upgrade 7` on the target");
+
+    if (m->follows_replicas)
+        return report_exit(CLI_SAFETY, "mirror: refused: %s.", why.s);
+    if (!b->has_warned)
+        report("mirror: warning: after a promotion, %s.", why.s);
+    b->has_warned = true;
+    return CLI_OK;
+}
+
+/* may_remove: the keys that the source has dropped are closed in the target. */
+static int align_standby_tenants(struct mirrored *b, uint32_t level, bool may_remove)
+{
+    const struct standby_tenants *wanted = &b->wanted.standby_tenants,
+                                 *there = &b->there.standby_tenants;
+    struct mirror *m = b->mirror;
+    bool can_fence = level >= LEVEL_STANDBY_ROLES && m->tenant.len == 0;
+    struct quoit_result r = {0};
+
+    for (size_t i = 0; i < wanted->n && r.code == 0; i++) {
+        const struct standby_tenant *t = &wanted->list[i],
+                                    *old = standby_tenants_find(there, t->prefix);
+
+        if (!can_fence && (!m->tenant.len ||
+                           (b->wanted.scheme == QUOIT_SCHEME_RANGE &&
+                            t->prefix.len > m->tenant.len && slice_begins(t->prefix, m->tenant))))
+            return report_unfenced(b, t);
+        if (!can_fence || (old && !strcmp(old->primary, t->primary)))
+            continue;
+        m->n_orders++;
+        standby_tenant_carry(&m->to, b->target, t, true, m->run, &r);
+    }
+    for (size_t i = 0; can_fence && may_remove && i < there->n && r.code == 0; i++) {
+        if (standby_tenants_find(wanted, there->list[i].prefix))
+            continue;
+        m->n_orders++;
+        standby_tenant_carry(&m->to, b->target, &there->list[i], false, m->run, &r);
+    }
+    return mirror_judge(m, m->to.q, b->name, &r);
+}
+
 int align_bucket(struct mirrored *b, const struct quoit_status *target)
 {
     struct mirror *m = b->mirror;
@@ -278,6 +327,8 @@ int align_bucket(struct mirrored *b, const struct quoit_status *target)
     if (!marks_equal(&b->wanted.policy, &b->there.policy))
         marks_carry(m->to.q, b->target, &b->wanted.policy, &b->there.policy, &r);
     code = mirror_worse(code, mirror_judge(m, m->to.q, b->name, &r));
+    if (code <= CLI_OK)
+        code = mirror_worse(code, align_standby_tenants(b, target->level, code == CLI_OK));
     if (m->tenant.len == 0)
         align_settings(b, target->level);
     if (!b->is_held)

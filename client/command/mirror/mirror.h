@@ -41,6 +41,7 @@ struct mirrored {
     uint32_t n_watches;
     bool is_empty;    /* this run has created it, and has not written to it */
     bool is_held;     /* the target lacks a tag or a pin for it */
+    bool has_warned;  /* of tenants that the target cannot fence */
     bool is_broken;   /* a watch has failed permanently */
     bool is_marked;   /* as partly restored, in the target */
     uint64_t seen_ms; /* when it appeared; 0: before the start */

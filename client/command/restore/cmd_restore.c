@@ -364,6 +364,8 @@ static int change(struct restore *r)
     if (code == CLI_OK)
         code = limits_put(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        code = tenants_put(r, &r->targets[i]);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = mark_end(r, &r->targets[i]);
     return code == CLI_OK && !is_whole ? CLI_PARTIAL : code;
 }

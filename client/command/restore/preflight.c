@@ -344,6 +344,8 @@ static void check_level(struct restore *r, const struct quoit_status *s)
             level = max_u64(level, definition_level(&t->definition));
         if (t->has_types)
             level = max_u64(level, LEVEL_TYPES);
+        if (t->gets_fences)
+            level = max_u64(level, LEVEL_FENCES);
     }
     if (level > held)
         outcome_blocker(r,
@@ -443,6 +445,8 @@ int preflight_check(struct restore *r)
          result.code != -QUOIT_ERR_UNSUPPORTED))
         return outcome_failed(r, "asking the cluster", &result);
     code = check_buckets(r);
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        tenants_check(r, &r->targets[i]);
     if (code != CLI_OK || !preflight_has_permission(r, QUOIT_RIGHT_MONITOR, 0))
         return code == CLI_OK ? restore_users_check(r, NULL) : code;
     if (quoit_status(r->cli->q, false, NULL, &result) < 0)

@@ -41,6 +41,8 @@ struct target {
     uint32_t id; /* for requests; 0: the bucket is yet to be made */
     bool existed, has_records, has_ttl;
     bool is_marked;           /* as partly restored */
+    bool is_in_use;           /* it had records, and not from a restore that was killed */
+    bool gets_fences;         /* for tenants that had moved away */
     bool gets_ttl, gets_feed; /* from the definition */
     bool lacks_keep;          /* the definition drops old periods, and the bucket does not */
     struct definition there;
@@ -139,6 +141,11 @@ int load_create_bucket(struct restore *r, struct target *t);
 int load_bucket(struct restore *r, struct target *t);
 /* How long the cluster's time has yet to run before the bucket may be written. */
 uint64_t load_wait_ms(const struct restore *r, const struct target *t);
+
+/* ---- tenants.c ---- */
+
+void tenants_check(struct restore *r, struct target *t);
+int tenants_put(struct restore *r, const struct target *t);
 
 /* ---- mark.c ---- */
 

@@ -156,6 +156,7 @@ static json_t *definition_json(const struct quoit_buckets *told, size_t index,
     struct quoit_limits limits = d->limits;
     size_t n_on_demand = policy ? policy->n_on_demand : 0;
     size_t n_archived = policy ? policy->n_archived : 0;
+    json_auto_t *tenants = standby_tenants_json(&map, bucket->id);
     json_t *json;
 
     KEEP_BUCKET(map.intervals, map.n_intervals, bucket->id);
@@ -174,8 +175,9 @@ static json_t *definition_json(const struct quoit_buckets *told, size_t index,
         FIELD_IF(n_archived > 0, field_json("archived", marks_json(policy))),
         FIELD_IF(indexes.n_indexes > 0, field_json("indexes", indexes_json(&indexes))),
         FIELD_IF(limits.n_limits > 0, field_json("limits", limits_json(&limits))),
+        FIELD_IF(json_array_size(tenants), field_json("standby_tenants", json_incref(tenants))),
     });
-    if (json && json_array_size(json_object_get(json, "intervals")) >= map.n_intervals &&
+    if (json && tenants && json_array_size(json_object_get(json, "intervals")) >= map.n_intervals &&
         json_array_size(json_object_get(json, "on_demand")) == n_on_demand &&
         json_array_size(json_object_get(json, "archived")) == n_archived &&
         json_array_size(json_object_get(json, "indexes")) == indexes.n_indexes &&
@@ -342,6 +344,8 @@ bool definition_read(json_t *json, struct definition *d)
            read_intervals(json_object_get(json, "intervals"), d) &&
            read_on_demand(json_object_get(json, "on_demand"), d) &&
            marks_read(json_object_get(json, "archived"), &d->arena, &d->policy) &&
+           standby_tenants_read(json_object_get(json, "standby_tenants"), &d->arena,
+                                &d->standby_tenants) &&
            read_indexes(json_object_get(json, "indexes"), d) &&
            read_limits(json_object_get(json, "limits"), d);
 }

@@ -5,6 +5,7 @@
  *      "policy": {"steward": true, "split_bytes": 536870912, ...},
  *      "intervals": [{"low": "", "tag": "eu", "replicas": 5}, {"low": "n", "closed": true}],
  *      "indexes": [{"name": "by_mail", "path": ".email", "global": true, "tag": "eu"}],
+ *      "standby_tenants": [{"prefix": "acme", "primary": "c1:7400"}],
  *      "limits": [{"first_part": "", "quota_bytes": 1000000, "rate": 0, "byte_rate": 0}]}
  *
  * A bucket on the shared ring has neither policy nor intervals. A definition contains no node names
@@ -15,7 +16,7 @@
 #ifndef QUOIT_CLIENT_SCHEMA_DEFINITION_H
 #define QUOIT_CLIENT_SCHEMA_DEFINITION_H
 
-#include "client/command/cli.h"
+#include "client/command/schema/standby_tenants.h"
 #include "proto/order_span.h"
 
 /* Open and closed intervals with which a bucket can be created. A node has no memory to unpack an
@@ -46,6 +47,7 @@ struct definition {
     size_t n_indexes;
     struct quoit_limit *limits; /* without `bucket`; ascending by first part */
     size_t n_limits;
+    struct standby_tenants standby_tenants;
     struct arena arena;
 };
 

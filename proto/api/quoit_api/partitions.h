@@ -190,6 +190,10 @@ struct quoit_map {
     /* With details: members that have not answered, and members that may still have records of
      * partitions that have left them or were dropped. */
     struct quoit_names unheard, untidy;
+    /* Since 0.5.0, with details: the tenants that are read-only because another cluster is their
+     * primary (standby.h). Only bucket, prefix, state and primary are set. */
+    const struct quoit_standby *const *standby_tenants;
+    size_t n_standby_tenants;
 };
 
 /* Fetches the intervals of a bucket, or with 0 those of all. A bucket on the shared ring has none.

@@ -40,7 +40,9 @@ enum quoit_standby_order {
     QUOIT_STANDBY_LIST = 0,
     /* Gives all targets the state, peer and mirror, atomically. Those that have them already are
      * left alone, so repeat it until all are confirmed. -QUOIT_ERR_STANDBY: one of the others does
-     * not have the expected generation. */
+     * not have the expected generation. While a whole bucket is a standby, only its mirror may SET
+     * a tenant in it, to FOLLOWING or NONE, and needs no generation. That takes effect when the
+     * bucket is promoted, and needs level 7. */
     QUOIT_STANDBY_SET = 1,
     /* Records the targets' times. -QUOIT_ERR_STANDBY: one of them does not follow `mirror`. */
     QUOIT_STANDBY_NOTE = 2

@@ -55,9 +55,9 @@ static const struct wire_write_fence *find_exact(const struct wire_ring *ring, s
 }
 
 const char *fence_edit_make_room(struct wire_ring *ring, struct wire_write_fence *list,
-                                 struct cut cut)
+                                 struct cut cut, bool may_overlap)
 {
-    const char *fault = write_fence_fault(ring, cut.bucket, span_of(cut), 0);
+    const char *fault = may_overlap ? NULL : write_fence_fault(ring, cut.bucket, span_of(cut), 0);
 
     if (fault)
         return fault;
@@ -86,7 +86,7 @@ static int set_fence(struct partitions_edit *e, struct cut cut)
 
     if (find_exact(w, cut))
         return 0;
-    fault = list ? fence_edit_make_room(w, list, cut) : NULL;
+    fault = list ? fence_edit_make_room(w, list, cut, false) : NULL;
     if (fault)
         return key_bounds_refuse(e->why, "%s", fault);
     if (!list || !versions)

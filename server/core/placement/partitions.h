@@ -117,9 +117,9 @@ int fence_edit_result(const struct wire_ring *ring, const struct wire_keys *keys
 int fence_edit_read_keys(const struct wire_ring *ring, const struct wire_keys *keys,
                          struct arena *arena, struct cut *ret, char why[CUTS_WHY_BYTES]);
 /* Why the interval cannot get a new fence, or NULL. list: from write_fence_copy. If it is full, it
- * forgets the oldest promotion of a tenant. */
+ * forgets the oldest promotion of a tenant. may_overlap: the caller has checked the others. */
 const char *fence_edit_make_room(struct wire_ring *ring, struct wire_write_fence *list,
-                                 struct cut cut);
+                                 struct cut cut, bool may_overlap);
 /* Refuses a ring that has more marks than its level or the limit allow. */
 int fence_edit_check_marks(struct partitions_edit *e);
 

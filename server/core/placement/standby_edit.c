@@ -10,7 +10,6 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/standby_progress.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/write_fence.h"
 
@@ -98,6 +97,74 @@ static struct wire_write_fence successor(const struct draft *d, const struct wir
     return f;
 }
 
+static void take_out(const struct draft *d, struct wire_write_fence *f)
+{
+    memmove(f, f + 1, (--d->e->ring->n_write_fences - (size_t)(f - d->list)) * sizeof(*f));
+}
+
+/* N8: adds or removes a tenant's fence below that of its whole bucket. */
+static int carry_tenant(const struct draft *d, const struct wire_write_fence *whole, struct cut cut,
+                        struct slice prefix)
+{
+    const struct wire_standby_request *order = d->order;
+    struct wire_write_fence *held = find(d, cut);
+    struct wire_ring *w = d->e->ring;
+    const char *fault;
+
+    if (w->level < LEVEL_STANDBY_ROLES || !write_fence_follows(whole, order->mirror) ||
+        order->state > STANDBY_FOLLOWING)
+        return key_bounds_refuse(d->e->why, "the tenant's whole bucket is a read-only standby, so "
+                                            "the tenant cannot change its role here");
+    if (!order->state ? !held
+                      : held && held->state == order->state && !held->peer &&
+                            slice_equal(held->primary, order->primary))
+        return 0;
+    if (held)
+        take_out(d, held);
+    if (!order->state)
+        return BUCKETS_TO_CHANGE;
+    if ((fault = fence_edit_make_room(w, d->list, cut, true)))
+        return key_bounds_refuse(d->e->why, "%s", fault);
+    d->list[w->n_write_fences++] = (struct wire_write_fence){.generation = w->epoch,
+                                                             .bucket = cut.bucket,
+                                                             .low = cut.low,
+                                                             .high = cut.high,
+                                                             .is_confirmed = true,
+                                                             .state = STANDBY_FOLLOWING,
+                                                             .prefix = prefix,
+                                                             .since = w->epoch,
+                                                             .reported_ms = d->e->wall_ms,
+                                                             .primary = order->primary};
+    return BUCKETS_TO_CHANGE;
+}
+
+static bool is_following_tenant(const struct wire_write_fence *f)
+{
+    return f->prefix.len && f->state == STANDBY_FOLLOWING && !f->stopped_ms;
+}
+
+/* For keys that have been writable. 0 or -ERR_REFUSED. */
+static int make_room(const struct draft *d, struct cut cut, bool is_whole)
+{
+    struct wire_ring *w = d->e->ring;
+    bool nests = is_whole && w->level >= LEVEL_STANDBY_ROLES;
+    const struct wire_write_fence *f =
+        nests ? write_fence_find_other(w, cut.bucket, is_following_tenant)
+              : write_fence_find(w, cut.bucket, (struct order_span){cut.low, cut.high});
+    const char *fault;
+
+    if (f && f->prefix.len)
+        return key_bounds_refuse(
+            d->e->why, "the tenant %s of the bucket %s is a standby of its own: %s",
+            key_bounds_show(f->prefix).s,
+            key_bounds_show(wire_ring_bucket(w, (size_t)buckets_find(w, f->bucket)).name).s,
+            !is_following_tenant(f) ? "first let its switchover or promotion finish"
+            : is_whole ? "if it has moved away, drop its partitions; or run `quoit admin upgrade 7`"
+                       : "if it has moved away, drop its partitions");
+    fault = fence_edit_make_room(w, d->list, cut, !f);
+    return fault ? key_bounds_refuse(d->e->why, "%s", fault) : 0;
+}
+
 static int set(const struct draft *d, struct cut cut, const struct wire_standby_target *t)
 {
     const struct wire_write_fence none = {
@@ -108,9 +175,11 @@ static int set(const struct draft *d, struct cut cut, const struct wire_standby_
     bool was_writable = !held || !write_fence_holds(held);
     bool raises = !f.is_confirmed && !(was_writable && write_fence_awaits_quiet(&f)); /* N7 */
     struct wire_ring *w = d->e->ring;
-    const char *fault;
+    const struct wire_write_fence *whole = write_fence_find(w, cut.bucket, (struct order_span){0});
     uint32_t partition;
 
+    if (t->prefix.len && whole && write_fence_is_whole_standby(whole))
+        return carry_tenant(d, whole, cut, t->prefix);
     if (f.state == old->state && (!f.state || (f.peer == old->peer && f.mirror == old->mirror)))
         return 0;
     if (old->generation != t->generation)
@@ -120,9 +189,9 @@ static int set(const struct draft *d, struct cut cut, const struct wire_standby_
     if (!f.state && !f.is_confirmed)
         return key_bounds_refuse(d->e->why, WRITE_FENCE_STANDBY);
     if (held)
-        memmove(held, held + 1, (--w->n_write_fences - (size_t)(held - d->list)) * sizeof(f));
-    if (was_writable && !f.is_confirmed && (fault = fence_edit_make_room(w, d->list, cut)))
-        return key_bounds_refuse(d->e->why, "%s", fault);
+        take_out(d, held);
+    if (was_writable && !f.is_confirmed && make_room(d, cut, !t->prefix.len) < 0)
+        return -ERR_REFUSED;
     for (size_t at = 0; raises && write_fence_next_partition(w, &f, &at, &partition);)
         d->versions[partition] = w->fence[partition] + 1; /* N1 */
     if (f.state)
@@ -164,7 +233,8 @@ int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mir
 {
     struct wire_ring *w = e->ring;
     struct wire_write_fence *list = write_fence_copy(w, 1, e->arena);
-    const char *fault = list ? fence_edit_make_room(w, list, (struct cut){.bucket = bucket}) : NULL;
+    const char *fault =
+        list ? fence_edit_make_room(w, list, (struct cut){.bucket = bucket}, false) : NULL;
 
     if (!list || fault)
         return fault ? key_bounds_refuse(e->why, "%s", fault) : -ERR_NO_MEMORY;
@@ -184,7 +254,7 @@ static bool is_moved_tenant_in(const struct wire_write_fence *f, struct cut cut)
     struct order_span common =
         order_span_common(write_fence_keys(f), (struct order_span){cut.low, cut.high});
 
-    return f->prefix.len && (!write_fence_holds(f) || STANDBY_PHASE(f) == STANDBY_PHASE_DETACHED) &&
+    return f->prefix.len && (!write_fence_holds(f) || write_fence_is_left_behind(f)) &&
            slice_equal(common.low, f->low) && slice_equal(common.high, f->high);
 }
 

@@ -20,6 +20,7 @@
 static const struct wire_write_fence *fence_of(const struct worker *w, const struct key *key)
 {
     const struct wire_ring *ring = ring_wire(w->ring);
+    const struct wire_write_fence *found = NULL;
     uint8_t room[ORDER_KEY_BYTES];
     struct slice ordered = {0};
 
@@ -33,9 +34,9 @@ static const struct wire_write_fence *fence_of(const struct worker *w, const str
         if (!ordered.len && !order_key_fault(key))
             ordered = order_key(key->bucket, key->partition, ring_token(w->ring, key), room);
         if (ordered.len && order_span_has(write_fence_keys(f), ordered))
-            return f;
+            found = f; /* unless the whole bucket is a standby too (N8) */
     }
-    return NULL;
+    return found;
 }
 
 bool fence_check_is_fenced(const struct worker *w, const struct key *key, uint64_t mirror)

@@ -269,7 +269,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         if (cutover_involve(ring, ring->buckets[at]))
             return refuse(CUTOVER_BUSY, ret_why);
         fault = write_fence_fault(ring, ring->buckets[at], (struct order_span){0}, order->mirror);
-        if (fault)
+        if (fault && (order->mirror ||
+                      write_fence_find_other(ring, ring->buckets[at], write_fence_is_left_behind)))
             return refuse(fault, ret_why);
         if (ring->n_drops == LIMIT_DROPS_MAX)
             return refuse(DROP_FENCE_FULL, ret_why);

@@ -2,6 +2,7 @@
 #include "server/core/ring/write_fence.h"
 
 #include "proto/level.h"
+#include "proto/standby_progress.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 
@@ -28,11 +29,34 @@ bool write_fence_overlaps(const struct wire_write_fence *fence, uint32_t bucket,
 const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, uint32_t bucket,
                                                 struct order_span keys)
 {
-    for (size_t i = 0; i < ring->n_write_fences; i++)
-        if (write_fence_overlaps(&ring->write_fences[i], bucket, keys) &&
-            write_fence_holds(&ring->write_fences[i]))
-            return &ring->write_fences[i];
+    const struct wire_write_fence *found = NULL;
+
+    for (size_t i = 0; i < ring->n_write_fences; i++) {
+        const struct wire_write_fence *f = &ring->write_fences[i];
+
+        if (write_fence_overlaps(f, bucket, keys) && write_fence_holds(f) &&
+            (!found || write_fence_is_whole_standby(f)))
+            found = f;
+    }
+    return found;
+}
+
+const struct wire_write_fence *
+write_fence_find_other(const struct wire_ring *ring, uint32_t bucket,
+                       bool (*is_spared)(const struct wire_write_fence *))
+{
+    for (size_t i = 0; i < ring->n_write_fences; i++) {
+        const struct wire_write_fence *f = &ring->write_fences[i];
+
+        if (f->bucket == bucket && write_fence_holds(f) && !is_spared(f))
+            return f;
+    }
     return NULL;
+}
+
+bool write_fence_is_left_behind(const struct wire_write_fence *fence)
+{
+    return fence->prefix.len && STANDBY_PHASE(fence) == STANDBY_PHASE_DETACHED;
 }
 
 bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket)

@@ -39,6 +39,13 @@
  *   N7  A DRAINING fence on writable keys replaces N1 and N3 by the rule of a pause
  *       (bucket_cutover.h): all members confirm it, each after answering the writes that it had
  *       accepted. A new fence version would make every watch re-read minutes of changes.
+ *
+ * A tenant that has moved to another cluster stays fenced, whichever cluster is its bucket's
+ * primary (tests/spin/switchover.pml). From level 7 on:
+ *
+ *   N8  The standby of a whole bucket may lie over tenants that are FOLLOWING. Only it counts while
+ *       it holds, so the ring that ends it leaves them fenced. Meanwhile only the bucket's mirror
+ *       adds or removes such tenants. They get no peer, since they may differ from any other copy.
  */
 #ifndef QUOIT_CORE_WRITE_FENCE_H
 #define QUOIT_CORE_WRITE_FENCE_H
@@ -87,9 +94,16 @@ static inline struct order_span write_fence_keys(const struct wire_write_fence *
 bool write_fence_are_sound(const struct wire_ring *ring);
 bool write_fence_overlaps(const struct wire_write_fence *fence, uint32_t bucket,
                           struct order_span keys);
-/* The oldest fence that holds some of these order keys, or NULL. No key is held by two. */
+/* The bucket's standby as a whole (N8), or else the oldest fence that holds some of these order
+ * keys, or NULL. */
 const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, uint32_t bucket,
                                                 struct order_span keys);
+/* The oldest fence of the bucket that holds, and for which is_spared is false; or NULL. */
+const struct wire_write_fence *
+write_fence_find_other(const struct wire_ring *ring, uint32_t bucket,
+                       bool (*is_spared)(const struct wire_write_fence *));
+/* True if the fence's keys are a tenant that has moved away, and that no mirror keeps current. */
+bool write_fence_is_left_behind(const struct wire_write_fence *fence);
 /* True if the bucket, or with 0 any bucket outside the trash, is a standby as a whole. */
 bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket);
 /* Why this mirror, or with 0 anybody else, may not change all of these keys; or NULL. */

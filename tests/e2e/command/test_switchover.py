@@ -474,6 +474,58 @@ def a_moved_tenant_is_dropped_without_becoming_writable():
         equal(sorted(a.run("ls -b users").split()), ["acme:1", "acme:2"])
 
 
+ACME = "-b", "users", "--prefix", "acme:"
+
+
+def move_acme(a, c):
+    a.create("users --by list --listed acme,bolt --feed 1h")
+    a.run("put -b users -", stdin="acme:1\told\nbolt:1\tv\n")
+    run_mirror(a, c, *ACME, "--switch")
+
+
+def writable_tenants(c, bucket="users"):
+    return [name for name in ("acme", "bolt") if writable(c, bucket=bucket, key=f"{name}:1")[0]]
+
+
+def a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback():
+    with two_clusters(1) as (a, b), rig.Cluster(1) as c:
+        move_acme(a, c)
+        with Held(a, b, SEAL, "--switch") as held:
+            has(a.run("admin promote --yes", *ACME, ok=REFUSED), "whole bucket")
+            held.ends(0)
+        equal((writable_tenants(a), writable_tenants(b)), ([], ["bolt"]))
+        has(b.run("put -b users acme:1 v", ok=REFUSED), c.endpoints)
+        equal(b.run("get -b users acme:1").strip(), "old")
+        run_mirror(b, a, "--once")
+        a.run("admin promote --yes")
+        equal(writable_tenants(a), ["bolt"])
+        run_mirror(a, b, "--overwrite", rig.scratch() / "lost", "--once")
+        c.run("put -b users acme:2 new")
+        run_mirror(c, a, *ACME, "--switch")
+        run_mirror(a, b, "--switch")
+        equal(writable_tenants(b), ["acme", "bolt"])
+        equal(b.run("get -b users acme:2").strip(), "new")
+        with Held(b, c, SEAL, "-b", "users", "--prefix", "bolt:", "--switch", "--timeout", "60s"):
+            has(" ".join(run_mirror(b, a, "--switch", ok=REFUSED).split()), "tenant bolt")
+
+
+def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
+    folder = rig.scratch() / "runs"
+    with two_clusters(1) as (a, b), rig.Cluster(1) as c:
+        move_acme(a, c)
+        a.run("backup -b users", folder)
+        has(b.quoit(0, "restore", folder).stderr, "tenant acme")
+        equal(writable_tenants(b), ["bolt"])
+        c.run("restore --missing", folder, *ACME)  # its home
+        equal(writable(c, bucket="users", key="acme:1"), [True])
+        for options in "--kind lww", "--overwrite":
+            a.run(f"admin bucket copy users twin --yes {options}")
+            equal(writable_tenants(a, "twin"), ["bolt"])
+        a.run("admin bucket drop twin --yes")
+        for options in "--kind lww --switch", "--by hash":
+            has(a.run(f"admin bucket copy users twin --yes {options}", ok=REFUSED), "tenant acme")
+
+
 def after_a_promotion_the_old_source_is_exported_first():
     folder = rig.scratch() / "lost"
     with two_clusters(1) as (a, b):
@@ -594,6 +646,8 @@ if __name__ == "__main__":
           the_drain_carries_a_commit_whose_intents_are_unresolved,
           writes_stop_only_after_the_index_builds,
           a_moved_tenant_is_dropped_without_becoming_writable,
+          a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback,
+          a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
           draining_waits_for_every_member_and_keeps_the_fence_versions,
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
           a_killed_switchover_lasts_in_the_source_until_the_rerun,

@@ -10,6 +10,7 @@ HELD, run one carrier, and read the value where it has arrived. A row has a cell
     =   it is carried; a mirror also follows its changes
     c   a mirror gives it to a bucket that it creates; after that, each cluster has its own
     t   it is not carried, and the output says so in the row's `words`
+    r   the carrier refuses a bucket that has it
     -   this carrier has nothing to do with it
 """
 
@@ -75,7 +76,11 @@ class Site(rig.Cluster):
         self.run("cert revoke --yes --dir", self.root / "none", self.folder_of("eve") / "tls.crt")
         for line in CHANGES.strip().splitlines():
             self.run(line)
+        self.run("admin bucket create moved --by list --feed 1d")
         with self.client() as root:
+            root.call(standby={  # as a switchover to a third cluster leaves it
+                "order": "STANDBY_SET", "state": "STANDBY_FOLLOWING", "peer": 1, "primary": b"c:1",
+                "targets": [{"bucket": root.bucket("LIST")[b"moved"], "prefix": b"acme"}]})
             root.bucket("SET_RESTORING", b"single", is_restoring=True)
         self.settle()
 
@@ -161,6 +166,9 @@ HELD = {
                   "Limit.rate Limit.byte_rate",
                   listed("admin limit list", "limits",
                          "bucket first_part quota_bytes rate byte_rate", "bucket")),
+    "moved tenants": Row("= = r =", "Ring.write_fences WriteFence.bucket WriteFence.prefix "
+                         "WriteFence.primary",
+                         lambda c: [s for s in c.told("admin status")["standbys"] if s["prefix"]]),
     "limits of users": Row("= = - =", "Limit.user",
                            listed("admin limit list", "limits", "user rate", "user")),
     "users": Row("= = - =", "Ring.access Access.users User.name User.roles User.connections",
@@ -202,10 +210,10 @@ OWN = {
     "what is in the trash counts as dropped; a standby puts mirrored drops into its own": """
         Ring.trash Trashed.* Bucket.trashed Row.trashed""",
     "the cluster's role for some keys, and the fence of an archiver that is at work": """
-        Ring.write_fences WriteFence.generation WriteFence.bucket WriteFence.low WriteFence.high
-        WriteFence.is_confirmed WriteFence.state WriteFence.prefix WriteFence.since WriteFence.peer
-        WriteFence.mirror WriteFence.reported_ms WriteFence.caught_up_ms WriteFence.complete_ms
-        WriteFence.ends_mirror WriteFence.primary WriteFence.stopped_ms""",
+        WriteFence.generation WriteFence.low WriteFence.high WriteFence.is_confirmed
+        WriteFence.state WriteFence.since WriteFence.peer WriteFence.mirror WriteFence.reported_ms
+        WriteFence.caught_up_ms WriteFence.complete_ms WriteFence.ends_mirror
+        WriteFence.stopped_ms""",
 }
 
 
@@ -235,7 +243,7 @@ def every_field_has_a_row() -> None:
     equal({name for name in named if named.count(name) > 1}, set(), "fields with two rows")
     for name, row in HELD.items():
         backup, restore, copy, mirror = row.cells.split()
-        check({restore, copy} <= set("=t-") and mirror in "=ct-", f"{name}: an unknown cell")
+        check({restore, copy} <= set("=tr-") and mirror in "=ct-", f"{name}: an unknown cell")
         equal(backup, "-" if restore == "-" else "=", f"{name}: a restore shows that a backup has")
         equal("t" in row.cells, bool(row.words), f"{name}: words")
 

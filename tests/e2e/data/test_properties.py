@@ -159,6 +159,7 @@ PROPERTIES = {
 NO_PROPERTIES = """
 Bucket.name Bucket.policy Limit.bucket Limit.user Grant.bucket Bound.bucket Policy.on_demand
 Policy.archived ArchiveMark.first ArchiveMark.end ArchiveMark.id Bucket.is_restoring
+WriteFence.bucket WriteFence.prefix WriteFence.primary
 """
 
 

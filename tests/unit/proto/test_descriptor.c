@@ -92,7 +92,7 @@ static void repeated_fields_are_the_known_ones(void **state)
     assert_int_equal(count_repeated(&quoit__change__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__layout__descriptor), 3);
     assert_int_equal(count_repeated(&quoit__interval__descriptor), 2);
-    assert_int_equal(count_repeated(&quoit__map_result__descriptor), 4);
+    assert_int_equal(count_repeated(&quoit__map_result__descriptor), 5);
     assert_int_equal(count_repeated(&quoit__peer__sizes_reply__descriptor), 4);
     assert_int_equal(count_repeated(&quoit__index_result__descriptor), 2);
     assert_int_equal(count_repeated(&quoit__job_result__descriptor), 4);
@@ -483,7 +483,7 @@ static void field_numbers_of_partitions_never_change(void **state)
                    {"what", 5}, {"why", 6});
     ASSERT_NUMBERS(quoit__map_request__descriptor, {"bucket", 1}, {"details", 2});
     ASSERT_NUMBERS(quoit__map_result__descriptor, {"epoch", 1}, {"members", 2}, {"intervals", 3},
-                   {"unheard", 4}, {"untidy", 5});
+                   {"unheard", 4}, {"untidy", 5}, {"standby_tenants", 80});
     ASSERT_NUMBERS(quoit__peer__rate_ask__descriptor, {"limit", 1}, {"measure", 2}, {"owed", 3},
                    {"wants", 4}, {"least", 5});
     ASSERT_NUMBERS(quoit__peer__rates__descriptor, {"asks", 1});

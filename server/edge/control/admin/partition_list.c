@@ -9,6 +9,7 @@
 #include "server/core/ring/lead.h"
 #include "server/core/ring/trash.h"
 #include "server/core/ring/txn_homes.h"
+#include "server/core/ring/write_fence.h"
 #include "server/edge/control/admin/answers.h"
 #include "server/edge/control/cluster/cluster.h"
 
@@ -239,6 +240,30 @@ static int tell_members(struct work *w, const struct ring *ring, struct wire_map
     return 0;
 }
 
+static bool is_listed(const struct work *w, const struct wire_write_fence *f)
+{
+    for (const struct wire_interval *v = w->intervals; v < w->intervals + w->n; v++)
+        if (write_fence_overlaps(f, v->bucket, (struct order_span){v->low, v->high}))
+            return true;
+    return false;
+}
+
+static int tell_standby_tenants(struct work *w, struct wire_map_result *ret)
+{
+    struct wire_write_fence *list =
+        arena_alloc(&w->arena, (w->ring->n_write_fences + 1) * sizeof(*list));
+
+    ret->standby_tenants = list;
+    for (size_t i = 0; list && i < w->ring->n_write_fences; i++) {
+        const struct wire_write_fence *f = &w->ring->write_fences[i];
+
+        if (f->prefix.len && f->state != STANDBY_PROMOTED && is_listed(w, f))
+            list[ret->n_standby_tenants++] = (struct wire_write_fence){
+                .bucket = f->bucket, .state = f->state, .prefix = f->prefix, .primary = f->primary};
+    }
+    return list ? 0 : -ERR_NO_MEMORY;
+}
+
 static int make(struct work *w, const struct ring *ring, struct wire_map_result *ret)
 {
     int rc = tell_members(w, ring, ret);
@@ -255,7 +280,7 @@ static int make(struct work *w, const struct ring *ring, struct wire_map_result 
             rc = add_bucket(w, w->ring->buckets[i]);
     ret->intervals = w->intervals;
     ret->n_intervals = w->n;
-    return rc;
+    return rc == 0 && w->request->details ? tell_standby_tenants(w, ret) : rc;
 }
 
 void partition_list_answer(struct cluster *c, struct letter *letter, const struct wire_request *req,

@@ -1,0 +1,72 @@
+/* tenants: makes the tenants that had moved to another cluster read-only again.
+ *
+ * Their fences come after their records, which nobody but a mirror could write behind them. Keys
+ * that are in use keep their role, since the tenant may have moved back, or this may be its home.
+ */
+#include "client/command/restore/restore.h"
+#include "proto/base/number.h"
+
+enum fate {
+    NOT_RESTORED,
+    KEEPS_ROLE,
+    IS_FENCED
+};
+
+static enum fate fate_of(const struct restore *r, const struct target *t,
+                         const struct standby_tenant *tenant)
+{
+    CLEANUP(key_range_deinit) struct key_range keys = {0};
+    uint8_t prefix[LIMIT_KEY_BYTES + 1];
+    size_t len = tenant->prefix.len + (t->definition.scheme == QUOIT_SCHEME_LIST);
+
+    *slice_put(prefix, tenant->prefix) = ORDER_PART_END;
+    if (!key_range_init(&keys, slice_of(prefix, min_u64(len, LIMIT_KEY_BYTES)),
+                        (struct order_span){0}) ||
+        order_span_is_empty(order_span_common(key_range_span(&keys), key_range_span(&r->keys))) ||
+        standby_tenants_find(&t->there.standby_tenants, tenant->prefix))
+        return NOT_RESTORED;
+    if (t->existed && (t->is_in_use || t->there.scheme != t->definition.scheme ||
+                       !key_range_covers(key_range_span(&r->keys), key_range_span(&keys))))
+        return KEEPS_ROLE;
+    return IS_FENCED;
+}
+
+void tenants_check(struct restore *r, struct target *t)
+{
+    t->is_in_use = t->has_records && !(t->is_marked && !restore_is_partial(r));
+    for (size_t i = 0; i < t->definition.standby_tenants.n; i++) {
+        const struct standby_tenant *tenant = &t->definition.standby_tenants.list[i];
+        struct text shown = text_shown(tenant->prefix, CLI_REASON_BYTES);
+        struct text what =
+            text_format("the tenant %s of %s had its primary in another cluster", shown.s, t->name);
+        enum fate fate = fate_of(r, t, tenant);
+
+        t->gets_fences |= fate == IS_FENCED;
+        if (fate == KEEPS_ROLE) {
+            outcome_note(r, "%s, and stays writable here, where the bucket is in use", what.s);
+        } else if (fate == IS_FENCED && !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0)) {
+            r->lacks_right = true;
+            outcome_blocker(r, "%s: you need the admin permission to make it read-only", what.s);
+        } else if (fate == IS_FENCED) {
+            outcome_note(r,
+                         "%s, so it is read-only. If that cluster is lost: `quoit admin promote -b "
+                         "%s --prefix %s`",
+                         what.s, t->name, shown.s);
+        }
+    }
+}
+
+int tenants_put(struct restore *r, const struct target *t)
+{
+    struct quoit_result result;
+
+    for (size_t i = 0; t->is_done && i < t->definition.standby_tenants.n; i++) {
+        const struct standby_tenant *tenant = &t->definition.standby_tenants.list[i];
+
+        if (fate_of(r, t, tenant) == IS_FENCED &&
+            standby_tenant_fence(r->cli, t->id, tenant, true, &result) < 0)
+            return outcome_failed(r, text_format("fencing a moved tenant of %s", t->name).s,
+                                  &result);
+    }
+    return CLI_OK;
+}
