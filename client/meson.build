@@ -10,6 +10,7 @@ binder_sources = files(
   'sql/binder/assigned.c')
 libquoit_sources = binder_sources + files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',
+  'library/bulk_note.c',
   'library/del_range.c', 'library/explain_partitions.c', 'library/handle.c', 'library/indexes.c',
   'library/iter.c', 'library/lease.c', 'library/lease_keepalive.c', 'library/multi_key.c',
   'library/spread_merge.c',

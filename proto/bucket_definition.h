@@ -49,7 +49,7 @@ struct bucket {
     uint32_t n_indexes;
     uint32_t base;
     uint64_t dropped_hlc;
-    uint64_t backup_ms;
+    uint64_t backup_ms, restore_point_ms;
     uint64_t trashed;
     bool is_redis;
     bool is_restoring;

@@ -83,6 +83,12 @@
 #define LEVEL_TOKEN_HISTORY LEVEL_RECOVERY
 /* And to standbys their primary, the start of a switchover, and tenants that have moved away. */
 #define LEVEL_STANDBY_ROLES LEVEL_RECOVERY
+/* And the time of each bucket's last restore point. */
+#define LEVEL_POINT_TIMES LEVEL_RECOVERY
+/* And bulk writes in the history. */
+#define LEVEL_BULK_HISTORY LEVEL_RECOVERY
+/* And archived periods in the trash. */
+#define LEVEL_ARCHIVE_TRASH LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

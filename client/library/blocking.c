@@ -284,6 +284,14 @@ int quoit_note_backup(struct quoit *q, const uint32_t *ids, size_t n_ids, uint64
         q, handle_submit_admin(q, &req, NULL, 0, options, handle_on_waited, NULL), ret);
 }
 
+int quoit_note_restore_point(struct quoit *q, const char *bucket, uint64_t age_ms,
+                             const struct quoit_options *options, struct quoit_result *ret)
+{
+    int r = quoit_note_restore_point_async(q, bucket, age_ms, options, handle_on_waited, NULL);
+
+    return handle_wait_for(q, r, ret);
+}
+
 int quoit_bucket_switch(struct quoit *q, enum quoit_switch_step step,
                         const struct quoit_bucket *bucket, uint32_t copy, uint64_t pause,
                         struct quoit_buckets *told, const struct quoit_options *options,

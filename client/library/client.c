@@ -592,6 +592,20 @@ int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
     return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 
+int quoit_note_restore_point_async(struct quoit *q, const char *bucket, uint64_t age_ms,
+                                   const struct quoit_options *options, quoit_callback callback,
+                                   void *ctx)
+{
+    struct wire_bucket_request asked = {.order = BUCKET_NOTE_RESTORE_POINT,
+                                        .followed = slice_str(bucket ? bucket : ""),
+                                        .backup_age_ms = age_ms};
+    struct wire_request req = {.op = OP_BUCKET, .u.bucket = &asked};
+
+    if (bucket && !bucket_name_is_valid(asked.followed))
+        return wrong(q, WIRE_MALFORMED "that is no name of a bucket");
+    return handle_submit_admin(q, &req, NULL, 0, options, callback, ctx);
+}
+
 int quoit_bucket_create_async(struct quoit *q, const struct quoit_bucket *bucket,
                               const struct quoit_layout *layout, struct quoit_buckets *told,
                               const struct quoit_options *options, quoit_callback callback,

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/library/bulk_note.h"
 #include "client/library/scan/del_range_rules.h"
 #include "client/library/scan_executor.h"
 #include "proto/base/c_string.h"
@@ -24,6 +25,7 @@ struct deletion {
     void *ctx;
     struct del_rules rules;
     struct gaps unprobed;
+    struct bulk_note note;
     uint32_t n_in_flight;
     int end_code; /* why no more deletes are sent; 0: they are */
     char end_text[DEL_RULES_TEXT_BYTES];
@@ -135,6 +137,7 @@ static void finish_deletes(struct deletion *d)
         handle_turn(d->reader->q, READER_TELL_MS);
     }
     session_withdraw(&d->reader->q->session, d);
+    bulk_note_withdraw(&d->note, d->reader->q);
     d->rules.is_in_doubt |= d->n_in_flight > 0;
     for (; d->n_in_flight > 0; d->n_in_flight--)
         note_failure(d, d->end_code, slice_str(d->end_text));
@@ -194,7 +197,8 @@ static bool delete_next(struct deletion *d)
     enum del_rules_fate fate;
     int e;
 
-    if (d->n_in_flight >= DEL_RANGE_WINDOW || !session_has_room(s, LIMIT_KEY_BYTES))
+    if (d->n_in_flight >= DEL_RANGE_WINDOW || !session_has_room(s, LIMIT_KEY_BYTES) ||
+        !bulk_note_is_done(&d->note, r->q, r->options.bucket, BULK_DELETE_RANGE, 0))
         return false;
     walk_take(&r->walk, &record);
     fate = del_rules_fate(&d->rules, client_uv_clock(), record.version.hlc, page_now);

@@ -347,6 +347,7 @@ static int fill_healing(const struct wire_status_result *from, struct arena *are
     }
     to->healing = list;
     to->backup_ms = from->backup_ms;
+    to->restore_point_ms = from->restore_point_ms;
     to->heal_after_ms = from->heal_after_ms;
     to->trash_ms = from->trash_ms;
     to->n_trashed = from->n_trashed;

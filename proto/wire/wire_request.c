@@ -383,8 +383,12 @@ void pb_read_bucket_request(const Quoit__BucketRequest *pb, struct pb_reader *r,
          ((unsigned int)b->policy->every > PERIOD_YEAR || b->policy->base.n_unknown_fields)))
         pb_fail(r, -ERR_UNSUPPORTED);
     if (r->error || ret->order == BUCKET_LIST || ret->order == BUCKET_NOTE_BACKUP ||
-        ret->order == BUCKET_FORGET_BACKUP)
+        ret->order == BUCKET_FORGET_BACKUP || ret->order == BUCKET_NOTE_RESTORE_POINT)
         return;
+    if (ret->order == BUCKET_NOTE_BULK_WRITE) {
+        pb_need(r, ret->n_ids == 1, WIRE_MALFORMED "a bulk write has one bucket");
+        return;
+    }
     if (b) {
         Quoit__Bucket with_id = *b; /* a reader that has failed leaves the policy out */
 

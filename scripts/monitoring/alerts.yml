@@ -157,6 +157,16 @@ groups:
             Bucket {{ $labels.bucket }} was last backed up {{ $value | humanizeDuration }} ago
           description: >-
             Check the backup job. If it was stopped on purpose, run `quoit backup --unmonitor`.
+      - alert: QuoitRestorePointOld
+        expr: min by (job, bucket) (quoit_restore_point_age_seconds) > 300
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The last restore point of {{ $labels.bucket }} is {{ $value | humanizeDuration }} old
+          description: >-
+            Check `quoit backup --follow`. If it was stopped on purpose, run `quoit backup
+            --unmonitor`.
       - alert: QuoitMirrorBehind
         expr: min by (job, bucket) (quoit_mirror_lag_seconds) > 60
         for: 2m

@@ -16,6 +16,7 @@
 
 #define LABEL_COLUMNS 11
 #define WHEN_COLUMNS 18
+#define MOMENT_COLUMNS 26
 #define GROUPS_SHOWN 8 /* lines of waiting slots, and of moving ones; more do not fit a screen */
 #define VALUE_MAX 1000000u /* a terabyte a second: anything above is a typing error */
 
@@ -127,14 +128,15 @@ static void print_jobs(const struct quoit_jobs *all)
     table_print(&t);
 }
 
+/* With times that `quoit restore --at` takes. */
 static void print_changes(const struct quoit_jobs *all)
 {
     printf("%s%-*sWHAT WAS CHANGED WITHOUT A JOB, AND BY WHOM\n", all->n_jobs > 0 ? "\n" : "",
-           WHEN_COLUMNS, "WHEN");
+           MOMENT_COLUMNS, "WHEN");
     for (size_t i = 0; i < all->n_changes; i++) {
         const struct quoit_admin_change *c = all->changes[i];
 
-        screen_words(show_time(c->at_ms).s, WHEN_COLUMNS, "%s (%s)", c->text,
+        screen_words(text_moment(c->at_ms).s, MOMENT_COLUMNS, "%s (%s)", c->text,
                      *c->by ? c->by : "not known");
     }
 }
@@ -474,9 +476,10 @@ const struct verb verb_admin_history = {
     .name = "admin history",
     .usage = "",
     .summary = "Show who changed the cluster, and what the steward did.",
-    .about = ABOUT_JOBS
-    "\nBelow the jobs are recent changes that needed no job, such as drops, and who\n"
-    "made them, followed by the steward's automatic actions and their reasons.",
+    .about =
+        ABOUT_JOBS "\nBelow the jobs are recent changes that needed no job, such as drops, range\n"
+                   "deletes and an UPDATE or DELETE of several records, and who made them. The\n"
+                   "steward's automatic actions and their reasons follow.",
     .examples = "  quoit admin history\n"
                 "  quoit admin history -o json | jq '.steward[-1]'\n",
     JOBS_TAKE,

@@ -108,6 +108,9 @@ static void print_cluster(const struct quoit_status *s)
     if (s->backup_ms)
         printf("last backup: %s ago\n",
                text_seconds(minus_u64(clock_wall_ms(), s->backup_ms) / 1000).s);
+    if (s->restore_point_ms)
+        printf("last restore point: at most %s ago\n",
+               text_seconds(minus_u64(clock_wall_ms(), s->restore_point_ms) / 1000).s);
     if (s->level >= LEVEL_HEALING && s->heal_after_ms == 0)
         printf("self-healing is off: see quoit admin heal\n");
     if (s->n_trashed > 0)

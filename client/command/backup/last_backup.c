@@ -5,6 +5,7 @@
 #include "proto/base/number.h"
 
 #define WHAT "backup --unmonitor"
+#define POINT_EVERY_MS 60000u
 
 /* An older cluster records no backups. */
 static bool has_failed(int code)
@@ -26,6 +27,21 @@ void last_backup_report(const struct cli *cli, const struct manifest *run)
         report(
             "backup: warning: the run is complete, but `quoit admin status` may not show it: %s.",
             text_safe(r.text).s);
+}
+
+/* A report that fails shows as an old restore point, and the next one makes up for it. */
+static void ignore_answer(struct quoit *q, const struct quoit_result *result, void *ctx)
+{
+}
+
+void last_backup_report_point(const struct cli *cli, uint64_t point_ms, uint64_t *reported_ms)
+{
+    if (point_ms == 0 || (*reported_ms && clock_ms() - *reported_ms < POINT_EVERY_MS))
+        return;
+    *reported_ms = clock_ms();
+    (void)quoit_note_restore_point_async(cli->q, cli->opt.of[OPT_BUCKET],
+                                         minus_u64(clock_wall_ms(), point_ms), NULL, ignore_answer,
+                                         NULL);
 }
 
 int last_backup_forget(struct cli *cli)

@@ -10,6 +10,7 @@
 
 #include "client/command/backup/backup_args.h"
 #include "client/command/backup/cmd_backup.h"
+#include "client/command/backup/last_backup.h"
 #include "client/command/backup/log_reader.h"
 #include "client/command/backup/staging.h"
 #include "proto/base/number.h"
@@ -274,6 +275,7 @@ static void report_lag(struct follower *f)
     struct text line;
 
     warn_of_lag(f, max_u64(lag_ms, whole_lag_ms(f)));
+    last_backup_report_point(f->cli, minus_u64(w->caught_up_ms, whole_lag_ms(f)), &f->reported_ms);
     if (w->point_ms == f->said_point_ms)
         return;
     line = text_format("Restorable up to %s: lag %s, %s.", text_moment(w->point_ms).s,

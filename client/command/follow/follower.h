@@ -115,6 +115,7 @@ struct follower {
 
     uint64_t n_changes, said_point_ms;
     uint64_t said_ms, warned_ms; /* on clock_ms. warned_ms 0: all is well */
+    uint64_t reported_ms;        /* as in last_backup_report_point */
 };
 
 /* ---- follower.c ---- */

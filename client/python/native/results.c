@@ -129,12 +129,12 @@ static PyObject *status_tuple(const struct quoit_status *s)
                                                   native_text(p->text), native_text(p->advice)));
     }
     return Py_BuildValue(
-        "ssIINNNKsNNKN", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas, nodes,
+        "ssIINNNKsNNKNK", WORD(verdicts, s->verdict), s->text, s->level, s->n_replicas, nodes,
         problems, nodes && problems ? native_texts(s->pending, s->n_pending) : NULL,
         (unsigned long long)s->heal_after_ms, s->lead,
         nodes && problems ? region_loss_list(s) : NULL,
         nodes && problems ? round_trip_list(s) : NULL, (unsigned long long)s->backup_ms,
-        nodes && problems ? standby_list(s) : NULL);
+        nodes && problems ? standby_list(s) : NULL, (unsigned long long)s->restore_point_ms);
 }
 
 static PyObject *policy_tuple(const struct quoit_policy *p)

@@ -233,6 +233,7 @@ class Status:
     region_losses: one for each region, if zones like "eu/a" name at least two.
     round_trips: (zone, other zone, time) for each pair of zones that has been measured.
     last_backup: when the oldest of the buckets' last backups began; None if there was none.
+    last_restore_point: the oldest of their last restore points; None without a continuous backup.
     """
 
     verdict: str
@@ -248,6 +249,7 @@ class Status:
     round_trips: tuple[tuple[str, str, timedelta], ...] = ()
     last_backup: datetime | None = None
     standbys: tuple[StandbyInfo, ...] = ()
+    last_restore_point: datetime | None = None
 
 
 def version(hlc: int, actor: int) -> str:
@@ -308,7 +310,7 @@ def _node(told: tuple[str, str, str, str, str, str | None, Any]) -> Node:
 
 
 def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int, str, list[Any],
-                       list[Any], int, list[Any]]) -> Status:
+                       list[Any], int, list[Any], int]) -> Status:
     return Status(*told[:4], tuple(map(_node, told[4])), tuple(Problem(*p) for p in told[5]),
                   tuple(told[6]), told[7] * _MS or None, told[8] or None,
                   tuple(RegionLoss(*loss) for loss in told[9]),
@@ -316,7 +318,8 @@ def status(told: tuple[str, str, int, int, list[Any], list[Any], list[str], int,
                   moment(told[11]) if told[11] else None,
                   tuple(StandbyInfo(bucket, prefix or b"", state,
                                     lag_ms * _MS if state == "following" else None, primary or None)
-                        for bucket, prefix, state, lag_ms, primary in told[12]))
+                        for bucket, prefix, state, lag_ms, primary in told[12]),
+                  moment(told[13]) if told[13] else None)
 
 
 @dataclass(frozen=True)

@@ -206,6 +206,7 @@ void quoit_execute_close(struct quoit_execute *execute)
         return;
     set_runnable(execute, false);
     session_withdraw(&execute->q->session, execute);
+    bulk_note_withdraw(&execute->note, execute->q);
     execute_close_select(execute);
     execute_clear_batch(&execute->batch);
     row_spool_deinit(&execute->spool);

@@ -15,6 +15,7 @@
 #ifndef QUOIT_CLIENT_SQL_DML_EXECUTE_STATE_H
 #define QUOIT_CLIENT_SQL_DML_EXECUTE_STATE_H
 
+#include "client/library/bulk_note.h"
 #include "client/library/scan/del_range_rules.h"
 #include "client/library/scan_executor.h"
 #include "client/sql/dml/assignments.h"
@@ -83,6 +84,7 @@ struct quoit_execute {
 
     bool has_value[DML_ASSIGNMENTS_MAX]; /* the expression is not NULL in some row */
     uint8_t digest_key[SIPHASH_BYTES];
+    struct bulk_note note; /* of a statement that has selected several records */
     struct row_spool spool;
     struct execute_batch batch;
     struct buf assigned, edited; /* scratch */

@@ -303,6 +303,11 @@ bool execute_write(struct quoit_execute *x)
 
     if (x->code < 0 || x->progress.n_remaining == 0)
         return wind_down(x);
+    if (x->progress.n_matched > 1 &&
+        !bulk_note_is_done(&x->note, x->q, x->options.bucket,
+                           x->statement.is_delete ? BULK_DELETE : BULK_UPDATE,
+                           x->progress.n_matched))
+        return false;
     if (x->select)
         return evaluate_stale(x);
     if (b->state == ROW_DONE) {

@@ -270,3 +270,12 @@ QUOIT_API enum quoit_existed quoit_existed(const struct quoit *q);
 #define QUOIT_BACKUP_FORGET UINT64_MAX
 QUOIT_API int quoit_note_backup(struct quoit *q, const uint32_t *ids, size_t n_ids, uint64_t age_ms,
                                 const struct quoit_options *options, struct quoit_result *ret);
+/* The same for a continuous backup: the bucket with this name, or with NULL each that has a change
+ * feed, can be restored to age_ms ago. Call it each minute; status warns after five, until
+ * QUOIT_BACKUP_FORGET. Needs level 7. Since 0.5.0. */
+QUOIT_API int quoit_note_restore_point_async(struct quoit *q, const char *bucket, uint64_t age_ms,
+                                             const struct quoit_options *options,
+                                             quoit_callback callback, void *ctx);
+QUOIT_API int quoit_note_restore_point(struct quoit *q, const char *bucket, uint64_t age_ms,
+                                       const struct quoit_options *options,
+                                       struct quoit_result *ret);

@@ -239,6 +239,8 @@ struct quoit_status {
     uint32_t n_trashed; /* drops that can be undone */
     const struct quoit_standby *const *standbys; /* standby.h; promoted ones too */
     size_t n_standbys;
+    /* The oldest of the buckets' last restore points; 0: no backup follows any. Since 0.5.0. */
+    uint64_t restore_point_ms;
 };
 
 /* Asks any endpoint. With `partitions`, the reply lists each partition's replicas too (some hundred

@@ -78,8 +78,14 @@ static struct need of_bucket(const struct wire_bucket_request *req)
     case BUCKET_PAUSE:
     case BUCKET_SWITCH: /* it changes grants */
         return of_cluster(RIGHT_ADMIN, "cutting over a bucket");
+    case BUCKET_NOTE_RESTORE_POINT:
     case BUCKET_NOTE_BACKUP: /* admission also checks `read` for each bucket */
         return of_no_right(NEED_USER, "recording a backup");
+    case BUCKET_NOTE_BULK_WRITE:
+        return (struct need){.scope = NEED_SOME_KEYS,
+                             .rights = RIGHT_WRITE,
+                             .bucket = req->n_ids > 0 ? req->ids[0] : 0,
+                             .what = "recording a bulk write"};
     case BUCKET_FORGET_BACKUP:
         return of_cluster(RIGHT_ADMIN, "ending the monitoring of backups");
     case BUCKET_SET_REDIS: /* it lets clients create buckets */
@@ -232,14 +238,16 @@ struct need permissions_of_item(const struct wire_txn_item *item)
 
 /* ---- comparing a user with it -------------------------------------------------------------- */
 
-/* True if the grant lets read some key of the need, but not all. */
+/* True if the grant covers some key of the need, but not all. */
 static bool is_within(const struct wire_grant *g, const struct need *need)
 {
-    return g->rights & RIGHT_READ && (!g->bucket || g->bucket == need->bucket) &&
+    uint32_t right = need->rights == RIGHT_WRITE ? RIGHT_WRITE : RIGHT_READ;
+
+    return g->rights & right && (!g->bucket || g->bucket == need->bucket) &&
            g->prefix.len > need->key.len && slice_begins(g->prefix, need->key);
 }
 
-static bool reads_some(const struct access_user *u, const struct need *need)
+static bool has_some(const struct access_user *u, const struct need *need)
 {
     for (size_t i = 0; i < u->n_roles; i++)
         for (size_t j = 0; j < u->roles[i].n_grants; j++)
@@ -252,7 +260,7 @@ uint32_t permissions_lacking(const struct access_user *u, const struct need *nee
 {
     uint32_t rights = need->scope == NEED_ALL_RIGHTS ? RIGHTS_ALL : need->rights;
 
-    if (need->scope == NEED_SOME_KEYS && reads_some(u, need))
+    if (need->scope == NEED_SOME_KEYS && has_some(u, need))
         return 0;
     for (uint32_t right = RIGHT_READ; right <= rights; right <<= 1)
         if (rights & right && !access_has(u, (enum access_right)right, need->bucket, need->key))

@@ -15,7 +15,7 @@ enum need_scope {
     NEED_NOTHING,        /* answered before any login */
     NEED_USER,           /* any user that is logged in */
     NEED_KEY,            /* `rights` for `key` in `bucket` */
-    NEED_SOME_KEYS,      /* read for some of the keys that begin with `key` */
+    NEED_SOME_KEYS,      /* read, or write, for some of the keys that begin with `key` */
     NEED_BUCKET,         /* `rights` for `bucket` as a whole */
     NEED_CLUSTER         /* `rights` for the cluster */
 };

@@ -102,12 +102,20 @@ static void finish(struct rebalancer *r, int error, const char *why)
 
 _Static_assert(LIMIT_JOB_TEXT_BYTES <= LIMIT_DEED_TEXT_BYTES, "an order's text fits the history");
 
+static bool is_bulk_write(const struct rebalancer_order_held *o)
+{
+    return o->order == ORDER_BUCKET && o->bucket.order == BUCKET_NOTE_BULK_WRITE;
+}
+
 /* The ring that makes a change also records it, so the history has it exactly once. */
 static int record(struct job_edit *edit, const struct rebalancer_order_held *o, uint64_t wall_ms)
 {
     if ((o->order == ORDER_BUCKET && o->bucket.order == BUCKET_NOTE_BACKUP) ||
         (o->order == ORDER_STANDBY && o->standby.order == STANDBY_NOTE))
         return 0; /* these would displace the operators' changes */
+    if (is_bulk_write(o))
+        return action_log_add_bulk(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
+                                   edit->arena);
     return action_log_add_change(&edit->next, slice_str(o->asked), slice_str(o->by), wall_ms,
                                  edit->arena);
 }
@@ -272,7 +280,8 @@ static int edit_bucket(struct job_edit *edit, struct rebalancer *r)
 static int edit_fence(struct job_edit *edit, const struct rebalancer *r)
 {
     struct wire_ring next = edit->next;
-    struct partitions_edit e = {.ring = &next, .arena = edit->arena, .wall_ms = r->wall_ms};
+    struct partitions_edit e = {
+        .ring = &next, .arena = edit->arena, .wall_ms = r->wall_ms, .by = slice_str(r->order.by)};
     int rc = r->order.order == ORDER_FENCE ? fence_edit_change(&e, &r->order.fence)
                                            : standby_edit_change(&e, &r->order.standby);
 
@@ -307,6 +316,8 @@ static int edit_ring(struct job_edit *edit, struct rebalancer *r)
 {
     struct rebalancer_order_held *o = &r->order;
 
+    if (is_bulk_write(o))
+        return 0;
     if (o->order == ORDER_BUCKET && backup_times_is_order(&o->bucket))
         return backup_times_change(&edit->next, &o->bucket, r->wall_ms, edit->arena) < 0
                    ? -ERR_NO_MEMORY
@@ -433,7 +444,8 @@ static int begin_bucket(struct rebalancer_order_held *o, const struct wire_bucke
     struct wire_request copy = {.op = OP_BUCKET, .u.bucket = order};
     int rc = keep_request(o, &copy);
 
-    assert(backup_times_is_order(order) || bucket_name_is_valid(order->bucket.name));
+    assert(backup_times_is_order(order) || order->order == BUCKET_NOTE_BULK_WRITE ||
+           bucket_name_is_valid(order->bucket.name));
     if (rc == 0)
         o->bucket = *copy.u.bucket;
     return rc;
@@ -524,6 +536,8 @@ static int judge_definitions(struct rebalancer *r)
         rc = standby_edit_change(&e, &o->standby);
     else if (o->order == ORDER_TRASH)
         rc = trash_edit_order(&e, &o->trash);
+    else if (is_bulk_write(o))
+        rc = action_log_judge_bulk(&ring, slice_str(o->by), r->wall_ms);
     else if (backup_times_is_order(&o->bucket))
         rc = backup_times_change(&ring, &o->bucket, r->wall_ms, &arena);
     else

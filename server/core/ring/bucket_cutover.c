@@ -217,7 +217,8 @@ static void exchange(const struct wire_ring *ring, struct bucket *old, struct bu
     old->name = copy->name;
     copy->name = name;
     copy->backup_ms = old->backup_ms; /* backups go by name */
-    old->backup_ms = 0;
+    copy->restore_point_ms = old->restore_point_ms;
+    old->backup_ms = old->restore_point_ms = 0;
     copy->is_redis = old->is_redis && copy->kind == BUCKET_STRONG && !bucket_is_own(copy->id);
     old->is_redis = false;
     copy->is_restoring = old->is_restoring; /* it has the same records */

@@ -285,6 +285,8 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
     case BUCKET_SWITCH:
     case BUCKET_NOTE_BACKUP:
     case BUCKET_FORGET_BACKUP:
+    case BUCKET_NOTE_RESTORE_POINT:
+    case BUCKET_NOTE_BULK_WRITE:
     case BUCKET_RESUME:
         break;
     }
@@ -293,6 +295,10 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
 
 uint32_t buckets_order_level(const struct wire_bucket_request *order)
 {
+    if (order->order == BUCKET_NOTE_BULK_WRITE)
+        return LEVEL_BULK_HISTORY;
+    if (order->order == BUCKET_NOTE_RESTORE_POINT)
+        return LEVEL_POINT_TIMES;
     if (backup_times_is_order(order))
         return LEVEL_BACKUP_TIMES;
     if (order->order == BUCKET_SET_RESTORING)

@@ -10,6 +10,7 @@
 #include "proto/scan_cursor.h"
 #include "proto/tls/crypto.h"
 #include "proto/unfiltered.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
@@ -241,10 +242,15 @@ static int check_free(struct auth *d, const struct wire_request *req)
 static int check_backup(struct auth *d, const struct wire_bucket_request *order, struct need *need,
                         const struct ring *ring)
 {
-    for (size_t i = 0; i < order->n_ids; i++) {
+    const struct wire_ring *w = ring ? ring_wire(ring) : NULL;
+    bool has_ids = order->order == BUCKET_NOTE_BACKUP;
+
+    for (size_t i = 0; i < (has_ids ? order->n_ids : w ? w->n_buckets : 0); i++) {
+        if (!has_ids && !backup_times_concerns(w, i, order))
+            continue;
         *need = (struct need){.scope = NEED_BUCKET,
                               .rights = RIGHT_READ,
-                              .bucket = order->ids[i],
+                              .bucket = has_ids ? order->ids[i] : w->buckets[i],
                               .what = need->what};
         if (permissions_lacking(d->user, need))
             return refuse_right(d, need, RIGHT_READ, ring);
@@ -272,7 +278,8 @@ static int check_user(struct auth *d, struct wire_request *req, struct need *nee
         return narrow_changes(d, req, need);
     if (req->op == OP_TXN)
         return check_txn(d, &req->u.txn, need, ring);
-    if (req->op == OP_BUCKET && req->u.bucket->order == BUCKET_NOTE_BACKUP)
+    if (req->op == OP_BUCKET && (req->u.bucket->order == BUCKET_NOTE_BACKUP ||
+                                 req->u.bucket->order == BUCKET_NOTE_RESTORE_POINT))
         return check_backup(d, req->u.bucket, need, ring);
     return op_writes(req->op) && !may_read(d, &req->key) ? AUTH_BLIND : 0;
 }

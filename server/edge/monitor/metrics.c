@@ -448,18 +448,27 @@ static void write_ring(struct prometheus *p, const struct control *c)
               (double)c->usage.load.now.pause_us / 1e6);
 }
 
-static void write_backups(struct prometheus *p, const struct wire_ring *ring, uint64_t wall_ms)
+static void write_ages(struct prometheus *p, const struct wire_ring *ring, enum backup_time which,
+                       uint64_t wall_ms)
 {
-    prom_head(p, METRIC_GAUGE, "quoit_backup_age_seconds",
-              "Time since each bucket's last backup began, plus up to 10 minutes.");
     for (size_t i = 0; ring && i < ring->n_buckets; i++) {
-        uint64_t ms = backup_times_at(ring, i);
+        uint64_t ms = backup_times_at(ring, i, which);
 
         if (ms)
             prom_series(p, "{bucket=\"%s\"} %" PRIu64,
                         prom_escape(wire_ring_bucket(ring, i).name).s,
                         minus_u64(wall_ms, ms) / 1000);
     }
+}
+
+static void write_backups(struct prometheus *p, const struct wire_ring *ring, uint64_t wall_ms)
+{
+    prom_head(p, METRIC_GAUGE, "quoit_backup_age_seconds",
+              "Time since each bucket's last backup began, plus up to 10 minutes.");
+    write_ages(p, ring, BACKUP_TIME_RUN, wall_ms);
+    prom_head(p, METRIC_GAUGE, "quoit_restore_point_age_seconds",
+              "Age of each followed bucket's last restore point, plus up to 2 minutes.");
+    write_ages(p, ring, BACKUP_TIME_POINT, wall_ms);
 }
 
 static void write_standbys(struct prometheus *p, const struct wire_ring *ring, uint64_t wall_ms)

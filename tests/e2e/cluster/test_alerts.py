@@ -121,6 +121,7 @@ SCENES = {
     "QuoitClientsFar": lasts('quoit_hot_findings{kind="far"}', 60),
     "QuoitFullScans": ([scans(100, 150)], [scans(100, 250), scans(5, 5), scans(0, 0)]),
     "QuoitBackupOld": lasts("quoit_backup_age_seconds", 15, value=2 * DAY + 1, fine=2 * DAY),
+    "QuoitRestorePointOld": lasts("quoit_restore_point_age_seconds", 2, value=301, fine=300),
     "QuoitMirrorBehind": lasts("quoit_mirror_lag_seconds", 2, value=61, fine=60),
     "QuoitSwitchoverStuck": tuple(
         [{**scene, 'quoit_standbys{state="following"}': stays(1)} for scene in scenes]

@@ -5,11 +5,12 @@
 """
 
 import signal
+import subprocess
 import sys
 
 import rig
 from backup_folder import manifest, part, records, stepped
-from doors import READ, grant
+from doors import READ, WRITE, grant
 from harness import check, equal, has, main, wait_until
 
 TORN = "may hold part of a transaction"
@@ -190,6 +191,58 @@ def status_and_metrics_have_the_age_of_each_buckets_backup():
         equal(days(), {})
 
 
+def a_dead_continuous_backup_shows_within_minutes():
+    with Bank(1, monitors=True, clocks={0: 0}) as c:
+        def minutes():
+            return {line.split('"')[1]: int(line.split()[1]) // 60 for line in
+                    c.scrape(0).splitlines() if line.startswith("quoit_restore_point_age")}
+
+        def note(**fields):
+            c.client().call(bucket={"order": "BUCKET_NOTE_RESTORE_POINT", **fields})
+        equal((minutes(), c.status(0)["restore_point_ms"]), ({}, None))
+        with subprocess.Popen([c.command, "-e", c.address(0), "backup", c.dir, "--follow", "-q",
+                               "-b", "a"], env=rig.ENV) as follower:
+            try:
+                wait_until("the restore point is known", lambda: minutes() == {"a": 0})
+            finally:
+                follower.kill()
+        has(c.run("admin status"), "last restore point: at most")
+        epoch, history = c.epoch(0), c.told("admin history")["changes"]
+        note()
+        equal((c.epoch(0), minutes()), (epoch, {"a": 0}), "an early report, and b has no feed")
+        c.set_clock(0, 360)
+        wait_until("status warns", lambda: c.problems("backup_old"))
+        c.problem("backup_old", "the last restore point of bucket a is 6 minutes old")
+        equal(minutes(), {"a": 6})
+        note()
+        equal((minutes(), c.told("admin history")["changes"]), ({"a": 0}, history))
+        c.run("backup --unmonitor")
+        equal(minutes(), {})
+
+
+def the_history_has_bulk_writes_and_bounds_them():
+    with Bank(1, tls=True) as c:
+        def asked():
+            return [(change["asked"], change["by"].split("@")[0])
+                    for change in c.told("admin history")["changes"]][n_before:]
+        c.add_user("wes", grant(READ | WRITE, c.client().bucket("LIST")[b"a"], b"k"))
+        n_before = len(c.told("admin history")["changes"])
+        for key in "k1", "k2", "k3":
+            c.run(f"put -b a {key} 1")
+        for sql in "UPDATE a SET _value = '2' WHERE _key = 'k1'", "DELETE FROM a WHERE _key = 'no'":
+            c.run("query --yes", sql)
+        c.run("query --dry-run", "DELETE FROM a")
+        c.run("del -b a --prefix no --yes")
+        equal(asked(), [])
+        c.run("query --yes", "DELETE FROM a WHERE _key IN ('ann', 'k3')")
+        equal(c.quoit(0, "del", "-b", "a", "--prefix", "k2", "--yes", user="wes").returncode, 0)
+        c.run("put -b a k2 1")
+        for n in range(12):
+            c.run("query --yes", f"UPDATE a SET _value = '{n + 3}'")
+        equal(asked(), [("DELETE of 2 records in a", "root"), ("range delete in a", "wes"),
+                        *[("UPDATE of 2 records in a", "root")] * 9])
+
+
 main([a_transfer_between_two_buckets_is_whole_also_with_a_dead_node,
       after_five_failures_the_run_is_kept_and_marked,
       status_and_metrics_have_the_age_of_each_buckets_backup,
@@ -197,4 +250,6 @@ main([a_transfer_between_two_buckets_is_whole_also_with_a_dead_node,
       a_retired_bucket_is_covered_too, large_values_are_copied_again_in_parts,
       a_range_of_keys_gets_no_other_keys, a_reader_gets_a_plain_backup_and_a_warning,
       a_time_from_a_fast_clock_is_replaced,
-      keys_that_are_erased_and_reopened_meanwhile_are_read_again], sys.argv[3:])
+      keys_that_are_erased_and_reopened_meanwhile_are_read_again,
+      the_history_has_bulk_writes_and_bounds_them,
+      a_dead_continuous_backup_shows_within_minutes], sys.argv[3:])

@@ -317,6 +317,12 @@ def of_a_new_bucket(order, with_id, **more):
     return make
 
 
+def of_a_followed_bucket(root):
+    root.bucket("CREATE", b"followed")
+    root.call(**bucket("SET_FEED", name=b"followed", feed_ms=9000))
+    return {"bucket": {"order": "BUCKET_NOTE_RESTORE_POINT", "followed": b"followed"}}
+
+
 def of_a_switch(order):
     """The user bucket_admin has that right for the first of two new buckets."""
     def make(root):
@@ -415,6 +421,10 @@ CLUSTER = [
         {"bucket": {"order": "BUCKET_NOTE_BACKUP", "ids": [STRONG], "backup_age_ms": 1}}),
     Row("bucket, note a backup of two", EVERYWHERE | {"role_reader"},
         {"bucket": {"order": "BUCKET_NOTE_BACKUP", "ids": [STRONG, OTHER]}}),
+    Row("bucket, note a restore point", EVERYWHERE | {"role_reader"}, of_a_followed_bucket),
+    Row("bucket, note a bulk write", WRITERS | {"other_prefix", "longer_prefix"},
+        {"bucket": {"order": "BUCKET_NOTE_BULK_WRITE", "ids": [STRONG], "bulk": "BULK_UPDATE",
+                    "n_records": 2}}),
     Row("bucket, forget a backup", ADMINS,
         {"bucket": {"order": "BUCKET_FORGET_BACKUP", "ids": [STRONG, OTHER]}}),
     Row("bucket, pause", ADMINS, of_a_switch("PAUSE")),
@@ -476,7 +486,7 @@ def of_a_fence(order):
     """The period is closed, so no replica has to confirm anything."""
     def make(root):
         keys = {"bucket": of_a_policy([])(root)["bucket"]["bucket"]["id"], "prefix": b"2001"}
-        asked = {"order": "FENCE_" + order, "keys": keys, "archive_id": 1}
+        asked = {"order": "FENCE_" + order, "keys": keys, "archive_id": 1, "keep_ms": 1}
         if order in ("SET", "LIFT", "ARCHIVE"):
             wait_until("it is confirmed", lambda: root.call(fence={"keys": keys}).is_confirmed)
             asked["generation"] = root.call(fence={"keys": keys}).generation
@@ -717,6 +727,8 @@ LEFT_OUT = {
     "CHANGE_NONE": "no request may have it",
     "UPDATE_SETTLE": "no request may have it",
     "IF_NOT_AFTER": "no request may have it",
+    "BULK_DELETE_RANGE": "only the words in the history differ from BULK_UPDATE",
+    "BULK_DELETE": "the same",
     "PERIOD_NONE": "policies without `every` have it",
     "BUCKET_KIND_LWW": "rows without a kind have it",
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",
@@ -724,7 +736,7 @@ LEFT_OUT = {
         "Bucket.feed", "Bucket.pause", "Bucket.formers", "Bucket.switched", "Pause.epoch",
         "Pause.copy", "Pause.is_reached", "Pause.since_ms", "Pause.limit_ms",
         "Bucket.indexes", "Bucket.base_bucket", "Bucket.dropped_hlc", "Bucket.trashed",
-        "Bucket.backup_ms",
+        "Bucket.backup_ms", "Bucket.restore_point_ms",
         "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on", "Limit.id")},
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",

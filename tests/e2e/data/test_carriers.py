@@ -206,7 +206,7 @@ OWN = {
     "the cluster's history": """
         Ring.jobs Job.* Ring.deeds Deed.* Bucket.formers Bucket.switched Bucket.dropped_hlc
         Bucket.backup_ms Row.born_hlc Row.open_epoch Row.cut_epoch Row.lead_moved_ms
-        Row.loss_epoch Access.dropped DroppedName.* Access.forgotten_ms""",
+        Row.loss_epoch Bucket.restore_point_ms Access.dropped DroppedName.* Access.forgotten_ms""",
     "what is in the trash counts as dropped; a standby puts mirrored drops into its own": """
         Ring.trash Trashed.* Bucket.trashed Row.trashed""",
     "the cluster's role for some keys, and the fence of an archiver that is at work": """

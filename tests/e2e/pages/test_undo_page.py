@@ -14,7 +14,7 @@ RESTORE = "quoit restore /tmp/quoit-undo -b users --missing"
 
 def records(reader):
     return [sorted(reader.output(f"quoit export -q -b {bucket}").splitlines())
-            for bucket in ("users", "orders", "events")]
+            for bucket in ("users", "orders", "events", "bills")]
 
 
 def the_trash_and_a_continuous_backup_are_turned_on(reader):
@@ -23,7 +23,8 @@ def the_trash_and_a_continuous_backup_are_turned_on(reader):
                  "admin bucket create orders", "admin bucket create events --by time --every day",
                  "admin partitions open events 2024-01-05 --yes", "put -b events 2024-01-05:a 1",
                  "put -b users acme:1 Ada", "put -b users acme:2 Bob", "put -b users bolt:1 Cy",
-                 "put -b orders 17 30"):
+                 "put -b orders 17 30", "admin bucket create bills --kind strong",
+                 """put -b bills 1 '{"total":30}'""", """put -b bills 2 '{"total":12.5}'"""):
         reader.output(f"quoit {line}")
     reader.save(PAGE, "sh", "I deleted something", "prepare.sh")
     reader.output("(sh -e prepare.sh &)")
@@ -40,8 +41,8 @@ def a_restore_that_finds_nothing_missing_suggests_an_earlier_time(reader):
 
 def each_mistake_is_undone(reader):
     before = records(reader)
-    equal([len(lines) for lines in before], [3, 1, 1])
-    for heading in "Deleted keys", "Bad writes", "Drops", "Archived periods":
+    equal([len(lines) for lines in before], [3, 1, 1, 2])
+    for heading in "Deleted keys", "Bad writes", "A wrong UPDATE", "Drops", "Archived periods":
         reader.follow(PAGE, heading)
         equal(records(reader), before, heading)
 

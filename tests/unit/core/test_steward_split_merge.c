@@ -383,6 +383,32 @@ static void neither_the_steward_nor_operators_crowd_the_other_out_of_the_history
     arena_deinit(&arena);
 }
 
+static void a_busy_application_displaces_only_its_own_bulk_writes(void **state)
+{
+    struct slice what = slice_str("range delete in b"), ann = slice_str("ann"),
+                 app = slice_str("app");
+    struct wire_ring w = {.level = LEVEL_BULK_HISTORY - 1};
+    struct wire_job_result result;
+    struct arena arena;
+    uint32_t n_admitted = 0;
+
+    arena_init(&arena, SIZE_MAX);
+    assert_int_equal(action_log_judge_bulk(&w, ann, 1), -ERR_LEVEL_LOW);
+    w.level++;
+    assert_int_equal(action_log_add_bulk(&w, what, ann, 1, &arena), 0);
+    for (uint64_t second = 1; second <= 3600; second++) {
+        if (action_log_judge_bulk(&w, app, second * 1000) == 0)
+            continue;
+        assert_int_equal(action_log_add_bulk(&w, what, app, second * 1000, &arena), 0);
+        n_admitted++;
+    }
+    assert_int_equal(n_admitted, 6 * ACTION_LOG_BULK_PER_REQUESTER);
+    assert_int_equal(action_log_tell(&w, &arena, &result), 0);
+    assert_true(result.n_changes == ACTION_LOG_BULK_MAX && result.n_steward == 0);
+    assert_true(slice_equal(result.changes[0].why, ann));
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -403,6 +429,7 @@ int main(void)
         cmocka_unit_test_teardown(
             a_recovery_ends_its_moves_and_it_rests_until_another_member_follows, end),
         cmocka_unit_test_teardown(the_history_is_bounded_and_numbered, end),
+        cmocka_unit_test(a_busy_application_displaces_only_its_own_bulk_writes),
         cmocka_unit_test_teardown(a_create_may_be_repeated_after_the_steward_has_split, end),
         cmocka_unit_test_teardown(no_move_fills_a_disk, end),
         cmocka_unit_test(neither_the_steward_nor_operators_crowd_the_other_out_of_the_history),

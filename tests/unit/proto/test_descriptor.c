@@ -209,7 +209,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__standby_result__descriptor, {"epoch", 1}, {"standbys", 2});
     ASSERT_NUMBERS(quoit__archive_mark__descriptor, {"first", 1}, {"end", 2}, {"id", 3});
     ASSERT_NUMBERS(quoit__fence_request__descriptor, {"order", 1}, {"keys", 2}, {"generation", 3},
-                   {"archive_id", 4});
+                   {"archive_id", 4}, {"keep_ms", 85});
     ASSERT_NUMBERS(quoit__fence_result__descriptor, {"epoch", 1}, {"generation", 2},
                    {"is_confirmed", 3});
     ASSERT_NUMBERS(quoit__drop__descriptor, {"epoch", 1}, {"bucket", 2}, {"low", 3}, {"high", 4},
@@ -377,7 +377,7 @@ static void field_numbers_never_change(void **state)
                    {"n_own_partitions", 23}, {"auto_balance", 24}, {"heal_after_ms", 26},
                    {"pending", 25}, {"has_live_bytes", 27}, {"round_trips", 28},
                    {"region_losses", 40}, {"lead", 41}, {"trash_ms", 50}, {"n_trashed", 51},
-                   {"backup_ms", 42}, {"standbys", 52});
+                   {"backup_ms", 42}, {"restore_point_ms", 85}, {"standbys", 52});
     ASSERT_NUMBERS(quoit__round_trip__descriptor, {"zone", 1}, {"other_zone", 2}, {"us", 3});
     ASSERT_NUMBERS(quoit__region_loss__descriptor, {"region", 1}, {"n_no_quorum", 2},
                    {"n_no_replica", 3}, {"n_pinned", 4}, {"stops_voters", 5});
@@ -391,7 +391,7 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__trash_result__descriptor, {"epoch", 1}, {"grace_ms", 2}, {"items", 3});
     ASSERT_NUMBERS(quoit__trash_item__descriptor, {"drop", 1}, {"keys", 2});
     ASSERT_NUMBERS(quoit__trashed__descriptor, {"epoch", 1}, {"bucket", 2}, {"name", 3},
-                   {"at_ms", 4}, {"until_ms", 5}, {"by", 6}, {"formers", 7});
+                   {"at_ms", 4}, {"until_ms", 5}, {"by", 6}, {"formers", 7}, {"is_archived", 85});
     ASSERT_NUMBERS(quoit__heal_request__descriptor, {"order", 1}, {"ms", 2}, {"nodes", 3},
                    {"zone", 4}, {"all", 5});
     ASSERT_NUMBERS(quoit__heal_result__descriptor, {"epoch", 1}, {"heal_after_ms", 2},
@@ -410,12 +410,14 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
     ASSERT_NUMBERS(quoit__bucket__descriptor, {"id", 1}, {"name", 2}, {"kind", 3}, {"ttl_ms", 4},
                    {"policy", 5}, {"feed", 6}, {"feed_ms", 7}, {"pause", 8}, {"formers", 9},
                    {"switched", 10}, {"indexes", 11}, {"base_bucket", 12}, {"dropped_hlc", 20},
-                   {"trashed", 30}, {"backup_ms", 21}, {"is_redis", 31}, {"is_restoring", 90});
+                   {"trashed", 30}, {"backup_ms", 21}, {"is_redis", 31}, {"is_restoring", 90},
+                   {"restore_point_ms", 85});
     ASSERT_NUMBERS(quoit__pause__descriptor, {"epoch", 1}, {"copy", 2}, {"is_reached", 3},
                    {"since_ms", 4}, {"limit_ms", 5});
     ASSERT_NUMBERS(quoit__bucket_request__descriptor, {"order", 1}, {"bucket", 2}, {"layout", 3},
                    {"sets", 4}, {"copy", 5}, {"pause", 6}, {"pause_limit_ms", 7}, {"is_now", 20},
-                   {"ids", 8}, {"backup_age_ms", 9});
+                   {"ids", 8}, {"backup_age_ms", 9}, {"followed", 85}, {"bulk", 86},
+                   {"n_records", 87});
     ASSERT_NUMBERS(quoit__bucket_result__descriptor, {"epoch", 1}, {"buckets", 2}, {"warning", 3},
                    {"redis_bucket", 4}, {"trash_ms", 20});
     ASSERT_NUMBERS(quoit__bucket_status__descriptor, {"bucket", 1}, {"n_records", 2},

@@ -37,6 +37,8 @@
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/placement/periods.h"
+#include "server/core/ring/action_log.h"
+#include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
@@ -502,15 +504,39 @@ static bool may_lack_index(const struct cluster *c, const struct asked *asked)
     return ring->level >= LEVEL_QUERIES && asked->req.ring_epoch > ring->epoch;
 }
 
+/* Backups and applications send many notes. One that would make no ring is answered from ours, so
+ * that it keeps no operator's order waiting. Returns as backup_times_change. */
+static int judge_note(const struct admin *a, const struct asked *asked)
+{
+    const struct wire_bucket_request *req = asked->req.u.bucket;
+    const struct asker *asker = &asked->letter->u.question.asker;
+    struct wire_ring ring = *ring_wire(a->cluster->decided);
+    char by[LIMIT_JOB_BY_BYTES + 1];
+    struct arena arena;
+    int rc = BUCKETS_TO_CHANGE;
+
+    arena_init(&arena, PLANNER_ARENA_BYTES);
+    if (req->order == BUCKET_NOTE_BULK_WRITE)
+        rc = action_log_judge_bulk(&ring, requester(asker, host_of(asker), by),
+                                   loop_wall_ms(a->loop));
+    else if (req->order == BUCKET_NOTE_RESTORE_POINT)
+        rc = backup_times_change(&ring, req, loop_wall_ms(a->loop), &arena);
+    arena_deinit(&arena);
+    return rc;
+}
+
 static void take_bucket(struct admin *a, const struct asked *asked)
 {
     const struct wire_bucket_request *req = asked->req.u.bucket;
     struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
+    int judged = a->cluster->serving ? judge_note(a, asked) : 0;
 
     event.u.order.bucket.mirror = asked->req.mirror;
     if (!a->cluster->serving)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
-    else if (req->order == BUCKET_LIST ||
+    else if (judged < 0)
+        question_refuse(a->cluster, asked->letter, -judged, (struct slice){0});
+    else if (judged == 0 || req->order == BUCKET_LIST ||
              (req->order == BUCKET_FIND && shows_bucket(a->cluster->decided, req->bucket.name) &&
               !may_lack_index(a->cluster, asked)))
         answer_buckets(a, asked->letter);

@@ -169,6 +169,8 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
         [BUCKET_SET_RESTORING] = "bucket set "};
     bool creates = req->order == BUCKET_CREATE || req->order == BUCKET_CREATE_OWN;
 
+    if (req->order == BUCKET_NOTE_RESTORE_POINT) /* it comes each minute */
+        return;
     if (backup_times_is_order(req)) {
         say(w, "%s", verbs[req->order]);
         for (size_t i = 0; i < req->n_ids; i++)
@@ -196,6 +198,22 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
     if (req->layout)
         say_layout(w, req->layout, policy_of(&req->bucket)->every);
     say_policy(w, policy_of(&req->bucket), req->sets);
+}
+
+static void say_bulk_write(struct words *w, const struct cluster *c,
+                           const struct wire_bucket_request *req)
+{
+    static const char *const verbs[] = {
+        [BULK_DELETE_RANGE] = "range delete", [BULK_DELETE] = "DELETE", [BULK_UPDATE] = "UPDATE"};
+    const struct bucket *b = c->decided ? cutover_bucket(ring_wire(c->decided), req->ids[0]) : NULL;
+
+    say(w, "%s", verbs[req->bulk]);
+    if (req->n_records > 0)
+        say(w, " of %" PRIu64 " records", req->n_records);
+    if (b)
+        say_word(w, " in ", b->name);
+    else
+        say(w, " in bucket %u", req->ids[0]);
 }
 
 static void say_fence(struct words *w, const struct cluster *c,
@@ -387,6 +405,8 @@ static void say_change(struct words *w, const struct cluster *c, const struct wi
         say_job(w, req);
     else if (req->op == OP_UPGRADE)
         say(w, "upgrade %u", req->u.upgrade_level);
+    else if (req->op == OP_BUCKET && req->u.bucket->order == BUCKET_NOTE_BULK_WRITE)
+        say_bulk_write(w, c, req->u.bucket);
     else if (req->op == OP_BUCKET)
         say_bucket(w, req->u.bucket);
     else if (req->op == OP_INDEX)

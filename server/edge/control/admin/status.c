@@ -233,7 +233,8 @@ int status_look(struct admin *admin, struct arena *arena, struct wire_status_res
                                     .n_candidates = look_for_candidates(admin->cluster, candidates),
                                     .level = wire->level,
                                     .level_possible = levels_possible(admin->cluster)};
-    ret->backup_ms = backup_times_oldest(wire);
+    ret->backup_ms = backup_times_oldest(wire, BACKUP_TIME_RUN);
+    ret->restore_point_ms = backup_times_oldest(wire, BACKUP_TIME_POINT);
     ret->heal_after_ms = wire->heal_after_ms;
     ret->trash_ms = wire->trash_ms;
     ret->n_trashed = (uint32_t)wire->n_trash;

@@ -55,12 +55,20 @@ function standby(list = []) {
     + (lags.length > 0 ? ` Highest lag: ${duration(Math.max(...lags))}.` : '');
 }
 
+function backup({ status, now_ms: nowMs }) {
+  const ago = (ms) => `${duration(Math.max(nowMs - ms, 0))} ago`;
+
+  return status?.restore_point_ms ? `Last restore point: at most ${ago(status.restore_point_ms)}.`
+    : status?.backup_ms && `Last backup: ${ago(status.backup_ms)}.`;
+}
+
 function notices({ told, activity, lacking, lost }) {
   const unheard = activity?.nodes.filter((n) => !n.heard).map((n) => n.node) ?? [];
 
   return [
     told.viewer.note,
     standby(told.status?.standbys),
+    backup(told),
     lacking && lost === null && `Only the status is up to date: ${lacking}`,
     unheard.length > 0 && `Rates, heat map and lists exclude ${some(unheard)}, which `
       + `${unheard.length > 1 ? 'have' : 'has'} not answered.`,
