@@ -44,7 +44,8 @@ int quoit_fence_async(struct quoit *q, const struct quoit_fence_request *request
                  .start = slice_of(r.start.data, r.start.len),
                  .end = slice_of(r.end.data, r.end.len)},
         .generation = r.generation,
-        .archive_id = r.archive_id};
+        .archive_id = r.archive_id,
+        .keep_ms = r.keep_ms};
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 

@@ -8,10 +8,15 @@
 #include "client/command/backup/archived_copy.h"
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/replay.h"
+#include "proto/base/number.h"
+#include "proto/level.h"
 
 #define CONFIRM_PAUSE_MS 20
 /* A fence waits for writes under way, and for a dead node to be noticed. */
 #define CONFIRM_TIMEOUTS 4u
+/* rclone does not sync the files of a local, SFTP or SMB remote, so a crash there can lose what was
+ * read back. This leaves a day to notice it. */
+#define REMOTE_KEEP_MS 86400000u
 
 struct attempt {
     struct cli *cli;
@@ -21,6 +26,7 @@ struct attempt {
     struct text path, what;
     struct backup backup;
     struct bucket_backup bucket;
+    uint64_t keep_ms;   /* in the trash; 0: it is erased at once */
     bool may_be_fenced; /* although the fence's generation is unknown */
 };
 
@@ -62,7 +68,8 @@ static int order(const struct attempt *a, enum quoit_fence_order what, struct qu
         .bucket = a->cli->bucket,
         .prefix = {a->period->name.s, strlen(a->period->name.s)},
         .generation = what == QUOIT_FENCE_SET ? 0 : a->backup.manifest.fence,
-        .archive_id = what == QUOIT_FENCE_ARCHIVE ? a->backup.manifest.archive_id : 0};
+        .archive_id = what == QUOIT_FENCE_ARCHIVE ? a->backup.manifest.archive_id : 0,
+        .keep_ms = what == QUOIT_FENCE_ARCHIVE ? a->keep_ms : 0};
 
     return quoit_fence(a->cli->q, &request, told, NULL, r);
 }
@@ -225,6 +232,35 @@ static int read_back(const struct attempt *a)
                                   copy.catalog.why.s);
 }
 
+static int choose_keep(struct attempt *a)
+{
+    struct quoit_buckets told = {.size = sizeof(told)};
+    struct quoit_result r;
+
+    if (a->cli->opt.of[OPT_NOW])
+        return CLI_OK;
+    if (quoit_buckets(a->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
+        return report_request(a->cli, a->what.s, &r);
+    a->keep_ms = place_is_remote(a->place) ? max_u64(told.trash_ms, REMOTE_KEEP_MS) : told.trash_ms;
+    return CLI_OK;
+}
+
+static int drop(struct attempt *a)
+{
+    struct quoit_result r;
+    int code = order(a, QUOIT_FENCE_ARCHIVE, NULL, &r);
+
+    if (a->keep_ms && (code == -QUOIT_ERR_LEVEL_LOW || code == -QUOIT_ERR_UNSUPPORTED)) {
+        if (place_is_remote(a->place))
+            report("%s: warning: it is erased at once, since the trash keeps archived periods only "
+                   "from cluster level %u on.",
+                   a->what.s, LEVEL_ARCHIVE_TRASH);
+        a->keep_ms = 0;
+        code = order(a, QUOIT_FENCE_ARCHIVE, NULL, &r);
+    }
+    return code < 0 ? report_change(a->cli, a->what.s, &r) : CLI_OK;
+}
+
 int archive_period(struct cli *cli, const char *place, struct due_period *period,
                    uint64_t *drawn_id)
 {
@@ -237,9 +273,10 @@ int archive_period(struct cli *cli, const char *place, struct due_period *period
                         .what = text_format("archive: period %s", period->name.s),
                         .backup = {.cli = cli, .staging = STAGING_NONE, .ignores_feeds = true},
                         .bucket = {.backup = &a.backup, .place = 1}};
-    struct quoit_result r;
-    int code = prepare(&a);
+    int code = choose_keep(&a);
 
+    if (code == CLI_OK)
+        code = prepare(&a);
     if (code != CLI_OK)
         return code;
     code = fence(&a);
@@ -247,8 +284,8 @@ int archive_period(struct cli *cli, const char *place, struct due_period *period
         code = write_copy(&a);
     if (code == CLI_OK)
         code = read_back(&a);
-    if (code == CLI_OK && order(&a, QUOIT_FENCE_ARCHIVE, NULL, &r) < 0)
-        code = report_change(cli, a.what.s, &r);
+    if (code == CLI_OK)
+        code = drop(&a);
     period->n_records = a.bucket.part.n_puts;
     period->n_bytes = a.bucket.part.lines.n_bytes;
     return code == CLI_OK ? CLI_OK : give_up(&a, code);

@@ -1,11 +1,11 @@
 /* archive_period: moves one period from the cluster to the archive.
  *
- *     fence --> backup --> read back --> erase and mark, in one ring
+ *     fence --> backup --> read back --> drop and mark, in one ring
  *       +---------+------------+-- failure: lift the fence
  *
  * The nodes take the last step only if the fence of the first still holds, so nothing was written
  * in between. No state is kept: after a crash the next attempt takes over the fence, and writes a
- * new copy.
+ * new copy. The drop goes to the trash if that is on, or the archive is on a remote.
  */
 #ifndef QUOIT_CLIENT_ARCHIVE_ARCHIVE_PERIOD_H
 #define QUOIT_CLIENT_ARCHIVE_ARCHIVE_PERIOD_H

@@ -153,8 +153,10 @@ const struct verb verb_archive = {
     .usage = "PLACE",
     .summary = "Move old periods of a time bucket to files.",
     .about = "PLACE is a directory or rclone:REMOTE/PATH. Each period that is due is made\n"
-             "read-only, backed up to PLACE/PERIOD, read back, and then erased from the nodes,\n"
-             "bypassing the trash. The archive is then its only copy: later backups lack it.\n\n"
+             "read-only, backed up to PLACE/PERIOD, read back, and dropped from the nodes.\n"
+             "If PLACE is a remote, it stays in the trash for at least a day, since rclone\n"
+             "may not have synced its files; otherwise for the trash's grace period, if any.\n"
+             "The archive is then its only copy: later backups lack it.\n\n"
              "After a failure the period takes writes again. After a crash it stays read-only\n"
              "until the next run, or `quoit admin partitions unfence`.\n\n"
              "Requests for an archived period fail. `quoit query` and `quoit export` read it\n"
@@ -166,10 +168,11 @@ const struct verb verb_archive = {
                 "  quoit archive -b events --older-than 90d /mnt/eu --on eu --dry-run\n"
                 "  quoit query --archive rclone:s3/events \"SELECT count(*) FROM events\"\n",
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_OLDER_THAN, OPT_ON, OPT_DRY_RUN, OPT_YES),
+    .options = OPTIONS(OPT_OLDER_THAN, OPT_ON, OPT_NOW, OPT_DRY_RUN, OPT_YES),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .wordings =
         WORDINGS({OPT_BUCKET, "NAME", "the time bucket"},
+                 {OPT_NOW, NULL, "erase at once, bypassing the trash"},
                  {OPT_ON, "TAG,...", "allow periods pinned to these tags"},
                  {OPT_CONSISTENCY, "one|quorum|all", "all, or quorum if a node is down [all]"}),
     .exits = "0 done, 1 a file is damaged or cannot be written, 4 another run is writing\n"

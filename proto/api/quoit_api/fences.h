@@ -28,6 +28,9 @@ struct quoit_fence_request {
     struct quoit_bytes prefix, start, end;
     uint64_t generation; /* ARCHIVE, LIFT: of the fence that is meant. LIFT: 0 means any */
     uint64_t archive_id; /* ARCHIVE, MARK: as in struct quoit_archive_mark */
+    /* ARCHIVE, unless it is 0: the periods go to the trash, for this time or its grace period if
+     * that is longer. An undrop then removes their marks. Needs level 7. Since 0.5.0. */
+    uint64_t keep_ms;
 };
 
 /* The fence of exactly the request's keys, after the order. */

@@ -5,6 +5,9 @@
  * only if that fence is confirmed and has the request's generation. So it has held since before the
  * caller read the records. Fenced keys cannot be dropped in any other way, nor come back from the
  * trash, and their bucket cannot be cut over.
+ *
+ * With keep_ms the periods go to the trash instead, which refuses writes as the fence did. So what
+ * lies there stays equal to the archive.
  */
 #include "server/core/placement/partitions.h"
 
@@ -165,11 +168,17 @@ static int set_marks(struct partitions_edit *e, struct cut cut,
     return fence_edit_check_marks(e) < 0 ? -ERR_REFUSED : BUCKETS_TO_CHANGE;
 }
 
-static bool is_closed(const struct wire_ring *ring, struct cut cut)
+int fence_edit_forget(struct partitions_edit *e, struct cut cut)
+{
+    return set_marks(e, cut, &(struct wire_fence_request){.order = FENCE_FORGET});
+}
+
+static bool is_closed(const struct wire_ring *ring, struct cut cut, bool may_be_trashed)
 {
     size_t at, end = key_bounds_find(ring, cut, &at);
 
-    while (at < end && !ring->bounds[at].partition)
+    while (at < end && (!ring->bounds[at].partition ||
+                        (may_be_trashed && trash_of_row(ring, ring->bounds[at].partition))))
         at++;
     return at == end;
 }
@@ -182,19 +191,22 @@ static bool is_mirrored(const struct wire_ring *ring, struct cut cut)
     return f && !write_fence_fault(ring, cut.bucket, span_of(cut), f->mirror);
 }
 
-static int archive(struct partitions_edit *e, struct cut cut, uint64_t generation)
+static int archive(struct partitions_edit *e, struct cut cut,
+                   const struct wire_fence_request *order)
 {
     const struct wire_write_fence *f = find_exact(e->ring, cut);
     int r;
 
-    if (!f || f->generation != generation)
+    if (order->keep_ms && e->ring->level < LEVEL_ARCHIVE_TRASH)
+        return -ERR_LEVEL_LOW;
+    if (!f || f->generation != order->generation)
         return key_bounds_refuse(e->why, "the write fence has ended, so the archive may lack "
                                          "writes: archive these periods again");
     if (!f->is_confirmed)
         return key_bounds_refuse(e->why, "too few replicas have confirmed the write fence");
-    r = lift(e, cut, generation);
+    r = lift(e, cut, order->generation);
     if (r >= 0)
-        r = partitions_drop(e, cut);
+        r = order->keep_ms ? trash_edit_archive(e, cut, order->keep_ms) : partitions_drop(e, cut);
     return r < 0 ? r : BUCKETS_TO_CHANGE;
 }
 
@@ -218,8 +230,8 @@ int fence_edit_change(struct partitions_edit *e, const struct wire_fence_request
     if (r < 0 || order->order == FENCE_FORGET)
         return r;
     if (order->order == FENCE_ARCHIVE)
-        return r == 0 && is_closed(e->ring, cut) ? 0 : archive(e, cut, order->generation);
-    if (r > 0 && !is_closed(e->ring, cut) && !is_mirrored(e->ring, cut))
+        return r == 0 && is_closed(e->ring, cut, true) ? 0 : archive(e, cut, order);
+    if (r > 0 && !is_closed(e->ring, cut, false) && !is_mirrored(e->ring, cut))
         return key_bounds_refuse(e->why,
                                  "%s has partitions, so it cannot be marked as archived: erase "
                                  "them with `quoit admin partitions drop --now`",

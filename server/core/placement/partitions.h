@@ -97,7 +97,10 @@ int trash_edit_drop_bucket(struct partitions_edit *e, uint32_t id);
 int trash_edit_drop(struct partitions_edit *e, struct cut cut, uint64_t grace_ms);
 /* Erases what one drop holds. */
 int trash_edit_erase(struct partitions_edit *e, const struct wire_trashed *drop);
-/* Refuses an interval of which some keys are in the trash. */
+/* Drops archived periods into the trash, or erases them if that is half full. */
+int trash_edit_archive(struct partitions_edit *e, struct cut cut, uint64_t keep_ms);
+/* Refuses an interval of which some keys are in the trash, unless they are periods that are
+ * archived and still marked. Those come back, and keep their marks. */
 int trash_edit_check_open(struct partitions_edit *e, struct cut cut);
 /* Carries out a request other than LIST. Returns BUCKETS_TO_CHANGE if it has changed the ring, and
  * 0 if that was as requested. It may also fail with -ERR_LEVEL_LOW. */
@@ -122,6 +125,8 @@ const char *fence_edit_make_room(struct wire_ring *ring, struct wire_write_fence
                                  struct cut cut, bool may_overlap);
 /* Refuses a ring that has more marks than its level or the limit allow. */
 int fence_edit_check_marks(struct partitions_edit *e);
+/* Removes the marks of these periods. Returns as fence_edit_change. */
+int fence_edit_forget(struct partitions_edit *e, struct cut cut);
 
 /* ---- standby_edit.c ------------------------------------------------------------------------- */
 

@@ -3,9 +3,11 @@
  * A trashed bucket is renamed, to "orders.trash-17" for the drop at epoch 17. That frees its name,
  * and tells it from a new bucket in logs, jobs and metrics.
  */
+#include "proto/base/number.h"
 #include "proto/level.h"
 #include "server/core/placement/partitions_impl.h"
 #include "server/core/placement/periods.h"
+#include "server/core/ring/archive_marks.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/indexes.h"
@@ -113,7 +115,7 @@ int trash_edit_drop_bucket(struct partitions_edit *e, uint32_t id)
     return r < 0 ? r : table_fence_drop(e, (struct cut){.bucket = id}, entry.name);
 }
 
-int trash_edit_drop(struct partitions_edit *e, struct cut cut, uint64_t grace_ms)
+static int drop_rows(struct partitions_edit *e, struct cut cut, uint64_t grace_ms, bool is_archived)
 {
     struct cut trashed = cut;
     int r;
@@ -122,7 +124,8 @@ int trash_edit_drop(struct partitions_edit *e, struct cut cut, uint64_t grace_ms
         return partitions_drop(e, cut);
     if (!narrow(e->ring, &cut, false))
         return 0;
-    r = add_entry(e, (struct wire_trashed){.bucket = cut.bucket}, grace_ms);
+    r = add_entry(e, (struct wire_trashed){.bucket = cut.bucket, .is_archived = is_archived},
+                  grace_ms);
     if (r == 0)
         r = mark_rows(e, cut, e->ring->epoch);
     if (r < 0)
@@ -130,6 +133,11 @@ int trash_edit_drop(struct partitions_edit *e, struct cut cut, uint64_t grace_ms
     if (grace_ms == 0)
         return trash_edit_erase(e, &e->ring->trash[e->ring->n_trash - 1]);
     return table_fence_drop(e, cut, slice_str(""));
+}
+
+int trash_edit_drop(struct partitions_edit *e, struct cut cut, uint64_t grace_ms)
+{
+    return drop_rows(e, cut, grace_ms, false);
 }
 
 int trash_edit_erase(struct partitions_edit *e, const struct wire_trashed *drop)
@@ -144,10 +152,53 @@ int trash_edit_erase(struct partitions_edit *e, const struct wire_trashed *drop)
     return r;
 }
 
+/* Half of the entries are left to the operators' drops. */
+int trash_edit_archive(struct partitions_edit *e, struct cut cut, uint64_t keep_ms)
+{
+    struct wire_ring *w = e->ring;
+
+    if (w->n_trash >= LIMIT_TRASH_MAX / 2)
+        return partitions_drop(e, cut);
+    return drop_rows(e, cut, max_u64(keep_ms, w->trash_ms), true);
+}
+
+/* The number of the period that this bound's row holds, if it was archived into the trash. */
+static bool holds_archived(const struct wire_ring *w, size_t at, uint32_t *ret_period)
+{
+    const struct wire_bound *bound = &w->bounds[at];
+
+    if (!has_row(w, at, true) ||
+        !trash_find(w, bound->bucket, trash_of_row(w, bound->partition))->is_archived)
+        return false;
+    *ret_period = periods_of_bound(key_bounds_policy(w, bound->bucket)->every, bound);
+    return true;
+}
+
+static bool has_only_marked(const struct wire_ring *w, struct cut cut)
+{
+    size_t at;
+    uint32_t n;
+
+    for (size_t end = key_bounds_find(w, cut, &at); at < end; at++) {
+        if (has_row(w, at, true) &&
+            !(holds_archived(w, at, &n) &&
+              archive_marks_among(key_bounds_policy(w, cut.bucket), (struct period_range){n, n + 1})
+                  .end))
+            return false;
+    }
+    return true;
+}
+
+/* A restore opens an archived period, and will write the very records that the trash has. */
 int trash_edit_check_open(struct partitions_edit *e, struct cut cut)
 {
     if (!narrow(e->ring, &cut, true))
         return 0;
+    if (has_only_marked(e->ring, cut)) {
+        int r = mark_rows(e, cut, 0);
+
+        return r < 0 ? r : trash_prune(e->ring, e->arena);
+    }
     return key_bounds_refuse(e->why,
                              "%s is in the trash: bring it back with `quoit admin partitions "
                              "undrop`, or erase it first with `quoit admin trash empty`",
@@ -203,6 +254,23 @@ static bool was_undropped(const struct wire_ring *w, struct cut cut)
     return at < end;
 }
 
+/* Any other drop of a marked period may hold only a part of it. */
+static int forget_marks(struct partitions_edit *e, struct cut cut)
+{
+    enum period every = key_bounds_policy(e->ring, cut.bucket)->every;
+    struct cut period;
+    uint32_t n;
+    size_t at;
+    int r = 0;
+
+    for (size_t end = key_bounds_find(e->ring, cut, &at); at < end && r >= 0; at++) {
+        if (holds_archived(e->ring, at, &n) &&
+            (r = periods_cut(cut.bucket, every, n, n + 1, e->arena, &period)) == 0)
+            r = fence_edit_forget(e, period);
+    }
+    return r < 0 ? r : 0;
+}
+
 static int undrop_keys(struct partitions_edit *e, const struct wire_keys *keys)
 {
     const struct wire_policy *p;
@@ -225,6 +293,8 @@ static int undrop_keys(struct partitions_edit *e, const struct wire_keys *keys)
                                  "again: first raise that with `quoit admin bucket set`",
                                  key_bounds_show(key_bounds_part_of(cut.low)).s);
     r = standby_edit_check(e, cut);
+    if (r == 0)
+        r = forget_marks(e, cut);
     if (r == 0)
         r = mark_rows(e, cut, 0);
     return r < 0 ? r : BUCKETS_TO_CHANGE;

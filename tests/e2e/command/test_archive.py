@@ -239,6 +239,23 @@ def a_slow_rival_does_not_replace_the_copy_that_counts(c):
     equal(c.count("rivals", FIRST), 6)
 
 
+def a_period_on_a_remote_stays_in_the_trash_for_a_while(c):
+    def n_trashed():
+        return sum(item["bucket"] == "unsynced" for item in c.told("admin trash")["trash"])
+
+    b = Bucket(c, "unsynced", [FIRST, SECOND], "--parts 2", is_remote=True)
+    b.archive()
+    equal((n_trashed(), b.count(), b.takes_write()), (2, 10, False))
+    c.run(f"restore {b.place} -b unsynced --prefix {SECOND}")
+    equal((n_trashed(), c.count("unsynced", SECOND)), (1, 5))
+    shutil.rmtree(b.folder)
+    c.run(f"admin partitions undrop unsynced {FIRST}")
+    check(b.takes_write(), "the period is still marked")
+    equal(c.count("unsynced", FIRST), 6)
+    b.archive("--now")
+    equal((n_trashed(), b.count()), (0, 11))
+
+
 def a_dead_node_needs_quorum_and_a_user_needs_all_keys(_):
     with rig.cluster(3, tls=True) as c:
         b = Bucket(c, "down", [FIRST])
@@ -263,7 +280,8 @@ TESTS = [queries_and_exports_give_the_same_rows_before_and_after,
          a_slow_rival_does_not_replace_the_copy_that_counts,
          what_would_lose_or_leak_records_is_refused,
          a_dead_node_needs_quorum_and_a_user_needs_all_keys,
-         a_scan_that_meets_an_archived_period_is_refused_whatever_it_has_read]
+         a_scan_that_meets_an_archived_period_is_refused_whatever_it_has_read,
+         a_period_on_a_remote_stays_in_the_trash_for_a_while]
 
 
 def main():
