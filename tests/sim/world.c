@@ -437,7 +437,8 @@ static void await_heals(struct world *w)
         run_until(w, w->now_us + SECOND);
 }
 
-/* A node that status would call behind, or that has yet to salvage something; or NULL. */
+/* A node that status would call behind, or that has yet to salvage something; or NULL. One that a
+ * story has left with a full disk cannot catch up. */
 static const struct node *some_behind(const struct world *w)
 {
     for (uint32_t i = 0; i < w->n_nodes; i++)
@@ -445,7 +446,7 @@ static const struct node *some_behind(const struct world *w)
             struct worker_stats stats;
 
             worker_stats(w->nodes[i].workers[k], &stats);
-            if (stats.n_behind + stats.n_unsalvaged > 0 &&
+            if (stats.n_behind + stats.n_unsalvaged > 0 && !w->nodes[i].disk.full &&
                 members_has(w, w->n_rings - 1, &w->nodes[i]))
                 return &w->nodes[i];
         }
