@@ -103,6 +103,8 @@ static int watch_failed(void *ctx, const struct quoit_result *why, bool is_final
 
     if (is_final)
         b->is_broken = b->follower->session.is_stale = true;
+    if (why->code == -QUOIT_ERR_TOO_OLD) /* perhaps a rollback, after which the ring is older */
+        b->follower->epoch = 0;
     return code == FOLLOW_AGAIN ? CLI_OK : code;
 }
 

@@ -97,7 +97,32 @@ def a_running_mirror_follows_the_source_back_to_an_older_ring():
         m.stop()
 
 
+def a_continuous_backup_follows_it_back_too():
+    def has_restored(keys):
+        b.quoit(0, "restore", "-b", "default", "--replace", folder)
+        return sorted(b.run("ls").split()) == keys
+
+    folder = rig.scratch() / "runs"
+    with rig.Cluster(1) as a, rig.Cluster(1) as b:
+        a.run("put kept 1")
+        follower = rig.Process([a.command, "-e", a.endpoints, "backup", folder, "--follow"],
+                               rig.scratch() / "follow.log", rig.ENV)
+        try:
+            wait_until("it has begun", lambda: has_restored(["kept"]))
+            take_snapshot(a)
+            a.create("undone --feed 1h")
+            a.run("del kept")
+            a.run("put undone 1")
+            wait_until("it has the lost writes", lambda: has_restored(["undone"]))
+            put_back(a)
+            a.run("put later 1")
+            wait_until("it has undone them", lambda: has_restored(["kept", "later"]))
+        finally:
+            follower.end()
+
+
 if __name__ == "__main__":
     main([tokens_from_after_the_snapshot_are_refused_and_no_others,
           a_mirror_that_was_killed_before_its_checkpoint_compares,
-          a_running_mirror_follows_the_source_back_to_an_older_ring], sys.argv[3:])
+          a_running_mirror_follows_the_source_back_to_an_older_ring,
+          a_continuous_backup_follows_it_back_too], sys.argv[3:])
