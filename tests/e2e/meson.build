@@ -299,6 +299,12 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       args: ['-B', files('command/test_switchover.py'), e2e_tests['switchover'][1],
         'a_switchover_under_load_loses_nothing'])
   endif
+  # Between them, these seeds have most kinds of action.
+  foreach seed : [5, 9, 11, 24, 43, 45]
+    test('operator @0@'.format(seed), e2e_python, suite: ['e2e', 'long', 'operator'],
+      kwargs: e2e_test, args: ['-B', files('../operator/test_operator.py'), quoitd, quoit_exe,
+                               '--seed=@0@'.format(seed)])
+  endforeach
   # With sorted runs so small that flushes and compactions never stop.
   foreach part : range(1, e2e_tests['chaos'][0] + 1)
     test('chaos with runs @0@'.format(part), e2e_python, suite: ['e2e', 'nodes', 'long'],

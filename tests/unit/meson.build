@@ -370,6 +370,8 @@ test('chaos_soak_checks', find_program('/usr/bin/python3'), suite: 'unit', proto
   timeout: 400, args: ['-B', files('../chaos/test_soak_checks.py')])
 test('chaos_summary', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['-B', files('../chaos/test_summary.py')])
+test('operator_checks', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  timeout: 400, args: ['-B', files('../operator/test_checks.py')])
 # Includes point down only.
 test('arrows', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['-B', files('test_arrows.py'), meson.project_source_root()])
