@@ -334,7 +334,8 @@ static int check(struct restore *r)
         load_note_omissions(r, &r->targets[i]);
     if (code != CLI_OK)
         return code;
-    return restore_is_partial(r) ? check_keys(r, r->targets) : check_files(r);
+    code = restore_is_partial(r) ? check_keys(r, r->targets) : check_files(r);
+    return code == CLI_OK ? tenants_check_records(r) : code;
 }
 
 static int change(struct restore *r)

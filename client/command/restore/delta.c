@@ -31,7 +31,7 @@ void delta_deinit(struct delta *delta)
 bool delta_is_needed(const struct restore *r, const struct target *t)
 {
     return restore_is_partial(r) || r->mode == RESTORE_MISSING || r->mode == RESTORE_REPLACE ||
-           (t->has_records && r->cli->opt.of[OPT_DRY_RUN]);
+           (t->has_records && r->cli->opt.of[OPT_DRY_RUN]) || t->there.standby_tenants.n > 0;
 }
 
 static bool delta_puts(const struct restore *r, enum diff_kind kind)
@@ -94,7 +94,8 @@ static bool on_compared(void *ctx, enum diff_kind kind, uint64_t line,
     const struct comparing *p = ctx;
     struct delta *delta = &p->t->delta;
 
-    (void)key;
+    if (!delta->read_only && (delta_puts(p->r, kind) || delta_deletes(p->r, kind)))
+        delta->read_only = tenants_find_read_only(p->t, key->key);
     delta->counts[kind]++;
     delta->n_deletes += delta_deletes(p->r, kind);
     if (delta_puts(p->r, kind)) {

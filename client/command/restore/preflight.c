@@ -355,7 +355,7 @@ static void check_level(struct restore *r, const struct quoit_status *s)
                         level, held, level);
 }
 
-/* A tenant's standby is left to the nodes: the backup may have none of its keys. */
+/* A tenant's standby is left to tenants.c: the backup may have none of its keys. */
 static void check_writable(struct restore *r, const struct target *t, const struct quoit_status *s)
 {
     for (size_t i = 0; i < s->n_standbys; i++)

@@ -28,6 +28,7 @@ struct delta {
     struct record_diff *diff;
     uint8_t *chosen; /* a bit for each line of the replay, from 1 to n_lines */
     uint64_t n_lines;
+    const struct standby_tenant *read_only; /* one in which it would change a record, or NULL */
 };
 
 /* A bucket to restore. */
@@ -145,6 +146,10 @@ uint64_t load_wait_ms(const struct restore *r, const struct target *t);
 /* ---- tenants.c ---- */
 
 void tenants_check(struct restore *r, struct target *t);
+/* The read-only tenant of the existing bucket that has this key, or NULL. */
+const struct standby_tenant *tenants_find_read_only(const struct target *t, struct slice key);
+/* Refuses a restore that would change a record of such a tenant. */
+int tenants_check_records(struct restore *r);
 int tenants_put(struct restore *r, const struct target *t);
 
 /* ---- mark.c ---- */

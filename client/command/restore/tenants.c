@@ -2,6 +2,7 @@
  *
  * Their fences come after their records, which nobody but a mirror could write behind them. Keys
  * that are in use keep their role, since the tenant may have moved back, or this may be its home.
+ * A tenant that is read-only already must need no change.
  */
 #include "client/command/restore/restore.h"
 #include "proto/base/number.h"
@@ -54,6 +55,38 @@ void tenants_check(struct restore *r, struct target *t)
                          what.s, t->name, shown.s);
         }
     }
+}
+
+const struct standby_tenant *tenants_find_read_only(const struct target *t, struct slice key)
+{
+    for (size_t i = 0; i < t->there.standby_tenants.n; i++) {
+        const struct standby_tenant *tenant = &t->there.standby_tenants.list[i];
+        size_t len = tenant->prefix.len;
+
+        if (slice_begins(key, tenant->prefix) &&
+            (t->there.scheme != QUOIT_SCHEME_LIST || key.len == len ||
+             key.data[len] == ORDER_PART_END))
+            return tenant;
+    }
+    return NULL;
+}
+
+int tenants_check_records(struct restore *r)
+{
+    for (struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        int code = t->there.standby_tenants.n > 0 && !t->delta.is_made ? delta_make(r, t) : CLI_OK;
+
+        if (code != CLI_OK)
+            return code;
+        if (t->delta.read_only)
+            outcome_blocker(r,
+                            "the tenant %s of %s differs from the backup, and is read-only because "
+                            "its primary is in another cluster: restore it there, and the other "
+                            "keys with --prefix, --start or --end",
+                            text_shown(t->delta.read_only->prefix, CLI_REASON_BYTES).s, t->name);
+    }
+    progress_clear(&r->progress);
+    return outcome_refuse(r);
 }
 
 int tenants_put(struct restore *r, const struct target *t)

@@ -526,6 +526,22 @@ def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
             has(a.run(f"admin bucket copy users twin --yes {options}", ok=REFUSED), "tenant acme")
 
 
+def a_restore_that_would_change_a_moved_tenant_changes_nothing():
+    folder = rig.scratch() / "runs"
+    with two_clusters(1) as (a, c):
+        a.create("users --by list")
+        for value in "older", "old":
+            a.run("put -b users -", stdin=f"acme:1\t{value}\nacmes:1\t{value}\n")
+            a.run("backup -b users", folder)
+        run_mirror(a, c, *ACME, "--switch")
+        for mode in "--overwrite", "--replace":
+            a.run("put -b users acmes:1 new")
+            has(a.run(f"restore --run 1 {mode}", folder, ok=REFUSED), "the tenant acme of users")
+            equal(a.run("get -b users acmes:1").strip(), "new")
+            a.run(f"restore {mode}", folder)
+            equal(a.run("get -b users acmes:1").strip(), "old")
+
+
 def after_a_promotion_the_old_source_is_exported_first():
     folder = rig.scratch() / "lost"
     with two_clusters(1) as (a, b):
@@ -648,6 +664,7 @@ if __name__ == "__main__":
           a_moved_tenant_is_dropped_without_becoming_writable,
           a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback,
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
+          a_restore_that_would_change_a_moved_tenant_changes_nothing,
           draining_waits_for_every_member_and_keeps_the_fence_versions,
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
           a_killed_switchover_lasts_in_the_source_until_the_rerun,
