@@ -272,6 +272,10 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         if (fault && (order->mirror ||
                       write_fence_find_other(ring, ring->buckets[at], write_fence_is_left_behind)))
             return refuse(fault, ret_why);
+        if (fault && ring->trash_ms && !order->is_now)
+            return refuse(
+                "a tenant has moved away, and an undrop would make it writable: add --now",
+                ret_why);
         if (ring->n_drops == LIMIT_DROPS_MAX)
             return refuse(DROP_FENCE_FULL, ret_why);
         return ring->buckets[at] == BUCKET_DEFAULT

@@ -521,7 +521,9 @@ def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
         for options in "--kind lww", "--overwrite":
             a.run(f"admin bucket copy users twin --yes {options}")
             equal(writable_tenants(a, "twin"), ["bolt"])
-        a.run("admin bucket drop twin --yes")
+        a.run("admin trash --grace 1d")
+        has(a.run("admin bucket drop twin --yes", ok=REFUSED), "--now")
+        a.run("admin bucket drop twin --yes --now")
         for options in "--kind lww --switch", "--by hash":
             has(a.run(f"admin bucket copy users twin --yes {options}", ok=REFUSED), "tenant acme")
 
