@@ -52,7 +52,7 @@ def asan(scope: Scope) -> list[Task]:
 
 def asan_quick(_: Scope) -> list[Task]:
     return ASAN_SHORT.tests(lambda test: is_quick(test) and test.runs_our_code
-                            and test.is_in("unit", "kept", "nodes"))
+                            and test.is_in("unit", "kept", "nodes") and not test.is_in("heavy"))
 
 
 def tsan(scope: Scope) -> list[Task]:

@@ -329,6 +329,8 @@ unit_tests = {
     'users_text': [users_dep, client_dep],
   },
 }
+# These are slow under ASan, where only the gate runs them.
+unit_heavy = ['antientropy', 'txn_any_moment']
 # Those with more than one thread: TSan has nothing to say of the others.
 unit_threads = ['slice', 'memtable', 'client_uv', 'edge_conn', 'edge_disk', 'edge_resolve',
   'edge_conn_tls',
@@ -349,7 +351,8 @@ foreach room, tests : unit_tests
     link = custom_target(input: exe, kwargs: as_link)
     test_targets += link
     test(name, env_exe, args: link[0], protocol: 'tap', timeout: 400,
-      suite: suites + (name in unit_threads ? ['threads'] : []),
+      suite: suites + (name in unit_threads ? ['threads'] : [])
+        + (name in unit_heavy ? ['heavy'] : []),
       env: name == 'memtable' ? memtable_env : unit_env)
   endforeach
 endforeach
