@@ -738,6 +738,9 @@ LEFT_OUT = {
         "Bucket.indexes", "Bucket.base_bucket", "Bucket.dropped_hlc", "Bucket.trashed",
         "Bucket.backup_ms", "Bucket.restore_point_ms",
         "Index.id", "Index.name", "Index.path", "Index.entries", "Index.on", "Limit.id")},
+    **{name: "a part of a resume token, which needs no permission of its own" for name in (
+        "ChangesRequest.history", "Since.history", "FeedHistory.id", "FeedHistory.positions")},
+    "StandbyRequest.primary": "a text for messages, which needs no permission of its own",
     "JoinToken.expires_ms": "no request may have it",
     "JoinToken.used_by": "no request may have it",
 }
