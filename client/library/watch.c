@@ -11,6 +11,7 @@
 #include "client/library/scan/query_args.h"
 #include "client/library/watch/watcher.h"
 #include "client/library/watch_history.h"
+#include "client/library/watch_start.h"
 #include "proto/base/array.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -220,6 +221,7 @@ static int make_watcher(struct quoit_watch *w, const struct quoit_watch_how *how
                                     .keys_only = w->query.keys_only,
                                     .initial = how->initial,
                                     .once = how->once,
+                                    .lazy = how->lazy,
                                     .n_remembered = how->n_remembered,
                                     .replica = how->replica,
                                     .timeout_ms = w->options.timeout_ms,
@@ -410,6 +412,11 @@ void quoit_watch_sync(struct quoit_watch *w)
 const char *quoit_watch_token(struct quoit_watch *w)
 {
     return watcher_token(w->watcher, &w->token) < 0 ? NULL : (const char *)w->token.data;
+}
+
+void watch_begin_beside(struct quoit_watch *w, const struct quoit_watch *other)
+{
+    watcher_begin_beside(w->watcher, other->watcher);
 }
 
 uint64_t watch_history_id(const struct quoit_watch *w)

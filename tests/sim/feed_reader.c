@@ -76,6 +76,7 @@ void feed_reader_init(struct world *w, struct reader *r, uint32_t key)
     r->config.n_remembered = 1u << sim_below(w, 9);
     r->config.page_records = sim_chance(w, 600) ? 1 + (uint32_t)sim_below(w, 3) : 0;
     r->config.timeout_ms = 500 + (uint32_t)sim_below(w, 2000);
+    r->config.lazy = r->config.timeout_ms % 4 == 0; /* a draw would change the kept seeds */
     r->config.bytes_max = sim_chance(w, 300) ? 1 + sim_below(w, 2000) : 1u << 20;
     for (uint32_t i = 0; i < w->n_keys; i++)
         r->wanted |= (uint64_t)wants(&r->config, client_key(w, i, text)) << i;

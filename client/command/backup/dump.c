@@ -238,7 +238,8 @@ int dump_feed(struct dump *p, const char *token)
                                   .token = token,
                                   .initial = !token,
                                   .once = true,
-                                  .n_remembered = DUMP_REMEMBERED};
+                                  .n_remembered = DUMP_REMEMBERED,
+                                  .lazy = 1};
     struct quoit_query query = key_range_query(p->keys, !p->summer);
     struct quoit_options options = {.bucket = p->request_id};
     struct quoit_watch *watch;

@@ -12,6 +12,7 @@
 #include "client/command/follow/follower.h"
 #include "client/command/schema/definition.h"
 #include "client/command/schema/users.h"
+#include "client/library/watch_start.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/tls/secret_file.h"
@@ -140,12 +141,19 @@ int buckets_take(struct session *s, size_t *ret_n)
     return code;
 }
 
+/* The first run is as long as the cluster is busy, and no point can be made before its end. */
+static bool may_lag(const struct followed *b)
+{
+    return !runs_has_ended(&b->follower->session) && b->caught_up_ms &&
+           json_object_size(b->due) + json_object_size(b->got) == 0;
+}
+
 void buckets_sync(struct session *s, uint64_t round_ms)
 {
     for (struct followed *b = s->buckets; b; b = b->next) {
         if (b->is_feed_refused)
             b->caught_up_ms = round_ms;
-        if (b->watch.n == 0 || b->round_ms)
+        if (b->watch.n == 0 || b->round_ms || may_lag(b))
             continue;
         feed_loop_sync(&b->watch);
         b->round_ms = round_ms;
@@ -253,6 +261,28 @@ static void remove_gone(struct session *s, const struct quoit_buckets *told)
     }
 }
 
+/* The watch of an earlier bucket, if both buckets are on the shared ring. */
+static const struct quoit_watch *watch_beside(const struct followed *b)
+{
+    for (const struct followed *other = b->follower->session.buckets; other; other = other->next) {
+        if (other->watch.n > 0 && quoit_bucket_scheme(b->part.bucket_id) == QUOIT_SCHEME_SHARED &&
+            quoit_bucket_scheme(other->part.bucket_id) == QUOIT_SCHEME_SHARED)
+            return other->watch.sources[0].watch;
+    }
+    return NULL;
+}
+
+/* A new bucket is listed. The first run reads the others. */
+static int begin_watch(struct followed *b)
+{
+    const struct quoit_watch *other = b->is_new ? NULL : watch_beside(b);
+    int code = open_watch(b, NULL, b->is_new || other);
+
+    if (code == CLI_OK && other)
+        watch_begin_beside(b->watch.sources[0].watch, other);
+    return code;
+}
+
 static int add(struct follower *f, const struct quoit_buckets *told, size_t i, json_t *definition)
 {
     struct session *s = &f->session;
@@ -274,7 +304,7 @@ static int add(struct follower *f, const struct quoit_buckets *told, size_t i, j
         .got = json_object()};
     code = b->part.bucket && b->due && b->got ? CLI_OK : follower_out_of_memory();
     if (code == CLI_OK && b->feed)
-        code = open_watch(b, NULL, b->is_new);
+        code = begin_watch(b);
     if (code != CLI_OK) {
         followed_free(b);
         return code;

@@ -170,7 +170,8 @@ bool gaps_note_point(struct session *s, bool begins_window, bool is_whole);
 /* ---- runs.c ---- */
 
 bool runs_is_due(const struct follower *f);
-
+/* True once a run of this session is complete. */
+bool runs_has_ended(const struct session *s);
 int runs_start(struct follower *f);
 /* Notes the end of a run. If the very first one fails, so does the command. */
 int runs_poll(struct follower *f);

@@ -66,6 +66,11 @@ bool runs_is_due(const struct follower *f)
            clock_ms() - f->run_ended_ms >= min_u64(pause_ms, f->every_ms);
 }
 
+bool runs_has_ended(const struct session *s)
+{
+    return s->base.run || s->awaited.run || s->ended.run;
+}
+
 /* A first run that fails ends the command, since the setup is wrong, unless it met an outage. */
 static int note_failure(struct follower *f, int code, const char *why)
 {

@@ -294,7 +294,7 @@ static bool needs_hold(const struct session *s)
 {
     const struct whole *w = &s->whole;
 
-    return (s->base.run || s->awaited.run || s->ended.run) && is_clean(s) &&
+    return runs_has_ended(s) && is_clean(s) &&
            (interrupted() || s->block_ms >= w->point_ms + HOLD_EVERY_MS ||
             (!w->can_confirm && !w->has_fetched));
 }

@@ -58,6 +58,7 @@ struct watch_span {
     bool is_behind;      /* it has not caught up since the watch began */
     bool is_synced;      /* it has been read to its journal's end since watcher_sync */
     bool is_fresh;       /* this watch has begun its listing, so the program has none of its keys */
+    bool is_unprobed;    /* PAGES: its first page will name the source */
     bool has_strayed;    /* a page of this catch-up has not come from `source` */
     uint64_t epoch;      /* CLOSED: a ring that has it so, or an older one */
     uint32_t n_losses;   /* of its position, since it was last followed */

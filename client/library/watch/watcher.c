@@ -1,5 +1,6 @@
 /* watcher: see watcher.h. This file has the life cycle, failure handling, and the queue of events.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "client/library/watch/watcher_state.h"
@@ -55,10 +56,36 @@ int watcher_new(const struct watcher_config *config, const char *token, struct w
     }
     w->is_resumed = token != NULL;
     w->n_behind = w->watch_spans.n;
-    w->is_probing = w->watch_spans.n > 0;
+    if (config->lazy)
+        catching_skip_probes(w);
     catching_line_up(w);
+    w->is_probing = w->windows[WATCHER_PROBES].line.first != NULL;
     *ret = w;
     return 0;
+}
+
+/* Journals and floors belong to slots, which the buckets of the shared ring have in common. */
+void watcher_begin_beside(struct watcher *w, const struct watcher *other)
+{
+    assert(w->last_id == 0 && watcher_is_open(other));
+    assert(!watcher_has_areas(w) && w->watch_spans.n == other->watch_spans.n);
+    w->history = other->history;
+    w->begun = other->begun;
+    w->is_probing = w->is_quiet = false;
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        const struct watch_span *theirs = other->watch_spans.list[i];
+        struct watch_span *s = w->watch_spans.list[i];
+
+        s->mark = theirs->mark;
+        s->is_unprobed = false;
+        s->step = WATCH_SPAN_PROBE;
+        if (theirs->step != WATCH_SPAN_FOLLOW)
+            continue;
+        s->source = theirs->source;
+        watcher_note_caught_up(w, s);
+        following_join(w, s);
+    }
+    catching_line_up(w);
 }
 
 static void batch_free(struct watcher_batch *b)

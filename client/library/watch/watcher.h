@@ -44,6 +44,7 @@ struct watcher_config {
     struct order_span keys; /* start and end */
     enum wire_level level;  /* quorum or all */
     bool keys_only, initial, once;
+    bool lazy;             /* nobody waits for it to open, so a first page may serve as the probe */
     uint32_t n_remembered; /* 0: WATCHER_REMEMBERED */
     uint32_t replica;      /* as in struct quoit_watch_how */
     uint32_t requests_max; /* in flight; 0: no limit */
@@ -78,6 +79,8 @@ struct watcher;
 int watcher_new(const struct watcher_config *config, const char *token, struct watcher **ret,
                 const char **ret_why);
 void watcher_free(struct watcher *w); /* accepts NULL */
+/* As watch_begin_beside (../watch_start.h). */
+void watcher_begin_beside(struct watcher *w, const struct watcher *other);
 
 /* ---- requests ---- */
 /* Gives the next request, which counts as sent: each must get an answer or a failure, unless it is
@@ -102,7 +105,8 @@ uint64_t watcher_wake_ms(const struct watcher *w, uint64_t now_ms);
 
 /* ---- events ---- */
 /* True once all writes that begin from now on will be given; no event comes before. With a token or
- * `initial`, each span has been probed once by then. Else each has caught up without events. */
+ * `initial`, each span has been probed once by then, unless the watcher is lazy. Else each has
+ * caught up without events. */
 bool watcher_is_open(const struct watcher *w);
 /* With WATCHER_EVENT it fills *ret, whose bytes are valid until the next watcher_next. */
 enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_event *ret);

@@ -7,6 +7,9 @@
  * that the pages miss is in the journal after that position, and above that watermark. While
  * a replica is down, the response also has a later watermark on which a majority has agreed, with
  * its timeline. The range keeps both, and sends both with its next catch-up.
+ *
+ * A page names its source too, as it was before the page was read. So a lazy watch on the shared
+ * ring sends no probes, which halves the requests for a small bucket.
  */
 #include <stdlib.h>
 
@@ -38,6 +41,20 @@ void catching_line_up(struct watcher *w)
 
         if (s->step == WATCH_SPAN_PROBE || s->step == WATCH_SPAN_PAGES)
             watch_span_queue_append(&w->windows[s->code ? WATCHER_RETRIES : lane].line, s);
+    }
+}
+
+/* A probe must find a span's bounds and area. It also gives a time to a span that has none, for the
+ * tokens that a follower takes during its listing. */
+void catching_skip_probes(struct watcher *w)
+{
+    if (w->is_quiet || watcher_has_areas(w))
+        return;
+    for (size_t i = 0; i < w->watch_spans.n; i++) {
+        struct watch_span *s = w->watch_spans.list[i];
+
+        s->is_unprobed = s->mark.is_begun || (w->config.once && !w->is_resumed);
+        s->step = s->is_unprobed ? WATCH_SPAN_PAGES : WATCH_SPAN_PROBE;
     }
 }
 
@@ -225,6 +242,7 @@ void catching_abandon(struct watch_span *s)
     if (s->cursor.len > 0)
         s->is_fresh = false;
     buf_deinit(&s->cursor);
+    s->is_unprobed = false;
     s->step = WATCH_SPAN_PROBE;
 }
 
@@ -269,7 +287,8 @@ static void note_closed(struct watcher *w, struct watch_span *s, uint64_t now_ms
         before->epoch = min_u64(before->epoch, epoch);
 }
 
-static void note_open(struct watcher *w, struct watch_span *s, const struct wire_source *source)
+/* False: the span has no pages to read. */
+static bool note_open(struct watcher *w, struct watch_span *s, const struct wire_source *source)
 {
     bool has_area = source->area == s->mark.area || !watcher_has_areas(w);
 
@@ -282,21 +301,21 @@ static void note_open(struct watcher *w, struct watch_span *s, const struct wire
         s->is_fresh = s->mark.lists;
     } else if (!has_area && s->mark.area) {
         note_dropped(w, s);
-        return;
+        return false;
     } else if (!has_area) { /* it has been opened, so all its records are news */
         s->mark = (struct watch_span_checkpoint){true, true, source->area, source->kept, {0}};
     } else if (is_from_source(s, source)) {
         following_join(w, s);
-        return;
+        return false;
     }
     watch_span_note_success(s);
     s->mark.area = source->area;
     s->partition = source->partition;
     s->source = (struct watch_span_source){source->node,    source->journal, source->position,
                                            source->settled, source->kept,    source->timeline};
-    s->has_strayed = false;
+    s->has_strayed = s->is_unprobed = false;
     s->step = WATCH_SPAN_PAGES;
-    watch_span_queue_append(&w->windows[WATCHER_PAGES].line, s);
+    return true;
 }
 
 /* Cuts the span if the bound lies within it. *ret_rest is the part behind the bound, or NULL. */
@@ -374,11 +393,11 @@ static void take_probe(struct watcher *w, uint64_t now_ms, const struct watcher_
         if (rest)
             probe_rest(w, rest);
     }
-    if (source->journal)
-        note_open(w, s, source);
-    else if (rest) /* the answer had only the bounds */
+    if (source->journal && note_open(w, s, source))
+        watch_span_queue_append(&w->windows[WATCHER_PAGES].line, s);
+    else if (!source->journal && rest) /* the answer had only the bounds */
         watch_span_queue_append(&w->windows[WATCHER_PROBES].line, s);
-    else
+    else if (!source->journal)
         watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str("the node named no replica"));
 }
 
@@ -442,6 +461,8 @@ static void take_page(struct watcher *w, uint64_t now_ms, struct watch_span *s,
         watcher_lose(w, s, now_ms);
         return;
     }
+    if (s->is_unprobed)
+        (void)note_open(w, s, page->source);
     if (page->cursor.len > 0 && slice_equal(page->cursor, buf_slice(&s->cursor))) {
         watcher_retry(w, s, now_ms, -ERR_INTERNAL, slice_str(WALK_STANDS_STILL));
         return;

@@ -158,6 +158,8 @@ void catching_end(struct watcher *w, struct watch_span *s, uint64_t now_ms);
 void catching_abandon(struct watch_span *s);
 /* Withdraws all probes and pages, and puts the spans that need one into their queues anew. */
 void catching_line_up(struct watcher *w);
+/* Before the first request: lets the spans that need no probe begin with a page. */
+void catching_skip_probes(struct watcher *w);
 /* Probes the closed spans, if that is due. */
 void catching_check_closed(struct watcher *w, uint64_t now_ms);
 

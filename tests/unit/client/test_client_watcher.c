@@ -62,6 +62,52 @@ static void a_watch_that_begins_now_never_gives_what_was_before(void **state)
     EXPECT("ready");
 }
 
+static void a_lazy_watch_probes_only_for_a_listing_that_it_follows(void **state)
+{
+    begin_story(SCHEME_SHARED, Q);
+    t.config.lazy = t.config.once = true;
+    put("a:1");
+    begin_watch();
+    EXPECT("+a:1");
+    assert_int_equal(t.step, WATCHER_END);
+    del("a:1");
+    t.config.once = false;
+    resume();
+    EXPECT("-a:1 ready");
+    put("c:2");
+    EXPECT("+c:2");
+    assert_int_equal(t.n_probes, 0);
+    assert_int_equal(t.n_pages, 2 * Q);
+    begin_watch();
+    EXPECT("+c:2 ready");
+    assert_int_equal(t.n_probes, Q);
+}
+
+static void a_watch_that_begins_beside_another_only_follows(void **state)
+{
+    struct watcher *other;
+
+    begin_story(SCHEME_SHARED, Q);
+    put("a:1");
+    t.config.initial = false;
+    begin_watch();
+    EXPECT("ready");
+    other = t.w;
+    t.w = NULL;
+    put("b:1");
+    t.config.initial = t.config.lazy = true;
+    begin_watch();
+    watcher_begin_beside(t.w, other);
+    watcher_free(other);
+    t.n_probes = t.n_pages = 0;
+    EXPECT("ready +b:1");
+    assert_int_equal(t.n_probes + t.n_pages, 0);
+    del("b:1");
+    settle();
+    t.journals[row_of("b:1")->node]++;
+    EXPECT("-b:1");
+}
+
 static void a_lost_span_catches_up_without_repeats(void **state)
 {
     follow(SCHEME_SHARED);
@@ -806,6 +852,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_listing_is_followed_by_ready_and_changes),
         cmocka_unit_test(a_watch_that_begins_now_never_gives_what_was_before),
+        cmocka_unit_test(a_lazy_watch_probes_only_for_a_listing_that_it_follows),
+        cmocka_unit_test(a_watch_that_begins_beside_another_only_follows),
         cmocka_unit_test(a_lost_span_catches_up_without_repeats),
         cmocka_unit_test(a_failed_request_costs_no_catch_up_while_the_position_holds),
         cmocka_unit_test(a_page_from_another_replica_makes_a_second_catch_up),
