@@ -38,6 +38,12 @@ int trouble_keep(struct arena *arena, const char *text, struct slice *ret)
     return 0;
 }
 
+void trouble_count_others(char text[TROUBLE_TEXT_BYTES], size_t n)
+{
+    if (n > 1)
+        chars_append(text, TROUBLE_TEXT_BYTES, " (and %zu more like it)", n - 1);
+}
+
 int trouble_keep_problem(enum wire_problem_kind kind, const char *text, const char *advice,
                          struct arena *arena, struct wire_problem *ret)
 {

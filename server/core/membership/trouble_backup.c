@@ -1,5 +1,5 @@
 /* trouble_backup: the status note for buckets whose backups have stopped. See trouble.h. */
-#include "server/core/membership/trouble.h"
+#include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -46,8 +46,7 @@ int trouble_of_backup(const struct wire_ring *ring, uint64_t now_ms, struct aren
                      (int)name.len, (const char *)name.data, age_ms / MINUTE_MS);
     else
         return 0;
-    if (n > 1)
-        chars_append(text, sizeof(text), " (and %u more like it)", n - 1);
+    trouble_count_others(text, n);
     chars_append(advice, sizeof(advice),
                  "check the backup job; if it was stopped on purpose: quoit backup --unmonitor "
                  "-b %.*s",

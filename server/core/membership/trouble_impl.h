@@ -9,6 +9,8 @@
 
 /* Copies the text into the arena. 0 or -ERR_NO_MEMORY. */
 int trouble_keep(struct arena *arena, const char *text, struct slice *ret);
+/* Ends a text that describes one of n like problems with the number of the others. */
+void trouble_count_others(char text[TROUBLE_TEXT_BYTES], size_t n);
 
 /* Out or spare, and without a replica: nothing is missing while it is down. */
 static inline bool trouble_is_unneeded(const struct wire_member_status *m)

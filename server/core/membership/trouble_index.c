@@ -1,6 +1,6 @@
 /* trouble_index: status problems for a lagging global index, and for index builds that wait for
  * disk space. See trouble.h. */
-#include "server/core/membership/trouble.h"
+#include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
 #include "server/core/membership/verdict.h"
@@ -59,8 +59,7 @@ static void tell_paused(const struct wire_status_result *status, struct words *w
     snprintf(w->text, sizeof(w->text),
              "%.*s has too little space to build an index, so queries there read all records",
              (int)first->name.len, (const char *)first->name.data);
-    if (n > 1)
-        chars_append(w->text, sizeof(w->text), " (and %u more like it)", n - 1);
+    trouble_count_others(w->text, n);
     snprintf(w->advice, sizeof(w->advice),
              "free space there, and the build continues; or drop the index: quoit admin index list "
              "shows which it is");

@@ -1,5 +1,5 @@
 /* trouble_pause: the status problems for a lasting pause and for write fences. See trouble.h. */
-#include "server/core/membership/trouble.h"
+#include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -51,8 +51,7 @@ int trouble_of_pause(const struct wire_status_result *status, const struct wire_
     if (!first)
         return 0;
     tell_cause(status, first, text);
-    if (n > 1)
-        chars_append(text, sizeof(text), " (and %u more like it)", n - 1);
+    trouble_count_others(text, n);
     snprintf(advice, sizeof(advice), "quoit admin bucket resume %.*s", (int)first->name.len,
              (const char *)first->name.data);
     return trouble_keep_problem(PROBLEM_PAUSED, text, advice, arena, ret);
@@ -76,8 +75,7 @@ int trouble_of_fences(const struct wire_ring *ring, struct arena *arena, struct 
     chars_append(text, sizeof(text), "%s is read-only behind a write fence%s",
                  f->low.len || f->high.len ? key_bounds_show_cut(ring, cut).s : name.s,
                  f->is_confirmed ? "" : ", which too few replicas have confirmed");
-    if (n > 1)
-        chars_append(text, sizeof(text), " (and %zu more like it)", n - 1);
+    trouble_count_others(text, n);
     chars_append(advice, sizeof(advice),
                  "let quoit archive finish, run it again, or: quoit admin partitions unfence %s",
                  name.s);

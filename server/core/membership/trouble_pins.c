@@ -3,7 +3,7 @@
  *
  * Each kind is reported once, with its first partition and a count of the others.
  */
-#include "server/core/membership/trouble.h"
+#include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -165,8 +165,7 @@ static void tell_drop(const struct wire_ring *ring, const struct wire_drop *d,
 static int keep(enum wire_problem_kind kind, struct words *w, uint32_t n, struct arena *arena,
                 struct wire_problem *ret)
 {
-    if (n > 1)
-        chars_append(w->text, sizeof(w->text), " (and %u more like it)", n - 1);
+    trouble_count_others(w->text, n);
     return trouble_keep_problem(kind, w->text, w->advice, arena, ret);
 }
 

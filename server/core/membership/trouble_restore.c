@@ -1,5 +1,5 @@
 /* trouble_restore: the status note for buckets whose restore has not ended. See trouble.h. */
-#include "server/core/membership/trouble.h"
+#include "server/core/membership/trouble_impl.h"
 
 #include "proto/base/c_string.h"
 
@@ -19,8 +19,7 @@ int trouble_of_restore(const struct wire_ring *ring, struct arena *arena, struct
         return 0;
     chars_append(text, sizeof(text), "bucket %.*s is only partly restored", (int)name.len,
                  (const char *)name.data);
-    if (n > 1)
-        chars_append(text, sizeof(text), " (and %u more like it)", n - 1);
+    trouble_count_others(text, n);
     chars_append(advice, sizeof(advice),
                  "if no restore is running, run it again; to keep the bucket as it is: quoit admin "
                  "bucket set %.*s --restored",

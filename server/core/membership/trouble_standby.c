@@ -80,8 +80,7 @@ int trouble_of_standbys(enum standby_phase phase, const struct wire_ring *ring, 
     chars_append(text, sizeof(text), "bucket %s%s%s %s%s",
                  key_bounds_show(bucket_of(ring, worst).name).s, worst->prefix.len ? " " : "",
                  key_bounds_show(worst->prefix).s, notes[phase].text, lag);
-    if (n > 1)
-        chars_append(text, sizeof(text), " (and %u more like it)", n - 1);
+    trouble_count_others(text, n);
     return trouble_keep_problem(*lag ? PROBLEM_MIRROR_LAG : PROBLEM_FENCE, text,
                                 notes[phase].advice, arena, ret);
 }
