@@ -12,6 +12,7 @@ edge_lib = static_library('edge', [
   'control/schema_change_log.c', 'control/control.c', 'control/dispatch.c', 'control/scrub.c',
   'control/tls_watch.c',
   'control/admin/access_requests.c', 'control/admin/activity.c', 'control/admin/admin.c',
+  'control/admin/bucket_requests.c',
   'control/admin/answers.c', 'control/admin/answers_send.c', 'control/admin/change_audit.c',
   'control/admin/index_list.c', 'control/admin/levels_survey.c', 'control/admin/limit_list.c',
   'control/admin/job_list.c', 'control/admin/trash_list.c',

@@ -3,7 +3,7 @@
  *     OP_PLAN, dry run       --> planner.c --> answered at once
  *     OP_JOB, to look        --> job_list.c --> answered at once
  *     OP_UPGRADE, to look    --> levels_survey.c --> answered at once
- *     OP_BUCKET, to look     --> answered at once, unless the name is unknown here
+ *     OP_BUCKET, to look     --> bucket_requests.c --> answered at once if the name is known here
  *     OP_MAP                 --> partition_list.c --> answered at once
  *     OP_INDEX, to look      --> index_list.c --> answered at once
  *     OP_TRASH, to look      --> trash_list.c --> answered at once
@@ -31,18 +31,13 @@
  * An order is answered once this node serves the ring that holds its change, so that the next
  * request sees the change.
  */
-#include "server/edge/control/admin/admin.h"
+#include "server/edge/control/admin/admin_impl.h"
 
 #include "proto/base/err.h"
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
-#include "server/core/placement/periods.h"
-#include "server/core/ring/action_log.h"
-#include "server/core/ring/backup_times.h"
 #include "server/core/ring/buckets.h"
-#include "server/core/ring/indexes.h"
 #include "server/core/ring/ring.h"
-#include "server/core/ring/trash.h"
 #include "server/core/ring/write_fence.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/control/admin/answers.h"
@@ -58,18 +53,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-/* A request that is being taken. Its handler takes the letter. */
-struct asked {
-    struct letter *letter;
-    struct wire_request req;
-    uint64_t until_ms;
-    uint64_t newcomer_ms; /* the time until which a plan waits for nodes that are to be added */
-    const struct sizes *sizes; /* NULL: the members have not been asked */
-};
-
-/* Answers an order that has succeeded, and takes its letter. */
-typedef void (*admin_answer)(struct admin *a, struct letter *letter);
 
 struct admin_order {
     struct admin_order *next;
@@ -98,44 +81,6 @@ static void answer_plan(struct cluster *c, struct letter *letter, const struct p
     struct wire_response res = {.type = RESULT_PLAN, .u.plan = &planned->told};
 
     question_answer(c, letter, &res);
-}
-
-/* Writes the warning for the bucket that the letter's order has created, or given a policy. */
-static void warn_of_bucket(const struct wire_ring *ring, const struct letter *letter,
-                           uint64_t wall_ms, char ret[CUTS_WHY_BYTES])
-{
-    struct slice body = blob_slice(letter->u.question.request);
-    struct wire_request req;
-    struct arena arena;
-    int at = -1;
-
-    arena_init(&arena, WIRE_ARENA_BUDGET(body.len));
-    if (wire_request_unpack(body, &arena, &req) == 0 && req.u.bucket->order >= BUCKET_CREATE_OWN)
-        at = wire_ring_find_bucket(ring, req.u.bucket->bucket.name);
-    if (at >= 0 && bucket_is_own(ring->buckets[at]))
-        periods_warn(ring, ring->buckets[at], wall_ms, ret);
-    if (at >= 0 && bucket_is_own(ring->buckets[at]) && !ret[0] &&
-        req.u.bucket->order == BUCKET_CREATE_OWN)
-        partitions_warn(ring, (struct cut){.bucket = ring->buckets[at]}, ret);
-    arena_deinit(&arena);
-}
-
-static void answer_buckets(struct admin *a, struct letter *letter)
-{
-    char warning[CUTS_WHY_BYTES] = "";
-    const struct wire_ring *ring = ring_wire(a->cluster->decided);
-    struct bucket shown[LIMIT_BUCKETS_MAX];
-    struct wire_response res = {.type = RESULT_BUCKET};
-
-    warn_of_bucket(ring, letter, loop_wall_ms(a->loop), warning);
-    res.u.bucket.warning = slice_str(warning);
-    if (a->node->config.redis_listen.host[0])
-        res.u.bucket.redis_bucket = slice_str(a->node->config.redis_bucket);
-    res.u.bucket.epoch = ring->epoch;
-    res.u.bucket.trash_ms = ring->trash_ms;
-    res.u.bucket.buckets = shown;
-    res.u.bucket.n_buckets = indexes_list_shown(ring, shown);
-    question_answer(a->cluster, letter, &res);
 }
 
 static void answer_levels(struct admin *a, struct letter *letter)
@@ -261,11 +206,16 @@ static struct slice requester(const struct asker *asker, struct slice said,
     return slice_str(text);
 }
 
-/* Takes the letter. A plan, which is taken too, is its own answer. */
-static void order(struct admin *a, const struct asked *asked, struct rebalancer_event event,
-                  struct planned *planned, admin_answer then)
+struct slice admin_requester(const struct asked *asked, char text[LIMIT_JOB_BY_BYTES + 1])
 {
     const struct asker *asker = &asked->letter->u.question.asker;
+
+    return requester(asker, host_of(asker), text);
+}
+
+void admin_submit(struct admin *a, const struct asked *asked, struct rebalancer_event event,
+                  struct planned *planned, admin_answer then)
+{
     struct admin_order *o = calloc(1, sizeof(*o));
     char text[LIMIT_JOB_TEXT_BYTES + 1], by[LIMIT_JOB_BY_BYTES + 1];
     int rc;
@@ -288,7 +238,7 @@ static void order(struct admin *a, const struct asked *asked, struct rebalancer_
     if (!planned) {
         change_audit_words(a->cluster, asked->letter, text, sizeof(text));
         event.u.order.text = slice_str(text);
-        event.u.order.by = requester(asker, host_of(asker), by);
+        event.u.order.by = admin_requester(asked, by);
     }
     event.u.order.id = o->id;
     event.u.order.until_ms = asked->until_ms;
@@ -366,12 +316,6 @@ static void await_sizes(struct admin *a, const struct asked *asked, struct wire_
         question_refuse(a->cluster, asked->letter, ERR_NO_MEMORY, (struct slice){0});
 }
 
-/* A grace period is counted from this node's wall clock, so a slow clock would shorten it. */
-static bool lacks_clock(const struct admin *a, uint64_t grace_ms)
-{
-    return grace_ms && (a->usage->load.now.flags & LOAD_CLOCK);
-}
-
 static void make_plan(struct admin *a, const struct asked *asked)
 {
     const struct wire_plan_request *plan = &asked->req.u.plan;
@@ -405,13 +349,13 @@ static void make_plan(struct admin *a, const struct asked *asked)
         /* admin_look retries it */
     } else if (commit && planned->told.n_refusals > 0) {
         question_refuse(a->cluster, letter, ERR_REFUSED, planned->told.refusals[0]);
-    } else if (commit && lacks_clock(a, planned->told.trash_ms)) {
+    } else if (commit && admin_lacks_clock(a, planned->told.trash_ms)) {
         question_refuse(a->cluster, letter, ERR_CLOCK, (struct slice){0});
     } else if (commit) {
         event.u.order.plan = &planned->plan;
         event.u.order.text = planned->text;
         event.u.order.by = who;
-        order(a, asked, event, planned, NULL);
+        admin_submit(a, asked, event, planned, NULL);
         return;
     } else {
         answer_plan(a->cluster, letter, planned);
@@ -466,7 +410,7 @@ static void take_job(struct admin *a, const struct asked *asked)
         job_list_answer(a, asked->letter);
     } else {
         event.u.order.order = orders[asked->req.u.job.order];
-        order(a, asked, event, NULL, job_list_answer);
+        admin_submit(a, asked, event, NULL, job_list_answer);
     }
 }
 
@@ -485,66 +429,7 @@ static void take_upgrade(struct admin *a, const struct asked *asked)
     else if (!levels_allow(a->cluster, level, text) || !levels_all_there(a->cluster, text))
         question_refuse(a->cluster, asked->letter, ERR_REFUSED, slice_str(text));
     else
-        order(a, asked, event, NULL, answer_levels);
-}
-
-static bool shows_bucket(const struct ring *ring, struct slice name)
-{
-    int at = wire_ring_find_bucket(ring_wire(ring), name);
-
-    return at >= 0 && !ring_hides(ring, ring_wire(ring)->buckets[at]) &&
-           !trash_of_bucket(ring_wire(ring), ring_wire(ring)->buckets[at]);
-}
-
-/* The client has seen a newer ring than ours, and plans its queries by the answer. */
-static bool may_lack_index(const struct cluster *c, const struct asked *asked)
-{
-    const struct wire_ring *ring = ring_wire(c->decided);
-
-    return ring->level >= LEVEL_QUERIES && asked->req.ring_epoch > ring->epoch;
-}
-
-/* Backups and applications send many notes. One that would make no ring is answered from ours, so
- * that it keeps no operator's order waiting. Returns as backup_times_change. */
-static int judge_note(const struct admin *a, const struct asked *asked)
-{
-    const struct wire_bucket_request *req = asked->req.u.bucket;
-    const struct asker *asker = &asked->letter->u.question.asker;
-    struct wire_ring ring = *ring_wire(a->cluster->decided);
-    char by[LIMIT_JOB_BY_BYTES + 1];
-    struct arena arena;
-    int rc = BUCKETS_TO_CHANGE;
-
-    arena_init(&arena, PLANNER_ARENA_BYTES);
-    if (req->order == BUCKET_NOTE_BULK_WRITE)
-        rc = action_log_judge_bulk(&ring, requester(asker, host_of(asker), by),
-                                   loop_wall_ms(a->loop));
-    else if (req->order == BUCKET_NOTE_RESTORE_POINT)
-        rc = backup_times_change(&ring, req, loop_wall_ms(a->loop), &arena);
-    arena_deinit(&arena);
-    return rc;
-}
-
-static void take_bucket(struct admin *a, const struct asked *asked)
-{
-    const struct wire_bucket_request *req = asked->req.u.bucket;
-    struct rebalancer_event event = {.u.order = {.order = ORDER_BUCKET, .bucket = *req}};
-    int judged = a->cluster->serving ? judge_note(a, asked) : 0;
-
-    event.u.order.bucket.mirror = asked->req.mirror;
-    if (!a->cluster->serving)
-        question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
-    else if (judged < 0)
-        question_refuse(a->cluster, asked->letter, -judged, (struct slice){0});
-    else if (judged == 0 || req->order == BUCKET_LIST ||
-             (req->order == BUCKET_FIND && shows_bucket(a->cluster->decided, req->bucket.name) &&
-              !may_lack_index(a->cluster, asked)))
-        answer_buckets(a, asked->letter);
-    else if (req->order == BUCKET_DROP && !req->is_now &&
-             lacks_clock(a, ring_wire(a->cluster->decided)->trash_ms))
-        question_refuse(a->cluster, asked->letter, ERR_CLOCK, (struct slice){0});
-    else
-        order(a, asked, event, NULL, answer_buckets);
+        admin_submit(a, asked, event, NULL, answer_levels);
 }
 
 static void take_index(struct admin *a, const struct asked *asked)
@@ -555,7 +440,7 @@ static void take_index(struct admin *a, const struct asked *asked)
     if (!a->cluster->serving)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.index->order != INDEX_LIST)
-        order(a, asked, event, NULL, answer_list);
+        admin_submit(a, asked, event, NULL, answer_list);
     else if (!asked->sizes && index_list_needs_sizes(a->cluster, asked->letter, &asked->req))
         await_sizes(a, asked, (struct wire_sizes){.indexes = true});
     else
@@ -575,7 +460,7 @@ static void take_trash(struct admin *a, const struct asked *asked)
     if (!a->cluster->serving)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.trash->order != TRASH_LIST)
-        order(a, asked, event, NULL, answer_trash);
+        admin_submit(a, asked, event, NULL, answer_trash);
     else if (!asked->sizes && ring_wire(a->cluster->decided)->n_trash > 0)
         await_sizes(a, asked, (struct wire_sizes){0});
     else
@@ -590,7 +475,7 @@ static void take_limits(struct admin *a, const struct asked *asked)
     if (!a->cluster->serving)
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
     else if (asked->req.u.limits->order != LIMITS_LIST)
-        order(a, asked, event, NULL, answer_list);
+        admin_submit(a, asked, event, NULL, answer_list);
     else
         limit_list_answer(a->usage, asked->letter, &asked->req);
 }
@@ -601,7 +486,7 @@ static void take_fence(struct admin *a, const struct asked *asked)
         .u.order = {.order = ORDER_FENCE, .fence = asked->req.u.fence}};
 
     if (a->cluster->serving)
-        order(a, asked, event, NULL, answer_list);
+        admin_submit(a, asked, event, NULL, answer_list);
     else
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
 }
@@ -612,7 +497,7 @@ static void take_standby(struct admin *a, const struct asked *asked)
         .u.order = {.order = ORDER_STANDBY, .standby = asked->req.u.standby}};
 
     if (a->cluster->serving)
-        order(a, asked, event, NULL, answer_standbys);
+        admin_submit(a, asked, event, NULL, answer_standbys);
     else
         question_refuse(a->cluster, asked->letter, ERR_NOT_READY, (struct slice){0});
 }
@@ -643,7 +528,7 @@ static void take_heal(struct admin *a, const struct asked *asked)
     else if (req->order == HEAL_MAINTENANCE && (a->usage->load.now.flags & LOAD_CLOCK))
         question_refuse(a->cluster, asked->letter, ERR_CLOCK, (struct slice){0});
     else
-        order(a, asked, event, NULL, answer_healing);
+        admin_submit(a, asked, event, NULL, answer_healing);
 }
 
 static void take_compact(struct admin *a, const struct asked *asked)
@@ -680,12 +565,24 @@ static void refuse_write(struct admin *a, const struct asked *asked)
 
 /* Each operation with OP_BY_ADMIN has one. */
 static void (*const handlers[OP_TABLE_LINES])(struct admin *a, const struct asked *asked) = {
-    [OP_PUT] = refuse_write,   [OP_UPDATE] = refuse_write,    [OP_TXN] = refuse_write,
-    [OP_PLAN] = take_plan,     [OP_JOB] = take_job,           [OP_UPGRADE] = take_upgrade,
-    [OP_BUCKET] = take_bucket, [OP_ACCESS] = take_access,     [OP_JOIN] = take_access,
-    [OP_MAP] = take_map,       [OP_ACTIVITY] = take_activity, [OP_INDEX] = take_index,
-    [OP_LIMITS] = take_limits, [OP_HEAL] = take_heal,         [OP_COMPACT] = take_compact,
-    [OP_FENCE] = take_fence,   [OP_TRASH] = take_trash,       [OP_STANDBY] = take_standby,
+    [OP_PUT] = refuse_write,
+    [OP_UPDATE] = refuse_write,
+    [OP_TXN] = refuse_write,
+    [OP_PLAN] = take_plan,
+    [OP_JOB] = take_job,
+    [OP_UPGRADE] = take_upgrade,
+    [OP_BUCKET] = bucket_requests_take,
+    [OP_ACCESS] = take_access,
+    [OP_JOIN] = take_access,
+    [OP_MAP] = take_map,
+    [OP_ACTIVITY] = take_activity,
+    [OP_INDEX] = take_index,
+    [OP_LIMITS] = take_limits,
+    [OP_HEAL] = take_heal,
+    [OP_COMPACT] = take_compact,
+    [OP_FENCE] = take_fence,
+    [OP_TRASH] = take_trash,
+    [OP_STANDBY] = take_standby,
 };
 
 /* Waits at most half of the request's time-out, because the plan needs time too. */
