@@ -16,6 +16,7 @@ libquoit_sources = binder_sources + files(
   'library/spread_merge.c',
   'library/scan_executor.c', 'library/spread.c', 'library/cancel.c', 'library/tenant_limits.c',
   'library/trash.c',
+  'library/buckets.c',
   'library/compaction.c',
   'library/fences.c',
   'library/heal_settings.c',

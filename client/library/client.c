@@ -1,5 +1,5 @@
-/* client: the asynchronous functions of quoit.h and quoit_access.h. Each submits a request to the
- * session.
+/* client: the asynchronous functions of quoit.h and quoit_access.h that have no file of their own.
+ * Each submits a request to the session.
  *
  * Results are converted from the wire's structs to the public ones without copying: a callback
  * borrows the bytes of the frame.
@@ -262,13 +262,6 @@ void handle_forget(struct quoit *q)
 
 /* ---- asynchronous ------------------------------------------------------------------------ */
 
-/* Notes why an argument is wrong, for the result of a blocking call. */
-static int wrong(struct quoit *q, const char *why)
-{
-    q->wrong = why;
-    return -ERR_BAD_REQUEST;
-}
-
 int handle_refuse(struct quoit *q, int code, struct quoit_result *ret)
 {
     struct quoit_result out = {
@@ -345,10 +338,11 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
         o = &none;
     why = handle_why_wrong(q, o);
     if (why)
-        return o->flags & SPREAD_FLAG ? spread_submit(q, req, o, callback, ctx) : wrong(q, why);
+        return o->flags & SPREAD_FLAG ? spread_submit(q, req, o, callback, ctx)
+                                      : handle_wrong(q, why);
     if (o->flags & TYPE_FLAGS && !read_type(o->flags, &req->wire))
-        return wrong(q, WIRE_MALFORMED "options: QUOIT_ANY_TYPE is for a get, and one of "
-                                       "QUOIT_AS_HASH and QUOIT_AS_SET for a put");
+        return handle_wrong(q, WIRE_MALFORMED "options: QUOIT_ANY_TYPE is for a get, and one of "
+                                              "QUOIT_AS_HASH and QUOIT_AS_SET for a put");
     req->wire.level = (enum wire_level)(o->level ? o->level : q->config.level);
     req->timeout_ms = o->timeout_ms ? o->timeout_ms : q->config.timeout_ms;
     req->flags |= o->flags;
@@ -368,7 +362,7 @@ int handle_submit(struct quoit *q, struct session_request *req, const struct quo
     /* the deadline counts from now, not from the last turn, or from before a slow callback */
     r = session_submit(&q->session, client_uv_clock(), req);
     if (r == -ERR_BAD_REQUEST)
-        return wrong(q, SESSION_TWO_RETIRED);
+        return handle_wrong(q, SESSION_TWO_RETIRED);
     if (r < 0)
         q->actual = r == -ERR_KEY_TOO_LARGE ? req->wire.key.partition.len + o->sort_key_len
                                             : wire_request_value_bytes(&req->wire);
@@ -399,7 +393,7 @@ int quoit_put_timed_async(struct quoit *q, const void *key, size_t key_len, cons
                                            .value = slice_of(value, value_len)}};
     const char *why = handle_read_life(life, &req.wire.u.life);
 
-    return why ? wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
+    return why ? handle_wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
 }
 
 int quoit_del_async(struct quoit *q, const void *key, size_t key_len,
@@ -421,7 +415,7 @@ int quoit_update_async(struct quoit *q, const void *key, size_t key_len,
     int r;
 
     if (why || !update_reads_fields(&req.wire.u.update))
-        return why ? wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
+        return why ? handle_wrong(q, why) : handle_submit(q, &req, options, callback, ctx);
     arena_init(&arena, SIZE_MAX);
     q->wrong = q->refusal.text;
     q->actual = req.wire.value.len;
@@ -454,7 +448,7 @@ int quoit_scan_async(struct quoit *q, uint32_t partition, const void *cursor, si
                                    .cursor = slice_of(cursor, cursor_len),
                                    .page_bytes = page_bytes};
     if (partition >= req.wire.u.scan.n_partitions)
-        return wrong(q, WIRE_MALFORMED "the ring has no such partition");
+        return handle_wrong(q, WIRE_MALFORMED "the ring has no such partition");
     return handle_submit(q, &req, options, callback, ctx);
 }
 
@@ -510,7 +504,7 @@ int quoit_plan_async(struct quoit *q, const struct quoit_change *changes, size_t
     struct wire_change asked[LIMIT_CHANGES_MAX];
 
     if (n_changes > LIMIT_CHANGES_MAX)
-        return wrong(q, WIRE_MALFORMED "more than 256 changes");
+        return handle_wrong(q, WIRE_MALFORMED "more than 256 changes");
     admin_changes(changes, n_changes, asked);
     return submit_plan(q, asked, n_changes, commit_epoch, options, callback, ctx);
 }
@@ -524,7 +518,7 @@ int quoit_plan_edits_async(struct quoit *q, const struct quoit_edit *edits, size
     int r;
 
     if (n_edits > LIMIT_CHANGES_MAX)
-        return wrong(q, WIRE_MALFORMED "more than 256 changes");
+        return handle_wrong(q, WIRE_MALFORMED "more than 256 changes");
     arena_reset(&arena, HANDLE_RESULT_BYTES);
     r = partitions_read_edits(edits, n_edits, &arena, asked, &q->wrong);
     if (r == 0)
@@ -549,122 +543,8 @@ int quoit_upgrade_async(struct quoit *q, uint32_t level, struct quoit_upgrade *t
     struct wire_request req = {.op = OP_UPGRADE, .u.upgrade_level = level};
 
     if (told && !sized_valid(told))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_upgrade was not set");
+        return handle_wrong(q, WIRE_MALFORMED "the size of struct quoit_upgrade was not set");
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
-}
-
-/* `asked` lacks only the bucket. */
-static int submit_bucket(struct quoit *q, struct wire_bucket_request asked,
-                         const struct quoit_bucket *bucket, struct quoit_buckets *told,
-                         const struct quoit_options *options, quoit_callback callback, void *ctx)
-{
-    struct wire_request req = {.op = OP_BUCKET, .u.bucket = &asked};
-
-    if (told && !sized_valid(told))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_buckets was not set");
-    if (bucket)
-        asked.bucket = (struct bucket){.id = bucket_plain_id(bucket->id),
-                                       .kind = bucket->kind,
-                                       .name = slice_str(bucket->name ? bucket->name : ""),
-                                       .ttl_ms = bucket->ttl_ms,
-                                       .policy = asked.bucket.policy,
-                                       .feed_ms = asked.bucket.feed_ms,
-                                       .is_redis = asked.bucket.is_redis,
-                                       .is_restoring = asked.bucket.is_restoring};
-    return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
-}
-
-int quoit_buckets_async(struct quoit *q, enum quoit_bucket_order order,
-                        const struct quoit_bucket *bucket, struct quoit_buckets *told,
-                        const struct quoit_options *options, quoit_callback callback, void *ctx)
-{
-    struct wire_bucket_request asked = {.order = (enum wire_bucket_order)order};
-
-    if (order == QUOIT_BUCKET_DROP_NOW)
-        asked = (struct wire_bucket_request){.order = BUCKET_DROP, .is_now = true};
-    if (order == QUOIT_BUCKET_REDIS_ON || order == QUOIT_BUCKET_REDIS_OFF)
-        asked = (struct wire_bucket_request){.order = BUCKET_SET_REDIS,
-                                             .bucket.is_redis = order == QUOIT_BUCKET_REDIS_ON};
-    if (order == QUOIT_BUCKET_RESTORING_ON || order == QUOIT_BUCKET_RESTORING_OFF)
-        asked =
-            (struct wire_bucket_request){.order = BUCKET_SET_RESTORING,
-                                         .bucket.is_restoring = order == QUOIT_BUCKET_RESTORING_ON};
-    return submit_bucket(q, asked, bucket, told, options, callback, ctx);
-}
-
-int quoit_note_restore_point_async(struct quoit *q, const char *bucket, uint64_t age_ms,
-                                   const struct quoit_options *options, quoit_callback callback,
-                                   void *ctx)
-{
-    struct wire_bucket_request asked = {.order = BUCKET_NOTE_RESTORE_POINT,
-                                        .followed = slice_str(bucket ? bucket : ""),
-                                        .backup_age_ms = age_ms};
-    struct wire_request req = {.op = OP_BUCKET, .u.bucket = &asked};
-
-    if (bucket && !bucket_name_is_valid(asked.followed))
-        return wrong(q, WIRE_MALFORMED "that is no name of a bucket");
-    return handle_submit_admin(q, &req, NULL, 0, options, callback, ctx);
-}
-
-int quoit_bucket_create_async(struct quoit *q, const struct quoit_bucket *bucket,
-                              const struct quoit_layout *layout, struct quoit_buckets *told,
-                              const struct quoit_options *options, quoit_callback callback,
-                              void *ctx)
-{
-    struct wire_bucket_request asked = {.order = BUCKET_CREATE};
-    struct arena arena = {0};
-    int r;
-
-    arena_reset(&arena, HANDLE_RESULT_BYTES);
-    r = partitions_read_layout(layout, &arena, &asked, &q->wrong);
-    if (r == 0)
-        r = submit_bucket(q, asked, bucket, told, options, callback, ctx);
-    arena_deinit(&arena);
-    return r;
-}
-
-int quoit_bucket_set_policy_async(struct quoit *q, const struct quoit_bucket *bucket,
-                                  const struct quoit_policy *policy, uint32_t fields,
-                                  struct quoit_buckets *told, const struct quoit_options *options,
-                                  quoit_callback callback, void *ctx)
-{
-    struct wire_policy ours;
-    struct wire_bucket_request asked = {
-        .order = BUCKET_SET_POLICY, .bucket.policy = &ours, .sets = fields};
-    int r = partitions_read_policy(policy, &ours, &q->wrong);
-
-    return r < 0 ? r : submit_bucket(q, asked, bucket, told, options, callback, ctx);
-}
-
-int quoit_bucket_set_feed_async(struct quoit *q, const struct quoit_bucket *bucket,
-                                uint64_t feed_ms, struct quoit_buckets *told,
-                                const struct quoit_options *options, quoit_callback callback,
-                                void *ctx)
-{
-    struct wire_bucket_request asked = {.order = BUCKET_SET_FEED, .bucket.feed_ms = feed_ms};
-
-    return submit_bucket(q, asked, bucket, told, options, callback, ctx);
-}
-
-int quoit_bucket_switch_async(struct quoit *q, enum quoit_switch_step step,
-                              const struct quoit_bucket *bucket, uint32_t copy, uint64_t pause,
-                              struct quoit_buckets *told, const struct quoit_options *options,
-                              quoit_callback callback, void *ctx)
-{
-    static const enum wire_bucket_order orders[] = {BUCKET_PAUSE, BUCKET_SWITCH, BUCKET_RESUME,
-                                                    BUCKET_PAUSE};
-    struct wire_bucket_request asked = {.copy = bucket_plain_id(copy), .pause = pause};
-
-    if ((unsigned int)step > QUOIT_SWITCH_PAUSE_FOR)
-        return wrong(q, WIRE_MALFORMED "a cutover has no such step");
-    if (step == QUOIT_SWITCH_PAUSE_FOR) {
-        if (pause == 0 || pause > UINT32_MAX)
-            return wrong(q, WIRE_MALFORMED "the time limit of a pause is from 1 ms to 49 days");
-        asked.pause_limit_ms = (uint32_t)pause;
-        asked.pause = 0;
-    }
-    asked.order = orders[step];
-    return submit_bucket(q, asked, bucket, told, options, callback, ctx);
 }
 
 int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit_map *told,
@@ -674,7 +554,7 @@ int quoit_map_async(struct quoit *q, uint32_t bucket, bool details, struct quoit
                                .u.map = {.bucket = bucket_plain_id(bucket), .details = details}};
 
     if (told && !sized_valid(told))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_map was not set");
+        return handle_wrong(q, WIRE_MALFORMED "the size of struct quoit_map was not set");
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -686,10 +566,11 @@ int quoit_activity_async(struct quoit *q, const struct quoit_activity_query *que
     struct wire_request req = {.op = OP_ACTIVITY};
 
     if (query && (!sized_valid(query) || !sized_read(&ours, sizeof(ours), query)))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_activity_query was not set, or a "
-                                       "field is set that this version of libquoit does not know");
+        return handle_wrong(q, WIRE_MALFORMED
+                            "the size of struct quoit_activity_query was not set, or a "
+                            "field is set that this version of libquoit does not know");
     if (told && !sized_valid(told))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_activity was not set");
+        return handle_wrong(q, WIRE_MALFORMED "the size of struct quoit_activity was not set");
     req.u.activity = (struct wire_activity_request){.parts = ours.parts,
                                                     .ranking = (enum wire_ranking)ours.ranking,
                                                     .limit = ours.limit,
@@ -706,7 +587,7 @@ int quoit_whoami_async(struct quoit *q, struct quoit_whoami *told,
     struct session_request req = {.wire.op = OP_LOGIN, .told = told};
 
     if (told && !sized_valid(told))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_whoami was not set");
+        return handle_wrong(q, WIRE_MALFORMED "the size of struct quoit_whoami was not set");
     return handle_submit(q, &req, options, callback, ctx);
 }
 
@@ -724,7 +605,8 @@ static int submit_access(struct quoit *q, const struct users_order *order,
     if (!is_own)
         return handle_submit_admin(q, &req, told, flags, options, callback, ctx);
     if (!login_begin_change(login, order->password))
-        return wrong(q, "another change of the handle's own password is under way: wait for it");
+        return handle_wrong(
+            q, "another change of the handle's own password is under way: wait for it");
     r = handle_submit_admin(q, &req, told, flags | SESSION_OWN_PASSWORD, options, callback, ctx);
     if (r < 0)
         login_end_change(login, LOGIN_NOT_CHANGED);
@@ -742,7 +624,7 @@ int quoit_access_async(struct quoit *q, enum quoit_access_order order,
     if (told && !sized_valid(told))
         why = WIRE_MALFORMED "the size of struct quoit_access was not set";
     if (why)
-        return wrong(q, why);
+        return handle_wrong(q, why);
     r = users_hash_password(&asked);
     if (r == 0)
         r = submit_access(q, &asked, told, options, callback, ctx);

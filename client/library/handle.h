@@ -92,6 +92,13 @@ struct quoit {
 bool handle_is_forked(const struct quoit *q);
 /* True if another thread than the calling one has borrowed the handle. */
 bool handle_is_away(const struct quoit *q);
+/* Notes why an argument is wrong, for the result of a blocking call. */
+static inline int handle_wrong(struct quoit *q, const char *why)
+{
+    q->wrong = why;
+    return -ERR_BAD_REQUEST;
+}
+
 /* Completes the request from the options, which may be NULL, and queues it. */
 int handle_submit(struct quoit *q, struct session_request *req, const struct quoit_options *o,
                   quoit_callback callback, void *ctx);

@@ -66,12 +66,6 @@ int indexes_fill(const struct wire_index_result *from, struct arena *arena,
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-static int wrong(struct quoit *q, const char *why)
-{
-    q->wrong = why;
-    return -ERR_BAD_REQUEST;
-}
-
 static int submit(struct quoit *q, const struct wire_index_request *asked,
                   struct quoit_indexes *told, const struct quoit_options *options,
                   quoit_callback callback, void *ctx)
@@ -79,7 +73,7 @@ static int submit(struct quoit *q, const struct wire_index_request *asked,
     struct wire_request req = {.op = OP_INDEX, .u.index = asked};
 
     if (told && !sized_valid(told))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_indexes was not set");
+        return handle_wrong(q, WIRE_MALFORMED "the size of struct quoit_indexes was not set");
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
@@ -94,7 +88,7 @@ static int read_path(struct quoit *q, const char *typed, struct path *ret)
     snprintf(q->refusal.text, sizeof(q->refusal.text), "the path is wrong at byte %zu: %s", at + 1,
              why ? why
                  : "an index has one field, and a name with such a character needs \"quotes\"");
-    return wrong(q, q->refusal.text);
+    return handle_wrong(q, q->refusal.text);
 }
 
 static int change(struct quoit *q, enum wire_index_order order, const struct quoit_index *theirs,
@@ -106,8 +100,9 @@ static int change(struct quoit *q, enum wire_index_order order, const struct quo
     struct path path;
 
     if (!theirs || !sized_valid(theirs) || !sized_read(&index, sizeof(index), theirs))
-        return wrong(q, WIRE_MALFORMED "the size of struct quoit_index was not set, or a field is "
-                                       "set that this version of libquoit does not know");
+        return handle_wrong(q, WIRE_MALFORMED
+                            "the size of struct quoit_index was not set, or a field is "
+                            "set that this version of libquoit does not know");
     asked.bucket = index.bucket ? bucket_plain_id(index.bucket) : BUCKET_DEFAULT;
     asked.name = slice_str(index.name ? index.name : "");
     if (order == INDEX_CREATE) {
