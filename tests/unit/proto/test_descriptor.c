@@ -176,6 +176,7 @@ static void field_numbers_never_change(void **state)
                    {"join", 22}, {"map", 23}, {"activity", 24}, {"txn", 25}, {"changes", 26},
                    {"index", 27}, {"limits", 28}, {"heal", 29}, {"compact", 30}, {"fence", 45},
                    {"standby", 46}, {"trash", 40}, {"barrier", 31});
+    /* pack_refusal writes these by hand: add a new one there, and to test_wire_direct.c. */
     ASSERT_NUMBERS(quoit__error__descriptor, {"code", 1}, {"text", 2}, {"retryable", 3},
                    {"limit", 4}, {"actual", 5}, {"item", 6}, {"retry_after_ms", 7},
                    {"is_rolled_back", 80});

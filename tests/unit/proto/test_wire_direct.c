@@ -109,25 +109,27 @@ static void a_refusal_for_a_rate_has_the_bytes_of_protobuf_c(void **state)
     buf_deinit(&general);
 }
 
-/* Each field is absent or has its largest value. */
+/* Each field is absent or has its largest value. pack_refusal writes them by hand, so a new one
+ * needs a bit here. */
 static void any_error_has_the_bytes_of_protobuf_c(void **state)
 {
     static const size_t text_lens[] = {0, 1, LIMIT_ERROR_TEXT_BYTES, LIMIT_ERROR_TEXT_BYTES + 1};
     struct buf general = {0};
 
-    for (uint64_t n = 0; n < ARRAY_LEN(text_lens) << 9; n++) {
+    for (uint64_t n = 0; n < ARRAY_LEN(text_lens) << 10; n++) {
         struct wire_response res = {.id = n & 1 ? UINT64_MAX : 0,
                                     .ring_epoch = n & 2 ? UINT64_MAX : 0,
                                     .hlc = n & 4 ? UINT64_MAX : 0,
                                     .now = n & 8 ? UINT64_MAX : 0,
                                     .type = RESULT_GET,
                                     .error = {.code = INT32_MAX,
-                                              .text = slice_of(zeros, text_lens[n >> 9]),
+                                              .text = slice_of(zeros, text_lens[n >> 10]),
                                               .retryable = n & 16,
                                               .limit = n & 32 ? UINT64_MAX : 0,
                                               .actual = n & 64 ? UINT64_MAX : 0,
                                               .item = n & 128 ? UINT32_MAX : 0,
-                                              .retry_after_ms = n & 256 ? UINT32_MAX : 0}};
+                                              .retry_after_ms = n & 256 ? UINT32_MAX : 0,
+                                              .is_rolled_back = n & 512}};
 
         general.len = 0;
         assert_int_equal(wire_response_pack(&res, fresh()), 0);
