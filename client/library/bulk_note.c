@@ -18,7 +18,7 @@ bool bulk_note_is_done(struct bulk_note *note, struct quoit *q, uint32_t bucket,
                                         .bulk = kind,
                                         .n_records = n_records};
     struct session_request req = {.wire = {.op = OP_BUCKET, .u.bucket = &asked},
-                                  .timeout_ms = BULK_NOTE_TIMEOUT_MS,
+                                  .timeout_ms = LIMIT_BULK_NOTE_MS,
                                   .take = take_answer,
                                   .told = note};
 

@@ -9,8 +9,6 @@
 
 #include "client/library/handle.h"
 
-#define BULK_NOTE_TIMEOUT_MS 1000u
-
 struct bulk_note {
     bool is_begun, is_awaited;
 };

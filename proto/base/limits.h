@@ -239,6 +239,8 @@
 
 /* Deadline of a request that names none, and the longest that one may name. */
 #define LIMIT_DEADLINE_DEFAULT_MS 5000u
+/* A bulk write waits this long for its entry in the history, and then begins without one. */
+#define LIMIT_BULK_NOTE_MS 1000u
 #define LIMIT_DEADLINE_MAX_MS 60000u
 
 /* A moment of expiry, in milliseconds since 1970: the last one that a version's clock can name. */

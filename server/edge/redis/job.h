@@ -61,7 +61,7 @@ struct redis_job {
  * call. `tag` is the one that was given with the request. Not called once the job has failed. */
 typedef void redis_then(struct redis_job *job, size_t tag, const struct wire_response *res);
 
-/* Makes a request that a worker answers: a get, write, scan or transaction. *req is copied, but
+/* Makes a get, write, scan, transaction or a note for the history. *req is copied, but
  * what it points to must stay until `then` is called, which is never before the present call has
  * returned. Its id, deadline, attempt and bucket are filled in here; its limits are not checked.
  * Requests run side by side, each with a deadline of its own, so the caller bounds their number.
@@ -70,6 +70,8 @@ typedef void redis_then(struct redis_job *job, size_t tag, const struct wire_res
  * empty, `then` gets NULL without waiting for a bucket. */
 void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_then *then,
                    size_t tag);
+/* Gives the job's latest request less time than the default for all its attempts. */
+void redis_job_limit(struct redis_job *job, uint32_t timeout_ms);
 
 /* Replaces the reply by the error, with its prefix. `before`: what the job has done already, as
  * words to put in front of the sentence; or NULL. Requests that are not sent yet are dropped. */

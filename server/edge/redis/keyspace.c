@@ -20,6 +20,7 @@
 
 #include "proto/base/array.h"
 #include "proto/base/err.h"
+#include "proto/level.h"
 #include "proto/scan_window.h"
 #include "server/core/redis/databases.h"
 #include "server/core/redis/glob.h"
@@ -75,9 +76,10 @@ struct walk {
     struct scan_args words;
     /* FLUSHALL selects one database after another on this connection; else NULL. */
     struct redis_conn *rc;
-    uint32_t selected; /* the database to return to */
-    uint32_t flushed;  /* a bit for each database */
-    uint64_t count;    /* of a SCAN; else 0 */
+    uint32_t selected;               /* the database to return to */
+    uint32_t flushed;                /* a bit for each database */
+    struct wire_bucket_request note; /* FLUSHDB: for the history */
+    uint64_t count;                  /* of a SCAN; else 0 */
     uint64_t until_ms;
     uint64_t from, end; /* positions */
     uint32_t page_bytes;
@@ -478,13 +480,11 @@ static void take_page(struct redis_job *job, size_t tag, const struct wire_respo
 }
 
 /* A SCAN begins with one lane, which is enough in a large bucket. */
-static void begin(struct redis_job *job, uint64_t from)
+static void start_lanes(struct redis_job *job, uint64_t from)
 {
     struct walk *w = job->state;
     struct worker_loop *wl = loop_of(job);
 
-    if (is_flush(job) && !may_flush(job))
-        return;
     w->from = from;
     w->end = POSITION_END;
     w->until_ms = loop_now_ms(&wl->loop) + SCAN_MS;
@@ -497,6 +497,30 @@ static void begin(struct redis_job *job, uint64_t from)
     w->busy_max = w->count ? 1 : SCAN_WINDOW_MAX;
     scan_window_init(&w->window, 0, PAGE_BYTES, LIMIT_DEADLINE_DEFAULT_MS);
     fill_window(job, w);
+}
+
+/* Whatever the answer: a cluster that lacks a majority of its voters may still take deletes. */
+static void take_noted(struct redis_job *job, size_t tag, const struct wire_response *res)
+{
+    start_lanes(job, 0);
+}
+
+/* A flush enters the history first, so a restore to the entry's time has all keys. */
+static void begin(struct redis_job *job, uint64_t from)
+{
+    struct walk *w = job->state;
+
+    if (is_flush(job) && !may_flush(job))
+        return;
+    if (!is_flush(job) || ring_wire(loop_of(job)->ring)->level < LEVEL_BULK_HISTORY) {
+        start_lanes(job, from);
+        return;
+    }
+    w->note = (struct wire_bucket_request){
+        .order = BUCKET_NOTE_BULK_WRITE, .ids = &job->bucket, .n_ids = 1, .bulk = BULK_FLUSHDB};
+    redis_job_ask(job, &(struct wire_request){.op = OP_BUCKET, .u.bucket = &w->note}, take_noted,
+                  0);
+    redis_job_limit(job, LIMIT_BULK_NOTE_MS);
 }
 
 /* ---- the command --------------------------------------------------------------------------- */

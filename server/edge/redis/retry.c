@@ -74,6 +74,14 @@ void redis_job_ask(struct redis_job *job, const struct wire_request *req, redis_
     job->n_requests++;
 }
 
+void redis_job_limit(struct redis_job *job, uint32_t timeout_ms)
+{
+    struct redis_request *r = request_at(job->rc->pipeline.requests.unsent.prev);
+
+    if (!job->has_failed)
+        r->deadline_ms = r->begun_ms + timeout_ms;
+}
+
 void retry_delay(struct redis_conn *rc, uint64_t until_ms)
 {
     request_at(rc->pipeline.requests.unsent.prev)->pause.retry_ms = until_ms;

@@ -729,6 +729,7 @@ LEFT_OUT = {
     "IF_NOT_AFTER": "no request may have it",
     "BULK_DELETE_RANGE": "only the words in the history differ from BULK_UPDATE",
     "BULK_DELETE": "the same",
+    "BULK_FLUSHDB": "the same",
     "PERIOD_NONE": "policies without `every` have it",
     "BUCKET_KIND_LWW": "rows without a kind have it",
     "ScanRequest.cursor": "the cases on scans follow and forge cursors",

@@ -159,6 +159,11 @@ def a_user_of_one_database_neither_creates_nor_flushes_another():
             told = say(ann, "SET k 0;FLUSHALL;SELECT 1;SET k 1;SELECT 2;SET k 2;SELECT 0;GET k")
             equal([reply.prefix for reply in told[1:6:2]], ["NOPERM"] * 3)
             equal([told[-1], sorted(marks(c))], [b"0", ["redis", "redis-1"]])
+            equal([ann("FLUSHDB"), root("FLUSHALL")], ["OK", "OK"])
+            equal([(change["asked"], change["by"].split("@")[0])
+                   for change in c.told("admin history")["changes"] if "FLUSH" in change["asked"]],
+                  [("FLUSHDB in redis", "ann"), ("FLUSHDB in redis", "root"),
+                   ("FLUSHDB in redis-1", "root")])
             equal(multi(bob, *(("SET", i // 2, i) for i in range(300))), ["OK"] * 300)
             equal(ann("GET", 149), b"299")
 

@@ -203,8 +203,10 @@ static void say_bucket(struct words *w, const struct wire_bucket_request *req)
 static void say_bulk_write(struct words *w, const struct cluster *c,
                            const struct wire_bucket_request *req)
 {
-    static const char *const verbs[] = {
-        [BULK_DELETE_RANGE] = "range delete", [BULK_DELETE] = "DELETE", [BULK_UPDATE] = "UPDATE"};
+    static const char *const verbs[] = {[BULK_DELETE_RANGE] = "range delete",
+                                        [BULK_DELETE] = "DELETE",
+                                        [BULK_UPDATE] = "UPDATE",
+                                        [BULK_FLUSHDB] = "FLUSHDB"};
     const struct bucket *b = c->decided ? cutover_bucket(ring_wire(c->decided), req->ids[0]) : NULL;
 
     say(w, "%s", verbs[req->bulk]);
