@@ -1,5 +1,5 @@
-/* cluster_identity: tells two clusters apart, and which of them is the standby. For the command;
- * libquoit does not export it. */
+/* cluster_identity: tells two clusters apart, which of them is the standby, and whether a member is
+ * out. For the command; libquoit does not export it. */
 #ifndef QUOIT_CLIENT_CLUSTER_IDENTITY_H
 #define QUOIT_CLIENT_CLUSTER_IDENTITY_H
 
@@ -10,5 +10,7 @@
 uint64_t handle_cluster_identity(const struct quoit *q);
 /* True if the last quoit_ping has found a bucket that is a standby as a whole. */
 bool handle_has_standby(const struct quoit *q);
+/* True if self-healing has marked a member out, as of the last quoit_ring. */
+bool handle_has_member_out(const struct quoit *q);
 
 #endif

@@ -110,6 +110,11 @@ void handle_read_unfiltered(struct quoit *q)
     q->read_mirror = MIRROR_UNFILTERED;
 }
 
+bool handle_has_member_out(const struct quoit *q)
+{
+    return q->session.route && wire_ring_has_member_out(route_ring(q->session.route));
+}
+
 uint64_t handle_cluster_identity(const struct quoit *q)
 {
     return bytes_get_be(q->session.cluster_id.b, sizeof(uint64_t)) ^ q->session.ring_seed;

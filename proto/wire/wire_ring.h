@@ -11,6 +11,14 @@ static inline uint32_t wire_ring_n_shared(const struct wire_ring *ring)
     return ring->n_partitions - (uint32_t)ring->n_rows;
 }
 
+static inline bool wire_ring_has_member_out(const struct wire_ring *ring)
+{
+    for (size_t i = 0; i < ring->n_members; i++)
+        if (ring->members[i].parked == PARKED_OUT)
+            return true;
+    return false;
+}
+
 /* The row of a partition that is not of the shared ring. */
 static inline const struct wire_row *wire_own_row(const struct wire_ring *ring, uint32_t partition)
 {

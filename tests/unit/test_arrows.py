@@ -184,7 +184,7 @@ ROOMS = {
     "client/command/schema": COMMAND + ("client/command/users/permissions.h",),
     "client/command/transfer": COMMAND + ("client/command/schema/key_range.h",),
     "client/command/archive": MOVER + ("client/command/backup", "client/library/local_source.h",
-                                       "client/command/place"),
+                                       "client/command/place", "client/library/cluster_identity.h"),
     "client/command/place": COMMAND + ("proto/tls/secret_file.h",),
     "client/command/backup": MOVER + (
         "client/command/place", "client/library/unfiltered_reads.h",

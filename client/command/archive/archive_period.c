@@ -8,6 +8,7 @@
 #include "client/command/backup/archived_copy.h"
 #include "client/command/backup/bucket_backup.h"
 #include "client/command/backup/replay.h"
+#include "client/library/cluster_identity.h"
 #include "proto/base/number.h"
 #include "proto/level.h"
 
@@ -232,6 +233,7 @@ static int read_back(const struct attempt *a)
                                   copy.catalog.why.s);
 }
 
+/* A member that is out may have writes that no replica has. It needs the trash to find them. */
 static int choose_keep(struct attempt *a)
 {
     struct quoit_buckets told = {.size = sizeof(told)};
@@ -239,9 +241,12 @@ static int choose_keep(struct attempt *a)
 
     if (a->cli->opt.of[OPT_NOW])
         return CLI_OK;
-    if (quoit_buckets(a->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0)
+    if (quoit_buckets(a->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &r) < 0 ||
+        quoit_ring(a->cli->q, NULL, &r) < 0)
         return report_request(a->cli, a->what.s, &r);
-    a->keep_ms = place_is_remote(a->place) ? max_u64(told.trash_ms, REMOTE_KEEP_MS) : told.trash_ms;
+    a->keep_ms = place_is_remote(a->place) || handle_has_member_out(a->cli->q)
+                     ? max_u64(told.trash_ms, REMOTE_KEEP_MS)
+                     : told.trash_ms;
     return CLI_OK;
 }
 

@@ -156,6 +156,7 @@ const struct verb verb_archive = {
              "read-only, backed up to PLACE/PERIOD, read back, and dropped from the nodes.\n"
              "If PLACE is a remote, it stays in the trash for at least a day, since rclone\n"
              "may not have synced its files; otherwise for the trash's grace period, if any.\n"
+             "While a node is out, it stays there until that node is back or removed.\n"
              "The archive is then its only copy: later backups lack it.\n\n"
              "After a failure the period takes writes again. After a crash it stays read-only\n"
              "until the next run, or `quoit admin partitions unfence`.\n\n"

@@ -2,6 +2,9 @@
  *
  * Like the drop of an old period, that needs a clock that has been steady. It also waits until the
  * replicas have confirmed the drop, since an operator may be waiting for them to undo it.
+ *
+ * An archived period also waits while a member is out. That one may have writes that the archive
+ * lacks, and can tell which only by asking the replicas (../upkeep/salvage.h).
  */
 #include "server/core/steward/steward_impl.h"
 
@@ -12,6 +15,8 @@
 
 static bool is_due(const struct round *r, const struct wire_trashed *drop)
 {
+    if (drop->is_archived && wire_ring_has_member_out(&r->next))
+        return false;
     for (size_t i = 0; i < r->next.n_drops; i++)
         if (r->next.drops[i].epoch == drop->epoch)
             return false;

@@ -5,6 +5,7 @@
     test_salvage.py QUOITD QUOIT [NAME...]       prints TAP
 """
 
+import datetime
 import json
 import signal
 import sys
@@ -131,7 +132,22 @@ def nothing_is_offered_where_clients_may_not_write():
         check(c.total("quoit_salvage_offers_total") == 0, "no offer")
 
 
+def a_period_that_is_archived_meanwhile_waits_in_the_trash():
+    with rig.cluster(4, monitors=True) as c:
+        day = datetime.date.today() - datetime.timedelta(days=9)
+        c.create("days --by time --every day --parts 8")
+        c.run(f"put -b days {day}:first 1")
+        c.settle()
+        key, = keys_of_last(c, "days", [f"{day}:k"])
+        write_alone_and_heal(c, [f"put -b days {key} alone"])
+        c.run(f"archive -b days --older-than 3d {c.root / 'archive'}")
+        equal(len(c.told("admin trash")["trash"]), 1)
+        bring_back(c)
+        equal(saved(c), {("days", key, None): "alone"})
+
+
 if __name__ == "__main__":
     main([writes_return_under_their_own_versions,
           after_a_purge_they_go_to_a_file_that_status_names,
-          nothing_is_offered_where_clients_may_not_write], sys.argv[3:])
+          nothing_is_offered_where_clients_may_not_write,
+          a_period_that_is_archived_meanwhile_waits_in_the_trash], sys.argv[3:])

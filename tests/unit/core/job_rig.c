@@ -5,7 +5,7 @@
 #include "server/core/register/register_recover.h"
 
 /* The level of the node whose step is under way; the rig itself reads all rings. */
-static uint32_t known_level = LEVEL_HEALING;
+static uint32_t known_level = LEVEL_RECOVERY;
 
 /* In the place of proto/level.c. */
 uint32_t level_max(void)
@@ -183,7 +183,7 @@ void feed(struct rig *rig, uint32_t n, struct rebalancer_event event)
     event.rtt_ms = rig->rtt_ms;
     known_level = rig->nodes[n].knows;
     rebalancer_step(rig->nodes[n].r, &event, &fx);
-    known_level = LEVEL_HEALING;
+    known_level = LEVEL_RECOVERY;
     for (uint32_t i = 0; i < fx.n; i++)
         run_effect(rig, n, &fx.list[i]);
 }

@@ -7,17 +7,20 @@
 
 #define DAY_MS 86400000ull
 
-static int ask_trash(struct wire_trash_request request)
+static int ask(struct rebalancer_event event)
 {
+    event.type = REBALANCER_ORDER;
+    event.u.order.until_ms = rig.now_ms + UNTIL_MS;
     rig.nodes[2].done = false;
-    feed(&rig, 2,
-         (struct rebalancer_event){.type = REBALANCER_ORDER,
-                                   .u.order = {.order = ORDER_TRASH,
-                                               .until_ms = rig.now_ms + UNTIL_MS,
-                                               .trash = &request}});
+    feed(&rig, 2, event);
     settle(&rig);
     assert_true(rig.nodes[2].done);
     return rig.nodes[2].error;
+}
+
+static int ask_trash(struct wire_trash_request request)
+{
+    return ask((struct rebalancer_event){.u.order = {.order = ORDER_TRASH, .trash = &request}});
 }
 
 /* Two days of grace, and a range bucket; or with keep_ms, a bucket of days. */
@@ -168,10 +171,53 @@ static void a_recovery_starts_the_grace_period_again(void **state)
     arena_deinit(&memory);
 }
 
+static void set_heal_delay(uint64_t ms)
+{
+    struct wire_heal_request request = {.order = HEAL_SET_DELAY, .ms = ms};
+
+    assert_int_equal(
+        ask((struct rebalancer_event){.u.order = {.order = ORDER_HEAL, .heal = &request}}), 0);
+}
+
+static void archive(const char *period)
+{
+    struct wire_fence_request request = {FENCE_SET, {the_bucket(), slice_str(period)}};
+    struct rebalancer_event event = {.u.order = {.order = ORDER_FENCE, .fence = &request}};
+
+    assert_int_equal(ask(event), 0);
+    rounds(1);
+    request.order = FENCE_ARCHIVE;
+    request.generation = ring_wire(rig.ring)->write_fences[0].generation;
+    request.keep_ms = DAY_MS;
+    assert_int_equal(ask(event), 0);
+}
+
+static void an_archived_period_waits_for_a_member_that_is_out(void **state)
+{
+    begin_rounds(4);
+    raise_level(&rig, LEVEL_ARCHIVE_TRASH);
+    assert_int_equal(
+        create_with((struct wire_layout){SCHEME_LIST}, (struct wire_policy){.every = PERIOD_DAY}),
+        0);
+    rounds(2);
+    pass_days(2);
+    set_heal_delay(ROUND_MS);
+    set_up(&rig, 4, false);
+    rounds(8);
+    assert_true(wire_ring_has_member_out(ring_wire(rig.ring)));
+    archive("2023-11-14");
+    pass_days(2);
+    assert_true(trashed("2023-11-14:a"));
+    set_up(&rig, 4, true);
+    rounds(8);
+    assert_true(is_erased("2023-11-14:a"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_recovery_starts_the_grace_period_again, end),
+        cmocka_unit_test_teardown(an_archived_period_waits_for_a_member_that_is_out, end),
         cmocka_unit_test_teardown(only_a_steady_clock_erases, end),
         cmocka_unit_test_teardown(what_came_back_outlives_its_grace_period, end),
         cmocka_unit_test_teardown(a_wider_drop_leaves_an_earlier_one_as_it_is, end),
