@@ -101,6 +101,7 @@ sim_runs = {
   'balance txn': [[sim_command, '--balance', '--txn'], '2', ['1..8']],
   'healing': [[sim_command, '--healing'], '1', ['2..20']],
   'salvage': [[sim_command, '--salvage'], '1..2', ['3..40']],
+  'salvage txn': [[sim_command, '--salvage', '--txn'], '1', ['2..10']],
   'salvage partitions': [[sim_command, '--salvage', '--majority'], '1', ['2..30']],
   'repeats itself': [[sim_command, '--twice'], '2001..2002', ['2003..2010']],
   'scans repeats itself': [[sim_command, '--twice', '--scans'], '2001', ['2002..2003']],

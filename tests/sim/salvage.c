@@ -78,8 +78,8 @@ void salvage_save(struct world *w, struct node *n, uint32_t worker, const struct
         const struct wire_record *r = &e->u.save.records[i];
         int key = client_key_index(w, &r->key);
 
-        if (key < 0 || strong_has(w, (uint32_t)key))
-            sim_fail(w, "%s saves a record that is no user's lww record", n->name);
+        if (key < 0 || r->state.intent)
+            sim_fail(w, "%s saves a record that no user has written", n->name);
         else
             raise(&w->excused[key], r->state.version);
         sim_trace(w, "%s saves key %d", n->name, key);

@@ -228,6 +228,7 @@ unit_tests = {
     'row_feed': rigs['row'],
     'row_fill': rigs['row'],
     'row_upkeep': rigs['row'],
+    'salvage': rigs['row'],
     'fast_path': rigs['fill'],
     'strong_edges': rigs['strong'],
     'strong_five': declare_dependency(sources: 'core/cluster.c', compile_args: '-DCLUSTER_NODES=5u',

@@ -10,10 +10,12 @@
 #include "server/core/upkeep/salvage.h"
 
 #include "proto/base/number.h"
+#include "server/core/record/intent.h"
 #include "server/core/record/records.h"
 #include "server/core/request/fence_check.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/trash.h"
+#include "server/core/ring/txn_homes.h"
 #include "server/core/upkeep/floor.h"
 
 #include <stdlib.h>
@@ -246,21 +248,26 @@ static void read_page(struct worker *w, struct effects *out)
 
 static bool may_be_alone(const struct worker *w, const struct wire_record *r)
 {
-    return r->state.kind == STATE_LWW &&
-           r->state.version.hlc > w->salvage->safe[w->salvage->partition] &&
+    return state_stamp(&r->state) > w->salvage->safe[w->salvage->partition] &&
+           state_shown_version(&r->state).hlc > 0 && !bucket_holds_decisions(r->key.bucket) &&
            !ring_hides(w->ring, r->key.bucket) && !ring_has_dropped(w->ring, r->key.bucket);
 }
 
-/* False: no memory. */
+/* Of an intent only the value before it is known to be committed. False: no memory. */
 static bool keep_page(struct worker *w, const struct store_page *page)
 {
     struct salvage *s = w->salvage;
     const struct wire_record *copy;
 
     s->n_records = 0;
-    for (size_t i = 0; i < page->n; i++)
-        if (may_be_alone(w, &page->items[i]))
-            s->records[s->n_records++] = page->items[i];
+    for (size_t i = 0; i < page->n; i++) {
+        struct wire_record r = page->items[i];
+
+        if (r.state.intent)
+            r.state = intent_outcome(&r.state, false);
+        if (may_be_alone(w, &r))
+            s->records[s->n_records++] = r;
+    }
     s->page = records_copy(s->records, s->n_records, NULL, &copy);
     if (!s->page)
         return false;
@@ -321,7 +328,7 @@ static struct wire_peer request_for(struct worker *w, uint32_t index)
                             .deadline_ms = SALVAGE_ANSWER_MS,
                             .u.get = {.key = r->key, .brief = true}};
 
-    if (s->stage == SALVAGE_OFFER && may_offer(w, &r->key)) {
+    if (s->stage == SALVAGE_OFFER && r->state.kind == STATE_LWW && may_offer(w, &r->key)) {
         msg.type = PEER_PUT;
         msg.u.put = (struct wire_peer_put){.key = r->key, .state = r->state};
         w->offer_epoch = w->offer_epoch ? w->offer_epoch : msg.ring_epoch;
@@ -356,18 +363,21 @@ static void send_record(struct worker *w, uint32_t index, struct effects *out)
     s->is_void |= s->awaited[index] == 0;
 }
 
+/* A strong key's leader stores an old write again under a later term, so its origin counts. */
 static bool holds(const struct wire_peer_get_reply *reply, const struct state *state)
 {
-    return reply->found == FOUND_ABSENT
-               ? purge_floor_forgets(reply->floor, state)
-               : version_compare(reply->state.version, state->version) >= 0;
+    return reply->found == FOUND_ABSENT ? purge_floor_forgets(reply->floor, state)
+                                        : version_compare(state_shown_version(&reply->state),
+                                                          state_shown_version(state)) >= 0;
 }
 
-/* A slot that is full or has damage may stay so, and counts as refusing. */
+/* A slot that is full, has damage or is suspect may stay so, and counts as refusing. */
 static enum fate fate_of(const struct wire_peer *msg, const struct state *state)
 {
     if (msg->error)
-        return msg->error == ERR_NO_SPACE || msg->error == ERR_CORRUPT ? FATE_REFUSED : FATE_OPEN;
+        return msg->error == ERR_NO_SPACE || msg->error == ERR_CORRUPT || msg->error == ERR_SUSPECT
+                   ? FATE_REFUSED
+                   : FATE_OPEN;
     if (msg->type == PEER_GET_REPLY)
         return holds(&msg->u.get_reply, state) ? FATE_SAFE : FATE_REFUSED;
     return msg->u.put_reply.outcome == OUTCOME_SUPERSEDED_FLOOR ? FATE_REFUSED : FATE_SAFE;

@@ -3,7 +3,7 @@
  * A replacement copies from a majority, so it misses a write that the old slot alone acknowledged
  * at `one`. If that node returns, it goes through the records that it has left, a page at a time:
  *
- *   READ    keeps the lww records of users' buckets above the old slot's settled floor
+ *   READ    keeps the records of users' buckets above the old slot's settled floor
  *   ASK     asks one READY slot for their versions. It has most of them, or newer ones
  *   OFFER   puts the others to all READY slots that are up, under their own versions
  *   SAVE    has the edge append those that no slot would take to a file, for an operator to review
@@ -14,8 +14,10 @@
  * may have been deleted and purged since. It never gets a new version, which would overwrite later
  * writes. Where clients may not write, as behind a fence, OFFER only asks all slots.
  *
- * Strong records need no salvage: a majority has each that was acknowledged. Index entries follow
- * from the offers. Dropped keys are erased here as on any replica.
+ * The same goes for strong records, which only their leader may write. A majority had each that was
+ * acknowledged, but an operator may have accepted its loss since. Index entries follow from the
+ * offers. Keys that were dropped permanently are erased here as on any replica, since that is what
+ * the drop was for. Archived periods wait in the trash for this node (../steward/steward_trash.c).
  *
  * Nothing of this is on disk. A worker that sees a slot move away knows that it leaves nothing of
  * its own. After a start it knows neither that nor the old floors, and examines all that it finds.

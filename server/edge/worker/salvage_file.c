@@ -44,7 +44,7 @@ static json_t *line_of(const struct wire_ring *ring, const struct wire_record *r
         FIELD_IF(has_value && s->type, field_text("type", s->type == TYPE_HASH ? "hash" : "set")),
         has_value ? field_bytes("value", s->value) : field_bool("deleted", true),
         FIELD_IF(s->expires_ms, field_int("expires_ms", s->expires_ms)),
-        field_int("written_ms", version_wall_ms(s->version.hlc)),
+        field_int("written_ms", version_wall_ms(state_shown_version(s).hlc)),
     });
 }
 

@@ -184,6 +184,14 @@ static void read_info(struct cluster *c, uint32_t node, const struct effect *e)
     cluster_step(c, node, &in);
 }
 
+static void save(struct cluster *c, uint32_t node, const struct effect *e)
+{
+    for (size_t i = 0; i < e->u.save.n; i++)
+        c->on_save(c, &e->u.save.records[i]);
+    cluster_step(c, node,
+                 &(struct event){.type = EVENT_STORED, .u.stored.cookie = e->u.save.cookie});
+}
+
 static void reap(struct cluster *c, uint32_t node)
 {
     struct store *s = c->stores[node];
@@ -275,6 +283,8 @@ static void carry_out(struct cluster *c, uint32_t node, struct effect *list, uin
             read_key(c, node, &list[i]);
         if (list[i].type == EFFECT_INFO)
             read_info(c, node, &list[i]);
+        if (list[i].type == EFFECT_SAVE && c->on_save)
+            save(c, node, &list[i]);
         free(keys[i]);
     }
     if (stored)

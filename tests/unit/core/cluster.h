@@ -99,6 +99,7 @@ struct cluster {
     void (*on_purge)(struct cluster *c, uint32_t node, struct store_range range);
     void (*on_read)(struct cluster *c, uint32_t node, enum effect_type type, uint64_t cookie);
     void (*on_filling)(struct cluster *c, uint32_t node, const struct wire_filling *filling);
+    void (*on_save)(struct cluster *c, const struct wire_record *record); /* by salvage */
     void (*on_reply)(struct cluster *c, const struct wire_response *res); /* to a client */
     void *ctx;                                                            /* the test's */
     struct cluster_answer answer, beside[CLUSTER_BESIDE_MAX];
