@@ -8,10 +8,7 @@ import contextlib
 import functools
 import importlib
 import json
-import select
 import signal
-import socket
-import struct
 import subprocess
 import sys
 import threading
@@ -19,11 +16,11 @@ import time
 from pathlib import Path
 
 import rig
-from client import frame
 from doors import MONITOR, READ, grant
 from harness import START_S, check, comes_true, equal, has, main, wait_until
 from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
+from proxy import Proxy
 from python_clients import load
 from two_clusters import (Mirror, bucket_names, mirror_line, records, run_mirror, two_clusters,
                           wait_equal)
@@ -46,36 +43,6 @@ def sets(side, state, has_mirror):
 CLAIM, STOP = sets(TARGET, FOLLOWING, True), sets(SOURCE, DRAINING, True)
 SEAL, COMMIT = sets(TARGET, FOLLOWING, False), sets(SOURCE, FOLLOWING, True)
 PROMOTE, TIDY = sets(TARGET, PROMOTED, False), sets(SOURCE, FOLLOWING, False)
-
-
-class Proxy:
-    """Forwards each frame as passes(is_from_client, body) returns it; None loses it."""
-
-    def __init__(self, host, port, passes):
-        self.node, self.passes = (host, port), passes
-        self.listener = socket.create_server((host, 0))
-        self.address = "%s:%d" % self.listener.getsockname()
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self):
-        with contextlib.suppress(OSError):
-            while True:
-                client = self.listener.accept()[0]
-                threading.Thread(target=self.relay, args=[client], daemon=True).start()
-
-    def relay(self, client):
-        with contextlib.suppress(OSError), client, socket.create_connection(self.node) as node:
-            for end in client, node:
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while header := (end := select.select([client, node], [], [])[0][0]).recv(
-                    4, socket.MSG_WAITALL):
-                body = end.recv(struct.unpack(">I", header)[0], socket.MSG_WAITALL)
-                if (body := self.passes(end is client, body)) is not None:
-                    (node if end is client else client).sendall(frame(body))
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
 
 
 class Lossy(rig.Cluster):
