@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "proto/base/number.h"
+#include "proto/standby_progress.h"
 
 #define SPOOL_NAME "keys.spool"
 #define POLL_MS 1000u
@@ -65,7 +66,8 @@ bool recopy_is_mirrored(const struct quoit_status *status, const struct quoit_bu
     for (size_t i = 0; i < status->n_standbys; i++) {
         const struct quoit_standby *standby = status->standbys[i];
 
-        if (standby->bucket == bucket->id && standby->state == QUOIT_STANDBY_FOLLOWING)
+        if (standby->bucket == bucket->id && standby->state == QUOIT_STANDBY_FOLLOWING &&
+            !(standby->prefix.len && STANDBY_PHASE(standby) == STANDBY_PHASE_DETACHED))
             return bucket->kind == QUOIT_BUCKET_STRONG;
     }
     return false;

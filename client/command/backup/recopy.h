@@ -56,7 +56,8 @@ int recopy_retry(struct recopy *r, const char *why);
 int recopy_failed(struct recopy *r, int code, const char *text);
 /* Why the failure would recur with another barrier, or NULL. */
 const char *recopy_refusal(const struct quoit_result *r);
-/* True for a strong bucket that a mirror may write. Its puts pass no barrier. */
+/* True for a strong bucket that a mirror may write. Its puts pass no barrier. A tenant that has
+ * moved away has no mirror. */
 bool recopy_is_mirrored(const struct quoit_status *status, const struct quoit_bucket *bucket);
 
 #endif

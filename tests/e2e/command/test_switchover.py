@@ -590,6 +590,14 @@ def the_environment_does_not_narrow_a_change_of_roles_to_one_bucket():
         equal(writable(a, bucket="users"), [True])
 
 
+def a_tenant_that_has_moved_away_tears_no_backup():
+    with two_clusters(1) as (a, c):
+        a.create("users --by list --kind strong --feed 1h")
+        a.run("put -b users acme:1 v")
+        run_mirror(a, c, *ACME, "--switch")
+        has(a.run("backup --consistent", rig.scratch() / "runs"), "complete and consistent")
+
+
 def a_promotion_warns_of_an_unfinished_first_copy():
     with two_clusters(1) as (a, b):
         a.run("put unsent 1")
@@ -642,5 +650,6 @@ if __name__ == "__main__":
           after_a_promotion_the_old_source_is_exported_first,
           a_failback_exports_and_drops_the_buckets_that_only_the_old_source_has,
           the_environment_does_not_narrow_a_change_of_roles_to_one_bucket,
+          a_tenant_that_has_moved_away_tears_no_backup,
           a_promotion_warns_of_an_unfinished_first_copy,
           fencing_tokens_grow_although_the_source_is_ahead], sys.argv[4:])
