@@ -271,7 +271,7 @@ static int check_keys(struct restore *r, struct target *t)
     return code == CLI_OK ? outcome_refuse(r) : code;
 }
 
-static int count_changes(struct restore *r)
+static int rehearse(struct restore *r)
 {
     int code = CLI_OK;
 
@@ -280,7 +280,9 @@ static int count_changes(struct restore *r)
             code = delta_make(r, t);
         delta_deinit(&t->delta);
     }
-    return code;
+    if (code == CLI_OK)
+        code = restore_users_put(r);
+    return code == CLI_OK ? limits_put(r) : code;
 }
 
 /* An older state than was asked for must not replace good records. */
@@ -442,7 +444,7 @@ static int cmd_restore(struct cli *cli)
 
     if (code != CLI_OK)
         return code;
-    lease_take(&lease, cli->opt.args[1], !cli->opt.of[OPT_DRY_RUN]);
+    lease_take(&lease, cli->opt.args[1], !restore_is_dry(&r));
     progress_init(&r.progress, cli, "restore");
     if (!choose_state(&r, (uint32_t)run) || !choose_buckets(&r) || !choose_users(&r))
         return outcome_unreadable(&r);
@@ -452,7 +454,7 @@ static int cmd_restore(struct cli *cli)
     note_choice(&r);
     code = check(&r);
     if (code == CLI_OK)
-        code = cli->opt.of[OPT_DRY_RUN] ? count_changes(&r) : change(&r);
+        code = restore_is_dry(&r) ? rehearse(&r) : change(&r);
     return outcome_end(&r, code);
 }
 
@@ -475,8 +477,9 @@ const struct verb verb_restore = {
              "It keeps its definition. The last two also replace users and roles that differ,\n"
              "except your own. --dry-run counts each kind of record. A restore is not atomic:\n"
              "after Ctrl-C or a failure, run the same command with its mode, or --overwrite.\n\n"
-             "In a cluster in use, it names the users and roles that it creates, and skips\n"
-             "those that were dropped since the run, unless you give --readmit.\n\n"
+             "In a cluster in use, it names the users and roles that it creates or replaces,\n"
+             "also with --dry-run. It skips those that were dropped since the run, unless you\n"
+             "give --readmit. --no-users keeps today's passwords and grants.\n\n"
              "--prefix, --start and --end restore only some keys of one bucket, and need\n"
              "permissions only for those. A dropped tenant or period is opened with its pin.\n\n"
              "--at restores a continuous backup to the last point at or before TIME, which is\n"

@@ -19,36 +19,41 @@ static bool is_in_use(const struct restore *r, const struct quoit_status *status
     return r->mode != RESTORE_IF_EMPTY || status->n_buckets > n_restored;
 }
 
+void dropped_users_learn(struct restore *r, const struct quoit_status *status)
+{
+    r->is_in_use = is_in_use(r, status);
+    r->is_users_origin = preflight_is_origin(status, r->users_run);
+}
+
 /* For a name that the run has, and the cluster lacks. */
-static bool was_dropped(const struct restore *r, const struct quoit_status *status,
-                        const char *name, bool is_role)
+static bool was_dropped(const struct restore *r, const char *name, bool is_role)
 {
     const struct quoit_access *a = &r->access;
     const struct manifest *run = r->users_run;
-    bool is_origin = preflight_is_origin(status, run);
 
     for (size_t i = 0; i < a->n_dropped; i++)
         if (a->dropped[i].is_role == is_role && !strcmp(a->dropped[i].name, name))
-            return is_origin || a->dropped[i].at_ms >= run->began_ms;
-    return is_origin &&
+            return r->is_users_origin || a->dropped[i].at_ms >= run->began_ms;
+    return r->is_users_origin &&
            (run->settings.level < LEVEL_DROPPED_NAMES || a->forgotten_ms >= run->began_ms);
 }
 
-/* Says what becomes of such a name. */
-static bool skips(struct restore *r, const struct quoit_status *status, const char *name,
-                  bool is_role)
+void dropped_users_note_created(struct restore *r, const char *name, bool is_role)
 {
-    const char *kind = is_role ? "role" : "user";
-    bool is_dropped = was_dropped(r, status, name, is_role), is_used = is_in_use(r, status);
-    bool is_skipped = is_dropped && is_used && !r->cli->opt.of[OPT_READMIT];
+    bool is_dropped = was_dropped(r, name, is_role);
 
-    if (is_skipped)
-        outcome_note(r, "it skips the %s %s, which was dropped since the run; --readmit creates it",
-                     kind, name);
-    else if (is_dropped || is_used)
-        outcome_note(r, "it creates the %s %s%s", kind, name,
+    if (is_dropped || r->is_in_use)
+        outcome_note(r, "it creates the %s %s%s", is_role ? "role" : "user", name,
                      is_dropped ? ", which was dropped since the run" : "");
-    return is_skipped;
+}
+
+static bool skips(struct restore *r, const char *name, bool is_role)
+{
+    if (!r->is_in_use || r->cli->opt.of[OPT_READMIT] || !was_dropped(r, name, is_role))
+        return false;
+    outcome_note(r, "it skips the %s %s, which was dropped since the run; --readmit creates it",
+                 is_role ? "role" : "user", name);
+    return true;
 }
 
 static void take_from_users(struct users *u, const char *role)
@@ -63,7 +68,7 @@ static void take_from_users(struct users *u, const char *role)
     }
 }
 
-void dropped_users_skip(struct restore *r, const struct quoit_status *status)
+void dropped_users_skip(struct restore *r)
 {
     struct users *u = &r->users;
     size_t n_users = 0, n_roles = 0;
@@ -71,7 +76,7 @@ void dropped_users_skip(struct restore *r, const struct quoit_status *status)
     for (size_t i = 0; i < u->n_users; i++) {
         const char *name = u->users[i].user.name;
 
-        if (restore_users_find(&r->access, name) || !skips(r, status, name, false))
+        if (restore_users_find(&r->access, name) || !skips(r, name, false))
             u->users[n_users++] = u->users[i];
     }
     u->n_users = n_users;
@@ -79,7 +84,7 @@ void dropped_users_skip(struct restore *r, const struct quoit_status *status)
         const char *name = u->roles[i].name;
 
         if (restore_users_find_role(r->access.roles, r->access.n_roles, name) ||
-            !skips(r, status, name, true))
+            !skips(r, name, true))
             u->roles[n_roles++] = u->roles[i];
         else
             take_from_users(u, name);

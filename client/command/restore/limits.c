@@ -49,14 +49,20 @@ static int put(struct restore *r, const struct quoit_limits *held, const struct 
 
     if (old && limits_equal(old, l))
         return CLI_OK;
-    if (*l->user && !strcmp(l->user, r->who.user))
+    if (*l->user && !strcmp(l->user, r->who.user)) {
         outcome_note(r, "the %s does not get the backup's limit, since that is you",
                      limit_subject(l).s);
-    else if (old && !(*l->user && restore_overwrites(r)))
+        return CLI_OK;
+    }
+    if (old && !(*l->user && restore_overwrites(r))) {
         outcome_note(r, "the %s keeps its own limit, which differs from the backup's",
                      limit_subject(l).s);
-    else if (interrupted() ||
-             quoit_limit_set(r->cli->q, l, QUOIT_LIMIT_ALL, NULL, NULL, &result) < 0)
+        return CLI_OK;
+    }
+    if (restore_users_find(&r->access, l->user))
+        outcome_note(r, "the %s gets the backup's limit", limit_subject(l).s);
+    if (!restore_is_dry(r) &&
+        (interrupted() || quoit_limit_set(r->cli->q, l, QUOIT_LIMIT_ALL, NULL, NULL, &result) < 0))
         return outcome_failed(r, text_format("the limit of the %s", limit_subject(l).s).s, &result);
     return CLI_OK;
 }
@@ -69,7 +75,8 @@ int limits_put(struct restore *r)
 
     if (limit_json_fetch(r->cli->q, NULL, &held, &result) < 0)
         return outcome_failed(r, "listing the limits", &result);
-    for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++)
+    for (const struct target *t = r->targets; t < r->targets + r->n_targets && !restore_is_dry(r);
+         t++)
         for (size_t i = 0; i < t->definition.n_limits && code == CLI_OK; i++) {
             struct quoit_limit l = t->definition.limits[i];
 

@@ -208,7 +208,7 @@ static void suggest_earlier(struct restore *r)
 
 int outcome_end(struct restore *r, int code)
 {
-    bool is_trial = r->cli->opt.of[OPT_DRY_RUN] != NULL;
+    bool is_trial = restore_is_dry(r);
     int printed = CLI_OK;
 
     progress_clear(&r->progress);

@@ -69,6 +69,7 @@ struct restore {
     size_t n_targets;
     const struct manifest *users_run; /* NULL: no users are restored */
     struct users users;
+    bool is_in_use, is_users_origin; /* the cluster is not being rebuilt; users_run is its own */
     struct settings settings, settings_there; /* zeroed if none is restored */
     struct quoit_whoami who;
     struct quoit_access access;         /* as the cluster had it */
@@ -84,6 +85,11 @@ struct restore {
 static inline struct link target_last(const struct target *t)
 {
     return t->chain.at[t->chain.n - 1];
+}
+
+static inline bool restore_is_dry(const struct restore *r)
+{
+    return r->cli->opt.of[OPT_DRY_RUN] != NULL;
 }
 
 static inline bool restore_overwrites(const struct restore *r)
@@ -172,7 +178,8 @@ int indexes_make_last(struct restore *r, struct target *t);
 
 /* Leaves in the target's definition only those limits that the bucket `there` can get. */
 void limits_compare(struct restore *r, struct target *t, const struct definition *there);
-/* Sets those of the buckets, and of the users that restore_users_put has restored. */
+/* Sets those of the buckets, and of the users that restore_users_put has restored. A dry run only
+ * names the users. */
 int limits_put(struct restore *r);
 
 /* ---- settings.c ---- */
@@ -185,6 +192,7 @@ int restore_settings_put(struct restore *r);
 /* `status` may be NULL if the user is no administrator. */
 int restore_users_check(struct restore *r, const struct quoit_status *status);
 int restore_users_revoke_keys(struct restore *r);
+/* A dry run only names what it would change. */
 int restore_users_put(struct restore *r);
 /* NULL: there is none of that name. */
 const struct quoit_user *restore_users_find(const struct quoit_access *a, const char *name);
@@ -193,8 +201,12 @@ const struct quoit_role *restore_users_find_role(const struct quoit_role *roles,
 
 /* ---- dropped_users.c ---- */
 
-/* Removes from r->users what is not to come back, and names what the restore will create. */
-void dropped_users_skip(struct restore *r, const struct quoit_status *status);
+/* Before anything is changed: sets r->is_in_use and r->is_users_origin. */
+void dropped_users_learn(struct restore *r, const struct quoit_status *status);
+/* Removes from r->users what is not to come back, according to r->access. */
+void dropped_users_skip(struct restore *r);
+/* Names a user or role that the cluster gets, unless it is being rebuilt. */
+void dropped_users_note_created(struct restore *r, const char *name, bool is_role);
 
 /* ---- outcome.c ---- */
 

@@ -1,9 +1,9 @@
 /* users: restores revoked keys, roles and users.
  *
  * Revoked keys are restored before the records, so that none of those keys can read them. Users are
- * restored last, so that applications do not see a half-loaded bucket. ADD succeeds if an identical
- * user or role exists, and is refused if a different one has the name; only then, and only with
- * --overwrite, is it changed.
+ * restored last, so that applications do not see a half-loaded bucket. The cluster's users are
+ * listed again then, since a restore may take hours. One that differs is changed only with
+ * --overwrite or --replace.
  *
  * The user running the restore, and that user's roles, are never changed: the command may have to
  * be run again.
@@ -94,9 +94,19 @@ static bool has_hashes(const struct users *u)
 }
 
 /* Hashes travel the same way in both directions, so asking for them tells if they can be sent. */
+static int list_users(struct restore *r, struct quoit_result *ret)
+{
+    int code = has_hashes(&r->users)
+                   ? quoit_access(r->cli->q, QUOIT_ACCESS_LIST_HASHES, NULL, &r->access, NULL, ret)
+                   : -QUOIT_ERR_UNSUPPORTED;
+
+    return code == -QUOIT_ERR_UNSUPPORTED
+               ? quoit_access(r->cli->q, QUOIT_ACCESS_LIST, NULL, &r->access, NULL, ret)
+               : code;
+}
+
 int restore_users_check(struct restore *r, const struct quoit_status *status)
 {
-    struct quoit *q = r->cli->q;
     struct quoit_result result = {0};
 
     if (!r->users_run)
@@ -107,18 +117,16 @@ int restore_users_check(struct restore *r, const struct quoit_status *status)
                            "--no-users leaves them out");
         return CLI_OK;
     }
-    if (has_hashes(&r->users) && !r->cli->opt.of[OPT_TLS])
-        quoit_access(q, QUOIT_ACCESS_LIST_HASHES, NULL, NULL, NULL, &result);
-    if (result.code != -QUOIT_ERR_TLS)
-        quoit_access(q, QUOIT_ACCESS_LIST, NULL, &r->access, NULL, &result);
+    list_users(r, &result);
     if (result.code == -QUOIT_ERR_TLS || result.code == -QUOIT_ERR_LOGIN) {
         r->lacks_right = true;
         outcome_blocker(r, "the cluster takes these users only over TLS: add --tls, or --no-users");
     } else if (result.code < 0 && result.code != -QUOIT_ERR_UNSUPPORTED) { /* the level tells */
         return outcome_failed(r, "listing the users", &result);
     }
+    dropped_users_learn(r, status);
     if (result.code == 0)
-        dropped_users_skip(r, status);
+        dropped_users_skip(r);
     check_room(r);
     if (r->users.n_revoked > 0)
         check_keys(r, status);
@@ -144,8 +152,9 @@ int restore_users_revoke_keys(struct restore *r)
 
 /* ---- roles and users ----------------------------------------------------------------------- */
 
-/* True if something that exists otherwise is to be changed. If not, it says so. */
-static bool replaces(struct restore *r, const char *kind, const char *name, bool is_own)
+/* True if a user or role that differs in `what` is to be changed. Says so either way. */
+static bool replaces(struct restore *r, const char *kind, const char *name, const char *what,
+                     bool is_own)
 {
     if (is_own)
         outcome_note(r,
@@ -158,14 +167,40 @@ static bool replaces(struct restore *r, const char *kind, const char *name, bool
                      "replaces it",
                      kind, name);
     else
-        outcome_note(r, "it replaces the %s %s, which differs from the backup's", kind, name);
+        outcome_note(r, "it replaces the %s %s, which gets the backup's %s", kind, name, what);
     return restore_overwrites(r) && !is_own;
 }
 
-static void note_left_out(void *restore, const char *role, const char *bucket)
+struct resolving {
+    struct restore *r;
+    bool awaits_bucket; /* a grant is for one that a dry run has not created */
+};
+
+static void note_left_out(void *ctx, const char *role, const char *bucket)
 {
-    outcome_note(restore, "a grant of the role %s is left out: there is no bucket %s", role,
-                 bucket);
+    struct resolving *resolving = ctx;
+    struct restore *r = resolving->r;
+
+    for (size_t i = 0; restore_is_dry(r) && i < r->n_targets; i++) {
+        if (!strcmp(r->targets[i].name, bucket)) {
+            resolving->awaits_bucket = true;
+            return;
+        }
+    }
+    outcome_note(r, "a grant of the role %s is left out: there is no bucket %s", role, bucket);
+}
+
+static bool has_same_grants(const struct quoit_role *held, const struct quoit_access_change *wanted)
+{
+    size_t n_same = 0;
+
+    for (const struct quoit_grant *g = held->grants; g < held->grants + held->n_grants; g++)
+        for (const struct quoit_grant *w = wanted->grants; w < wanted->grants + wanted->n_grants;
+             w++)
+            n_same +=
+                g->bucket == w->bucket && g->rights == w->rights &&
+                slice_equal(slice_of(g->prefix, g->prefix_len), slice_of(w->prefix, w->prefix_len));
+    return n_same == held->n_grants && n_same == wanted->n_grants;
 }
 
 static int put_role(struct restore *r, const struct saved_role *role,
@@ -173,21 +208,54 @@ static int put_role(struct restore *r, const struct saved_role *role,
 {
     const struct quoit_role *held =
         restore_users_find_role(r->access.roles, r->access.n_roles, role->name);
+    struct resolving resolving = {.r = r};
     struct quoit_grant grants[ACCESS_ROLE_GRANTS_MAX];
     struct quoit_access_change change = {
         .name = role->name,
         .grants = grants,
-        .n_grants = users_resolve_grants(role, told, note_left_out, r, grants)};
-    int code = apply_access(r->cli->q, QUOIT_ACCESS_ROLE_ADD, change, ret);
+        .n_grants = users_resolve_grants(role, told, note_left_out, &resolving, grants)};
+    bool differs = held && (resolving.awaits_bucket || !has_same_grants(held, &change));
+    int code;
 
-    if (code == -QUOIT_ERR_REFUSED && held) {
-        if (!replaces(r, "role", role->name,
-                      restore_users_find_role(r->who.roles, r->who.n_roles, role->name)))
-            return 0;
-        code = apply_role(r->cli->q, held, change, ret);
-    }
+    if (!held)
+        dropped_users_note_created(r, role->name, true);
+    if ((differs && !replaces(r, "role", role->name, "grants",
+                              restore_users_find_role(r->who.roles, r->who.n_roles, role->name))) ||
+        restore_is_dry(r))
+        return 0;
+    code = differs ? apply_role(r->cli->q, held, change, ret)
+           : held  ? 0
+                   : apply_access(r->cli->q, QUOIT_ACCESS_ROLE_ADD, change, ret);
     r->n_roles += code == 0;
     return code;
+}
+
+/* A password that the backup lacks is kept. One that the cluster does not send may differ. */
+static bool has_same_password(const struct quoit_access *a, const struct quoit_user *held,
+                              const struct quoit_password_hash *wanted)
+{
+    if (!wanted || !wanted->cost)
+        return !wanted || !held->has_password;
+    return a->hashes && !memcmp(&a->hashes[held - a->users], wanted, sizeof(*wanted));
+}
+
+/* In words; "" if the user is as wanted. */
+static struct text user_difference(const struct quoit_access *a, const struct quoit_user *held,
+                                   const struct quoit_access_change *wanted)
+{
+    struct text what = {""};
+    size_t n_same = 0;
+
+    for (size_t i = 0; i < held->n_roles; i++)
+        for (size_t k = 0; k < wanted->n_roles; k++)
+            n_same += !strcmp(held->roles[i], wanted->roles[k]);
+    if (!has_same_password(a, held, wanted->hash))
+        text_append(&what, "password");
+    if (n_same != held->n_roles || n_same != wanted->n_roles)
+        text_append(&what, "%sroles", *what.s ? " and " : "");
+    if (held->connections != wanted->connections)
+        text_append(&what, "%sconnection limit", *what.s ? " and " : "");
+    return what;
 }
 
 static int put_user(struct restore *r, struct saved_user *saved, struct quoit_result *ret)
@@ -200,19 +268,23 @@ static int put_user(struct restore *r, struct saved_user *saved, struct quoit_re
                                          .n_roles = user->n_roles,
                                          .connections = user->connections,
                                          .hash = is_lost ? NULL : &saved->hash};
-    int code = apply_access(r->cli->q, QUOIT_ACCESS_USER_ADD, change, ret);
+    struct text what = held ? user_difference(&r->access, held, &change) : (struct text){""};
+    int code;
 
-    if (code == 0 && is_lost)
+    if (!held)
+        dropped_users_note_created(r, user->name, false);
+    if (is_lost && !(held && held->has_password))
         outcome_note(r,
                      "the backup lacks the password of %s: `quoit admin user password %s` sets one",
                      user->name, user->name);
-    if (code == -QUOIT_ERR_REFUSED && held) {
-        if (!replaces(r, "user", user->name, !strcmp(r->who.user, user->name)))
-            return 0;
-        code = apply_user(r->cli->q, held, change, ret);
-    }
+    saved->is_restored =
+        !*what.s || replaces(r, "user", user->name, what.s, !strcmp(r->who.user, user->name));
+    if (!saved->is_restored || restore_is_dry(r))
+        return 0;
+    code = *what.s ? apply_user(r->cli->q, held, change, ret)
+           : held  ? 0
+                   : apply_access(r->cli->q, QUOIT_ACCESS_USER_ADD, change, ret);
     r->n_users += code == 0;
-    saved->is_restored = code == 0;
     return code;
 }
 
@@ -225,8 +297,9 @@ int restore_users_put(struct restore *r)
     if (!r->users_run)
         return CLI_OK;
     if (quoit_buckets(r->cli->q, QUOIT_BUCKET_LIST, NULL, &told, NULL, &result) < 0 ||
-        quoit_access(r->cli->q, QUOIT_ACCESS_LIST, NULL, &r->access, NULL, &result) < 0)
+        list_users(r, &result) < 0)
         return outcome_failed(r, "listing the users", &result);
+    dropped_users_skip(r);
     for (const struct saved_role *role = u->roles; role < u->roles + u->n_roles; role++) {
         if (interrupted() || put_role(r, role, &told, &result) < 0)
             return outcome_failed(r, text_format("the role %s", role->name).s, &result);

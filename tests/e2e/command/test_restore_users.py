@@ -10,6 +10,7 @@ import rig
 from backup_folder import rewrite_manifest
 from harness import check, equal, has, main
 from partition_nodes import OK
+from proxy import held_at_put
 from two_clusters import run_mirror, two_clusters
 
 NOT_FOUND = 3
@@ -60,6 +61,50 @@ def no_mode_readmits_a_dropped_user_or_role():
         has(said, "it creates the user carl, which was dropped")
         has(said, "it replaces the user ann")
         equal((people(c)[0].keys(), people(c)[1]), (EVERYBODY[0].keys(), ["agency"]))
+
+
+def a_dry_run_names_the_changes_that_the_restore_makes():
+    def changes(*args):
+        told = c.told(f"restore {folder} --replace", *args)
+        return [note for note in told["notes"] if "user" in note or "role" in note]
+
+    with rig.cluster(1) as c:
+        password = c.root / "password"
+        password.touch(0o600)
+        password.write_text("the first password")
+        do(c, f"""admin bucket create orders
+            admin role add shop read --bucket orders
+            admin role add staff read
+            admin user add dora --role staff --new-password-file {password}
+            admin user add emil --new-password-file {password}
+            admin limit set --of-user emil --rate 100""")
+        folder = backed_up(c)
+        equal(changes("--dry-run"), [])
+        password.write_text("the second password")
+        do(c, f"""admin user password dora --new-password-file {password}
+            admin user revoke dora staff
+            admin user limit carl 5
+            admin limit set --of-user emil --rate 200
+            admin role revoke agency read
+            admin bucket drop orders --yes""")
+        expected = ["it replaces the role agency, which gets the backup's grants",
+                    "it replaces the role shop, which gets the backup's grants",
+                    "it replaces the user carl, which gets the backup's connection limit",
+                    "it replaces the user dora, which gets the backup's password and roles",
+                    "the user emil gets the backup's limit"]
+        equal(changes("--dry-run"), expected)
+        equal(changes(), expected)
+        equal(changes("--dry-run"), [])
+
+
+def a_user_that_is_dropped_during_the_restore_stays_out():
+    with rig.cluster(1) as c:
+        c.run("put k v")
+        folder = backed_up(c)
+        with held_at_put(c, "restore", folder, "--overwrite") as held:
+            c.run("admin user drop carl --yes")
+        equal(held.returncode, OK)
+        equal(list(people(c)[0]), ["ann"])
 
 
 def a_cluster_that_is_not_in_use_gets_everybody():
@@ -136,6 +181,8 @@ def a_mirror_revokes_it_too():
 
 if __name__ == "__main__":
     main([no_mode_readmits_a_dropped_user_or_role, a_cluster_that_is_not_in_use_gets_everybody,
+          a_dry_run_names_the_changes_that_the_restore_makes,
+          a_user_that_is_dropped_during_the_restore_stays_out,
           another_cluster_names_whom_it_gets_and_knows_its_own_drops,
           a_user_that_was_never_dropped_comes_back_unless_the_run_is_too_old_to_tell,
           a_grant_on_a_bucket_in_the_trash_is_revoked, a_mirror_revokes_it_too], sys.argv[3:])
