@@ -14,6 +14,10 @@
 /* A report counts as current for this long, so that the next one may be late. */
 #define STANDBY_REPORT_VALID_MS (2ull * LIMIT_MIRROR_REPORT_MS)
 
+/* The mirror id with which a restore or a bucket copy fills a tenant that has moved away. It is
+ * always the same, so that a second attempt can continue the first. */
+#define STANDBY_LOADER 1u
+
 /* Up to PROMOTING, these have the numbers of the standby's states. */
 enum standby_phase {
     STANDBY_PHASE_NONE, /* promoted, or never a standby */
@@ -35,7 +39,7 @@ static inline enum standby_phase standby_phase(unsigned state, bool is_confirmed
                                                uint64_t caught_up_ms)
 {
     if (state == STANDBY_PHASE_FOLLOWING && !caught_up_ms)
-        return mirror ? STANDBY_PHASE_COPYING : STANDBY_PHASE_DETACHED;
+        return mirror && mirror != STANDBY_LOADER ? STANDBY_PHASE_COPYING : STANDBY_PHASE_DETACHED;
     if (state > STANDBY_PHASE_PROMOTING || (state == STANDBY_PHASE_PROMOTING && is_confirmed))
         return STANDBY_PHASE_NONE;
     return (enum standby_phase)state;

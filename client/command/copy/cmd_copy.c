@@ -334,6 +334,7 @@ static int copy_all(struct task *t)
         return copy_failed(c, -QUOIT_ERR_NO_MEMORY, "");
     c->sender.q = c->cli->q;
     c->sender.bucket = id_for_writes(&c->target);
+    c->sender.loading = &c->original.standby_tenants;
     c->sender.life.forever = true;
     t->has_begun = true;
     quoit_stop_when(c->cli->q, copy_is_to_stop, c);
@@ -348,7 +349,7 @@ static int copy_all(struct task *t)
     quoit_stop_when(c->cli->q, NULL, NULL);
     progress_clear(&c->progress);
     sender_finish(&c->sender); /* so that no write of this run lands in the next */
-    return code == CLI_OK ? target_fence_tenants(c, true) : code;
+    return code == CLI_OK ? target_fence_tenants(c, TENANT_READ_ONLY) : code;
 }
 
 static int end_well(const struct task *t)
@@ -429,9 +430,9 @@ static int run(struct task *t)
     if (code == CLI_OK && defines_target(t))
         code = make_target(t);
     if (code == CLI_OK)
-        code = target_carry_marks(c);
+        code = target_fence_tenants(c, TENANT_LOADING);
     if (code == CLI_OK)
-        code = target_fence_tenants(c, false);
+        code = target_carry_marks(c);
     if (code == CLI_OK)
         code = indexes_carry(c);
     if (code == CLI_OK)

@@ -92,8 +92,8 @@ struct quoit_layout target_layout(const struct copy *c, const struct copy_asked 
 int target_check_source(struct copy *c);
 /* Gives the target the source's archive marks, and fails unless both then have the same. */
 int target_carry_marks(struct copy *c);
-/* Gives the target the fences of the source's moved tenants; or lifts those of an earlier copy. */
-int target_fence_tenants(struct copy *c, bool is_fenced);
+/* Fences the source's moved tenants in the target, and lifts other fences of an earlier copy. */
+int target_fence_tenants(struct copy *c, enum tenant_fence fence);
 void target_deinit(struct copy *c);
 
 /* ---- follow_feed.c: the source's feed ---- */

@@ -311,15 +311,18 @@ int target_carry_marks(struct copy *c)
     }
 }
 
-int target_fence_tenants(struct copy *c, bool is_fenced)
+int target_fence_tenants(struct copy *c, enum tenant_fence fence)
 {
-    const struct standby_tenants *all = &(is_fenced ? &c->original : &c->planned)->standby_tenants;
-    struct quoit_result r;
+    const struct standby_tenants *moved = &c->original.standby_tenants,
+                                 *held = &c->planned.standby_tenants;
+    struct quoit_result r = {0};
 
-    for (size_t i = 0; i < all->n; i++)
-        if (standby_tenant_fence(c->cli, c->target.bucket.id, &all->list[i], is_fenced, &r) < 0)
-            return copy_failed(c, r.code, r.text);
-    return CLI_OK;
+    for (size_t i = 0; i < moved->n && r.code == 0; i++)
+        standby_tenant_fence(c->cli, c->target.bucket.id, &moved->list[i], fence, &r);
+    for (size_t i = 0; i < held->n && r.code == 0; i++)
+        if (!standby_tenants_find(moved, held->list[i].prefix))
+            standby_tenant_fence(c->cli, c->target.bucket.id, &held->list[i], TENANT_WRITABLE, &r);
+    return r.code == 0 ? CLI_OK : copy_failed(c, r.code, r.text);
 }
 
 /* Nodes refuse the cutover of a bucket with a fence, and another scheme has other tenants. */

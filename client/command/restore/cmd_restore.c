@@ -315,6 +315,21 @@ static void check_time(struct restore *r)
         outcome_note(r, "%s", at->shortfall.s);
 }
 
+/* The blockers that depend on which live records would change. */
+static int check_records(struct restore *r)
+{
+    for (struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
+        bool compares = !t->delta.is_made && t->there.standby_tenants.n > 0;
+        int code = compares ? delta_make(r, t) : CLI_OK;
+
+        if (code != CLI_OK)
+            return code;
+        tenants_check_records(r, t);
+    }
+    progress_clear(&r->progress);
+    return outcome_refuse(r);
+}
+
 static int check(struct restore *r)
 {
     int code = cli_connect(r->cli);
@@ -337,7 +352,18 @@ static int check(struct restore *r)
     if (code != CLI_OK)
         return code;
     code = restore_is_partial(r) ? check_keys(r, r->targets) : check_files(r);
-    return code == CLI_OK ? tenants_check_records(r) : code;
+    return code == CLI_OK ? check_records(r) : code;
+}
+
+static int prepare(struct restore *r, struct target *t)
+{
+    int code = load_create_bucket(r, t);
+
+    if (code == CLI_OK)
+        code = reopen_keys(r, t);
+    if (code == CLI_OK)
+        code = tenants_fence(r, t, TENANT_LOADING);
+    return code == CLI_OK ? mark_begin(r, t) : code;
 }
 
 static int change(struct restore *r)
@@ -349,11 +375,8 @@ static int change(struct restore *r)
     code = restore_users_revoke_keys(r);
     if (code == CLI_OK)
         code = restore_settings_put(r);
-    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++) {
-        code = interrupted() ? CLI_INTERRUPTED : load_create_bucket(r, &r->targets[i]);
-        if (code == CLI_OK)
-            code = mark_begin(r, &r->targets[i]);
-    }
+    for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
+        code = interrupted() ? CLI_INTERRUPTED : prepare(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = indexes_make_first(r, &r->targets[i]);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
@@ -367,7 +390,7 @@ static int change(struct restore *r)
     if (code == CLI_OK)
         code = limits_put(r);
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
-        code = tenants_put(r, &r->targets[i]);
+        code = r->targets[i].is_done ? tenants_fence(r, &r->targets[i], TENANT_READ_ONLY) : CLI_OK;
     for (size_t i = 0; i < r->n_targets && code == CLI_OK; i++)
         code = mark_end(r, &r->targets[i]);
     return code == CLI_OK && !is_whole ? CLI_PARTIAL : code;

@@ -31,7 +31,7 @@ void delta_deinit(struct delta *delta)
 bool delta_is_needed(const struct restore *r, const struct target *t)
 {
     return restore_is_partial(r) || r->mode == RESTORE_MISSING || r->mode == RESTORE_REPLACE ||
-           (t->has_records && r->cli->opt.of[OPT_DRY_RUN]) || t->there.standby_tenants.n > 0;
+           (t->has_records && restore_is_dry(r));
 }
 
 static bool delta_puts(const struct restore *r, enum diff_kind kind)

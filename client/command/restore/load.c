@@ -210,6 +210,7 @@ static int send_lines(struct filling *f)
 
     f->sender.q = r->cli->q;
     f->sender.bucket = t->id;
+    f->sender.loading = &t->definition.standby_tenants;
     f->sender.life.forever = t->has_ttl;
     if (r->mode == RESTORE_MISSING)
         f->sender.guard = (t->existed ? t->there.kind : t->definition.kind) == QUOIT_BUCKET_STRONG
@@ -247,8 +248,6 @@ int load_bucket(struct restore *r, struct target *t)
     r->progress.what = t->name;
     wait_for_time(r, t);
     code = delta_is_needed(r, t) && !t->delta.is_made ? delta_make(r, t) : CLI_OK;
-    if (code == CLI_OK)
-        code = reopen_keys(r, t);
     if (code != CLI_OK)
         return code;
     if (rejects_init(&f.rejects, 1) < 0 ||

@@ -344,7 +344,7 @@ static void check_level(struct restore *r, const struct quoit_status *s)
             level = max_u64(level, definition_level(&t->definition));
         if (t->has_types)
             level = max_u64(level, LEVEL_TYPES);
-        if (t->gets_fences)
+        if (t->definition.standby_tenants.n > 0)
             level = max_u64(level, LEVEL_FENCES);
     }
     if (level > held)

@@ -42,8 +42,6 @@ struct target {
     uint32_t id; /* for requests; 0: the bucket is yet to be made */
     bool existed, has_records, has_ttl;
     bool is_marked;           /* as partly restored */
-    bool is_in_use;           /* it had records, and not from a restore that was killed */
-    bool gets_fences;         /* for tenants that had moved away */
     bool gets_ttl, gets_feed; /* from the definition */
     bool lacks_keep;          /* the definition drops old periods, and the bucket does not */
     struct definition there;
@@ -151,12 +149,13 @@ uint64_t load_wait_ms(const struct restore *r, const struct target *t);
 
 /* ---- tenants.c ---- */
 
+/* Leaves in the target's definition only the tenants that the restore fences. */
 void tenants_check(struct restore *r, struct target *t);
-/* The read-only tenant of the existing bucket that has this key, or NULL. */
+/* The tenant of the existing bucket that has this key, if the restore cannot write it; or NULL. */
 const struct standby_tenant *tenants_find_read_only(const struct target *t, struct slice key);
-/* Refuses a restore that would change a record of such a tenant. */
-int tenants_check_records(struct restore *r);
-int tenants_put(struct restore *r, const struct target *t);
+/* Adds a blocker if the target's delta would change a record of such a tenant. */
+void tenants_check_records(struct restore *r, const struct target *t);
+int tenants_fence(struct restore *r, const struct target *t, enum tenant_fence fence);
 
 /* ---- mark.c ---- */
 

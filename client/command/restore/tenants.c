@@ -1,8 +1,9 @@
 /* tenants: makes the tenants that had moved to another cluster read-only again.
  *
- * Their fences come after their records, which nobody but a mirror could write behind them. Keys
- * that are in use keep their role, since the tenant may have moved back, or this may be its home.
- * A tenant that is read-only already must need no change.
+ * Their fences come before their records, and admit only the writes of a restore until it ends.
+ * Keys that are in use keep their role, since the tenant may have moved back, or this may be its
+ * home. A tenant that is read-only already must need no change, unless an earlier restore left it
+ * unfinished.
  */
 #include "client/command/restore/restore.h"
 #include "proto/base/number.h"
@@ -23,10 +24,16 @@ static enum fate fate_of(const struct restore *r, const struct target *t,
     *slice_put(prefix, tenant->prefix) = ORDER_PART_END;
     if (!key_range_init(&keys, slice_of(prefix, min_u64(len, LIMIT_KEY_BYTES)),
                         (struct order_span){0}) ||
-        order_span_is_empty(order_span_common(key_range_span(&keys), key_range_span(&r->keys))) ||
-        standby_tenants_find(&t->there.standby_tenants, tenant->prefix))
+        order_span_is_empty(order_span_common(key_range_span(&keys), key_range_span(&r->keys))))
         return NOT_RESTORED;
-    if (t->existed && (t->is_in_use || t->there.scheme != t->definition.scheme ||
+    if (t->existed && standby_tenant_is_loading(r->cli, t->id, tenant))
+        return IS_FENCED;
+    if (standby_tenants_find(&t->there.standby_tenants, tenant->prefix))
+        return NOT_RESTORED;
+    if (t->existed && t->there.scheme == t->definition.scheme &&
+        definition_closes(&t->there, tenant->prefix))
+        return IS_FENCED; /* it was dropped, so it is not in use even if its neighbours are */
+    if (t->existed && (t->has_records || t->there.scheme != t->definition.scheme ||
                        !key_range_covers(key_range_span(&r->keys), key_range_span(&keys))))
         return KEEPS_ROLE;
     return IS_FENCED;
@@ -34,15 +41,17 @@ static enum fate fate_of(const struct restore *r, const struct target *t,
 
 void tenants_check(struct restore *r, struct target *t)
 {
-    t->is_in_use = t->has_records && !(t->is_marked && !restore_is_partial(r));
-    for (size_t i = 0; i < t->definition.standby_tenants.n; i++) {
-        const struct standby_tenant *tenant = &t->definition.standby_tenants.list[i];
+    struct standby_tenants *all = &t->definition.standby_tenants;
+    size_t n_fenced = 0;
+
+    for (const struct standby_tenant *tenant = all->list; tenant < all->list + all->n; tenant++) {
         struct text shown = text_shown(tenant->prefix, CLI_REASON_BYTES);
         struct text what =
             text_format("the tenant %s of %s had its primary in another cluster", shown.s, t->name);
         enum fate fate = fate_of(r, t, tenant);
 
-        t->gets_fences |= fate == IS_FENCED;
+        if (fate == IS_FENCED)
+            all->list[n_fenced++] = *tenant;
         if (fate == KEEPS_ROLE) {
             outcome_note(r, "%s, and stays writable here, where the bucket is in use", what.s);
         } else if (fate == IS_FENCED && !preflight_has_permission(r, QUOIT_RIGHT_ADMIN, 0)) {
@@ -55,51 +64,34 @@ void tenants_check(struct restore *r, struct target *t)
                          what.s, t->name, shown.s);
         }
     }
+    all->n = n_fenced;
 }
 
 const struct standby_tenant *tenants_find_read_only(const struct target *t, struct slice key)
 {
-    for (size_t i = 0; i < t->there.standby_tenants.n; i++) {
-        const struct standby_tenant *tenant = &t->there.standby_tenants.list[i];
-        size_t len = tenant->prefix.len;
-
-        if (slice_begins(key, tenant->prefix) &&
-            (t->there.scheme != QUOIT_SCHEME_LIST || key.len == len ||
-             key.data[len] == ORDER_PART_END))
-            return tenant;
-    }
-    return NULL;
+    return standby_tenants_of_key(&t->definition.standby_tenants, key)
+               ? NULL
+               : standby_tenants_of_key(&t->there.standby_tenants, key);
 }
 
-int tenants_check_records(struct restore *r)
+void tenants_check_records(struct restore *r, const struct target *t)
 {
-    for (struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
-        int code = t->there.standby_tenants.n > 0 && !t->delta.is_made ? delta_make(r, t) : CLI_OK;
-
-        if (code != CLI_OK)
-            return code;
-        if (t->delta.read_only)
-            outcome_blocker(r,
-                            "the tenant %s of %s differs from the backup, and is read-only because "
-                            "its primary is in another cluster: restore it there, and the other "
-                            "keys with --prefix, --start or --end",
-                            text_shown(t->delta.read_only->prefix, CLI_REASON_BYTES).s, t->name);
-    }
-    progress_clear(&r->progress);
-    return outcome_refuse(r);
+    if (t->delta.read_only)
+        outcome_blocker(r,
+                        "the tenant %s of %s differs from the backup, and is read-only because its "
+                        "primary is in another cluster: restore it there, and the other keys with "
+                        "--prefix, --start or --end",
+                        text_shown(t->delta.read_only->prefix, CLI_REASON_BYTES).s, t->name);
 }
 
-int tenants_put(struct restore *r, const struct target *t)
+int tenants_fence(struct restore *r, const struct target *t, enum tenant_fence fence)
 {
+    const struct standby_tenants *all = &t->definition.standby_tenants;
     struct quoit_result result;
 
-    for (size_t i = 0; t->is_done && i < t->definition.standby_tenants.n; i++) {
-        const struct standby_tenant *tenant = &t->definition.standby_tenants.list[i];
-
-        if (fate_of(r, t, tenant) == IS_FENCED &&
-            standby_tenant_fence(r->cli, t->id, tenant, true, &result) < 0)
+    for (size_t i = 0; i < all->n; i++)
+        if (standby_tenant_fence(r->cli, t->id, &all->list[i], fence, &result) < 0)
             return outcome_failed(r, text_format("fencing a moved tenant of %s", t->name).s,
                                   &result);
-    }
     return CLI_OK;
 }

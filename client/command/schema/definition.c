@@ -340,6 +340,7 @@ bool definition_read(json_t *json, struct definition *d)
     d->scheme = d->policy.every ? QUOIT_SCHEME_LIST : QUOIT_SCHEME_SHARED;
     while (d->scheme < QUOIT_SCHEME_HASH && strcmp(scheme, scheme_word(d)) != 0)
         d->scheme++;
+    d->standby_tenants.is_of_list = d->scheme == QUOIT_SCHEME_LIST;
     return !strcmp(kind, kind_word(d)) && !strcmp(scheme, scheme_word(d)) &&
            read_intervals(json_object_get(json, "intervals"), d) &&
            read_on_demand(json_object_get(json, "on_demand"), d) &&

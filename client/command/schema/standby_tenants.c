@@ -7,6 +7,7 @@
 #include "proto/base/limits.h"
 #include "proto/bucket_definition.h"
 #include "proto/os/clocks.h"
+#include "proto/standby_progress.h"
 
 #define CONFIRM_POLL_MS 20
 
@@ -86,17 +87,35 @@ int standby_tenant_carry(const struct cli *cli, uint32_t bucket, const struct st
     return send_order(cli, set, bucket, t, &(struct quoit_standby){0}, ret);
 }
 
+bool standby_tenant_is_loading(const struct cli *cli, uint32_t bucket,
+                               const struct standby_tenant *t)
+{
+    struct quoit_standby s = {0};
+    struct quoit_result result;
+
+    return send_order(cli, (struct quoit_standby_request){0}, bucket, t, &s, &result) == 0 &&
+           s.mirror == STANDBY_LOADER;
+}
+
+static bool may_change(const struct quoit_standby *s, enum tenant_fence fence)
+{
+    if (fence == TENANT_LOADING)
+        return !s->peer || s->state == QUOIT_STANDBY_PROMOTED;
+    return fence == TENANT_WRITABLE ? s->state && !s->peer : s->mirror == STANDBY_LOADER;
+}
+
 int standby_tenant_fence(const struct cli *cli, uint32_t bucket, const struct standby_tenant *t,
-                         bool is_fenced, struct quoit_result *ret)
+                         enum tenant_fence fence, struct quoit_result *ret)
 {
     struct quoit_standby_request set = {.order = QUOIT_STANDBY_SET,
-                                        .state = is_fenced ? QUOIT_STANDBY_FOLLOWING
-                                                           : QUOIT_STANDBY_PROMOTED};
+                                        .state = fence == TENANT_WRITABLE ? QUOIT_STANDBY_PROMOTED
+                                                                          : QUOIT_STANDBY_FOLLOWING,
+                                        .mirror = fence == TENANT_LOADING ? STANDBY_LOADER : 0};
     uint64_t until_ms = clock_ms() + cli->config.timeout_ms;
     struct quoit_standby s = {0};
 
     if (send_order(cli, (struct quoit_standby_request){0}, bucket, t, &s, ret) < 0 ||
-        (s.peer && s.state != QUOIT_STANDBY_PROMOTED) || (!is_fenced && (!s.state || s.peer)))
+        !may_change(&s, fence))
         return ret->code;
     while (send_order(cli, set, bucket, t, &s, ret) == 0 && !s.is_confirmed) {
         if (clock_ms() >= until_ms) {

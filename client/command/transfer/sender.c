@@ -5,8 +5,10 @@
 
 #include "client/command/cli.h"
 #include "client/command/progress.h"
+#include "client/command/schema/standby_tenants.h"
 #include "client/command/transfer/duplicates.h"
 #include "proto/base/err.h"
+#include "proto/standby_progress.h"
 #include "proto/text/text.h"
 
 #define SENDER_WAIT_MS 1000          /* of one poll, which no signal ends */
@@ -219,7 +221,7 @@ static bool reads_first(const struct sender *s, const struct flight *f)
     return !f->is_delete && (s->guard == SENDER_READS_FIRST || (s->guard && f->type));
 }
 
-static int put(struct sender *s, struct flight *f)
+static int submit(struct sender *s, struct flight *f)
 {
     const uint8_t *bytes = f->bytes.data;
     size_t value_at = f->key_len + f->sort_key_len;
@@ -249,6 +251,18 @@ static int put(struct sender *s, struct flight *f)
         options.flags |= f->type == TYPE_HASH ? QUOIT_AS_HASH : QUOIT_AS_SET;
     return quoit_put_timed_async(s->q, bytes, f->key_len, bytes + value_at, f->value_len,
                                  f->expires_ms ? &own : &s->life, &options, on_outcome, f);
+}
+
+static int put(struct sender *s, struct flight *f)
+{
+    int code;
+
+    if (!s->loading || !standby_tenants_of_key(s->loading, slice_of(f->bytes.data, f->key_len)))
+        return submit(s, f);
+    quoit_set_mirror(s->q, STANDBY_LOADER);
+    code = submit(s, f);
+    quoit_set_mirror(s->q, 0);
+    return code;
 }
 
 static bool put_again(struct sender *s, struct flight *f, const struct quoit_result *r)

@@ -44,6 +44,7 @@
 #define SENDER_HELD_BYTES_MAX (16u << 20)
 
 struct flight;
+struct standby_tenants;
 
 /* How a put spares a record that exists. */
 enum sender_guard {
@@ -57,6 +58,7 @@ struct sender {
     struct rejects *rejects;
     uint32_t bucket;        /* id, for the records added from now on; 0: the default */
     struct quoit_life life; /* of records without a moment */
+    const struct standby_tenants *loading; /* the bucket's with TENANT_LOADING, or NULL */
     enum sender_guard guard;
     bool coalesces; /* a held record is replaced by the next one of its key */
     bool paces;

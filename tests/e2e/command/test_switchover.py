@@ -20,7 +20,7 @@ from doors import MONITOR, READ, grant
 from harness import START_S, check, comes_true, equal, has, main, wait_until
 from json_reference import documented
 from partition_nodes import NOT_FOUND, REFUSED, USAGE, Repeating
-from proxy import Proxy
+from proxy import Proxy, held_at_put
 from python_clients import load
 from two_clusters import (Mirror, bucket_names, mirror_line, records, run_mirror, two_clusters,
                           wait_equal)
@@ -495,6 +495,38 @@ def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
             has(a.run(f"admin bucket copy users twin --yes {options}", ok=REFUSED), "tenant acme")
 
 
+def a_moved_tenant_is_read_only_before_its_records_arrive():
+    folder = rig.scratch() / "runs"
+    with two_clusters(1) as (a, c):
+        move_acme(a, c)
+        a.run("backup -b users", folder)
+        for name, line in (("back", f"restore {folder} -b users --as back"),
+                           ("twin", "admin bucket copy users twin --yes --kind strong")):
+            with held_at_put(a, *line.split()) as command:
+                equal(writable_tenants(a, name), ["bolt"], line)
+                command.kill()
+            equal(writable_tenants(a, name), ["bolt"], line)
+            equal([s["state"] for s in a.status(0)["standbys"] if s["bucket"] == name],
+                  ["detached"])
+            a.run(line.replace("--kind strong", ""), "--overwrite")
+            equal((records(a, name), writable_tenants(a, name)), (records(a, "users"), ["bolt"]))
+            with a.client() as client:
+                equal([s.mirror for s in client.call(standby={}).standbys if s.mirror], [])
+
+
+def a_moved_tenant_that_was_dropped_comes_back_read_only():
+    folder = rig.scratch() / "runs"
+    with two_clusters(1) as (a, c):
+        move_acme(a, c)
+        a.run("backup -b users", folder)
+        for keys in "--prefix acme:1", "--start a --end c":
+            a.run("admin partitions drop users acme --yes")
+            a.run(f"restore -b users --missing {keys}", folder)
+            equal((a.run("get -b users acme:1").strip(), writable_tenants(a)), ("old", ["bolt"]))
+        a.run("admin promote -b users --prefix acme --yes")  # as the restore advises
+        equal(writable_tenants(a), ["acme", "bolt"])
+
+
 def a_restore_that_would_change_a_moved_tenant_changes_nothing():
     folder = rig.scratch() / "runs"
     with two_clusters(1) as (a, c):
@@ -641,6 +673,8 @@ if __name__ == "__main__":
           a_moved_tenant_is_dropped_without_becoming_writable,
           a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback,
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
+          a_moved_tenant_is_read_only_before_its_records_arrive,
+          a_moved_tenant_that_was_dropped_comes_back_read_only,
           a_restore_that_would_change_a_moved_tenant_changes_nothing,
           draining_waits_for_every_member_and_keeps_the_fence_versions,
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,

@@ -98,6 +98,13 @@ int quoit_expiry(const struct quoit *q, struct quoit_expiry *ret)
     return 0;
 }
 
+void quoit_set_mirror(struct quoit *q, uint64_t mirror)
+{
+    (void)q;
+    (void)mirror;
+    fail_msg("the sender has no tenant to load");
+}
+
 const char *quoit_error_text(int code)
 {
     (void)code;
