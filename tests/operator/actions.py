@@ -246,6 +246,10 @@ def back_up(s):
 def restore(s, folder, choice, images, newest=None, gaps=()):
     """choice: the options that choose the images."""
     backup, held = s.backups[folder], images[-1].cluster.buckets if images else s.buckets
+    past = [change.image for change in backup.timeline.changes] if backup.timeline else images
+    if "--per-key" not in choice and any(bucket.is_strong and bucket.source for image in past
+                                         for bucket in image.cluster.buckets.values()):
+        choice += " --per-key"  # the backup of a standby is torn
     cluster = backup.cluster if s.chance(0.7) else any_cluster(s)
     name = backup.name or (s.pick(held) if s.chance(0.5) else None)
     tenant = backup.tenant or (s.pick(TENANTS) if name and s.chance(0.3) else None)

@@ -371,6 +371,8 @@ static bool choose_part(struct catalog *a, struct instant *t, struct cut *l, siz
         part->parent = l->of[i].reset ? 0 : l->base->run;
         part->parent_sum = l->base->sum;
         t->may_split |= l->of[i].is_strong && !is_whole(l);
+        /* Unless the follower was told not to try, with --consistent-every off. */
+        l->run.is_torn = !is_whole(l) && (l->base->is_torn || l->base->barrier_ms);
         last = (struct link){&l->run, part};
     } else {
         return catalog_fail(a,

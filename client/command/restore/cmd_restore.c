@@ -315,15 +315,30 @@ static void check_time(struct restore *r)
         outcome_note(r, "%s", at->shortfall.s);
 }
 
+/* The backup has failed to get whole transactions, and the operator has not accepted that. */
+static bool is_torn(const struct restore *r, const struct target *t)
+{
+    return t->definition.kind == QUOIT_BUCKET_STRONG && target_last(t).run->is_torn &&
+           !r->cli->opt.of[OPT_PER_KEY];
+}
+
 /* The blockers that depend on which live records would change. */
 static int check_records(struct restore *r)
 {
     for (struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
-        bool compares = !t->delta.is_made && t->there.standby_tenants.n > 0;
+        bool may_tear = is_torn(r, t) && restore_overwrites(r) && t->has_records;
+        bool compares = !t->delta.is_made && (may_tear || t->there.standby_tenants.n > 0);
         int code = compares ? delta_make(r, t) : CLI_OK;
+        uint64_t n_lost = t->delta.counts[DIFF_CHANGED] + t->delta.n_deletes;
 
         if (code != CLI_OK)
             return code;
+        if (may_tear && n_lost > 0)
+            outcome_blocker(r,
+                            "the backup of %s " MANIFEST_TORN ", and would overwrite or delete %s: "
+                            "choose a point that is not torn with --run or --at, restore beside it "
+                            "with --as, or accept that with --per-key",
+                            t->name, text_counted(n_lost, "record").s);
         tenants_check_records(r, t);
     }
     progress_clear(&r->progress);
@@ -417,9 +432,8 @@ static int read_time(struct restore *r)
     const char *const *of = r->cli->opt.of, *at = of[OPT_AT];
     const char *why = at ? target_time_read(at, clock_wall_ms(), &r->at_ms) : NULL;
 
-    if (of[OPT_RUN] && (at || of[OPT_PER_KEY]))
-        return report_usage(r->cli,
-                            "--run restores a run as it is, and excludes --at and --per-key");
+    if (of[OPT_RUN] && at)
+        return report_usage(r->cli, "--run restores a run as it is, and excludes --at");
     if (why)
         return report_usage(r->cli, "--at: the time '%s' %s. It is now %s",
                             text_shown(slice_str(at), CLI_REASON_BYTES).s, why,
@@ -508,7 +522,8 @@ const struct verb verb_restore = {
              "--at restores a continuous backup to the last point at or before TIME, which is\n"
              "like '2027-01-05 14:03Z', '2027-01-05 15:03+01:00', @1799157780 or '10m ago'.\n"
              "Strong buckets go back to whole transactions, by 5 s at most, unless --per-key\n"
-             "is set. Without such a point, --overwrite and --replace refuse.\n\n"
+             "is set. Without such a point, or from a torn run, --overwrite and --replace\n"
+             "refuse to change their records unless you give --per-key.\n\n"
              "Stop all lock holders before a restore, which cannot know their fencing tokens.\n"
              "If a clock was once far ahead, a strong bucket needs --reset-fencing-tokens, and\n"
              "its new fencing tokens are then lower than the old ones.",
@@ -524,6 +539,7 @@ const struct verb verb_restore = {
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "only this bucket, and no users [all]"},
                          {OPT_AT, "TIME", "the state at this time [the latest]"},
                          {OPT_PREFIX, "TEXT", "only the keys with this prefix; needs -b"},
+                         {OPT_PER_KEY, NULL, "accept that transactions may be split"},
                          {OPT_DRY_RUN, NULL, "check cluster and files, change nothing"},
                          {OPT_CONSISTENCY, "one|quorum|all", "quorum, or all [quorum]"}),
     .exits = "0 done, 10 incomplete; nothing was changed: 1 a file is damaged or\n"

@@ -14,7 +14,7 @@ from doors import READ, WRITE, grant
 from harness import check, equal, has, main, wait_until
 
 TORN = "may hold part of a transaction"
-USAGE, DENIED, PARTIAL = 2, 7, 10
+USAGE, DENIED, REFUSED, PARTIAL = 2, 7, 9, 10
 DAY_S = 86400
 
 
@@ -112,6 +112,21 @@ def after_five_failures_the_run_is_kept_and_marked():
                      c.run(f"backup {c.dir} --list")):
             has(said, TORN)
         equal(c.money(1), 200)
+
+
+def a_torn_run_replaces_live_records_only_with_per_key():
+    with Bank(1, tls=True) as c:
+        c.add_user("rita", grant(READ))
+        equal(c.quoit(0, "backup", c.dir, "--consistent", user="rita").returncode, PARTIAL)
+        c.run("put k new")
+        c.pay()
+        for options in "--overwrite", "--replace --run 1", "--replace --dry-run":
+            has(" ".join(c.run(f"restore {c.dir} {options}", ok=REFUSED).split()), TORN)
+        equal((c.run("get k").strip(), c.run("get -b a ann").strip()), ("new", "99"))
+        for options in "--missing", "-b a --as old", "-b default --replace":
+            c.run(f"restore {c.dir} {options}")
+        has(c.restore_says("--run", "1", "--per-key"), TORN)
+        equal(c.run("get -b a ann").strip(), "100")
 
 
 def large_values_are_copied_again_in_parts():
@@ -245,6 +260,7 @@ def the_history_has_bulk_writes_and_bounds_them():
 
 main([a_transfer_between_two_buckets_is_whole_also_with_a_dead_node,
       after_five_failures_the_run_is_kept_and_marked,
+      a_torn_run_replaces_live_records_only_with_per_key,
       status_and_metrics_have_the_age_of_each_buckets_backup,
       a_bucket_or_tenant_that_appears_meanwhile_is_included,
       a_retired_bucket_is_covered_too, large_values_are_copied_again_in_parts,

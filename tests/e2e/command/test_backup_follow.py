@@ -660,7 +660,23 @@ def a_standby_is_followed_and_its_points_are_marked(c, _):
     equal([gap["bucket"] for gap in gaps_of(c)], [None])
     has(c.restores(c.records("s"), at(point), bucket="s"), TORN)
     c.run("admin promote --yes")
+    c.run("put -b s k 2")
+    has(c.do("restore", at(point), "-b", "s", "--replace", ok=REFUSED), "with --per-key")
+    equal(c.run("get -b s k").strip(), "2")
+    c.do("restore", at(point), "-b", "s", "--replace", "--per-key")
     has(c.do("backup", "--consistent"), "complete and consistent")
+
+
+@case
+def points_that_were_not_meant_to_be_whole_replace_records(c, _):
+    c.create("s --kind strong --feed 1h")
+    c.run("put -b s k 1")
+    f = Follower(c, "--consistent-every", "off")
+    point = f.point()
+    f.stop()
+    c.run("put -b s k 2")
+    has(c.do("restore", at(point), "-b", "s", "--replace"), TORN)
+    equal(c.run("get -b s k").strip(), "1")
 
 
 def hundreds_of_buckets_are_followed_and_mirrored(_):
@@ -707,6 +723,7 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          a_permission_that_is_narrowed_for_a_moment_costs_no_record,
          while_periods_are_archived_and_restored_each_is_whole_or_marked,
          a_standby_is_followed_and_its_points_are_marked,
+         points_that_were_not_meant_to_be_whole_replace_records,
          hundreds_of_buckets_are_followed_and_mirrored]
 
 
