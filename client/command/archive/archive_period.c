@@ -256,10 +256,9 @@ static int drop(struct attempt *a)
     int code = order(a, QUOIT_FENCE_ARCHIVE, NULL, &r);
 
     if (a->keep_ms && (code == -QUOIT_ERR_LEVEL_LOW || code == -QUOIT_ERR_UNSUPPORTED)) {
-        if (place_is_remote(a->place))
-            report("%s: warning: it is erased at once, since the trash keeps archived periods only "
-                   "from cluster level %u on.",
-                   a->what.s, LEVEL_ARCHIVE_TRASH);
+        report("%s: warning: it is erased at once, since the trash keeps archived periods only "
+               "from cluster level %u on.",
+               a->what.s, LEVEL_ARCHIVE_TRASH);
         a->keep_ms = 0;
         code = order(a, QUOIT_FENCE_ARCHIVE, NULL, &r);
     }

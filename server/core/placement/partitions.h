@@ -97,7 +97,7 @@ int trash_edit_drop_bucket(struct partitions_edit *e, uint32_t id);
 int trash_edit_drop(struct partitions_edit *e, struct cut cut, uint64_t grace_ms);
 /* Erases what one drop holds. */
 int trash_edit_erase(struct partitions_edit *e, const struct wire_trashed *drop);
-/* Drops archived periods into the trash, or erases them if that is half full. */
+/* Drops archived periods into the trash, and refuses if that is half full. */
 int trash_edit_archive(struct partitions_edit *e, struct cut cut, uint64_t keep_ms);
 /* Refuses an interval of which some keys are in the trash, unless they are periods that are
  * archived and still marked. Those come back, and keep their marks. */

@@ -158,7 +158,10 @@ int trash_edit_archive(struct partitions_edit *e, struct cut cut, uint64_t keep_
     struct wire_ring *w = e->ring;
 
     if (w->n_trash >= LIMIT_TRASH_MAX / 2)
-        return partitions_drop(e, cut);
+        return key_bounds_refuse(e->why,
+                                 "the trash holds %zu drops, and takes archived periods only while "
+                                 "it has fewer than %u: wait until some expire, or add --now",
+                                 w->n_trash, LIMIT_TRASH_MAX / 2);
     return drop_rows(e, cut, max_u64(keep_ms, w->trash_ms), true);
 }
 

@@ -160,6 +160,30 @@ static void a_get_under_way_does_not_find_its_period_empty(void **state)
     assert_int_equal(await_error(s), ERR_ARCHIVED);
 }
 
+static void an_archived_period_is_not_erased_for_lack_of_room_in_the_trash(void **state)
+{
+    static const struct wire_policy daily = {.every = PERIOD_DAY};
+    static struct wire_trashed trash[LIMIT_TRASH_MAX / 2];
+    struct txn_scene *s = *state;
+    uint32_t bucket = own_ring_create(
+        &s->c->ring, (struct own_bucket){.name = "days", .scheme = SCHEME_LIST, .policy = &daily});
+    struct wire_ring next = *ring_wire(s->c->ring);
+    struct arena arena;
+    struct partitions_edit e = {.ring = &next, .arena = &arena, .wall_ms = 9 * DAY_MS};
+    struct cut all = {.bucket = bucket};
+
+    arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+    next.epoch++;
+    next.level = LEVEL_ARCHIVE_TRASH;
+    next.trash = trash;
+    next.n_trash = ARRAY_LEN(trash);
+    assert_int_equal(trash_edit_archive(&e, all, DAY_MS), -ERR_REFUSED);
+    next.n_trash--;
+    assert_true(trash_edit_archive(&e, all, DAY_MS) >= 0);
+    assert_true(next.trash[ARRAY_LEN(trash) - 1].is_archived);
+    arena_deinit(&arena);
+}
+
 /* ---- standbys ------------------------------------------------------------------------------ */
 
 /* Makes the next ring, in which the key's bucket is in that state, and gives it to nobody. */
@@ -348,6 +372,7 @@ int main(void)
         TXN_TEST(a_transaction_that_lacks_an_intent_writes_nothing),
         TXN_TEST(a_client_that_has_lifted_the_fence_is_not_refused),
         TXN_TEST(a_get_under_way_does_not_find_its_period_empty),
+        TXN_TEST(an_archived_period_is_not_erased_for_lack_of_room_in_the_trash),
         TXN_TEST(each_state_admits_one_writer_at_most),
         TXN_TEST(a_node_that_has_missed_a_new_mirror_stores_nothing_of_the_old),
         TXN_TEST(an_old_write_on_one_replica_loses_in_the_end),
