@@ -500,7 +500,7 @@ int inspect_verify(const struct cli *cli, const char *path)
     CLEANUP(lease_end) struct lease lease = {0};
     int code;
 
-    lease_take(&lease, path, false);
+    lease_take(&lease, path, NULL);
     code = open_runs(cli, &c.catalog, path);
     if (code == CLI_OK) {
         interrupt_catch();

@@ -6,8 +6,8 @@
 #ifndef QUOIT_CLIENT_FOLLOW_LOG_WRITER_H
 #define QUOIT_CLIENT_FOLLOW_LOG_WRITER_H
 
+#include "client/command/backup/background.h"
 #include "client/command/backup/segment.h"
-#include "client/command/follow/background.h"
 #include "client/command/place/place.h"
 
 /* The caller adds no more blocks once this much is waiting. */

@@ -481,7 +481,7 @@ static int cmd_restore(struct cli *cli)
 
     if (code != CLI_OK)
         return code;
-    lease_take(&lease, cli->opt.args[1], !restore_is_dry(&r));
+    lease_take(&lease, cli->opt.args[1], restore_is_dry(&r) ? NULL : cli);
     progress_init(&r.progress, cli, "restore");
     if (!choose_state(&r, (uint32_t)run) || !choose_buckets(&r) || !choose_users(&r))
         return outcome_unreadable(&r);

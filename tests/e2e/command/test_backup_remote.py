@@ -10,8 +10,10 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
+import faked_clock
 import rig
 from backup_folder import all_files, file_of, manifest, rewrite_manifest
 from harness import check, chosen, equal, has, run_all, wait_until
@@ -28,6 +30,10 @@ def far(c):
     root = rig.scratch()
     c.use(remote("far", type="alias", remote=root), f"rclone:far/{NAME}")
     return root / NAME
+
+
+def subcommands(c):
+    return [call[1] for call in c.calls()]
 
 
 def is_running(pid):
@@ -51,11 +57,18 @@ def a_chain_restores_from_a_remote_and_from_its_copies(c):
     history(c, folder, *[(0, "", {})] * 12)
     c.run(f"del -b {c.bucket} first3")
     has(c.backup(RCLONE_DRY_RUN="true", RCLONE_PROGRESS="true", RCLONE_MIN_AGE="1d"), "1 change")
-    check(len(c.calls()) <= 13, c.calls())
+    equal(subcommands(c), [
+        "lsf", "lsf", "copy",  # the top, the newest runs' markers, and their manifests
+        "lsf", "lsf", "copy",  # the sizes of the chain's files, the parent's folder, and its token
+        "move", "lsf", "lsf", "copyto",  # the upload, its sizes, the parent again, and the marker
+        "copy"])  # the new manifest, for the restore check
     has(c.backup("--verify", place=f"rclone:far:{NAME}/"), "intact: 13 runs")
     check(len(c.calls()) <= 3, c.calls())
     c.restores()
-    check(len(c.calls()) <= 9, c.calls())
+    equal(subcommands(c), [
+        "lsf", "copyto",  # the lease, unless the place is mistyped
+        "lsf", "copy", "copy",  # the runs, their manifests, and their records
+        "delete", "backend", "rmdirs"])  # the lease, and its folder if the remote has folders
     has(c.backup(place=folder), "Run 14 is complete")
     c.restores(place=folder)
     equal(all_files(c.spool), {})
@@ -241,9 +254,9 @@ def other_times_that_delete_data_warn_of_minutes(c):
     for line in (f"admin bucket set {c.bucket} --ttl", f"admin bucket set {c.bucket} --feed",
                  f"archive {c.home}/a -b events --older-than", f"import -b {c.bucket} - --ttl",
                  "admin trash --grace"):
-        for time, warns in ("6m", True), ("6min", False):
-            said = c.quoit(0, *line.split(), time, stdin='{"key":"k","value":"v"}\n').stderr
-            equal("Write 6mo for months" in said, warns, f"{line} {time}: {said}")
+        for given, warns in ("6m", True), ("6min", False):
+            said = c.quoit(0, *line.split(), given, stdin='{"key":"k","value":"v"}\n').stderr
+            equal("Write 6mo for months" in said, warns, f"{line} {given}: {said}")
     c.run("admin trash --grace off")
 
 
@@ -253,7 +266,7 @@ def retain_waits_for_a_restore(c):
     restore = c.begin("restore", "--run", "1", "--as", "oldest", hook=held_at("copy\\ *"))
     wait_until("it reads the runs", (c.home / "held").exists)
     for place in folder, c.place:
-        has(c.backup("--retain", "14d", place=place), "because a restore began at")
+        has(c.backup("--retain", "14d", place=place), "because a restore was reading")
     (c.home / "go").touch()
     ended(restore)
     with socket.create_server(("127.0.0.1", 0)) as silent:  # holds up a local restore
@@ -268,6 +281,33 @@ def retain_waits_for_a_restore(c):
     (folder / ".restoring/1-of-a-killed-one").touch()
     has(c.backup("--retain", "14d"), "Deleted 1 run")
     check(not (folder / ".restoring").exists(), "an expired lease is left")
+
+
+def the_lease_of_a_restore_is_renewed_until_it_ends(c):
+    def ages_min():
+        return sorted(round((time.time() - int(lease.name.split("-")[0]) / 1000) / 600) * 10
+                      for lease in (folder / ".restoring").glob("*[0-9a-f]"))
+
+    folder, clock = far(c), c.home / "clock"
+    history(c, folder, (30, "", {}), (20, "--full", {}))
+    for is_killed, offsets_min in (False, [-180, -120, 0]), (True, [-180, -70]):
+        faked_clock.set_offset(clock, offsets_min[0] * 60)
+        restore = c.begin("restore", "--run", "1", "--as", "renewed", **faked_clock.environment(
+            clock, c.command), hook="unset LD_PRELOAD; " + held_at("copy\\ *"))
+        wait_until("it reads the runs", (c.home / "held").exists)
+        for offset_min in offsets_min[1:]:
+            faked_clock.set_offset(clock, offset_min * 60)
+            wait_until("the lease is renewed", lambda: ages_min() == [-offset_min, 180])
+        if is_killed:
+            restore.kill()
+            ended(restore, KILLED)
+            has(c.backup("--retain", "14d"), "Deleted 1 run")
+        else:
+            has(c.backup("--retain", "14d"), "because a restore was reading")
+            restore.send_signal(signal.SIGINT)
+            ended(restore, INTERRUPTED)
+            (c.home / "held").unlink()
+        equal(ages_min(), [])
 
 
 def a_folder_with_only_ranges_of_keys_is_listed(c):
@@ -286,7 +326,8 @@ TESTS = [a_chain_restores_from_a_remote_and_from_its_copies, a_large_file_goes_i
          a_failing_remote_is_neither_empty_nor_damaged,
          retain_deletes_nothing_while_a_later_run_is_damaged, retain_waits_for_a_restore,
          minutes_delete_no_old_run_without_yes_and_a_dry_run_deletes_none,
-         other_times_that_delete_data_warn_of_minutes, a_folder_with_only_ranges_of_keys_is_listed]
+         other_times_that_delete_data_warn_of_minutes, a_folder_with_only_ranges_of_keys_is_listed,
+         the_lease_of_a_restore_is_renewed_until_it_ends]
 
 if __name__ == "__main__":
     with Site(1) as site:

@@ -1,5 +1,5 @@
 /* background: see background.h. */
-#include "client/command/follow/background.h"
+#include "client/command/backup/background.h"
 
 #include <fcntl.h>
 #include <poll.h>

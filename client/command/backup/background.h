@@ -1,7 +1,7 @@
 /* background: runs a blocking function in a child process, which dies with its parent and gets no
  * signal from the terminal. It has a copy of the memory, and no connection to the cluster. */
-#ifndef QUOIT_CLIENT_FOLLOW_BACKGROUND_H
-#define QUOIT_CLIENT_FOLLOW_BACKGROUND_H
+#ifndef QUOIT_CLIENT_BACKUP_BACKGROUND_H
+#define QUOIT_CLIENT_BACKUP_BACKGROUND_H
 
 #include <sys/types.h>
 
