@@ -26,6 +26,7 @@
 /* What the glances of a sparse catalog may cost: enough for a day's chain of six buckets. */
 #define GLANCE_FILES_MAX 2000u
 #define GLANCE_FOLDERS_MAX 2u
+#define PROBED_PIECES_MAX 8u /* of a file; each takes a process */
 
 struct text catalog_run_path(const struct catalog *a, uint32_t run, const char *suffix)
 {
@@ -280,6 +281,29 @@ bool catalog_open_sparse(struct catalog *a, const char *path)
     return open_top(a, path, true);
 }
 
+/* The glances that follow get a new allowance, but only one more listing. */
+bool catalog_add_run(struct catalog *a, const char *folder, const struct listing *files)
+{
+    bool is_added =
+        listing_add(&a->files, folder, 0) && add_name(&a->files, folder, CATALOG_COMPLETE);
+    struct catalog_run run = {.number = run_named(folder, strrchr(folder, '-')), .is_listed = true};
+
+    for (size_t i = 0; i < files->n && is_added; i++)
+        is_added = listing_add(&a->files, files->at[i].name, files->at[i].n_bytes);
+    listing_sort(&a->files);
+    if (!is_added)
+        return catalog_fail(a, "out of memory");
+    run.name = listing_find(&a->files, folder)->name;
+    a->runs[a->n_runs++] = a->folders[a->n_folders++] = run;
+    qsort(a->folders + a->gap_end, a->n_folders - a->gap_end, sizeof(run), compare_runs);
+    expect_matching(a, folder, "*.json");
+    a->keys = (struct order_span){0};
+    a->wants_same_keys = false;
+    a->n_probed = 0;
+    a->n_listed = min_u64(a->n_listed, GLANCE_FOLDERS_MAX - 1);
+    return true;
+}
+
 void catalog_forget(struct catalog *a, size_t i)
 {
     if (a->runs[i].manifest)
@@ -495,8 +519,9 @@ static bool glance_unlisted(struct catalog *a, struct catalog_run *run, const st
         return true;
     first = listing_find(&a->files, name.s);
     if (first && first->n_bytes < file->n_bytes) {
-        if (a->n_listed++ >= GLANCE_FOLDERS_MAX)
+        if (a->n_listed == GLANCE_FOLDERS_MAX)
             return true;
+        a->n_listed++;
         if (!list_run(a, run))
             return false;
     }
@@ -520,6 +545,41 @@ bool catalog_glance(struct catalog *a, const struct manifest *run, const struct 
                                          : touched->tv_nsec <= ended->tv_nsec)
         return true;
     return catalog_read(a, run, file, NULL, NULL);
+}
+
+/* The size of a piece tells the name of the next. */
+static bool name_pieces(struct catalog *a, const char *folder, const struct stored *file,
+                        struct listing *ret)
+{
+    uint64_t offset = 0;
+
+    for (unsigned n = 0; file->name && (n == 0 || offset < file->n_bytes); n++) {
+        CLEANUP(listing_deinit) struct listing found = {0};
+
+        if (!add_name(ret, folder, catalog_piece_name(file->name, offset).s))
+            return false;
+        if (file->n_bytes - offset < CATALOG_PIECE_BYTES_MIN)
+            return true;
+        if (n == PROBED_PIECES_MAX ||
+            !remote_probe(&a->place, &(struct listing){&ret->at[ret->n - 1], 1, 1}, &found) ||
+            found.n == 0)
+            return false;
+        offset += found.at[0].n_bytes;
+    }
+    return true;
+}
+
+bool catalog_name_files(struct catalog *a, const struct catalog_run *run, struct listing *ret)
+{
+    const struct manifest *m = run->manifest;
+    bool is_named = a->is_sparse && catalog_remote_run_ms(run->name) &&
+                    add_name(ret, run->name, MANIFEST_NAME) &&
+                    add_name(ret, run->name, m->users.name);
+
+    for (size_t i = 0; i < m->n_parts && is_named; i++)
+        is_named = add_name(ret, run->name, m->parts[i].token.name) &&
+                   name_pieces(a, run->name, &m->parts[i].lines, ret);
+    return is_named;
 }
 
 /* ---- manifests ----------------------------------------------------------------------------- */

@@ -37,6 +37,7 @@
 #define CATALOG_COMPLETE "complete"
 #define CATALOG_DELETED "deleted"
 #define CATALOG_MARK "\n"
+#define CATALOG_PIECE_BYTES_MIN (4u << 20) /* of all but the last; less is not worth a process */
 
 struct catalog_run {
     uint32_t number;
@@ -119,6 +120,11 @@ bool catalog_is_unexamined(const struct catalog *a, uint32_t run);
 size_t catalog_examine_earlier(struct catalog *a);
 /* Examines the folders of all runs that began before this time. */
 bool catalog_examine_before(struct catalog *a, uint64_t ms);
+/* Adds the run that this process has uploaded since the listing, with its files. Only once. */
+bool catalog_add_run(struct catalog *a, const char *folder, const struct listing *files);
+/* Appends the files of an uploaded run, other than its markers, as its loaded manifest names them.
+ * False, perhaps after some of them, if only a listing can tell them. */
+bool catalog_name_files(struct catalog *a, const struct catalog_run *run, struct listing *ret);
 
 /* ---- chains: catalog_chain.c ---- */
 

@@ -245,13 +245,17 @@ static int write_run(struct backup *b, struct shares *shares, struct text *said)
     return code == CLI_OK ? staging_finish(&b->staging, &b->catalog, &b->manifest) : code;
 }
 
-/* The runs are listed again, since a remote may have got others meanwhile. */
 static int check_and_prune(struct backup *b, const char *path, int code)
 {
+    const struct upload *u = b->staging.upload;
     bool is_open;
 
-    catalog_close(&b->catalog);
-    is_open = catalog_open_sparse(&b->catalog, path);
+    if (u && retain_trusts(b->cli, &b->catalog, b->manifest.began_ms)) {
+        is_open = catalog_add_run(&b->catalog, u->folder.s, &u->sent);
+    } else {
+        catalog_close(&b->catalog);
+        is_open = catalog_open_sparse(&b->catalog, path);
+    }
     if (is_open)
         inspect_report_restore_check(b->cli, &b->catalog);
     return code == CLI_OK ? retain_apply(b->cli, &b->catalog, is_open) : code;
@@ -366,8 +370,8 @@ const struct verb verb_backup = {
              "backup of each cluster and key range. It starts a new chain once per window, so\n"
              "runs stay for up to twice that time. It deletes no run that a damaged one was to\n"
              "replace, and nothing during a restore. With --dry-run it names the runs that it\n"
-             "would delete, and adds none. The unit m is minutes, and mo is months: a time in\n"
-             "minutes deletes runs that are over a day old only with --yes.\n\n"
+             "would delete, and adds none. The unit m is minutes, and mo is months: a time\n"
+             "below 1440m deletes runs that are over a day old only with --yes.\n\n"
              "Both a backup and --verify report anything that would block a restore. --list\n"
              "shows which runs can be deleted. --verify and --list work without a cluster.",
     .examples = "  quoit backup /backups/shop\n"

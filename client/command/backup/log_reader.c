@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/command/place/remote.h"
 #include "client/command/schema/json_members.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
@@ -12,6 +13,8 @@
 #define SEGMENT_BYTES_MAX (128u << 20)
 /* A window may have gone on for this long, in segments that have not arrived yet. */
 #define UPLOAD_LAG_MS 60000u
+/* A folder usually has up to 60 segments. One that reaches this number is listed. */
+#define PROBED_SEGMENT_MAX 1024u
 
 static bool place_failed(struct catalog *a)
 {
@@ -80,6 +83,11 @@ const struct manifest *log_base(const struct log *log, size_t folder)
 }
 
 /* ---- blocks -------------------------------------------------------------------------------- */
+
+static struct text segment_name(const struct log *log, size_t folder, uint32_t number)
+{
+    return text_format("%s/%06" PRIu32, log_folder_path(&log->folders[folder]).s, number);
+}
 
 /* Unless `all` is set, leaves out files that are no segments, such as partial uploads. */
 static bool list_files(const struct log *log, size_t folder, bool all, struct listing *ret)
@@ -235,7 +243,7 @@ static bool note_first(struct log_walk *walk, const struct block *block)
 
 static bool read_first(const struct log *log, size_t folder, json_t **ret)
 {
-    struct text name = text_format("%s/000001", log_folder_path(&log->folders[folder]).s);
+    struct text name = segment_name(log, folder, 1);
     struct log_walk walk = {.take = note_first, .ctx = ret};
 
     return walk_segment(log->catalog, name.s, &walk) &&
@@ -318,16 +326,25 @@ bool log_find_gaps(const struct log *log, const struct log_window *w, json_t *li
     return ok || catalog_fail(log->catalog, "out of memory");
 }
 
-void log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base)
+/* Only the last folder of a session has to be read to find its end. */
+bool log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base)
 {
-    for (const struct log_window *w = log->windows; w < log->windows + log->n_windows; w++) {
-        uint64_t end_ms = w->to_ms + UPLOAD_LAG_MS;
+    for (size_t i = 0; i < log->n_folders; i++) {
+        struct log_window window = {.last = i};
+        size_t base = base_index(log, i);
 
-        for (size_t i = w->last + 1; i-- > w->first && end_ms > start_ms;) {
-            is_base[base_index(log, i)] = true;
-            end_ms = log->folders[i].first_ms;
+        if (base == SIZE_MAX || is_base[base] || log->folders[i].window == 0)
+            continue;
+        if (i + 1 < log->n_folders && same_session(&log->folders[i], &log->folders[i + 1])) {
+            is_base[base] = log->folders[i + 1].first_ms > start_ms;
+            continue;
         }
+        if (!find_end(log, &window))
+            return false;
+        json_decref(window.header);
+        is_base[base] = max_u64(window.to_ms, log->folders[i].first_ms) + UPLOAD_LAG_MS > start_ms;
     }
+    return true;
 }
 
 /* A folder serves its own base, and runs that began while it was written: at most the next two
@@ -347,17 +364,40 @@ static bool is_needed(const struct log *log, size_t i, uint64_t abandoned_ms)
     return false;
 }
 
-bool log_prune(const struct log *log, uint64_t abandoned_ms)
+/* Segments are numbered without gaps, so the first power of two that is missing bounds them. What a
+ * failed removal or upload has left beyond it is listed once the first segment is gone. */
+static bool name_files(const struct log *log, size_t folder, const struct listing *probed,
+                       struct listing *ret)
 {
-    for (size_t i = 0; i < log->n_folders; i++) {
-        CLEANUP(listing_deinit) struct listing files = {0};
+    uint32_t end = 1;
 
-        if (is_needed(log, i, abandoned_ms))
-            continue;
-        if (!list_files(log, i, true, &files))
-            return false;
-        if (!place_remove(&log->catalog->place, &files))
-            return place_failed(log->catalog);
+    while (listing_find(probed, segment_name(log, folder, end).s))
+        end *= 2;
+    if (end == 1 || end > PROBED_SEGMENT_MAX)
+        return list_files(log, folder, true, ret);
+    for (uint32_t n = 1; n < end; n++) {
+        if (!listing_add(ret, segment_name(log, folder, n).s, 0))
+            return catalog_fail(log->catalog, "out of memory");
     }
     return true;
+}
+
+bool log_prune(const struct log *log, uint64_t abandoned_ms)
+{
+    CLEANUP(listing_deinit) struct listing asked = {0}, probed = {0}, files = {0};
+    struct catalog *a = log->catalog;
+
+    for (size_t i = 0; a->place.remote && i < log->n_folders; i++) {
+        for (uint32_t n = 1; n <= PROBED_SEGMENT_MAX && !is_needed(log, i, abandoned_ms); n *= 2) {
+            if (!listing_add(&asked, segment_name(log, i, n).s, 0))
+                return catalog_fail(a, "out of memory");
+        }
+    }
+    if (!remote_probe(&a->place, &asked, &probed))
+        return place_failed(a);
+    for (size_t i = 0; i < log->n_folders; i++) {
+        if (!is_needed(log, i, abandoned_ms) && !name_files(log, i, &probed, &files))
+            return false;
+    }
+    return place_remove(&a->place, &files) || place_failed(a);
 }

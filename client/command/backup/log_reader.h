@@ -50,8 +50,8 @@ bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret
 bool log_find_gaps(const struct log *log, const struct log_window *w, json_t *list);
 /* The manifest of a folder's base. NULL: it is deleted or unreadable. */
 const struct manifest *log_base(const struct log *log, size_t folder);
-/* After log_find_windows: flags the catalog's runs on which restore points since start_ms build. */
-void log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base);
+/* Flags the catalog's runs on which restore points since start_ms may build. */
+bool log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base);
 /* Deletes the folders that no remaining run can use. A session that has begun a folder since
  * abandoned_ms may still add runs. */
 bool log_prune(const struct log *log, uint64_t abandoned_ms);

@@ -28,7 +28,9 @@ struct pruning {
     bool *is_needed; /* for each run */
     struct log log;
     struct lease lease;
-    struct text unreadable; /* why the oldest runs stay; or "" */
+    struct listing garbage;     /* folders of hidden runs and abandoned uploads, to be listed */
+    struct listing first, last; /* the files of the other hidden runs, in the order of removal */
+    struct text unreadable;     /* why the oldest runs stay; or "" */
 };
 
 static uint64_t window_ms(const struct cli *cli)
@@ -55,6 +57,13 @@ static uint64_t time_ago(const struct cli *cli, uint64_t ms)
     uint64_t now_ms = min_u64(clock_wall_ms(), cluster_ms ? cluster_ms : UINT64_MAX);
 
     return now_ms - min_u64(now_ms, ms);
+}
+
+/* Runs that have come since then lie well inside the window, so they count as unexamined. */
+bool retain_trusts(const struct cli *cli, const struct catalog *a, uint64_t listed_ms)
+{
+    return window_ms(cli) == 0 || (window_ms(cli) >= ABANDONED_MS && a->gap_first < a->gap_end &&
+                                   listed_ms > time_ago(cli, DAY_MS));
 }
 
 /* ---- which runs stay ----------------------------------------------------------------------- */
@@ -229,10 +238,8 @@ static bool are_intact(struct catalog *a, const bool *is_needed)
 /* The runs of another backup may supersede the one on which a follower's log still builds. */
 static bool mark_bases(struct pruning *p)
 {
-    if (!log_open(&p->log, p->catalog) || !log_find_windows(&p->log))
-        return false;
-    log_mark_bases(&p->log, p->start_ms, p->is_needed);
-    return mark_ancestors(p->catalog, p->is_needed);
+    return log_open(&p->log, p->catalog) && log_mark_bases(&p->log, p->start_ms, p->is_needed) &&
+           mark_ancestors(p->catalog, p->is_needed);
 }
 
 /* Fills is_needed. */
@@ -287,7 +294,7 @@ static bool is_garbage(const struct listing *files, const char *folder, uint64_t
 }
 
 /* Finds the folders that are worth a listing. */
-static bool find_garbage(const struct pruning *p, struct listing *ret)
+static bool find_garbage(struct pruning *p)
 {
     struct catalog *a = p->catalog;
 
@@ -302,7 +309,7 @@ static bool find_garbage(const struct pruning *p, struct listing *ret)
               (began_ms > 0 || catalog_may_have(a, e->name, MANIFEST_NAME))) ||
              (began_ms > 0 && began_ms < p->abandoned_ms &&
               !catalog_may_have(a, e->name, CATALOG_COMPLETE))) &&
-            !listing_add(ret, e->name, 0))
+            !listing_add(&p->garbage, e->name, 0))
             return catalog_fail(a, "out of memory");
     }
     return true;
@@ -310,78 +317,101 @@ static bool find_garbage(const struct pruning *p, struct listing *ret)
 
 /* What hides a run goes last. In a run that was copied to a remote it stays, since an empty folder
  * would look like a damaged run; there the manifest goes last, and tells that all is gone. */
-static bool sort_files(struct place *place, const char *folder, uint64_t abandoned_ms,
-                       struct listing *first, struct listing *last)
+static bool sort_files(struct pruning *p, const char *folder)
 {
     CLEANUP(listing_deinit) struct listing files = {0};
+    struct place *place = &p->catalog->place;
     const char *last_name = catalog_remote_run_ms(folder) ? CATALOG_DELETED : MANIFEST_NAME;
 
     if (!place_list(place, folder, NULL, &files))
         return false;
-    for (size_t i = 0; i < files.n && is_garbage(&files, folder, abandoned_ms); i++) {
+    for (size_t i = 0; i < files.n && is_garbage(&files, folder, p->abandoned_ms); i++) {
         const char *name = files.at[i].name;
         bool is_last = !strcmp(basename(name), last_name);
 
         if (!files.at[i].is_folder && (is_last || strcmp(basename(name), CATALOG_DELETED) != 0) &&
-            !listing_add(is_last ? last : first, name, 0))
+            !listing_add(is_last ? &p->last : &p->first, name, 0))
             return place_fail(place, "out of memory");
     }
     return true;
 }
 
-static bool sweep(struct place *place, const struct listing *folders, uint64_t abandoned_ms)
+static bool remove_files(struct pruning *p)
 {
-    for (size_t i = 0; i < folders->n;) {
-        CLEANUP(listing_deinit) struct listing first = {0}, last = {0};
+    bool is_removed =
+        place_remove(&p->catalog->place, &p->first) && place_remove(&p->catalog->place, &p->last);
 
-        for (size_t end = min_u64(i + SWEEP_FOLDERS, folders->n); i < end; i++) {
-            if (!sort_files(place, folders->at[i].name, abandoned_ms, &first, &last))
-                return false;
-        }
-        if (!place_remove(place, &first) || !place_remove(place, &last))
-            return false;
-    }
-    return true;
+    listing_deinit(&p->first);
+    listing_deinit(&p->last);
+    return is_removed;
 }
 
-/* Takes the runs out of the catalog, and adds their folders to *garbage. */
-static bool hide_due(struct pruning *p, struct listing *garbage)
+static bool sweep(struct pruning *p)
+{
+    bool is_done = remove_files(p);
+
+    for (size_t i = 0; i < p->garbage.n && is_done; i++)
+        is_done = sort_files(p, p->garbage.at[i].name) &&
+                  ((i + 1) % SWEEP_FOLDERS != 0 || remove_files(p));
+    return is_done && remove_files(p);
+}
+
+/* Object storage charges for a listing, so the manifest names the files where it can. */
+static bool note_hidden(struct pruning *p, const struct catalog_run *run)
+{
+    struct catalog *a = p->catalog;
+
+    if (catalog_name_files(a, run, &p->first))
+        return listing_add(&p->first, text_format("%s/" CATALOG_COMPLETE, run->name).s, 0) &&
+               listing_add(&p->last, text_format("%s/" CATALOG_DELETED, run->name).s, 0);
+    return listing_add(&p->garbage,
+                       text_format("%s%s", run->name, a->place.remote ? "" : HIDDEN_SUFFIX).s, 0);
+}
+
+/* Takes the runs out of the catalog. */
+static bool hide_due(struct pruning *p)
 {
     struct catalog *a = p->catalog;
 
     for (size_t i = a->n_runs; i-- > 0;) {
-        const char *name = a->runs[i].name;
-
         if (p->is_needed[i])
             continue;
-        if (!hide(&a->place, name))
+        if (!hide(&a->place, a->runs[i].name))
             return false;
-        if (!listing_add(garbage, text_format("%s%s", name, a->place.remote ? "" : HIDDEN_SUFFIX).s,
-                         0))
+        if (!note_hidden(p, &a->runs[i]))
             return place_fail(&a->place, "out of memory");
         catalog_forget(a, i);
     }
-    listing_sort(garbage);
     return true;
+}
+
+/* Only the look for readers after hiding is needed to protect them (lease.h). */
+static bool delete_runs(struct pruning *p, size_t n_due, struct text *ret_reader)
+{
+    struct catalog *a = p->catalog;
+    uint64_t expired_ms = time_ago(p->cli, LEASE_MS);
+
+    if (n_due > 0 && (!a->place.remote || listing_find(&a->files, LEASE_FOLDER)) &&
+        !lease_exclude(&p->lease, &a->place, expired_ms, ret_reader))
+        return false;
+    if (*ret_reader->s)
+        return true;
+    return hide_due(p) && lease_exclude(&p->lease, &a->place, expired_ms, ret_reader) &&
+           (*ret_reader->s || sweep(p));
 }
 
 /* The log of a remote is listed only when there are runs to remove, too. */
 static bool delete_due(struct pruning *p)
 {
-    CLEANUP(listing_deinit) struct listing garbage = {0};
     struct catalog *a = p->catalog;
-    uint64_t expired_ms = time_ago(p->cli, LEASE_MS);
     size_t n_due = count_due(p, 0);
-    struct text reader;
+    struct text reader = {""};
 
-    if (!find_garbage(p, &garbage))
+    if (!find_garbage(p))
         return false;
-    if (n_due + garbage.n == 0 && a->place.remote)
+    if (n_due + p->garbage.n == 0 && a->place.remote)
         return true;
-    if (!lease_exclude(&p->lease, &a->place, expired_ms, &reader) ||
-        (!*reader.s && n_due > 0 &&
-         !(hide_due(p, &garbage) && lease_exclude(&p->lease, &a->place, expired_ms, &reader))) ||
-        (!*reader.s && !sweep(&a->place, &garbage, p->abandoned_ms)))
+    if (!delete_runs(p, n_due, &reader))
         return catalog_fail(a, "%s", a->place.why.s);
     if (*reader.s && n_due > 0)
         report("backup: --retain leaves %s for the next backup to delete, because %s.",
@@ -398,6 +428,9 @@ static void pruning_deinit(struct pruning *p)
     lease_end(&p->lease);
     log_close(&p->log);
     free(p->is_needed);
+    listing_deinit(&p->garbage);
+    listing_deinit(&p->first);
+    listing_deinit(&p->last);
 }
 
 int retain_apply(const struct cli *cli, struct catalog *a, bool is_open)

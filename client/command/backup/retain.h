@@ -19,7 +19,10 @@
 
 /* CLI_OK, or CLI_USAGE after a message. */
 int retain_check(const struct cli *cli);
-/* Call it after a run is complete, with the outcome of opening the catalog again. It does nothing
+/* True if a sparse catalog that was opened after listed_ms, and before a run, is recent enough for
+ * pruning after that run. */
+bool retain_trusts(const struct cli *cli, const struct catalog *a, uint64_t listed_ms);
+/* Call it after a run is complete, with the outcome of updating the catalog. It does nothing
  * without --retain. Returns an exit code. */
 int retain_apply(const struct cli *cli, struct catalog *a, bool is_open);
 /* `backup --dry-run`. Returns the exit code. */

@@ -14,8 +14,6 @@
 #include "client/command/progress.h"
 #include "proto/tls/secret_file.h"
 
-#define OFFLOAD_BYTES_MIN (4u << 20) /* less is not worth a process */
-
 static int failed(const struct text *why)
 {
     return interrupted() ? CLI_INTERRUPTED : report_exit(CLI_ERROR, "backup: %s.", why->s);
@@ -180,7 +178,7 @@ static int put(const struct staging *s, const char *name, struct slice bytes)
 
 int staging_offload(const struct staging *s, const struct stored *file, uint64_t n_written)
 {
-    if (!s->upload || n_written < OFFLOAD_BYTES_MIN)
+    if (!s->upload || n_written < CATALOG_PIECE_BYTES_MIN)
         return CLI_OK;
     return upload_piece(s->upload, file) ? put(s, file->name, slice_str(""))
                                          : failed(&s->upload->place.why);

@@ -52,7 +52,8 @@ static bool start(struct upload *u, const char *from, uint64_t n_bytes)
     if (!wait_for(u, job))
         return false;
     job->n_bytes = n_bytes;
-    return rclone_start(job, RCLONE_ARGS("move", skips, from, to.s), slice_str("")) ||
+    return rclone_start(job, RCLONE_ARGS("move", skips, "--no-traverse", from, to.s),
+                        slice_str("")) ||
            note_failure(u, job);
 }
 

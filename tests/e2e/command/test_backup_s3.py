@@ -4,22 +4,16 @@
     test_backup_s3.py QUOITD QUOIT        prints TAP
 """
 
-import hashlib
-import json
 import signal
 import sys
-import time
 from contextlib import contextmanager
 
 import rig  # noqa: F401
-from backup_folder import SUM_HEAD
 from fake_s3 import FakeS3
 from harness import check, chosen, equal, has, run_all, wait_until
-from remote_site import Site, ended
+from remote_site import EVERY_MS, LISTS_MAX, RUNS, Site, ended, follower_files
 
 ERROR = 1
-RUNS, EVERY_MS = 4032, 300_000  # what `--follow --retain 14d` keeps
-LISTS_MAX = 20
 
 
 def store_of(c):
@@ -34,24 +28,10 @@ def folders(store):
 
 
 def history(c, store, n_runs, chain, ago_ms=0):
-    """Copies of one real run, EVERY_MS apart, in chains of that length, with a log."""
     c.backup()
     files = {key.rsplit("/", 1)[1]: content for key, content in store.objects.items()}
-    manifest = json.loads(files["manifest.json"])
-    part, last_sum = manifest["buckets"][0], manifest.pop("sha256")
-    store.objects.clear()
-    for run in range(1, n_runs + 1):
-        ms = int(time.time() * 1000) - ago_ms - (n_runs - run) * EVERY_MS
-        is_full = (run - 1) % chain == 0
-        manifest.update(run=run, began_ms=ms, ended_ms=ms)
-        part.update(parent=0 if is_full else run - 1, parent_sha256="" if is_full else last_sum,
-                    why_full="asked" if is_full else None)
-        text = json.dumps(manifest).encode()[:-1]
-        last_sum = hashlib.sha256(text).hexdigest()
-        files["manifest.json"] = text + SUM_HEAD + last_sum.encode() + b'"\n}\n'
-        for name, content in files.items():
-            store.objects[f"shop/run-{run:06}-{ms:011x}00000001/{name}"] = content
-        store.objects[f"shop/log/000001-00000001-{run:06}-1-{ms}-{run}-00000001/000001"] = b"\n"
+    store.objects = {f"shop/{name}": content
+                     for name, content in follower_files(files, n_runs, chain, ago_ms)}
     store.requests.clear()
 
 
@@ -73,7 +53,7 @@ def following(c, *options):
 
 def the_requests_of_a_run_do_not_grow_with_the_runs_kept(c):
     others = []
-    for n_runs in RUNS // 8, RUNS:
+    for n_runs in RUNS // 4, RUNS:
         store = store_of(c)
         history(c, store, n_runs, 24)
         has(c.backup("--retain", f"{n_runs * EVERY_MS}ms"), " changes")
@@ -93,12 +73,15 @@ def the_requests_of_a_run_do_not_grow_with_the_runs_kept(c):
 
 def retain_deletes_old_chains_and_their_log_without_reading_the_rest(c):
     store = store_of(c)
-    history(c, store, 300, 3)
-    has(c.backup("--retain", f"{int(295.5 * EVERY_MS)}ms"), "Deleted 3 runs")
-    equal([int(name[4:10]) for name in folders(store)], list(range(4, 302)))
-    equal([int(key.split("-")[2]) for key in sorted(store.objects) if "/log/" in key],
-          list(range(2, 301)), "the log of the last two bases before a run stays")
-    check(not any("run-000150" in key for _, key in store.requests), "the middle was examined")
+    history(c, store, RUNS + 30, 24)
+    oldest = min(key for key in store.objects if "/log/" in key)[:-6]
+    store.objects.update({f"{oldest}{n:06}": b"\n" for n in range(2, 61)})
+    has(c.backup("--retain", "14d"), "Deleted 24 runs")
+    check(cost(store.requests)[0] <= LISTS_MAX, "too many LIST requests")
+    equal([int(name[4:10]) for name in folders(store)], list(range(25, RUNS + 32)))
+    equal(sorted({int(key.split("-")[5]) for key in store.objects if "/log/" in key}),
+          list(range(23, RUNS + 31)), "the log of the last two bases before a run stays")
+    check(not any("run-002000" in key for _, key in store.requests), "the middle was examined")
 
 
 def a_long_chain_is_checked_to_its_start(c):
@@ -115,7 +98,10 @@ def a_key_for_one_bucket_is_enough_and_another_creates_the_bucket(c):
     c.backup()
     store.may_create = False
     c.fill_noise(5)  # which is sent as a piece
+    has(c.backup("--full", "--exact", "--retain", "1ms"), "Deleted 1 run")
+    check(any(".zst." in key for key in store.objects), "no file has two pieces")
     has(c.backup("--full", "--retain", "1ms"), "Deleted 1 run")
+    equal(len(folders(store)), 1)
     c.restores()
     check(not any("restoring" in key for key in store.objects), "a lease is left")
     store.may_write = False

@@ -2,14 +2,19 @@
 runs a shell command of the test, the hook, before it."""
 
 import base64
+import hashlib
 import json
 import random
 import shutil
 import subprocess
+import time
 
 import rig
+from backup_folder import SUM_HEAD
 from harness import START_S, equal
 
+RUNS, EVERY_MS = 4032, 300_000  # the window of `--follow --retain 14d`
+LISTS_MAX = 20  # of one run
 SCRIPT = """#!/bin/sh
 echo "$$ $*" >> "$CALLS"
 N=$(wc -l < "$CALLS")
@@ -66,6 +71,26 @@ class Site(rig.Cluster):
         draw = random.Random(mib).randbytes
         self.run(f"put -b {self.bucket} -", stdin="".join(
             f"noise{i}\t{base64.b64encode(draw(1 << 16)).decode()}\n" for i in range(mib * 16)))
+
+
+def follower_files(files, n_runs, chain, ago_ms=0):
+    """Yields (name, content) for copies of one real run, EVERY_MS apart, in chains of that length.
+    The log gets a folder when a run begins, and another when it becomes the base."""
+    manifest = json.loads(files["manifest.json"])
+    part, last_sum, now_ms = manifest["buckets"][0], manifest.pop("sha256"), int(time.time() * 1000)
+    for run in range(1, n_runs + 1):
+        ms = now_ms - ago_ms - (n_runs - run) * EVERY_MS
+        is_full = (run - 1) % chain == 0
+        manifest.update(run=run, began_ms=ms, ended_ms=ms)
+        part.update(parent=0 if is_full else run - 1, parent_sha256="" if is_full else last_sum,
+                    why_full="asked" if is_full else None)
+        text = json.dumps(manifest).encode()[:-1]
+        last_sum = hashlib.sha256(text).hexdigest()
+        sealed = text + SUM_HEAD + last_sum.encode() + b'"\n}\n'
+        for name, content in {**files, "manifest.json": sealed}.items():
+            yield f"run-{run:06}-{ms:011x}00000001/{name}", content
+        for number, at_ms in (2 * run - 1, ms), (2 * run, ms + EVERY_MS - 1000):
+            yield f"log/000001-00000001-{number:06}-1-{at_ms}-{run}-00000001/000001", b"\n"
 
 
 def ended(process, ok=0):
