@@ -368,9 +368,10 @@ def stop_mirror(s):
 def for_whole_cluster(s, line, promise, *args, fills=None):
     """The last of the arguments names the standby."""
     standbys = [name for name, bucket in s[args[-1]].buckets.items() if bucket.source]
-    if "variable" in s.kinds and s.chance(0.5) and len(standbys) > 1:
+    names = [name for name in s[args[0]].buckets if standbys != [name]]
+    if "variable" in s.kinds and s.chance(0.5) and names:
         s.do(line, model.with_bucket_variable, promise, *args,
-             variables={"QUOIT_BUCKET": s.pick(standbys)})
+             variables={"QUOIT_BUCKET": s.pick(names)})
     else:
         s.do_long(line, promise, *args, fills=fills)
 

@@ -408,7 +408,7 @@ def fail_back(o, source, target):
 
 
 def with_bucket_variable(o, promise, *args):
-    """QUOIT_BUCKET does not narrow a change of roles if the standby has other buckets."""
+    """QUOIT_BUCKET does not narrow a change of roles, unless its bucket is the only standby."""
     o.may_refuse_if(True, "QUOIT_BUCKET is set")
     promise(o, *args)
 

@@ -65,6 +65,15 @@ static void add(struct promotion *p, struct quoit_standby s, const char *name)
     role_group_add(&p->group, &s);
 }
 
+static bool has_other_standby(const struct quoit_standbys *all, uint32_t bucket)
+{
+    for (size_t i = 0; i < all->n; i++)
+        if (all->list[i]->bucket != bucket && !all->list[i]->prefix.len &&
+            !role_is_primary(all->list[i]))
+            return true;
+    return false;
+}
+
 /* A tenant is promoted only by name, because it may be one that has moved away. */
 static int gather(struct promotion *p)
 {
@@ -82,7 +91,7 @@ static int gather(struct promotion *p)
         if (!strcmp(told.buckets[i].name, MIRROR_OWN_BUCKET) && !of[OPT_RESET_FENCING])
             p->token_bucket = told.buckets[i].id;
         if (of[OPT_BUCKET] && !strcmp(told.buckets[i].name, of[OPT_BUCKET]) &&
-            roles_check_implied(p->cli, &all, told.buckets[i].id, 0) != CLI_OK)
+            roles_check_implied(p->cli, !has_other_standby(&all, told.buckets[i].id)) != CLI_OK)
             return CLI_SAFETY;
     }
     for (size_t i = 0; i < all.n; i++) {

@@ -68,19 +68,37 @@ struct quoit_standby role_of(const struct mirror *m, const struct quoit_standbys
     return role;
 }
 
-int roles_check_implied(const struct cli *cli, const struct quoit_standbys *all, uint32_t bucket,
-                        uint64_t peer)
+int roles_check_implied(const struct cli *cli, bool is_only_standby)
 {
     const char *why = cli->opt.of[OPT_PREFIX] ? NULL : cli_implied_bucket(cli);
 
-    for (size_t i = 0; why && i < all->n; i++)
-        if (all->list[i]->bucket != bucket && !all->list[i]->prefix.len &&
-            (!peer || all->list[i]->peer == peer))
-            return report_exit(CLI_SAFETY,
-                               "%s: refused: %s the bucket %s, but the standby has others too. "
-                               "Unset that for all of them, or give -b for this one.",
-                               cli->verb->name, why, cli->opt.of[OPT_BUCKET]);
-    return CLI_OK;
+    if (!why || is_only_standby)
+        return CLI_OK;
+    return report_exit(CLI_SAFETY,
+                       "%s: refused: %s the bucket %s, but there is no standby of just that "
+                       "bucket. Unset that for all buckets, or give -b for this one.",
+                       cli->verb->name, why, cli->opt.of[OPT_BUCKET]);
+}
+
+/* How many whole buckets follow this peer, or did until they were promoted. */
+static size_t count_standbys(const struct quoit_standbys *all, uint64_t peer)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < all->n; i++)
+        n += !all->list[i]->prefix.len && all->list[i]->peer == peer;
+    return n;
+}
+
+/* True if the two clusters mirror this bucket, in either direction, and no other. */
+static bool is_only_standby(const struct mirror *m, const struct role_pair *p,
+                            const struct quoit_standbys *here, const struct quoit_standbys *there)
+{
+    uint64_t target = handle_cluster_identity(m->to.q);
+    size_t n_here = p->source.peer == target, n_there = p->target.peer == m->peer;
+
+    return n_here + n_there > 0 && count_standbys(here, target) == n_here &&
+           count_standbys(there, m->peer) == n_there;
 }
 
 static void take_target(const struct mirror *m, const struct cluster_view *there, size_t i,
@@ -135,12 +153,7 @@ int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_
         chars_copy(ret[*ret_n].name, sizeof(ret->name), slice_str(there.told.buckets[i].name));
         take_target(m, &there, i, &ret[(*ret_n)++]);
     }
-    if (*ret_n == 0)
-        return CLI_OK;
-    return of[OPT_SWITCH]
-               ? roles_check_implied(m->cli, &there.standbys, ret->target.bucket, m->peer)
-               : roles_check_implied(m->cli, &here, ret->source.bucket,
-                                     handle_cluster_identity(m->to.q));
+    return roles_check_implied(m->cli, *ret_n && is_only_standby(m, ret, &here, &there.standbys));
 }
 
 int roles_need_members(struct mirror *m, struct quoit *q)

@@ -43,10 +43,9 @@ int role_group_set(struct role_group *g, enum quoit_standby_state state, uint64_
 /* Reads both clusters, the target first, and changes nothing. For the --overwrite of a whole
  * cluster, it also lists the buckets that only the target has. */
 int roles_survey(struct mirror *m, struct role_pair ret[ROLES_MAX], size_t *ret_n);
-/* Refuses if the bucket was not typed, and `all` has other buckets with this peer, or with 0 any:
- * the command would then change the role of one, where the whole cluster may be meant. */
-int roles_check_implied(const struct cli *cli, const struct quoit_standbys *all, uint32_t bucket,
-                        uint64_t peer);
+/* Refuses a bucket that was not typed, where the whole cluster may be meant. With --prefix, or if
+ * the bucket is the only standby, that cannot be. */
+int roles_check_implied(const struct cli *cli, bool is_only_standby);
 /* Refuses while a member of this cluster is down. */
 int roles_need_members(struct mirror *m, struct quoit *q);
 

@@ -611,6 +611,10 @@ def the_environment_does_not_narrow_a_change_of_roles_to_one_bucket():
 
     with two_clusters(1) as (a, b):
         a.create("users")
+        for options in ["--switch"], ["--overwrite", rig.scratch() / "lost", "--once"]:
+            run(mirror_line(a, b, *options), REFUSED)
+        equal(bucket_names(b), ["default"])
+        run(mirror_line(a, b, "--once"), 0)
         run(mirror_line(a, b, "--switch"), 0)  # the target has no other standby
         run(mirror_line(b, a, "--switch"), 0)
         run_mirror(a, b, "--once")
