@@ -13,6 +13,7 @@ from copy import deepcopy
 from state import ACCOUNT, READ_ONLY, WRITABLE, Bucket, Cluster, tenant_of, values_of
 
 DONE, PARTLY_DONE, REFUSED = "done", "partly done", "refused"
+ANY_CLUSTER = 0  # the home of a moved tenant whose old copy has been in the trash
 
 
 class Refusal(Exception):
@@ -116,7 +117,7 @@ def drop_bucket(o, cluster, name, is_final):
     o.refuse_if(bucket.source or name == "default", "it is a standby, or the default bucket")
     del c.buckets[name]
     if c.has_trash and not is_final:
-        o.refuse_if(bucket.moved, "an undrop would make a moved tenant writable")
+        bucket.moved = dict.fromkeys(bucket.moved, ANY_CLUSTER)
         c.has_more_trash |= name in c.trash
         c.trash[name] = bucket
 
@@ -131,8 +132,9 @@ def undrop_bucket(o, cluster, name):
 def drop_tenant(o, cluster, name, tenant, is_final):
     bucket = o.bucket(cluster, name)
     o.refuse_if(bucket.source, "it is a standby")
+    has_moved = bucket.moved.pop(tenant, None) is not None
     if o[cluster].has_trash and not is_final:
-        bucket.trash[tenant] = bucket.of(tenant)
+        bucket.trash[tenant] = bucket.of(tenant), has_moved
     for key in [*bucket.of(tenant), *(k for k in bucket.stranded if tenant_of(k) == tenant)]:
         bucket.set(key, None)
     bucket.closed.add(tenant)
@@ -141,15 +143,17 @@ def drop_tenant(o, cluster, name, tenant, is_final):
 def undrop_tenant(o, cluster, name, tenant):
     bucket = o.bucket(cluster, name)
     o.refuse_if(bucket.source or tenant not in bucket.trash, "it is a standby, or erased")
-    bucket.records |= bucket.trash.pop(tenant)
+    records, has_moved = bucket.trash.pop(tenant)
+    bucket.records |= records
+    if has_moved:
+        bucket.moved[tenant] = ANY_CLUSTER
     bucket.closed.remove(tenant)
 
 
 def open_tenant(o, cluster, name, tenant):
     bucket = o.bucket(cluster, name)
     o.refuse_if(bucket.source or tenant in bucket.trash, "it is a standby, or in the trash")
-    o.may_refuse_if(o[cluster].has_more_trash or tenant in bucket.moved,
-                    "it may be in the trash, or has moved")
+    o.may_refuse_if(o[cluster].has_more_trash, "it may be in the trash")
     bucket.closed.remove(tenant)
 
 
@@ -418,7 +422,7 @@ def move_tenant(o, source, target, name, tenant):
     old, new = o.bucket(source, name), o.bucket(target, name)
     o.refuse_if(old.source or new.source, "a bucket is a standby")
     o.refuse_if(o[source].lacks_node, "a node of the source is down")
-    if new.moved.pop(tenant, None) != o[source].identity:
+    if new.moved.pop(tenant, None) not in (o[source].identity, ANY_CLUSTER):
         o.refuse_if(new.of(tenant), "the target has records of its own")
     for key in {*old.of(tenant), *new.of(tenant)}:
         new.set(key, old.records.get(key))

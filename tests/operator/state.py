@@ -36,7 +36,7 @@ class Bucket:
     records: dict = a(dict)
     deleted: set = a(set)      # keys of which a backup may hold a tombstone
     closed: set = a(set)       # dropped tenants
-    trash: dict = a(dict)      # dropped tenant: its records
+    trash: dict = a(dict)      # dropped tenant: its records, and whether it had moved away
     readers: set = a(set)      # roles with a grant on it
     source: int = 0            # the identity of the cluster whose standby it is
     was_promoted: bool = False

@@ -110,14 +110,14 @@ static int close_cut(struct partitions_edit *e, struct cut cut, bool is_gone)
     return trash_prune(w, e->arena) < 0 ? -ERR_NO_MEMORY : table_end_steps(e);
 }
 
-int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice name)
+int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice name, bool is_final)
 {
     const struct wire_write_fence *f =
         write_fence_find(e->ring, cut.bucket, (struct order_span){cut.low, cut.high});
 
     if (f && !f->state) /* a standby's drops are checked as they are ordered: its trash expires */
         return key_bounds_refuse(e->why, WRITE_FENCE_BUSY);
-    if (standby_edit_drop(e, cut, name.len > 0) < 0)
+    if (standby_edit_drop(e, cut, name.len > 0, is_final) < 0)
         return -ERR_NO_MEMORY;
     if (e->ring->n_drops == LIMIT_DROPS_MAX)
         return key_bounds_refuse(e->why, DROP_FENCE_FULL);
@@ -132,7 +132,7 @@ int partitions_drop(struct partitions_edit *e, struct cut cut)
         b && b->pause.epoch ? key_bounds_refuse(e->why, CUTOVER_BUSY) : partitions_cut_out(e, cut);
 
     if (r >= 0)
-        r = table_fence_drop(e, cut, (struct slice){0});
+        r = table_fence_drop(e, cut, (struct slice){0}, true);
     return r < 0 ? r : close_cut(e, cut, false);
 }
 
@@ -489,7 +489,7 @@ static int drop_one(struct partitions_edit *e, uint32_t id)
 {
     struct bucket b = wire_ring_bucket(e->ring, (size_t)buckets_find(e->ring, id));
     struct wire_bucket_request order = {.order = BUCKET_DROP, .bucket.name = b.name};
-    int r = b.base ? 0 : table_fence_drop(e, (struct cut){.bucket = id}, b.name);
+    int r = b.base ? 0 : table_fence_drop(e, (struct cut){.bucket = id}, b.name, true);
 
     if (r == 0)
         r = buckets_change(e->ring, &order, e->arena, &id);

@@ -134,8 +134,9 @@ int fence_edit_forget(struct partitions_edit *e, struct cut cut);
 int standby_edit_change(struct partitions_edit *e, const struct wire_standby_request *order);
 /* Makes a bucket that this ring creates follow the mirror. */
 int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mirror);
-/* Removes the standbys of a dropped bucket, or of dropped tenants that have moved in or out. */
-int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket);
+/* Removes the standbys of a dropped bucket, or of dropped tenants that have moved in or out. A
+ * read-only tenant keeps its fence unless the drop is final (N9). */
+int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket, bool is_final);
 /* Refuses a drop or undrop of these keys, unless e->mirror may write them all. */
 int standby_edit_check(struct partitions_edit *e, struct cut cut);
 

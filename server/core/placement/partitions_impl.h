@@ -38,7 +38,7 @@ int table_check_limits(struct partitions_edit *e, struct key_bounds map, size_t 
 /* ---- partitions.c ---- */
 
 /* Records a drop of the interval, as drop_fence_begin does, or refuses it. */
-int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice name);
+int table_fence_drop(struct partitions_edit *e, struct cut cut, struct slice name, bool is_final);
 
 /* Makes this the ring's map. Each KEY_BOUNDS_NEW in it gets a row like this one, with slots. */
 int table_take_map(struct partitions_edit *e, struct key_bounds map, const struct wire_row *like);

@@ -16,6 +16,7 @@
 #include "server/core/ring/indexes.h"
 #include "server/core/ring/lead.h"
 #include "server/core/ring/trash.h"
+#include "server/core/ring/write_fence.h"
 
 struct edits {
     struct plan_work *w;
@@ -220,7 +221,8 @@ static int open_cut(struct edits *x, struct cut cut, const struct wire_change *c
         r = index_edit_check(&x->e, cut.bucket);
     if (r < 0 || x->e.ring->next_area == first_area)
         return r < 0 ? r : open_again(x, cut, change);
-    if (check_can_write(x, cut) < 0)
+    if (check_can_write(x, cut) < 0 ||
+        (write_fence_has_standby(x->e.ring, cut.bucket) && standby_edit_check(&x->e, cut) < 0))
         return -ERR_REFUSED;
     name(x, cut, first_area);
     if (change->tag.len || !has_tags(plan) || key_bounds_policy(x->e.ring, cut.bucket)->every)
@@ -270,13 +272,13 @@ static int drop_cut(struct edits *x, struct cut cut, bool is_now)
                       "trash. With --now the steward opens them again, empty"
                     : "the steward will open the current period and those ahead again, empty") < 0)
         return -ERR_NO_MEMORY;
-    r = standby_edit_drop(&x->e, cut, false);
-    if (r >= 0)
-        r = standby_edit_check(&x->e, cut);
+    r = standby_edit_drop(&x->e, cut, false, grace_ms == 0);
     if (r >= 0)
         r = periods_set_on_demand(x->e.ring, cut, false, x->w->arena);
     if (r >= 0)
         r = is_now ? partitions_drop(&x->e, cut) : trash_edit_drop(&x->e, cut, grace_ms);
+    if (r >= 0) /* only now is a moved tenant's fence dormant */
+        r = standby_edit_check(&x->e, cut);
     return r < 0 ? r : warn_of_fence(x);
 }
 

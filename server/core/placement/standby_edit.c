@@ -115,7 +115,7 @@ static int carry_tenant(const struct draft *d, const struct wire_write_fence *wh
         order->state > STANDBY_FOLLOWING)
         return key_bounds_refuse(d->e->why, "the tenant's whole bucket is a read-only standby, so "
                                             "the tenant cannot change its role here");
-    if (!order->state ? !held
+    if (!order->state ? !held || write_fence_is_dormant(w, held)
                       : held && held->state == order->state && !held->peer &&
                             slice_equal(held->primary, order->primary))
         return 0;
@@ -160,7 +160,7 @@ static int make_room(const struct draft *d, struct cut cut, bool is_whole)
             key_bounds_show(wire_ring_bucket(w, (size_t)buckets_find(w, f->bucket)).name).s,
             !is_following_tenant(f) ? "first let its switchover or promotion finish"
             : is_whole ? "if it has moved away, drop its partitions; or run `quoit admin upgrade 7`"
-                       : "if it has moved away, drop its partitions");
+                       : "if it has moved away, drop its partitions with --now");
     fault = fence_edit_make_room(w, d->list, cut, !f);
     return fault ? key_bounds_refuse(d->e->why, "%s", fault) : 0;
 }
@@ -248,7 +248,7 @@ int standby_edit_create(struct partitions_edit *e, uint32_t bucket, uint64_t mir
     return 0;
 }
 
-/* A tenant that has moved away needs no fence once its keys are closed. */
+/* A tenant that has moved away needs no fence once its keys are erased. */
 static bool is_moved_tenant_in(const struct wire_write_fence *f, struct cut cut)
 {
     struct order_span common =
@@ -258,17 +258,24 @@ static bool is_moved_tenant_in(const struct wire_write_fence *f, struct cut cut)
            slice_equal(common.low, f->low) && slice_equal(common.high, f->high);
 }
 
-int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket)
+int standby_edit_drop(struct partitions_edit *e, struct cut cut, bool is_bucket, bool is_final)
 {
     struct wire_write_fence *list = write_fence_copy(e->ring, 0, e->arena);
+    bool keeps_tenants = !is_final && e->ring->level >= LEVEL_STANDBY_ROLES;
     size_t n = 0;
 
     if (!list)
         return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < e->ring->n_write_fences; i++)
-        if (list[i].bucket != cut.bucket || !list[i].state ||
-            !(is_bucket || is_moved_tenant_in(&list[i], cut)))
-            list[n++] = list[i];
+    for (size_t i = 0; i < e->ring->n_write_fences; i++) {
+        struct wire_write_fence f = list[i];
+
+        if (f.bucket == cut.bucket && f.state && (is_bucket || is_moved_tenant_in(&f, cut))) {
+            if (!keeps_tenants || !f.prefix.len || !write_fence_holds(&f))
+                continue;
+            f.peer = 0; /* the tenant may return from any cluster, as after a final drop */
+        }
+        list[n++] = f;
+    }
     e->ring->n_write_fences = n;
     return 0;
 }

@@ -272,7 +272,7 @@ static int judge(const struct wire_ring *ring, const struct wire_bucket_request 
         if (fault && (order->mirror ||
                       write_fence_find_other(ring, ring->buckets[at], write_fence_is_left_behind)))
             return refuse(fault, ret_why);
-        if (fault && ring->trash_ms && !order->is_now)
+        if (fault && ring->trash_ms && !order->is_now && ring->level < LEVEL_STANDBY_ROLES)
             return refuse(
                 "a tenant has moved away, and an undrop would make it writable: add --now",
                 ret_why);

@@ -5,6 +5,7 @@
 #include "proto/standby_progress.h"
 #include "server/core/ring/bucket_cutover.h"
 #include "server/core/ring/buckets.h"
+#include "server/core/ring/trash.h"
 
 bool write_fence_are_sound(const struct wire_ring *ring)
 {
@@ -26,8 +27,8 @@ bool write_fence_overlaps(const struct wire_write_fence *fence, uint32_t bucket,
            !order_span_is_empty(order_span_common(write_fence_keys(fence), keys));
 }
 
-const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, uint32_t bucket,
-                                                struct order_span keys)
+static const struct wire_write_fence *find(const struct wire_ring *ring, uint32_t bucket,
+                                           struct order_span keys, bool skips_dormant)
 {
     const struct wire_write_fence *found = NULL;
 
@@ -35,10 +36,17 @@ const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, ui
         const struct wire_write_fence *f = &ring->write_fences[i];
 
         if (write_fence_overlaps(f, bucket, keys) && write_fence_holds(f) &&
-            (!found || write_fence_is_whole_standby(f)))
+            (!found || write_fence_is_whole_standby(f)) &&
+            !(skips_dormant && write_fence_is_dormant(ring, f)))
             found = f;
     }
     return found;
+}
+
+const struct wire_write_fence *write_fence_find(const struct wire_ring *ring, uint32_t bucket,
+                                                struct order_span keys)
+{
+    return find(ring, bucket, keys, false);
 }
 
 const struct wire_write_fence *
@@ -59,6 +67,18 @@ bool write_fence_is_left_behind(const struct wire_write_fence *fence)
     return fence->prefix.len && STANDBY_PHASE(fence) == STANDBY_PHASE_DETACHED;
 }
 
+bool write_fence_is_dormant(const struct wire_ring *ring, const struct wire_write_fence *fence)
+{
+    uint32_t partition;
+
+    if (!write_fence_is_left_behind(fence))
+        return false;
+    for (size_t at = 0; write_fence_next_partition(ring, fence, &at, &partition);)
+        if (!trash_of_row(ring, partition))
+            return false;
+    return true;
+}
+
 bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket)
 {
     for (size_t i = 0; i < ring->n_write_fences; i++) {
@@ -74,7 +94,7 @@ bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket)
 const char *write_fence_fault(const struct wire_ring *ring, uint32_t bucket, struct order_span keys,
                               uint64_t mirror)
 {
-    const struct wire_write_fence *f = write_fence_find(ring, bucket, keys);
+    const struct wire_write_fence *f = find(ring, bucket, keys, true);
     struct order_span held;
 
     if (!f)

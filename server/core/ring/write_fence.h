@@ -46,6 +46,8 @@
  *   N8  The standby of a whole bucket may lie over tenants that are FOLLOWING. Only it counts while
  *       it holds, so the ring that ends it leaves them fenced. Meanwhile only the bucket's mirror
  *       adds or removes such tenants. They get no peer, since they may differ from any other copy.
+ *   N9  A read-only tenant's fence stays while its keys or its bucket are in the trash, so an
+ *       undrop brings them back read-only.
  */
 #ifndef QUOIT_CORE_WRITE_FENCE_H
 #define QUOIT_CORE_WRITE_FENCE_H
@@ -104,6 +106,9 @@ write_fence_find_other(const struct wire_ring *ring, uint32_t bucket,
                        bool (*is_spared)(const struct wire_write_fence *));
 /* True if the fence's keys are a tenant that has moved away, and that no mirror keeps current. */
 bool write_fence_is_left_behind(const struct wire_write_fence *fence);
+/* True if it is left behind, and all its keys are closed or in the trash. It then forbids no change
+ * of the bucket, and is not part of the bucket's definition. */
+bool write_fence_is_dormant(const struct wire_ring *ring, const struct wire_write_fence *fence);
 /* True if the bucket, or with 0 any bucket outside the trash, is a standby as a whole. */
 bool write_fence_has_standby(const struct wire_ring *ring, uint32_t bucket);
 /* Why this mirror, or with 0 anybody else, may not change all of these keys; or NULL. */

@@ -476,6 +476,30 @@ def a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback():
             has(" ".join(run_mirror(b, a, "--switch", ok=REFUSED).split()), "tenant bolt")
 
 
+def a_moved_tenant_returns_from_the_trash_read_only():
+    drop, undrop = "admin partitions drop users acme --yes", "admin partitions undrop users acme"
+    with two_clusters(1) as (a, b), rig.Cluster(1) as c:
+        a.run("admin trash --grace 1d")
+        move_acme(a, c)
+        for lines in (drop, undrop), ("admin bucket drop users --yes", "admin bucket undrop users"):
+            for line in lines:
+                a.run(line)
+            equal((writable_tenants(a), a.run("get -b users acme:1").strip()), (["bolt"], "old"))
+        run_mirror(a, b, "--once")
+        a.run(drop + " --now")
+        run_mirror(a, b, "--switch")  # the standby's trash keeps it
+        has(a.run("admin partitions open users acme --yes", ok=REFUSED), "standby")
+        b.run(undrop)
+        equal(writable_tenants(b), ["bolt"])
+        b.run(drop)
+        run_mirror(c, b, *ACME, "--switch")
+        equal(b.run("get -b users acme:1").strip(), "old")
+        equal(writable_tenants(b), ["acme", "bolt"])
+        for line in drop, "admin bucket copy users twin --kind strong --switch --yes":
+            c.run("admin trash --grace 1d")
+            c.run(line)
+
+
 def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
     folder = rig.scratch() / "runs"
     with two_clusters(1) as (a, b), rig.Cluster(1) as c:
@@ -488,9 +512,7 @@ def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
         for options in "--kind lww", "--overwrite":
             a.run(f"admin bucket copy users twin --yes {options}")
             equal(writable_tenants(a, "twin"), ["bolt"])
-        a.run("admin trash --grace 1d")
-        has(a.run("admin bucket drop twin --yes", ok=REFUSED), "--now")
-        a.run("admin bucket drop twin --yes --now")
+        a.run("admin bucket drop twin --yes")
         for options in "--kind lww --switch", "--by hash":
             has(a.run(f"admin bucket copy users twin --yes {options}", ok=REFUSED), "tenant acme")
 
@@ -676,6 +698,7 @@ if __name__ == "__main__":
           writes_stop_only_after_the_index_builds,
           a_moved_tenant_is_dropped_without_becoming_writable,
           a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback,
+          a_moved_tenant_returns_from_the_trash_read_only,
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
           a_moved_tenant_is_read_only_before_its_records_arrive,
           a_moved_tenant_that_was_dropped_comes_back_read_only,

@@ -5,6 +5,7 @@
 #include "proto/level.h"
 #include "server/core/placement/partitions.h"
 #include "server/core/ring/archive_marks.h"
+#include "server/core/ring/buckets.h"
 #include "server/core/ring/write_fence.h"
 
 #define DAY_MS (24ull * 3600 * 1000)
@@ -329,6 +330,37 @@ static void no_write_joins_the_batch_of_a_mirror(void **state)
 
 #define N_DAYS 12u
 
+/* Nodes of 0.4.0 would let such a fence block a switchover, so level 6 has none in the trash. */
+static void the_trash_keeps_a_moved_tenants_fence_from_level_7_on(void **state)
+{
+    struct txn_scene *s = *state;
+    uint32_t bucket = own_ring_create(&s->c->ring, (struct own_bucket){.name = "users"});
+    struct wire_standby_target acme = {.bucket = bucket, .prefix = slice_str("acme:")};
+    struct wire_standby_request move = {
+        .order = STANDBY_SET, .state = STANDBY_FOLLOWING, .targets = &acme, .n_targets = 1};
+    struct wire_bucket_request drop = {.order = BUCKET_DROP, .bucket.name = slice_str("users")};
+
+    for (uint32_t level = LEVEL_FENCES; level <= LEVEL_STANDBY_ROLES; level++) {
+        struct wire_ring next = *ring_wire(s->c->ring);
+        bool keeps = level == LEVEL_STANDBY_ROLES;
+        struct arena arena;
+        struct partitions_edit e = {.ring = &next, .arena = &arena};
+        const char *why;
+
+        arena_init(&arena, WIRE_ARENA_BUDGET_RING);
+        next.level = level;
+        next.trash_ms = DAY_MS;
+        assert_int_equal(standby_edit_change(&e, &move), BUCKETS_TO_CHANGE);
+        assert_int_equal(buckets_judge(&next, &drop, &why),
+                         keeps ? BUCKETS_TO_CHANGE : -ERR_REFUSED);
+        assert_int_equal(standby_edit_drop(&e, (struct cut){.bucket = bucket}, false, false), 0);
+        assert_int_equal(next.n_write_fences, keeps);
+        assert_int_equal(standby_edit_drop(&e, (struct cut){.bucket = bucket}, false, true), 0);
+        assert_int_equal(next.n_write_fences, 0);
+        arena_deinit(&arena);
+    }
+}
+
 static void marks_agree_with_an_array(void **state)
 {
     struct wire_policy p = {.every = PERIOD_DAY};
@@ -377,6 +409,7 @@ int main(void)
         TXN_TEST(a_node_that_has_missed_a_new_mirror_stores_nothing_of_the_old),
         TXN_TEST(an_old_write_on_one_replica_loses_in_the_end),
         TXN_TEST(no_write_joins_the_batch_of_a_mirror),
+        TXN_TEST(the_trash_keeps_a_moved_tenants_fence_from_level_7_on),
         cmocka_unit_test(marks_agree_with_an_array),
     };
 

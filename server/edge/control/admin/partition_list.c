@@ -257,7 +257,8 @@ static int tell_standby_tenants(struct work *w, struct wire_map_result *ret)
     for (size_t i = 0; list && i < w->ring->n_write_fences; i++) {
         const struct wire_write_fence *f = &w->ring->write_fences[i];
 
-        if (f->prefix.len && f->state != STANDBY_PROMOTED && is_listed(w, f))
+        if (f->prefix.len && f->state != STANDBY_PROMOTED && is_listed(w, f) &&
+            !write_fence_is_dormant(w->ring, f))
             list[ret->n_standby_tenants++] = (struct wire_write_fence){
                 .bucket = f->bucket, .state = f->state, .prefix = f->prefix, .primary = f->primary};
     }
