@@ -407,7 +407,7 @@ def move_tenant(s):
     target, tenant = any_cluster(s) if source == "C" else "C", s.pick(TENANTS)
     bucket = s[source].buckets[name]
     s.need(bucket.access(tenant) == WRITABLE and bucket.of(tenant))
-    if name not in s[target].buckets:  # in one that the mirror creates, other keys may be closed
+    if name not in s[target].buckets:  # in one that the mirror creates, other keys are closed
         s.do(f"-e ${target} admin bucket create {name} -q --by list" +
              " --kind strong" * bucket.is_strong,
              model.create_bucket, target, name, bucket.is_strong, True)

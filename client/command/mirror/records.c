@@ -338,6 +338,8 @@ static int open_watches(struct mirrored *b)
     if (code != CLI_OK)
         return code;
     how.initial = !how.token && !compares;
+    while (how.initial && b->dirty) /* the target is empty, and gets every record */
+        unlink_range(&b->dirty);
     b->opened_ms = clock_ms();
     b->is_empty = false;
     while (r.code == 0 && b->feeds.n < b->n_watches) {

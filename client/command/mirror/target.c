@@ -277,9 +277,12 @@ static int drop_if_unused(struct mirror *m, const struct cluster_view *v, size_t
     return mirror_judge(m, m->to.q, "", &r);
 }
 
-/* A tenant's bucket is not a standby as a whole. */
+/* A tenant's bucket is not a standby as a whole. It begins with all keys closed, since they are
+ * writable in the source; align.c opens the tenant's once they are fenced. */
 static void create(struct mirrored *b)
 {
+    static const struct quoit_interval closed = {.is_closed = true, .tag = "", .lead = ""},
+                                       *const all_closed = &closed;
     struct mirror *m = b->mirror;
     struct text staging = staging_name(b->name);
     struct quoit_bucket bucket = {.kind = b->wanted.kind,
@@ -287,6 +290,10 @@ static void create(struct mirrored *b)
                                   .ttl_ms = b->wanted.ttl_ms};
     struct quoit_layout layout = definition_layout(&b->wanted);
 
+    if (m->tenant.len > 0) {
+        layout.intervals = &all_closed;
+        layout.n_intervals = 1;
+    }
     b->is_empty = m->tenant.len == 0;
     quoit_set_mirror(m->to.q, b->is_empty ? m->run : 0);
     mirror_sent(b,

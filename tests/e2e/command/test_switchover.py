@@ -500,6 +500,16 @@ def a_moved_tenant_returns_from_the_trash_read_only():
             c.run(line)
 
 
+def a_bucket_that_a_move_creates_has_only_that_tenant():
+    with two_clusters(1) as (a, c):
+        for name, layout in ("shared", "list"), ("own", "list --listed acme"), ("range", "range"):
+            a.create(f"{name} --by {layout} --feed 1h")
+            a.run(f"put -b {name} -", stdin="acme:1\tv\nbolt:1\tv\n")
+            run_mirror(a, c, "-b", name, "--prefix", "acme:", "--switch")
+            equal(c.run(f"ls -b {name}").split(), ["acme:1"])
+            equal((writable_tenants(a, name), writable_tenants(c, name)), (["bolt"], ["acme"]))
+
+
 def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
     folder = rig.scratch() / "runs"
     with two_clusters(1) as (a, b), rig.Cluster(1) as c:
@@ -699,6 +709,7 @@ if __name__ == "__main__":
           a_moved_tenant_is_dropped_without_becoming_writable,
           a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback,
           a_moved_tenant_returns_from_the_trash_read_only,
+          a_bucket_that_a_move_creates_has_only_that_tenant,
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
           a_moved_tenant_is_read_only_before_its_records_arrive,
           a_moved_tenant_that_was_dropped_comes_back_read_only,
