@@ -130,12 +130,29 @@ static int update(struct mirror *m, const struct cluster_view *v, size_t i)
     return json_equal(json, b->wanted.json) ? CLI_OK : define(b, json, v);
 }
 
+/* A standby's tenant can be copied, but only its primary can give it away. */
+static int check_can_move(const struct mirrored *b, const struct quoit_standbys *all)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        const struct quoit_standby *s = all->list[i];
+
+        if (s->bucket == b->source && !s->prefix.len && s->state != QUOIT_STANDBY_PROMOTED)
+            return report_exit(CLI_SAFETY,
+                               "mirror: refused: %s in the source is a standby itself. Move the "
+                               "tenant from its primary%s%s.",
+                               b->name, *s->primary ? ", at " : "", s->primary);
+    }
+    return CLI_OK;
+}
+
 static int check_states(struct mirror *m, const struct quoit_standbys *all, bool may_drain)
 {
     for (const struct mirrored *b = m->buckets; b && !m->is_surveying; b = b->next) {
         const struct quoit_standby *s = mirror_standby(m, all, b->source);
         bool is_draining = s && s->state == QUOIT_STANDBY_DRAINING;
 
+        if (m->follows_replicas && m->tenant.len > 0 && check_can_move(b, all) != CLI_OK)
+            return CLI_SAFETY;
         if (!s || s->state == QUOIT_STANDBY_PROMOTED || (is_draining && may_drain))
             continue;
         if (is_draining && m->follows_replicas)

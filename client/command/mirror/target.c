@@ -36,8 +36,9 @@ static int check_standby(const struct mirror *m, const struct quoit_standby *s, 
             s->state == QUOIT_STANDBY_PROMOTED
                 ? "was promoted. To keep it as the primary, mirror the other way with --overwrite"
             : s->state == QUOIT_STANDBY_FOLLOWING
-                ? "is the standby of another cluster. If that was lost, run `quoit "
-                  "admin promote` on the target"
+                ? "is the standby of another cluster. If this source has taken over from that one, "
+                  "first mirror with `--overwrite DIR --once`. If the target has the last copy of "
+                  "the data, run `quoit admin promote` there"
                 : "is in an unfinished --switch or --overwrite: run that again");
     if (m->has_claimed && s->peer && !is_this_process(m, s))
         return report_exit(CLI_SAFETY,

@@ -510,6 +510,22 @@ def a_bucket_that_a_move_creates_has_only_that_tenant():
             equal((writable_tenants(a, name), writable_tenants(c, name)), (["bolt"], ["acme"]))
 
 
+def after_a_switchover_a_tenant_moves_from_the_new_primary():
+    with two_clusters(1) as (a, b), rig.Cluster(1) as c:
+        a.create("users --by list --feed 1h")
+        a.run("put -b users -", stdin="acme:1\tv\nbolt:1\tv\n")
+        run_mirror(a, c, *ACME, "--once")
+        run_mirror(a, b, "--switch")
+        epoch = c.epoch(0)
+        has(run_mirror(a, c, *ACME, "--switch", ok=REFUSED), b.endpoints)
+        has(run_mirror(b, c, *ACME, "--switch", ok=REFUSED), "--overwrite")
+        equal(c.epoch(0), epoch, "the target's epoch")
+        run_mirror(b, c, *ACME, "--overwrite", rig.scratch() / "lost", "--once")
+        for tenant in "acme:", "bolt:":
+            run_mirror(b, c, "-b", "users", "--prefix", tenant, "--switch")
+        equal([writable_tenants(x) for x in (a, b, c)], [[], [], ["acme", "bolt"]])
+
+
 def a_moved_tenant_stays_read_only_in_a_restore_and_a_copy():
     folder = rig.scratch() / "runs"
     with two_clusters(1) as (a, b), rig.Cluster(1) as c:
@@ -710,6 +726,7 @@ if __name__ == "__main__":
           a_moved_tenant_stays_read_only_through_switchover_promotion_and_failback,
           a_moved_tenant_returns_from_the_trash_read_only,
           a_bucket_that_a_move_creates_has_only_that_tenant,
+          after_a_switchover_a_tenant_moves_from_the_new_primary,
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
           a_moved_tenant_is_read_only_before_its_records_arrive,
           a_moved_tenant_that_was_dropped_comes_back_read_only,
