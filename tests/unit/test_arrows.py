@@ -197,7 +197,8 @@ ROOMS = {
                                     "proto/results/policy.h",
                                     "client/library/unfiltered_reads.h"),
     "client/command/follow": MOVER + (
-        "client/command/place", "client/command/backup", "proto/tls/secret_file.h"),
+        "client/command/place", "client/command/backup", "client/library/watch_start.h",
+        "proto/tls/secret_file.h"),
     "client/command/gateway": COMMAND + ("client/command/users/view.h", "client/sql/no_sqlite.h",
                                          "proto/tls", "client/command/query/printer.h",
                                          "client/library/cluster_identity.h"),
