@@ -149,31 +149,41 @@ def points(nodes: Nodes) -> None:
     def measure(*words: str) -> dict[str, float]:
         told: dict[str, float] = json.loads(servers.run([*nodes.quoit, *transfers(*words)]))
         return told
+
+    def turn(*words: str) -> dict[str, float]:
+        with contextlib.ExitStack() as stack:
+            with subprocess.Popen([*nodes.quoit, *transfers(*steady, "--duration", "1h")],
+                                  stdout=subprocess.DEVNULL) as load:
+                try:
+                    first_s, lines = stack.enter_context(following(nodes, *words))
+                finally:
+                    load.kill()
+            told = measure(*steady)
+            times = sorted({json.loads(x)["whole_ms"] for x in lines.read_text().splitlines()})
+            apart_ms = max((b - a for a, b in zip(times, times[1:]) if a), default=0)
+            return told | {"first_s": first_s, "apart_ms": apart_ms,
+                           "peak": measure("--no-load")["ops_per_s"]}
+
+    def medians(turns: list[dict[str, float]], name: str) -> float:
+        return statistics.median(told[name] for told in turns)
     steady = "--no-load", "--rate", str(TRANSFERS_PER_S)
     create_tenants(nodes)
-    measure("--duration", "1s")
-    with following(nodes, "--consistent-every", "off"):
-        feed, feed_peak = measure(*steady), measure("--no-load")
-    with contextlib.ExitStack() as stack:
-        with subprocess.Popen([*nodes.quoit, *transfers(*steady, "--duration", "1h")],
-                              stdout=subprocess.DEVNULL) as load:
-            try:
-                first_s, lines = stack.enter_context(following(nodes))
-            finally:
-                load.kill()
-        whole = measure(*steady)
-        times = sorted({json.loads(line)["whole_ms"] for line in lines.read_text().splitlines()})
-        whole_peak = measure("--no-load")
-    apart_s = max((b - a for a, b in zip(times, times[1:]) if a), default=0) / 1000
-    print(f"first restore point of {nodes.args.buckets} buckets: {first_s:.1f} s "
-          f"(goal: {FIRST_POINT_GOAL_S} s); whole points at most {apart_s:.0f} s apart (goal: 5 s)")
+    measure("--duration", "5s")
+    feed, whole = [], []
+    for _ in range(nodes.args.rounds):
+        feed.append(turn("--consistent-every", "off"))
+        whole.append(turn())
+    print(f"first restore point of {nodes.args.buckets} buckets: at most "
+          f"{max(told['first_s'] for told in whole):.1f} s (goal: {FIRST_POINT_GOAL_S} s); whole "
+          f"points at most {max(told['apart_ms'] for told in whole) / 1000:.0f} s apart (goal: 5 s)")
     for name in "p99", "p999", "max":
-        print(f"{name} at {whole['ops_per_s']:,.0f} transfers/s: {whole[name + '_us'] / 1000:.1f} "
-              f"ms with holds, {feed[name + '_us'] / 1000:.1f} ms without"
+        print(f"{name} at {medians(whole, 'ops_per_s'):,.0f} transfers/s: "
+              f"{medians(whole, name + '_us') / 1000:.1f} ms with holds, "
+              f"{medians(feed, name + '_us') / 1000:.1f} ms without"
               + f" (goal: under {HOLD_GOAL_MS} ms more)" * (name == "p99"))
-    print(f"peak transfers/s: {whole_peak['ops_per_s']:,.0f} with whole points, "
-          f"{feed_peak['ops_per_s']:,.0f} with the feed alone: "
-          f"{whole_peak['ops_per_s'] / feed_peak['ops_per_s']:.2f} x (goal: {PEAK_GOAL} x)")
+    print("peak transfers/s with whole points / with the feed alone:",
+          ", ".join(f"{a['peak']:,.0f} / {b['peak']:,.0f}" for a, b in zip(whole, feed)) + ":",
+          f"{medians(whole, 'peak') / medians(feed, 'peak'):.2f} x (goal: {PEAK_GOAL} x)")
 
 
 def tree_mib(pid: int | str) -> float:
