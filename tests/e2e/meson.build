@@ -300,7 +300,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'a_switchover_under_load_loses_nothing'])
   endif
   # Between them, these seeds have most kinds of action.
-  foreach seed : [5, 9, 11, 24, 43, 45]
+  foreach seed : [5, 9, 11, 24, 43, 45, 86]
     test('operator @0@'.format(seed), e2e_python, suite: ['e2e', 'long', 'operator'],
       kwargs: e2e_test, args: ['-B', files('../operator/test_operator.py'), quoitd, quoit_exe,
                                '--seed=@0@'.format(seed)])

@@ -382,6 +382,8 @@ def switch(o, source, target):
             o.end = PARTLY_DONE
         return
     o.refuse_if(a.lacks_node or b.is_full, "a node of the source is down, or the target is full")
+    o.may_refuse_if(b.lacks_node and o.world.mirror != (source, target),
+                    "the target must be compared, and one of its nodes is down")
     mirror(o, source, target)
     for name, bucket in a.buckets.items():
         bucket.source, bucket.was_promoted = b.identity, False

@@ -23,7 +23,7 @@ static bool fill_lacks(const struct session *s, bool is_whole, json_t *lacks)
 
     for (const struct followed *b = s->buckets; b; b = b->next) {
         uint64_t since_ms = member_number(s->lacks, b->part.bucket);
-        bool needs_whole = b->is_strong && has_whole_points;
+        bool needs_whole = b->is_strong && has_whole_points && !whole_is_torn(b->follower);
 
         if (b->is_gone || !(buckets_is_behind(b) || (since_ms && needs_whole && !is_whole)))
             continue;
