@@ -173,9 +173,10 @@ def points(nodes: Nodes) -> None:
     for _ in range(nodes.args.rounds):
         feed.append(turn("--consistent-every", "off"))
         whole.append(turn())
-    print(f"first restore point of {nodes.args.buckets} buckets: at most "
-          f"{max(told['first_s'] for told in whole):.1f} s (goal: {FIRST_POINT_GOAL_S} s); whole "
-          f"points at most {max(told['apart_ms'] for told in whole) / 1000:.0f} s apart (goal: 5 s)")
+    first_s, apart_ms = (max(told[name] for told in whole) for name in ("first_s", "apart_ms"))
+    print(f"first restore point of {nodes.args.buckets} buckets: at most {first_s:.1f} s (goal: "
+          f"{FIRST_POINT_GOAL_S} s); whole points at most {apart_ms / 1000:.0f} s apart "
+          "(goal: 5 s)")
     for name in "p99", "p999", "max":
         print(f"{name} at {medians(whole, 'ops_per_s'):,.0f} transfers/s: "
               f"{medians(whole, name + '_us') / 1000:.1f} ms with holds, "

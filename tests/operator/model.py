@@ -382,9 +382,11 @@ def switch(o, source, target):
             o.end = PARTLY_DONE
         return
     o.refuse_if(a.lacks_node or b.is_full, "a node of the source is down, or the target is full")
-    o.may_refuse_if(b.lacks_node and o.world.mirror != (source, target),
-                    "the target must be compared, and one of its nodes is down")
+    may_compare = b.lacks_node and o.world.mirror != (source, target)
     mirror(o, source, target)
+    if may_compare and o.maybe():  # the standby has caught up, and the roles are as they were
+        o.end, o.why = REFUSED, "the target must be compared, and one of its nodes is down"
+        return
     for name, bucket in a.buckets.items():
         bucket.source, bucket.was_promoted = b.identity, False
         b.buckets[name].source, b.buckets[name].was_promoted = 0, True
