@@ -6,8 +6,8 @@ binder_sources = files(
   'sql/binder/parse_expr.c', 'sql/binder/parse_operand.c', 'sql/binder/parse_query.c',
   'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
   'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/support.c',
-  'sql/binder/coercions.c',
-  'sql/binder/assigned.c')
+  'sql/binder/coercions.c', 'sql/binder/assigned.c', 'sql/binder/place_checks.c',
+  'sql/binder/check_comparisons.c', 'sql/binder/check_operands.c')
 libquoit_sources = binder_sources + files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',
   'library/bulk_note.c',
@@ -53,11 +53,12 @@ libquoit_sources = binder_sources + files(
   'select/key_ranges.c', 'select/unsupported.c')
 libquoit_sources += files('library/local_reads.c')
 libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sql/engine/read.c',
-  'sql/engine/run.c', 'sql/sandbox.c', 'sql/sqlite.c', 'sql/engine/step.c', 'sql/temp_vfs.c')
+  'sql/engine/run.c', 'sql/sandbox.c', 'sql/sqlite.c', 'sql/engine/step.c', 'sql/temp_vfs.c',
+  'sql/engine/refusals.c')
 libquoit_sources += files('sql/dml/assignments.c', 'sql/dml/dml_statement.c', 'sql/dml/execute.c',
   'sql/dml/find_rows.c', 'sql/dml/row_spool.c', 'sql/dml/write_rows.c')
 libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',
-  'sql/string_search.c',
+  'sql/string_search.c', 'sql/type_checks.c', 'sql/type_faults.c',
   'sql/table/cursor.c', 'sql/table/guesses.c',
   'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',
   'sql/table/row_map.c', 'sql/table/source.c', 'sql/table/tables.c')

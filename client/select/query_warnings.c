@@ -9,8 +9,7 @@
 #include "proto/base/c_string.h"
 #include "proto/query/scalar.h"
 
-#define COUNT_BYTES sizeof("18,446,744,073,709,551,615")
-#define RECORDS_BYTES (COUNT_BYTES + sizeof(" records"))
+#define RECORDS_BYTES (DIAGNOSTICS_COUNT_BYTES + sizeof(" records"))
 #define NAMED_PATH_BYTES 256u
 #define WARNING_BYTES (2 * NAMED_PATH_BYTES + 256u) /* a warning names its path twice at most */
 #define INCLUDE "Compare it with that type too, or include them all with OR "
@@ -61,22 +60,22 @@ void diagnostics_merge(struct diagnostics *f, const struct program *p,
     }
 }
 
-static const char *count_text(uint64_t n, char ret[COUNT_BYTES])
+const char *diagnostics_count_text(uint64_t n, char ret[DIAGNOSTICS_COUNT_BYTES])
 {
     uint64_t unit = 1;
 
     while (n / unit >= 1000)
         unit *= 1000;
-    snprintf(ret, COUNT_BYTES, "%" PRIu64, n / unit);
+    snprintf(ret, DIAGNOSTICS_COUNT_BYTES, "%" PRIu64, n / unit);
     while ((unit /= 1000) > 0)
-        chars_append(ret, COUNT_BYTES, ",%03u", (unsigned)(n / unit % 1000));
+        chars_append(ret, DIAGNOSTICS_COUNT_BYTES, ",%03u", (unsigned)(n / unit % 1000));
     return ret;
 }
 
 void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index)
 {
     const struct wire_tally *t = &f->tally;
-    char count[COUNT_BYTES], path[PATH_TEXT_BYTES];
+    char count[DIAGNOSTICS_COUNT_BYTES], path[PATH_TEXT_BYTES];
     const char *between = "; ";
 
     f->summary[0] = '\0';
@@ -88,11 +87,11 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
                      index);
     if (t->n_read == 0)
         return;
-    chars_append(f->summary, sizeof(f->summary), "%s %s read", count_text(t->n_read, count),
-                 t->n_read == 1 ? "record" : "records");
+    chars_append(f->summary, sizeof(f->summary), "%s %s read",
+                 diagnostics_count_text(t->n_read, count), t->n_read == 1 ? "record" : "records");
     if (f->n_typed > 0)
         chars_append(f->summary, sizeof(f->summary), " (%s %s, read as text)",
-                     count_text(f->n_typed, count),
+                     diagnostics_count_text(f->n_typed, count),
                      f->n_typed == 1 ? "is a hash or set" : "are hashes or sets");
     if (t->is_sifted) {
         chars_append(f->summary, sizeof(f->summary), " through the index %s", index);
@@ -100,14 +99,16 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
     }
     if (t->n_not_json > 0) {
         chars_append(f->summary, sizeof(f->summary), "; %s %s not JSON",
-                     count_text(t->n_not_json, count), t->n_not_json == 1 ? "is" : "are");
+                     diagnostics_count_text(t->n_not_json, count),
+                     t->n_not_json == 1 ? "is" : "are");
         between = ", ";
     }
     for (size_t i = 0; i < s->program.n_paths; i++) {
         if (t->lacking[i] == 0)
             continue;
         chars_append(f->summary, sizeof(f->summary), "%s%s %s %s", between,
-                     count_text(t->lacking[i], count), t->lacking[i] == 1 ? "lacks" : "lack",
+                     diagnostics_count_text(t->lacking[i], count),
+                     t->lacking[i] == 1 ? "lacks" : "lack",
                      path_print(s->program.paths[i], false, path));
         between = ", ";
     }
@@ -130,7 +131,7 @@ __attribute__((format(printf, 2, 3))) static void add_warning(struct diagnostics
 
 static const char *records_text(uint64_t n, char ret[RECORDS_BYTES])
 {
-    count_text(n, ret);
+    diagnostics_count_text(n, ret);
     chars_append(ret, RECORDS_BYTES, " %s", n == 1 ? "record" : "records");
     return ret;
 }
@@ -242,8 +243,15 @@ void diagnostics_warn(struct diagnostics *f, const struct statement *s)
 {
     arena_reset(&f->arena, SIZE_MAX);
     f->n_remarks = 0;
-    for (size_t i = 0; i < s->program.n_paths; i++)
-        warn_about_path(f, s, i);
+    f->of_skips = NULL;
+    for (size_t i = 0; i < s->program.n_paths; i++) {
+        size_t n_before = f->n_remarks;
+
+        if (!(f->type_tested_paths >> i & 1))
+            warn_about_path(f, s, i);
+        if (f->n_remarks > n_before && (f->tally.skipped_types[i] || f->tally.unsummed[i]))
+            f->of_skips = f->remarks[n_before];
+    }
     if (f->misses_sort_keys)
         add_warning(f, DIAGNOSTICS_SORT_KEYS, s->other);
     if (s->has_inexact_integer)

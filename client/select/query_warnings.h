@@ -10,6 +10,7 @@
 #include "proto/wire/wire.h"
 
 #define DIAGNOSTICS_SUMMARY_BYTES 512u
+#define DIAGNOSTICS_COUNT_BYTES sizeof("18,446,744,073,709,551,615")
 /* Takes the name of the joined bucket. */
 #define DIAGNOSTICS_SORT_KEYS                                                                      \
     "LEFT JOIN on _key alone finds only the record without a sort key, but keys of %s have only "  \
@@ -21,12 +22,14 @@
 struct diagnostics {
     struct wire_tally tally; /* the sum of all pages */
     uint64_t n_matches;
-    uint64_t n_typed;      /* rows that are made of a hash or set */
-    bool has_old_page;     /* records were judged by the rules of 0.3 */
-    bool misses_sort_keys; /* the join has met a key that has only records with sort keys */
+    uint64_t n_typed;           /* rows that are made of a hash or set */
+    bool has_old_page;          /* records were judged by the rules of 0.3 */
+    bool misses_sort_keys;      /* the join has met a key that has only records with sort keys */
+    uint32_t type_tested_paths; /* bits: the statement minds their types itself */
     char summary[DIAGNOSTICS_SUMMARY_BYTES];
     const char *remarks[3 * LIMIT_PROGRAM_PATHS + 3]; /* three for a path, three for the rest */
     size_t n_remarks;
+    const char *of_skips; /* a remark about values that were skipped for their type, or NULL */
     struct arena arena;
 };
 
@@ -38,6 +41,9 @@ void diagnostics_merge(struct diagnostics *f, const struct program *p,
 void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index);
 /* Sets `remarks`, after the last page. Without memory, one is left out. */
 void diagnostics_warn(struct diagnostics *f, const struct statement *s);
+
+/* Writes a number with commas, and returns it. */
+const char *diagnostics_count_text(uint64_t n, char ret[DIAGNOSTICS_COUNT_BYTES]);
 
 static inline uint64_t diagnostics_n_not_json(const struct diagnostics *f)
 {

@@ -79,28 +79,6 @@ static void ilike(sqlite3_context *ctx, int n, sqlite3_value **values)
     match_pattern(ctx, n, values, true);
 }
 
-/* Takes an element, and the comma or bracket after it, from the rest of a valid array. */
-static struct slice take_element(struct slice *rest)
-{
-    struct slice element = slice_of(rest->data, 0);
-    bool is_in_string = false;
-
-    for (int depth = 0;; element.len++) {
-        uint8_t c = element.data[element.len];
-
-        if (c == '\\')
-            element.len++;
-        else if (c == '"')
-            is_in_string = !is_in_string;
-        else if (!is_in_string && depth == 0 && (c == ',' || c == ']'))
-            break;
-        else if (!is_in_string)
-            depth += (c == '[' || c == '{') - (c == ']' || c == '}');
-    }
-    *rest = slice_from(*rest, element.len + 1);
-    return element;
-}
-
 static void contains(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
     struct datum d[2] = {0}, element;
@@ -109,7 +87,7 @@ static void contains(sqlite3_context *ctx, int n, sqlite3_value **values)
     if (!read_arguments(ctx, 2, values, d) || d[0].type != DATUM_ARRAY || d[1].type == DATUM_NULL)
         return;
     for (struct slice rest = slice_from(d[0].bytes, 1); rest.len > 0 && !is_found;) {
-        if (!document_get(take_element(&rest), path_of_root(PATH_VALUE), &element))
+        if (!document_get(sql_value_take_element(&rest), path_of_root(PATH_VALUE), &element))
             continue;
         if (element.type == DATUM_WIDE) {
             const struct sql_functions *f = sqlite.user_data(ctx);
@@ -135,20 +113,16 @@ static void key(sqlite3_context *ctx, int n, sqlite3_value **values)
     sql_value_return(ctx, &d);
 }
 
-static void scalar(sqlite3_context *ctx, int n, sqlite3_value **values)
+static void check(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
+    const struct sql_functions *f = sqlite.user_data(ctx);
     struct datum d;
 
     if (!read_arguments(ctx, 1, values, &d))
         return;
-    if (d.type >= DATUM_ARRAY)
-        sqlite.result_error(ctx,
-                            "SET would use an array or object as a string or number. Append with "
-                            "json_insert(tags, '$[#]', 'x'), merge with json_patch(a, b), or write "
-                            "CAST(tags AS TEXT)",
-                            -1);
-    else
-        sqlite.result_value(ctx, values[0]);
+    if (f->checks)
+        type_checks_note(f->checks, (size_t)sqlite.value_int64(values[1]), &d);
+    sqlite.result_value(ctx, values[0]);
 }
 
 static void plain_bytes(sqlite3_context *ctx, int n, sqlite3_value **values)
@@ -168,7 +142,6 @@ static void plain_bytes(sqlite3_context *ctx, int n, sqlite3_value **values)
 
 static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)
 {
-    const struct sql_functions *f = sqlite.user_data(ctx);
     char room[SCALAR_TIME_BYTES];
     enum scalar_function unit;
     struct datum d[2] = {0}, time;
@@ -181,8 +154,6 @@ static void date_trunc(sqlite3_context *ctx, int n, sqlite3_value **values)
         return;
     }
     time = scalar_date_trunc(unit, &d[1], room);
-    if (time.type == DATUM_NULL && d[1].type != DATUM_NULL)
-        sql_run_warn(f->run, SCALAR_NOT_A_TIME);
     sql_value_return(ctx, &time);
 }
 
@@ -262,7 +233,6 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
         {"date_trunc", date_trunc, 2, 0},
         {"quoit_test", test, 2, 0},
         {"quoit_key", key, 1, 0},
-        {"quoit_scalar", scalar, 1, 0},
         {"quoit_bytes", plain_bytes, 1, 0},
         {"quoit_contains", contains, 2, 0},
         {"quoit_to_json", to_json, 1, SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE},
@@ -270,6 +240,9 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
     };
     int rc = sql_aggregates_register(db, f->run);
 
+    if (rc == SQLITE_OK) /* it is not deterministic, so that SQLite calls it for each row */
+        rc = sqlite.create_function_v2(db, "quoit_check", 2, SQLITE_UTF8, f, check, NULL, NULL,
+                                       NULL);
     for (size_t i = 0; rc == SQLITE_OK && i < sizeof(list) / sizeof(list[0]); i++)
         rc = sqlite.create_function_v2(db, list[i].name, list[i].n_arguments,
                                        SQLITE_UTF8 | SQLITE_DETERMINISTIC | list[i].flags, f,

@@ -6,7 +6,7 @@
  *     x REGEXP pattern       ILIKE
  *     quoit_test(n, x)       bound_test
  *     quoit_key(x)           sql_value_key
- *     quoit_scalar(x)        x; an error for an array or object
+ *     quoit_check(x, probe)  x, which it shows to the probe (type_checks.h)
  *     quoit_bytes(x)         x; an error for a BLOB that reads as a boolean, array or object
  *     quoit_contains(a, x)   x IN a; NULL if x is, or if a is no array
  *     quoit_to_json(x)       x as an argument of a JSON function. These reject a BLOB, or from
@@ -18,13 +18,14 @@
 #ifndef QUOIT_CLIENT_SQL_FUNCTIONS_H
 #define QUOIT_CLIENT_SQL_FUNCTIONS_H
 
-#include "client/sql/binder/binder.h"
 #include "client/sql/run.h"
+#include "client/sql/type_checks.h"
 
 /* It must outlive the connection. The statement need not be bound yet. */
 struct sql_functions {
     struct sql_run *run;
     const struct bound_statement *bound;
+    struct type_checks *checks; /* NULL until then */
 };
 
 /* Returns SQLite's result code. */

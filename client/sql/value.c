@@ -86,6 +86,41 @@ struct datum sql_value_key(const struct datum *d, char digits[DECIMAL_TEXT_BYTES
     return (struct datum){.type = DATUM_NULL};
 }
 
+struct slice sql_value_take_element(struct slice *rest)
+{
+    struct slice element = slice_of(rest->data, 0);
+    bool is_in_string = false;
+
+    for (int depth = 0;; element.len++) {
+        uint8_t c = element.data[element.len];
+
+        if (c == '\\')
+            element.len++;
+        else if (c == '"')
+            is_in_string = !is_in_string;
+        else if (!is_in_string && depth == 0 && (c == ',' || c == ']'))
+            break;
+        else if (!is_in_string)
+            depth += (c == '[' || c == '{') - (c == ']' || c == '}');
+    }
+    *rest = slice_from(*rest, element.len + 1);
+    return element;
+}
+
+unsigned sql_value_element_classes(const struct datum *d)
+{
+    unsigned classes = 0;
+    struct datum element;
+
+    if (d->type != DATUM_ARRAY)
+        return 0;
+    for (struct slice rest = slice_from(d->bytes, 1); rest.len > 0;) {
+        if (document_get(sql_value_take_element(&rest), path_of_root(PATH_VALUE), &element))
+            classes |= 1u << datum_class(&element);
+    }
+    return classes & ~(1u << DATUM_NULL);
+}
+
 int sql_value_export(sqlite3_value *v, bool is_stored, char digits[DECIMAL_TEXT_BYTES],
                      struct quoit_value *ret)
 {

@@ -29,6 +29,11 @@ void sql_value_return(sqlite3_context *ctx, const struct datum *d);
 /* The key for which a value stands: a string itself, the digits of an integer, else null. */
 struct datum sql_value_key(const struct datum *d, char digits[DECIMAL_TEXT_BYTES]);
 
+/* Takes an element, and the comma or bracket after it, from the rest of a valid array. */
+struct slice sql_value_take_element(struct slice *rest);
+/* Bits by the datum_class of an array's elements, without null. 0 for any other value. */
+unsigned sql_value_element_classes(const struct datum *d);
+
 /* A cell of the statement's result, which borrows from `v` or `digits`. is_stored: as in struct
  * bound_statement. 0 or -ERR_NO_MEMORY. */
 int sql_value_export(sqlite3_value *v, bool is_stored, char digits[DECIMAL_TEXT_BYTES],

@@ -1,6 +1,5 @@
 /* assigned: keeps the types of what SET assigns. A condition becomes a boolean, since SQLite's 1
- * would not equal `true` in later queries. An array or object becomes no string or number without a
- * CAST. See passes.h. */
+ * would not equal `true` in later queries. See passes.h. */
 #include "client/sql/binder/passes.h"
 
 static bool has_word(const char *sql, const char *word)
@@ -69,27 +68,5 @@ void assigned_keep_booleans(struct binder *b, const struct subquery *q)
             check_separator(b, item->expr);
         if (item->expr && !item->has_alias)
             keep_boolean(b, item->expr);
-    }
-}
-
-static bool is_scalar_operator(const struct expr *e)
-{
-    return e->kind == EXPR_OTHER && e->first != e->last && strpbrk(e->last->before, "|+-*/%");
-}
-
-void assigned_require_scalars(struct binder *b, const struct expr *e)
-{
-    bool edits_text = expr_calls(e, "REPLACE UPPER LOWER TRIM LTRIM RTRIM SUBSTR SUBSTRING");
-
-    /* What SET assigns comes before the bucket. */
-    if ((!edits_text && !is_scalar_operator(e)) ||
-        e->place.data >= b->lexer.text.data + b->options->target_offset)
-        return;
-    for (struct expr *x = e->first; x; x = x->next) {
-        /* The edited text of a whole value is stored as it is, and so stays JSON. */
-        bool is_whole = edits_text && x->field && x->field->path.len == 1;
-
-        if (x->kind != EXPR_LITERAL && !is_scalar_operator(x) && !is_whole)
-            x->coercion = COERCE_SCALAR;
     }
 }

@@ -66,6 +66,7 @@ static void run_passes(struct binder *b)
     }
     if (b->options->pushdown != BINDER_PUSH_NOTHING)
         push_down(b);
+    checks_place(b);
     b->bound->n_places = 0; /* those of folded constants */
     emit_query(b, b->top);
     b->bound->sql = binder_keep(b, buf_slice(&b->out));
@@ -109,6 +110,8 @@ void bound_deinit(struct bound_statement *s)
         statement_deinit(s->tests[i]);
     free(s->tests);
     free(s->places);
+    free(s->checks);
+    free(s->probes);
     arena_deinit(&s->arena);
     *s = (struct bound_statement){0};
 }

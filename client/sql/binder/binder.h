@@ -3,7 +3,7 @@
  *     SELECT upper(name) FROM users WHERE age > 30 AND (city = 'Oslo' OR a < b)
  *
  *     sql       SELECT upper(s0.c2) AS c0 FROM t0 AS s0
- *               WHERE quoit_test(0, s0.c3) OR s0.c4 < s0.c5
+ *               WHERE quoit_test(0, s0.c3) OR s0.c4 < s0.c5, with probes (bound_checks.h)
  *     table t0  _key, _sort, name, city, a, b FROM users WHERE age > 30
  *     test 0    = 'Oslo'
  *
@@ -14,6 +14,7 @@
 #ifndef QUOIT_CLIENT_SQL_BINDER_BINDER_H
 #define QUOIT_CLIENT_SQL_BINDER_BINDER_H
 
+#include "client/sql/binder/bound_checks.h"
 #include "proto/api/quoit.h"
 #include "proto/query/datum.h"
 
@@ -44,7 +45,7 @@ struct bound_column {
     struct slice path; /* packed; empty in a grouped table */
     bool is_stored;    /* the _value of `*`: its text is "*", and SQLite gets the bytes as TEXT */
     bool is_key;       /* SQLite gets quoit_key() of the value, so that a join can look it up */
-    bool is_compared;  /* SQLite compares it, or a value computed from it, by its own rules */
+    size_t probe;      /* the first that sees its values, or 0 */
 };
 
 /* A name that was taken as a field, but means something else if no record of the bucket has it. */
@@ -54,12 +55,14 @@ struct bound_guess {
     struct slice path;
     bool may_be_foreign; /* a field of another table */
     bool may_be_alias, may_be_string;
+    size_t column; /* of the result, if an UPDATE assigns a value that is computed from it */
 };
 
 /* Its rows are those of the native `SELECT columns FROM from [WHERE where] [GROUP BY group_by]`. */
 struct bound_table {
     const char *bucket;
     size_t offset;     /* of that name in the text */
+    bool is_target;    /* of an UPDATE or DELETE */
     const char *alias; /* what the statement calls it, for messages */
     const char *from;  /* the bucket, and its USE INDEX */
     /* "": none. SQLite does not check it again. `AND` and two more tests may be appended, and it
@@ -75,6 +78,9 @@ struct bound_table {
     const struct bound_column *columns;
     size_t n_columns;
     const struct bound_guess *guesses;
+    const struct bound_guess *assigned;    /* the fields that SET reads */
+    const struct bound_guess *type_tested; /* those whose type a condition asks for */
+    bool has_harmful_skips; /* as in struct bound_check: a record that `where` skips may do harm */
 };
 
 struct bound_place;
@@ -88,7 +94,9 @@ struct bound_statement {
     const char **names;
     bool *is_stored;
     size_t n_columns;
-    bool compares_datetime; /* a field with the result of datetime() */
+    struct bound_check *checks;
+    struct bound_probe *probes;
+    size_t n_checks, n_probes;
     struct statement **tests;
     size_t n_tests;
     struct bound_place *places;

@@ -18,13 +18,6 @@ static bool begins(const char *text, const char *start)
     return slice_begins(slice_str(text), slice_str(start));
 }
 
-static bool is_truth(const struct expr *e)
-{
-    return e->kind >= EXPR_AND ||
-           (e->last && (begins(e->last->before, "EXISTS") || begins(e->last->before, " IS ") ||
-                        strstr(e->last->before, " GLOB ")));
-}
-
 /* Without fractions of a second, which would be lost. */
 static bool is_time(const struct expr *e)
 {
@@ -36,7 +29,7 @@ static bool is_time(const struct expr *e)
            text.data[4] == '-' && text.data[7] == '-';
 }
 
-static bool is_compared(const struct expr *e, const struct expr *operand)
+bool coercions_compares(const struct expr *e, const struct expr *operand)
 {
     if (e->kind != EXPR_OTHER)
         return e->kind >= EXPR_COMPARE && e->kind <= EXPR_IN_LIST && !e->is_test;
@@ -51,17 +44,17 @@ void coercions_choose(const struct expr *e)
     bool has_truth = false, has_truncated = false;
 
     for (struct expr *x = e->first; x; x = x->next) {
-        has_truth |= is_compared(e, x) && is_truth(origin_of(x));
-        has_truncated |= is_compared(e, x) && expr_calls(origin_of(x), "DATE_TRUNC");
+        has_truth |= coercions_compares(e, x) && expr_is_truth(origin_of(x));
+        has_truncated |= coercions_compares(e, x) && expr_calls(origin_of(x), "DATE_TRUNC");
     }
     for (struct expr *x = e->first; x; x = x->next) {
         /* In a list, predicates.c has given TRUE and FALSE both forms. */
         bool is_settled =
             x->kind == EXPR_LITERAL && (x->value.type != DATUM_BOOLEAN || x->after[0]);
 
-        if (is_compared(e, x) && has_truth && !is_truth(x) && !is_settled)
+        if (coercions_compares(e, x) && has_truth && !expr_is_truth(x) && !is_settled)
             x->coercion = COERCE_TRUTH;
-        if (is_compared(e, x) && has_truncated && is_time(origin_of(x)))
+        if (coercions_compares(e, x) && has_truncated && is_time(origin_of(x)))
             x->coercion = COERCE_TIME;
     }
 }

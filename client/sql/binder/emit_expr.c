@@ -78,20 +78,6 @@ static void note_place(struct binder *b, const struct expr *e)
         b->out.len, (size_t)(e->place.data - b->lexer.text.data), e->place.len};
 }
 
-static bool has_collation(struct binder *b, struct expr *e)
-{
-    bool found;
-
-    e = expr_unaliased(e);
-    binder_enter(b, e->place);
-    found = e->kind == EXPR_COLLATE ||
-            (e->kind == EXPR_COLUMN && e->source->query && has_collation(b, e->item->expr));
-    for (struct expr *x = e->first; x && !found && e->kind < EXPR_AND; x = x->next)
-        found = has_collation(b, x);
-    binder_leave(b);
-    return found;
-}
-
 static void emit_call(struct binder *b, const struct expr *e)
 {
     const char *around = expr_calls(e, JSON_RESULTS) ? "quoit_from_json(" : "";
@@ -100,7 +86,7 @@ static void emit_call(struct binder *b, const struct expr *e)
     if (slice_begins(e->word, slice_str("json"))) {
         before = "quoit_to_json(";
         after = ")";
-    } else if (expr_calls(e, "MIN MAX") && expr_count(e) == 1 && !has_collation(b, e->first)) {
+    } else if (expr_calls(e, "MIN MAX") && expr_count(e) == 1 && !expr_has_collation(b, e->first)) {
         around = "quoit_unrank(";
         before = "quoit_rank(";
         after = expr_calls(e, "MIN") ? ", 0)" : ", 1)";
@@ -145,7 +131,7 @@ static void emit_bare(struct binder *b, struct expr *e)
         binder_put(b, "1");
     } else if (e->field || e->kind == EXPR_COLUMN) {
         emit_column(b, e, false);
-    } else if (e->kind == EXPR_KEY && has_key_column(e->first)) {
+    } else if (e->kind == EXPR_KEY && has_key_column(e->first) && !e->first->probe) {
         emit_column(b, e->first, true);
     } else if (e->is_test && e->kind < EXPR_LIKE) {
         binder_put_number(b, "quoit_test(", native_add_test(b, e));
@@ -194,10 +180,8 @@ static void emit_coerced(struct binder *b, struct expr *e)
         [COERCE_TRUTH] = {"CASE (", ") WHEN x'31' THEN 1 WHEN x'30' THEN 0 ELSE (", ") END"},
         [COERCE_TIME] = {"coalesce(date_trunc('second', ", "), ", ")"}};
 
-    if (e->coercion == COERCE_NOTHING || e->coercion == COERCE_SCALAR) {
-        binder_put(b, e->coercion == COERCE_SCALAR ? "quoit_scalar((" : "");
+    if (e->coercion == COERCE_NOTHING) {
         emit_checked(b, e);
-        binder_put(b, e->coercion == COERCE_SCALAR ? "))" : "");
         return;
     }
     for (size_t i = 0; i < 2; i++) {
@@ -207,10 +191,8 @@ static void emit_coerced(struct binder *b, struct expr *e)
     binder_put(b, forms[e->coercion][2]);
 }
 
-void emit_between(struct binder *b, const char *before, struct expr *e, const char *after)
+void emit_again(struct binder *b, const char *before, struct expr *e, const char *after)
 {
-    if (!e)
-        return;
     binder_enter(b, e->place);
     binder_put(b, before);
     binder_put(b, e->has_parentheses ? "(" : "");
@@ -218,4 +200,17 @@ void emit_between(struct binder *b, const char *before, struct expr *e, const ch
     binder_put(b, e->has_parentheses ? ")" : "");
     binder_put(b, after);
     binder_leave(b);
+}
+
+void emit_between(struct binder *b, const char *before, struct expr *e, const char *after)
+{
+    if (!e)
+        return;
+    binder_put(b, before);
+    emit_again(b, e->probe ? "quoit_check(" : "", e, "");
+    if (e->probe) {
+        binder_put_number(b, ", ", e->probe);
+        binder_put(b, ")");
+    }
+    binder_put(b, after);
 }

@@ -24,9 +24,9 @@ static void emit_item(struct binder *b, const struct arm *arm, const struct item
                (arm->is_distinct || grouping_find(b, arm, e))) {
         /* The group of 5 and 5.0 is shown as 5. */
         emit_between(b, "CASE ", e, "");
-        emit_between(b, " WHEN ", e, " | 0");
-        emit_between(b, " THEN ", e, " | 0");
-        emit_between(b, " ELSE ", e, " END");
+        emit_again(b, " WHEN ", e, " | 0");
+        emit_again(b, " THEN ", e, " | 0");
+        emit_again(b, " ELSE ", e, " END");
     } else {
         emit_between(b, "", e, "");
     }
@@ -119,7 +119,7 @@ static void emit_sorted(struct binder *b, const struct expr *terms, bool is_comp
         binder_put(b, *before);
         *before = ", ";
         if (!is_compound && expr_is_field(of) && !expr_is_key(of)) {
-            emit_between(b, "", e, " NOT IN (x'30', x'31')");
+            emit_again(b, "", e, " NOT IN (x'30', x'31')");
             binder_put(b, term->after);
             binder_put(b, ", ");
         }

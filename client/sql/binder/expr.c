@@ -57,6 +57,60 @@ bool expr_is_key(struct expr *e)
            (e->field ? slice_equal(e->field->path, path_of_root(PATH_KEY)) : e->item->is_key);
 }
 
+bool expr_is_operator(const struct expr *e, const char *signs)
+{
+    struct slice sign = slice_str(e->kind == EXPR_OTHER && e->last ? e->last->before : "");
+
+    if (slice_equal(sign, slice_str("+ "))) /* a leading plus converts nothing */
+        return false;
+    (void)slice_take_text(&sign, " ");
+    sign.len -= sign.len > 0;
+    for (const char *at = signs; sign.len > 0 && *at; at += *at == ' ') {
+        size_t len = strcspn(at, " ");
+
+        if (slice_equal(slice_of(at, len), sign))
+            return true;
+        at += len;
+    }
+    return false;
+}
+
+bool expr_is_truth(const struct expr *e)
+{
+    struct slice sign = slice_str(e->last ? e->last->before : "");
+
+    return e->kind >= EXPR_AND || slice_begins(sign, slice_str("EXISTS")) ||
+           slice_begins(sign, slice_str(" IS ")) || (e->last && strstr(e->last->before, " GLOB "));
+}
+
+bool expr_is_constant(const struct expr *e)
+{
+    if (e->kind == EXPR_CALL
+            ? e->is_aggregate || e->is_window || expr_calls(e, "RANDOM RANDOMBLOB ZEROBLOB")
+            : e->kind != EXPR_LITERAL && e->kind != EXPR_OTHER && e->kind != EXPR_ARROW &&
+                  e->kind < EXPR_AND)
+        return false;
+    for (const struct expr *x = e->first; x; x = x->next) {
+        if (!expr_is_constant(x))
+            return false;
+    }
+    return strcmp(e->after, " AS BLOB)") != 0;
+}
+
+bool expr_has_collation(struct binder *b, struct expr *e)
+{
+    bool found;
+
+    e = expr_unaliased(e);
+    binder_enter(b, e->place);
+    found = e->kind == EXPR_COLLATE ||
+            (e->kind == EXPR_COLUMN && e->source->query && expr_has_collation(b, e->item->expr));
+    for (struct expr *x = e->first; x && !found && e->kind < EXPR_AND; x = x->next)
+        found = expr_has_collation(b, x);
+    binder_leave(b);
+    return found;
+}
+
 bool expr_equal(struct binder *b, struct expr *x, struct expr *y)
 {
     if (!x || !y)

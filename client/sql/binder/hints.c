@@ -108,18 +108,12 @@ void hints_check_operand(struct binder *b)
     check_hints(b, operands, sizeof(operands) / sizeof(operands[0]));
 }
 
-static bool is_operator(const struct expr *e, const char *one, const char *other)
-{
-    return e->kind == EXPR_OTHER && e->last &&
-           (strcmp(e->last->before, one) == 0 || strcmp(e->last->before, other) == 0);
-}
-
 void hints_check_condition(struct binder *b, const struct expr *e)
 {
     if (e->kind == EXPR_AND || e->kind == EXPR_OR || e->kind == EXPR_NOT) {
         for (const struct expr *x = e->first; x; x = x->next)
             hints_check_condition(b, x);
-    } else if (!e->has_parentheses && is_operator(e, " << ", " >> ")) {
+    } else if (!e->has_parentheses && expr_is_operator(e, "<< >>")) {
         lexer_go_to(&b->lexer, e->first->place.data + e->first->place.len);
         binder_fail(b, slice_of(b->lexer.now.text.data + 1, 1),
                     "this shifts bits: compare with < or >, or put the shift in parentheses");
@@ -151,16 +145,12 @@ void hints_check_expr(struct binder *b, const struct expr *e)
             binder_fail(b, e->place, "there is no function %.*s: write %s", LEXER_SHOW(e->word),
                         functions[i][1]);
     }
-    if (is_operator(e, " + ", " - ") && (is_time(e->first) || is_time(e->last)))
+    if (expr_is_operator(e, "+ -") && e->first != e->last &&
+        (is_time(e->first) || is_time(e->last)))
         binder_fail(b, e->place,
                     "a time is a string: write date('now', '-30 days'), or julianday(a) - "
                     "julianday(b)");
     if (e->kind >= EXPR_COMPARE && e->kind <= EXPR_LIKE && e->first->kind != EXPR_LITERAL &&
         !b->is_native)
         check_quotes(b, e);
-    if (e->kind != EXPR_COMPARE && e->kind != EXPR_BETWEEN)
-        return;
-    for (struct expr *x = e->first->next; x; x = x->next)
-        b->bound->compares_datetime |= (expr_is_field(e->first) && expr_calls(x, "DATETIME")) ||
-                                       (expr_is_field(x) && expr_calls(e->first, "DATETIME"));
 }

@@ -96,8 +96,10 @@ size_t native_column(struct binder *b, struct source *s, const struct field *f, 
 
     for (; i < t->n_columns; i++) {
         binder_step(b);
-        if (s->columns[i].is_key == is_key && strcmp(s->columns[i].text, f->text) == 0)
+        if (s->columns[i].is_key == is_key && strcmp(s->columns[i].text, f->text) == 0) {
+            s->columns[i].probe = f->probes[is_key];
             return i;
+        }
     }
     if (i == BINDER_COLUMNS_MAX)
         binder_fail(b, s->place, "a query reads at most %u fields of a bucket", BINDER_COLUMNS_MAX);
@@ -105,7 +107,7 @@ size_t native_column(struct binder *b, struct source *s, const struct field *f, 
                                           .path = f->path,
                                           .is_stored = strcmp(f->text, "*") == 0,
                                           .is_key = is_key,
-                                          .is_compared = !is_key && f->uses & USE_COMPARED};
+                                          .probe = f->probes[is_key]};
     return t->n_columns++;
 }
 
@@ -135,26 +137,34 @@ void native_add_table(struct binder *b, struct source *s)
                                      .where = "",
                                      .group_by = "",
                                      .columns = s->columns};
+    s->table->is_target =
+        b->options->target_offset > 0 && s->table->offset == b->options->target_offset;
     native_column(b, s, &(struct field){.text = "_key", .path = path_of_root(PATH_KEY)}, false);
     native_column(b, s, &(struct field){.text = "_sort", .path = path_of_root(PATH_SORT)}, false);
+}
+
+struct bound_guess *native_list_field(struct binder *b, const struct bound_guess **list,
+                                      const struct field *f)
+{
+    struct bound_guess *g = binder_check(b, arena_alloc(&b->bound->arena, sizeof(*g)));
+
+    *g = (struct bound_guess){.next = *list,
+                              .text = f->text,
+                              .path = f->path,
+                              .may_be_foreign = f->uses & USE_MAYBE_FOREIGN,
+                              .may_be_alias = f->uses & USE_MAYBE_ALIAS,
+                              .may_be_string = f->uses & USE_MAYBE_STRING};
+    *list = g;
+    return g;
 }
 
 void native_add_guesses(struct binder *b, const struct source *s)
 {
     for (const struct field *f = s->fields; f; f = f->next) {
-        struct bound_guess *g;
-
-        if (f->path.len <= 1 ||
-            !(f->uses & (USE_MAYBE_FOREIGN | USE_MAYBE_ALIAS | USE_MAYBE_STRING)))
-            continue;
-        g = binder_check(b, arena_alloc(&b->bound->arena, sizeof(*g)));
-        *g = (struct bound_guess){.next = s->table->guesses,
-                                  .text = f->text,
-                                  .path = f->path,
-                                  .may_be_foreign = f->uses & USE_MAYBE_FOREIGN,
-                                  .may_be_alias = f->uses & USE_MAYBE_ALIAS,
-                                  .may_be_string = f->uses & USE_MAYBE_STRING};
-        s->table->guesses = g;
+        if (f->path.len > 1 && f->uses & (USE_MAYBE_FOREIGN | USE_MAYBE_ALIAS | USE_MAYBE_STRING))
+            native_list_field(b, &s->table->guesses, f);
+        if (f->uses & USE_TYPE_TESTED)
+            native_list_field(b, &s->table->type_tested, f);
     }
 }
 

@@ -31,6 +31,7 @@ struct binder {
     struct arena arena; /* of the tree */
     struct buf out;     /* texts that are being written, the innermost last */
     size_t depth, n_steps, n_marks, n_ids, probed_bytes, tests_cap, places_cap;
+    size_t checks_cap, probes_cap;
     bool is_native;       /* the native parser takes the text, so its reading of a word holds */
     bool begins_natively; /* or it takes all that comes before HAVING */
     bool is_in_where;
@@ -74,6 +75,12 @@ bool expr_calls(const struct expr *e, const char *names);
 /* Whether it is a field, or _key, of a bucket; also through aliases and subqueries. */
 bool expr_is_field(struct expr *e);
 bool expr_is_key(struct expr *e);
+/* signs: the operators, with spaces between them. */
+bool expr_is_operator(const struct expr *e, const char *signs);
+/* Whether SQLite makes 1, 0 or NULL of it. */
+bool expr_is_truth(const struct expr *e);
+bool expr_is_constant(const struct expr *e);
+bool expr_has_collation(struct binder *b, struct expr *e);
 bool expr_equal(struct binder *b, struct expr *x, struct expr *y);
 bool word_is_among(struct slice word, const char *words);
 struct item *arm_item(const struct arm *arm, size_t index);
@@ -136,6 +143,8 @@ void predicates_mark_word(struct binder *b, struct expr *e);
 void predicates_mark_words(struct binder *b, const struct expr *e);
 /* What the source's ON sets equal to its _key, if it says nothing else; or NULL. */
 struct expr *predicates_key_partner(const struct source *s);
+/* Whether the expression compares this operand by SQLite's rules. */
+bool coercions_compares(const struct expr *e, const struct expr *operand);
 /* Sets the coercions of the operands, if the expression compares them. */
 void coercions_choose(const struct expr *e);
 /* The term of GROUP BY that is this expression, without its alias; or NULL. */
@@ -153,6 +162,8 @@ bool native_takes(struct binder *b, size_t start);
 size_t native_add_test(struct binder *b, const struct expr *test);
 void native_add_table(struct binder *b, struct source *s);
 size_t native_column(struct binder *b, struct source *s, const struct field *f, bool is_key);
+struct bound_guess *native_list_field(struct binder *b, const struct bound_guess **list,
+                                      const struct field *f);
 void native_add_guesses(struct binder *b, const struct source *s);
 void native_finish_table(struct binder *b, const struct source *s);
 void push_filters(struct binder *b, const struct arm *arm);
@@ -161,12 +172,62 @@ void push_groups(struct binder *b, struct arm *arm);
 /* ---- emit_expr.c, emit_query.c: text for SQLite ---- */
 /* Writes nothing for NULL. */
 void emit_between(struct binder *b, const char *before, struct expr *e, const char *after);
+/* The same for a second mention, which its probes are not to count. */
+void emit_again(struct binder *b, const char *before, struct expr *e, const char *after);
 void emit_query(struct binder *b, const struct subquery *q);
 
 /* ---- assigned.c: for the select of an UPDATE ---- */
 /* Before its names are resolved. */
 void assigned_keep_booleans(struct binder *b, const struct subquery *q);
-/* For an expression whose operands are resolved. */
-void assigned_require_scalars(struct binder *b, const struct expr *e);
+
+/* ---- place_checks.c, check_comparisons.c, check_operands.c: see bound_checks.h ---- */
+#define CHECKS_OPERATORS "+ - * / % & | << >> ~"
+#define CHECKS_NUMBER_CALLS                                                                        \
+    "ABS ROUND SIGN TOTAL CEIL CEILING FLOOR TRUNC MOD POW POWER SQRT EXP LN LOG LOG2 LOG10 "      \
+    "DEGREES "                                                                                     \
+    "RADIANS SIN COS TAN ASIN ACOS ATAN ATAN2 SINH COSH TANH ASINH ACOSH ATANH"
+#define CHECKS_TEXT_CALLS "REPLACE UPPER LOWER TRIM LTRIM RTRIM SUBSTR SUBSTRING"
+
+/* An expression that needs checks, and where it stands. */
+struct site {
+    const struct expr *whole;
+    const struct arm *arm;
+    const struct expr *alternatives; /* the outermost OR or CASE above it, or NULL */
+    unsigned harm;                   /* as in struct bound_check */
+    bool is_conjunct;                /* only AND and OR lie between it and WHERE or ON */
+    bool is_assigned;                /* it is part of what SET assigns */
+    size_t column;                   /* of the result, if so */
+};
+
+/* For a resolved WHERE, ON or HAVING. */
+void checks_note_type_tests(struct binder *b, struct expr *e);
+/* After pushdown. */
+void checks_place(struct binder *b);
+/* The harm of a condition under NOT. */
+unsigned checks_negated(unsigned harm);
+
+void checks_compare(struct binder *b, struct site at, struct expr *e);
+/* compound: the query whose item `e` names, if it has several arms; else NULL. */
+void checks_sort(struct binder *b, const struct site *at, struct expr *e,
+                 const struct subquery *compound);
+/* For an arm after INTERSECT or EXCEPT. */
+void checks_set_operation(struct binder *b, const struct site *at, const struct arm *arm);
+/* Whether SQLite may look up rows by this operand of an equality, so that it must stay bare. */
+bool checks_may_be_sought(const struct site *at, const struct expr *e);
+
+/* A CAST says that the user means it. */
+bool checks_is_cast(const struct expr *e);
+/* The classes that its values may have, as in struct bound_check. */
+unsigned checks_classes_of(const struct expr *e);
+/* The result is valid until the next call. The functions after it add probes to that check. */
+struct bound_check *checks_add(struct binder *b, const struct site *at, enum check_rule rule,
+                               const struct expr *subject, const struct expr *partner);
+void checks_probe(struct binder *b, const struct arm *arm, struct expr *e, enum probe_role role,
+                  unsigned outcomes);
+void checks_probe_field(struct binder *b, struct field *f, bool is_key, enum probe_role role);
+void checks_probe_item(struct binder *b, const struct arm *arm, size_t index, enum probe_role role);
+void checks_probe_items(struct binder *b, const struct subquery *q, size_t index,
+                        enum probe_role role);
+void checks_trace(struct binder *b, const struct arm *arm, struct expr *e, enum probe_role role);
 
 #endif

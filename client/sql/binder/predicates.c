@@ -11,9 +11,7 @@ void predicates_mark(struct binder *b, struct expr *e, enum field_use use)
 
     e = expr_unaliased(e);
     /* What these yield has one type, whatever they were given. */
-    if (e->uses & use || e->kind >= EXPR_KEY || expr_calls(e, "COUNT") ||
-        (use == USE_COMPARED && (expr_calls(e, "SUM AVG TOTAL TYPEOF") ||
-                                 slice_begins(slice_str(e->after), slice_str(" AS ")))))
+    if (e->uses & use || e->kind >= EXPR_KEY || expr_calls(e, "COUNT"))
         return;
     binder_enter(b, e->place);
     e->uses |= use;
@@ -28,20 +26,6 @@ void predicates_mark(struct binder *b, struct expr *e, enum field_use use)
 }
 
 /* ---- tests --------------------------------------------------------------------------------- */
-
-static bool is_constant(const struct expr *e)
-{
-    if (e->kind == EXPR_CALL
-            ? e->is_aggregate || e->is_window || expr_calls(e, "RANDOM RANDOMBLOB ZEROBLOB")
-            : e->kind != EXPR_LITERAL && e->kind != EXPR_OTHER && e->kind != EXPR_ARROW &&
-                  e->kind < EXPR_AND)
-        return false;
-    for (const struct expr *x = e->first; x; x = x->next) {
-        if (!is_constant(x))
-            return false;
-    }
-    return strcmp(e->after, " AS BLOB)") != 0;
-}
 
 static bool is_word(const struct expr *e)
 {
@@ -60,7 +44,7 @@ void predicates_mark_words(struct binder *b, const struct expr *e)
     bool is_comparison = e->kind == EXPR_OTHER ? e->last && strstr(e->last->before, " IS ")
                                                : e->kind >= EXPR_COMPARE && e->kind <= EXPR_LIKE;
 
-    if (!is_comparison || is_constant(e->first))
+    if (!is_comparison || expr_is_constant(e->first))
         return;
     if (strcmp(e->last->before, " = ") == 0 && is_word(e->last))
         predicates_mark_word(b, e->first);
@@ -101,7 +85,7 @@ static bool fold(struct binder *b, struct expr *e)
 static bool fold_operands(struct binder *b, const struct expr *e, const struct expr *subject)
 {
     for (const struct expr *x = e->first; x; x = x->next) {
-        if (x != subject && !is_constant(x))
+        if (x != subject && !expr_is_constant(x))
             return false;
     }
     for (struct expr *x = e->first; x; x = x->next) {
@@ -227,7 +211,8 @@ static void bind_booleans(struct expr *e)
             mirror(e);
         e->kind = EXPR_IN_LIST;
         e->first->has_parentheses = true;
-        e->last->before = strchr(e->last->before, '!') ? " NOT IN (" : " IN (";
+        e->is_negated = strchr(e->last->before, '!') != NULL;
+        e->last->before = e->is_negated ? " NOT IN (" : " IN (";
         e->after = ")";
     }
     for (struct expr *x = e->first->next; x && e->kind == EXPR_IN_LIST; x = x->next) {
@@ -256,6 +241,4 @@ void predicates_bind(struct binder *b, struct expr *e)
         bind_keys(b, e))
         return;
     bind_booleans(e);
-    for (struct expr *x = e->first; x; x = x->next)
-        predicates_mark(b, x, USE_COMPARED);
 }

@@ -83,7 +83,6 @@ static void resolve_expr(struct binder *b, struct scope scope, struct expr *e)
     resolve_expr(b, scope, e->suffix);
     hints_check_expr(b, e);
     predicates_mark_words(b, e);
-    assigned_require_scalars(b, e);
     if (e->kind >= EXPR_COMPARE)
         predicates_bind(b, e);
     coercions_choose(e);
@@ -93,8 +92,10 @@ static void resolve_expr(struct binder *b, struct scope scope, struct expr *e)
 static void resolve_condition(struct binder *b, struct scope scope, struct expr *e)
 {
     resolve_expr(b, scope, e);
-    if (e)
-        hints_check_condition(b, e);
+    if (!e)
+        return;
+    hints_check_condition(b, e);
+    checks_note_type_tests(b, e);
 }
 
 /* ---- GROUP BY and ORDER BY ----------------------------------------------------------------- */

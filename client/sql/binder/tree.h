@@ -33,8 +33,7 @@ enum expr_kind {
 enum coercion {
     COERCE_NOTHING,
     COERCE_TRUTH,
-    COERCE_TIME,
-    COERCE_SCALAR /* fails for an array or object */
+    COERCE_TIME
 };
 
 /* Most expressions are written by one rule: each operand after its `before`, and then `after`. The
@@ -62,11 +61,12 @@ struct expr {
     struct source *source;
     struct field *field; /* COLUMN of a bucket; also whatever a grouped table has computed */
     struct item *item;   /* any other COLUMN, and ALIAS */
+    size_t probe;        /* as in struct bound_column */
 };
 
 enum field_use {
-    USE_COMPARED = 1, /* by SQLite's rules */
-    USE_COMPUTED = 2, /* so that 5 and 5.0 may give different results */
+    USE_TYPE_TESTED = 1, /* by a condition, as in typeof(a) = 'text' */
+    USE_COMPUTED = 2,    /* so that 5 and 5.0 may give different results */
     /* See struct bound_guess. */
     USE_MAYBE_FOREIGN = 4,
     USE_MAYBE_ALIAS = 8,
@@ -79,6 +79,7 @@ struct field {
     const char *text; /* as in struct bound_column */
     struct slice path;
     unsigned uses;
+    size_t probes[2]; /* of its column, by is_key */
 };
 
 /* A column of a SELECT. */

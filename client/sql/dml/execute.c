@@ -125,6 +125,10 @@ static int compile(struct quoit_execute *x, const char *text, struct quoit_mista
         return -ERR_BAD_REQUEST;
     x->progress.bucket = x->statement.bucket;
     x->progress.is_delete = x->statement.is_delete;
+    for (size_t i = 0; i < x->statement.n_assignments; i++)
+        x->assigned_paths[i] = path_slice(&x->statement.assignments[i].path);
+    x->target.assigned = x->assigned_paths;
+    x->target.n_assigned = x->statement.n_assignments;
     e = may_aggregate(&x->statement) ? open_form(x, DML_FORM_CHECK, mistake) : 0;
     if (e < 0 && slice_begins(slice_str(mistake->text), slice_str("an aggregate may appear")))
         return select_refuse(mistake, e, "an aggregate or window function needs a subquery here");

@@ -70,6 +70,7 @@ struct quoit_execute {
     struct dml_statement statement;
     struct dml_select select_text;
     struct sql_target target;
+    struct slice assigned_paths[DML_ASSIGNMENTS_MAX];
     struct quoit_select *select; /* of the first pass, or of stale rows, or NULL */
     bool is_strong;
 
@@ -83,6 +84,8 @@ struct quoit_execute {
     uint32_t n_asked; /* requests in flight */
 
     bool has_value[DML_ASSIGNMENTS_MAX]; /* the expression is not NULL in some row */
+    uint64_t
+        n_flattened[DML_ASSIGNMENTS_MAX]; /* rows where JSON text replaces an array or object */
     uint8_t digest_key[SIPHASH_BYTES];
     struct bulk_note note; /* of a statement that has selected several records */
     struct row_spool spool;

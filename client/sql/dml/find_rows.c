@@ -3,17 +3,12 @@
  * Each edit is tried here and discarded, so that a SET which does not fit some record is refused
  * before anything is written.
  */
-#include <stdio.h>
-
 #include "client/select/lexer.h"
 #include "client/sql/dml/execute_state.h"
 #include "proto/base/c_string.h"
-#include "proto/base/number.h"
 #include "proto/base/utf8.h"
 #include "proto/query/datum.h"
 #include "proto/results/status.h"
-
-#define SHOWN_KEY_BYTES 48u /* leaves room for a node's sentence */
 
 struct slice execute_digest(const struct quoit_execute *x, struct slice value,
                             uint8_t ret[SIPHASH_BYTES])
@@ -27,24 +22,11 @@ struct slice execute_digest(const struct quoit_execute *x, struct slice value,
     return slice_of(ret, SIPHASH_BYTES);
 }
 
-static void show_key(const char *label, struct slice key, char text[DEL_RULES_TEXT_BYTES])
-{
-    struct datum shown = datum_string(slice_of(key.data, min_u64(key.len, SHOWN_KEY_BYTES)));
-    struct buf json = {0};
-
-    if (key.len > 0 && datum_print(&shown, &json) == 0)
-        chars_append(text, DEL_RULES_TEXT_BYTES, "%s%.*s%s", label,
-                     (int)min_u64(json.len, SHOWN_KEY_BYTES), (const char *)json.data,
-                     json.len > SHOWN_KEY_BYTES ? "..." : "");
-    buf_deinit(&json);
-}
-
 const char *execute_name_row(const struct spooled_row *row, struct slice why,
                              char ret[DEL_RULES_TEXT_BYTES])
 {
-    ret[0] = '\0';
-    show_key("record ", row->key, ret);
-    show_key(" with sort key ", row->sort, ret);
+    _Static_assert(SQL_RECORD_NAME_BYTES < DEL_RULES_TEXT_BYTES, "the name comes first");
+    sql_name_record(row->key, row->sort, ret);
     chars_append(ret, DEL_RULES_TEXT_BYTES, ": %.*s", (int)why.len, (const char *)why.data);
     return ret;
 }
@@ -98,6 +80,17 @@ bool execute_resolve(struct quoit_execute *x)
 
 /* ---- the rows ------------------------------------------------------------------------------ */
 
+/* True if a string that is JSON is to replace an array or object within the value. */
+static bool flattens(const struct quoit_value *row, size_t i, struct slice path)
+{
+    struct datum old, new;
+
+    return row[DML_ASSIGNED + i].kind == QUOIT_VALUE_STRING && path.len > 1 &&
+           document_get(dml_cell(row, DML_ASSIGNED + i), path_of_root(PATH_VALUE), &new) &&
+           new.type >= DATUM_ARRAY &&document_get(dml_cell(row, DML_STORED), path, &old) &&
+           old.type >= DATUM_ARRAY;
+}
+
 static void spool_row(struct quoit_execute *x, const struct quoit_value *row)
 {
     struct slice value = dml_cell(row, DML_STORED);
@@ -111,8 +104,10 @@ static void spool_row(struct quoit_execute *x, const struct quoit_value *row)
                                 .assigned = buf_slice(&x->assigned),
                                 .value_bytes = value.len};
 
-    for (size_t i = 0; i < x->statement.n_assignments; i++)
+    for (size_t i = 0; i < x->statement.n_assignments; i++) {
         x->has_value[i] |= row[DML_ASSIGNED + i].kind != QUOIT_VALUE_NULL;
+        x->n_flattened[i] += flattens(row, i, x->assigned_paths[i]);
+    }
     if (e == 0)
         e = assignments_apply(&x->statement, found.assigned, value, &x->edited, &why);
     if (e < 0)
@@ -123,39 +118,47 @@ static void spool_row(struct quoit_execute *x, const struct quoit_value *row)
         x->progress.n_remaining = ++x->progress.n_matched;
 }
 
-/* As in `SET city = Oslo`. Returns the first such expression, or an empty one. */
-static struct slice always_null(const struct quoit_execute *x)
+/* Leaves the text empty if the assignment needs no warning. */
+static void warn_about(const struct quoit_execute *x, size_t i, char text[READER_TEXT_BYTES])
 {
-    for (size_t i = 0; x->progress.n_matched > 0 && i < x->statement.n_assignments; i++) {
-        struct lexeme whole = {.kind = LEXEME_PATH, .text = x->statement.assignments[i].expression};
+    struct lexeme whole = {.kind = LEXEME_PATH, .text = x->statement.assignments[i].expression};
+    char path[PATH_TEXT_BYTES], count[DIAGNOSTICS_COUNT_BYTES];
 
-        if (!x->has_value[i] && !lexeme_is_among(whole, "NULL ?"))
-            return whole.text;
-    }
-    return slice_str("");
+    text[0] = '\0';
+    if (x->progress.n_matched > 0 && !x->has_value[i] && !lexeme_is_among(whole, "NULL ?"))
+        chars_append(text, READER_TEXT_BYTES,
+                     "`%.*s` is NULL in every row, so SET stores null: check the names of its "
+                     "fields, and put strings in single quotes",
+                     LEXER_SHOW(whole.text));
+    if (x->n_flattened[i] > 0)
+        chars_append(text, READER_TEXT_BYTES,
+                     "SET stores a string in %s %s where %s was an array or object: to store it as "
+                     "JSON, write json(...)",
+                     diagnostics_count_text(x->n_flattened[i], count),
+                     x->n_flattened[i] == 1 ? "record" : "records",
+                     path_print(x->assigned_paths[i], false, path));
 }
 
 static bool keep_remarks(struct quoit_execute *x)
 {
     struct quoit_select_progress p = {.size = sizeof(p)};
-    struct slice suspect = always_null(x);
-    char text[DEL_RULES_TEXT_BYTES];
+    size_t n_own = x->statement.n_assignments, n = 0;
+    char text[READER_TEXT_BYTES];
     const char **remarks;
 
-    snprintf(text, sizeof(text),
-             "`%.*s` is NULL in every row, so SET stores null: check the names of its fields, and "
-             "put strings in single quotes",
-             LEXER_SHOW(suspect));
     if (quoit_select_progress(x->select, &p) < 0 ||
-        !(remarks = arena_alloc(&x->arena, (p.n_remarks + 1) * sizeof(*remarks))))
+        !(remarks = arena_alloc(&x->arena, (p.n_remarks + n_own + 1) * sizeof(*remarks))))
         return false;
-    for (size_t i = 0; i < p.n_remarks + (suspect.len > 0); i++) {
-        remarks[i] = chars_keep(&x->arena, slice_str(i < p.n_remarks ? p.remarks[i] : text));
-        if (!remarks[i])
+    for (size_t i = 0; i < p.n_remarks + n_own; i++) {
+        const char *remark = i < p.n_remarks ? p.remarks[i] : text;
+
+        if (i >= p.n_remarks)
+            warn_about(x, i - p.n_remarks, text);
+        if (remark[0] && !(remarks[n++] = chars_keep(&x->arena, slice_str(remark))))
             return false;
     }
     x->progress.remarks = remarks;
-    x->progress.n_remarks = p.n_remarks + (suspect.len > 0);
+    x->progress.n_remarks = n;
     return true;
 }
 

@@ -4,12 +4,16 @@
 
 #include "client/select/select_state.h"
 
+#define SQL_RECORD_NAME_BYTES 160u
+
 /* The table whose records are to be written. */
 struct sql_target {
     size_t offset;                  /* of its bucket's name in the text */
     struct select_records supplied; /* if there are any, the table has only these */
-    int64_t now_ms;                 /* SQLite's clock: set by the first select, and then kept */
-    size_t n_mentions;              /* set: tables of that bucket; 0: the name is not a bucket's */
+    const struct slice *assigned;   /* the paths that SET changes, one for each last column */
+    size_t n_assigned;
+    int64_t now_ms;    /* SQLite's clock: set by the first select, and then kept */
+    size_t n_mentions; /* set: tables of that bucket; 0: the name is not a bucket's */
 };
 
 /* Copies a program's struct, which may be NULL. Returns why it is not valid, or NULL. Static. */
@@ -18,6 +22,8 @@ const char *sql_read_how(const struct quoit_select_how *theirs, struct quoit_sel
 int sql_select_open(struct quoit *q, const char *text, const struct quoit_select_how *how,
                     const struct quoit_options *options, struct sql_target *target,
                     struct quoit_select **ret, struct quoit_mistake *mistake);
+/* Writes `record "key"`, with its sort key if it has one, and returns that. */
+const char *sql_name_record(struct slice key, struct slice sort, char ret[SQL_RECORD_NAME_BYTES]);
 /* True if quoit_select_next has work to do without an answer. */
 bool sql_select_is_runnable(const struct quoit_select *s);
 

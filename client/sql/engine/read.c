@@ -53,7 +53,7 @@ int sql_read_open(struct sql_run *run, size_t table, const char *text,
     s->parallel = parent->parallel;
     s->max_partitions = parent->max_partitions;
     s->table_row = read->row;
-    if (t && parent->target && run->bound.tables[table].offset == parent->target->offset)
+    if (t && run->bound.tables[table].is_target)
         s->supplied = parent->supplied;
     e = statement_parse(&s->statement, slice_str(text), parameters, n_parameters, &mistake);
     if (e < 0) {
@@ -283,9 +283,17 @@ void sql_read_close(struct sql_read *read)
         free_read(read);
 }
 
-static void warn(struct sql_run *run, struct quoit_select *s)
+static void warn(struct sql_run *run, const struct bound_table *t, struct quoit_select *s)
 {
+    const struct program *p = &s->statement.program;
+
+    for (const struct bound_guess *g = t->type_tested; g; g = g->next) {
+        for (size_t i = 0; i < p->n_paths; i++)
+            s->diagnostics.type_tested_paths |= (uint32_t)slice_equal(p->paths[i], g->path) << i;
+    }
     diagnostics_warn(&s->diagnostics, &s->statement);
+    if (run->select->target && t->has_harmful_skips && s->diagnostics.of_skips)
+        sql_refuse_skips(run, t->bucket, s->diagnostics.of_skips);
     for (size_t i = 0; i < s->diagnostics.n_remarks; i++) {
         if (run->bound.n_tables > 1)
             sql_run_warn(run, "in %s, %s", s->statement.bucket, s->diagnostics.remarks[i]);
@@ -299,7 +307,7 @@ void sql_reads_end(struct sql_run *run)
     for (struct run_table *t = run->tables; t < run->tables + BINDER_TABLES_MAX; t++) {
         sql_read_close(t->early);
         if (t->sum && run->code == 0)
-            warn(run, &t->sum->select);
+            warn(run, &run->bound.tables[t - run->tables], &t->sum->select);
         free_read(t->sum);
         *t = (struct run_table){0};
     }

@@ -71,6 +71,10 @@ struct sql_run {
     uint64_t n_given;
     uint64_t n_excused; /* n_given at the last sql_reads_excuse */
 
+    /* Of an UPDATE or DELETE. */
+    char first_record[SQL_RECORD_NAME_BYTES];
+    bool has_known_fields[BINDER_COLUMNS_MAX]; /* by column: what it reads is not misspelt */
+
     int code;        /* the first failure, or 0 */
     bool is_too_big; /* it is that of a table's groups */
     char text[READER_TEXT_BYTES];
@@ -100,6 +104,12 @@ void sql_unprepare(struct sql_run *run);
 void sql_execute(void *ctx);
 /* Yields if the present turn has lasted for turn_ms. Returns the statement's `code`. */
 int sql_yield_after(struct sql_run *run, uint64_t turn_ms);
+
+/* ---- refusals.c: for an UPDATE or DELETE ---- */
+/* May block. Fails the statement if its current row may be wrong. 0 or a failure. */
+int sql_refuse_row(struct sql_run *run);
+/* Fails it if it has rows, since they may be owed to what the nodes have skipped. */
+void sql_refuse_skips(struct sql_run *run, const char *bucket, const char *remark);
 
 /* ---- read.c ---- */
 /* Opens a table's select: all columns of its groups, or else its keys. 0 or a failure. */

@@ -88,7 +88,10 @@ static int bind_source(struct sql_run *run, struct quoit_mistake *mistake)
         return sql_run_fail_sqlite(run, run->db, rc);
     sandbox_seal(run->db);
     e = binder_bind(&run->bound, source->text, &options, mistake);
-    return e < 0 ? sql_run_fail(run, e, "%s", mistake->text) : 0;
+    if (e < 0)
+        return sql_run_fail(run, e, "%s", mistake->text);
+    run->functions.checks = type_checks_new(&run->bound);
+    return run->functions.checks ? 0 : sql_run_fail_memory(run);
 }
 
 int sql_prepare(struct sql_run *run, struct quoit_mistake *mistake)
@@ -99,7 +102,8 @@ int sql_prepare(struct sql_run *run, struct quoit_mistake *mistake)
     run->vfs.on_write = on_progress;
     run->vfs.ctx = run;
     if (open_database(run, &run->db) == 0 && bind_source(run, mistake) == 0 &&
-        sql_tables_new(run, run->db, &run->bound, seed, &run->virtual_tables) == 0)
+        sql_tables_new(run, run->db, &run->bound, run->functions.checks, seed,
+                       &run->virtual_tables) == 0)
         rc = compile(run, run->bound.sql);
     if (rc != SQLITE_OK) {
         sql_run_fail_sqlite(run, run->db, rc);
@@ -116,7 +120,9 @@ void sql_unprepare(struct sql_run *run)
     sql_reads_end(run);
     sqlite.close(run->db);
     sqlite.close(run->spill);
+    type_checks_free(run->functions.checks);
     bound_deinit(&run->bound);
+    run->functions.checks = NULL;
     run->stmt = NULL;
     run->virtual_tables = NULL;
     run->db = run->spill = NULL;
@@ -216,6 +222,28 @@ static int check_guesses(struct sql_run *run)
     return run->select->supplied.list ? 0 : sql_tables_check_guesses(run->virtual_tables);
 }
 
+/* An expression that stands in several places is named once. */
+static void warn(struct sql_run *run)
+{
+    const struct bound_check *checks = run->bound.checks, *told[RUN_REMARKS_MAX];
+    char text[TYPE_CHECKS_TEXT_BYTES];
+    size_t n = 0;
+
+    for (size_t i = 0; i < run->bound.n_checks && n < RUN_REMARKS_MAX; i++) {
+        size_t k = 0;
+
+        while (k < n &&
+               (told[k]->rule != checks[i].rule || strcmp(told[k]->text, checks[i].text) != 0 ||
+                strcmp(told[k]->subject.text, checks[i].subject.text) != 0))
+            k++;
+        if (k < n || !type_checks_find_warning(run->functions.checks, i, text))
+            continue;
+        told[n++] = &checks[i];
+        sql_run_warn(run, "%s", text);
+    }
+    sql_tables_warn(run->virtual_tables);
+}
+
 static void step_all(struct sql_run *run)
 {
     int rc;
@@ -223,13 +251,13 @@ static void step_all(struct sql_run *run)
     while ((rc = sqlite.step(run->stmt)) == SQLITE_ROW) {
         if (!run->has_rows && (sql_reads_check_groups(run) < 0 || check_guesses(run) < 0))
             return;
-        if (add_row(run) < 0)
+        if ((run->select->target && sql_refuse_row(run) < 0) || add_row(run) < 0)
             return;
     }
     if (rc != SQLITE_DONE)
         sql_run_fail_sqlite(run, run->db, rc);
     else if (check_guesses(run) == 0)
-        sql_tables_warn(run->virtual_tables);
+        warn(run);
 }
 
 static void start_over(struct sql_run *run)

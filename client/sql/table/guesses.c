@@ -15,7 +15,7 @@ static bool has_seen(const struct table *t, struct slice path)
     return sql_run_has_seen(t->all->run, t->number, path);
 }
 
-static int check(const struct table *t, const struct bound_guess *g)
+static int check(const struct table *t, const struct bound_guess *g, bool is_assigned)
 {
     bool has_field = has_seen(t, g->path), has_records = false;
     int e = has_field ? 0 : source_exceeds(t, g->text, 0, &has_field);
@@ -24,6 +24,11 @@ static int check(const struct table *t, const struct bound_guess *g)
         e = source_exceeds(t, NULL, 0, &has_records);
     if (e < 0 || !has_records)
         return e;
+    if (is_assigned)
+        return sql_run_fail(t->all->run, -ERR_REFUSED,
+                            "no record of %s has a value for %s, so SET would replace values by "
+                            "null. Case counts in its name. To store null, write NULL",
+                            t->bound->bucket, g->text);
     return sql_run_fail(
         t->all->run, -ERR_BAD_REQUEST,
         "no record of %s has a value for %s. %s%s%sIf you do mean this field, write %s%s%s",
@@ -43,7 +48,18 @@ int sql_tables_check_guesses(struct sql_tables *all)
             continue;
         t->is_checked = true;
         for (const struct bound_guess *g = t->bound->guesses; g && e == 0; g = g->next)
-            e = check(t, g);
+            e = check(t, g, false);
+    }
+    return e;
+}
+
+int sql_tables_check_assigned(struct sql_tables *all, size_t column)
+{
+    int e = 0;
+
+    for (const struct table *t = all->tables; t < all->tables + all->bound->n_tables; t++) {
+        for (const struct bound_guess *g = t->bound->assigned; g && e == 0; g = g->next)
+            e = g->column == column ? check(t, g, true) : 0;
     }
     return e;
 }

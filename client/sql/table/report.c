@@ -5,7 +5,6 @@
 #include "client/select/query_warnings.h"
 #include "client/sql/table/table_state.h"
 #include "client/sql/value.h"
-#include "proto/base/c_string.h"
 
 #define LINE_BYTES 400u /* of a filter, whose IN list may be very long */
 #define PLAN_DETAIL 3   /* a column of EXPLAIN QUERY PLAN */
@@ -122,30 +121,6 @@ int sql_tables_explain(struct sql_tables *all, struct buf *out)
 
 /* ---- warnings ------------------------------------------------------------------------------ */
 
-static void warn_about_types(const struct table *t, size_t column)
-{
-    static const struct {
-        unsigned types;
-        const char *name;
-    } classes[] = {{1u << DATUM_INTEGER | 1u << DATUM_WIDE | 1u << DATUM_REAL, "numbers"},
-                   {1u << DATUM_STRING, "strings"},
-                   {1u << DATUM_BOOLEAN, "booleans"},
-                   {1u << DATUM_ARRAY, "arrays"},
-                   {1u << DATUM_OBJECT, "objects"}};
-    char order[64] = "";
-    size_t n = 0;
-
-    for (size_t i = 0; i < sizeof(classes) / sizeof(classes[0]); i++) {
-        if (t->types[column] & classes[i].types)
-            chars_append(order, sizeof(order), "%s%s", n++ ? " < " : "", classes[i].name);
-    }
-    if (n > 1)
-        sql_run_warn(t->all->run,
-                     "%s has mixed types in %s, and was compared by SQLite's rule: %s. Use CAST to "
-                     "compare them as one type",
-                     column_name(t, column), t->bound->bucket, order);
-}
-
 static void warn_about_unknown(const struct table *t, const char *name)
 {
     if (t->all->bound->n_tables > 1)
@@ -158,8 +133,6 @@ static void warn_about_column(const struct table *t, size_t column)
 {
     const struct bound_column *c = &t->bound->columns[column];
 
-    if (c->is_compared)
-        warn_about_types(t, column);
     /* Nodes count missing fields only if they project. The same words avoid a second warning. */
     if (t->projections[0] && c->path.len > 1 && t->types[column] == 1u << DATUM_NULL)
         warn_about_unknown(t, c->text);
@@ -170,10 +143,6 @@ static void warn_about_column(const struct table *t, size_t column)
 
 void sql_tables_warn(const struct sql_tables *all)
 {
-    if (all->bound->compares_datetime)
-        sql_run_warn(all->run, "datetime() writes a space before the hour. If the field has a T "
-                               "there, times of the same day compare wrongly: use "
-                               "strftime('%%Y-%%m-%%dT%%H:%%M:%%S', ...)");
     for (const struct table *t = all->tables; t < all->tables + all->bound->n_tables; t++) {
         for (size_t i = 0; i < t->bound->n_columns; i++)
             warn_about_column(t, i);

@@ -122,6 +122,8 @@ static int put_cell(struct table *t, size_t column, struct datum cell, struct bu
     char digits[DECIMAL_TEXT_BYTES];
 
     t->types[column] |= (uint8_t)(1u << cell.type);
+    if (t->bound->columns[column].probe)
+        type_checks_note(t->all->checks, t->bound->columns[column].probe, &cell);
     if (t->bound->columns[column].is_key)
         cell = sql_value_key(&cell, digits);
     return table_check(t, row_append(out, &cell));

@@ -79,6 +79,7 @@ struct sql_tables {
     struct sql_run *run;
     sqlite3 *db;
     const struct bound_statement *bound;
+    struct type_checks *checks;
     bool has_cast, has_collate; /* anywhere in the statement */
     struct table tables[BINDER_TABLES_MAX];
     struct join **joins; /* one for each plan that SQLite has considered */

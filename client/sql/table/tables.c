@@ -166,17 +166,27 @@ static int on_close(sqlite3_vtab_cursor *base)
     return SQLITE_OK;
 }
 
+/* What SQLite computes from now on is for another record of an UPDATE or DELETE. */
+static int moved(const struct cursor *c, int e)
+{
+    if (c->table->bound->is_target)
+        type_checks_begin_record(c->table->all->checks);
+    return e < 0 ? SQLITE_ERROR : SQLITE_OK;
+}
+
 static int on_filter(sqlite3_vtab_cursor *base, int join, const char *tag, int n,
                      sqlite3_value **arguments)
 {
     struct cursor *c = (struct cursor *)base;
 
-    return cursor_start(c, c->table->all->joins[join], arguments) < 0 ? SQLITE_ERROR : SQLITE_OK;
+    return moved(c, cursor_start(c, c->table->all->joins[join], arguments));
 }
 
 static int on_next(sqlite3_vtab_cursor *base)
 {
-    return cursor_step((struct cursor *)base) < 0 ? SQLITE_ERROR : SQLITE_OK;
+    struct cursor *c = (struct cursor *)base;
+
+    return moved(c, cursor_step(c));
 }
 
 static int on_eof(sqlite3_vtab_cursor *base)
@@ -234,7 +244,7 @@ static bool has_keyword(const char *sql, const char *word)
 }
 
 int sql_tables_new(struct sql_run *run, sqlite3 *db, const struct bound_statement *bound,
-                   uint64_t seed, struct sql_tables **ret)
+                   struct type_checks *checks, uint64_t seed, struct sql_tables **ret)
 {
     struct sql_tables *all = calloc(1, sizeof(*all));
     bool needs_keys = has_keyword(bound->sql, " OR ") || has_keyword(bound->sql, "RIGHT") ||
@@ -245,6 +255,7 @@ int sql_tables_new(struct sql_run *run, sqlite3 *db, const struct bound_statemen
     all->run = run;
     all->db = db;
     all->bound = bound;
+    all->checks = checks;
     all->has_cast = has_keyword(bound->sql, "CAST");
     all->has_collate = has_keyword(bound->sql, "COLLATE");
     all->maps = (struct row_maps){.run = run, .seed = seed, .bytes_max = ROW_MAPS_BYTES_MAX};

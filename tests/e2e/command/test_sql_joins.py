@@ -106,11 +106,10 @@ def likely_mistakes_get_a_warning(c):
     c.load("odd", [{"v": 1, "id": 2 ** 64 - 1}, {"v": "1"}])
     c.run("put -b odd 7 --sort s {}")
     equal(c.warnings("SELECT upper(v) FROM odd"), "")
-    has(c.warnings("SELECT 1 FROM odd WHERE coalesce(v, 0) > 5"), "numbers < strings")
+    has(c.warnings("SELECT 1 FROM odd WHERE coalesce(v, 0) > 5"), "with a number")
     has(c.warnings("SELECT *, upper(V) FROM odd"), "V is a field that none")
     has(c.warnings("SELECT id, upper(v) FROM odd"), "rounded to a double")
-    has(c.warnings("SELECT 1 FROM odd WHERE v > datetime('now')"), "strftime('%Y-%m-%dT")
-    has(c.warnings("SELECT DISTINCT date_trunc('day', v || 'x') FROM odd"), "date_trunc gave NULL")
+    has(c.warnings("SELECT DISTINCT date_trunc('day', v || 'x') FROM odd"), "gives NULL for")
     has(c.warnings("SELECT date_trunc('day', id) d, count(*) FROM odd GROUP BY d"),
         "id: date_trunc gave NULL")
     equal(c.warnings("SELECT date_trunc('day', NULL), date_trunc('day', 1)"), "")

@@ -296,7 +296,6 @@ static void results_and_errors_refer_to_the_text(void **state)
 {
     static const char *const names[] = {"nope( u.a )", "b c",    "n",     "_key",
                                         "_sort",       "_value", "o._key"};
-    const struct bound_column *columns;
 
     binds("SELECT nope( u.a ), \"b c\", u.d < o.d n, * FROM u, o, (SELECT 1 \"b c\")",
           BINDER_PUSH_ALL);
@@ -305,9 +304,6 @@ static void results_and_errors_refer_to_the_text(void **state)
     assert_non_null(binder_rig_prepare(&rig));
     bound_locate(&rig.bound, (size_t)sqlite.error_offset(rig.db), &rig.mistake);
     assert_true(rig.mistake.has_place && rig.mistake.offset == 7 && rig.mistake.len == 11);
-    columns = rig.bound.tables[0].columns;
-    assert_true(!columns[2].is_compared);
-    assert_true(columns[3].is_compared);
 }
 
 static void parameters_keep_their_values(void **state)

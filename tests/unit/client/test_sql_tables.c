@@ -230,7 +230,7 @@ static uint64_t run_statement(const char *sql, size_t map_bytes, uint64_t *twin)
 
     fake = (struct sql_run){0};
     bound.sql = sql;
-    if (sql_tables_new(&fake, db, &bound, 1, &all) == 0) {
+    if (sql_tables_new(&fake, db, &bound, NULL, 1, &all) == 0) {
         all->maps.bytes_max = map_bytes;
         sum = digest(db, sql);
         assert_true(sum == 0 || all->maps.bytes <= map_bytes);

@@ -1,0 +1,84 @@
+/* bound_checks: where a bound statement lets values meet whose types SQLite would not mind.
+ *
+ * A *check* is one comparison or conversion of the user's. Its *probes* show it the values: in the
+ * statement as quoit_check(x, probe), which yields x, or in a table as its rows are read.
+ *
+ *     WHERE a < b + 1       WHERE quoit_check(s0.c2, 3) < quoit_check(quoit_check(s0.c3, 1) + 1, 2)
+ *
+ * place_checks.c makes them, and ../type_checks.h judges the values.
+ */
+#ifndef QUOIT_CLIENT_SQL_BINDER_BOUND_CHECKS_H
+#define QUOIT_CLIENT_SQL_BINDER_BOUND_CHECKS_H
+
+#include "proto/base/slice.h"
+
+/* What a check demands of the values that are not null. */
+enum check_rule {
+    /* One type, and times of one spelling, */
+    CHECK_COMPARE, /* in each pair of a subject and a partner */
+    CHECK_TEST,    /* the same, where another type gives NULL */
+    CHECK_JOIN,    /* among all subjects and partners, since a join does not form all pairs */
+    CHECK_SORT,    /* among all subjects */
+    /* A subject that is */
+    CHECK_SUM,       /* a number */
+    CHECK_NUMBER,    /* a number, a boolean, or a string that spells a number */
+    CHECK_INTEGER,   /* the same, without a fraction */
+    CHECK_CONDITION, /* as for CHECK_NUMBER */
+    CHECK_TEXT,      /* no array or object */
+    CHECK_KEY,       /* a string or an integer */
+    CHECK_TIME       /* such that the result is not null, unless a partner is */
+};
+
+/* Bits: wrong values of a condition. */
+enum check_harm {
+    HARM_TRUE = 1,
+    HARM_FALSE = 2,
+    HARM_NULL = 4,
+    HARM_ALL = 7
+};
+
+/* A constant partner that is a time. */
+struct check_time {
+    const struct check_time *next;
+    struct slice text;
+    unsigned outcomes; /* of enum time_outcome */
+};
+
+struct check_operand {
+    const char *text;  /* as the user wrote it; NULL: there is none */
+    bool has_any_type; /* it depends on the record */
+};
+
+struct bound_check {
+    enum check_rule rule;
+    const char *text; /* as the user wrote it */
+    struct check_operand subject, partner;
+    /* The wrong values that may make an UPDATE or DELETE write a record, or store another value. */
+    unsigned harm;
+    bool is_per_record;  /* it is evaluated anew for each record that may be written */
+    bool is_pair;        /* it has one partner, which SQLite may evaluate first */
+    bool is_of_elements; /* its partners are the elements of an array */
+    /* Of the constant partners, which have no probes. Classes are bits by datum_class. */
+    unsigned classes;
+    unsigned excused; /* classes of a subject for which the user has offered an alternative */
+    unsigned outcomes;
+    const struct check_time *times;
+};
+
+enum probe_role {
+    PROBE_SUBJECT,
+    PROBE_PARTNER,
+
+    PROBE_RESULT
+};
+
+/* Probes are numbered from 1. An expression or a column names the first of its own, or 0. */
+struct bound_probe {
+    size_t check;
+    size_t next; /* of the same values */
+    enum probe_role role;
+    unsigned outcomes; /* of a partner */
+    bool is_per_record;
+};
+
+#endif

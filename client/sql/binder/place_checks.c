@@ -1,0 +1,328 @@
+/* place_checks: walks what SQLite is to compute, and gives each comparison and conversion a check.
+ * See bound_checks.h.
+ *
+ * On the way down it works out which wrong values can do harm. In `DELETE ... WHERE a = b`, only a
+ * wrong true deletes a record; under NOT, or in NOT EXISTS, a wrong false does.
+ */
+#include "client/sql/binder/passes.h"
+#include "proto/base/time_text.h"
+
+#define TIME_CALLS "DATE TIME DATETIME JULIANDAY UNIXEPOCH TIMEDIFF"
+#define TYPE_TESTS "TYPEOF JSON_TYPE JSON_VALID"
+
+static void walk_query(struct binder *b, struct site at, const struct subquery *q);
+
+unsigned checks_negated(unsigned harm)
+{
+    return (harm & HARM_NULL) | (harm & HARM_TRUE ? HARM_FALSE : 0) |
+           (harm & HARM_FALSE ? HARM_TRUE : 0);
+}
+
+/* ---- conversions --------------------------------------------------------------------------- */
+
+static void convert(struct binder *b, const struct site *at, enum check_rule rule, struct expr *e)
+{
+    unsigned classes = checks_classes_of(e);
+    bool is_number = classes == 1u << DATUM_REAL;
+
+    if (classes == 0 || checks_is_cast(e) ||
+        (rule == CHECK_TEXT      ? is_number || classes == 1u << DATUM_STRING
+         : rule == CHECK_INTEGER ? e->kind == EXPR_LITERAL && e->value.type == DATUM_INTEGER
+                                 : is_number))
+        return;
+    checks_add(b, at, rule, e, NULL);
+    checks_probe(b, at->arm, e, PROBE_SUBJECT, 0);
+}
+
+static void check_time(struct binder *b, const struct site *at, struct expr *call,
+                       struct expr *time)
+{
+    if (!time)
+        return;
+    checks_add(b, at, CHECK_TIME, time, NULL);
+    for (struct expr *x = call->first; x; x = x->next) {
+        if (x == time || x->kind != EXPR_LITERAL || x->value.type == DATUM_NULL)
+            checks_probe(b, at->arm, x, x == time ? PROBE_SUBJECT : PROBE_PARTNER, 0);
+    }
+    checks_probe(b, at->arm, call, PROBE_RESULT, 0);
+}
+
+static void check_key(struct binder *b, const struct site *at, struct expr *e)
+{
+    bool is_traced = checks_may_be_sought(at, e);
+
+    checks_add(b, at, CHECK_KEY, e, NULL)->is_per_record &= !is_traced;
+    if (!is_traced)
+        checks_probe(b, at->arm, e, PROBE_SUBJECT, 0);
+    else if (e->field)
+        checks_probe_field(b, e->field, !e->source->table->is_grouped, PROBE_SUBJECT);
+    else
+        checks_trace(b, at->arm, e, PROBE_SUBJECT);
+}
+
+static void check_array(struct binder *b, struct site at, struct expr *e)
+{
+    struct bound_check *c;
+
+    checks_add(b, &at, CHECK_TEST, e->last, NULL)->classes = 1u << DATUM_ARRAY;
+    checks_probe(b, at.arm, e->last, PROBE_SUBJECT, 0);
+    at.harm = e->is_negated ? checks_negated(at.harm) : at.harm;
+    c = checks_add(b, &at, CHECK_COMPARE, e->first, e->last);
+    c->is_pair = c->is_of_elements = true;
+    checks_probe(b, at.arm, e->first, PROBE_SUBJECT, 0);
+    checks_probe(b, at.arm, e->last, PROBE_PARTNER, TIME_EQUAL);
+}
+
+static void check_call(struct binder *b, const struct site *at, struct expr *e)
+{
+    if (expr_calls(e, TIME_CALLS))
+        check_time(b, at, e, e->first);
+    else if (expr_calls(e, "STRFTIME DATE_TRUNC"))
+        check_time(b, at, e, e->first->next);
+    else if (expr_calls(e, "SUM AVG"))
+        convert(b, at, CHECK_SUM, e->first);
+    else if (expr_calls(e, "IIF IF"))
+        convert(b, at, CHECK_CONDITION, e->first);
+    else if (expr_calls(e, "MIN MAX") && e->first == e->last)
+        checks_sort(b, at, e->first, NULL);
+    else if (expr_calls(e, "MIN MAX"))
+        checks_compare(b, *at, e);
+    for (struct expr *x = e->first; x; x = x->next) {
+        /* The edited text of a whole value is stored as it is, and so stays JSON. */
+        bool is_whole = x->field && x->field->path.len == 1;
+
+        if (expr_calls(e, CHECKS_NUMBER_CALLS) ||
+            (x != e->first && expr_calls(e, "SUBSTR SUBSTRING")))
+            convert(b, at, CHECK_NUMBER, x);
+        else if (at->is_assigned && !is_whole && expr_calls(e, CHECKS_TEXT_CALLS))
+            convert(b, at, CHECK_TEXT, x);
+    }
+}
+
+static bool is_condition_of(const struct expr *e, const struct expr *x)
+{
+    if (e->kind == EXPR_AND || e->kind == EXPR_OR || e->kind == EXPR_NOT)
+        return true;
+    if (e->kind != EXPR_OTHER)
+        return strcmp(x->before, " FILTER (WHERE ") == 0;
+    if (strcmp(e->first->before, "CASE WHEN ") == 0)
+        return x == e->first || strcmp(x->before, " WHEN ") == 0;
+    return x == e->first && word_is_among(slice_str(e->last->after), "TRUE FALSE");
+}
+
+static void check_operand(struct binder *b, const struct site *at, struct expr *x)
+{
+    const struct expr *e = at->whole;
+
+    if (expr_is_operator(e, "% & | << >> ~"))
+        convert(b, at, CHECK_INTEGER, x);
+    else if (expr_is_operator(e, CHECKS_OPERATORS))
+        convert(b, at, CHECK_NUMBER, x);
+    else if (expr_is_operator(e, "||") && at->is_assigned)
+        convert(b, at, CHECK_TEXT, x);
+    else if (is_condition_of(e, x))
+        convert(b, &(struct site){.whole = x, .arm = at->arm, .harm = HARM_ALL}, CHECK_CONDITION,
+                x);
+    else if (x->kind == EXPR_KEY)
+        check_key(b, at, x->first);
+}
+
+static void check_expr(struct binder *b, const struct site *at, struct expr *e)
+{
+    for (struct expr *x = e->first; x; x = x->next)
+        check_operand(b, at, x);
+    if (e->kind == EXPR_CALL) {
+        check_call(b, at, e);
+    } else if (e->kind == EXPR_IN_ARRAY) {
+        check_array(b, *at, e);
+    } else if (e->kind == EXPR_IN_QUERY && expr_is_key(e->first)) {
+        checks_add(b, at, CHECK_KEY, e->last->query->arms->items->expr, NULL)->is_per_record =
+            false;
+        checks_probe_items(b, e->last->query, 0, PROBE_SUBJECT);
+    } else if (e->kind >= EXPR_COMPARE ? e->kind != EXPR_IS_NULL
+                                       : e->kind == EXPR_OTHER && coercions_compares(e, e->first)) {
+        checks_compare(b, *at, e);
+    }
+}
+
+/* ---- type tests ---------------------------------------------------------------------------- */
+
+static bool tests_type(const struct expr *e)
+{
+    bool is_found = expr_calls(e, TYPE_TESTS);
+
+    for (const struct expr *x = e->first; x && !is_found; x = x->next)
+        is_found = tests_type(x);
+    return is_found;
+}
+
+void checks_note_type_tests(struct binder *b, struct expr *e)
+{
+    for (struct expr *x = e->first; x; x = x->next) {
+        if (expr_calls(e, TYPE_TESTS))
+            predicates_mark(b, x, USE_TYPE_TESTED);
+        else
+            checks_note_type_tests(b, x);
+    }
+}
+
+/* SQLite stops at the first operand of AND or OR that decides it. */
+static void put_type_tests_first(struct expr *e)
+{
+    const char *sign = e->last->before;
+    struct expr *rest = e->first, *later = NULL, **end = &later;
+
+    e->first = e->last = NULL;
+    while (rest) {
+        struct expr *x = rest;
+
+        rest = x->next;
+        x->next = NULL;
+        if (tests_type(x)) {
+            expr_add(e, e->first ? sign : "", x);
+        } else {
+            *end = x;
+            end = &x->next;
+        }
+    }
+    for (; later; later = rest) {
+        rest = later->next;
+        expr_add(e, e->first ? sign : "", later);
+    }
+}
+
+/* ---- the walk ------------------------------------------------------------------------------ */
+
+/* A field in SET that no record has is misspelt, unless a dot says otherwise. */
+static void note_assigned(struct binder *b, const struct site *at, const struct expr *e)
+{
+    if (at->is_assigned && e->kind == EXPR_COLUMN && e->field && e->field->path.len > 1 &&
+        e->place.data[0] != '.')
+        native_list_field(b, &e->source->table->assigned, e->field)->column = at->column;
+    for (const struct expr *x = e->first; x && at->is_assigned && (e->field || e->is_pushed);
+         x = x->next)
+        note_assigned(b, at, x); /* the walk leaves out what the nodes compute */
+}
+
+/* Where an operand of the site's expression stands. */
+static struct site site_of(struct site at, const struct expr *x)
+{
+    const struct expr *e = at.whole;
+    bool is_logic = e->kind == EXPR_AND || e->kind == EXPR_OR;
+    bool is_case = e->kind == EXPR_OTHER && strcmp(e->after, " END") == 0;
+    bool asks_for_rows =
+        x->query && ((e->kind == EXPR_IN_QUERY && x == e->last) || strstr(x->before, "EXISTS"));
+
+    if (e->kind == EXPR_NOT || (asks_for_rows && e->is_negated))
+        at.harm = checks_negated(at.harm);
+    else if (!is_logic && !asks_for_rows)
+        at.harm = HARM_ALL;
+    if (asks_for_rows) /* a row is missing for a false as for a null */
+        at.harm |= at.harm & (HARM_FALSE | HARM_NULL) ? HARM_FALSE | HARM_NULL : 0;
+    if (!is_logic && !is_case)
+        at.alternatives = NULL;
+    else if (!at.alternatives && e->kind != EXPR_AND)
+        at.alternatives = e;
+    at.is_conjunct &= is_logic;
+    return at;
+}
+
+static void walk(struct binder *b, struct site at, struct expr *e)
+{
+    if (e)
+        note_assigned(b, &at, e);
+    if (!e || e->is_pushed || e->field || (!at.is_assigned && expr_is_constant(e)))
+        return;
+    binder_enter(b, e->place);
+    at.whole = e;
+    if (e->kind == EXPR_AND || e->kind == EXPR_OR)
+        put_type_tests_first(e);
+    if (e->query)
+        walk_query(b, at, e->query);
+    for (struct expr *x = e->first; x; x = x->next)
+        walk(b, site_of(at, x), x);
+    walk(b, (struct site){.arm = at.arm, .harm = HARM_ALL}, e->suffix);
+    if (e->kind == EXPR_TERM)
+        checks_sort(b, &at, e->first->kind == EXPR_COLLATE ? e->first->first : e->first, NULL);
+    else if (e->first)
+        check_expr(b, &at, e);
+    binder_leave(b);
+}
+
+static void walk_condition(struct binder *b, struct site at, struct expr *e)
+{
+    at.is_conjunct = true;
+    at.whole = e;
+    walk(b, at, e);
+    if (e && !expr_is_constant(e))
+        convert(b, &at, CHECK_CONDITION, e);
+}
+
+/* True if its rows are just those that meet its conditions. */
+static bool only_filters(const struct arm *arm)
+{
+    const struct subquery *q = arm->query;
+    bool is_plain = !arm->is_grouped && !arm->has_window && !q->limit && !q->arms->next;
+
+    for (const struct source *s = arm->sources; s; s = s->next)
+        is_plain &= s->join == JOIN_INNER;
+    return is_plain;
+}
+
+static void walk_arm(struct binder *b, struct site at, const struct arm *arm)
+{
+    struct site value = {
+        .arm = arm, .harm = HARM_ALL, .is_assigned = at.is_assigned, .column = at.column};
+    struct site filter = value;
+
+    filter.harm = only_filters(arm) ? at.harm : HARM_ALL;
+
+    for (const struct item *item = arm->items; item; item = item->next) {
+        struct site own = value;
+
+        if (arm == b->top->arms && b->options->target_offset > 0)
+            own = (struct site){
+                .arm = arm, .harm = HARM_ALL, .is_assigned = true, .column = item->index};
+        walk(b, own, item->expr);
+    }
+    for (const struct source *s = arm->sources; s; s = s->next) {
+        if (s->query && !s->cte)
+            walk_query(b, value, s->query);
+        if (s->table)
+            s->table->has_harmful_skips = filter.harm & HARM_NULL;
+        walk(b, value, s->function);
+        walk_condition(b, filter, s->on);
+    }
+    walk_condition(b, filter, arm->where);
+    for (const struct expr *term = arm->groups ? arm->groups->first : NULL; term; term = term->next)
+        walk(b, value, term->first);
+    walk_condition(b, filter, arm->having);
+    walk(b, value, arm->windows);
+    walk(b, value, arm->rows);
+    if (strstr(arm->before, "INTERSECT") || strstr(arm->before, "EXCEPT"))
+        checks_set_operation(b, &value, arm);
+}
+
+static void walk_query(struct binder *b, struct site at, const struct subquery *q)
+{
+    struct site value = {.arm = q->arms, .harm = HARM_ALL};
+
+    binder_enter(b, q->arms->place);
+    for (const struct cte *cte = q->ctes; cte; cte = cte->next)
+        walk_query(b, value, cte->query);
+    for (const struct arm *arm = q->arms; arm; arm = arm->next)
+        walk_arm(b, at, arm);
+    for (struct expr *term = q->orders ? q->orders->first : NULL; term; term = term->next) {
+        value.whole = term;
+        if (q->arms->next)
+            checks_sort(b, &value, term->first->first ? term->first->first : term->first, q);
+        else
+            walk(b, value, term);
+    }
+    binder_leave(b);
+}
+
+void checks_place(struct binder *b)
+{
+    walk_query(b, (struct site){.harm = HARM_TRUE}, b->top);
+}

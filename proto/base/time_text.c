@@ -1,0 +1,149 @@
+/* time_text: see time_text.h. */
+#include "proto/base/time_text.h"
+
+#define UNIX_DAY 719162 /* 1970-01-01 */
+#define DAY_MINUTES (24 * 60)
+
+static const struct {
+    const char *separators; /* before its digits */
+    size_t n_digits;
+    int min, max;
+} forms[TIME_N_FIELDS] = {{"", 4, 1, 9999},  {"-", 2, 1, 12}, {"-", 2, 1, 31},
+                          {"Tt ", 2, 0, 23}, {":", 2, 0, 59}, {":", 2, 0, 60}};
+
+/* Years are counted from March here, so that leap days come last. */
+int time_day_number(int year, int month, int day)
+{
+    year -= month <= 2;
+    month += month <= 2 ? 9 : -3;
+    return 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 307;
+}
+
+static bool is_digit_at(struct slice s, size_t i)
+{
+    return i < s.len && s.data[i] >= '0' && s.data[i] <= '9';
+}
+
+/* True if one of the signs comes next, and a digit after it. */
+static bool is_at_part(struct slice s, const char *signs)
+{
+    return is_digit_at(s, 1) && s.data[0] && strchr(signs, s.data[0]);
+}
+
+static bool take_number(struct slice *s, size_t n_digits, int max, int *ret)
+{
+    *ret = 0;
+    for (size_t i = 0; i < n_digits; i++) {
+        if (!is_digit_at(*s, i))
+            return false;
+        *ret = 10 * *ret + (s->data[i] - '0');
+    }
+    *s = slice_from(*s, n_digits);
+    return *ret <= max;
+}
+
+static bool take_fields(struct slice *s, struct time_text *t)
+{
+    size_t f = TIME_YEAR;
+
+    do {
+        if (f == TIME_HOUR)
+            t->separator = (char)s->data[0];
+        *s = slice_from(*s, f > TIME_YEAR);
+        if (!take_number(s, forms[f].n_digits, forms[f].max, &t->fields[f]) ||
+            t->fields[f] < forms[f].min)
+            return false;
+    } while (++f < TIME_N_FIELDS && is_at_part(*s, forms[f].separators));
+    t->n_fields = f;
+    return f > TIME_MONTH &&
+           time_day_number(t->fields[TIME_YEAR], t->fields[TIME_MONTH], t->fields[TIME_DAY]) <
+               time_day_number(t->fields[TIME_YEAR], t->fields[TIME_MONTH] + 1, 1);
+}
+
+static void take_fraction(struct slice *s, struct time_text *t)
+{
+    if (t->n_fields < TIME_N_FIELDS || !is_at_part(*s, ".,"))
+        return;
+    *s = slice_from(*s, 1);
+    for (uint32_t unit = 100000000; is_digit_at(*s, 0); unit /= 10, *s = slice_from(*s, 1))
+        t->nanoseconds += unit * (uint32_t)(s->data[0] - '0');
+}
+
+static bool take_offset(struct slice *s, int *ret_minutes)
+{
+    struct slice rest = *s;
+    int sign, hours, minutes = 0;
+
+    (void)slice_take_text(&rest, " ");
+    if (!is_at_part(rest, "+-"))
+        return false;
+    sign = rest.data[0] == '-' ? -1 : 1;
+    rest = slice_from(rest, 1);
+    if (!take_number(&rest, 2, 23, &hours))
+        return false;
+    rest = slice_from(rest, is_at_part(rest, ":"));
+    if (is_digit_at(rest, 0) && !take_number(&rest, 2, 59, &minutes))
+        return false;
+    *ret_minutes = sign * (60 * hours + minutes);
+    *s = rest;
+    return true;
+}
+
+size_t time_text_read(struct slice text, struct time_text *ret)
+{
+    struct slice rest = text;
+
+    *ret = (struct time_text){.fields = {1, 1, 1}};
+    if (!take_fields(&rest, ret))
+        return 0;
+    ret->fields_len = text.len - rest.len;
+    take_fraction(&rest, ret);
+    ret->has_zone = ret->separator &&
+                    (slice_take_text(&rest, "Z") || slice_take_text(&rest, "z") ||
+                     slice_take_text(&rest, " UTC") || take_offset(&rest, &ret->offset_minutes));
+    return text.len - rest.len;
+}
+
+int64_t time_text_seconds(const struct time_text *t)
+{
+    const int *f = t->fields;
+    int64_t day = time_day_number(f[TIME_YEAR], f[TIME_MONTH], f[TIME_DAY]) - UNIX_DAY;
+
+    return ((day * 24 + f[TIME_HOUR]) * 60 + f[TIME_MINUTE] - t->offset_minutes) * 60 +
+           f[TIME_SECOND];
+}
+
+/* ---- comparisons ------------------------------------------------------------------------- */
+
+/* Most strings are no times, and cost only the first two tests. */
+static bool read_whole(struct slice text, struct time_text *ret)
+{
+    return text.len >= strlen("2026-12-31T23") && text.data[4] == '-' &&
+           time_text_read(text, ret) == text.len && ret->separator;
+}
+
+uint32_t time_text_spelling(struct slice text)
+{
+    struct time_text t;
+
+    return read_whole(text, &t)
+               ? (uint32_t)(t.offset_minutes + DAY_MINUTES) << 8 | (uint8_t)t.separator
+               : 0;
+}
+
+static bool holds(unsigned outcomes, int64_t order)
+{
+    return outcomes & (order < 0 ? TIME_LESS : order > 0 ? TIME_GREATER : TIME_EQUAL);
+}
+
+bool time_text_misleads(struct slice a, struct slice b, unsigned outcomes)
+{
+    struct time_text x, y;
+    int64_t order;
+
+    if (!read_whole(a, &x) || !read_whole(b, &y))
+        return false;
+    order = time_text_seconds(&x) - time_text_seconds(&y);
+    order = order ? order : (int64_t)x.nanoseconds - y.nanoseconds;
+    return holds(outcomes, order) != holds(outcomes, slice_compare(a, b));
+}
