@@ -7,7 +7,7 @@ binder_sources = files(
   'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
   'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/support.c',
   'sql/binder/coercions.c', 'sql/binder/assigned.c', 'sql/binder/place_checks.c',
-  'sql/binder/check_comparisons.c', 'sql/binder/check_operands.c')
+  'sql/binder/check_comparisons.c', 'sql/binder/check_operands.c', 'sql/binder/index_joins.c')
 libquoit_sources = binder_sources + files(
   'library/admin.c', 'library/blocking.c', 'library/client.c', 'library/error_codes.c',
   'library/bulk_note.c',

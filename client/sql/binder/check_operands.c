@@ -28,9 +28,16 @@ static const struct expr *origin_of(const struct expr *e)
     }
 }
 
+const char *checks_cast_of(const struct expr *e)
+{
+    const char *end = origin_of(e)->after;
+
+    return slice_begins(slice_str(end), slice_str(" AS ")) ? end : NULL;
+}
+
 bool checks_is_cast(const struct expr *e)
 {
-    return slice_begins(slice_str(origin_of(e)->after), slice_str(" AS "));
+    return checks_cast_of(e) != NULL;
 }
 
 unsigned checks_classes_of(const struct expr *e)

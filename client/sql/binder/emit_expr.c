@@ -207,6 +207,12 @@ void emit_between(struct binder *b, const char *before, struct expr *e, const ch
     if (!e)
         return;
     binder_put(b, before);
+    if (e->indexed_by) {
+        binder_put_number(b, "s", e->indexed_by->id);
+        binder_put(b, ".e");
+        binder_put(b, after);
+        return;
+    }
     emit_again(b, e->probe ? "quoit_check(" : "", e, "");
     if (e->probe) {
         binder_put_number(b, ", ", e->probe);

@@ -33,28 +33,76 @@ static void emit_item(struct binder *b, const struct arm *arm, const struct item
     binder_put_number(b, " AS c", item->index);
 }
 
-/* OFFSET keeps SQLite from inlining the key columns, so that it can index them. */
-static void emit_derived(struct binder *b, const struct source *s)
+/* The conjuncts about the source alone, since `json_valid(a)` may be what protects the operand. */
+static void emit_guards(struct binder *b, const struct source *s, struct expr *e)
 {
-    bool has_keys = false;
+    for (struct expr *x = e->first; x && e->kind == EXPR_AND; x = x->next)
+        emit_guards(b, s, x);
+    if (e->kind != EXPR_AND && index_joins_is_guard(e, s))
+        emit_between(b, " AND (", e, ")");
+}
 
-    for (const struct item *item = s->items; item && !s->is_recursion; item = item->next) {
-        if (item->is_joined_as_key) {
-            binder_put_number(b, has_keys ? ", quoit_key(c" : "(SELECT *, quoit_key(c",
-                              item->index);
-            binder_put_number(b, ") AS k", item->index);
-            has_keys = true;
-        }
+/* A CAST on one side of an equality converts the other side. SQLite indexes a column only if that
+ * does not happen to it, so the column gets a CAST too: the operand's own, or else the other side's,
+ * for the values that this would convert. No others can be equal. */
+static void emit_indexed(struct binder *b, const struct source *s)
+{
+    struct expr operand = *s->indexed.operand;
+    const char *own = checks_cast_of(&operand);
+    const char *cast = own ? own : checks_cast_of(s->indexed.other);
+
+    operand.indexed_by = NULL;
+    binder_put(b, cast ? ", CAST(CASE WHEN 1" : ", (CASE WHEN 1");
+    emit_guards(b, s, s->indexed.condition);
+    if (cast && !own) {
+        emit_again(b, " AND (", &operand, ") = ");
+        emit_again(b, "CAST(", &operand, cast);
     }
-    binder_put(b, has_keys ? " FROM " : "");
-    if (s->cte) {
+    emit_between(b, " THEN ", &operand, " END");
+    binder_put(b, cast ? cast : ")");
+    binder_put(b, " AS e");
+}
+
+static bool has_keys(const struct source *s)
+{
+    const struct item *item = s->query && !s->is_recursion ? s->items : NULL;
+
+    while (item && !item->is_joined_as_key)
+        item = item->next;
+    return item != NULL;
+}
+
+static void emit_rows(struct binder *b, const struct source *s)
+{
+    if (s->table) {
+        binder_put_number(b, "t", (size_t)(s->table - b->bound->tables));
+    } else if (s->cte) {
         binder_put_number(b, "w", s->cte->id);
-    } else {
+    } else if (s->query) {
         binder_put(b, "(");
         emit_query(b, s->query);
         binder_put(b, ")");
+    } else {
+        emit_between(b, "", s->function, "");
     }
-    binder_put(b, has_keys ? " LIMIT -1 OFFSET 0)" : "");
+    binder_put_number(b, " AS s", s->id);
+}
+
+/* OFFSET keeps SQLite from inlining the added columns, so that it can index them. */
+static void emit_with_join_columns(struct binder *b, const struct source *s)
+{
+    binder_put(b, "(SELECT *");
+    for (const struct item *item = s->items; item; item = item->next) {
+        if (item->is_joined_as_key) {
+            binder_put_number(b, ", quoit_key(c", item->index);
+            binder_put_number(b, ") AS k", item->index);
+        }
+    }
+    if (s->indexed.operand)
+        emit_indexed(b, s);
+    binder_put(b, " FROM ");
+    emit_rows(b, s);
+    binder_put_number(b, " LIMIT -1 OFFSET 0) AS s", s->id);
 }
 
 static void emit_source(struct binder *b, const struct source *s)
@@ -62,13 +110,10 @@ static void emit_source(struct binder *b, const struct source *s)
     static const char *const joins[] = {" JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN "};
 
     binder_put(b, s == s->arm->sources ? " FROM " : s->is_cross ? " CROSS JOIN " : joins[s->join]);
-    if (s->table)
-        binder_put_number(b, "t", (size_t)(s->table - b->bound->tables));
-    else if (s->query)
-        emit_derived(b, s);
+    if (s->indexed.operand || has_keys(s))
+        emit_with_join_columns(b, s);
     else
-        emit_between(b, "", s->function, "");
-    binder_put_number(b, " AS s", s->id);
+        emit_rows(b, s);
     emit_between(b, " ON ", s->on, "");
 }
 

@@ -166,8 +166,15 @@ struct bound_guess *native_list_field(struct binder *b, const struct bound_guess
                                       const struct field *f);
 void native_add_guesses(struct binder *b, const struct source *s);
 void native_finish_table(struct binder *b, const struct source *s);
+/* Whether the joins before `until`, or any for NULL, may put NULLs in the source's place. */
+bool push_is_nullable(const struct source *s, const struct source *until);
 void push_filters(struct binder *b, const struct arm *arm);
 void push_groups(struct binder *b, struct arm *arm);
+
+/* ---- index_joins.c ---- */
+void index_joins(struct binder *b);
+/* Whether a conjunct is about this source alone. */
+bool index_joins_is_guard(const struct expr *e, const struct source *s);
 
 /* ---- emit_expr.c, emit_query.c: text for SQLite ---- */
 /* Writes nothing for NULL. */
@@ -215,6 +222,8 @@ void checks_set_operation(struct binder *b, const struct site *at, const struct 
 /* Whether SQLite may look up rows by this operand of an equality, so that it must stay bare. */
 bool checks_may_be_sought(const struct site *at, const struct expr *e);
 
+/* The end of the CAST that computes a value, such as " AS TEXT)"; or NULL. */
+const char *checks_cast_of(const struct expr *e);
 /* A CAST says that the user means it. */
 bool checks_is_cast(const struct expr *e);
 /* The classes that its values may have, as in struct bound_check. */

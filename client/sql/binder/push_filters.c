@@ -44,8 +44,7 @@ static int truth_for_nulls(const struct expr *e)
     return e->kind == EXPR_NOT ? -truth : truth;
 }
 
-/* By the joins before `until`, or by all for NULL. */
-static bool is_nullable(const struct source *s, const struct source *until)
+bool push_is_nullable(const struct source *s, const struct source *until)
 {
     for (const struct source *join = s; join && join != until; join = join->next) {
         if (join->join & (join == s ? JOIN_LEFT : JOIN_RIGHT))
@@ -135,9 +134,9 @@ static void push(struct binder *b, const struct arm *arm, const struct source *o
         }
     } else if (find_source(e, &s) && s && s->arm == arm &&
                (!on || (s->id <= on->id && !(on->join & (s == on ? JOIN_RIGHT : JOIN_LEFT)))) &&
-               (!is_nullable(s, on) || truth_for_nulls(e) < 1)) {
+               (!push_is_nullable(s, on) || truth_for_nulls(e) < 1)) {
         if (s->table)
-            e->is_pushed = add_to_table(b, s, e) && !is_nullable(s, on);
+            e->is_pushed = add_to_table(b, s, e) && !push_is_nullable(s, on);
         else
             push_into(b, s->query, e);
     }

@@ -62,6 +62,7 @@ struct expr {
     struct field *field; /* COLUMN of a bucket; also whatever a grouped table has computed */
     struct item *item;   /* any other COLUMN, and ALIAS */
     size_t probe;        /* as in struct bound_column */
+    const struct source *indexed_by; /* which computes it as a column */
 };
 
 enum field_use {
@@ -106,6 +107,13 @@ enum join {
     JOIN_FULL
 };
 
+/* An equality whose operand a source computes as a column, so that SQLite can index it. */
+struct indexed {
+    struct expr *operand; /* NULL: there is none */
+    struct expr *other;
+    struct expr *condition; /* the WHERE or ON that has it */
+};
+
 /* An entry of FROM: a bucket, a subquery, a CTE, or json_each. */
 struct source {
     struct source *next;
@@ -126,6 +134,7 @@ struct source {
     struct field *fields;
     struct bound_column *columns;
     struct slice where;
+    struct indexed indexed;
 };
 
 /* One SELECT or VALUES of a compound query. */

@@ -84,6 +84,30 @@ def other_joins_read_each_side_once(c):
     equal(c.measure(text, 45)[1], N_ORDERS + 2 * N_CUSTOMERS)
 
 
+def a_join_on_expressions_uses_an_index(c):
+    """Pair by pair, each of these would take ten minutes."""
+    for source in ["events a JOIN events b ON a.next + 1 = 1 + b.next",
+                   "events a LEFT JOIN events b ON a._key = trim(b._key) WHERE b.next > 0",
+                   "events a, events b WHERE CAST(a.next AS TEXT) = b.next || ''",
+                   "events a JOIN events b ON a._key || 'x' = (b._key || 'X') COLLATE NOCASE",
+                   "events a JOIN (SELECT -next n FROM events) b ON b.n = -a.next",
+                   "events a WHERE EXISTS (SELECT 1 FROM events b WHERE -b.next = -a.next)"]:
+        c.measure(f"SELECT count(*) FROM {source}", N_EVENTS)
+
+
+def an_index_on_an_expression_changes_no_answer(c):
+    """SQLite evaluates a condition under NOT NOT for each pair."""
+    c.load("mixed", [{"v": v} for v in (1, "1", 1.0, "1.5", 1.5, "01", "x", "X", "x ", True, None,
+                                        "[1]", [1])])
+    sides = ["a.v", "coalesce(a.v, 1)", "CAST(a.v AS TEXT)", "CAST(a.v AS INTEGER)",
+             "CAST(a.v AS NUMERIC)", "a.v COLLATE NOCASE", "a.v COLLATE RTRIM"]
+    conditions = [f"{x} = {y.replace('a.v', 'b.v')}" for x in sides for y in sides]
+    for on in conditions + ["json_valid(b.v) AND json_extract(b.v, '$[0]') = a.v"]:
+        pairs = "SELECT a._key, b._key FROM mixed a LEFT JOIN mixed b ON {} ORDER BY 1, 2".format
+        equal(c.told("query", pairs(on))["rows"], c.told("query", pairs(f"NOT NOT ({on})"))["rows"],
+              on)
+
+
 def a_broadcast_spills_to_disk(c):
     """Each level of a value is a column, so that 4 MB of records make 40 MB of rows."""
     value = "x" * 100_000
@@ -143,7 +167,8 @@ def a_name_that_is_no_field_is_refused(c):
 
 TESTS = [each_key_is_looked_up_once, many_lookups_give_way_to_a_broadcast,
          a_large_bucket_is_not_broadcast, a_local_index_serves_a_batch,
-         other_joins_read_each_side_once, a_broadcast_spills_to_disk,
+         other_joins_read_each_side_once, a_join_on_expressions_uses_an_index,
+         an_index_on_an_expression_changes_no_answer, a_broadcast_spills_to_disk,
          a_table_has_more_columns_than_nodes_project, likely_mistakes_get_a_warning,
          a_name_that_is_no_field_is_refused]
 
