@@ -4,6 +4,7 @@
 #include "client/sql/aggregates.h"
 #include "client/sql/like.h"
 #include "client/sql/string_search.h"
+#include "client/sql/time_argument.h"
 #include "client/sql/value.h"
 #include "proto/base/utf8.h"
 #include "proto/query/json_parser.h"
@@ -232,6 +233,8 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
         {"substring", substr, 3, 0},
         {"date_trunc", date_trunc, 2, 0},
         {"quoit_test", test, 2, 0},
+        {"quoit_time", sql_time_argument, 1, 0},
+        {"quoit_time", sql_time_argument, 2, 0},
         {"quoit_key", key, 1, 0},
         {"quoit_bytes", plain_bytes, 1, 0},
         {"quoit_contains", contains, 2, 0},

@@ -7,6 +7,7 @@
  *     quoit_test(n, x)       bound_test
  *     quoit_key(x)           sql_value_key
  *     quoit_check(x, probe)  x, which it shows to the probe (type_checks.h)
+ *     quoit_time(x, ...)     x as the time of a date function (time_argument.h)
  *     quoit_bytes(x)         x; an error for a BLOB that reads as a boolean, array or object
  *     quoit_contains(a, x)   x IN a; NULL if x is, or if a is no array
  *     quoit_to_json(x)       x as an argument of a JSON function. These reject a BLOB, or from

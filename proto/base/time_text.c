@@ -2,14 +2,20 @@
 #include "proto/base/time_text.h"
 
 #define UNIX_DAY 719162 /* 1970-01-01 */
+#define END_DAY 3652059 /* 10000-01-01 */
 #define DAY_MINUTES (24 * 60)
+#define DAY_SECONDS INT64_C(86400)
+#define FIRST_SECOND (-UNIX_DAY * DAY_SECONDS)
+#define END_SECOND ((END_DAY - UNIX_DAY) * DAY_SECONDS)
 
 static const struct {
-    const char *separators; /* before its digits */
+    const char *separators; /* before its digits; the first one is written */
     size_t n_digits;
     int min, max;
 } forms[TIME_N_FIELDS] = {{"", 4, 1, 9999},  {"-", 2, 1, 12}, {"-", 2, 1, 31},
                           {"Tt ", 2, 0, 23}, {":", 2, 0, 59}, {":", 2, 0, 60}};
+
+/* ---- the calendar ------------------------------------------------------------------------ */
 
 /* Years are counted from March here, so that leap days come last. */
 int time_day_number(int year, int month, int day)
@@ -18,6 +24,64 @@ int time_day_number(int year, int month, int day)
     month += month <= 2 ? 9 : -3;
     return 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 307;
 }
+
+bool time_text_has_valid_day(const struct time_text *t)
+{
+    const int *f = t->fields;
+
+    return f[TIME_MONTH] >= 1 && f[TIME_MONTH] <= 12 && f[TIME_DAY] >= 1 &&
+           time_day_number(f[TIME_YEAR], f[TIME_MONTH], f[TIME_DAY]) <
+               time_day_number(f[TIME_YEAR], f[TIME_MONTH] + 1, 1);
+}
+
+int64_t time_text_seconds(const struct time_text *t)
+{
+    const int *f = t->fields;
+    int64_t day = time_day_number(f[TIME_YEAR], f[TIME_MONTH], f[TIME_DAY]) - UNIX_DAY;
+
+    return ((day * 24 + f[TIME_HOUR]) * 60 + f[TIME_MINUTE] - t->offset_minutes) * 60 +
+           f[TIME_SECOND];
+}
+
+bool time_text_set_seconds(struct time_text *t, int64_t seconds)
+{
+    int *f = t->fields, day;
+
+    if (seconds < FIRST_SECOND || seconds >= END_SECOND)
+        return false;
+    seconds -= FIRST_SECOND;
+    day = (int)(seconds / DAY_SECONDS);
+    f[TIME_YEAR] = day / 366 + 1;
+    while (time_day_number(f[TIME_YEAR] + 1, 1, 1) <= day)
+        f[TIME_YEAR]++;
+    f[TIME_MONTH] = (day - time_day_number(f[TIME_YEAR], 1, 1)) / 31 + 1;
+    f[TIME_MONTH] += time_day_number(f[TIME_YEAR], f[TIME_MONTH] + 1, 1) <= day;
+    f[TIME_DAY] = day - time_day_number(f[TIME_YEAR], f[TIME_MONTH], 0);
+    f[TIME_HOUR] = (int)(seconds / 3600 % 24);
+    f[TIME_MINUTE] = (int)(seconds / 60 % 60);
+    f[TIME_SECOND] = (int)(seconds % 60);
+    t->offset_minutes = 0;
+    return true;
+}
+
+bool time_text_of_real(double seconds, struct time_text *ret)
+{
+    int64_t whole;
+    uint32_t us;
+
+    if (!(seconds >= (double)FIRST_SECOND && seconds < (double)END_SECOND))
+        return false;
+    whole = (int64_t)seconds;
+    whole -= (double)whole > seconds;
+    us = (uint32_t)((seconds - (double)whole) * 1e6 + 0.5);
+    *ret = (struct time_text){.n_fields = TIME_N_FIELDS,
+                              .nanoseconds = 1000 * (us < 1000000 ? us : us - 1),
+                              .n_decimals = us > 0 ? 6 : 0,
+                              .has_zone = true};
+    return time_text_set_seconds(ret, whole);
+}
+
+/* ---- ISO 8601 ---------------------------------------------------------------------------- */
 
 static bool is_digit_at(struct slice s, size_t i)
 {
@@ -55,9 +119,7 @@ static bool take_fields(struct slice *s, struct time_text *t)
             return false;
     } while (++f < TIME_N_FIELDS && is_at_part(*s, forms[f].separators));
     t->n_fields = f;
-    return f > TIME_MONTH &&
-           time_day_number(t->fields[TIME_YEAR], t->fields[TIME_MONTH], t->fields[TIME_DAY]) <
-               time_day_number(t->fields[TIME_YEAR], t->fields[TIME_MONTH] + 1, 1);
+    return f > TIME_MONTH && time_text_has_valid_day(t);
 }
 
 static void take_fraction(struct slice *s, struct time_text *t)
@@ -65,8 +127,10 @@ static void take_fraction(struct slice *s, struct time_text *t)
     if (t->n_fields < TIME_N_FIELDS || !is_at_part(*s, ".,"))
         return;
     *s = slice_from(*s, 1);
-    for (uint32_t unit = 100000000; is_digit_at(*s, 0); unit /= 10, *s = slice_from(*s, 1))
+    for (uint32_t unit = 100000000; is_digit_at(*s, 0); unit /= 10, *s = slice_from(*s, 1)) {
         t->nanoseconds += unit * (uint32_t)(s->data[0] - '0');
+        t->n_decimals += unit > 0;
+    }
 }
 
 static bool take_offset(struct slice *s, int *ret_minutes)
@@ -104,13 +168,31 @@ size_t time_text_read(struct slice text, struct time_text *ret)
     return text.len - rest.len;
 }
 
-int64_t time_text_seconds(const struct time_text *t)
+static size_t put_digits(char *to, size_t n_digits, uint32_t number)
 {
-    const int *f = t->fields;
-    int64_t day = time_day_number(f[TIME_YEAR], f[TIME_MONTH], f[TIME_DAY]) - UNIX_DAY;
+    for (size_t i = n_digits; i > 0; i--, number /= 10)
+        to[i - 1] = (char)('0' + number % 10);
+    return n_digits;
+}
 
-    return ((day * 24 + f[TIME_HOUR]) * 60 + f[TIME_MINUTE] - t->offset_minutes) * 60 +
-           f[TIME_SECOND];
+size_t time_text_write(const struct time_text *t, char *ret)
+{
+    uint32_t fraction = t->nanoseconds;
+    size_t len = 0;
+
+    for (size_t f = TIME_YEAR; f < t->n_fields; f++) {
+        if (f > TIME_YEAR)
+            ret[len++] = forms[f].separators[0];
+        len += put_digits(ret + len, forms[f].n_digits, (uint32_t)t->fields[f]);
+    }
+    if (t->n_decimals > 0) {
+        for (size_t i = t->n_decimals; i < TIME_FRACTION_DIGITS; i++)
+            fraction /= 10;
+        ret[len++] = '.';
+        len += put_digits(ret + len, t->n_decimals, fraction);
+    }
+    ret[len] = '\0';
+    return len;
 }
 
 /* ---- comparisons ------------------------------------------------------------------------- */

@@ -131,6 +131,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'late_writes': [1, [quoitd, quoit_exe]],
     'open_quorum': [1, [quoitd, quoit_exe]],
     'sql_joins': [1, [quoitd, quoit_exe]],
+    'times': [1, [quoitd, quoit_exe]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
     'gateway_openapi': [1, [quoitd, quoit_exe]],
     'gateway_smoke': [1, [quoitd, quoit_exe]],

@@ -97,7 +97,10 @@ static void emit_call(struct binder *b, const struct expr *e)
     binder_put(b, e->is_distinct ? "(DISTINCT " : "(");
     for (struct expr *x = e->first; x; x = x->next) {
         binder_put(b, x->before);
-        emit_between(b, before, x, after);
+        if (times_is_argument(e, x) && !expr_calls(e, "DATE_TRUNC"))
+            times_emit_argument(b, e, x);
+        else
+            emit_between(b, before, x, after);
     }
     binder_put(b, ")");
     emit_between(b, "", e->suffix, "");

@@ -151,6 +151,13 @@ void coercions_choose(const struct expr *e);
 struct expr *grouping_find(struct binder *b, const struct arm *arm, struct expr *e);
 void grouping_check(struct binder *b, const struct arm *arm);
 
+/* ---- times.c ---- */
+/* Whether the expression is a date function that reads this operand as a time. */
+bool times_is_argument(const struct expr *call, const struct expr *x);
+void times_emit_argument(struct binder *b, const struct expr *call, struct expr *x);
+/* Whether a date function in it gives NULL for a time. It then needs a check, and is not folded. */
+bool times_has_unreadable(struct binder *b, struct expr *constant);
+
 /* ---- native.c: text for the native planner; push_filters.c, push_groups.c ---- */
 void native_put_literal(struct binder *b, const struct expr *e);
 void native_put_test(struct binder *b, const struct expr *test, const char *subject);

@@ -7,7 +7,6 @@
 #include "client/sql/binder/passes.h"
 #include "proto/base/time_text.h"
 
-#define TIME_CALLS "DATE TIME DATETIME JULIANDAY UNIXEPOCH TIMEDIFF"
 #define TYPE_TESTS "TYPEOF JSON_TYPE JSON_VALID"
 
 static void walk_query(struct binder *b, struct site at, const struct subquery *q);
@@ -37,8 +36,6 @@ static void convert(struct binder *b, const struct site *at, enum check_rule rul
 static void check_time(struct binder *b, const struct site *at, struct expr *call,
                        struct expr *time)
 {
-    if (!time)
-        return;
     checks_add(b, at, CHECK_TIME, time, NULL);
     for (struct expr *x = call->first; x; x = x->next) {
         if (x == time || x->kind != EXPR_LITERAL || x->value.type == DATUM_NULL)
@@ -75,11 +72,7 @@ static void check_array(struct binder *b, struct site at, struct expr *e)
 
 static void check_call(struct binder *b, const struct site *at, struct expr *e)
 {
-    if (expr_calls(e, TIME_CALLS))
-        check_time(b, at, e, e->first);
-    else if (expr_calls(e, "STRFTIME DATE_TRUNC"))
-        check_time(b, at, e, e->first->next);
-    else if (expr_calls(e, "SUM AVG"))
+    if (expr_calls(e, "SUM AVG"))
         convert(b, at, CHECK_SUM, e->first);
     else if (expr_calls(e, "IIF IF"))
         convert(b, at, CHECK_CONDITION, e->first);
@@ -91,8 +84,10 @@ static void check_call(struct binder *b, const struct site *at, struct expr *e)
         /* The edited text of a whole value is stored as it is, and so stays JSON. */
         bool is_whole = x->field && x->field->path.len == 1;
 
-        if (expr_calls(e, CHECKS_NUMBER_CALLS) ||
-            (x != e->first && expr_calls(e, "SUBSTR SUBSTRING")))
+        if (times_is_argument(e, x))
+            check_time(b, at, e, x);
+        else if (expr_calls(e, CHECKS_NUMBER_CALLS) ||
+                 (x != e->first && expr_calls(e, "SUBSTR SUBSTRING")))
             convert(b, at, CHECK_NUMBER, x);
         else if (at->is_assigned && !is_whole && expr_calls(e, CHECKS_TEXT_CALLS))
             convert(b, at, CHECK_TEXT, x);
@@ -231,7 +226,8 @@ static void walk(struct binder *b, struct site at, struct expr *e)
 {
     if (e)
         note_assigned(b, &at, e);
-    if (!e || e->is_pushed || e->field || (!at.is_assigned && expr_is_constant(e)))
+    if (!e || e->is_pushed || e->field ||
+        (!at.is_assigned && expr_is_constant(e) && !times_has_unreadable(b, e)))
         return;
     binder_enter(b, e->place);
     at.whole = e;
@@ -242,7 +238,7 @@ static void walk(struct binder *b, struct site at, struct expr *e)
     for (struct expr *x = e->first; x; x = x->next)
         walk(b, site_of(at, x), x);
     walk(b, (struct site){.arm = at.arm, .harm = HARM_ALL}, e->suffix);
-    if (e->kind == EXPR_TERM)
+    if (e->first && e->kind == EXPR_TERM)
         checks_sort(b, &at, e->first->kind == EXPR_COLLATE ? e->first->first : e->first, NULL);
     else if (e->first)
         check_expr(b, &at, e);

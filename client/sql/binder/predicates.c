@@ -84,8 +84,8 @@ static bool fold(struct binder *b, struct expr *e)
 
 static bool fold_operands(struct binder *b, const struct expr *e, const struct expr *subject)
 {
-    for (const struct expr *x = e->first; x; x = x->next) {
-        if (x != subject && !expr_is_constant(x))
+    for (struct expr *x = e->first; x; x = x->next) {
+        if (x != subject && (!expr_is_constant(x) || times_has_unreadable(b, x)))
             return false;
     }
     for (struct expr *x = e->first; x; x = x->next) {
