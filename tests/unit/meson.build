@@ -50,6 +50,7 @@ unit_tests = {
     'program': rigs['query'],
     'proto_memory': [rigs['wire_sample'], wrap_malloc_dep],
     'time_period': proto_dep,
+    'time_text': proto_dep,
     'on_demand_periods': proto_dep,
     'scan_bounds': proto_dep,
     'scan_window': proto_dep,

@@ -217,7 +217,7 @@ ROOMS = {
     "client/command/restore": MOVER + (
         "client/command/index", "client/command/limit/view.h",
         "client/command/backup", "client/command/cert/cluster_requests.h",
-        "client/command/import/date.h", "proto/tls/secret_file.h"),
+        "proto/tls/secret_file.h"),
     "client/command/shell": COMMAND,
     # The one room of the client that runs pure code of the nodes. libquoit never links that.
     "client/command/simulate": COMMAND + (

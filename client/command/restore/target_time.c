@@ -2,9 +2,8 @@
 #include "client/command/restore/target_time.h"
 
 #include <stdlib.h>
-#include <time.h>
 
-#include "client/command/import/date.h"
+#include "proto/base/time_text.h"
 #include "proto/text/text.h"
 
 #define DIGITS "0123456789"
@@ -50,21 +49,16 @@ static bool read_age(struct text text, uint64_t *ret_ms)
 
 static const char *read_date(const char *text, uint64_t *ret_ms)
 {
-    struct date date;
-    struct tm tm = {0};
-    const char *rest;
+    struct time_text t;
 
-    if (!date_read(slice_str(text), true, &date) || date.has_order || date.has_short_year)
+    if (!time_text_parse_clear(slice_str(text), &t))
         return UNREADABLE;
-    rest = strptime(date.iso, "%Y-%m-%dT%H:%M:%S", &tm);
-    if (!rest)
+    if (t.n_fields <= TIME_HOUR)
         return "lacks a time of day and a zone: add them, like 14:03Z";
-    if (timegm(&tm) < 0)
+    if (time_text_seconds(&t) < 0)
         return UNREADABLE;
-    *ret_ms = (uint64_t)timegm(&tm) * 1000;
-    return *add_fraction(rest, ret_ms) == 'Z'
-               ? NULL
-               : "lacks a zone: add Z for UTC, or an offset like +01:00";
+    *ret_ms = (uint64_t)time_text_seconds(&t) * 1000 + t.nanoseconds / 1000000;
+    return t.has_zone ? NULL : "lacks a zone: add Z for UTC, or an offset like +01:00";
 }
 
 const char *target_time_read(const char *text, uint64_t now_ms, uint64_t *ret_ms)

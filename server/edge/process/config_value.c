@@ -5,11 +5,10 @@
  * "3,5" are rejected instead of half understood.
  */
 #include "proto/base/err.h"
+#include "proto/base/time_text.h"
 #include "proto/base/unit.h"
 #include "server/edge/process/config.h"
 #include <string.h>
-#include <strings.h>
-#include <time.h>
 
 int config_size_parse(const char *text, uint64_t *ret)
 {
@@ -45,54 +44,13 @@ int config_duration_parse(const char *text, uint32_t *ret_ms)
     return 0;
 }
 
-/* Takes exactly n digits, and then one of the characters of `then` unless that is empty. */
-static bool take_digits(const char **at, int n, const char *then, int *ret)
-{
-    *ret = 0;
-    for (; n > 0; n--, ++*at) {
-        if (**at < '0' || **at > '9')
-            return false;
-        *ret = *ret * 10 + (**at - '0');
-    }
-    return !then[0] || (**at && strchr(then, *(*at)++));
-}
-
-/* "Z", "+02:00" or "-02:00", as seconds ahead of UTC. */
-static bool zone_parse(const char *text, int *ret_s)
-{
-    const char *at = text + 1;
-    int hours = 0, minutes = 0;
-
-    if (strcasecmp(text, "Z") != 0 &&
-        ((text[0] != '+' && text[0] != '-') || !take_digits(&at, 2, ":", &hours) ||
-         !take_digits(&at, 2, "", &minutes) || *at || hours > 23 || minutes > 59))
-        return false;
-    *ret_s = (text[0] == '-' ? -60 : 60) * (hours * 60 + minutes);
-    return true;
-}
-
 int config_date_parse(const char *text, uint64_t *ret_ms)
 {
-    struct tm given = {0}, normal;
-    const char *at = text;
-    int zone_s;
+    struct time_text t;
 
-    if (!take_digits(&at, 4, "-", &given.tm_year) || !take_digits(&at, 2, "-", &given.tm_mon) ||
-        !take_digits(&at, 2, "Tt ", &given.tm_mday) || !take_digits(&at, 2, ":", &given.tm_hour) ||
-        !take_digits(&at, 2, ":", &given.tm_min) || !take_digits(&at, 2, "", &given.tm_sec))
+    if (!time_text_parse_clear(slice_str(text), &t) || !t.has_zone || time_text_seconds(&t) <= 0)
         return -ERR_CONFIG;
-    if (at[0] == '.' && at[1] >= '0' && at[1] <= '9') /* parts of a second are dropped */
-        at += 1 + strspn(at + 1, "0123456789");
-    if (!zone_parse(at, &zone_s))
-        return -ERR_CONFIG;
-    given.tm_year -= 1900;
-    given.tm_mon--;
-    normal = given;
-    time_t seconds = timegm(&normal) - zone_s; /* which turns 30 February into a day of March */
-    if (seconds <= 0 || normal.tm_mon != given.tm_mon || normal.tm_mday != given.tm_mday ||
-        normal.tm_hour != given.tm_hour || normal.tm_min != given.tm_min)
-        return -ERR_CONFIG;
-    *ret_ms = (uint64_t)seconds * 1000;
+    *ret_ms = (uint64_t)time_text_seconds(&t) * 1000; /* parts of a second are dropped */
     return 0;
 }
 

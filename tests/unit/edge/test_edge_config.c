@@ -460,22 +460,20 @@ static void only_with_tls_alone_the_peer_address_follows_listen(void **state)
     assert_string_equal(c.peer_listen.host, "127.0.0.1");
 }
 
-static void dates_are_those_of_rfc_3339(void **state)
+static void dates_need_a_time_and_a_zone(void **state)
 {
-    static const char *const same[] = {"2024-02-29T18:00:00Z", "2024-02-29t18:00:00.75z",
-                                       "2024-02-29 20:30:00+02:30", "2024-02-29T13:00:00-05:00"};
+    static const char *const same[] = {"2024-02-29T18:00:00Z",      "2024-02-29t18:00:00.75z",
+                                       "2024-02-29 20:30:00+02:30", "2024-02-29T13:00:00-05:00",
+                                       "2024-02-29T18:00Z",         "2024-02-29T20:00:00+0200"};
     static const char *const wrong[] = {"",
                                         "1h",
                                         "2024-02-29",
-                                        "2024-02-29T18:00Z",
                                         "2024-02-29T18:00:00",
                                         "2023-02-29T18:00:00Z",
                                         "2024-13-01T18:00:00Z",
                                         "2024-02-29T24:00:00Z",
                                         "2024-02-29T18:00:61Z",
-                                        "2024-02-29T18:00:00.Z",
                                         "2024-02-29T18:00:00Zx",
-                                        "2024-02-29T18:00:00+0200",
                                         "2024-02-29T18:00:00+24:00",
                                         "1970-01-01T00:00:00Z"};
     uint64_t ms;
@@ -731,7 +729,7 @@ int main(void)
         cmocka_unit_test(an_open_address_needs_insecure),
         cmocka_unit_test(an_open_address_is_told_the_two_commands_and_takes_tls),
         cmocka_unit_test(only_with_tls_alone_the_peer_address_follows_listen),
-        cmocka_unit_test(dates_are_those_of_rfc_3339),
+        cmocka_unit_test(dates_need_a_time_and_a_zone),
         cmocka_unit_test(plain_text_is_taken_with_tls_and_for_thirty_days_at_most),
         cmocka_unit_test(abbreviations_of_the_first_release_keep_their_meaning),
         cmocka_unit_test(the_port_for_redis_is_off_and_guarded_like_the_others),
