@@ -171,8 +171,10 @@ class Client(Bucket[bytes, Data]):
             for city, n in db.query("SELECT city, count(*) FROM users WHERE age > ? GROUP BY city",
                                     30): ...
 
-        Each ? takes a parameter, with its type: the string "31" is not above 30. Nothing is sent,
-        and the text is not checked, before the first row is asked for. It needs level 5 of the
+        Each ? takes a parameter, with its type: the string "31" is not above 30. A datetime,
+        date or time is its ISO 8601 text, and a datetime with a time zone is converted to UTC.
+
+        Nothing is sent or checked before the first row is asked for. It needs level 5 of the
         cluster, and reads the whole bucket unless keys or an index narrow it.
 
         page, deadline: as in `scan`. Only plain rows without ORDER BY have tokens.

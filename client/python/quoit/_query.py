@@ -6,6 +6,7 @@ fetched in one batch; the library bounds their size. The rows of SQLite have nei
 bound, so each batch carries the handle that has the rest.
 """
 
+import datetime
 import functools
 import json
 import math
@@ -21,7 +22,7 @@ from ._errors import Error, Incomplete, closed, failure, invalid, partial
 from ._handle import Handle
 from ._pool import Pool
 
-Parameter: TypeAlias = None | bool | int | float | str | bytes
+Parameter: TypeAlias = None | bool | int | float | str | bytes | datetime.date | datetime.time
 SHOWN_CHARACTERS = 20  # of the text behind a mistake
 INTEGER_MAX = 2**127 - 1  # queries compare no larger one exactly
 WARNED_QUERIES = 256  # texts that are remembered, so that a query in a loop does not flood the log
@@ -86,7 +87,20 @@ class Batch(NamedTuple):
     rest: Handle | None = None
 
 
+def _time_text(value: datetime.date | datetime.time) -> str | None:
+    if value != value:  # the NaT of pandas
+        return None
+    if isinstance(value, datetime.datetime) and value.utcoffset():
+        try:
+            value = value.astimezone(datetime.timezone.utc)
+        except OverflowError:
+            pass  # such as datetime.max, which is a bound beyond all times in any zone
+    return value.isoformat()
+
+
 def _parameter(value: Parameter) -> "_native.Parameter":
+    if isinstance(value, (datetime.date, datetime.time)):
+        value = _time_text(value)
     if value is None:
         return _native.VALUE_NULL, 0, 0, b""
     if isinstance(value, bool):
@@ -101,8 +115,8 @@ def _parameter(value: Parameter) -> "_native.Parameter":
         return _native.VALUE_DOUBLE, 0, value, b""
     if isinstance(value, (str, bytes, bytearray, memoryview)):
         return _native.VALUE_STRING, 0, 0, _arguments.to_bytes(value, "a parameter")
-    raise TypeError(f"a parameter must be None, bool, int, float, str or bytes, not "
-                    f"{type(value).__name__}; give one argument for each ?")
+    raise TypeError("a parameter must be None, bool, int, float, str or bytes, or a date or time, "
+                    f"not {type(value).__name__}; give one argument for each ?")
 
 
 def task(text: str, parameters: tuple[Parameter, ...], options: "_native.Options",

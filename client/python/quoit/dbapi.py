@@ -112,8 +112,6 @@ def TimeFromTicks(ticks: float) -> datetime.time:
 
 
 def _adapted(value: Any) -> Any:
-    if isinstance(value, (datetime.date, datetime.time)):
-        return value.isoformat() if value == value else None  # the NaT of pandas is unequal
     if isinstance(value, decimal.Decimal):
         return int(value) if value.is_finite() and value == int(value) else float(value)
     kind = getattr(getattr(value, "dtype", None), "kind", None)  # of NumPy
@@ -186,7 +184,7 @@ class Cursor:
 
     def execute(self, operation: str, parameters: Iterable[Any] | None = None) -> "Cursor":
         """Starts a query, with one parameter for each ?. Besides the types of Client.query it takes
-        Decimal, NumPy's numbers, and dates and times, which become ISO 8601 text with a T."""
+        Decimal and NumPy's numbers."""
         self._require_open()
         self._reset()
         if isinstance(parameters, (str, bytes, bytearray)) or (
