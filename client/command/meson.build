@@ -140,7 +140,8 @@ import_lib = static_library('quoitimport', [
     'import/warnings.c', 'transfer/duplicates.c', 'transfer/sender.c', 'import/text_decoder.c',
     'import/summary.c', 'import/decompress.c', 'import/text_file.c',
     'import/type_hints.c', 'import/date.c', 'import/number_format.c', 'import/types.c',
-    'import/types_view.c', 'import/key_template.c', 'import/timestamp.c'],
+    'import/types_view.c', 'import/key_template.c', 'import/timestamp.c',
+    'import/time_zone.c'],
   dependencies: [cli_dep, zlib_dep, zstd_dep, hiredis_dep], include_directories: root_inc)
 import_dep = declare_dependency(link_with: import_lib, dependencies: [cli_dep, zlib_dep, zstd_dep],
   include_directories: root_inc)

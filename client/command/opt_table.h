@@ -114,6 +114,7 @@
     X(OPT_SORT_TEMPLATE, 0, "sort-template", "TEMPLATE", NULL, "build the sort key likewise")      \
     X(OPT_TIME_FORMAT, 0, "time-format", "iso|dmy|mdy|ymd|serial|unix|unix-ms|unix-us|unix-ns",    \
       NULL, "how templates read times [iso]")                                                      \
+    X(OPT_TIME_ZONE, 0, "time-zone", "ZONE", NULL, "zone of times without an offset")              \
     X(OPT_TYPES, 0, "types", "LIST", NULL, "auto, and COLUMN=TYPE [all are strings]")              \
     X(OPT_NULL, 0, "null", "WORD,...", NULL, "cells that --types turns into null")                 \
     X(OPT_NO_HEADER, 0, "no-header", NULL, NULL, "the first row is data, not a header")            \

@@ -91,12 +91,31 @@ static void check_timestamp(struct slice cell, enum timestamp_format format)
 {
     struct timestamp time, again;
 
-    if (!timestamp_read(cell, format, &time)) {
-        FUZZ_CHECK(*timestamp_refusal(cell, format).s);
+    if (!timestamp_read(cell, format, NULL, &time)) {
+        FUZZ_CHECK(*timestamp_refusal(cell, format, NULL).s);
         return;
     }
     FUZZ_CHECK(strlen(time.utc) == sizeof(time.utc) - 1);
-    FUZZ_CHECK(timestamp_read(slice_str(time.utc), format, &again) && !strcmp(time.utc, again.utc));
+    FUZZ_CHECK(timestamp_read(slice_str(time.utc), format, NULL, &again) &&
+               !strcmp(time.utc, again.utc));
+}
+
+/* What is written of a time is read as the same instant, and the calendar goes both ways. */
+static void check_time_text(struct slice text, bool is_day_first)
+{
+    struct time_text t, again;
+    char written[TIME_TEXT_BYTES];
+    int64_t seconds;
+
+    FUZZ_CHECK(time_text_read(text, &t) <= text.len);
+    if (!time_text_parse(text, is_day_first, &t))
+        return;
+    seconds = time_text_seconds(&t);
+    if (!time_text_set_seconds(&t, seconds))
+        return;
+    t.n_fields = TIME_N_FIELDS;
+    FUZZ_CHECK(time_text_parse_clear(slice_of(written, time_text_write(&t, written)), &again));
+    FUZZ_CHECK(time_text_seconds(&again) == seconds && again.nanoseconds == t.nanoseconds);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -119,6 +138,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     wish.columns.no_header = data[0] & 16;
     text = slice_of(data + 2, size - 2);
     templates.time_format = data[1] % TIMESTAMP_FORMATS;
+    check_time_text(text, data[0] & 1);
     check_timestamp(text, templates.time_format);
     if (data[0] & 128 && !take_templates(&templates, &text, &wish.columns))
         return 0;

@@ -72,6 +72,22 @@ static int take_templates(struct input_file *in)
     return CLI_OK;
 }
 
+static int take_time_zone(struct input_file *in)
+{
+    const char *name = in->cli->opt.of[OPT_TIME_ZONE], *why;
+
+    if (!name)
+        return CLI_OK;
+    if (!key_templates_have(&in->templates, TEMPLATE_TIME) && !types_have_dates(&in->types))
+        return report_usage(in->cli, "--time-zone is for times that are converted, as in --types "
+                                     "time=date or --key-template '{time:day}:{id}'");
+    why = time_zone_open(&in->zone, name);
+    if (why)
+        return report_usage(in->cli, "--time-zone %s: %s", text_shown(slice_str(name), 60).s, why);
+    in->types.zone = in->templates.zone = &in->zone;
+    return CLI_OK;
+}
+
 static int take_wish(struct input_file *in)
 {
     const struct opt_values *opt = &in->cli->opt;
@@ -112,6 +128,8 @@ int input_file_open(struct input_file *in, const char *arg)
 
     if (code == CLI_OK)
         code = take_templates(in);
+    if (code == CLI_OK)
+        code = take_time_zone(in);
     return code == CLI_OK ? open_file(in, arg) : code;
 }
 
@@ -120,6 +138,7 @@ void input_file_deinit(struct input_file *in)
     if (in->fd > STDIN_FILENO)
         close(in->fd);
     types_deinit(&in->types);
+    time_zone_close(&in->zone);
     precheck_deinit(&in->precheck);
     source_deinit(&in->source);
     buf_deinit(&in->text);

@@ -16,7 +16,8 @@
 /* The options that say how a file is read; OPT_JSONL does too. */
 #define OPTS_OF_INPUT_FILE                                                                         \
     OPT_FORMAT, OPT_KEY, OPT_SORT, OPT_VALUE, OPT_KEY_TEMPLATE, OPT_SORT_TEMPLATE,                 \
-        OPT_TIME_FORMAT, OPT_TYPES, OPT_NULL, OPT_NO_HEADER, OPT_SEPARATOR, OPT_ENCODING
+        OPT_TIME_FORMAT, OPT_TIME_ZONE, OPT_TYPES, OPT_NULL, OPT_NO_HEADER, OPT_SEPARATOR,         \
+        OPT_ENCODING
 
 /* The caller sets the first four, and zeroes the rest. */
 struct input_file {
@@ -36,6 +37,7 @@ struct input_file {
     struct precheck precheck;
     struct types types;
     struct key_templates templates;
+    struct time_zone zone;
 };
 
 /* arg: FILE, @FILE or -. */

@@ -140,7 +140,7 @@ static bool append_time(struct draft *d, const struct key_templates *t, size_t i
 {
     struct timestamp time;
 
-    if (!timestamp_read(cell, t->time_format, &time))
+    if (!timestamp_read(cell, t->time_format, t->zone, &time))
         return false;
     append(d, slice_of(time.utc, t->parts[i].time_len));
     if (t->parts[i].time_len > HOUR_LEN)
@@ -184,7 +184,7 @@ static const char *refuse_cell(const struct key_templates *t, size_t i, struct s
                              i < t->n_key_parts ? "key" : "sort");
     else
         b->why = text_format("%s is %s, %s", name.s, text_shown(cell, SHOWN_BYTES).s,
-                             timestamp_refusal(cell, t->time_format).s);
+                             timestamp_refusal(cell, t->time_format, t->zone).s);
     return b->why.s;
 }
 

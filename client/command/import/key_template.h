@@ -46,6 +46,7 @@ struct key_templates {
     struct template_part parts[KEY_TEMPLATE_PARTS_MAX];
     size_t n_key_parts, n_parts; /* those of the key come first; the rest make the sort key */
     enum timestamp_format time_format;
+    const struct time_zone *zone;                                /* or NULL */
     char texts[KEY_TEMPLATE_BYTES_MAX + KEY_TEMPLATE_PARTS_MAX]; /* each ends with a NUL */
     size_t texts_len;
 };

@@ -174,7 +174,8 @@ static void report_warnings(const struct summary *s)
                            " A query counts it and adds it to sums; `quoit del` removes it."},
         [WARNING_PADDED_PART] = {"a cell in a template begins or ends with a space", "row",
                                  " The space is part of the key."},
-        [WARNING_NO_OFFSET] = {"a time without an offset is taken as UTC", "row", ""},
+        [WARNING_NO_OFFSET] = {"a time without an offset is taken as UTC", "row",
+                               " --time-zone names another zone."},
         [WARNING_SHORT_YEAR] = {"a year of two digits is taken as 1969 to 2068", "row", ""},
     };
 

@@ -1,21 +1,12 @@
-/* timestamp: see timestamp.h. date.h does the parsing; this file adds the forms that are only
- * digits, or end before the day or the minute. */
+/* timestamp: see timestamp.h. time_text.h does the parsing; this file adds the numbers. */
 #include "client/command/import/timestamp.h"
-
-#include <stdlib.h>
-#include <time.h>
 
 #include "client/command/import/csv.h"
 #include "client/command/import/date.h"
 #include "client/command/import/number_format.h"
 #include "proto/base/c_string.h"
-#include "proto/time_period.h"
 
 #define DIGITS "0123456789"
-#define EARLIEST "0000-01-01T00:00:00.000000000"
-#define DATE_LEN (sizeof("2024-03-14") - 1)
-#define SECONDS_LEN (sizeof("2024-03-14T09:30:00") - 1)
-#define FRACTION_DIGITS 9u
 #define UNIX_SECONDS_END 253402300800 /* the year 10000 */
 
 static const struct {
@@ -59,98 +50,54 @@ static struct number number_of(struct slice cell)
 }
 
 /* Works on the digits, since a double would round nanoseconds. */
-static bool read_unix(const char *number, size_t n_fraction_digits, struct timestamp *ret)
+static bool read_unix(const char *number, size_t n_fraction_digits, struct time_text *ret)
 {
     size_t n_whole = strspn(number, DIGITS);
-    char digits[NUMERAL_BYTES_MAX + 2 * FRACTION_DIGITS + 2] = "";
-    const char *fraction = digits + FRACTION_DIGITS + n_whole - n_fraction_digits;
-    time_t seconds = 0;
-    struct tm tm;
+    char digits[NUMERAL_BYTES_MAX + 2 * TIME_FRACTION_DIGITS + 2] = "";
+    const char *fraction = digits + TIME_FRACTION_DIGITS + n_whole - n_fraction_digits;
+    int64_t seconds = 0;
 
     if (number[strspn(number, DIGITS ".")])
         return false;
-    chars_append(digits, sizeof(digits), "%0*d%.*s%s%0*d", (int)FRACTION_DIGITS, 0, (int)n_whole,
-                 number, number + n_whole + (number[n_whole] == '.'), (int)FRACTION_DIGITS, 0);
+    chars_append(digits, sizeof(digits), "%0*d%.*s%s%0*d", (int)TIME_FRACTION_DIGITS, 0,
+                 (int)n_whole, number, number + n_whole + (number[n_whole] == '.'),
+                 (int)TIME_FRACTION_DIGITS, 0);
     for (const char *at = digits; at < fraction && seconds < UNIX_SECONDS_END; at++)
         seconds = seconds * 10 + (*at - '0');
-    *ret = (struct timestamp){0};
-    if (seconds >= UNIX_SECONDS_END || !gmtime_r(&seconds, &tm) ||
-        strftime(ret->utc, sizeof(ret->utc), "%Y-%m-%dT%H:%M:%S.", &tm) == 0)
-        return false;
-    memcpy(ret->utc + SECONDS_LEN + 1, fraction, FRACTION_DIGITS);
-    return true;
+    *ret = (struct time_text){.n_fields = TIME_N_FIELDS, .has_zone = true};
+    for (size_t i = 0; i < TIME_FRACTION_DIGITS; i++)
+        ret->nanoseconds = ret->nanoseconds * 10 + (uint32_t)(fraction[i] - '0');
+    return time_text_set_seconds(ret, seconds);
 }
 
-/* The basic format of ISO 8601, as in 20240314 and 20240314T093000Z. The T may be missing only in
- * TIMESTAMP_YMD. Other centuries are more likely numbers of some other kind. */
-static bool read_basic(struct slice cell, enum timestamp_format format, struct date *ret)
+static bool read_time(struct slice cell, enum timestamp_format format, bool has_zone,
+                      struct time_text *ret)
 {
-    char text[64], extended[sizeof(text) + sizeof("--T:00")] = "";
-    const char *time = text + strlen("20240314");
-    size_t n_date, n_time;
+    struct number number = format >= TIMESTAMP_SERIAL ? number_of(cell) : (struct number){""};
 
-    n_date = strspn(chars_copy(text, sizeof(text), cell), DIGITS);
-    if (strlen(text) != cell.len || n_date < (size_t)(time - text) ||
-        (strncmp(text, "19", 2) != 0 && strncmp(text, "20", 2) != 0))
-        return false;
-    chars_append(extended, sizeof(extended), "%.4s-%.2s-%.2s", text, text + 4, text + 6);
-    if (!*time)
-        return date_read(slice_str(extended), false, ret);
-    if (*time == 'T' || *time == ' ')
-        time++;
-    else if (format != TIMESTAMP_YMD)
-        return false;
-    n_time = strspn(time, DIGITS);
-    if (n_time != 2 && n_time != 4 && n_time != 6)
-        return false;
-    chars_append(extended, sizeof(extended), "T%.2s", time);
-    for (size_t at = 2; at < n_time; at += 2)
-        chars_append(extended, sizeof(extended), ":%.2s", time + at);
-    chars_append(extended, sizeof(extended), "%s%s", n_time == 2 && time[2] != ':' ? ":00" : "",
-                 time + n_time);
-    return date_read(slice_str(extended), false, ret);
-}
-
-/* 2024-03 and 2024-03-14T09. A year alone is just a number. */
-static bool read_period(struct slice cell, struct date *ret)
-{
-    uint32_t number;
-
-    if (!period_parse(PERIOD_MONTH, cell, &number) && !period_parse(PERIOD_HOUR, cell, &number))
-        return false;
-    *ret = (struct date){0};
-    chars_copy(ret->iso, sizeof(ret->iso), cell);
-    return true;
-}
-
-static bool read_date(struct slice cell, enum timestamp_format format, struct date *ret)
-{
-    if (format == TIMESTAMP_SERIAL && *number_of(cell).s)
-        return date_read_serial(cell, ret);
-    if (date_read(cell, format != TIMESTAMP_MDY, ret))
+    if (*number.s)
+        return format == TIMESTAMP_SERIAL
+                   ? date_read_serial(cell, has_zone, ret)
+                   : read_unix(number.s, formats[format].n_fraction_digits, ret);
+    if (time_text_parse(cell, format != TIMESTAMP_MDY, ret))
         return !ret->has_order || format == TIMESTAMP_DMY || format == TIMESTAMP_MDY;
-    return read_basic(cell, format, ret) || read_period(cell, ret);
+    return (format == TIMESTAMP_YMD || cell.len == strlen("20240314")) &&
+           time_text_parse_basic(cell, ret);
 }
 
-bool timestamp_read(struct slice cell, enum timestamp_format format, struct timestamp *ret)
+bool timestamp_read(struct slice cell, enum timestamp_format format, const struct time_zone *zone,
+                    struct timestamp *ret)
 {
-    struct date date;
-    size_t len;
+    struct time_text t;
 
-    cell = csv_trimmed(cell);
-    if (format >= TIMESTAMP_UNIX) {
-        struct number number = number_of(cell);
-
-        if (*number.s)
-            return read_unix(number.s, formats[format].n_fraction_digits, ret);
-    }
-    if (!read_date(cell, format, &date))
+    if (!read_time(csv_trimmed(cell), format, zone, &t) || time_zone_apply(zone, &t) ||
+        !time_text_set_seconds(&t, time_text_seconds(&t)))
         return false;
-    len = strcspn(date.iso, "Z");
-    *ret = (struct timestamp){.utc = EARLIEST,
-                              .lacks_offset = len > DATE_LEN && !date.iso[len],
-                              .has_short_year = date.has_short_year};
-    memcpy(ret->utc, date.iso, len);
+    *ret = (struct timestamp){.lacks_offset = t.n_fields > TIME_HOUR && !t.has_zone,
+                              .has_short_year = t.has_short_year};
+    t.n_fields = TIME_N_FIELDS;
+    t.n_decimals = TIME_FRACTION_DIGITS;
+    time_text_write(&t, ret->utc);
     return true;
 }
 
@@ -158,7 +105,7 @@ bool timestamp_read(struct slice cell, enum timestamp_format format, struct time
 
 static bool is_read_as(struct slice cell, enum timestamp_format format)
 {
-    return timestamp_read(cell, format, &(struct timestamp){0});
+    return timestamp_read(cell, format, NULL, &(struct timestamp){0});
 }
 
 /* Only for advice. A number gets the unit that puts it nearest to the present. */
@@ -175,11 +122,16 @@ static enum timestamp_format likely_format(struct slice cell)
     return TIMESTAMP_UNIX_NS;
 }
 
-struct text timestamp_refusal(struct slice cell, enum timestamp_format format)
+struct text timestamp_refusal(struct slice cell, enum timestamp_format format,
+                              const struct time_zone *zone)
 {
     enum timestamp_format likely;
+    struct time_text t;
+    const char *why;
 
     cell = csv_trimmed(cell);
+    if (read_time(cell, format, zone, &t) && (why = time_zone_apply(zone, &t)))
+        return text_format("%s", why);
     if (strpbrk(number_of(cell).s, "eE"))
         return text_format("which may have been rounded: save the file with all digits");
     likely = likely_format(cell);

@@ -12,6 +12,7 @@
 #ifndef QUOIT_CLIENT_TIMESTAMP_H
 #define QUOIT_CLIENT_TIMESTAMP_H
 
+#include "client/command/import/time_zone.h"
 #include "proto/text/text.h"
 
 /* The values of --time-format. */
@@ -37,8 +38,11 @@ struct timestamp {
 /* TIMESTAMP_FORMATS if the word names none. */
 enum timestamp_format timestamp_format_named(const char *word);
 
-bool timestamp_read(struct slice cell, enum timestamp_format format, struct timestamp *ret);
+/* `zone` is that of times without an offset, or NULL. */
+bool timestamp_read(struct slice cell, enum timestamp_format format, const struct time_zone *zone,
+                    struct timestamp *ret);
 /* Why timestamp_read has failed, with the option that would help. It continues "COLUMN is X, ". */
-struct text timestamp_refusal(struct slice cell, enum timestamp_format format);
+struct text timestamp_refusal(struct slice cell, enum timestamp_format format,
+                              const struct time_zone *zone);
 
 #endif

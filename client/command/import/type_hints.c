@@ -136,8 +136,17 @@ struct text type_hint_on_column(const struct types_column *c, bool may_have_comm
     if (c->short_years.n > 0)
         return text_format("%s without a century. They were read as %d to %d; if that is wrong, "
                            "save the file with years of four digits",
-                           has(&c->short_years, "date").s, DATE_SHORT_YEAR_FIRST,
-                           DATE_SHORT_YEAR_FIRST + 99);
+                           has(&c->short_years, "date").s, TIME_SHORT_YEAR_FIRST,
+                           TIME_SHORT_YEAR_FIRST + 99);
+    if (c->local_times.n > 0 && c->utc_times.n > 0)
+        return text_format("%s without an offset, which do not sort with its times in UTC. Give "
+                           "their --time-zone",
+                           has(&c->local_times, "time").s);
+    if (c->utc_decimals & (c->utc_decimals - 1))
+        return text_format("has times with different numbers of decimals, which sort wrongly "
+                           "within a second. To pad them, give %s:%d in --types",
+                           option_of(c, c->type == TYPE_AUTO ? TYPE_DATE : c->type).s,
+                           31 - __builtin_clz(c->utc_decimals));
     if (h->padded.n > 0)
         return text_format("%s with leading or trailing spaces, which count in a comparison. To "
                            "drop such spaces, add %s to --types",

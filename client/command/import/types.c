@@ -74,6 +74,11 @@ static bool is_numeric(enum type type)
     return type == TYPE_NUMBER || type == TYPE_POINT || type == TYPE_COMMA;
 }
 
+static bool is_date(enum type type)
+{
+    return type >= TYPE_DATE && type <= TYPE_SERIAL;
+}
+
 static bool is_word(struct slice s, const char *word)
 {
     return s.len == strlen(word) && (s.len == 0 || !strncasecmp((const char *)s.data, word, s.len));
@@ -116,7 +121,8 @@ static bool take_wish(const char **rest, struct wish *ret)
         len = strcspn(word, ",");
         type_len = strcspn(word, ",:");
         ret->type = type_named(word, type_len);
-        if (type_len < len && !is_numeric(ret->type))
+        if (type_len < len && !is_numeric(ret->type) &&
+            !(is_date(ret->type) && len == type_len + 2 && isdigit((uint8_t)word[len - 1])))
             return false;
         if (type_len < len)
             ret->unit = csv_trimmed(slice_of(word + type_len + 1, len - type_len - 1));
@@ -202,12 +208,22 @@ enum type types_date_order(const struct types_hints *h)
     return h->day_first.n > 0 || h->unclear.n > 0 ? TYPES : TYPE_DATE;
 }
 
+bool types_have_dates(const struct types *t)
+{
+    struct wish wish;
+
+    for (const char *rest = t->option; rest && take_wish(&rest, &wish);)
+        if (is_date(wish.type))
+            return true;
+    return false;
+}
+
 bool types_is_only_date(const struct types *t, size_t column)
 {
     for (size_t i = 0; i < t->n_columns; i++)
         if (i != column && t->columns[i].type != TYPE_TEXT)
             return false;
-    return t->columns[column].type >= TYPE_DATE && t->columns[column].type <= TYPE_SERIAL;
+    return is_date(t->columns[column].type);
 }
 
 static int ask_for_order(struct types *t, const struct types_column *c)
@@ -253,8 +269,10 @@ void types_deinit(struct types *t)
 struct reading {
     enum became became;
     bool fits;
-    struct slice json; /* of text: its characters */
-    struct date date;  /* empty, unless the cell is converted to one */
+    struct slice json;     /* of text: its characters */
+    struct date date;      /* empty, unless the cell is converted to one */
+    struct time_text time; /* of that date */
+    const char *why;       /* a time does not fit; or NULL */
     uint8_t digits[NUMERAL_BYTES_MAX + 1];
 };
 
@@ -287,20 +305,45 @@ static bool read_boolean(struct slice cell, struct reading *r)
     return false;
 }
 
-static bool read_date(enum type type, struct slice cell, struct reading *r)
+/* `auto` converts only the forms that it always has, and so leaves 2024-03-14T09 as it is. */
+static bool read_time(const struct types *t, const struct types_column *c, struct slice cell,
+                      struct time_text *ret)
 {
-    struct date date, other;
-    bool is = type == TYPE_SERIAL ? date_read_serial(cell, &date)
-                                  : date_read(cell, type != TYPE_MDY, &date);
+    struct time_text other;
 
-    if (type == TYPE_DATE && date_read(cell, false, &other)) {
-        is = !is || !strcmp(date.iso, other.iso);
-        date = other;
-    }
-    if (!is)
+    if (c->type == TYPE_AUTO)
+        return time_text_parse_informal(cell, t->dates != TYPE_MDY, ret);
+    if (c->type == TYPE_SERIAL)
+        return date_read_serial(cell, t->zone, ret);
+    if (!time_text_parse(cell, c->type != TYPE_MDY, ret))
+        return (c->type == TYPE_DATE && time_text_parse(cell, false, ret)) ||
+               (cell.len == strlen("20240314") && time_text_parse_basic(cell, ret));
+    return c->type != TYPE_DATE || !ret->has_order || !time_text_parse(cell, false, &other) ||
+           time_text_seconds(ret) == time_text_seconds(&other);
+}
+
+static bool has_more_decimals(const struct time_text *time, size_t n_decimals)
+{
+    uint32_t unit = 1;
+
+    for (size_t i = n_decimals; i < TIME_FRACTION_DIGITS; i++)
+        unit *= 10;
+    return time->nanoseconds % unit != 0;
+}
+
+static bool read_date(const struct types *t, const struct types_column *c, struct slice cell,
+                      struct reading *r)
+{
+    size_t n_decimals;
+
+    if (!read_time(t, c, cell, &r->time))
         return false;
-    r->date = date;
-    return set(r, BECAME_TEXT, slice_str(r->date.iso));
+    n_decimals = c->unit.len > 0 ? (size_t)(c->unit.data[0] - '0') : r->time.n_decimals;
+    r->why = has_more_decimals(&r->time, n_decimals) ? "which has more decimals than its type"
+                                                     : time_zone_apply(t->zone, &r->time);
+    if (!r->why)
+        r->date = date_of(&r->time, n_decimals);
+    return *r->date.iso && set(r, BECAME_TEXT, slice_str(r->date.iso));
 }
 
 static struct slice digits_of(enum type type, struct slice cell, struct reading *r)
@@ -308,7 +351,8 @@ static struct slice digits_of(enum type type, struct slice cell, struct reading 
     return slice_of(r->digits, numeral_json(cell, kinds[type].style, r->digits));
 }
 
-static void read_auto(const struct types *t, struct slice cell, struct reading *r)
+static void read_auto(const struct types *t, const struct types_column *c, struct slice cell,
+                      struct reading *r)
 {
     struct quoit_value value = type_inference_parse(cell);
     struct slice number = cell;
@@ -327,7 +371,7 @@ static void read_auto(const struct types *t, struct slice cell, struct reading *
     if (value.kind != QUOIT_VALUE_STRING)
         set(r, BECAME_NUMBER, number);
     else if (t->dates != TYPE_TEXT)
-        read_date(t->dates, cell, r);
+        r->fits = read_date(t, c, cell, r) || !r->why;
 }
 
 /* A cell that does not fit its type is text. */
@@ -338,13 +382,14 @@ static void read_cell(const struct types *t, const struct types_column *c, struc
 
     r->fits = set(r, BECAME_TEXT, cell);
     r->date.iso[0] = '\0';
+    r->why = NULL;
     cell = csv_trimmed(cell);
     if (c->type == TYPE_TEXT)
         return;
     if (is_null(t, cell)) {
         set(r, BECAME_NULL, slice_str("null"));
     } else if (c->type == TYPE_AUTO) {
-        read_auto(t, cell, r);
+        read_auto(t, c, cell, r);
     } else if (c->type == TYPE_TRIMMED) {
         r->json = cell;
     } else if (c->type == TYPE_BOOLEAN) {
@@ -354,7 +399,7 @@ static void read_cell(const struct types *t, const struct types_column *c, struc
 
         r->fits = number.len > 0 && set(r, BECAME_NUMBER, number);
     } else {
-        r->fits = read_date(c->type, cell, r);
+        r->fits = read_date(t, c, cell, r);
     }
 }
 
@@ -363,13 +408,14 @@ bool types_fits(struct types *t, size_t column, struct slice cell)
     const struct types_column *c = &t->columns[column];
     struct reading r;
 
-    if (!kinds[c->type].wants || t->is_trial)
+    if ((!kinds[c->type].wants && !t->zone) || t->is_trial)
         return true;
     read_cell(t, c, cell, &r);
     if (r.fits)
         return true;
-    t->why = text_format("%s is %s, and not %s", text_shown(slice_str(c->name), 24).s,
-                         text_shown(cell, 24).s, kinds[c->type].wants);
+    t->why =
+        text_format("%s is %s, %s%s", text_shown(slice_str(c->name), 24).s, text_shown(cell, 24).s,
+                    r.why ? "" : "and not ", r.why ? r.why : kinds[c->type].wants);
     if (null_word_of(csv_trimmed(cell)))
         text_append(&t->why, "; --null '%s' makes it null", text_shown(csv_trimmed(cell), 24).s);
     return false;
@@ -412,17 +458,27 @@ static void count_unit(struct types_hints *h, struct slice cell, uint64_t line)
         chars_copy(h->unit, sizeof(h->unit), unit);
 }
 
+static bool read_as(struct slice cell, bool is_day_first, struct date *ret)
+{
+    struct time_text time;
+
+    if (!time_text_parse_informal(cell, is_day_first, &time))
+        return false;
+    *ret = date_of(&time, time.n_decimals);
+    return *ret->iso;
+}
+
 /* True if the cell is a date. */
 static bool count_date(struct types_hints *h, struct slice cell, uint64_t line)
 {
     struct date dmy, mdy;
-    bool is_dmy = date_read(cell, true, &dmy), is_mdy;
+    bool is_dmy = read_as(cell, true, &dmy), is_mdy;
 
     if (is_dmy && slice_begins(slice_str(dmy.iso), cell)) { /* it may lack the seconds */
         h->n_iso_dates++;
         return true;
     }
-    is_mdy = date_read(cell, false, &mdy);
+    is_mdy = read_as(cell, false, &mdy);
     if (!is_dmy && !is_mdy)
         return false;
     count(&h->dates, cell, line);
@@ -476,6 +532,18 @@ static void count_number(const struct types *t, struct types_hints *h, struct sl
         h->n_clear_points++;
 }
 
+static void count_converted(struct types_column *c, const struct time_text *time, struct slice cell,
+                            uint64_t line)
+{
+    c->n_dates++;
+    if (time->has_short_year)
+        count(&c->short_years, cell, line);
+    if (time->n_fields > TIME_HOUR)
+        count(time->has_zone ? &c->utc_times : &c->local_times, cell, line);
+    if (time->has_zone && c->unit.len == 0)
+        c->utc_decimals |= 1u << time->n_decimals;
+}
+
 int types_write(struct types *t, size_t column, struct slice cell, uint64_t line, struct buf *out)
 {
     struct types_column *c = &t->columns[column];
@@ -484,11 +552,9 @@ int types_write(struct types *t, size_t column, struct slice cell, uint64_t line
 
     read_cell(t, c, cell, &r);
     count(&c->became[r.became], cell, line);
-    c->date = *r.date.iso ? date_padded(r.date) : (struct date){0};
-    if (c->date.has_short_year)
-        count(&c->short_years, cell, line);
+    c->date = *r.date.iso ? date_of(&r.time, TIME_FRACTION_DIGITS) : (struct date){0};
     if (*c->date.iso)
-        c->n_dates++;
+        count_converted(c, &r.time, cell, line);
     if (c->type == TYPE_DATE && t->is_trial)
         count_date(&c->hints, csv_trimmed(cell), line);
     else if (c->type == TYPE_AUTO && r.became == BECAME_NUMBER)

@@ -10,6 +10,7 @@
 #define QUOIT_CLIENT_TYPES_H
 
 #include "client/command/import/date.h"
+#include "client/command/import/time_zone.h"
 #include "proto/text/text.h"
 
 #define TYPES_EXAMPLE_BYTES 40u
@@ -70,17 +71,21 @@ struct types_hints {
 struct types_column {
     const char *name;
     enum type type;
-    struct slice unit; /* is dropped from its numbers */
+    struct slice unit; /* is dropped from its numbers; of times, the digit that counts decimals */
     struct date date;  /* the last cell as a key, if it was converted; else empty */
     struct types_count became[BECAME_KINDS];
     uint64_t n_dates;               /* texts that were converted */
     struct types_count short_years; /* those of them without a century */
+    /* Those with a time of day. The bits are the numbers of decimals that those in UTC have. */
+    struct types_count local_times, utc_times;
+    uint32_t utc_decimals;
     struct types_hints hints;
 };
 
 struct types {
     const char *option;
     const char *nulls;            /* the text of --null, or NULL; the caller sets it */
+    const struct time_zone *zone; /* that of --time-zone, or NULL; likewise */
     enum type numbers, dates;     /* the file's styles, for `auto`; TYPE_TEXT: none is named */
     struct types_column *columns; /* NULL without the option */
     size_t n_columns;
@@ -105,6 +110,8 @@ void types_deinit(struct types *t);
 /* TYPE_DMY or TYPE_MDY if the dates fit only that; TYPE_DATE if it makes no difference; TYPES if
  * the user has to choose. */
 enum type types_date_order(const struct types_hints *h);
+/* True if the option converts any dates. */
+bool types_have_dates(const struct types *t);
 /* True if this column has a type of dates, and all others are text. */
 bool types_is_only_date(const struct types *t, size_t column);
 

@@ -131,7 +131,7 @@ static void times_become_utc(void **state)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct timestamp time;
 
-        if (!timestamp_read(slice_str(cases[i].cell), cases[i].format, &time))
+        if (!timestamp_read(slice_str(cases[i].cell), cases[i].format, NULL, &time))
             fail_msg("%s is refused", cases[i].cell);
         assert_string_equal(time.utc, cases[i].utc);
     }
@@ -167,10 +167,10 @@ static void a_time_is_never_guessed_and_the_refusal_names_the_format(void **stat
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct slice cell = slice_str(cases[i].cell);
-        struct text why = timestamp_refusal(cell, cases[i].format);
+        struct text why = timestamp_refusal(cell, cases[i].format, NULL);
         const char *ending = strstr(why.s, cases[i].ending);
 
-        if (timestamp_read(cell, cases[i].format, &(struct timestamp){0}) || !ending ||
+        if (timestamp_read(cell, cases[i].format, NULL, &(struct timestamp){0}) || !ending ||
             strcmp(ending, cases[i].ending) != 0)
             fail_msg("%s: %s", cases[i].cell, why.s);
     }
