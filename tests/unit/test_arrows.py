@@ -172,7 +172,7 @@ ROOMS = {
                        "client/sql/engine/dispatch.h", "client/sql/temp_vfs.h"),
     "client/sql/table": ("proto/api", "client/select/query_warnings.h", "client/sql/run.h",
                          "client/sql/value.h", "client/sql/binder/binder.h",
-                         "client/select/statement.h"),
+                         "client/select/statement.h", "client/sql/type_checks.h"),
     "client/sql/binder": ("proto/api", "client/select/lexer.h", "client/select/statement.h"),
     "client/python/backend": (),
     "client/python/native": ("proto/api",),

@@ -43,8 +43,8 @@ static void emit_guards(struct binder *b, const struct source *s, struct expr *e
 }
 
 /* A CAST on one side of an equality converts the other side. SQLite indexes a column only if that
- * does not happen to it, so the column gets a CAST too: the operand's own, or else the other side's,
- * for the values that this would convert. No others can be equal. */
+ * does not happen to it, so the column gets a CAST too: the operand's own, or else that of the
+ * other side, for the values that this would convert. No others can be equal. */
 static void emit_indexed(struct binder *b, const struct source *s)
 {
     struct expr operand = *s->indexed.operand;

@@ -1,7 +1,7 @@
 /* index_joins: lets SQLite index what a join computes of a source. See passes.h.
  *
  *     FROM a JOIN b ON lower(a.m) = lower(b.m)
- *     FROM t0 AS s0 JOIN (SELECT *, lower(s1.c2) AS e1 FROM t1 AS s1 ...) AS s1 ON lower(s0.c2) = s1.e1
+ *     FROM t0 AS s0 JOIN (SELECT *, lower(s1.c2) AS e FROM t1 AS s1) AS s1 ON lower(s0.c2) = s1.e
  *
  * Tables and SQLite find rows only by a column. Without one, each row would meet every other.
  * It still does in a RIGHT or FULL JOIN, for which SQLite builds no index.
