@@ -1,9 +1,12 @@
 """sql_site: a cluster with buckets of JSON, and one handle of the library that queries it."""
 
+import contextlib
 import json
+import os
 import random
 import subprocess
 from collections import Counter
+from unittest import mock
 
 import rig
 from harness import START_S, check, comes_true, equal, wait_until
@@ -13,6 +16,8 @@ ONE = 1  # the consistency level
 # How the buckets of the comparison are made.
 LAYOUTS = {"shared": "", "range": "--by range --at L:2,M,N:8,S",
            "list": "--by list --listed L,N --parts 2", "hash": "--by hash --parts 3"}
+MODES = "", "sqlite", "filters", "nothing"  # of QUOIT_TEST_SQL
+FAILURES_SHOWN = 8
 
 
 def limit_clause(limit, offset):
@@ -60,6 +65,22 @@ class Handle:
             if not page:
                 return rows
             equal(len(answer["rows"]), limit, "rows before a token")
+
+
+@contextlib.contextmanager
+def handles(program, c, *modes):
+    """One for each value of QUOIT_TEST_SQL, which says how much may be pushed down."""
+    with contextlib.ExitStack() as stack:
+        opened = {}
+        for mode in modes:
+            with mock.patch.dict(os.environ, QUOIT_TEST_SQL=mode):
+                opened[mode] = stack.enter_context(Handle(program, c.clients))
+        yield opened
+
+
+def report(failures):
+    check(not failures, f"{len(failures)} differ; the shortest:\n"
+          + "\n".join(sorted(failures, key=len)[:FAILURES_SHOWN]))
 
 
 class Site(rig.Cluster):

@@ -1,64 +1,48 @@
 #!/usr/bin/python3
 """Generated statements that run on SQLite give the rows that SQLite gives from ordinary tables,
-with and without pushdown and indexes. Those that the nodes can run alone have the same answer on
-SQLite, also over mixed types.
+with and without pushdown and indexes, and no warning about types. Those that the nodes can run
+alone have the same answer on SQLite, also over mixed types.
 
     test_sql_statements.py QUOITD QUOIT LIBRARY_SQL [N/4 | NAME...]       prints TAP
 
 QUOIT_TEST_SEED=N draws other statements.
 """
 
-import contextlib
 import os
 import random
 import sys
 from collections import Counter
 from pathlib import Path
-from unittest import mock
 
 import rig  # noqa: F401
 import sql_queries
 import sql_statements
 from harness import check, equal, main
-from sql_site import LAYOUTS, Handle, Site
+from sql_site import LAYOUTS, MODES, Site, handles, report
+from sql_warnings import of_types
 
 LIBRARY = Path(sys.argv[3]).resolve()
 SEED = int(os.environ.get("QUOIT_TEST_SEED", 0))
 IS_QUICK = os.environ.get("QUOIT_TEST_QUICK", "0") not in ("", "0")
 FEATURES = ["LEFT", "FULL", "INNER", "EXISTS", "IN (SELECT", "OVER", "HAVING", "WITH", "UNION"]
-FAILURES_SHOWN = 8
 
 
-@contextlib.contextmanager
-def handles(c, *modes):
-    """One for each value of QUOIT_TEST_SQL, which says how much may be pushed down."""
-    with contextlib.ExitStack() as stack:
-        opened = {}
-        for mode in modes:
-            with mock.patch.dict(os.environ, QUOIT_TEST_SQL=mode):
-                opened[mode] = stack.enter_context(Handle(LIBRARY, c.clients))
-        yield opened
-
-
-def failure(opened, sql, parameters, judge):
+def failure(opened, sql, parameters, judge, is_clean=False):
     """A list with the first one, if a handle has one."""
     for mode, handle in opened.items():
         try:
-            judge(handle.rows(sql, *parameters))
+            answer = handle.ends("END", sql, *parameters)
+            judge(answer["rows"])
+            check(not (is_clean and of_types(answer["remarks"])), f"it warns: {answer['remarks']}")
         except AssertionError as e:
             return [f"QUOIT_TEST_SQL={mode} {sql} {parameters}\n  {str(e).replace(sql, '')}"]
     return []
 
 
-def report(failures):
-    check(not failures, f"{len(failures)} differ; the shortest:\n"
-          + "\n".join(sorted(failures, key=len)[:FAILURES_SHOWN]))
-
-
 def statements(n, seed, has_indexes):
     twin, rng = sql_statements.Twin(200), random.Random(seed + 10 * SEED)
     seen, failures = Counter(), []
-    with Site(3) as c, handles(c, "", "nothing") as opened:
+    with Site(3) as c, handles(LIBRARY, c, "", "nothing") as opened:
         for bucket, layout in (("chars", LAYOUTS["range"]), ("cats", LAYOUTS["hash"]),
                                ("points", LAYOUTS["hash"] + " --kind strong")):
             c.load(bucket, twin.records[bucket], layout)
@@ -70,7 +54,7 @@ def statements(n, seed, has_indexes):
             if expected is None or (not expected and rng.random() < 0.6):  # those show little
                 continue
             failures += failure(opened, statement.sql, statement.parameters,
-                                lambda rows: statement.check(rows, expected))
+                                lambda rows: statement.check(rows, expected), is_clean=True)
             seen.update([word for word in FEATURES if expected and word in statement.sql],
                         statements=1, answered=bool(expected),
                         nulls=any(None in row for row in expected))
@@ -84,7 +68,7 @@ def mixed_types(n, seed):
     """sql_queries knows the answers of the nodes. SQLite leaves the order of ties open."""
     twin, rng = sql_queries.Twin(sql_queries.characters(200)), random.Random(seed + 10 * SEED)
     failures, n_grouped = [], 0
-    with Site(1) as c, handles(c, "", "sqlite", "filters", "nothing") as opened:
+    with Site(1) as c, handles(LIBRARY, c, *MODES) as opened:
         c.load_twin(twin, ["range-lww"])
         for _ in range(min(n, 60) if IS_QUICK else n):
             query = sql_queries.Query(rng, twin, "range-lww", rng.choice(["", None]))

@@ -21,6 +21,7 @@ from datetime import datetime, timezone
 import rig
 from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from python_clients import Cluster, connect_aio, load, raises
+from sql_warnings import of_types
 from terminal import CLEAN, CTRL_C, PROMPT, Terminal
 
 load(sys.argv[3])
@@ -97,8 +98,8 @@ def set_keeps_other_bytes_types_and_the_expiry(c):
 @TESTS.append
 def set_stores_booleans_and_the_clock_and_warns_of_nulls(c):
     name, bucket = make(c, {"k": {"ok": False, "n": 1}})
-    for expression, value in [("NOT ok", True), ("n > 1", False), ("1 = 1", True), ("z > 1", None),
-                              ("EXISTS (SELECT 1)", True), ("ok IS FALSE", True),
+    for expression, value in [("NOT ok", True), ("n > 1", False), ("1 = 1", True),
+                              (".z > 1", None), ("EXISTS (SELECT 1)", True), ("ok IS FALSE", True),
                               ("(SELECT 2 > 1)", True), ("(n > 0) + 1", 2),
                               ("coalesce(z, n IN (1, 2))", True), ("iif(n = 1, n, n = 2)", 1),
                               ("CASE WHEN n = 1 THEN n < 0 END", False),
@@ -138,7 +139,7 @@ def refused_statements_write_nothing(c):
             ("UPDATE {} SET n = 0 WHERE n = germany", "single quotes"),
             ("UPDATE {} SET n = Oslo WHERE n > 0", "single quotes"),
             ("UPDATE {} SET tags = tags || 'x' WHERE n > 0", "json_insert"),
-            ("UPDATE {} SET tags = coalesce(tags, '') - 'x' WHERE n > 0", "json_insert"),
+            ("UPDATE {} SET tags = coalesce(tags, 0) - 1 WHERE n > 0", "json_insert"),
             ("UPDATE {} SET tags = replace(tags, 'a', 'b') WHERE n > 0", "json_insert"),
             ("UPDATE {} SET n = 1 AND m = 2 WHERE n > 0", "commas"),
             ('WITH "{0}" AS (SELECT \'k:1\', \'\', 1) DELETE FROM "{0}"', "not a table of WITH"),
@@ -202,7 +203,9 @@ def generated_statements_agree_with_sqlite(c):
         fill(bucket, 16, "w", "copy")
         text = draw_statement(r)
         n = twin.execute(text.format(w="w", t="copy", u="u")).rowcount
-        equal((c.db.execute(text.format(w=name, t=name, u=other)).changed, contents(bucket)),
+        counts = c.db.execute(text.format(w=name, t=name, u=other))
+        equal(of_types(counts.remarks), [], f"SEED={seed}: {text}: warnings")
+        equal((counts.changed, contents(bucket)),
               (n, {key: {"a": a, "b": b} for key, a, b in twin.execute("SELECT * FROM w")}),
               f"SEED={seed}: {text}")
         n_changed += n
