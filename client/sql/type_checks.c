@@ -1,6 +1,7 @@
 /* type_checks: see type_checks.h. */
 #include "client/sql/type_checks.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "client/sql/type_faults.h"
@@ -21,6 +22,7 @@ struct side {
     uint64_t counts[N_CLASSES];
     unsigned kept, of_record;
     uint32_t spelling;
+    bool is_type_tested;
 };
 
 _Static_assert(TIME_TEXT_BYTES < FAULT_EXAMPLE_BYTES, "the head of a longer string is no time");
@@ -60,24 +62,6 @@ static enum datum_type first_class(unsigned classes)
     return (enum datum_type)__builtin_ctz(classes);
 }
 
-/* wrong: what the fault makes of the expression, of enum check_harm. */
-static void add_fault(const struct bound_check *c, struct state *s, struct fault f,
-                      const struct datum *subject, unsigned wrong)
-{
-    bool is_harm = c->harm & wrong && s->harm.n == 0;
-
-    f.n = 1;
-    f.class = datum_class(subject);
-    if (s->first.n == 0 || is_harm)
-        fault_keep_example(&f, subject);
-    if (is_harm)
-        s->harm = f;
-    if (s->first.n++ == 0)
-        s->first = f;
-}
-
-/* ---- single values ------------------------------------------------------------------------- */
-
 /* The number that a string spells, as SQLite reads it; or null. */
 static struct datum number_in(struct slice text)
 {
@@ -87,10 +71,32 @@ static struct datum number_in(struct slice text)
         text = slice_from(text, 1);
     while (text.len > 0 && text.data[text.len - 1] == ' ')
         text.len--;
-    if (text.len == 0 || decimal_read(text, &number) < text.len || number.type == DATUM_WIDE)
+    if (text.len == 0 || decimal_read(text, &number) < text.len || number.type == DATUM_WIDE ||
+        (number.type == DATUM_REAL && isinf(number.real)))
         return (struct datum){.type = DATUM_NULL};
     return number;
 }
+
+/* wrong: what the fault makes of the expression, of enum check_harm. */
+static void add_fault(const struct bound_check *c, struct state *s, struct fault f,
+                      const struct datum *subject, unsigned wrong)
+{
+    bool is_harm = c->harm & wrong && s->harm.n == 0;
+
+    f.n = 1;
+    f.class = datum_class(subject);
+    if (s->first.n == 0 || is_harm) {
+        f.is_word = f.class == DATUM_STRING && number_in(subject->bytes).type == DATUM_NULL;
+        fault_keep_example(&f, subject);
+    }
+    if (is_harm)
+        s->harm = f;
+    if (s->first.n++ == 0)
+        s->first = f;
+    s->first.is_mixed |= s->first.class != f.class;
+}
+
+/* ---- single values ------------------------------------------------------------------------- */
 
 static bool fits(enum check_rule rule, struct datum d)
 {
@@ -210,6 +216,7 @@ static void note_member(struct side *side, const struct bound_probe *p, const st
     uint32_t spelling = d->type == DATUM_STRING ? time_text_spelling(d->bytes) : 0;
 
     side->counts[datum_class(d)]++;
+    side->is_type_tested |= p->is_type_tested;
     *(p->is_per_record ? &side->of_record : &side->kept) |= class_bit(d);
     if (spelling)
         side->spelling = !side->spelling || side->spelling == spelling ? spelling : MIXED_SPELLINGS;
@@ -230,8 +237,11 @@ static struct fault fault_of_members(const struct bound_check *c, const struct s
 {
     const struct side *a = &s->subject, *b = c->rule == CHECK_SORT ? a : &s->partner;
     unsigned subjects = classes_of(a, is_of_record), partners = classes_of(b, is_of_record);
-    unsigned both = subjects & partners & 1u << DATUM_STRING;
+    unsigned common = subjects & partners, both = common & 1u << DATUM_STRING;
 
+    /* A type test is trusted to choose a class that the other side has, if there is one. */
+    subjects = a->is_type_tested && common ? 1u << first_class(common) : subjects;
+    partners = b->is_type_tested && common ? 1u << first_class(common) : partners;
     for (unsigned i = 0; i < N_CLASSES; i++) {
         enum datum_type class = (DATUM_STRING + i) % N_CLASSES;
         unsigned others = partners & ~(1u << class);
@@ -249,6 +259,22 @@ static struct fault fault_of_members(const struct bound_check *c, const struct s
     return (struct fault){0};
 }
 
+/* min or max has its result, so the next values belong to another group. */
+static void end_group(const struct bound_check *c, struct state *s)
+{
+    struct fault f = fault_of_members(c, s, false);
+
+    if (c->harm && s->harm.n == 0)
+        s->harm = f;
+    if (s->first.n == 0) {
+        s->first = f;
+    } else if (f.class == s->first.class && f.other == s->first.other) {
+        s->first.n += f.n;
+        s->first.n_partners += f.n_partners;
+    }
+    s->subject = (struct side){0};
+}
+
 static bool has_members(const struct bound_check *c)
 {
     return c->rule == CHECK_JOIN || c->rule == CHECK_SORT;
@@ -259,13 +285,15 @@ static bool has_members(const struct bound_check *c)
 static void note(const struct bound_check *c, struct state *s, const struct bound_probe *p,
                  const struct datum *value)
 {
-    if (has_members(c))
+    if (has_members(c) && p->role == PROBE_RESULT)
+        end_group(c, s);
+    else if (has_members(c))
         note_member(p->role == PROBE_SUBJECT ? &s->subject : &s->partner, p, value);
     else if (c->rule == CHECK_COMPARE || c->rule == CHECK_TEST)
         note_pair(c, s, p, value);
     else if (c->rule == CHECK_TIME)
         note_time(c, s, p, value);
-    else if (value->type != DATUM_NULL && !fits(c->rule, *value))
+    else if (value->type != DATUM_NULL && !p->is_type_tested && !fits(c->rule, *value))
         add_fault(c, s, (struct fault){0}, value, c->rule == CHECK_KEY ? HARM_NULL : HARM_ALL);
 }
 
@@ -296,7 +324,8 @@ bool type_checks_find_harm(const struct type_checks *all, char text[TYPE_CHECKS_
         const struct bound_check *c = &all->bound->checks[i];
         struct fault f = all->states[i].harm;
 
-        if (has_members(c) && c->harm & (c->outcomes == TIME_EQUAL ? HARM_FALSE : HARM_ALL))
+        if (f.n == 0 && has_members(c) &&
+            c->harm & (c->outcomes == TIME_EQUAL ? HARM_FALSE : HARM_ALL))
             f = fault_of_members(c, &all->states[i], true);
         if (f.n > 0) {
             fault_describe(c, &f, true, text);
@@ -310,9 +339,10 @@ bool type_checks_find_warning(const struct type_checks *all, size_t check,
                               char text[TYPE_CHECKS_TEXT_BYTES])
 {
     const struct bound_check *c = &all->bound->checks[check];
-    struct fault f =
-        has_members(c) ? fault_of_members(c, &all->states[check], false) : all->states[check].first;
+    struct fault f = all->states[check].first;
 
+    if (f.n == 0 && has_members(c))
+        f = fault_of_members(c, &all->states[check], false);
     if (f.n > 0)
         fault_describe(c, &f, false, text);
     return f.n > 0;

@@ -10,10 +10,9 @@
 
 static const struct {
     const char *one, *many;
-} classes[] = {[DATUM_BOOLEAN] = {"a boolean", "booleans"},
-               [DATUM_REAL] = {"a number", "numbers"},
-               [DATUM_STRING] = {"a string", "strings"},
-               [DATUM_ARRAY] = {"an array", "arrays"},
+} classes[] = {[DATUM_NULL] = {"a value", "values"}, /* of several classes */
+               [DATUM_BOOLEAN] = {"a boolean", "booleans"}, [DATUM_REAL] = {"a number", "numbers"},
+               [DATUM_STRING] = {"a string", "strings"},    [DATUM_ARRAY] = {"an array", "arrays"},
                [DATUM_OBJECT] = {"an object", "objects"}};
 
 void fault_keep_example(struct fault *f, const struct datum *subject)
@@ -52,7 +51,7 @@ static void say_subject(char *text, const struct bound_check *c, const struct fa
         SAY("%s", f->example);
         return;
     }
-    say_values(text, f->n, f->class, is_single);
+    say_values(text, f->n, f->is_mixed ? DATUM_NULL : f->class, is_single);
     SAY(" in %s", c->subject.text);
     if (f->example[0])
         SAY(" (%s%s)", is_single || f->n == 1 ? "" : "such as ", f->example);
@@ -68,10 +67,10 @@ static void say_fault(char *text, const struct bound_check *c, const struct faul
         [CHECK_TEST] = {"skips", ": a comparison with another type is never true, even with NOT"},
         [CHECK_SUM] = {"skips", ": sum and avg take only numbers"},
         [CHECK_KEY] = {"skips", ": only a string or an integer stands for a key"},
-        [CHECK_NUMBER] = {"needs a number, and loses", ""},
-        [CHECK_INTEGER] = {"needs an integer, and loses", ""},
-        [CHECK_CONDITION] = {"needs a boolean or a number, and misreads", ""},
-        [CHECK_TEXT] = {"needs a string, and loses", ""},
+        [CHECK_NUMBER] = {"cannot convert", " to a number without loss"},
+        [CHECK_INTEGER] = {"cannot convert", " to an integer without loss"},
+        [CHECK_CONDITION] = {"cannot convert", " to true or false"},
+        [CHECK_TEXT] = {"cannot convert", " to a string without loss"},
         [CHECK_TIME] = {"gives NULL for", ""}};
 
     SAY("%s ", f->is_spelling ? "compares" : words[c->rule][0]);
@@ -95,17 +94,22 @@ static void say_fault(char *text, const struct bound_check *c, const struct faul
 static const struct check_operand *advise_comparison(char *text, const struct bound_check *c,
                                                      const struct fault *f)
 {
+    const struct check_operand *partner = !f->is_constant && c->partner.text ? &c->partner : NULL;
     const struct check_operand *x = &c->subject;
 
-    if (f->class == DATUM_REAL && f->other == DATUM_STRING && !f->is_constant && c->partner.text)
-        x = &c->partner;
-    if (c->is_of_elements || f->other == DATUM_ARRAY)
+    if (c->is_of_elements || (c->rule == CHECK_TEST && f->other == DATUM_ARRAY)) {
         SAY("Give the arrays and their elements one type");
-    else if (x == &c->partner || (f->class == DATUM_STRING && f->other == DATUM_REAL))
-        SAY("Write CAST(%s AS NUMERIC) to compare numbers", x->text);
+        return c->is_of_elements ? NULL : x;
+    }
+    if (f->class == DATUM_REAL && partner)
+        x = partner;
+    /* CAST would make 0 of a word. */
+    if (f->other == DATUM_REAL ? f->is_word : x != partner)
+        SAY("Write CAST(%s AS TEXT) to compare strings",
+            (f->is_word && partner ? partner : x)->text);
     else
-        SAY("Write CAST(%s AS TEXT) to compare strings", x->text);
-    return c->is_of_elements ? NULL : x;
+        SAY("Write CAST(%s AS NUMERIC) to compare numbers", x->text);
+    return x;
 }
 
 static void advise_conversion(char *text, const struct bound_check *c, const struct fault *f)
@@ -115,7 +119,7 @@ static void advise_conversion(char *text, const struct bound_check *c, const str
     if (c->rule == CHECK_CONDITION)
         SAY("Compare %s with a value", x);
     else if (f->class >= DATUM_ARRAY && c->rule != CHECK_SUM)
-        SAY("Append with json_insert(%s, '$[#]', 'x'), merge with json_patch(a, b), or write "
+        SAY("json_insert(%s, '$[#]', 'x') appends, and json_patch(a, b) merges. For text, write "
             "CAST(%s AS TEXT)",
             x, x);
     else
@@ -154,7 +158,7 @@ void fault_describe(const struct bound_check *c, const struct fault *f, bool is_
     if (strcmp(c->text, c->subject.text) != 0)
         SAY("`%s` ", c->text);
     else
-        SAY("%s ", c->rule == CHECK_SORT ? "ORDER BY" : "the query");
+        SAY("%s ", c->rule == CHECK_SORT ? "ORDER BY" : "the statement");
     say_fault(text, c, f, is_single);
     SAY(". ");
     advise(text, c, f);

@@ -12,6 +12,8 @@ struct fault {
     enum datum_type class;             /* of the subject */
     enum datum_type other;             /* of the partner */
     bool is_constant;                  /* the partner */
+    bool is_word;                      /* the subject is a string that spells no number */
+    bool is_mixed;                     /* the subjects have several classes */
     bool is_spelling;                  /* both are times */
     char example[FAULT_EXAMPLE_BYTES]; /* a subject, as JSON; may be "" */
 };

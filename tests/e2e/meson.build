@@ -33,6 +33,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'sql_engine': [3, [quoitd, quoit_exe, programs['library_sql']]],
     'sql': [2, [quoitd, quoit_exe, programs['library_sql'], proto_dir]],
     'sql_statements': [4, [quoitd, quoit_exe, programs['library_sql']]],
+    'sql_checks': [1, [quoitd, quoit_exe, programs['library_sql']]],
     'sqlite': [4, [quoitd, quoit_exe, programs['library_sql']]],
     'updates': [1, [quoitd, quoit_exe, programs['library_strong'], programs['library_txn']]],
     'leases': [1, [quoitd, quoit_exe, programs['library_lease'], programs['library_stop']]],

@@ -68,8 +68,7 @@ struct bound_check {
 enum probe_role {
     PROBE_SUBJECT,
     PROBE_PARTNER,
-
-    PROBE_RESULT
+    PROBE_RESULT /* of a date function; or of min or max, where it ends a group */
 };
 
 /* Probes are numbered from 1. An expression or a column names the first of its own, or 0. */
@@ -79,6 +78,7 @@ struct bound_probe {
     enum probe_role role;
     unsigned outcomes; /* of a partner */
     bool is_per_record;
+    bool is_type_tested; /* it sees a table's values before a type test has chosen among them */
 };
 
 #endif

@@ -175,12 +175,14 @@ static void check_pairs(struct binder *b, const struct site *at, struct expr *e)
     }
     if (e->kind == EXPR_LIKE)
         c->classes = 1u << DATUM_STRING;
-    /* A list may offer each type its own constants. */
-    if ((e->kind == EXPR_IN_LIST || e->kind == EXPR_OTHER) && !(e->is_test && e->is_negated)) {
+    /* A list may offer each type its own constants. Such a test is never false, so its negation
+     * skips every type. */
+    if ((e->kind == EXPR_IN_LIST || e->kind == EXPR_OTHER) &&
+        !(e->is_test && (e->is_negated || at->is_negated))) {
         for (const struct expr *x = e->first->next; x; x = x->next)
             c->excused |= is_partner(e, x) && x->kind == EXPR_LITERAL ? checks_classes_of(x) : 0;
     }
-    if (e->is_test && at->alternatives)
+    if (e->is_test && at->alternatives && !at->is_negated)
         c->excused |= offered_classes(at->alternatives, e);
     if (n_probes > 0 || c->times || (c->classes && c->classes != classes))
         checks_probe(b, at->arm, e->first, PROBE_SUBJECT, 0);
@@ -224,6 +226,8 @@ void checks_compare(struct binder *b, struct site at, struct expr *e)
 {
     bool needs_sets = e->kind == EXPR_IN_QUERY || row_of(e->first) || is_join(&at, e);
 
+    if (has_keys(e))
+        return;
     at.is_conjunct &= !e->is_negated;
     at.harm = e->is_negated ? checks_negated(at.harm) : at.harm;
     for (struct expr *x = e->first; x; x = x->next) {
@@ -234,8 +238,6 @@ void checks_compare(struct binder *b, struct site at, struct expr *e)
         needs_sets |= !e->is_test && e->kind != EXPR_LIKE && x->kind == EXPR_COLUMN &&
                       expr_has_collation(b, x);
     }
-    if (has_keys(e))
-        return;
     if (!needs_sets)
         check_pairs(b, &at, e);
     for (struct expr *x = e->first->next; x && needs_sets; x = x->next) {

@@ -35,8 +35,16 @@ const char *checks_cast_of(const struct expr *e)
     return slice_begins(slice_str(end), slice_str(" AS ")) ? end : NULL;
 }
 
+/* A compound query may take its affinity from any arm, and a probe would hide it. */
 bool checks_is_cast(const struct expr *e)
 {
+    const struct expr *origin = origin_of(e);
+    const struct subquery *q = origin->kind == EXPR_COLUMN ? origin->source->query : origin->query;
+
+    for (const struct arm *arm = q ? q->arms : NULL; arm; arm = arm->next) {
+        if (checks_cast_of(arm_item(arm, origin->query ? 0 : origin->item->index)->expr))
+            return true;
+    }
     return checks_cast_of(e) != NULL;
 }
 
@@ -81,16 +89,18 @@ static struct check_operand operand_of(struct binder *b, const struct expr *e)
 
 static bool names_target(const struct binder *b, const struct expr *e)
 {
-    bool is_found = e->kind == EXPR_COLUMN && e->source->arm == b->top->arms;
+    bool is_found =
+        e->kind == EXPR_COLUMN ? e->source->arm == b->top->arms : e->query && e->query->names_top;
 
     for (const struct expr *x = e->first; x && !is_found; x = x->next)
         is_found = names_target(b, x);
     return is_found;
 }
 
-static bool is_per_record(const struct binder *b, const struct arm *arm, const struct expr *e)
+/* SQLite may compute anything else only once, before it reads the first record. */
+static bool is_per_record(const struct binder *b, const struct expr *e)
 {
-    return b->options->target_offset > 0 && (arm == b->top->arms || names_target(b, e));
+    return b->options->target_offset > 0 && names_target(b, e);
 }
 
 struct bound_check *checks_add(struct binder *b, const struct site *at, enum check_rule rule,
@@ -100,13 +110,12 @@ struct bound_check *checks_add(struct binder *b, const struct site *at, enum che
 
     s->checks =
         binder_check(b, array_grow(s->checks, &b->checks_cap, s->n_checks + 1, sizeof(*s->checks)));
-    s->checks[s->n_checks] =
-        (struct bound_check){.rule = rule,
-                             .text = shown(b, at->whole),
-                             .subject = operand_of(b, subject),
-                             .partner = operand_of(b, partner),
-                             .harm = at->harm,
-                             .is_per_record = is_per_record(b, at->arm, at->whole)};
+    s->checks[s->n_checks] = (struct bound_check){.rule = rule,
+                                                  .text = shown(b, at->whole),
+                                                  .subject = operand_of(b, subject),
+                                                  .partner = operand_of(b, partner),
+                                                  .harm = at->harm,
+                                                  .is_per_record = is_per_record(b, at->whole)};
     return &s->checks[s->n_checks++];
 }
 
@@ -127,19 +136,21 @@ void checks_probe(struct binder *b, const struct arm *arm, struct expr *e, enum 
 {
     add_probe(b, &e->probe,
               (struct bound_probe){
-                  .role = role, .outcomes = outcomes, .is_per_record = is_per_record(b, arm, e)});
+                  .role = role, .outcomes = outcomes, .is_per_record = is_per_record(b, e)});
 }
 
 void checks_probe_field(struct binder *b, struct field *f, bool is_key, enum probe_role role)
 {
-    if (!(f->uses & USE_TYPE_TESTED))
-        add_probe(b, &f->probes[is_key], (struct bound_probe){.role = role});
+    add_probe(b, &f->probes[is_key],
+              (struct bound_probe){.role = role, .is_type_tested = f->uses & USE_TYPE_TESTED});
 }
 
 void checks_probe_item(struct binder *b, const struct arm *arm, size_t index, enum probe_role role)
 {
     struct expr *e = arm_item(arm, index)->expr;
 
+    if (checks_is_cast(e))
+        return;
     if (expr_has_collation(b, e))
         checks_trace(b, arm, e, role);
     else
@@ -156,6 +167,8 @@ void checks_probe_items(struct binder *b, const struct subquery *q, size_t index
 void checks_trace(struct binder *b, const struct arm *arm, struct expr *e, enum probe_role role)
 {
     e = expr_unaliased(e);
+    if (checks_is_cast(e))
+        return;
     binder_enter(b, e->place);
     if (e->field) {
         checks_probe_field(b, e->field, false, role);

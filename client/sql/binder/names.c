@@ -477,5 +477,7 @@ struct slice names_resolve(struct binder *b, const struct scope *scope, struct e
         path = bind_unqualified(b, scope, e);
     if (e->source && e->source->arm != scope->arm)
         e->source->is_correlated = true;
+    for (struct subquery *q = scope->arm->query; q && e->source; q = q->parent)
+        q->names_top |= !e->source->arm->query->parent;
     return path;
 }

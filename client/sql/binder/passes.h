@@ -195,11 +195,11 @@ void emit_query(struct binder *b, const struct subquery *q);
 void assigned_keep_booleans(struct binder *b, const struct subquery *q);
 
 /* ---- place_checks.c, check_comparisons.c, check_operands.c: see bound_checks.h ---- */
-#define CHECKS_OPERATORS "+ - * / % & | << >> ~"
+#define CHECKS_INTEGER_OPERATORS "% & | << >> ~"
+#define CHECKS_OPERATORS "+ - * / " CHECKS_INTEGER_OPERATORS
 #define CHECKS_NUMBER_CALLS                                                                        \
     "ABS ROUND SIGN TOTAL CEIL CEILING FLOOR TRUNC MOD POW POWER SQRT EXP LN LOG LOG2 LOG10 "      \
-    "DEGREES "                                                                                     \
-    "RADIANS SIN COS TAN ASIN ACOS ATAN ATAN2 SINH COSH TANH ASINH ACOSH ATANH"
+    "DEGREES RADIANS SIN COS TAN ASIN ACOS ATAN ATAN2 SINH COSH TANH ASINH ACOSH ATANH"
 #define CHECKS_TEXT_CALLS "REPLACE UPPER LOWER TRIM LTRIM RTRIM SUBSTR SUBSTRING"
 
 /* An expression that needs checks, and where it stands. */
@@ -209,6 +209,7 @@ struct site {
     const struct expr *alternatives; /* the outermost OR or CASE above it, or NULL */
     unsigned harm;                   /* as in struct bound_check */
     bool is_conjunct;                /* only AND and OR lie between it and WHERE or ON */
+    bool is_negated;                 /* it is part of a condition under NOT */
     bool is_assigned;                /* it is part of what SET assigns */
     size_t column;                   /* of the result, if so */
 };

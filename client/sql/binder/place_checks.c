@@ -19,6 +19,12 @@ unsigned checks_negated(unsigned harm)
 
 /* ---- conversions --------------------------------------------------------------------------- */
 
+static bool is_integer(const struct expr *e)
+{
+    return e->kind == EXPR_LITERAL ? e->value.type == DATUM_INTEGER
+                                   : expr_is_operator(e, CHECKS_INTEGER_OPERATORS);
+}
+
 static void convert(struct binder *b, const struct site *at, enum check_rule rule, struct expr *e)
 {
     unsigned classes = checks_classes_of(e);
@@ -26,7 +32,7 @@ static void convert(struct binder *b, const struct site *at, enum check_rule rul
 
     if (classes == 0 || checks_is_cast(e) ||
         (rule == CHECK_TEXT      ? is_number || classes == 1u << DATUM_STRING
-         : rule == CHECK_INTEGER ? e->kind == EXPR_LITERAL && e->value.type == DATUM_INTEGER
+         : rule == CHECK_INTEGER ? is_integer(e)
                                  : is_number))
         return;
     checks_add(b, at, rule, e, NULL);
@@ -70,6 +76,23 @@ static void check_array(struct binder *b, struct site at, struct expr *e)
     checks_probe(b, at.arm, e->last, PROBE_PARTNER, TIME_EQUAL);
 }
 
+/* An aggregate compares only the values of one group. */
+static void check_extreme(struct binder *b, const struct site *at, struct expr *call)
+{
+    size_t n_before = b->bound->n_checks;
+
+    checks_sort(b, at, call->first, NULL);
+    if (b->bound->n_checks > n_before && call->is_aggregate && !expr_has_collation(b, call->first))
+        checks_probe(b, at->arm, call, PROBE_RESULT, 0);
+}
+
+/* For CASE, min and max, where any outcome of a comparison may give any value. */
+static void check_choice(struct binder *b, struct site at, struct expr *e)
+{
+    at.harm = HARM_ALL;
+    checks_compare(b, at, e);
+}
+
 static void check_call(struct binder *b, const struct site *at, struct expr *e)
 {
     if (expr_calls(e, "SUM AVG"))
@@ -77,9 +100,9 @@ static void check_call(struct binder *b, const struct site *at, struct expr *e)
     else if (expr_calls(e, "IIF IF"))
         convert(b, at, CHECK_CONDITION, e->first);
     else if (expr_calls(e, "MIN MAX") && e->first == e->last)
-        checks_sort(b, at, e->first, NULL);
+        check_extreme(b, at, e);
     else if (expr_calls(e, "MIN MAX"))
-        checks_compare(b, *at, e);
+        check_choice(b, *at, e);
     for (struct expr *x = e->first; x; x = x->next) {
         /* The edited text of a whole value is stored as it is, and so stays JSON. */
         bool is_whole = x->field && x->field->path.len == 1;
@@ -109,7 +132,7 @@ static void check_operand(struct binder *b, const struct site *at, struct expr *
 {
     const struct expr *e = at->whole;
 
-    if (expr_is_operator(e, "% & | << >> ~"))
+    if (expr_is_operator(e, CHECKS_INTEGER_OPERATORS))
         convert(b, at, CHECK_INTEGER, x);
     else if (expr_is_operator(e, CHECKS_OPERATORS))
         convert(b, at, CHECK_NUMBER, x);
@@ -134,6 +157,8 @@ static void check_expr(struct binder *b, const struct site *at, struct expr *e)
         checks_add(b, at, CHECK_KEY, e->last->query->arms->items->expr, NULL)->is_per_record =
             false;
         checks_probe_items(b, e->last->query, 0, PROBE_SUBJECT);
+    } else if (strcmp(e->first->before, "CASE ") == 0 && e->kind == EXPR_OTHER) {
+        check_choice(b, *at, e);
     } else if (e->kind >= EXPR_COMPARE ? e->kind != EXPR_IS_NULL
                                        : e->kind == EXPR_OTHER && coercions_compares(e, e->first)) {
         checks_compare(b, *at, e);
@@ -148,6 +173,18 @@ static bool tests_type(const struct expr *e)
 
     for (const struct expr *x = e->first; x && !is_found; x = x->next)
         is_found = tests_type(x);
+    return is_found;
+}
+
+/* As json_type does for a text that is not JSON, unless an earlier operand leaves that out. */
+static bool may_fail(const struct expr *e)
+{
+    bool is_found = e->query || e->kind == EXPR_ARROW ||
+                    (e->kind == EXPR_CALL && slice_begins(e->word, slice_str("json")) &&
+                     !expr_calls(e, "JSON_VALID"));
+
+    for (const struct expr *x = e->first; x && !is_found; x = x->next)
+        is_found = may_fail(x);
     return is_found;
 }
 
@@ -173,7 +210,7 @@ static void put_type_tests_first(struct expr *e)
 
         rest = x->next;
         x->next = NULL;
-        if (tests_type(x)) {
+        if (tests_type(x) && (!later || !may_fail(x))) {
             expr_add(e, e->first ? sign : "", x);
         } else {
             *end = x;
@@ -192,11 +229,28 @@ static void put_type_tests_first(struct expr *e)
 static void note_assigned(struct binder *b, const struct site *at, const struct expr *e)
 {
     if (at->is_assigned && e->kind == EXPR_COLUMN && e->field && e->field->path.len > 1 &&
-        e->place.data[0] != '.')
+        !slice_begins(e->word, slice_str(".")))
         native_list_field(b, &e->source->table->assigned, e->field)->column = at->column;
     for (const struct expr *x = e->first; x && at->is_assigned && (e->field || e->is_pushed);
          x = x->next)
         note_assigned(b, at, x); /* the walk leaves out what the nodes compute */
+}
+
+static bool reads_time(const struct expr *e)
+{
+    bool is_found = false;
+
+    for (const struct expr *x = e->first; x && e->kind == EXPR_CALL; x = x->next)
+        is_found |= times_is_argument(e, x);
+    return is_found;
+}
+
+/* True if the null of an unreadable time in this operand can make `e` null, but nothing else. */
+static bool passes_null(const struct expr *e, const struct expr *x)
+{
+    return ((e->kind >= EXPR_COMPARE && e->kind <= EXPR_IN_LIST) ||
+            expr_is_operator(e, CHECKS_OPERATORS)) &&
+           (reads_time(x) || expr_is_operator(x, CHECKS_OPERATORS));
 }
 
 /* Where an operand of the site's expression stands. */
@@ -210,7 +264,11 @@ static struct site site_of(struct site at, const struct expr *x)
 
     if (e->kind == EXPR_NOT || (asks_for_rows && e->is_negated))
         at.harm = checks_negated(at.harm);
+    else if (passes_null(e, x))
+        at.harm |= HARM_TRUE | HARM_FALSE;
     else if (!is_logic && !asks_for_rows)
+        at.harm = HARM_ALL;
+    if (x->query && !asks_for_rows) /* any other row may give it any value */
         at.harm = HARM_ALL;
     if (asks_for_rows) /* a row is missing for a false as for a null */
         at.harm |= at.harm & (HARM_FALSE | HARM_NULL) ? HARM_FALSE | HARM_NULL : 0;
@@ -219,6 +277,7 @@ static struct site site_of(struct site at, const struct expr *x)
     else if (!at.alternatives && e->kind != EXPR_AND)
         at.alternatives = e;
     at.is_conjunct &= is_logic;
+    at.is_negated = e->kind == EXPR_NOT || (is_logic && at.is_negated);
     return at;
 }
 
@@ -249,17 +308,22 @@ static void walk_condition(struct binder *b, struct site at, struct expr *e)
 {
     at.is_conjunct = true;
     at.whole = e;
+    if (!e)
+        return;
+    at.harm = e->query ? HARM_ALL : at.harm;
     walk(b, at, e);
-    if (e && !expr_is_constant(e))
+    if (!expr_is_constant(e))
         convert(b, &at, CHECK_CONDITION, e);
 }
 
-/* True if its rows are just those that meet its conditions. */
+/* True if a row that meets its conditions can only add to the rows of its query. */
 static bool only_filters(const struct arm *arm)
 {
     const struct subquery *q = arm->query;
-    bool is_plain = !arm->is_grouped && !arm->has_window && !q->limit && !q->arms->next;
+    bool is_plain = !arm->is_grouped && !arm->has_window && !q->limit;
 
+    for (const struct arm *a = q->arms; a; a = a->next)
+        is_plain &= !strstr(a->before, "EXCEPT");
     for (const struct source *s = arm->sources; s; s = s->next)
         is_plain &= s->join == JOIN_INNER;
     return is_plain;
@@ -282,8 +346,10 @@ static void walk_arm(struct binder *b, struct site at, const struct arm *arm)
         walk(b, own, item->expr);
     }
     for (const struct source *s = arm->sources; s; s = s->next) {
-        if (s->query && !s->cte)
-            walk_query(b, value, s->query);
+        if (s->cte)
+            s->cte->harm |= s->query->arms->next ? HARM_ALL : filter.harm; /* it may recur */
+        else if (s->query)
+            walk_query(b, filter, s->query);
         if (s->table)
             s->table->has_harmful_skips = filter.harm & HARM_NULL;
         walk(b, value, s->function);
@@ -299,13 +365,21 @@ static void walk_arm(struct binder *b, struct site at, const struct arm *arm)
         checks_set_operation(b, &value, arm);
 }
 
+/* The last comes first, since it may use those before it. */
+static void walk_ctes(struct binder *b, const struct cte *ctes)
+{
+    for (const struct cte *done = NULL, *cte; done != ctes; done = cte) {
+        for (cte = ctes; cte->next != done; cte = cte->next)
+            continue;
+        walk_query(b, (struct site){.harm = cte->harm}, cte->query);
+    }
+}
+
 static void walk_query(struct binder *b, struct site at, const struct subquery *q)
 {
     struct site value = {.arm = q->arms, .harm = HARM_ALL};
 
     binder_enter(b, q->arms->place);
-    for (const struct cte *cte = q->ctes; cte; cte = cte->next)
-        walk_query(b, value, cte->query);
     for (const struct arm *arm = q->arms; arm; arm = arm->next)
         walk_arm(b, at, arm);
     for (struct expr *term = q->orders ? q->orders->first : NULL; term; term = term->next) {
@@ -315,6 +389,7 @@ static void walk_query(struct binder *b, struct site at, const struct subquery *
         else
             walk(b, value, term);
     }
+    walk_ctes(b, q->ctes);
     binder_leave(b);
 }
 

@@ -159,6 +159,7 @@ struct cte {
     const char *hint; /* MATERIALIZED */
     struct subquery *query;
     size_t n_expanded;   /* as in struct binder */
+    unsigned harm;       /* as in struct bound_check: of all its uses */
     bool reads_namesake; /* a bucket of its own name */
 };
 
@@ -171,6 +172,7 @@ struct subquery {
     struct expr *orders, *limit;
     struct expr *columns; /* the column list of its CTE, or NULL */
     size_t n_uses;
+    bool names_top; /* it, or a query within it, names a column of the outermost query */
     bool says_recursive, is_begun, has_columns, is_resolved;
 };
 

@@ -1,0 +1,131 @@
+#!/usr/bin/python3
+"""Each type check has its warning, its refusal, and forms that say that the user means it. The
+checks change no answer.
+
+    test_sql_checks.py QUOITD QUOIT LIBRARY_SQL       prints TAP
+"""
+
+import json
+import sys
+from pathlib import Path
+
+import rig  # noqa: F401
+from harness import equal, has, main
+from sql_site import Handle, Site, report
+
+LIBRARY = Path(sys.argv[3]).resolve()
+REFUSED = 9  # the exit code
+RECORDS = {"a": {"n": 1, "id": 1, "price": 5, "at": "2024-03-14T10:00:00", "o": {"p": 1},
+                 "tags": ["x"], "body": "{}", "kind": "number"},
+           "b": {"n": 2, "id": "2", "price": "1,299.00", "at": "24.12.1990", "o": {"p": 2},
+                 "tags": [1], "body": "{", "kind": "text"},
+           "c": {"n": 2.5, "id": 3, "price": [7], "at": "2024-03-14 11:00:00", "kind": "number"}}
+# For each rule: an expression, its warning, the record that a write names, and what "means it".
+RULES = [
+    ("id > n", '`id > n` compares 1 string in id ("2") with a number in n: different types are '
+     "never equal, and sort by their type. Write CAST(id AS NUMERIC) to compare numbers, or choose "
+     "a type with typeof(id)", "b",
+     ["CAST(id AS NUMERIC) > n", "iif(id > n AND typeof(id) = 'integer', 1, 0)"]),
+    ("kind > n", "Write CAST(n AS TEXT) to compare strings", "a", ["kind > CAST(n AS TEXT)"]),
+    ("CASE WHEN id > 1 THEN 1 END", '`id > 1` skips 1 string in id ("2")', "b",
+     ["CASE WHEN id IN (2, '2') THEN 1 END", "CASE WHEN id = 2 OR id = '2' THEN 1 END"]),
+    ("NOT id IN (2, '2')", "skips 3 values in id", "a", []),
+    ("n IN (SELECT u.id FROM t u)", "compares 3 numbers in n with 1 string in u.id", "a",
+     ["n IN (SELECT CAST(u.id AS NUMERIC) FROM t u)",
+      "n IN (SELECT u.id FROM t u WHERE typeof(u.id) = 'integer')"]),
+    ("(SELECT max(coalesce(u.id, 0)) FROM t u)", "compares 1 string in coalesce(u.id, 0) with 2 "
+     "numbers", "a", ["(SELECT max(coalesce(u.id, 0)) FROM t u GROUP BY u.kind)"]),
+    ("(SELECT sum(coalesce(u.id, 0)) FROM t u)", "sum and avg take only numbers", "a",
+     ["(SELECT sum(CAST(u.id AS NUMERIC)) FROM t u)"]),
+    ("price * 2", '`price * 2` cannot convert 2 values in price (such as "1,299.00") to a number '
+     "without loss", "b",
+     ["id * 2", "CAST(price AS NUMERIC) * 2", "iif(typeof(price) = 'integer', price * 2, NULL)"]),
+    ("n % 2", "1 number in n (2.5) to an integer without loss", "c", ["CAST(n AS INTEGER) % 2"]),
+    ("iif(kind, 1, 0)", "to true or false. Compare kind with a value", "a", ["iif(n, 1, 0)"]),
+    ("_key = n", "only a string or an integer stands for a key", "c", ["_key = id"]),
+    ("date(at)", '`date(at)` gives NULL for 1 string in at ("24.12.1990")', "b",
+     ["date(nullif(at, '24.12.1990'))"]),
+    ("at > '2024-03-14T10:30:00'", "with times that are spelt differently", "c",
+     ["at > '2024-03-14'"]),
+    ("'x' IN tags", "Give the arrays and their elements one type", "b", [])]
+# A write, and what its refusal says.
+REFUSALS = [
+    ("UPDATE t SET n = nn + 1", "no record of t has a value for nn"),
+    ("UPDATE t SET n = '15E2621' + n", "to a number without loss"),
+    ("UPDATE t SET tags = tags || 'x'", 'record "a": `tags || \'x\'` cannot convert an array'),
+    ("DELETE FROM t WHERE CASE id WHEN 2 THEN 0 ELSE 1 END", 'record "b"'),
+    ("DELETE FROM t WHERE n = (SELECT u.price FROM t u WHERE u._key = 'b') * 2", "1,299.00"),
+    ("DELETE FROM t WHERE _key = char(96 + (SELECT u.price FROM t u WHERE u._key = 'b'))", "1,299"),
+    ("DELETE FROM t WHERE (SELECT u.n > 2 FROM t u WHERE u.id > 1 ORDER BY u.n)", "id"),
+    ("DELETE FROM t WHERE date(at) IS NULL", 'record "b"'),
+    ("WITH w AS (SELECT n FROM t WHERE id > 1) DELETE FROM t WHERE n NOT IN (SELECT n FROM w)",
+     "id")]
+# A write that only skips records, and how many it selects.
+SKIPS = [
+    ("WITH v AS (SELECT n FROM t WHERE id > 1), w AS (SELECT n FROM v) "
+     "DELETE FROM t WHERE n IN (SELECT n FROM w)", 1),
+    ("DELETE FROM t WHERE n IN (SELECT n FROM (SELECT n FROM t WHERE id > 1))", 1),
+    ("DELETE FROM t WHERE n IN (SELECT u.n FROM t u WHERE u.id > 1 UNION SELECT 1)", 2),
+    ("DELETE FROM t WHERE n IN (SELECT u.n FROM t u WHERE unixepoch(u.at) + 1 > 0)", 2),
+    ("DELETE FROM t WHERE date(at) < '2000-01-01' OR n = 2", 1)]
+# Queries whose answer or success a probe could change.
+ANSWERS = [
+    ("SELECT n FROM (SELECT CAST(n AS INTEGER) n FROM t WHERE _key = 'a' UNION ALL "
+     "SELECT CAST(7 AS INTEGER)) WHERE n = '1'", [[1]]),
+    ("SELECT '1' IN (SELECT u.n FROM t u WHERE u.n > 9 UNION SELECT CAST(1 AS INTEGER))", [[1]]),
+    ("SELECT _key FROM t WHERE length(body) = 2 AND json_type(body) = 'object'", [["a"]]),
+    (f"SELECT {' | '.join(['id'] * 50)} FROM t WHERE _key = 'a'", [[1]]),
+    ("SELECT count(*) FROM (SELECT kind COLLATE NOCASE k FROM t) WHERE k > 'TEA' AND k < 'U'",
+     [[1]]),
+    ("SELECT _key FROM t WHERE (n, kind) IN (SELECT u.n, u.kind FROM t u WHERE u.n = 2)", [["b"]]),
+    ("SELECT sum(n) OVER (ORDER BY n RANGE 1 PRECEDING) FROM t ORDER BY n", [[1], [3], [4.5]]),
+    ("WITH RECURSIVE r(i) AS (SELECT n FROM t WHERE _key = 'a' UNION ALL SELECT i + 1 FROM r "
+     "WHERE i < 3) SELECT max(i) FROM r", [[3]])]
+
+
+def each_rule_has_its_message():
+    def tried(sql):
+        done = c.quoit(0, "query", sql, "--dry-run", "-o", "json")
+        return done.returncode, " ".join(done.stderr.split()), json.loads(done.stdout or "{}")
+
+    def refused(sql, says):
+        code, text, _ = tried(sql)
+        if code != REFUSED or says not in text:
+            failures.append(f"{sql} exits with {code}, and says {text!r}")
+
+    def warns(sql, says):
+        warnings = handle.ends("END", sql)["remarks"]
+        if says not in " ".join(warnings) or len(warnings) != bool(says):
+            failures.append(f"{sql} warns: {warnings}")
+
+    failures = []
+    with Site(1) as c, Handle(LIBRARY, c.clients) as handle:
+        c.load("t", [(key, None, record) for key, record in RECORDS.items()],
+               "--kind strong --by range")
+        for expression, warning, key, meant in RULES:
+            warns(f"SELECT {expression} FROM t", warning)
+            refused(f"UPDATE t SET v = {expression}", f'record "{key}": ')
+            for other in meant:
+                warns(f"SELECT {other} FROM t", "")
+                if (done := tried(f"UPDATE t SET v = {other}"))[0]:
+                    failures.append(f"SET v = {other} fails: {done}")
+        join = "SELECT 1 FROM t JOIN t u ON u.id = t.n WHERE typeof({}) = 'integer'"
+        warns(join.format("t.n"), "compares 1 string in u.id with")
+        warns(join.format("u.id"), "")
+        for sql, says in REFUSALS:
+            refused(sql, says)
+        for sql, n in SKIPS:
+            code, text, told = tried(sql)
+            if code or told["matched"] != n or not told["remarks"]:
+                failures.append(f"{sql} exits with {code}, and says {text!r} {told}")
+        for sql, rows in ANSWERS:
+            answer = handle.ask(sql)
+            if answer["rows"] != rows or answer.get("remarks"):
+                failures.append(f"{sql} gives {answer}")
+        report(failures)
+        has(str(tried("UPDATE t SET o = '{}'")), "stores a string in 2 records where o was an")
+        for value in "json('{}')", "NULL":
+            equal(tried(f"UPDATE t SET o = {value}")[2]["remarks"], [])
+
+
+main([each_rule_has_its_message], sys.argv[4:])
