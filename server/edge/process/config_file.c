@@ -16,9 +16,12 @@
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
+#include "proto/base/utf8.h"
+#include "proto/os/file.h"
 #include "server/edge/process/config.h"
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 #include <yaml.h>
 
 struct reader {
@@ -116,6 +119,23 @@ static int unknown_key(struct reader *r, const char *name)
                     near ? "; did you mean \"" : "", near ? near : "", near ? "\"?" : "");
 }
 
+/* YAML takes the quotes of a word processor for a part of the value, so a node would start empty in
+ * another directory. A path that a node already uses under such a name stays valid. */
+static bool has_typographic_quote(const struct reader *r, const struct config_option *o,
+                                  const char *value)
+{
+    uint32_t code = 0;
+
+    if (!*value || (scalar_of(r) && r->event.data.scalar.style != YAML_PLAIN_SCALAR_STYLE))
+        return false;
+    utf8_read(slice_str(value), &code);
+    if ((code < 0x2018 || code > 0x201f) && code != 0xab && code != 0xbb) /* or guillemets */
+        return false;
+    if (o->field == offsetof(struct config, data))
+        return !file_exists(value, "quoit.json");
+    return access(value, F_OK) < 0;
+}
+
 /* Reads one option; r->event is its key. */
 static int read_option(struct reader *r, struct config *c, bool seen[CONFIG_ROWS])
 {
@@ -135,6 +155,11 @@ static int read_option(struct reader *r, struct config *c, bool seen[CONFIG_ROWS
     seen[o - config_options] = true;
     buf_init(&value);
     rc = read_value(r, o, at, &value);
+    if (rc == 0 && value.len > 0 && has_typographic_quote(r, o, (const char *)value.data))
+        rc = complain(r, at,
+                      "%s: typographic quotes would become part of the value: use plain quotes, "
+                      "or none",
+                      o->name);
     if (rc == 0 && value.len > 0 && config_set(c, o, (const char *)value.data, what) < 0)
         rc = complain(r, at, "%s: %.280s", o->name, what);
     buf_deinit(&value);

@@ -10,6 +10,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -241,6 +242,23 @@ static void null_leaves_the_default_and_quoted_text_is_text(void **state)
     assert_string_equal(c.zone, "~");
     assert_string_equal(c.log_dir, "~");
     refused_file("data: \"a\\0b\"\n", "1:1: data: a zero byte is not allowed");
+}
+
+static void typographic_quotes_are_refused_unless_a_node_has_used_them(void **state)
+{
+#define QUOTES "typographic quotes would become part of the value: use plain quotes, or none"
+    char dir[] = "/tmp/quoit-conf-XXXXXX", *before = getcwd(NULL, 0);
+
+    assert_true(before && mkdtemp(dir) && chdir(dir) == 0 && mkdir("\u201cd\u201d", 0700) == 0);
+    refused_file("data: \u201cd\u201d\n", "1:1: data: " QUOTES);
+    refused_file("log-dir: \u2018/log\u2019\n", "1:1: log-dir: " QUOTES);
+    refused_file("join: [\u201ea:1\u201c]\n", "1:1: join: " QUOTES);
+    taken_file("data: \"\u201cd\u201d\"\n");
+    assert_int_equal(fclose(fopen("\u201cd\u201d/quoit.json", "w")), 0);
+    taken_file("data: \u201cd\u201d\n");
+    assert_true(unlink("\u201cd\u201d/quoit.json") == 0 && rmdir("\u201cd\u201d") == 0);
+    assert_true(chdir(before) == 0 && rmdir(dir) == 0);
+    free(before);
 }
 
 static void truths_are_spelled_as_in_yaml(void **state)
@@ -711,6 +729,7 @@ int main(void)
         cmocka_unit_test(other_shapes_are_told_apart),
         cmocka_unit_test(an_empty_document_changes_nothing),
         cmocka_unit_test(null_leaves_the_default_and_quoted_text_is_text),
+        cmocka_unit_test(typographic_quotes_are_refused_unless_a_node_has_used_them),
         cmocka_unit_test(truths_are_spelled_as_in_yaml),
         cmocka_unit_test(a_second_document_is_refused),
         cmocka_unit_test(memory_has_a_size),
