@@ -108,6 +108,8 @@ static struct lexeme read_token(struct slice s)
         return bad(s, 3,
                    "this is a typographic quote or dash: type a plain one, or put a field that "
                    "begins with it in double quotes");
+    if (s.len > 1 && s.data[0] == '[' && begins_name(s.data[1]))
+        return bad(s, 1, "a name goes in double quotes, not in brackets: write \"odd name\"");
     if (begins_name(s.data[0]) || is_among(s.data[0], ".[\""))
         return read_path(s);
     return token(LEXEME_SIGN, s, 1);

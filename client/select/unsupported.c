@@ -2,6 +2,7 @@
 #include "client/select/unsupported.h"
 
 #define HYPHEN "a name with a hyphen goes in double quotes, and a date in single ones"
+#define INSERTS "INSERT is not supported: write records with `quoit put` or `quoit import`"
 #define PARAMETERS "a parameter is written ?, and parameters have no names or numbers"
 
 static const struct unsupported {
@@ -14,8 +15,8 @@ static const struct unsupported {
      "indexes are created and dropped with `quoit admin index`"},
     {"CREATE DROP ALTER", true, NULL,
      "buckets have no schema, and are created and dropped with `quoit admin bucket`"},
-    {"INSERT REPLACE UPSERT MERGE", true, NULL,
-     "INSERT is not supported: write records with `quoit put` or `quoit import`"},
+    {"INSERT REPLACE UPSERT MERGE", true, NULL, INSERTS},
+    {"INSERT", false, "INTO", INSERTS}, /* after WITH */
     {"UPDATE DELETE", true, NULL, UNSUPPORTED_WRITES},
     {"TRUNCATE", true, NULL, "TRUNCATE is not supported: use DELETE FROM bucket"},
     {"BEGIN COMMIT ROLLBACK START", true, NULL,
@@ -28,7 +29,8 @@ static const struct unsupported {
     {"FETCH", false, NULL, "FETCH is not supported: use LIMIT"},
     {"%", false, "S", PARAMETERS},
     {"&&", false, NULL, "conditions are joined with AND and OR"},
-    {"`", false, NULL, "an unusual name goes in double quotes, and a string in single ones"},
+    {"`", false, NULL,
+     "a name goes in double quotes, not in backticks: write \"odd name\", or 'text' for a string"},
     {"$ : @", false, NULL, PARAMETERS},
 };
 

@@ -228,6 +228,14 @@ static void bind_column(struct binder *b, struct expr *e, struct source *s, stru
         return;
     }
     e->item = find_item(b, s, path, e->place);
+    if (!e->item && s->function && parse_name_len(e->word) < e->word.len) {
+        struct slice alias = slice_of(e->word.data, parse_name_len(e->word));
+
+        binder_fail(b, e->place,
+                    "there is no column %.*s; for a member of the element, write %.*s.value%.*s",
+                    LEXER_SHOW(e->word), LEXER_SHOW(alias),
+                    LEXER_SHOW(slice_from(e->word, alias.len)));
+    }
     if (!e->item)
         binder_fail(b, e->place, NO_COLUMN, LEXER_SHOW(e->word));
     if (e->item->path.len < path.len)

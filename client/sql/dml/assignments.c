@@ -33,11 +33,11 @@ static bool is_whole(const struct dml_assignment *a)
     return slice_equal(path_slice(&a->path), path_of_root(PATH_VALUE));
 }
 
-static bool is_json_string(struct slice value)
+static bool is_json_of(struct slice value, enum datum_type type)
 {
     struct datum whole;
 
-    return document_get(value, path_of_root(PATH_VALUE), &whole) && whole.type == DATUM_STRING;
+    return document_get(value, path_of_root(PATH_VALUE), &whole) && whole.type == type;
 }
 
 static int print_string(struct slice bytes, struct buf *out)
@@ -69,7 +69,7 @@ int assignments_pack(const struct dml_statement *s, const struct quoit_value *ro
         if (kind == QUOIT_VALUE_BYTES && is_field) {
             e = -ERR_BAD_REQUEST;
         } else if (kind == QUOIT_VALUE_STRING &&
-                   (is_field || is_json_string(dml_cell(row, DML_STORED)))) {
+                   (is_field || is_json_of(dml_cell(row, DML_STORED), DATUM_STRING))) {
             e = print_string(text.bytes, &json);
             text.bytes = buf_slice(&json);
         }
@@ -94,6 +94,13 @@ int assignments_apply(const struct dml_statement *s, struct slice packed, struct
 
         e = is_whole(a) ? buf_append_slice(&next, text.bytes)
                         : json_edit_set(value, path_slice(&a->path), text.bytes, &next);
+        if (e == -ERR_WRONG_TYPE && a->path.bytes[1] == PATH_MEMBER &&
+            !is_json_of(value, DATUM_OBJECT)) {
+            *ret_why = "its value is not a JSON object, so it has no field to set: exclude it in "
+                       "WHERE, or replace it with SET _value = ...";
+            buf_deinit(&next);
+            return -ERR_REFUSED;
+        }
         buf_deinit(out);
         *out = next;
         value = buf_slice(out);

@@ -119,7 +119,8 @@ def refused_statements_write_nothing(c):
     name, bucket = make(c, records := {**numbered(9), "list": [1],
                                        "b": {"n": 1, "big": 2**70, "tags": ["a"]}})
     for text, says in [
-            ("UPDATE {} SET n = 0", 'record "list": a path of SET'),
+            ("UPDATE {} SET n = 0", 'record "list": its value is not a JSON object'),
+            ("UPDATE {} SET n.a = 0 WHERE n > 0", "a path of SET"),
             ("UPDATE {} SET n = count(*) WHERE n > 0", "aggregate"),
             ("UPDATE {} SET n = row_number() OVER () WHERE n > 0", "window"),
             ("UPDATE {} t SET n = (SELECT sum(t.n)) WHERE n > 0", "aggregate"),

@@ -284,6 +284,11 @@ static void a_mistake_has_its_place_and_advice(void **state)
     is_refused("SELECT {_key} FROM t, (SELECT * FROM u) s", "write t._key or s._key");
     is_refused("SELECT upper({a}) FROM t LEFT JOIN u ON u._key = t.b", "qualify");
     is_refused("SELECT {id} FROM t, json_each(tags)", "ambiguous");
+    is_refused("SELECT {l.sku} FROM t o, json_each(o.lines) l", "write l.value.sku");
+    is_refused("WITH a AS (SELECT 1) {INSERT} INTO t SELECT 1", "quoit put");
+    is_refused("SELECT {[}odd name] FROM t", "not in brackets");
+    is_refused("SELECT a FROM {[}t]", "not in brackets");
+    is_refused("SELECT {`}odd name` FROM t", "not in backticks");
     is_refused("SELECT {a} FROM (SELECT * FROM t, u)", "several columns");
     is_refused("WITH v AS (SELECT 1 FROM {w}), w AS (SELECT 1) SELECT 1", "defined later");
     is_refused("WITH w AS (SELECT 1) SELECT 1 FROM t WHERE a IN {w}", "IN (SELECT");
