@@ -51,7 +51,7 @@ libquoit_sources = binder_sources + files(
   'select/explain_and_progress.c', 'select/offset_token.c', 'select/pushdown.c',
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
-  'select/key_ranges.c', 'select/unsupported.c')
+  'select/key_ranges.c', 'select/text_check.c', 'select/unsupported.c')
 libquoit_sources += files('library/local_reads.c')
 libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sql/engine/read.c',
   'sql/engine/run.c', 'sql/sandbox.c', 'sql/sqlite.c', 'sql/engine/step.c', 'sql/temp_vfs.c',

@@ -4,6 +4,7 @@
 
 #include "client/library/update_convert.h"
 #include "client/select/statement.h"
+#include "client/select/text_check.h"
 #include "proto/base/c_string.h"
 #include "proto/query/patch.h"
 #include "proto/results/sized.h"
@@ -77,6 +78,8 @@ static int compile(const struct quoit_update *theirs, struct arena *arena, struc
         r = pack_patch(&u, &bytes, m);
         r = r < 0 ? r : keep(arena, &bytes, value);
     }
+    if (r == 0 && u.condition == QUOIT_IF_MATCHES && !text_check(slice_str(u.where), true, m))
+        r = -ERR_BAD_REQUEST;
     if (r == 0 && u.condition == QUOIT_IF_MATCHES) {
         bytes.len = 0;
         r = statement_compile_condition(slice_str(u.where), u.parameters, u.n_parameters, &bytes,

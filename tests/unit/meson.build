@@ -318,6 +318,7 @@ unit_tests = {
     'select_join': client_dep,
     'select_plan': client_dep,
     'select_statement': [client_dep, wrap_malloc_dep],
+    'select_text_check': client_dep,
     'shell_history': shell_dep,
     'shell_line_parse': shell_dep,
     'shell_words': shell_dep,

@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "proto/base/utf8.h"
 #include "proto/query/number_text.h"
 #include "proto/tls/base64.h"
 
@@ -182,14 +183,30 @@ bool args_end(struct args *a)
 
 /* ---- types --------------------------------------------------------------------------------- */
 
+static struct slice refuse_string(struct args *a, const char *name, struct slice json)
+{
+    uint32_t code;
+
+    for (size_t at = 0, n; at < json.len; at += n) {
+        n = utf8_read(slice_from(json, at), &code);
+        if (n == 0)
+            return refuse_as(a, name,
+                             text_format("UTF-8, but its byte %zu is 0x%02x, so it is probably "
+                                         "Windows-1252 or UTF-16",
+                                         at, code)
+                                 .s);
+    }
+    return refuse_as(a, name, "a valid JSON string");
+}
+
 static struct slice take_string(struct args *a, const char *name)
 {
-    struct slice s = take(a, name);
+    struct slice json = take(a, name), s;
 
-    if (!s.data || !a->is_json)
-        return s;
-    s = unquoted(a, s);
-    return s.data ? s : refuse_as(a, name, "a valid JSON string");
+    if (!json.data || !a->is_json)
+        return json;
+    s = unquoted(a, json);
+    return s.data ? s : refuse_string(a, name, json);
 }
 
 const char *args_text(struct args *a, const char *name)

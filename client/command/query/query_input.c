@@ -46,7 +46,7 @@ static int read_file(const struct cli *cli, const char *path, struct buf *out)
         close(w.fd);
     if (code == CLI_OK && out->len > 0 && memchr(out->data, 0, out->len))
         return report_exit(CLI_USAGE,
-                           "query: %s has a zero byte, so it is not UTF-8 text. Save it as that.",
+                           "query: %s has a zero byte, so it is probably UTF-16. Save it as UTF-8.",
                            path ? path : "standard input");
     return code;
 }
@@ -187,7 +187,4 @@ void sql_text_report(const struct sql_text *s, const struct quoit_mistake *mista
         report("query: %s.", mistake->text);
     print_marked(slice_of(text + begin, at - begin), slice_of(text + at, len),
                  slice_of(text + at + len, end - at - len));
-    if (memmem(text + begin, end - begin, "\xc2\xa0", 2))
-        report("query: this line has no-break spaces, as text from a web page may. They separate "
-               "no words: replace them with spaces.");
 }

@@ -20,7 +20,7 @@ def _text(text: str, what: str) -> bytes:
         raise TypeError(f"{what} must be str, not {type(text).__name__}")
     if "\0" in text:
         raise invalid(f"{what} has a zero byte")
-    return text.encode()
+    return text.encode(errors="surrogateescape")
 
 
 def _amount(number: Any) -> bytes:

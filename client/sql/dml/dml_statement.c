@@ -2,6 +2,7 @@
 #include "client/sql/dml/dml_statement.h"
 
 #include "client/select/lexer.h"
+#include "client/select/text_check.h"
 #include "proto/base/c_string.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
@@ -193,6 +194,8 @@ bool dml_parse(struct dml_statement *s, struct slice text, struct quoit_mistake 
     struct lexer lexer, *l = &lexer;
 
     *s = (struct dml_statement){.text = text};
+    if (!text_check(text, true, mistake))
+        return false;
     lexer_init(l, text, mistake);
     skip_with(l);
     s->with = lexer_since(l, text);

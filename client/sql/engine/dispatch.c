@@ -8,6 +8,7 @@
  */
 #include <stdlib.h>
 
+#include "client/select/text_check.h"
 #include "client/select/unsupported.h"
 #include "client/sql/engine/run_state.h"
 #include "client/sql/no_sqlite.h"
@@ -134,6 +135,8 @@ static int fill(struct quoit_select *s, const char *text, const struct quoit_sel
     s->deadline_ms = ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER;
     s->parallel = how->parallel;
     s->max_partitions = how->max_partitions;
+    if (!text_check(slice_str(text), false, mistake))
+        return -ERR_BAD_REQUEST;
     return parse(s, slice_str(text), how, mistake);
 }
 
