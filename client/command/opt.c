@@ -349,6 +349,8 @@ int opt_check(const struct opt_values *v, const char *verb, const enum opt_id *a
     for (const struct opt *o = options; o < options + N_OPTIONS; o++) {
         bool is_common = o->env || o->id == OPT_HELP || o->id == OPT_VERSION;
 
+        if (o->id == OPT_STRICT) /* it would seem to make an import strict, too */
+            is_common = v->from_env[o->id];
         if (v->of[o->id] && !is_common && !opt_is_listed(allowed, o->id))
             return not_taken(verb, o, message, size);
     }

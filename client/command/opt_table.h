@@ -101,6 +101,7 @@
     X(OPT_OLDER_THAN, 0, "older-than", "TIME", NULL, "periods that ended this long ago")           \
     X(OPT_MAX_TEMP, 0, "max-temp", "BYTES", NULL, "limit of temporary files [4GiB]")               \
     X(OPT_MAX_PARTITIONS, 0, "max-partitions", "N", NULL, "exit 9 if it would read more than N")   \
+    X(OPT_STRICT, 0, "strict", NULL, "QUOIT_STRICT", "SQL: treat a warning as an error")           \
     X(OPT_INITIAL, 0, "initial", NULL, NULL, "print all existing records first")                   \
     X(OPT_STATE, 0, "state", "FILE", NULL, "keep the resume token in FILE")                        \
     X(OPT_ONCE, 0, "once", NULL, NULL, "exit once caught up")                                      \

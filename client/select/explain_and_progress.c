@@ -43,6 +43,15 @@ void select_describe_gaps(struct quoit_select *s)
                  w->gaps.list[0].text);
 }
 
+static bool has_given_all(const struct quoit_select *s)
+{
+    const struct program *p = &s->statement.program;
+    bool has_one_row = p->is_grouped && p->n_groups == 0 && s->n_rows == 1;
+
+    return s->phase == SELECT_ENDED && s->code == 0 &&
+           (s->n_rows < s->statement.limit || has_one_row);
+}
+
 int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
 {
     struct quoit_progress walked = {.page = s->page};
@@ -70,6 +79,7 @@ int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
                                           .summary = s->diagnostics.summary,
                                           .remarks = s->diagnostics.remarks,
                                           .n_remarks = s->diagnostics.n_remarks};
+    ours.is_truncated = !walked.page && (s->fold || !has_walked) && !has_given_all(s);
     sized_write(ret, &ours, sizeof(ours));
     return 0;
 }

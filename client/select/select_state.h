@@ -79,6 +79,9 @@ struct quoit_select {
     char *page;                        /* the program's token, or NULL */
     uint64_t deadline_ms;              /* a time, or WALK_NEVER */
     uint32_t parallel, max_partitions; /* as the program has set them, or 0 */
+    bool is_strict;                    /* a warning fails it */
+    bool has_strict_failure;           /* one has done so */
+    uint64_t n_read_checked;           /* of the tally, at the last check for warnings */
     enum select_phase phase;
     bool has_failed; /* as a whole, so it has no gaps */
     int code;        /* why the result is not complete, or 0 */

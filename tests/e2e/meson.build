@@ -193,6 +193,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
         'slow': [1, [quoitd, quoit_exe, proto_dir, python_folder]],
         'spread': [2, [quoitd, quoit_exe, python_folder, programs['library_spread']]],
         'types': [1, [quoitd, quoit_exe, python_folder, programs['library_types']]],
+        'sql_strict': [1, [quoitd, quoit_exe, python_folder]],
         'python_tenants': [1, [quoitd, quoit_exe, python_folder]],
         'standby_status': [1, [quoitd, quoit_exe, python_folder]],
         'fences': [1, [quoitd, quoit_exe, python_folder]],
@@ -226,7 +227,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
     'carriers', 'restore_users',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
-    'sql_joins', 'gateway_server 1']
+    'sql_joins', 'sql_strict', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'gateway_streams_long', 'fences', 'standby_states', 'switchover',
     'mirror', 'snapshot', 'backup_bank', 'backup_consistent 2',

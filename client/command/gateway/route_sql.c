@@ -95,6 +95,7 @@ static bool read_body(struct answer *a)
     args_of_json(&args, a->x, a->x->body, &a->problem);
     job->sql = args_text(&args, "sql");
     job->how.parameters = args_parameters(&args, &job->how.n_parameters);
+    job->how.strict = args_bool(&args, "strict");
     if (is_query) {
         const char *accept = exchange_header(a->x, "Accept"), *page = args_text(&args, "page");
 
@@ -107,7 +108,7 @@ static bool read_body(struct answer *a)
     }
     if (!job->sql)
         args_refuse(&args, "`sql` is missing");
-    else if (quoit_sql_writes(job->sql) == is_query)
+    else if (is_query && quoit_sql_writes(job->sql))
         args_refuse(&args, "/v1/query runs SELECT, and /v1/execute runs UPDATE and DELETE");
     return args_end(&args);
 }

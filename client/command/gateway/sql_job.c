@@ -88,6 +88,7 @@ static void write_end(struct rows *r)
     envelope_literal(e, r->is_ndjson ? "{" : "],");
     envelope_bool(e, "complete", true);
     envelope_text(e, "page", r->progress.page);
+    envelope_bool(e, "truncated", r->progress.is_truncated);
     envelope_int(e, "read", r->progress.n_read);
     envelope_int(e, "not_json", r->progress.n_not_json);
     write_remarks(e, r->progress.remarks, r->progress.n_remarks);
@@ -97,8 +98,8 @@ static void write_end(struct rows *r)
 static bool fail_rows(struct rows *r, int code, const char *text)
 {
     sql_outcome_fail(r->outcome, code, text);
-    r->outcome->may_need_sqlite = code == -QUOIT_ERR_REFUSED && !r->has_rows;
     r->outcome->is_too_big = sql_select_is_too_big(r->select);
+    r->outcome->may_need_sqlite = code == -QUOIT_ERR_REFUSED && r->outcome->is_too_big;
     return false;
 }
 

@@ -57,6 +57,7 @@ static int read_options(const struct cli *cli, struct quoit_select_how *how)
     how->process_heap_bytes = QUERY_HEAP_BYTES;
     how->parallel = (uint32_t)parallel;
     how->max_partitions = (uint32_t)max_partitions;
+    how->strict = cli->opt.of[OPT_STRICT] != NULL;
     how->page = page && *page ? page : NULL;
     return code;
 }
@@ -269,7 +270,8 @@ static json_t *outcome_json(const struct run *run)
     const struct quoit_select_progress *p = &run->progress;
 
     return FIELDS({scan_summary_field(&run->scan_summary), field_text("page", p->page),
-                   field_int("read", p->n_read), field_int("not_json", p->n_not_json),
+                   field_bool("truncated", p->is_truncated), field_int("read", p->n_read),
+                   field_int("not_json", p->n_not_json),
                    field_texts("remarks", p->remarks, p->n_remarks)});
 }
 
@@ -302,6 +304,8 @@ static int report_summary(struct run *run)
     if (cli->output != OUTPUT_JSON && (code != CLI_OK || !cli->quiet))
         scan_summary_report_page(&run->scan_summary,
                                  code != CLI_OK ? "to fetch the rest later" : "more may follow");
+    if (cli->output != OUTPUT_JSON && code == CLI_OK && !cli->quiet && p->is_truncated)
+        report("query: more rows may follow the LIMIT. This query has no page token: use OFFSET.");
     return code;
 }
 
@@ -316,6 +320,14 @@ static int report_cut_off(struct run *run)
                        text_counted(run->printer.n_rows, "row").s, run->result.text);
 }
 
+/* Ends a query that a warning has failed. */
+static int report_strict(struct run *run)
+{
+    if (run->printer.n_rows > 0 && printer_end(&run->printer, outcome_json(run)) < 0)
+        return CLI_ERROR;
+    return report_exit(CLI_SAFETY, "query: refused by --strict: %s.", run->progress.text);
+}
+
 static int run_select(struct run *run)
 {
     struct scan_summary *e = &run->scan_summary;
@@ -328,6 +340,9 @@ static int run_select(struct run *run)
         return CLI_INTERRUPTED;
     if (r == 0)
         r = look_at_progress(run);
+    if (r == 0 && run->cli->opt.of[OPT_STRICT] && e->code == -QUOIT_ERR_REFUSED &&
+        run->progress.n_remarks > 0)
+        return report_strict(run);
     if (r == 0 && run->printer.n_rows == 0 && (gap = archived_gap(run)))
         return report_archived(run, gap->text);
     if (r == 0 && run->printer.n_rows == 0 && is_about_query(e->code))
@@ -398,15 +413,18 @@ const struct verb verb_query = {
              "no pages, fails if a partition is unreadable, and may spill to $TMPDIR;\n"
              "--max-temp 0 forbids that.\n\n"
              "UPDATE and DELETE count their rows and ask before they write. Each row is\n"
-             "atomic, but the statement is not. UPDATE needs a strong bucket.",
+             "atomic, but the statement is not. UPDATE needs a strong bucket.\n\n"
+             "With --strict, a warning is an error. A query may have printed rows by then;\n"
+             "UPDATE and DELETE have written nothing.",
     .examples = "  quoit query \"SELECT city, count(*) FROM users WHERE age > 30 GROUP BY city\"\n"
                 "  quoit query \"SELECT * FROM users WHERE email = ?\" \"text:$email\"\n"
                 "  quoit query \"SELECT name, age FROM users ORDER BY age DESC LIMIT 10\" -o csv\n"
                 "  quoit query \"UPDATE shop SET price = price * 2 WHERE stock < 5\" --dry-run\n"
                 "  quoit query --explain @report.sql\n",
     .outputs = "table|tsv|csv|json|jsonl|raw",
-    .options = OPTIONS(OPT_LIVE, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL,
-                       OPT_MAX_PARTITIONS, OPT_MAX_TEMP, OPT_NO_HEADER, OPT_YES, OPT_DRY_RUN),
+    .options =
+        OPTIONS(OPT_LIVE, OPT_EXPLAIN, OPT_PAGE, OPT_DEADLINE, OPT_PARALLEL, OPT_MAX_PARTITIONS,
+                OPT_MAX_TEMP, OPT_STRICT, OPT_NO_HEADER, OPT_YES, OPT_DRY_RUN),
     .common =
         OPTIONS(OPT_CONSISTENCY, OPTS_OF_REQUEST, OPT_DIRECT, OPT_ZONE, OPT_ARCHIVE, OPT_QUIET),
     .wordings = WORDINGS({OPT_EXPLAIN, NULL, "only show the query plan"},

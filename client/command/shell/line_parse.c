@@ -95,7 +95,7 @@ static void inherit(struct line *l, const struct opt_values *start)
         l->opt.of[id] = start->of[id];
         /* A verb ignores a format that it lacks if the format comes from the environment.
          * Likewise, `admin maintenance` does not take the shell's zone for its subject. */
-        l->opt.from_env[id] = id == OPT_OUTPUT || id == OPT_ZONE;
+        l->opt.from_env[id] = id == OPT_OUTPUT || id == OPT_ZONE || id == OPT_STRICT;
     }
 }
 

@@ -30,13 +30,14 @@ PyObject *native_execute(PyObject *self, PyObject *args)
     struct quoit_execute *execute;
     PyObject *tuple, *ret;
     const char *text;
-    int is_dry_run, r;
+    int is_strict, is_dry_run, r;
 
-    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "yO!IIKKp", NATIVE_OPTIONS_INTO(self, o), &text,
+    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "yO!IIKpKp", NATIVE_OPTIONS_INTO(self, o), &text,
                           &PyTuple_Type, &tuple, &how.parallel, &how.max_partitions,
-                          &how.max_temp_bytes, &how.deadline_ms, &is_dry_run) ||
+                          &how.max_temp_bytes, &is_strict, &how.deadline_ms, &is_dry_run) ||
         !native_is_ready(h))
         return NULL;
+    how.strict = is_strict;
     how.n_parameters = (size_t)PyTuple_Size(tuple);
     how.parameters = parameters = native_read_parameters(tuple, how.n_parameters);
     if (!parameters)

@@ -63,13 +63,14 @@ PyObject *native_select_begin(PyObject *self, PyObject *args)
     struct quoit_value *parameters;
     PyObject *tuple;
     const char *text;
-    int r;
+    int is_strict, r;
 
-    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "yO!IIKKz", NATIVE_OPTIONS_INTO(self, o), &text,
+    if (!PyArg_ParseTuple(args, NATIVE_OPTIONS "yO!IIKpKz", NATIVE_OPTIONS_INTO(self, o), &text,
                           &PyTuple_Type, &tuple, &how.parallel, &how.max_partitions,
-                          &how.max_temp_bytes, &how.deadline_ms, &how.page) ||
+                          &how.max_temp_bytes, &is_strict, &how.deadline_ms, &how.page) ||
         !native_is_ready(h))
         return NULL;
+    how.strict = is_strict;
     how.n_parameters = (size_t)PyTuple_Size(tuple);
     how.parameters = parameters = native_read_parameters(tuple, how.n_parameters);
     if (!parameters)
@@ -191,9 +192,9 @@ static PyObject *batch_tuple(const struct native_handle *h, const struct batch *
         *r = (struct quoit_result){.code = code, .text = p->text, .node = ""};
     if (!rows)
         return NULL;
-    return Py_BuildValue("N(iNKIzi)Ni", rows, code, native_sentence(h, r),
+    return Py_BuildValue("N(iNKIzi)Nii", rows, code, native_sentence(h, r),
                          (unsigned long long)p->n_rows, p->n_done, p->page, 0,
-                         native_texts(p->remarks, p->n_remarks), p->uses_sqlite);
+                         native_texts(p->remarks, p->n_remarks), p->uses_sqlite, p->is_truncated);
 }
 
 PyObject *native_select_next(PyObject *self, PyObject *unused)

@@ -165,7 +165,8 @@ class Client(Bucket[bytes, Data]):
     def query(self, text: str, *parameters: Parameter, page: str | None = None,
               deadline: Seconds | None = None, parallel: int | None = None,
               max_partitions: int | None = None, max_temp: int | None = None,
-              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Query:
+              consistency: Consistency | None = None, timeout: Seconds | None = None,
+              strict: bool = False) -> Query:
         """Iterates over the rows of a query in SQL, which names its bucket:
 
             for city, n in db.query("SELECT city, count(*) FROM users WHERE age > ? GROUP BY city",
@@ -182,12 +183,13 @@ class Client(Bucket[bytes, Data]):
         max_partitions: raise Invalid if it would read more.
         max_temp: bytes of temporary files for large joins, groups and sorts; by default 4 GiB.
             With 0, nothing is written to the local disk.
+        strict: raise Invalid for a warning, in place of logging it. Rows may come before that.
 
         Raises Invalid for a mistake in the text, and Incomplete if partitions could not be read:
         after the plain rows of the others, but in place of aggregates, groups and sorted rows.
         A statement that needs SQLite has no tokens, and fails at the first such partition."""
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
-                            max_partitions, max_temp)
+                            max_partitions, max_temp, strict)
         return Query(self._pool, asked, page, deadline)
 
     def explain_query(self, text: str, *parameters: Parameter,
@@ -199,20 +201,20 @@ class Client(Bucket[bytes, Data]):
     def execute(self, text: str, *parameters: Parameter, dry_run: bool = False,
                 deadline: Seconds | None = None, parallel: int | None = None,
                 max_partitions: int | None = None, max_temp: int | None = None,
-                consistency: Consistency | None = None,
-                timeout: Seconds | None = None) -> _results.RowCounts:
+                consistency: Consistency | None = None, timeout: Seconds | None = None,
+                strict: bool = False) -> _results.RowCounts:
         """Runs an UPDATE or DELETE, and returns the numbers of its rows:
 
             db.execute("UPDATE shop SET stock = stock - 1 WHERE _key = ? AND stock > 0", item)
 
         All rows are found before any is written. Each row is atomic, but the statement is not.
         UPDATE needs a strong bucket. With dry_run, the rows are only counted. The other arguments
-        are those of `query`.
+        are those of `query`; with strict, a warning raises Invalid before anything is written.
 
         Raises Incomplete if it fails after rows were changed, or may have been. An interrupted or
         cancelled call may have changed rows too."""
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
-                            max_partitions, max_temp)
+                            max_partitions, max_temp, strict)
         task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run,
                              self._pool)
         return _execute.counts(asked, self._pool.run(_handle.DEFAULT, _execute.run, task))

@@ -31,7 +31,7 @@ def counts(asked: _query.Task, answer: tuple[Any, ...]) -> RowCounts:
         raise _query.refusal(asked, *answer)
     code, text, bucket, fields = answer
     rows = RowCounts(*fields)
-    _query.warn(asked.text, bucket, rows.remarks)
+    _query.warn(asked, bucket, rows.remarks)
     if code == 0:
         return rows
     cause = _query.refusal(asked, code, text)

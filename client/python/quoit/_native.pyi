@@ -197,20 +197,20 @@ class Handle:
         """Ends the select too."""
 
     def select_begin(self, options: Options, text: bytes, parameters: tuple[Parameter, ...],
-                     parallel: int, max_partitions: int, max_temp: int, deadline_ms: int,
-                     page: str | None, /) -> tuple[int, Any]:
+                     parallel: int, max_partitions: int, max_temp: int, strict: bool,
+                     deadline_ms: int, page: str | None, /) -> tuple[int, Any]:
         """Replaces the handle's one select, and waits for its plan. Returns the code, and then the
         fields of a QueryPlan with the LIMIT behind them; or a failure's sentence; or for a mistake
         in the text, its sentence and offset."""
 
-    def select_next(self) -> tuple[list[list[Any]], Progress, list[str], int]:
-        """Gives some rows, the remarks, and whether SQLite runs it. The code is 0 while more may
-        follow. A row ends with the page token for all after it. A value that is still JSON is a
-        bytearray."""
+    def select_next(self) -> tuple[list[list[Any]], Progress, list[str], int, int]:
+        """Gives some rows, the remarks, whether SQLite runs it, and whether it is truncated. The
+        code is 0 while more may follow. A row ends with the page token for all after it. A value
+        that is still JSON is a bytearray."""
 
     def execute(self, options: Options, text: bytes, parameters: tuple[Parameter, ...],
-                parallel: int, max_partitions: int, max_temp: int, deadline_ms: int, dry_run: bool,
-                /) -> tuple[Any, ...]:
+                parallel: int, max_partitions: int, max_temp: int, strict: bool, deadline_ms: int,
+                dry_run: bool, /) -> tuple[Any, ...]:
         """Runs an UPDATE or DELETE. Returns the code, a failure's sentence, the bucket and the
         fields of a RowCounts; or for a mistake in the text, what select_begin returns."""
 

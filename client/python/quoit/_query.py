@@ -3,7 +3,8 @@
 Plain rows are fetched as the records of a scan are (_scan.py): the position is a page token, and
 the library's select only saves work. Aggregates, groups and sorted rows have no token, so they are
 fetched in one batch; the library bounds their size. The rows of SQLite have neither a token nor a
-bound, so each batch carries the handle that has the rest.
+bound, so each batch carries the handle that has the rest. So do those of a strict query, whose
+warnings must be about all its rows.
 """
 
 import datetime
@@ -76,6 +77,7 @@ class Task(NamedTuple):
     parallel: int
     max_partitions: int
     max_temp: int
+    strict: bool
 
 
 class Batch(NamedTuple):
@@ -84,6 +86,7 @@ class Batch(NamedTuple):
     rows: list[list[Any]]
     progress: "_native.Progress"
     remarks: list[str]
+    truncated: bool
     rest: Handle | None = None
 
 
@@ -121,16 +124,16 @@ def _parameter(value: Parameter) -> "_native.Parameter":
 
 def task(text: str, parameters: tuple[Parameter, ...], options: "_native.Options",
          parallel: int | None = None, max_partitions: int | None = None,
-         max_temp: int | None = None) -> Task:
+         max_temp: int | None = None, strict: bool = False) -> Task:
     if not isinstance(text, str):
         raise TypeError(f"the text of a query must be str, not {type(text).__name__}")
     if "\0" in text:
         raise invalid("the text of a query has a zero byte; give such a string as a parameter")
-    return Task(text.encode(), options, tuple(map(_parameter, parameters)),
+    return Task(text.encode(errors="surrogateescape"), options, tuple(map(_parameter, parameters)),
                 _arguments.count(parallel, "parallel", _native.SELECT_PARALLEL_MAX),
                 _arguments.count(max_partitions, "max_partitions"),
                 0 if max_temp is None else
-                _arguments.whole(max_temp, "max_temp", 0, 2**63) or _native.SELECT_NO_TEMP)
+                _arguments.whole(max_temp, "max_temp", 0, 2**63) or _native.SELECT_NO_TEMP, strict)
 
 
 def _failure(code: int, text: str) -> Error:
@@ -176,11 +179,11 @@ def _warned(text: bytes) -> Event:
     return Event()
 
 
-def warn(text: bytes, bucket: str, remarks: list[str]) -> None:
+def warn(asked: Task, bucket: str, remarks: list[str]) -> None:
     """Uses logging, because a filter of `warnings` could make a query fail that has worked."""
-    if not remarks or _warned(text).is_set():
+    if not remarks or asked.strict or _warned(asked.text).is_set():
         return
-    _warned(text).set()
+    _warned(asked.text).set()
     import logging  # it takes as long to import as this package
     for remark in remarks:
         logging.getLogger("quoit").warning("query of %s: %s", bucket, remark)
@@ -210,9 +213,16 @@ class BaseQuery:
     @property
     def page(self) -> str | None:
         """The token for the rows that have not been given yet. Give it as `page` to the same query,
-        in any process, to go on. None: nothing is left, or the query has aggregates, groups or
-        ORDER BY."""
+        in any process, to go on. None: nothing is left, unless the query is `truncated`."""
         return self._page
+
+    @property
+    def truncated(self) -> bool:
+        """True if more rows may exist, but `page` cannot lead to them. Aggregates, groups, sorted
+        rows and the rows of SQLite have no tokens, so this holds before their end and after a LIMIT
+        that they have reached."""
+        return self._page is None and self._batch is not None and (
+            self._batch.truncated or bool(self._rows))
 
     @property
     def remarks(self) -> list[str]:
@@ -234,15 +244,14 @@ class BaseQuery:
         rows, progress = batch.rows, batch.progress
         # A select that has gone on from a token counts its LIMIT anew.
         if len(rows) > (left := batch.limit - self._n_given) or (
-                len(rows) == left and rows and progress[0] == 0 and batch.plan.streams):
+                len(rows) == left and rows and progress[0] == 0 and batch.plan.streams
+                and not batch.rest):
             rows = rows[:left]
             progress = (_native.END, "", 0, 0, rows[-1][-1], 0)
             self._pool.unpark(id(self))
-        elif progress[0] == 0 and progress[4] is None and not batch.rest:
-            progress = (_native.END, "", 0, 0, None, 0)
         self._places = {name: place for place, name in enumerate(batch.plan.columns)}
         self._batch = batch._replace(rows=[])
-        warn(self._asked.text, batch.plan.bucket, batch.remarks)
+        warn(self._asked, batch.plan.bucket, batch.remarks)
         self._rows, self._ending = deque(rows), progress if progress[0] else None
 
     def _row(self, values: list[Any]) -> Row:
@@ -263,7 +272,8 @@ class BaseQuery:
             self._page = self._ending[4]
             return None
         self._page = (self._ending[4] or self._page or "") if self._batch.plan.streams else None
-        if self._ending[0] == -_native.ERR_REFUSED and self._n_given == 0:
+        if self._ending[0] == -_native.ERR_REFUSED and (
+                self._n_given == 0 or self._asked.strict and self.remarks):
             raise failure(*self._ending[:2])
         error = partial(self._ending, self._n_given + len(self._rows))
         if isinstance(error, Incomplete):
@@ -272,7 +282,7 @@ class BaseQuery:
 
     def _fetch(self, stop: Event | None = None) -> Batch:
         """Blocks. Does not move the position, so the batch may be dropped."""
-        if self._batch and not self._batch.plan.streams:
+        if self._batch and (self._asked.strict or not self._batch.plan.streams):
             return self._fetch_rest(self._batch, stop)
         parked = self._pool.unpark(id(self), self._page)
         handle = parked or self._pool.take(self._asked.options[1], stop)
@@ -282,14 +292,16 @@ class BaseQuery:
             left_ms = max(1, int((self._end_s - time.monotonic()) * 1000)) if self._end_s else 0
             plan, limit = (self._batch[:2] if parked and self._batch
                            else _begin(handle, self._asked, left_ms, self._page or None))
-            rows, progress, remarks, uses_sqlite = handle.select_next()
-            while progress[0] == 0 and not plan.streams and not uses_sqlite:
-                more, progress, remarks, _ = handle.select_next()
+            rows, progress, remarks, uses_sqlite, truncated = handle.select_next()
+            # After the last row too, because the remarks come with the end.
+            while progress[0] == 0 and not uses_sqlite and (
+                    not plan.streams or progress[4] is None or progress[2] >= limit):
+                more, progress, remarks, uses_sqlite, truncated = handle.select_next()
                 rows += more
             page = progress[4] if progress[0] == 0 else None
-            rest = handle if uses_sqlite and progress[0] == 0 else None
+            rest = handle if (uses_sqlite or self._asked.strict) and progress[0] == 0 else None
             return Batch(plan, limit, [] if uses_sqlite and progress[0] < 0 else rows, progress,
-                         remarks, rest)
+                         remarks, bool(truncated), rest)
         finally:
             if rest:
                 self._pool.detach(handle)
@@ -307,10 +319,11 @@ class BaseQuery:
             raise failure(-_native.ERR_CLOSED, "this query cannot go on after an interruption or "
                           "a fork: run it again")
         handle.stop = stop
-        rows, progress, remarks, _ = handle.select_next()
+        rows, progress, remarks, _, truncated = handle.select_next()
         if progress[0] == 0:
-            return Batch(last.plan, last.limit, rows, progress, remarks, handle)
+            return Batch(last.plan, last.limit, rows, progress, remarks, bool(truncated), handle)
         handle.scan_end()
         self._pool.attach(handle)
         self._pool.give(handle)
-        return Batch(last.plan, last.limit, rows if progress[0] > 0 else [], progress, remarks)
+        return Batch(last.plan, last.limit, rows if progress[0] > 0 or last.plan.streams else [],
+                     progress, remarks, bool(truncated))

@@ -586,9 +586,10 @@ class Client(Bucket[bytes, Data]):
     def query(self, text: str, *parameters: Parameter, page: str | None = None,
               deadline: Seconds | None = None, parallel: int | None = None,
               max_partitions: int | None = None, max_temp: int | None = None,
-              consistency: Consistency | None = None, timeout: Seconds | None = None) -> Query:
+              consistency: Consistency | None = None, timeout: Seconds | None = None,
+              strict: bool = False) -> Query:
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
-                            max_partitions, max_temp)
+                            max_partitions, max_temp, strict)
         return Query(self._drivers, asked, page, deadline)
 
     async def explain_query(self, text: str, *parameters: Parameter,
@@ -599,10 +600,10 @@ class Client(Bucket[bytes, Data]):
     async def execute(self, text: str, *parameters: Parameter, dry_run: bool = False,
                       deadline: Seconds | None = None, parallel: int | None = None,
                       max_partitions: int | None = None, max_temp: int | None = None,
-                      consistency: Consistency | None = None,
-                      timeout: Seconds | None = None) -> _results.RowCounts:
+                      consistency: Consistency | None = None, timeout: Seconds | None = None,
+                      strict: bool = False) -> _results.RowCounts:
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
-                            max_partitions, max_temp)
+                            max_partitions, max_temp, strict)
         task = _execute.Task(asked, asked.options, _arguments.deadline_ms(deadline), dry_run,
                              self._pool)
         return _execute.counts(asked, await self._run_in(_handle.DEFAULT, _execute.run, task))

@@ -28,7 +28,8 @@ _TYPED_ROWS = 100  # `execute` reads this many ahead, for the types in `descript
 
 
 class Warning(Exception):
-    """Never raised: a query's warnings go to the logger "quoit"."""
+    """Never raised: a query's warnings go to the logger "quoit", or are a ProgrammingError of a
+    strict connection."""
 
 
 class Error(Exception):
@@ -193,7 +194,8 @@ class Cursor:
                                    f"not {type(parameters).__name__}")
         with _translated():
             values = () if parameters is None else map(_adapted, parameters)
-            query = self.connection._client.query(operation, *values)
+            query = self.connection._client.query(operation, *values,
+                                                  strict=self.connection._strict)
         self._read_ahead(query, _TYPED_ROWS)
         self.description = tuple(
             (name, _type_code(row[i] for row in self._rows), None, None, None, None, None)
@@ -240,7 +242,8 @@ class Connection:
     InternalError, ProgrammingError = InternalError, ProgrammingError
     NotSupportedError = NotSupportedError
 
-    def __init__(self, client: Client, owns_client: bool) -> None:
+    def __init__(self, client: Client, owns_client: bool, strict: bool = False) -> None:
+        self._strict = strict
         self._client, self._owns_client, self._is_closed = client, owns_client, False
 
     def __enter__(self) -> "Connection":
@@ -273,12 +276,14 @@ class Connection:
             self._client.close()
 
 
-def connect(endpoints: str | Iterable[str] | Client = "127.0.0.1:7400",
+def connect(endpoints: str | Iterable[str] | Client = "127.0.0.1:7400", *, strict: bool = False,
             **options: Any) -> Connection:
-    """Takes the arguments of quoit.connect, or a blocking client, which it then leaves open."""
+    """Takes the arguments of quoit.connect, or a blocking client, which it then leaves open.
+
+    With strict, a query's warning raises ProgrammingError from `execute` or from a fetch."""
     if not isinstance(endpoints, Client):
         with _translated():
-            return Connection(_blocking_client.connect(endpoints, **options), True)
+            return Connection(_blocking_client.connect(endpoints, **options), True, strict)
     if options:
         raise ProgrammingError("a client has its options already: give them to quoit.connect")
-    return Connection(endpoints, False)
+    return Connection(endpoints, False, strict)

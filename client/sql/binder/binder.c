@@ -45,6 +45,19 @@ static bool is_native_before_having(struct binder *b, const struct arm *arm)
     return n_parameters <= b->options->n_parameters && native_parses(b, head, n_parameters);
 }
 
+/* The count is the first operand of `LIMIT n OFFSET m`, and the last of `LIMIT m, n`. */
+static uint64_t limit_of(const struct expr *clause)
+{
+    const struct expr *limit;
+
+    if (!clause || strstr(clause->first->before, "OFFSET"))
+        return UINT64_MAX;
+    limit = clause->last->before[0] == ',' ? clause->last : clause->first;
+    if (limit->kind != EXPR_LITERAL || limit->value.type != DATUM_INTEGER)
+        return 0;
+    return limit->value.integer < 0 ? UINT64_MAX : (uint64_t)limit->value.integer;
+}
+
 static void run_passes(struct binder *b)
 {
     struct slice text = b->lexer.text;
@@ -71,6 +84,7 @@ static void run_passes(struct binder *b)
     b->bound->n_places = 0; /* those of folded constants */
     emit_query(b, b->top);
     b->bound->sql = binder_keep(b, buf_slice(&b->out));
+    b->bound->limit = limit_of(b->top->limit);
     name_columns(b, b->top->arms);
 }
 

@@ -94,6 +94,7 @@ struct bound_statement {
     const char **names;
     bool *is_stored;
     size_t n_columns;
+    uint64_t limit; /* of its rows; UINT64_MAX: none; 0 also if SQLite computes it */
     struct bound_check *checks;
     struct bound_probe *probes;
     size_t n_checks, n_probes;

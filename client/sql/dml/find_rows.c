@@ -174,6 +174,8 @@ bool execute_find(struct quoit_execute *x)
         execute_end(x, e, "%s", result.text);
     } else if (e == QUOIT_END && !keep_remarks(x)) {
         execute_end_spool(x, -ERR_NO_MEMORY);
+    } else if (e == QUOIT_END && x->how.strict && x->progress.n_remarks > 0) {
+        execute_end(x, -ERR_REFUSED, "%s", x->progress.remarks[0]);
     } else if (e == QUOIT_END && x->code == 0) {
         execute_close_select(x);
         x->counted_ms = client_uv_clock();

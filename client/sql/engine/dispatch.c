@@ -135,6 +135,7 @@ static int fill(struct quoit_select *s, const char *text, const struct quoit_sel
     s->deadline_ms = ms && ms < WALK_NEVER - now_ms ? now_ms + ms : WALK_NEVER;
     s->parallel = how->parallel;
     s->max_partitions = how->max_partitions;
+    s->is_strict = how->strict && !s->target; /* UPDATE and DELETE have more warnings to check */
     if (!text_check(slice_str(text), false, mistake))
         return -ERR_BAD_REQUEST;
     return parse(s, slice_str(text), how, mistake);
@@ -248,6 +249,39 @@ void sql_select_start_over(struct quoit_select *s)
         select_forget_plan(s);
 }
 
+/* Skipped records fail plain rows at once, or a page token could lead past their warning. Other
+ * warnings, such as of a field that no record has, hold only at the end. */
+static const char *native_warning(struct quoit_select *s)
+{
+    struct diagnostics *d = &s->diagnostics;
+
+    if (s->phase != SELECT_READING)
+        return s->code == 0 && d->n_remarks > 0 ? d->remarks[0] : d->of_skips;
+    if (s->fold || d->tally.n_read == s->n_read_checked)
+        return NULL;
+    s->n_read_checked = d->tally.n_read;
+    diagnostics_warn(d, &s->statement);
+    if (!d->of_skips)
+        d->n_remarks = 0;
+    return d->of_skips;
+}
+
+/* Returns `e`, the outcome of a step, unless a warning fails the select. */
+static int fail_on_warning(struct quoit_select *s, int e)
+{
+    const char *warning;
+
+    if (s->sql)
+        warning = e == QUOIT_END && s->sql->n_remarks > 0 ? s->sql->remarks[0] : NULL;
+    else
+        warning = s->has_failed ? NULL : native_warning(s);
+    if (!warning)
+        return e;
+    s->has_strict_failure = true;
+    return s->sql ? sql_run_fail(s->sql, -ERR_REFUSED, "%s", warning)
+                  : select_fail(s, -ERR_REFUSED, "%s", warning);
+}
+
 int quoit_select_next(struct quoit_select *select, int wait_ms, const struct quoit_value **ret_row,
                       struct quoit_result *ret)
 {
@@ -264,6 +298,8 @@ int quoit_select_next(struct quoit_select *select, int wait_ms, const struct quo
         e = sql_run_next(select->sql, wait_ms);
     else if (e == QUOIT_END && select->code < 0)
         e = select->code;
+    if (select->is_strict)
+        e = fail_on_warning(select, e);
     if (e == 0)
         *ret_row = select->sql ? select->sql->row : select->row;
     return handle_tell(select->q, e, select->sql ? select->sql->text : select->text, ret);

@@ -191,7 +191,9 @@ void sql_run_progress(struct sql_run *run, struct quoit_select_progress *ret)
                                           .summary = run->total.summary,
                                           .remarks = run->remarks,
                                           .uses_sqlite = true};
-    if (run->code < 0)
+    ret->is_truncated =
+        run->code < 0 || !has_ended(run) || has_row(run) || run->n_given >= run->limit;
+    if (run->code < 0 && !run->select->has_strict_failure)
         return;
     ret->n_partitions = (uint32_t)min_u64(counts.n_partitions, UINT32_MAX);
     ret->n_done = (uint32_t)min_u64(counts.n_done, UINT32_MAX);
@@ -200,8 +202,9 @@ void sql_run_progress(struct sql_run *run, struct quoit_select_progress *ret)
 
 /* ---- life ---------------------------------------------------------------------------------- */
 
-static int keep_names(struct sql_run *run)
+static int keep_outline(struct sql_run *run)
 {
+    run->limit = run->bound.limit;
     run->n_columns = run->bound.n_columns;
     run->names = arena_alloc(&run->arena, run->n_columns * sizeof(*run->names));
     run->row = arena_alloc(&run->arena, run->n_columns * sizeof(*run->row));
@@ -234,7 +237,7 @@ static int init(struct sql_run *run, struct quoit_mistake *mistake)
     if (e == 0)
         e = sql_prepare(run, mistake);
     sqlite_leave();
-    return e < 0 ? e : keep_names(run);
+    return e < 0 ? e : keep_outline(run);
 }
 
 int sql_run_new(struct quoit_select *select, enum binder_pushdown pushdown, struct sql_run **ret,

@@ -47,6 +47,7 @@ struct sql_run {
     struct arena arena; /* names, remarks and the plan */
     const char **names;
     size_t n_columns;
+    uint64_t limit; /* of `bound`, which ends with the statement */
 
     /* These are made again when the statement starts over. */
     struct bound_statement bound;

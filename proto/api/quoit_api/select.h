@@ -63,6 +63,9 @@ struct quoit_select_how {
     /* If the statement runs on SQLite, sets its hard heap limit. That limit stays, and is shared by
      * all that use SQLite in the process. 0: it is left as it is. */
     uint64_t process_heap_bytes;
+    /* Since 0.5. A warning (`remarks`) is an error: -QUOIT_ERR_REFUSED, with the warning as its
+     * text. A select may have given rows by then; an UPDATE or DELETE has written nothing. */
+    bool strict;
 };
 
 /* Why a select was not opened. */
@@ -106,7 +109,8 @@ QUOIT_API size_t quoit_select_columns(const struct quoit_select *select,
  *
  * -QUOIT_ERR_UNKNOWN_BUCKET: of the bucket after FROM or JOIN.
  * -QUOIT_ERR_REFUSED: more than max_partitions, max_temp_bytes or process_heap_bytes; the
- * index that is named does not exist, does not serve the condition, or is not built yet.
+ * index that is named does not exist, does not serve the condition, or is not built yet; a warning
+ * of a strict select.
  * -QUOIT_ERR_BAD_REQUEST: the token is of another select or cluster; an SQL function has failed.
  * -QUOIT_ERR_IO: a temporary file has failed.
  * -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: the cluster or a node is too old. */
@@ -128,8 +132,8 @@ struct quoit_select_progress {
     const struct quoit_gap *gaps;
     size_t n_gaps;
     const char *text; /* what is missing and why, or why the select has failed; else "" */
-    /* Token for the rows that have not been given; NULL: nothing is left, or the select has
-     * aggregates, groups or ORDER BY. */
+    /* Token for the rows that have not been given; NULL: nothing is left, unless
+     * `is_truncated`. Aggregates, groups, sorted rows and the rows of SQLite have none. */
     const char *page;
     uint64_t n_read;     /* records that the condition has judged, also in pages read ahead */
     uint64_t n_not_json; /* those of them that have no fields; not counted with an index */
@@ -142,6 +146,9 @@ struct quoit_select_progress {
     /* Since 0.4. Also if the groups or sorted rows have outgrown the plan. The partitions are then
      * those of all reads so far, and max_partitions bounds each read. */
     bool uses_sqlite;
+    /* Since 0.5. More rows may exist, but no token leads to them: a select without tokens has
+     * reached its LIMIT, has failed, or has not ended yet. */
+    bool is_truncated;
 };
 
 /* Sends no request. Returns 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_BAD_REQUEST if the size was not

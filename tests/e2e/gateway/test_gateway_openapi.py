@@ -282,8 +282,9 @@ def each_request_field_is_accepted(g):
             item("check", key="none", if_absent=True),
             item("check", key="checked", if_version=version),
             item("increment", key="counter", by=2, if_at_least=0)]},
-        "query": {**select, "page": call(g, "query", json=select).json["page"]},
-        "execute": {"sql": "DELETE FROM docs WHERE _key = ?", "params": ["item"], "dry_run": True}}
+        "query": {**select, "page": call(g, "query", json=select).json["page"], "strict": True},
+        "execute": {"sql": "DELETE FROM docs WHERE _key = ?", "params": ["item"], "dry_run": True,
+                    "strict": True}}
     for name in (name for name, o in OPERATIONS.items() if "requestBody" in o):
         body = bodies.get(name, example_body(name, "docs", g.key))
         equal(unused_fields(body_schema(name), [body]), [], f"fields of {name} without an example")
