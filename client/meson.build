@@ -47,7 +47,7 @@ libquoit_sources = binder_sources + files(
   'library/watch/watcher.c', 'library/watch/watcher_catch_up.c', 'library/watch/watcher_drop.c',
   'library/watch/watcher_follow.c', 'library/barrier_driver.c',
   'select/field_update.c',
-  'select/columns.c', 'select/condition.c', 'select/query_warnings.c',
+  'select/columns.c', 'select/condition.c', 'select/query_warnings.c', 'select/witnesses.c',
   'select/explain_and_progress.c', 'select/offset_token.c', 'select/pushdown.c',
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',

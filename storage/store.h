@@ -309,14 +309,22 @@ struct store_index_info {
 struct store_entries {
     uint32_t index; /* bucket_index.id; 0: the bucket's stamps */
     struct slice low, high;
+    /* A sample is of the first range's index. Only its first STORE_WITNESSES_MAX entries need be
+     * looked at, and of those only the ones count that pass time_order_is_witness with `time`. */
+    bool is_sample;
+    struct slice time;
 };
+
+/* Of a sample, for each page. Each may cost the read of a record that cannot match. */
+#define STORE_WITNESSES_MAX 32u
+#define STORE_RANGES_MAX 8u
 
 /* Lets a scan leave out the records that have no entry in any of these ranges, and all records of
  * other buckets. It need not: an index may be unknown, or not built yet. */
 struct store_index_scan {
     uint32_t bucket;
     size_t n;
-    struct store_entries ranges[2];
+    struct store_entries ranges[STORE_RANGES_MAX];
 };
 
 /* What a scan reads: the records that range, cursor, low and high all admit. */

@@ -51,6 +51,7 @@ void select_interrupt(struct quoit_select *s, int code, const char *text)
     if (s->phase == SELECT_ENDED)
         return;
     session_withdraw(&s->q->session, s);
+    select_end_search(s);
     if (s->phase != SELECT_READING) {
         select_fail(s, code, "%s", text);
         return;
@@ -188,6 +189,8 @@ static void end_reading(struct quoit_select *s)
     }
     s->code = code < 0 && s->code < 0 ? s->code : code;
     s->phase = s->fold && (s->has_page || code == 0) ? SELECT_GIVING : SELECT_ENDED;
+    if (s->fold)
+        tally_note_mixed_groups(&s->diagnostics.tally, fold_mixed_paths(s->fold));
     diagnostics_warn(&s->diagnostics, &s->statement);
     if (s->phase == SELECT_GIVING)
         check_folded(s, fold_finish(s->fold, &s->n_folded_rows));
@@ -328,7 +331,7 @@ static int read_on(struct quoit_select *s)
 {
     enum walk_step step = reader_advance(s->reader);
 
-    if (step == WALK_WAIT)
+    if (step == WALK_WAIT || (step == WALK_END && select_seek_witnesses(s) == SELECT_WAIT))
         return SELECT_WAIT;
     if (step == WALK_END) {
         end_reading(s);
@@ -351,6 +354,8 @@ static int give_folded(struct quoit_select *s)
 
     if (at >= s->n_folded_rows || s->n_rows >= s->statement.limit) {
         s->phase = SELECT_ENDED;
+        if (s->statement.other[0]) /* the join has run since the last page */
+            diagnostics_warn(&s->diagnostics, &s->statement);
         return QUOIT_END;
     }
     if (!row_unpack(fold_row(s->fold, at), s->statement.program.n_items, own))

@@ -60,13 +60,16 @@ static void fail(struct quoit_select *s, struct slice key, int code, struct slic
 static int keep(struct quoit_select *s, struct key_entry *entry, struct slice value)
 {
     struct select_join *j = &s->join;
+    const struct program *p = &s->statement.joined;
     struct key key = {.partition = entry->key};
+    struct datum data[LIMIT_PROGRAM_PATHS];
     int e;
 
     j->has_found = true;
     j->is_serial |= value.len > SMALL_VALUE_BYTES;
     j->row.len = 0;
-    e = program_project(&s->statement.joined, &key, value, &j->row);
+    program_find(p, p->shown_paths, &key, value, data);
+    e = program_project_data(p, data, value, &j->row);
     if (e < 0)
         return e;
     if (j->cache.bytes + j->row_bytes + j->row.len > SELECT_CACHE_BYTES_MAX) {
@@ -74,6 +77,9 @@ static int keep(struct quoit_select *s, struct key_entry *entry, struct slice va
         if (entry != j->wanted)
             return -ERR_FULL;
     }
+    for (uint32_t paths = p->given_paths; paths; paths &= paths - 1)
+        s->diagnostics.n_joined_rounded[__builtin_ctz(paths)] +=
+            data[__builtin_ctz(paths)].is_rounded;
     entry->row = blob_copy(buf_slice(&j->row));
     j->row_bytes += sizeof(struct blob) + j->row.len;
     return entry->row ? 0 : -ERR_NO_MEMORY;
@@ -274,8 +280,13 @@ int select_join(struct quoit_select *s, const struct datum *by, struct datum *re
     struct key key;
 
     memset(ret, 0, n_items * sizeof(*ret));
-    if (n_items == 0 || !key_of(j, by, digits, &key))
+    if (n_items == 0)
         return 0;
+    if (!key_of(j, by, digits, &key)) {
+        s->diagnostics.n_not_keys +=
+            by->type == DATUM_BOOLEAN || by->type == DATUM_REAL || by->type >= DATUM_ARRAY;
+        return 0;
+    }
     entry = key_set_find(&j->cache, key.partition);
     if (entry && entry->is_known) {
         if (awaits_probe(s, entry))

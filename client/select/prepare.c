@@ -15,6 +15,8 @@
 void select_forget_plan(struct quoit_select *s)
 {
     session_withdraw(&s->q->session, s);
+    select_end_search(s);
+    s->n_searches = 0;
     reader_free(s->reader);
     select_plan_deinit(&s->plan);
     fold_free(s->fold);

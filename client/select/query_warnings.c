@@ -7,11 +7,10 @@
 
 #include "client/select/lexer.h"
 #include "proto/base/c_string.h"
-#include "proto/query/scalar.h"
 
-#define RECORDS_BYTES (DIAGNOSTICS_COUNT_BYTES + sizeof(" records"))
+#define RECORDS_BYTES (DIAGNOSTICS_COUNT_BYTES + sizeof("at least  records"))
 #define NAMED_PATH_BYTES 256u
-#define WARNING_BYTES (2 * NAMED_PATH_BYTES + 256u) /* a warning names its path twice at most */
+#define WARNING_BYTES (2 * NAMED_PATH_BYTES + 384u) /* a warning names its path twice at most */
 #define INCLUDE "Compare it with that type too, or include them all with OR "
 #define IMPORT_TYPES "If they were imported from CSV, `quoit import --types auto` gives them types"
 
@@ -43,6 +42,7 @@ void diagnostics_merge(struct diagnostics *f, const struct program *p,
 
     f->n_matches += more->n_matches;
     f->has_old_page |= more->has_old_page;
+    f->has_witnesses |= more->has_witnesses;
     f->tally.n_read += t->n_read;
     f->tally.n_not_json += t->n_not_json;
     f->tally.is_sifted |= t->is_sifted;
@@ -56,6 +56,8 @@ void diagnostics_merge(struct diagnostics *f, const struct program *p,
             f->tally.skipped[i] += t->skipped[k];
             f->tally.skipped_types[i] |= t->skipped_types[k];
             f->tally.unsummed[i] += t->unsummed[k];
+            for (enum tally_note note = 0; note < NOTE_N_KINDS; note++)
+                tally_note(&f->tally, i, note, tally_noted(t, k, note));
         }
     }
 }
@@ -116,8 +118,9 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
 
 /* ---- warnings ------------------------------------------------------------------------------ */
 
-__attribute__((format(printf, 2, 3))) static void add_warning(struct diagnostics *f,
-                                                              const char *format, ...)
+/* Returns the remark, or NULL without memory. */
+__attribute__((format(printf, 2, 3))) static const char *add_warning(struct diagnostics *f,
+                                                                     const char *format, ...)
 {
     char text[WARNING_BYTES];
     va_list args;
@@ -126,13 +129,32 @@ __attribute__((format(printf, 2, 3))) static void add_warning(struct diagnostics
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     f->remarks[f->n_remarks] = chars_keep(&f->arena, slice_str(text));
-    f->n_remarks += f->remarks[f->n_remarks] != NULL;
+    return f->remarks[f->n_remarks] ? f->remarks[f->n_remarks++] : NULL;
 }
 
 static const char *records_text(uint64_t n, char ret[RECORDS_BYTES])
 {
     diagnostics_count_text(n, ret);
     chars_append(ret, RECORDS_BYTES, " %s", n == 1 ? "record" : "records");
+    return ret;
+}
+
+/* For records that do not match, of which an index or a key range shows only a few. */
+static const char *hidden_text(const struct diagnostics *f, uint64_t n, char ret[RECORDS_BYTES])
+{
+    char records[RECORDS_BYTES];
+
+    ret[0] = '\0';
+    chars_append(ret, RECORDS_BYTES, "%s%s",
+                 f->tally.is_sifted || f->has_witnesses ? "at least " : "",
+                 records_text(n, records));
+    return ret;
+}
+
+static const char *name_path(struct slice path, char ret[PATH_TEXT_BYTES])
+{
+    path_print(path, false, ret);
+    ret[NAMED_PATH_BYTES] = '\0';
     return ret;
 }
 
@@ -212,26 +234,29 @@ static void warn_about_skipped(struct diagnostics *f, size_t i, const char *path
     add_warning(f,
                 "the condition skipped %s where %s is %s: a comparison with another type is never "
                 "true, even with != or NOT. %s%s%s",
-                records_text(f->tally.skipped[i], records), path, names, types[first].before_path,
+                hidden_text(f, f->tally.skipped[i], records), path, names, types[first].before_path,
                 path, types[first].after_path);
 }
 
 static void warn_about_path(struct diagnostics *f, const struct statement *s, size_t i)
 {
     const struct wire_tally *t = &f->tally;
-    const char *remark = warn_about(f, s, i);
+    const char *remark = f->key_paths >> i & 1 ? NULL : warn_about(f, s, i);
+    uint64_t n_not_times = tally_noted(t, i, NOTE_NOT_A_TIME);
     char path[PATH_TEXT_BYTES], records[RECORDS_BYTES];
 
-    path_print(s->program.paths[i], false, path);
-    path[NAMED_PATH_BYTES] = '\0';
+    name_path(s->program.paths[i], path);
     if (remark && t->skipped[i] + t->unsummed[i] > 0)
         add_warning(f, "%s %s (%s skipped)", path, remark,
                     records_text(t->skipped[i] + t->unsummed[i], records));
     else if (remark)
         add_warning(f, "%s %s", path, remark);
-    if (t->skipped_types[i] & PROGRAM_NOT_A_TIME)
-        add_warning(f, "%s: " SCALAR_NOT_A_TIME, path);
-    if (!remark && t->skipped[i] > 0)
+    if (t->skipped_types[i] & TALLY_NOT_A_TIME) /* nodes of 0.4 have no count */
+        add_warning(f,
+                    "date_trunc gave NULL for %s where %s is neither ISO 8601 text nor Unix "
+                    "seconds. Divide milliseconds by 1000",
+                    n_not_times ? records_text(n_not_times, records) : "records", path);
+    if (!remark && t->skipped[i] > 0 && !(f->key_paths >> i & 1))
         warn_about_skipped(f, i, path);
     if (!remark && t->unsummed[i] > 0)
         add_warning(f,
@@ -239,19 +264,112 @@ static void warn_about_path(struct diagnostics *f, const struct statement *s, si
                     records_text(t->unsummed[i], records), path, path);
 }
 
+/* Returns a remark if ORDER BY, min or max have met values that have no common order. */
+static const char *warn_about_order(struct diagnostics *f, const struct program *p, size_t i,
+                                    const char *path)
+{
+    static const char *const names[] = {"boolean", "number", "string", "array", "object"};
+    const char *who = p->sorted_paths >> i & 1 ? "ORDER BY" : "min or max";
+    char types[WARNING_BYTES] = "", count[DIAGNOSTICS_COUNT_BYTES];
+    size_t n_types = 0;
+
+    if (!(p->sorted_paths >> i & 1) && p->n_groups > 0 &&
+        tally_noted(&f->tally, i, NOTE_MIXED_GROUPS) == 0)
+        return NULL;
+    for (enum tally_note note = NOTE_BOOLEANS; note <= NOTE_OBJECTS; note++) {
+        uint64_t n = tally_noted(&f->tally, i, note);
+
+        if (n > 0)
+            chars_append(types, sizeof(types), "%s%s %s%s", n_types++ ? " and " : "",
+                         diagnostics_count_text(n, count), names[note - NOTE_BOOLEANS],
+                         n == 1 ? "" : "s");
+    }
+    if (n_types > 1)
+        return add_warning(f,
+                           "%s compares %s in %s: different types sort by their type. Write "
+                           "CAST(%s AS NUMERIC) to compare numbers, or choose a type with typeof()",
+                           who, types, path, path);
+    if (n_types > 0 && tally_has_spellings(&f->tally, i))
+        return add_warning(f,
+                           "%s compares %s in %s with times that are spelt differently, so their "
+                           "order as text may be wrong. Compare instants with unixepoch(%s)",
+                           who, types, path, path);
+    return NULL;
+}
+
+static const char *warn_about_rounded(struct diagnostics *f, uint64_t n, const char *path)
+{
+    char records[RECORDS_BYTES];
+
+    return n ? add_warning(f, "in %s, " DIAGNOSTICS_ROUNDED, records_text(n, records), path) : NULL;
+}
+
+/* False for a path that only decides the order, or that the nodes have sent for a condition. */
+static bool is_in_rows(const struct statement *s, size_t path)
+{
+    for (const struct statement_column *c = s->columns; c < s->columns + s->n_columns; c++) {
+        const struct program_item *item = &s->program.items[c->item];
+
+        if (!c->is_joined && s->program.n_items > 0 && program_item_has_path(item->kind) &&
+            item->path == path)
+            return s->program.given_paths >> path & 1;
+    }
+    return false;
+}
+
+static void warn_about_notes(struct diagnostics *f, const struct statement *s, size_t i)
+{
+    char path[PATH_TEXT_BYTES], records[RECORDS_BYTES];
+    const char *remark = warn_about_order(f, &s->program, i, name_path(s->program.paths[i], path));
+    uint64_t n;
+
+    f->of_wrong_rows = remark ? remark : f->of_wrong_rows;
+    if ((n = tally_noted(&f->tally, i, NOTE_SELECTED)) > 0)
+        f->of_wrong_rows = add_warning(f, "the condition wrongly selected %s " DIAGNOSTICS_MISREAD,
+                                       records_text(n, records), path, path);
+    if ((n = tally_noted(&f->tally, i, NOTE_MISSED)) > 0)
+        f->of_skips = add_warning(f, "the condition missed %s " DIAGNOSTICS_MISREAD,
+                                  hidden_text(f, n, records), path, path);
+    if ((n = tally_noted(&f->tally, i, NOTE_SHIFTED)) > 0)
+        add_warning(f, "the query has %s " DIAGNOSTICS_SHIFTED, records_text(n, records), path,
+                    path);
+    n = is_in_rows(s, i) ? tally_noted(&f->tally, i, NOTE_ROUNDED) : 0;
+    f->of_rounded[i] = warn_about_rounded(f, n, path);
+}
+
+static void warn_about_join(struct diagnostics *f, const struct statement *s)
+{
+    char path[PATH_TEXT_BYTES], records[RECORDS_BYTES];
+
+    if (f->n_not_keys > 0) {
+        name_path(s->program.paths[s->program.items[s->join_item].path], path);
+        add_warning(f,
+                    "the join skipped %s where %s is neither a string nor an integer, and so "
+                    "stands for no key. Write CAST(%s AS INTEGER)",
+                    records_text(f->n_not_keys, records), path, path);
+    }
+    for (size_t i = 0; i < s->joined.n_paths; i++)
+        warn_about_rounded(f, f->n_joined_rounded[i], name_path(s->joined.paths[i], path));
+}
+
 void diagnostics_warn(struct diagnostics *f, const struct statement *s)
 {
     arena_reset(&f->arena, SIZE_MAX);
     f->n_remarks = 0;
-    f->of_skips = NULL;
+    f->of_skips = f->of_wrong_rows = NULL;
     for (size_t i = 0; i < s->program.n_paths; i++) {
         size_t n_before = f->n_remarks;
 
         if (!(f->type_tested_paths >> i & 1))
             warn_about_path(f, s, i);
-        if (f->n_remarks > n_before && (f->tally.skipped_types[i] || f->tally.unsummed[i]))
+        if (f->n_remarks > n_before &&
+            (f->tally.skipped_types[i] & (TALLY_CLASSES | TALLY_NOT_A_TIME) ||
+             f->tally.unsummed[i]))
             f->of_skips = f->remarks[n_before];
+        warn_about_notes(f, s, i);
     }
+    if (s->other[0])
+        warn_about_join(f, s);
     if (f->misses_sort_keys)
         add_warning(f, DIAGNOSTICS_SORT_KEYS, s->other);
     if (s->has_inexact_integer)

@@ -7,7 +7,7 @@
 #define QUOIT_CLIENT_SELECT_QUERY_WARNINGS_H
 
 #include "client/select/statement.h"
-#include "proto/wire/wire.h"
+#include "proto/query/tally_notes.h"
 
 #define DIAGNOSTICS_SUMMARY_BYTES 512u
 #define DIAGNOSTICS_COUNT_BYTES sizeof("18,446,744,073,709,551,615")
@@ -17,6 +17,18 @@
     "records with one. To join those, use JOIN, or name _sort after ON"
 /* Follows a path. */
 #define DIAGNOSTICS_UNKNOWN "is a field that none of the records read has. Case counts in its name"
+/* These take a path twice, and follow a count of records or values. */
+#define DIAGNOSTICS_SHIFTED                                                                        \
+    "where %s has a UTC offset that changes the result: date_trunc ignores it, and date() does "   \
+    "not. For UTC, apply date_trunc to datetime(%s)"
+#define DIAGNOSTICS_MISREAD                                                                        \
+    "where %s is a time that is spelt differently from the constant, and times compare as text. "  \
+    "Spell them alike, or compare unixepoch(%s) with unixepoch() of the constant"
+/* Takes a path. */
+#define DIAGNOSTICS_ROUNDED                                                                        \
+    "%s has more digits than a double keeps, and is rounded. Store such numbers as strings"
+/* For a path: three about skips, five about notes, and one about the joined bucket's. */
+#define DIAGNOSTICS_REMARKS_MAX (9 * LIMIT_PROGRAM_PATHS + 4)
 
 /* Zeroed at first. The owner deinits the arena. */
 struct diagnostics {
@@ -26,10 +38,16 @@ struct diagnostics {
     bool has_old_page;          /* records were judged by the rules of 0.3 */
     bool misses_sort_keys;      /* the join has met a key that has only records with sort keys */
     uint32_t type_tested_paths; /* bits: the statement minds their types itself */
+    uint32_t key_paths;         /* bits: a join seeks them both as strings and as integers */
+    bool has_witnesses;         /* records were hidden by their keys, and a few of them counted */
+    uint64_t n_not_keys;        /* rows whose value the join could not look up */
+    uint64_t n_joined_rounded[LIMIT_PROGRAM_PATHS]; /* joined records, as NOTE_ROUNDED */
     char summary[DIAGNOSTICS_SUMMARY_BYTES];
-    const char *remarks[3 * LIMIT_PROGRAM_PATHS + 3]; /* three for a path, three for the rest */
+    const char *remarks[DIAGNOSTICS_REMARKS_MAX];
     size_t n_remarks;
-    const char *of_skips; /* a remark about values that were skipped for their type, or NULL */
+    const char *of_skips;      /* a remark about records that were left out, or NULL */
+    const char *of_wrong_rows; /* one about a wrong match, order, min or max; or NULL */
+    const char *of_rounded[LIMIT_PROGRAM_PATHS]; /* for each path; or NULL */
     struct arena arena;
 };
 

@@ -11,6 +11,17 @@ int select_refuse(struct quoit_mistake *mistake, int code, const char *why)
     return code;
 }
 
+void select_inherit(struct quoit_select *s, const struct quoit_select *parent, struct datum *row)
+{
+    s->q = parent->q;
+    s->options = parent->options;
+    s->trace_id = parent->trace_id;
+    s->deadline_ms = parent->deadline_ms;
+    s->parallel = parent->parallel;
+    s->max_partitions = parent->max_partitions;
+    s->table_row = row;
+}
+
 void select_deinit(struct quoit_select *s)
 {
     select_forget_plan(s);
@@ -21,8 +32,10 @@ void select_deinit(struct quoit_select *s)
 
 void select_poll(struct quoit_select *s, uint64_t now_ms, uint64_t wait_ms)
 {
-    bool is_joining = s->join.n_asked > 0;
+    bool is_joining;
 
+    s = select_searching(s) ? select_searching(s) : s;
+    is_joining = s->join.n_asked > 0;
     wait_ms = min_u64(wait_ms, s->options.timeout_ms);
     if (s->phase == SELECT_READING && !(is_joining && (wait_ms == 0 || now_ms >= s->deadline_ms))) {
         reader_poll(s->reader, wait_ms);
@@ -34,6 +47,7 @@ void select_poll(struct quoit_select *s, uint64_t now_ms, uint64_t wait_ms)
 
 bool select_ask(struct quoit_select *s, uint64_t now_ms)
 {
+    s = select_searching(s) ? select_searching(s) : s;
     return s->phase != SELECT_READING || reader_ask(s->reader, now_ms);
 }
 

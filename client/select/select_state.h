@@ -106,6 +106,9 @@ struct quoit_select {
     struct buf token;     /* for offset_token_write */
     struct key_set seen;
     struct select_join join;
+    struct select_witnesses *witnesses; /* the search that is running; or NULL */
+    uint32_t n_searches;
+    bool is_search; /* it looks for another select's witnesses */
 
     uint64_t n_rows;
     struct quoit_value row[STATEMENT_COLUMNS_MAX];
@@ -133,6 +136,8 @@ static inline bool select_is_empty(const struct quoit_select *s)
 /* ---- select.c ---- */
 /* Sets the mistake's sentence. Returns `code`. */
 int select_refuse(struct quoit_mistake *mistake, int code, const char *why);
+/* Gives a zeroed select the handle and limits of another, and a place for its rows. */
+void select_inherit(struct quoit_select *s, const struct quoit_select *parent, struct datum *row);
 void select_deinit(struct quoit_select *s);
 /* One turn of the handle, which waits for at most wait_ms. */
 void select_poll(struct quoit_select *s, uint64_t now_ms, uint64_t wait_ms);
@@ -169,6 +174,13 @@ void select_reach(const struct quoit_select *s, uint32_t *ret_all, uint32_t *ret
 /* Sets ret[] to the items of the joined record for a row's datum, which live until the next call.
  * 0, SELECT_WAIT, or a failure with its sentence in join.text. */
 int select_join(struct quoit_select *s, const struct datum *by, struct datum *ret);
+
+/* ---- witnesses.c ---- */
+/* Call when the walk has ended. 0 or SELECT_WAIT. */
+int select_seek_witnesses(struct quoit_select *s);
+/* The select for which that waits, or NULL. */
+struct quoit_select *select_searching(const struct quoit_select *s);
+void select_end_search(struct quoit_select *s);
 
 /* ---- explain_and_progress.c ---- */
 /* As quoit_select_progress, with a valid size. */

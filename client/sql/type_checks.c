@@ -7,6 +7,7 @@
 #include "client/sql/type_faults.h"
 #include "client/sql/value.h"
 #include "proto/base/time_text.h"
+#include "proto/query/time_order.h"
 
 #define N_CLASSES (DATUM_OBJECT + 1)
 #define MIXED_SPELLINGS UINT32_MAX
@@ -31,6 +32,7 @@ struct state {
     struct side subject, partner;
     struct fault first; /* which counts them all */
     struct fault harm;  /* the last one that may matter to an UPDATE or DELETE */
+    uint64_t n_shifted; /* times whose offset a date_trunc has ignored */
 };
 
 struct type_checks {
@@ -131,6 +133,7 @@ static void note_time(const struct bound_check *c, struct state *s, const struct
 {
     if (p->role == PROBE_SUBJECT) {
         keep(&s->subject, p, d);
+        s->n_shifted += c->unit && time_order_is_shifted(c->unit, d);
     } else if (p->role == PROBE_PARTNER) {
         s->partner.is_waiting |= d->type == DATUM_NULL;
     } else {
@@ -345,5 +348,8 @@ bool type_checks_find_warning(const struct type_checks *all, size_t check,
         f = fault_of_members(c, &all->states[check], false);
     if (f.n > 0)
         fault_describe(c, &f, false, text);
-    return f.n > 0;
+    else
+        text[0] = '\0';
+    fault_append_shifted(c, all->states[check].n_shifted, text);
+    return text[0];
 }

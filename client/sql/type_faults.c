@@ -163,3 +163,14 @@ void fault_describe(const struct bound_check *c, const struct fault *f, bool is_
     SAY(". ");
     advise(text, c, f);
 }
+
+void fault_append_shifted(const struct bound_check *c, uint64_t n,
+                          char text[TYPE_CHECKS_TEXT_BYTES])
+{
+    char count[DIAGNOSTICS_COUNT_BYTES];
+
+    if (n > 0)
+        SAY("%s`%s` has %s %s " DIAGNOSTICS_SHIFTED, text[0] ? ". " : "", c->text,
+            diagnostics_count_text(n, count), n == 1 ? "value" : "values", c->subject.text,
+            c->subject.text);
+}

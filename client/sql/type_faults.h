@@ -22,5 +22,8 @@ void fault_keep_example(struct fault *f, const struct datum *subject);
 /* is_single: the sentence is about one record, and so has no count. */
 void fault_describe(const struct bound_check *c, const struct fault *f, bool is_single,
                     char text[TYPE_CHECKS_TEXT_BYTES]);
+/* Adds a sentence about n times whose offset a date_trunc has ignored, if there are any. */
+void fault_append_shifted(const struct bound_check *c, uint64_t n,
+                          char text[TYPE_CHECKS_TEXT_BYTES]);
 
 #endif

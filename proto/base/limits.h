@@ -99,6 +99,7 @@
 #define LIMIT_PATH_BYTES 256u
 /* Paths of one program, which one pass over a value finds. */
 #define LIMIT_PROGRAM_PATHS 16u
+#define LIMIT_TALLY_NOTES (11 * LIMIT_PROGRAM_PATHS) /* kinds of notes, for each path */
 /* A packed program: its paths, 4 KiB of constants, and its instructions and items. It travels with
  * the request for each page. */
 #define LIMIT_PROGRAM_BYTES (12u << 10)

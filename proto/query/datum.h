@@ -28,6 +28,7 @@ struct datum {
     /* `bytes` are as a document has them: a string has escapes, an array or object may have white
      * space. A null is written there, and not missing. Never so in an unpacked datum. */
     bool is_raw;
+    bool is_rounded; /* a real whose text had more digits than a double keeps; never if unpacked */
     union {
         bool boolean;
         int64_t integer;

@@ -151,6 +151,12 @@ void index_class_bounds(const struct datum *d, struct index_bound *ret_low,
     }
 }
 
+struct slice index_value_text(struct slice value)
+{
+    return value.len > 1 && value.data[0] == KIND_STRING ? slice_of(value.data + 1, value.len - 2)
+                                                         : (struct slice){0};
+}
+
 /* ---- hashed values ----------------------------------------------------------------------- */
 
 size_t index_hash_of_datum(const struct datum *d, uint8_t ret[INDEX_HASH_BYTES])

@@ -47,6 +47,9 @@ void index_class_bounds(const struct datum *d, struct index_bound *ret_low,
 void index_prefix_bounds(const struct datum *prefix, struct index_bound *ret_low,
                          struct index_bound *ret_high);
 
+/* The text of an encoded string, as far as it is kept. Empty for any other value. */
+struct slice index_value_text(struct slice value);
+
 /* The hashed value, which is what a lookup seeks. */
 size_t index_hash_of(struct slice value, struct slice path, uint8_t ret[INDEX_HASH_BYTES]);
 size_t index_hash_of_datum(const struct datum *d, uint8_t ret[INDEX_HASH_BYTES]);

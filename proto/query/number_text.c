@@ -12,6 +12,8 @@
 
 /* Digits that always fit 64 bits. */
 #define WORD_DIGITS 19
+/* Digits with which programs print a double. Any further ones are lost. */
+#define DOUBLE_DIGITS 17
 /* The middle between two doubles has at most 768 digits. Of those behind, it matters only whether
  * all are 0. */
 #define DECISIVE_DIGITS 768u
@@ -154,6 +156,20 @@ static double by_strtod(const struct parts *n)
     return strtod(text, NULL);
 }
 
+/* Without the zeros at both ends. */
+static size_t count_digits(const struct parts *n)
+{
+    size_t n_seen = 0, n_digits = 0;
+
+    for (size_t i = 0; i < n->whole.len + n->fraction.len; i++) {
+        uint8_t c = i < n->whole.len ? n->whole.data[i] : n->fraction.data[i - n->whole.len];
+
+        n_seen += n_seen > 0 || c != '0';
+        n_digits = c != '0' ? n_seen : n_digits;
+    }
+    return n_digits;
+}
+
 size_t decimal_read(struct slice text, struct datum *ret)
 {
     struct slice rest = text;
@@ -185,6 +201,8 @@ size_t decimal_read(struct slice text, struct datum *ret)
         real = fits && power >= -WORD_DIGITS && power <= WORD_DIGITS ? scale(word, (int)power)
                                                                      : by_strtod(&n);
         *ret = datum_real(is_negative ? -real : real);
+        ret->is_rounded =
+            (!fits || word >= tens[DOUBLE_DIGITS]) && count_digits(&n) > DOUBLE_DIGITS;
     }
     return text.len - rest.len;
 }

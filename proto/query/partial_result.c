@@ -11,6 +11,7 @@
 #include "proto/query/groups.h"
 #include "proto/query/row_codec.h"
 #include "proto/query/scalar.h"
+#include "proto/query/time_order.h"
 #include "proto/query/top_n.h"
 
 #include <stdlib.h>
@@ -24,6 +25,7 @@ struct fold {
     struct top_n top_n;
     size_t extremes_bytes; /* what the aggregates have allocated */
     size_t bytes_max;
+    uint32_t mixed_paths;
     struct buf scratch;  /* the values of one group, or one entry */
     struct buf computed; /* the result of a group's function */
 };
@@ -69,6 +71,11 @@ size_t fold_bytes(const struct fold *f)
     return f->groups.bytes + f->extremes_bytes + f->top_n.bytes;
 }
 
+uint32_t fold_mixed_paths(const struct fold *f)
+{
+    return f->mixed_paths;
+}
+
 /* ---- adding and merging ------------------------------------------------------------------ */
 
 /* Passes a failure on, and turns a success that has taken too much memory into one. */
@@ -86,6 +93,27 @@ static int add_value(struct fold *f, const struct datum *d)
     return r == 0 && f->scratch.len > f->bytes_max ? -ERR_FULL : r;
 }
 
+/* Notes whether a group's min or max is about to meet another type, or another spelling. */
+static void note_mix(struct fold *f, const union aggregate *a, const struct program_item *item,
+                     const struct datum *data, const struct slice *packed)
+{
+    struct datum kept = aggregate_result(a, item->kind), d = {.type = DATUM_NULL};
+    struct slice rest;
+
+    if (data) {
+        d = data[item->path];
+    } else {
+        rest = *packed;
+        if (!row_take_checked(&rest, &d))
+            return;
+    }
+    if (kept.type != DATUM_NULL && d.type != DATUM_NULL &&
+        (datum_class(&kept) != datum_class(&d) ||
+         (d.type == DATUM_STRING && !time_order_is_alike(&kept, &d) &&
+          time_order_spelling(&kept) != time_order_spelling(&d))))
+        f->mixed_paths |= 1u << item->path;
+}
+
 /* Adds to the group whose values the scratch has: a record's data, or else packed states. */
 static int add_to_group(struct fold *f, const struct datum *data, struct slice *packed)
 {
@@ -99,6 +127,8 @@ static int add_to_group(struct fold *f, const struct datum *data, struct slice *
         union aggregate *a = &group->aggregates[i];
         enum program_item_kind kind = f->aggregates[i].kind;
 
+        if (kind >= ITEM_MIN && f->program.n_groups > 0)
+            note_mix(f, a, &f->aggregates[i], data, packed);
         f->extremes_bytes -= aggregate_bytes(a, kind);
         r = data ? aggregate_add(a, kind, &data[f->aggregates[i].path])
                  : aggregate_merge(a, kind, packed);

@@ -35,6 +35,9 @@ int fold_add_data(struct fold *f, const struct key *key, const struct datum *dat
                   struct slice value);
 /* The memory of the groups or rows. The packed fold is never longer. */
 size_t fold_bytes(const struct fold *f);
+/* Bits of the paths whose min or max has met different types, or spellings of times, within one
+ * group of GROUP BY. */
+uint32_t fold_mixed_paths(const struct fold *f);
 /* Appends the packed fold, which is empty if nothing was added. 0 or -ERR_NO_MEMORY. */
 int fold_pack(const struct fold *f, struct buf *out);
 

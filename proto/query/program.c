@@ -7,8 +7,8 @@
 
 #include "proto/base/number.h"
 #include "proto/query/row_codec.h"
-#include "proto/query/scalar.h"
-#include "proto/wire/wire.h"
+#include "proto/query/tally_notes.h"
+#include "proto/query/time_order.h"
 
 static enum truth truth_of(bool is_true)
 {
@@ -51,12 +51,12 @@ static int order_of(const struct datum *d, const struct datum *constant)
     return datum_compare(d, constant);
 }
 
+/* For each operator, a bit for each outcome that makes it true: less, equal, greater. */
+static const uint8_t outcomes[] = {[PROGRAM_EQ] = 2, [PROGRAM_NE] = 5, [PROGRAM_LT] = 1,
+                                   [PROGRAM_LE] = 3, [PROGRAM_GT] = 4, [PROGRAM_GE] = 6};
+
 static enum truth compare(enum program_op op, const struct datum *d, struct datum constant)
 {
-    /* For each operator, a bit for each outcome that makes it true: less, equal, greater. */
-    static const uint8_t outcomes[] = {[PROGRAM_EQ] = 2, [PROGRAM_NE] = 5, [PROGRAM_LT] = 1,
-                                       [PROGRAM_LE] = 3, [PROGRAM_GT] = 4, [PROGRAM_GE] = 6};
-
     if (datum_class(d) != datum_class(&constant))
         return TRUTH_UNKNOWN;
     if (op == PROGRAM_PREFIX)
@@ -102,26 +102,106 @@ static enum truth run_test(const struct program *p, const struct program_instruc
 }
 
 /* The stack is one word with two bits for a truth, the top in the lowest. A sound condition of 64
- * instructions has at most 32 tests. A test of a path that has a bit in `unread` is unknown. */
-static enum truth judge(const struct program *p, const struct datum *data, uint32_t unread)
+ * instructions has at most 32 tests. */
+static inline uint64_t run_logic(enum program_op op, uint64_t stack)
 {
     _Static_assert(PROGRAM_INSTRUCTIONS_MAX <= 64, "the stack");
+    enum truth top = stack & 3, second = stack >> 2 & 3;
+
+    if (op == PROGRAM_NOT)
+        return stack - top + (TRUTH_TRUE - top);
+    return stack >> 4 << 2 | (op == PROGRAM_AND ? min_truth(top, second) : max_truth(top, second));
+}
+
+/* A test of a path that has a bit in `unread` is unknown. */
+static enum truth judge(const struct program *p, const struct datum *data, uint32_t unread)
+{
     uint64_t stack = TRUTH_TRUE;
 
     for (size_t i = 0; i < p->n_instructions; i++) {
         const struct program_instruction *in = &p->instructions[i];
-        enum truth top = stack & 3, second = stack >> 2 & 3;
 
         if (in->op < PROGRAM_AND)
             stack = stack << 2 |
                     (unread >> in->path & 1 ? TRUTH_UNKNOWN : run_test(p, in, &data[in->path]));
-        else if (in->op == PROGRAM_NOT)
-            stack = stack - top + (TRUTH_TRUE - top);
         else
-            stack = stack >> 4 << 2 |
-                    (in->op == PROGRAM_AND ? min_truth(top, second) : max_truth(top, second));
+            stack = run_logic(in->op, stack);
     }
     return stack & 3;
+}
+
+/* ---- times ------------------------------------------------------------------------------- */
+
+static enum truth compare_instants(enum program_op op, const struct datum *d, struct datum constant)
+{
+    enum truth truth = compare(op, d, constant);
+
+    if (op <= PROGRAM_GE && time_order_misleads(d, &constant, outcomes[op]))
+        return TRUTH_TRUE - truth;
+    return truth;
+}
+
+/* A list whose ends are spelt like the value is taken to be spelt so throughout. */
+static bool may_mislead(const struct program *p, const struct program_instruction *test,
+                        const struct datum *d)
+{
+    struct datum first = program_constant(p, test, 0);
+    struct datum last = program_constant(p, test, test->n_constants - 1u);
+
+    if (test->op == PROGRAM_IN)
+        return !time_order_is_alike(d, &first) || !time_order_is_alike(d, &last);
+    return time_order_may_mislead(d, &first) ||
+           (test->n_constants > 1 && time_order_may_mislead(d, &last));
+}
+
+/* What a test, which has given `truth`, would give if it compared instants. */
+static enum truth test_instants(const struct program *p, const struct program_instruction *test,
+                                const struct datum *d, enum truth truth)
+{
+    if (test->op == PROGRAM_BETWEEN)
+        return min_truth(compare_instants(PROGRAM_GE, d, program_constant(p, test, 0)),
+                         compare_instants(PROGRAM_LE, d, program_constant(p, test, 1)));
+    if (test->op != PROGRAM_IN)
+        return compare_instants(test->op, d, program_constant(p, test, 0));
+    for (size_t i = 0; i < test->n_constants && truth != TRUTH_TRUE; i++)
+        truth = max_truth(truth, compare_instants(PROGRAM_EQ, d, program_constant(p, test, i)));
+    return truth;
+}
+
+uint32_t program_misread_paths(const struct program *p, const struct datum *data,
+                               struct wire_tally *tally)
+{
+    uint64_t suspects = 0, as_text = TRUTH_TRUE, as_times = TRUTH_TRUE;
+    uint32_t paths = 0;
+    bool is_match;
+
+    for (size_t i = 0; i < p->n_instructions; i++) {
+        const struct program_instruction *in = &p->instructions[i];
+
+        if (in->has_time && data[in->path].type == DATUM_STRING)
+            suspects |= (uint64_t)may_mislead(p, in, &data[in->path]) << i;
+    }
+    for (size_t i = 0; suspects && i < p->n_instructions; i++) {
+        const struct program_instruction *in = &p->instructions[i];
+        enum truth truth, meant;
+
+        if (in->op >= PROGRAM_AND) {
+            as_text = run_logic(in->op, as_text);
+            as_times = run_logic(in->op, as_times);
+            continue;
+        }
+        truth = run_test(p, in, &data[in->path]);
+        meant = suspects >> i & 1 ? test_instants(p, in, &data[in->path], truth) : truth;
+        paths |= (uint32_t)(truth != meant) << in->path;
+        as_text = as_text << 2 | truth;
+        as_times = as_times << 2 | meant;
+    }
+    is_match = (as_text & 3) == TRUTH_TRUE;
+    if (is_match == ((as_times & 3) == TRUTH_TRUE))
+        return 0;
+    for (uint32_t left = tally ? paths : 0; left; left &= left - 1)
+        tally_note(tally, (size_t)__builtin_ctz(left), is_match ? NOTE_SELECTED : NOTE_MISSED, 1);
+    return paths;
 }
 
 /* ---- fields ------------------------------------------------------------------------------ */
@@ -237,29 +317,6 @@ static void count_skipped(struct wire_tally *tally, const struct program *p,
     }
 }
 
-static void count_unsummed(struct wire_tally *tally, uint32_t paths, const struct datum *data)
-{
-    for (; paths; paths &= paths - 1) {
-        int i = __builtin_ctz(paths);
-
-        tally->unsummed[i] += data[i].type != DATUM_NULL && datum_class(&data[i]) != DATUM_REAL;
-    }
-}
-
-/* Notes the values of a match that its sums and groups cannot use. */
-static void count_unusable(struct wire_tally *tally, const struct program *p,
-                           const struct datum *data)
-{
-    count_unsummed(tally, p->summed_paths, data);
-    for (size_t i = 0; i < p->n_groups; i++) {
-        const struct datum *d = &data[p->groups[i]];
-
-        if (p->group_functions[i] >= SCALAR_SECOND && p->group_functions[i] <= SCALAR_YEAR &&
-            d->type != DATUM_NULL && !scalar_is_time(d))
-            tally->skipped_types[p->groups[i]] |= PROGRAM_NOT_A_TIME;
-    }
-}
-
 void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more)
 {
     size_t n = min_u64(more->n_skipped, min_u64(more->n_skipped_types, more->n_unsummed));
@@ -270,6 +327,9 @@ void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more)
         sum->unsummed[i] += more->unsummed[i];
     }
     sum->n_skipped = sum->n_skipped_types = sum->n_unsummed = max_u64(sum->n_skipped, n);
+    for (size_t i = 0; i < more->n_notes; i++)
+        sum->notes[i] += more->notes[i];
+    sum->n_notes = max_u64(sum->n_notes, more->n_notes);
 }
 
 static void count(struct wire_tally *tally, uint32_t paths, const struct datum *data, bool is_json)
@@ -307,10 +367,12 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
         count(tally, first, data, is_json);
         if (truth == TRUTH_UNKNOWN)
             count_skipped(tally, p, data);
+        if (p->timed_paths)
+            program_misread_paths(p, data, tally);
         if (truth == TRUTH_TRUE && later)
             count(tally, later, data, program_find(p, later, key, value, data));
         if (truth == TRUTH_TRUE)
-            count_unusable(tally, p, data);
+            tally_note_match(tally, p, data);
     }
     return truth == TRUTH_TRUE;
 }
@@ -323,7 +385,7 @@ enum truth program_truth(const struct program *p, const struct datum *data,
     if (tally && truth == TRUTH_UNKNOWN)
         count_skipped(tally, p, data);
     if (tally && truth == TRUTH_TRUE)
-        count_unusable(tally, p, data);
+        tally_note_match(tally, p, data);
     return truth;
 }
 

@@ -26,9 +26,6 @@
 
 #define PROGRAM_NO_LIMIT UINT64_MAX
 
-/* In a tally's skipped_types: date_trunc could not read a value at this path. */
-#define PROGRAM_NOT_A_TIME 1u
-
 enum truth {
     TRUTH_FALSE,
     TRUTH_UNKNOWN,
@@ -75,6 +72,7 @@ struct program_instruction {
     uint8_t path; /* of a test: an index into `paths` */
     uint16_t first_constant, n_constants;
     uint8_t classes; /* of its constants: bits by datum_class */
+    bool has_time;   /* it is a comparison, and its first or last constant is a time with an hour */
 };
 
 struct program_item {
@@ -101,6 +99,9 @@ struct program {
     /* Bits by the index of a path: those into the value; those of the condition; those of the items
      * and groups; those of sum and avg. */
     uint32_t value_paths, tested_paths, shown_paths, summed_paths;
+    /* Those that are compared with a time; those whose values appear in rows; those of min and max;
+     * those by whose values rows are sorted. */
+    uint32_t timed_paths, given_paths, extreme_paths, sorted_paths;
     /* Those that begin with the bucket's name. In a record that has no member of that name they are
      * read without it. */
     uint32_t qualified_paths;
@@ -149,9 +150,13 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
  * for its type, for which `data` must also have the summed paths. */
 enum truth program_truth(const struct program *p, const struct datum *data,
                          struct wire_tally *tally);
+/* The tested paths whose times make a record match, or fail to, only because they are compared as
+ * text. With a tally, the record is noted there. */
+uint32_t program_misread_paths(const struct program *p, const struct datum *data,
+                               struct wire_tally *tally);
 /* False if no record with this key matches, whatever its sort key and value. */
 bool program_may_match(const struct program *p, struct slice key);
-/* Adds what a tally has of skipped records to another one. */
+/* Adds what a tally has of skipped and noted records to another one. */
 void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more);
 
 /* Appends the row (row_codec.h) of a record, for a program without aggregates or groups. 0,

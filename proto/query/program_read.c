@@ -5,6 +5,7 @@
  * has the constants it needs, and the condition leaves exactly one truth value.
  */
 #include "proto/base/bytes.h"
+#include "proto/base/time_text.h"
 #include "proto/query/program.h"
 #include "proto/query/row_codec.h"
 #include "proto/query/scalar.h"
@@ -87,9 +88,12 @@ static bool read_test(struct reader *r, struct program_instruction *test)
             return false;
         r->constant_bytes += left - r->rest.len;
         before = constant;
+        test->has_time |= (i == 0 || i == n - 1) && test->op != PROGRAM_PREFIX &&
+                          constant.type == DATUM_STRING && time_text_spelling(constant.bytes);
         test->classes |= (uint8_t)(1u << datum_class(&constant));
     }
     r->p->classes[test->path] |= test->classes;
+    r->p->timed_paths |= (uint32_t)test->has_time << test->path;
     return r->constant_bytes <= PROGRAM_CONSTANT_BYTES_MAX;
 }
 
@@ -143,6 +147,13 @@ static bool items_fit_groups(const struct program *p)
     return !p->is_grouped || p->n_items > 0;
 }
 
+/* The bit of the item's path if the item is one of its values, else 0. */
+static uint32_t given_path(const struct program_item *item)
+{
+    return (uint32_t)((item->kind == ITEM_PATH && !item->function) || item->kind >= ITEM_MIN)
+           << item->path;
+}
+
 /* With the groups, on which it depends what an item may be. */
 static bool read_items(struct reader *r)
 {
@@ -160,6 +171,8 @@ static bool read_items(struct reader *r)
         p->shown_paths |= (uint32_t)program_item_has_path(item->kind) << item->path;
         p->summed_paths |= (uint32_t)(item->kind == ITEM_SUM || item->kind == ITEM_AVG)
                            << item->path;
+        p->given_paths |= given_path(item);
+        p->extreme_paths |= item->kind >= ITEM_MIN ? given_path(item) : 0;
         p->is_grouped |= item->kind >= ITEM_COUNT_ALL;
     }
     if (!take_below(r, LIMIT_PROGRAM_PATHS + 1, &p->n_groups))
@@ -184,6 +197,7 @@ static bool read_orders(struct reader *r)
         if (!take_below(r, p->n_items, &p->orders[i].item) || !take_below(r, 2, &direction))
             return false;
         p->orders[i].is_descending = direction;
+        p->sorted_paths |= given_path(&p->items[p->orders[i].item]);
     }
     return true;
 }
@@ -197,6 +211,7 @@ bool program_read(struct slice bytes, struct program *ret)
     ret->lists = NULL;
     ret->is_grouped = false;
     ret->value_paths = ret->tested_paths = ret->shown_paths = ret->summed_paths = 0;
+    ret->timed_paths = ret->given_paths = ret->extreme_paths = ret->sorted_paths = 0;
     ret->qualified_paths = 0;
     memset(ret->classes, 0, sizeof(ret->classes));
     return bytes.len <= LIMIT_PROGRAM_BYTES && take_number(&r, 1, &format) &&

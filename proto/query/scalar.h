@@ -9,9 +9,6 @@
 #include "proto/query/datum.h"
 
 #define SCALAR_UNITS "second, minute, hour, day, week, month, quarter or year"
-#define SCALAR_NOT_A_TIME                                                                          \
-    "date_trunc gave NULL for a value that is neither ISO 8601 text nor Unix seconds. "            \
-    "Divide milliseconds by 1000"
 #define SCALAR_TIME_BYTES sizeof("2026-12-31T23:59:59")
 #define SCALAR_PREFIX_MAX 128u /* characters; what the byte of a function has room for */
 

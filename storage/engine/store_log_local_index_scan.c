@@ -10,6 +10,8 @@
  * *horizon*. The entries of one value are sorted by key, so their walk starts at the cursor and
  * ends at the horizon. A range of values is walked in full for each page.
  *
+ * A sample has a budget of its own, and just ends when that is spent.
+ *
  * In every other case (an index that is not built, too many entries, damage) the plain scan takes
  * over from the position reached. It is also the one that reports a damaged record.
  */
@@ -17,15 +19,19 @@
 
 #include <stdlib.h>
 
+#include "proto/query/time_order.h"
+
 /* Most entries that one page walks: about a millisecond. */
 #define INDEX_SCAN_ENTRIES_MAX 16384u
 /* Most keys that are kept. They are sorted and thinned out when there are twice this number. */
 #define INDEX_SCAN_KEEP_MAX 1024u
 /* The ranges of a via, and for each the damaged records of its index. */
-#define INDEX_SCAN_RANGES_MAX 4u
+#define INDEX_SCAN_RANGES_MAX (2 * STORE_RANGES_MAX)
 
 struct wanted {
-    struct slice low, high;
+    struct slice low, high, time;
+    bool is_sample;
+    uint32_t n_sampled;
     uint32_t number, serial;  /* of the index in the tables, and in the data file */
     struct store_bound built; /* as in its mark; empty: all is built */
 };
@@ -34,12 +40,12 @@ struct index_scan {
     struct store_log *s;
     uint32_t queue;
     bool is_own;
-    struct wanted wanted[INDEX_SCAN_RANGES_MAX];
+    struct wanted *wanted;
     size_t n_wanted;
     size_t budget; /* entries that may still be walked */
     bool has_failed;
     /* the walk of one range in one source */
-    const struct wanted *range;
+    struct wanted *range;
     bool is_one_value;
     uint8_t from[LOCAL_INDEX_KEY_BYTES_MAX + 1]; /* a span may begin with a cursor and a zero */
     /* the picks: at or above low, and below the horizon */
@@ -72,6 +78,7 @@ static bool want(struct index_scan *v, uint32_t bucket, const struct store_entri
         return false;
     w->low = range->low;
     w->high = range->high;
+    w->is_sample = false;
     w->number = d->number;
     w->serial = mark.serial;
     store_bound_set(&w->built, store_bound_slice(&mark.built));
@@ -82,6 +89,22 @@ static bool want(struct index_scan *v, uint32_t bucket, const struct store_entri
         v->n_wanted++;
     }
     return true;
+}
+
+/* `of`: a range of the same index. */
+static void want_sample(struct index_scan *v, const struct wanted *of,
+                        const struct store_entries *range)
+{
+    struct wanted *w = &v->wanted[v->n_wanted++];
+
+    w->low = range->low;
+    w->high = range->high;
+    w->time = range->time;
+    w->is_sample = true;
+    w->n_sampled = 0;
+    w->number = of->number;
+    w->serial = of->serial;
+    w->built.len = 0;
 }
 
 static bool is_built_below(const struct index_scan *v, struct slice end)
@@ -135,10 +158,17 @@ static bool pick(void *via, struct slice entry)
     }
     if (slice_compare(value, v->range->high) > 0)
         return false;
-    v->has_failed = v->budget == 0;
-    if (v->has_failed)
-        return false;
-    v->budget--;
+    if (v->range->is_sample) {
+        if (v->range->n_sampled++ >= STORE_WITNESSES_MAX)
+            return false;
+        if (!time_order_is_witness(value, v->range->time))
+            return true;
+    } else {
+        v->has_failed = v->budget == 0;
+        if (v->has_failed)
+            return false;
+        v->budget--;
+    }
     if (scan_key_compare(key, v->horizon) >= 0)
         return !v->is_one_value;
     if (scan_key_compare(key, v->low) >= 0)
@@ -190,6 +220,8 @@ static void pick_all(struct index_scan *v, struct slice low, struct slice end, s
     v->n_keep = n_keep < INDEX_SCAN_KEEP_MAX ? n_keep : INDEX_SCAN_KEEP_MAX;
     for (size_t i = 0; i < v->n_wanted; i++) {
         v->range = &v->wanted[i];
+        if (v->range->is_sample && v->range->n_sampled >= STORE_WITNESSES_MAX)
+            continue;
         v->is_one_value = slice_equal(v->range->low, v->range->high);
         pick_in_table(v, p->active);
         pick_in_table(v, p->frozen);
@@ -276,7 +308,9 @@ bool index_scan_fill(struct store_log *s, uint32_t queue, const struct store_sca
     const struct store_index_scan *asked = what->via;
     const struct run_set *runs = s->layers.readers[queue].set;
     struct slice keys[2 * INDEX_SCAN_KEEP_MAX];
+    struct wanted wanted[INDEX_SCAN_RANGES_MAX];
     struct index_scan v = {.s = s,
+                           .wanted = wanted,
                            .queue = queue,
                            .is_own = bucket_is_own(asked->bucket),
                            .budget = INDEX_SCAN_ENTRIES_MAX,
@@ -289,9 +323,12 @@ bool index_scan_fill(struct store_log *s, uint32_t queue, const struct store_sca
     if (span->reverse || asked->n == 0 || v.is_own != store_range_is_interval(&what->range) ||
         (v.is_own ? !is_in_one_area(span, asked->bucket) : span->low.len < sizeof(bytes->first)))
         return false;
-    for (size_t i = 0; i < asked->n; i++)
-        if (!want(&v, asked->bucket, &asked->ranges[i]))
+    for (size_t i = 0; i < asked->n; i++) {
+        if (i > 0 && asked->ranges[i].is_sample)
+            want_sample(&v, wanted, &asked->ranges[i]);
+        else if (!want(&v, asked->bucket, &asked->ranges[i]))
             return false;
+    }
     if (v.is_own)
         fill_region(&v, span, span->high, fill);
     else

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/number.h"
+#include "proto/query/time_order.h"
 #include "storage/local_index.h"
 #include "storage/zone.h"
 
@@ -77,7 +78,8 @@ bool mem_indexes_hide(const struct mem_indexes *x, const struct store_index_scan
             return false;
         value = slice_of(bytes, local_index_value(d->index.path, &e->state, bytes));
         if (e->key.bucket == via->bucket && value.len > 0 &&
-            slice_compare(range->low, value) <= 0 && slice_compare(value, range->high) <= 0)
+            slice_compare(range->low, value) <= 0 && slice_compare(value, range->high) <= 0 &&
+            time_order_is_witness(value, range->time))
             return false;
     }
     return via->n > 0;

@@ -132,6 +132,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'late_writes': [1, [quoitd, quoit_exe]],
     'open_quorum': [1, [quoitd, quoit_exe]],
     'sql_joins': [1, [quoitd, quoit_exe]],
+    'sql_warnings': [1, [quoitd, quoit_exe]],
     'times': [1, [quoitd, quoit_exe]],
     'admin': [1, [quoit_exe, meson.project_source_root()]],
     'gateway_openapi': [1, [quoitd, quoit_exe]],
@@ -227,7 +228,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'trash', 'dead_node', 'heal_commands', 'late_writes', 'open_quorum', 'regions', 'distances 1',
     'carriers', 'restore_users',
     'properties', 'python_tenants', 'users', 'watch 2', 'watching', 'worker_connections',
-    'sql_joins', 'sql_strict', 'gateway_server 1']
+    'sql_joins', 'sql_strict', 'sql_warnings', 'gateway_server 1']
   e2e_long = ['backup 2', 'backup 3', 'backup 4', 'bucket_copy 2', 'bucket_copy 3', 'bucket_copy 4',
     'gateway_streams_long', 'fences', 'standby_states', 'switchover',
     'mirror', 'snapshot', 'backup_bank', 'backup_consistent 2',

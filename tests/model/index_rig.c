@@ -21,8 +21,9 @@ void index_scan_add(struct index_scan *scan, const struct store_index *index, st
 
     scan->via.bucket = index->bucket;
     scan->paths[i] = index->path;
-    scan->via.ranges[i] = (struct store_entries){index->id, keep(&scan->bounds[i][0], low),
-                                                 keep(&scan->bounds[i][1], high)};
+    scan->via.ranges[i] = (struct store_entries){.index = index->id,
+                                                 .low = keep(&scan->bounds[i][0], low),
+                                                 .high = keep(&scan->bounds[i][1], high)};
 }
 
 void index_scan_add_stamps(struct index_scan *scan, uint32_t bucket, uint64_t low, uint64_t high)

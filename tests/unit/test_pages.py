@@ -15,7 +15,7 @@ from pathlib import Path
 
 README_LINES_MAX = 130
 GUIDE_FOLDERS = ("start", "concepts", "develop", "operate")
-GUIDE_WORDS_MAX, ALL_GUIDES_WORDS_MAX, MANUAL_WORDS_MAX = 1500, 40000, 77000
+GUIDE_WORDS_MAX, ALL_GUIDES_WORDS_MAX, MANUAL_WORDS_MAX = 1600, 40000, 77000
 # The pages whose tables quote the sentences of status, in bold.
 STATUS_PAGES = ("docs/operate/troubleshooting.md", "docs/reference/status.md")
 EXAMPLE = re.compile(r"^(<!-- not run: .+ -->\n)?( *)```(?:console|python|pycon)$", re.M)

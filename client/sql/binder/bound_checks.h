@@ -63,6 +63,7 @@ struct bound_check {
     unsigned excused; /* classes of a subject for which the user has offered an alternative */
     unsigned outcomes;
     const struct check_time *times;
+    uint8_t unit; /* of a date_trunc: enum scalar_function; else 0 */
 };
 
 enum probe_role {

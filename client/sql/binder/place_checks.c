@@ -6,6 +6,7 @@
  */
 #include "client/sql/binder/passes.h"
 #include "proto/base/time_text.h"
+#include "proto/query/scalar.h"
 
 #define TYPE_TESTS "TYPEOF JSON_TYPE JSON_VALID"
 
@@ -42,7 +43,12 @@ static void convert(struct binder *b, const struct site *at, enum check_rule rul
 static void check_time(struct binder *b, const struct site *at, struct expr *call,
                        struct expr *time)
 {
-    checks_add(b, at, CHECK_TIME, time, NULL);
+    const struct expr *unit = call->first;
+
+    checks_add(b, at, CHECK_TIME, time, NULL)->unit =
+        unit != time && unit->kind == EXPR_LITERAL && unit->value.type == DATUM_STRING
+            ? (uint8_t)scalar_unit(unit->value.bytes)
+            : SCALAR_NONE;
     for (struct expr *x = call->first; x; x = x->next) {
         if (x == time || x->kind != EXPR_LITERAL || x->value.type == DATUM_NULL)
             checks_probe(b, at->arm, x, x == time ? PROBE_SUBJECT : PROBE_PARTNER, 0);

@@ -292,6 +292,8 @@ int quoit_select_next(struct quoit_select *select, int wait_ms, const struct quo
         return handle_tell(select->q, -ERR_BAD_REQUEST, why, ret);
     if (!select->sql)
         e = select_await(select, wait_ms, select_next_row);
+    if (!select->sql && select->target && e == 0)
+        e = sql_refuse_native_row(select);
     if (select->is_too_big)
         sql_select_start_over(select);
     if (select->sql)

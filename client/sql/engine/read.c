@@ -46,13 +46,7 @@ int sql_read_open(struct sql_run *run, size_t table, const char *text,
     if (!read)
         return sql_run_fail_memory(run);
     s = &read->select;
-    s->q = parent->q;
-    s->options = parent->options;
-    s->trace_id = parent->trace_id;
-    s->deadline_ms = parent->deadline_ms;
-    s->parallel = parent->parallel;
-    s->max_partitions = parent->max_partitions;
-    s->table_row = read->row;
+    select_inherit(s, parent, read->row);
     if (t && run->bound.tables[table].is_target)
         s->supplied = parent->supplied;
     e = statement_parse(&s->statement, slice_str(text), parameters, n_parameters, &mistake);
@@ -60,6 +54,8 @@ int sql_read_open(struct sql_run *run, size_t table, const char *text,
         free_read(read);
         return e == -ERR_NO_MEMORY ? sql_run_fail_memory(run) : SQL_READ_REFUSED;
     }
+    if (t)
+        t->has_lookups |= n_parameters > run->bound.tables[table].n_parameters;
     read->run = run;
     read->table = t;
     read->next = run->reads;
@@ -283,17 +279,42 @@ void sql_read_close(struct sql_read *read)
         free_read(read);
 }
 
+/* The path's bit in a program, or 0. */
+static uint32_t bit_of(const struct program *p, struct slice path)
+{
+    uint32_t bit = 0;
+
+    for (size_t i = 0; i < p->n_paths; i++)
+        bit |= (uint32_t)slice_equal(p->paths[i], path) << i;
+    return bit;
+}
+
+/* The remark that speaks against an UPDATE or DELETE, or NULL. */
+static const char *find_harm(const struct bound_table *t, const struct quoit_select *s)
+{
+    const struct diagnostics *f = &s->diagnostics;
+
+    for (const struct bound_guess *g = t->assigned; g && !t->is_target; g = g->next) {
+        uint32_t bit = bit_of(&s->statement.program, g->path);
+
+        if (bit && f->of_rounded[__builtin_ctz(bit)])
+            return f->of_rounded[__builtin_ctz(bit)];
+    }
+    return t->has_harmful_skips && f->of_skips ? f->of_skips : f->of_wrong_rows;
+}
+
 static void warn(struct sql_run *run, const struct bound_table *t, struct quoit_select *s)
 {
     const struct program *p = &s->statement.program;
+    bool is_lookup = run->tables[t - run->bound.tables].has_lookups;
 
-    for (const struct bound_guess *g = t->type_tested; g; g = g->next) {
-        for (size_t i = 0; i < p->n_paths; i++)
-            s->diagnostics.type_tested_paths |= (uint32_t)slice_equal(p->paths[i], g->path) << i;
-    }
+    for (const struct bound_guess *g = t->type_tested; g; g = g->next)
+        s->diagnostics.type_tested_paths |= bit_of(p, g->path);
+    for (size_t i = 0; i < t->n_columns && is_lookup; i++)
+        s->diagnostics.key_paths |= t->columns[i].is_key ? bit_of(p, t->columns[i].path) : 0;
     diagnostics_warn(&s->diagnostics, &s->statement);
-    if (run->select->target && t->has_harmful_skips && s->diagnostics.of_skips)
-        sql_refuse_skips(run, t->bucket, s->diagnostics.of_skips);
+    if (run->select->target && find_harm(t, s))
+        sql_refuse_skips(run, t->bucket, find_harm(t, s));
     for (size_t i = 0; i < s->diagnostics.n_remarks; i++) {
         if (run->bound.n_tables > 1)
             sql_run_warn(run, "in %s, %s", s->statement.bucket, s->diagnostics.remarks[i]);

@@ -6,8 +6,9 @@
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
 
-#define SHOWN_KEY_BYTES 48u /* leaves room for a node's sentence */
-#define N_RECORD_COLUMNS 3u /* key, sort key and value come first */
+#define SHOWN_KEY_BYTES 48u  /* leaves room for a node's sentence */
+#define SHORT_REAL_BYTES 16u /* 15 digits and a point */
+#define N_RECORD_COLUMNS 3u  /* key, sort key and value come first */
 
 static void show_key(const char *label, struct slice key, char text[SQL_RECORD_NAME_BYTES])
 {
@@ -62,6 +63,62 @@ static void refuse_misspelt_fields(struct sql_run *run)
     }
 }
 
+/* True if a new value has taken over the rounding of a field. round(x, 2) has not. */
+static bool is_stored_rounded(struct sql_run *run, const struct bound_guess *g)
+{
+    struct datum new = cell_of(run, g->column), old;
+    char digits[DECIMAL_TEXT_BYTES];
+
+    if (new.type != DATUM_REAL ||
+        !document_get(cell_of(run, N_RECORD_COLUMNS - 1).bytes, g->path, &old) || !old.is_rounded)
+        return false;
+    new.real = __builtin_fabs(new.real);
+    return new.real == __builtin_fabs(old.real) || decimal_print(&new, digits) > SHORT_REAL_BYTES;
+}
+
+static void refuse_rounded_fields(struct sql_run *run)
+{
+    char name[SQL_RECORD_NAME_BYTES];
+
+    for (size_t i = 0; i < run->bound.n_tables; i++) {
+        const struct bound_table *t = &run->bound.tables[i];
+
+        for (const struct bound_guess *g = t->assigned; g && t->is_target; g = g->next)
+            if (is_stored_rounded(run, g))
+                sql_run_fail(run, -ERR_REFUSED, "%s: " DIAGNOSTICS_ROUNDED, name_row(run, name),
+                             g->text);
+    }
+}
+
+int sql_refuse_native_row(struct quoit_select *s)
+{
+    const struct program *p = &s->plan.program;
+    const struct key key = {.partition = slice_of(s->row[0].text, s->row[0].text_len),
+                            .sort = slice_of(s->row[1].text, s->row[1].text_len)};
+    char name[SQL_RECORD_NAME_BYTES], path[PATH_TEXT_BYTES];
+    struct datum data[LIMIT_PROGRAM_PATHS];
+    uint32_t misread, rounded = 0;
+
+    for (size_t i = N_RECORD_COLUMNS; i < s->statement.n_columns; i++)
+        if (s->row[i].kind == QUOIT_VALUE_DOUBLE)
+            rounded |= p->given_paths & 1u << p->items[s->statement.columns[i].item].path;
+    if (!p->timed_paths && !rounded)
+        return 0;
+    program_find(p, p->tested_paths | rounded, &key, slice_of(s->row[2].text, s->row[2].text_len),
+                 data);
+    while (rounded && !data[__builtin_ctz(rounded)].is_rounded)
+        rounded &= rounded - 1;
+    misread = program_misread_paths(p, data, NULL);
+    if (!misread && !rounded)
+        return 0;
+    sql_name_record(key.partition, key.sort, name);
+    path_print(p->paths[__builtin_ctz(misread ? misread : rounded)], false, path);
+    if (misread)
+        return select_fail(s, -ERR_REFUSED, "%s is selected wrongly, " DIAGNOSTICS_MISREAD, name,
+                           path, path);
+    return select_fail(s, -ERR_REFUSED, "%s: " DIAGNOSTICS_ROUNDED, name, path);
+}
+
 int sql_refuse_row(struct sql_run *run)
 {
     char why[TYPE_CHECKS_TEXT_BYTES], name[SQL_RECORD_NAME_BYTES];
@@ -70,6 +127,7 @@ int sql_refuse_row(struct sql_run *run)
         return sql_run_fail(run, -ERR_REFUSED, "%s: %s", name_row(run, name), why);
     if (!run->has_rows)
         name_row(run, run->first_record);
+    refuse_rounded_fields(run);
     if (!run->select->supplied.list) /* or the first pass has done so */
         refuse_misspelt_fields(run);
     return run->code;

@@ -32,6 +32,7 @@ struct sql_source {
 
 struct run_table {
     bool has_read;          /* a read of it has given a row, or ended */
+    bool has_lookups;       /* a select has sought the values of a join */
     struct sql_read *early; /* of its groups, before the table has asked for them; or NULL */
     struct sql_read *sum;   /* a closed read that has the counters of all, for warnings; or NULL */
 };
@@ -109,6 +110,8 @@ int sql_yield_after(struct sql_run *run, uint64_t turn_ms);
 /* ---- refusals.c: for an UPDATE or DELETE ---- */
 /* May block. Fails the statement if its current row may be wrong. 0 or a failure. */
 int sql_refuse_row(struct sql_run *run);
+/* The same for the row of a select that the native planner runs. */
+int sql_refuse_native_row(struct quoit_select *s);
 /* Fails it if it has rows, since they may be owed to what the nodes have skipped. */
 void sql_refuse_skips(struct sql_run *run, const char *bucket, const char *remark);
 

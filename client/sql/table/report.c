@@ -132,7 +132,13 @@ static void warn_about_unknown(const struct table *t, const char *name)
 static void warn_about_column(const struct table *t, size_t column)
 {
     const struct bound_column *c = &t->bound->columns[column];
+    uint64_t n_rounded = t->bound->is_target ? 0 : t->n_rounded[column];
+    char count[DIAGNOSTICS_COUNT_BYTES];
 
+    if (n_rounded > 0)
+        sql_run_warn(t->all->run, "in %s %s, " DIAGNOSTICS_ROUNDED,
+                     diagnostics_count_text(n_rounded, count),
+                     n_rounded == 1 ? "record" : "records", column_name(t, column));
     /* Nodes count missing fields only if they project. The same words avoid a second warning. */
     if (t->projections[0] && c->path.len > 1 && t->types[column] == 1u << DATUM_NULL)
         warn_about_unknown(t, c->text);

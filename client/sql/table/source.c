@@ -32,6 +32,11 @@ static bool write_select(const struct source *s, const struct in_list *in, struc
         ok &= table_put(text, b->where[0] ? " AND " : " WHERE ", b->columns[in->column].text);
     for (size_t i = 0; i < in->n; i++)
         ok &= table_put(text, i ? "," : " IN (", i + 1 < in->n ? "?" : "?)");
+    /* Both types are sought in turn. Naming them spares the nodes a search for witnesses. */
+    if (in->n > 0 && b->columns[in->column].is_key)
+        ok &= table_put(text, " AND (", b->columns[in->column].text) &&
+              table_put(text, " >= '' OR ", b->columns[in->column].text) &&
+              table_put(text, " >= -1e999", ")");
     if (b->is_grouped && b->group_by[0])
         ok &= table_put(text, " GROUP BY ", b->group_by);
     return ok && buf_append(text, "", 1) == 0;
@@ -122,6 +127,7 @@ static int put_cell(struct table *t, size_t column, struct datum cell, struct bu
     char digits[DECIMAL_TEXT_BYTES];
 
     t->types[column] |= (uint8_t)(1u << cell.type);
+    t->n_rounded[column] += cell.is_rounded;
     if (t->bound->columns[column].probe)
         type_checks_note(t->all->checks, t->bound->columns[column].probe, &cell);
     if (t->bound->columns[column].is_key)

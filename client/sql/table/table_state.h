@@ -22,10 +22,11 @@ struct table {
     struct sql_tables *all;
     const struct bound_table *bound;
     size_t number;
-    unsigned unused_keys;              /* bits of _key and _sort: SQLite never reads them */
-    uint8_t types[BINDER_COLUMNS_MAX]; /* that each column has had: bits by datum_type */
-    bool has_skipped;                  /* a record, for its sort key */
-    bool is_checked;                   /* its guesses have been checked */
+    unsigned unused_keys;                   /* bits of _key and _sort: SQLite never reads them */
+    uint64_t n_rounded[BINDER_COLUMNS_MAX]; /* cells with is_rounded; nodes count their own */
+    uint8_t types[BINDER_COLUMNS_MAX];      /* that each column has had: bits by datum_type */
+    bool has_skipped;                       /* a record, for its sort key */
+    bool is_checked;                        /* its guesses have been checked */
     /* For whole records: each finds as many columns as a program can. Made when needed. */
     struct statement *projections[TABLE_PROJECTIONS_MAX];
 };

@@ -3,6 +3,7 @@
 
 #include "proto/base/number.h"
 #include "proto/query/program_terms.h"
+#include "proto/query/time_order.h"
 #include "server/core/record/records.h"
 #include "server/core/ring/indexes.h"
 #include "server/core/upkeep/floor.h"
@@ -25,8 +26,45 @@ static void add_range(struct query_filter_by_index *v, uint32_t bucket, uint32_t
     const struct index_bound *bounds = next_bounds(v);
 
     v->via.bucket = bucket;
-    v->via.ranges[v->via.n++] =
-        (struct store_entries){index, index_bound_slice(bounds), index_bound_slice(bounds + 1)};
+    v->via.ranges[v->via.n++] = (struct store_entries){
+        .index = index, .low = index_bound_slice(bounds), .high = index_bound_slice(bounds + 1)};
+}
+
+static void add_sample(struct query_filter_by_index *v, struct slice time)
+{
+    add_range(v, v->via.bucket, v->via.ranges[0].index);
+    v->via.ranges[v->via.n - 1].is_sample = true;
+    v->via.ranges[v->via.n - 1].time = time;
+}
+
+/* The witnesses of the first range. A class that the condition names is not skipped by mistake. */
+static void add_witnesses(struct query_filter_by_index *v, const struct program *p, size_t path)
+{
+    _Static_assert(STORE_RANGES_MAX >= 4 + TIME_ORDER_SAMPLES, "two of classes, one of stamps");
+    const struct datum classes[] = {datum_boolean(false), datum_real(0),
+                                    datum_string(slice_str(""))};
+    struct slice ends[] = {v->via.ranges[0].low, v->via.ranges[0].high};
+    struct time_sample samples[TIME_ORDER_SAMPLES];
+    size_t n = 0;
+
+    for (size_t i = 0; i < sizeof(classes) / sizeof(classes[0]); i++) {
+        if (p->classes[path] >> classes[i].type & 1)
+            continue;
+        index_class_bounds(&classes[i], next_bounds(v), next_bounds(v) + 1);
+        add_sample(v, (struct slice){0});
+    }
+    if (p->timed_paths >> path & 1)
+        n = time_order_samples(index_value_text(ends[0]), index_value_text(ends[1]), samples);
+    for (size_t i = 0; i < n; i++) {
+        struct datum from = datum_string(slice_str(samples[i].from));
+        struct index_bound *bounds = next_bounds(v);
+
+        index_class_bounds(&from, bounds, bounds + 1);
+        bounds->len = (uint8_t)index_value_of_datum(&from, bounds->bytes);
+        if (samples[i].is_below)
+            bounds[1] = v->bounds[0];
+        add_sample(v, ends[samples[i].is_of_high]);
+    }
 }
 
 void query_filter_by_stamps(struct query_filter_by_index *v, uint32_t bucket, uint64_t hlc)
@@ -46,12 +84,14 @@ static void choose_via(const struct worker *w, struct query_filter *s, uint32_t 
         s->asked.index ? indexes_find(ring_wire(w->ring), s->asked.index, &b) : NULL;
     struct index_bound *bounds = s->via.bounds;
     bool is_equality;
+    size_t at = 0;
 
     s->via.via.n = 0;
     if (!index || index->entries || b->id != bucket ||
         !program_range(&s->program, index->path, bounds, bounds + 1, &is_equality))
         return;
     add_range(&s->via, bucket, index->id);
+    add_witnesses(&s->via, &s->program, program_next_term(&s->program, index->path, &at)->path);
     if (s->is_strong)
         query_filter_by_stamps(&s->via, bucket, s->final);
 }

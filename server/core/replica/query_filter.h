@@ -11,6 +11,10 @@
  * commits could hide the committed match here, while another replica lags. If such a record does
  * not match, it is sent as a deletion with its version.
  *
+ * An index would hide the records that a query warns about. So the replica also reads a few
+ * *witnesses*: records of other types, and times of another spelling near the ends of the range.
+ * They are tested and counted like all others, and cannot match.
+ *
  * A record up to this replica's own quorum watermark is final too: a majority has held it
  * (../upkeep/feed_timeline.h). Another replica's watermark says nothing about our records.
  */
@@ -25,7 +29,7 @@
 /* The ranges of entries by which the store may skip records. */
 struct query_filter_by_index {
     struct store_index_scan via;
-    struct index_bound bounds[4];
+    struct index_bound bounds[2 * STORE_RANGES_MAX];
 };
 
 struct query_filter {

@@ -3,6 +3,7 @@
 
 #include "proto/base/number.h"
 #include "proto/query/partial_result.h"
+#include "proto/query/tally_notes.h"
 #include "proto/scan_window.h"
 #include "server/core/request/scan_global_index.h"
 #include "server/core/request/scan_merge.h"
@@ -166,18 +167,20 @@ bool scan_query_takes(const struct op *op, const struct key *key, struct slice v
 }
 
 /* Packs the fold of the first records, and lowers *n to their number. 0 or -ERR_x. */
-static int fold_records(struct worker *w, const struct program *program,
-                        const struct wire_record *records, size_t *n, struct buf *out)
+static int fold_records(struct worker *w, struct op_match *m, const struct wire_record *records,
+                        size_t *n, struct buf *out)
 {
-    struct fold *fold = fold_new(program, prng_next(&w->prng), FOLD_BYTES_MAX);
+    struct fold *fold = fold_new(&m->program, prng_next(&w->prng), FOLD_BYTES_MAX);
     int rc = fold ? 0 : -ERR_NO_MEMORY;
     size_t i = 0;
 
     for (; rc == 0 && i < *n && (i == 0 || fold_bytes(fold) < SHAPED_BYTES); i++)
         rc = fold_add(fold, &records[i].key, records[i].state.value);
     *n = i;
-    if (rc == 0)
+    if (rc == 0) {
+        tally_note_mixed_groups(&m->tally, fold_mixed_paths(fold));
         rc = fold_pack(fold, out);
+    }
     fold_free(fold);
     return rc == -ERR_FULL ? -ERR_VALUE_TOO_LARGE : rc;
 }
@@ -201,13 +204,14 @@ static int project_records(const struct program *program, struct wire_record *re
 }
 
 /* Makes the result of the first records, and lowers *n to their number. 0 or -ERR_x. */
-static int shape(struct worker *w, const struct program *program, struct wire_record *records,
-                 size_t *n, struct wire_scan_result *ret)
+static int shape(struct worker *w, struct op_match *m, struct wire_record *records, size_t *n,
+                 struct wire_scan_result *ret)
 {
+    const struct program *program = &m->program;
     struct buf bytes = {0};
     struct blob *kept;
     const uint8_t *at;
-    int rc = program_folds(program) ? fold_records(w, program, records, n, &bytes)
+    int rc = program_folds(program) ? fold_records(w, m, records, n, &bytes)
                                     : project_records(program, records, n, &bytes);
 
     kept = rc == 0 ? blob_copy(buf_slice(&bytes)) : NULL;
@@ -244,8 +248,7 @@ void scan_query_reply(struct worker *w, struct op *op, struct wire_record *recor
     struct wire_response res = {.type = RESULT_SCAN,
                                 .u.scan = {.records = records, .n_records = n}};
     size_t n_taken = n;
-    int rc =
-        n > 0 && scan_query_shapes(m) ? shape(w, &m->program, records, &n_taken, &res.u.scan) : 0;
+    int rc = n > 0 && scan_query_shapes(m) ? shape(w, m, records, &n_taken, &res.u.scan) : 0;
 
     if (rc < 0) {
         refuse(w, op, -rc, out);

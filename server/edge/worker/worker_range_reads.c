@@ -116,7 +116,7 @@ static enum store_fetch try_once(struct worker_loop *wl, const struct effect *e,
 /* ---- a copy of the effect ------------------------------------------------------------------ */
 
 /* The bounds of a scan's range, its cursor and its own bounds, and those of two index ranges. */
-#define SLICES_MAX 9u
+#define SLICES_MAX (5 + 3 * STORE_RANGES_MAX)
 
 struct kept_read {
     struct effect effect;
@@ -153,6 +153,7 @@ static size_t slices_of(struct kept_read *k, struct slice *ret[SLICES_MAX])
     for (size_t i = 0; i < k->via.n; i++) {
         ret[n++] = &k->via.ranges[i].low;
         ret[n++] = &k->via.ranges[i].high;
+        ret[n++] = &k->via.ranges[i].time;
     }
     return n;
 }

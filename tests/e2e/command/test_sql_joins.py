@@ -135,7 +135,7 @@ def likely_mistakes_get_a_warning(c):
     has(c.warnings("SELECT id, upper(v) FROM odd"), "rounded to a double")
     has(c.warnings("SELECT DISTINCT date_trunc('day', v || 'x') FROM odd"), "gives NULL for")
     has(c.warnings("SELECT date_trunc('day', id) d, count(*) FROM odd GROUP BY d"),
-        "id: date_trunc gave NULL")
+        "date_trunc gave NULL for")
     equal(c.warnings("SELECT date_trunc('day', NULL), date_trunc('day', 1)"), "")
     has(c.warnings("SELECT upper(d.v) FROM orders o LEFT JOIN odd d ON d._key = o.n WHERE o.n = 7"),
         "without a sort key")

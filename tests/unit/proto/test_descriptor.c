@@ -453,7 +453,7 @@ static void field_numbers_of_ranges_never_change(void **state)
                    {"sought", 4}, {"exact", 5}, {"qualified", 6});
     ASSERT_NUMBERS(quoit__tally__descriptor, {"n_read", 1}, {"n_not_json", 2}, {"lacking", 3},
                    {"numbers", 4}, {"texts", 5}, {"is_sifted", 6}, {"skipped", 7},
-                   {"skipped_types", 8}, {"unsummed", 9});
+                   {"skipped_types", 8}, {"unsummed", 9}, {"notes", 220});
     ASSERT_NUMBERS(quoit__peer__sieve__descriptor, {"program", 1}, {"index", 2}, {"only", 3},
                    {"key_start", 4}, {"key_end", 5}, {"follows", 6}, {"until", 7}, {"digest", 8},
                    {"settled", 9}, {"exact", 10}, {"qualified", 11}, {"watermark", 12});

@@ -20,7 +20,9 @@ static const struct wire_tally tally = {.n_read = 1ull << 40,
                                         .skipped_types = {16, 96},
                                         .n_skipped_types = 2,
                                         .unsummed = {12, 13},
-                                        .n_unsummed = 2};
+                                        .n_unsummed = 2,
+                                        .notes = {14, 15},
+                                        .n_notes = 2};
 
 void sample_match_requests(struct wire_request out[SAMPLE_MATCH_REQUESTS])
 {

@@ -1,0 +1,151 @@
+#!/usr/bin/python3
+"""What the nodes and the native planner warn about, also where an index or a key range hides it.
+
+    test_sql_warnings.py QUOITD QUOIT [CASE...]       prints TAP
+"""
+
+import json
+import sys
+
+import rig
+from harness import chosen, equal, has, run_all, wait_until
+
+REFUSED = 9
+DAY = "BETWEEN '2024-03-14 00:00:00' AND '2024-03-14 23:59:59'"
+TIMES = ["2024-03-13T09:30:00Z", "2024-03-14T09:30:00Z", "2024-03-14T10:30:00Z"]
+
+
+class Cluster(rig.Cluster):
+    def load(self, name, values, keys=None, index=None, kind="lww"):
+        """A value that is a string is JSON already. The index has the bucket's name."""
+        self.create(f"{name} --kind {kind} --by range")
+        if index:
+            self.run(f"admin index create {name} -b {name} {index}")
+        self.run(f"import -b {name} -", stdin="".join(
+            f"{key}\t{value if isinstance(value, str) else json.dumps(value)}\n"
+            for key, value in zip(keys or range(len(values)), values)))
+        nothing = f"SELECT * FROM {name} WHERE {index} = -1 AND {index} IN (-1, '', TRUE)"
+        if index and "--global" not in index:
+            wait_until("the index serves", lambda: self.told("query", nothing)["read"] == 0)
+
+    def warnings(self, text):
+        return "\n".join(self.told("query", text)["remarks"])
+
+    def refusal(self, text):
+        return " ".join(self.run("query --yes", text, ok=REFUSED).split())
+
+
+def a_local_index_shows_other_types(c):
+    c.load("ages", [{"age": 41}, {"age": "31"}, {"age": True}, {"age": 5}], index="age")
+    told = c.told("query", "SELECT age FROM ages WHERE age > 30")
+    equal(told["rows"], [{"age": 41}])
+    has(told["remarks"][0], "at least 2 records where age is a string or a boolean")
+    has(c.warnings("SELECT age FROM ages WHERE age = '31'"), "at least 3 records")
+    for test in "> 30", "!= 41", "IN (5, '31')":
+        find = f"SELECT _key FROM ages {{}} WHERE age {test}".format
+        equal(*(c.told("query", find(use))["rows"] for use in ("", "USE INDEX ()")))
+    c.load("many", [{"n": "x"}] * 500 + [{"n": 1}], index="n")
+    equal(c.told("query", "SELECT n FROM many WHERE n = 1")["read"], 32 + 1)
+
+
+def a_join_by_index_deletes_no_false_orphans(c):
+    c.load("customers", [{"id": 1}, {"id": 2}], index="id")
+    c.load("orders", [{"customer": "1"}, {"customer": "2"}])
+    has(c.refusal("DELETE FROM orders AS o WHERE NOT EXISTS "
+                  "(SELECT 1 FROM customers c WHERE c.id = o.customer)"), "is a number")
+    equal(c.warnings("SELECT count(*) FROM orders o JOIN customers c ON c.id = o._key "
+                     "WHERE o._key = '1'"), "")
+
+
+def a_global_index_tries_the_other_type(c):
+    c.load("ids", [{"id": "5"}, {"id": 6}], index="id --global")
+    find = "SELECT id FROM ids USE INDEX (ids) WHERE id = {}".format
+    wait_until("the entries", lambda: all(c.told("query", find(x))["rows"] for x in ("'5'", 6)))
+    has(c.warnings(find(5)), "at least 1 record where id is a string")
+    has(c.warnings(find("'6'")), "at least 1 record where id is a number")
+    equal(c.warnings(find(6)) + c.warnings(find(7)), "")
+
+
+def order_min_and_max_judge_their_matches(c):
+    c.load("prices", [{"p": 1000, "g": 1}, {"p": 7, "g": 1}, {"p": "20", "g": 2}, {"g": 1}])
+    for text in "max(p) FROM prices", "g FROM prices ORDER BY p LIMIT 1":
+        has(c.warnings("SELECT " + text), "2 numbers and 1 string in p")
+    for text in "max(p) FROM prices WHERE g = 1", "g, max(p) FROM prices GROUP BY g":
+        equal(c.warnings("SELECT " + text), "")
+    has(c.warnings("SELECT _sort, min(p) FROM prices GROUP BY _sort"), "min or max compares")
+    has(c.refusal("DELETE FROM prices WHERE g < (SELECT min(p) FROM prices)"), "1 string in p")
+    c.load("spelt", [{"at": at} for at in TIMES + ["2024-03-14 11:00:00"]])
+    has(c.warnings("SELECT max(at) FROM spelt"), "4 strings in at with times that are spelt")
+    equal(c.warnings("SELECT at FROM spelt WHERE _key < '3' ORDER BY at"), "")
+
+
+def a_test_of_times_warns_if_its_truth_is_wrong(c):
+    c.load("plain", [{"at": at} for at in TIMES])
+    c.load("indexed", [{"at": at} for at in TIMES], index="at")
+    c.load("keyed", [{}] * 3, keys=TIMES)
+    c.load("sorted", [{}])
+    for at in TIMES:
+        c.run(f"put -b sorted k --sort {at} 1")
+    for source in ("plain WHERE at", "indexed WHERE at", "keyed WHERE _key",
+                   "sorted WHERE _key = 'k' AND _sort"):
+        count = f"SELECT count(*) FROM {source} "
+        has(c.warnings(count + DAY), "2 records where")
+        for missed in "= '2024-03-14 09:30:00'", "> '2024-03-14T12:00:00+02:00'":
+            has(c.warnings(count + missed), "1 record where")
+        has(c.warnings(count + "> '2024-03-14 10:00:00'"), "wrongly selected 1 record")
+        for right in DAY.replace(" 00", "T00").replace(" 23", "T23"), "> '2024-03-14 01:00:00'":
+            equal(c.warnings(count + right), "", count + right)
+
+
+def a_wrongly_selected_time_stops_a_write(c):
+    c.load("old", [{"at": at} for at in TIMES])
+    has(c.refusal("DELETE FROM old WHERE at > '2024-03-14 10:00:00'"), 'record "1" is selected')
+    has(c.refusal("DELETE FROM old WHERE at > datetime('2024-03-14T10:00') AND length(at) > 1"),
+        "wrongly selected 1 record")
+    equal(c.run("count -b old").strip(), "3")
+    has(c.run("query --yes", f"DELETE FROM old WHERE at {DAY}"), "Deleted 0 rows")
+    c.load("audit", [{"at": "2024-03-14 23:00:00"}], index="at")
+    has(c.refusal("DELETE FROM audit WHERE at < '2024-03-14T08:00:00.123456+00:00'"), "wrongly")
+
+
+def date_trunc_reports_offsets_that_matter(c):
+    c.load("zoned", [{"at": "2024-03-14T23:30:00-05:00"}, {"at": "2024-03-14T09:30:00+01:00"},
+                     {"x": "soon"}, {"x": "later"}])
+    for select in ("SELECT date_trunc('{}', at) d, count(*) FROM zoned GROUP BY d",
+                   "SELECT date_trunc('{}', at) || '' FROM zoned"):
+        has(c.warnings(select.format("day")), "has 1 ")
+        has(c.warnings(select.format("hour")), "where at has a UTC offset")
+        equal(c.warnings(select.format("month")), "")
+    has(c.warnings("SELECT date_trunc('day', x) d FROM zoned GROUP BY d"), "2 records where x")
+
+
+def a_lookup_join_counts_what_is_no_key(c):
+    c.load("refs", [{"to": 0}, {"to": 5.0}, {"to": True}, {}])
+    for order in "", " ORDER BY r._key":
+        has(c.warnings("SELECT b.to FROM refs r LEFT JOIN refs b ON b._key = r.to" + order),
+            "the join skipped 2 records where")
+
+
+def long_decimals_are_not_rounded_in_silence(c):
+    c.load("money", ['{"b":1234.123456789012345678,"k":0}', '{"b":0.1,"k":1}',
+                     '{"b":0.30000000000000004,"k":1}', '{"b":1.50000000000000000000,"k":1}'],
+           kind="strong")
+    for text in ("b FROM money", "b + 0 FROM money", "*, b + 0 FROM money",
+                 "o.b FROM money m LEFT JOIN money o ON o._key = m.k"):
+        has(c.warnings("SELECT " + text), "in 1 record, b has more digits")
+    for text in "b FROM money WHERE k = 1", "k FROM money WHERE b > 1 ORDER BY b", "* FROM money":
+        equal(c.warnings("SELECT " + text), "")
+    for value in "b", "b + 1", "(SELECT o.b FROM money o WHERE o._key = '0')":
+        has(c.refusal(f"UPDATE money SET c = {value}"), "b has more digits")
+    has(c.run("query --yes", "UPDATE money SET c = round(b, 2)"), "Updated 4 rows")
+
+
+TESTS = [a_local_index_shows_other_types, a_join_by_index_deletes_no_false_orphans,
+         a_global_index_tries_the_other_type, order_min_and_max_judge_their_matches,
+         a_test_of_times_warns_if_its_truth_is_wrong, a_wrongly_selected_time_stops_a_write,
+         date_trunc_reports_offsets_that_matter, a_lookup_join_counts_what_is_no_key,
+         long_decimals_are_not_rounded_in_silence]
+
+if __name__ == "__main__":
+    with Cluster(1) as shared:
+        sys.exit(run_all(chosen(TESTS, sys.argv[3:]), shared))
