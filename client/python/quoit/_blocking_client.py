@@ -173,7 +173,7 @@ class Client(Bucket[bytes, Data]):
                                     30): ...
 
         Each ? takes a parameter, with its type: the string "31" is not above 30. A datetime,
-        date or time is its ISO 8601 text, and a datetime with a time zone is converted to UTC.
+        date or time is its ISO 8601 text, with its offset if it has one.
 
         Nothing is sent or checked before the first row is asked for. It needs level 5 of the
         cluster, and reads the whole bucket unless keys or an index narrow it.

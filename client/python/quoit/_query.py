@@ -90,20 +90,9 @@ class Batch(NamedTuple):
     rest: Handle | None = None
 
 
-def _time_text(value: datetime.date | datetime.time) -> str | None:
-    if value != value:  # the NaT of pandas
-        return None
-    if isinstance(value, datetime.datetime) and value.utcoffset():
-        try:
-            value = value.astimezone(datetime.timezone.utc)
-        except OverflowError:
-            pass  # such as datetime.max, which is a bound beyond all times in any zone
-    return value.isoformat()
-
-
 def _parameter(value: Parameter) -> "_native.Parameter":
     if isinstance(value, (datetime.date, datetime.time)):
-        value = _time_text(value)
+        value = value.isoformat() if value == value else None  # the NaT of pandas is unequal
     if value is None:
         return _native.VALUE_NULL, 0, 0, b""
     if isinstance(value, bool):

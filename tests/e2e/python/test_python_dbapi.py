@@ -57,21 +57,25 @@ def parameters_of_other_libraries_are_converted(_, connection):
           dbapi.Timestamp.combine(dbapi.DateFromTicks(1e9), dbapi.TimeFromTicks(1e9)))
 
 
-def a_datetime_with_a_zone_is_compared_in_utc(c, connection):
+def a_datetime_with_another_zone_does_not_mislead_in_silence(c, connection):
     local = datetime(2025, 7, 1, 11, 30, tzinfo=timezone(timedelta(hours=2)))
-    texts = {local: "2025-07-01T09:30:00+00:00", local.replace(tzinfo=None): "2025-07-01T11:30:00",
-             local.date(): "2025-07-01", time(9, 30): "09:30:00", pandas.NaT: None,
-             pandas.Timestamp("2025-07-01 00:30:00.5+01:00"): "2025-06-30T23:30:00.500000+00:00"}
+    texts = {local: "2025-07-01T11:30:00+02:00", local.replace(tzinfo=None): "2025-07-01T11:30:00",
+             local.date(): "2025-07-01", time(9, 30): "09:30:00", pandas.NaT: None}
+    later = "SELECT count(*) FROM times WHERE ts >= ?"
     c.create("times")
     for connect in quoit.connect, connect_aio:
         with connect(c.endpoints, timeout=60) as db:
             db.bucket("times", codec="json").put_many(
                 {hour: {"ts": f"2025-07-01T{hour}:00:00Z"} for hour in ("09", "10", "11")})
-            equal(connection.cursor().execute("SELECT count(*) FROM times WHERE ts >= ?", [local])
-                  .fetchall(), [(2,)])
+            with dbapi.connect(c.endpoints, strict=True) as strict:
+                raises(strict.DatabaseError, "ts",
+                       lambda: strict.cursor().execute(later, [local]).fetchall())
+                equal(strict.cursor().execute(later, [local.astimezone(timezone.utc)]).fetchall(),
+                      [(2,)])
             for value, text in texts.items():
                 equal([row["x"] for row in db.query("SELECT ? AS x", value)], [text])
-            db.execute("DELETE FROM times WHERE ts < ?", local)
+            raises(quoit.Invalid, "ts", db.execute, "DELETE FROM times WHERE ts < ?", local)
+            db.execute("DELETE FROM times WHERE julianday(ts) < julianday(?)", local)
             equal(sorted(row["_key"] for row in db.query("SELECT _key FROM times")), ["10", "11"])
 
 
@@ -129,7 +133,7 @@ if __name__ == "__main__":
         fill(shared)
         sys.exit(run_all(chosen([
             a_cursor_describes_and_fetches, parameters_of_other_libraries_are_converted,
-            a_datetime_with_a_zone_is_compared_in_utc,
+            a_datetime_with_another_zone_does_not_mislead_in_silence,
             a_mistake_is_raised_by_execute_and_leaves_no_result,
             closing_spares_a_client_that_was_passed_in,
             pandas_reads_frames_chunks_and_empty_results, a_partial_result_raises],
