@@ -235,10 +235,8 @@ static unsigned classes_of(const struct side *side, bool is_of_record)
 }
 
 /* Strings come first, since they are the likelier intruders. */
-static struct fault fault_of_members(const struct bound_check *c, const struct state *s,
-                                     bool is_of_record)
+static struct fault fault_between(const struct side *a, const struct side *b, bool is_of_record)
 {
-    const struct side *a = &s->subject, *b = c->rule == CHECK_SORT ? a : &s->partner;
     unsigned subjects = classes_of(a, is_of_record), partners = classes_of(b, is_of_record);
     unsigned common = subjects & partners, both = common & 1u << DATUM_STRING;
 
@@ -260,6 +258,29 @@ static struct fault fault_of_members(const struct bound_check *c, const struct s
         return (struct fault){
             .n = a->counts[DATUM_STRING], .class = DATUM_STRING, .is_spelling = true};
     return (struct fault){0};
+}
+
+/* Its table gave no row, perhaps because lookups in an index have found none. */
+static bool is_hidden(const struct bound_check *c, const struct side *side, enum probe_role role)
+{
+    return c->traced >> role & 1 && !side->counts[DATUM_NULL] && !classes_of(side, false);
+}
+
+static struct fault fault_of_members(const struct bound_check *c, const struct state *s,
+                                     bool is_of_record)
+{
+    bool has_subjects = !is_hidden(c, &s->subject, PROBE_SUBJECT);
+    const struct side *seen = has_subjects ? &s->subject : &s->partner;
+    struct fault f;
+
+    if (c->rule == CHECK_SORT)
+        return fault_between(&s->subject, &s->subject, is_of_record);
+    if (has_subjects && !is_hidden(c, &s->partner, PROBE_PARTNER))
+        return fault_between(&s->subject, &s->partner, is_of_record);
+    /* Whatever the hidden side has, it cannot fit two classes. */
+    f = fault_between(seen, seen, false);
+    f.only = has_subjects ? &c->subject : &c->partner;
+    return f;
 }
 
 /* min or max has its result, so the next values belong to another group. */

@@ -154,6 +154,13 @@ static void advise(char *text, const struct bound_check *c, const struct fault *
 void fault_describe(const struct bound_check *c, const struct fault *f, bool is_single,
                     char text[TYPE_CHECKS_TEXT_BYTES])
 {
+    struct bound_check one_side = *c;
+
+    if (f->only) {
+        one_side.subject = *f->only;
+        one_side.partner.text = NULL;
+        c = &one_side;
+    }
     text[0] = '\0';
     if (strcmp(c->text, c->subject.text) != 0)
         SAY("`%s` ", c->text);

@@ -14,6 +14,7 @@ struct fault {
     bool is_constant;                  /* the partner */
     bool is_word;                      /* the subject is a string that spells no number */
     bool is_mixed;                     /* the subjects have several classes */
+    const struct check_operand *only;  /* if not NULL, it has both classes */
     bool is_spelling;                  /* both are times */
     char example[FAULT_EXAMPLE_BYTES]; /* a subject, as JSON; may be "" */
 };

@@ -58,6 +58,7 @@ struct bound_check {
     bool is_per_record;  /* it is evaluated anew for each record that may be written */
     bool is_pair;        /* it has one partner, which SQLite may evaluate first */
     bool is_of_elements; /* its partners are the elements of an array */
+    unsigned traced;     /* bits by probe_role: a table probes them, so an index may hide them */
     /* Of the constant partners, which have no probes. Classes are bits by datum_class. */
     unsigned classes;
     unsigned excused; /* classes of a subject for which the user has offered an alternative */

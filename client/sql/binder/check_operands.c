@@ -110,12 +110,13 @@ struct bound_check *checks_add(struct binder *b, const struct site *at, enum che
 
     s->checks =
         binder_check(b, array_grow(s->checks, &b->checks_cap, s->n_checks + 1, sizeof(*s->checks)));
-    s->checks[s->n_checks] = (struct bound_check){.rule = rule,
-                                                  .text = shown(b, at->whole),
-                                                  .subject = operand_of(b, subject),
-                                                  .partner = operand_of(b, partner),
-                                                  .harm = at->harm,
-                                                  .is_per_record = is_per_record(b, at->whole)};
+    s->checks[s->n_checks] =
+        (struct bound_check){.rule = rule,
+                             .text = shown(b, at->whole),
+                             .subject = operand_of(b, subject),
+                             .partner = operand_of(b, partner),
+                             .harm = at->harm,
+                             .is_per_record = at->is_per_record || is_per_record(b, at->whole)};
     return &s->checks[s->n_checks++];
 }
 
@@ -141,6 +142,7 @@ void checks_probe(struct binder *b, const struct arm *arm, struct expr *e, enum 
 
 void checks_probe_field(struct binder *b, struct field *f, bool is_key, enum probe_role role)
 {
+    b->bound->checks[b->bound->n_checks - 1].traced |= 1u << role;
     add_probe(b, &f->probes[is_key],
               (struct bound_probe){.role = role, .is_type_tested = f->uses & USE_TYPE_TESTED});
 }

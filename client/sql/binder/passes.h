@@ -210,6 +210,7 @@ struct site {
     unsigned harm;                   /* as in struct bound_check */
     bool is_conjunct;                /* only AND and OR lie between it and WHERE or ON */
     bool is_negated;                 /* it is part of a condition under NOT */
+    bool is_per_record;              /* it is in an item of a subquery that names the target */
     bool is_assigned;                /* it is part of what SET assigns */
     size_t column;                   /* of the result, if so */
 };

@@ -302,7 +302,8 @@ static void walk(struct binder *b, struct site at, struct expr *e)
         walk_query(b, at, e->query);
     for (struct expr *x = e->first; x; x = x->next)
         walk(b, site_of(at, x), x);
-    walk(b, (struct site){.arm = at.arm, .harm = HARM_ALL}, e->suffix);
+    walk(b, (struct site){.arm = at.arm, .harm = HARM_ALL, .is_per_record = at.is_per_record},
+         e->suffix);
     if (e->first && e->kind == EXPR_TERM)
         checks_sort(b, &at, e->first->kind == EXPR_COLLATE ? e->first->first : e->first, NULL);
     else if (e->first)
@@ -346,6 +347,7 @@ static void walk_arm(struct binder *b, struct site at, const struct arm *arm)
     for (const struct item *item = arm->items; item; item = item->next) {
         struct site own = value;
 
+        own.is_per_record = b->options->target_offset > 0 && arm->query->names_top;
         if (arm == b->top->arms && b->options->target_offset > 0)
             own = (struct site){
                 .arm = arm, .harm = HARM_ALL, .is_assigned = true, .column = item->index};

@@ -67,6 +67,7 @@ SKIPS = [
     ("DELETE FROM t WHERE n IN (SELECT n FROM (SELECT n FROM t WHERE id > 1))", 1),
     ("DELETE FROM t WHERE n IN (SELECT u.n FROM t u WHERE u.id > 1 UNION SELECT 1)", 2),
     ("DELETE FROM t WHERE n IN (SELECT u.n FROM t u WHERE unixepoch(u.at) + 1 > 0)", 2),
+    ("DELETE FROM t WHERE (SELECT sum(u.id) FROM t u WHERE u._key = t._key) = 3", 1),
     ("DELETE FROM t WHERE date(at) < '2000-01-01' OR n = 2", 1)]
 # Queries whose answer or success a probe could change.
 ANSWERS = [
