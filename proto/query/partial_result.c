@@ -109,8 +109,8 @@ static void note_mix(struct fold *f, const union aggregate *a, const struct prog
     }
     if (kept.type != DATUM_NULL && d.type != DATUM_NULL &&
         (datum_class(&kept) != datum_class(&d) ||
-         (d.type == DATUM_STRING && !time_order_is_alike(&kept, &d) &&
-          time_order_spelling(&kept) != time_order_spelling(&d))))
+         (d.type == DATUM_STRING && !time_order_is_alike(&kept, &d) && time_order_spelling(&kept) &&
+          time_order_spelling(&d) && time_order_spelling(&kept) != time_order_spelling(&d))))
         f->mixed_paths |= 1u << item->path;
 }
 
