@@ -130,6 +130,21 @@ static enum truth judge(const struct program *p, const struct datum *data, uint3
     return stack & 3;
 }
 
+static bool clashes(unsigned classes, const struct datum *d)
+{
+    return d->type != DATUM_NULL && classes & ~(1u << DATUM_NULL | 1u << datum_class(d));
+}
+
+/* True if a tested path has another type than one of its constants. */
+static bool has_clash(const struct program *p, const struct datum *data)
+{
+    uint32_t paths = p->tested_paths;
+
+    while (paths && !clashes(p->classes[__builtin_ctz(paths)], &data[__builtin_ctz(paths)]))
+        paths &= paths - 1;
+    return paths;
+}
+
 /* ---- times ------------------------------------------------------------------------------- */
 
 static enum truth compare_instants(enum program_op op, const struct datum *d, struct datum constant)
@@ -197,7 +212,9 @@ uint32_t program_misread_paths(const struct program *p, const struct datum *data
         as_times = as_times << 2 | meant;
     }
     is_match = (as_text & 3) == TRUTH_TRUE;
-    if (is_match == ((as_times & 3) == TRUTH_TRUE))
+    /* A wrong false would also hide that the record is skipped for its type. */
+    if (is_match == ((as_times & 3) == TRUTH_TRUE) &&
+        !((as_text & 3) == TRUTH_FALSE && (as_times & 3) == TRUTH_UNKNOWN && has_clash(p, data)))
         return 0;
     for (uint32_t left = tally ? paths : 0; left; left &= left - 1)
         tally_note(tally, (size_t)__builtin_ctz(left), is_match ? NOTE_SELECTED : NOTE_MISSED, 1);
@@ -254,11 +271,6 @@ struct part {
     uint32_t skipping; /* those of `clashing` for which no OR offers a fitting alternative */
 };
 
-static bool clashes(unsigned classes, const struct datum *d)
-{
-    return d->type != DATUM_NULL && classes & ~(1u << DATUM_NULL | 1u << datum_class(d));
-}
-
 static struct part part_of_test(const struct program *p, const struct program_instruction *test,
                                 const struct datum *d)
 {
@@ -305,11 +317,8 @@ static uint32_t skipping_paths(const struct program *p, const struct datum *data
 static void count_skipped(struct wire_tally *tally, const struct program *p,
                           const struct datum *data)
 {
-    uint32_t paths = p->tested_paths;
-
-    while (paths && !clashes(p->classes[__builtin_ctz(paths)], &data[__builtin_ctz(paths)]))
-        paths &= paths - 1;
-    for (paths = paths ? skipping_paths(p, data) : 0; paths; paths &= paths - 1) {
+    for (uint32_t paths = has_clash(p, data) ? skipping_paths(p, data) : 0; paths;
+         paths &= paths - 1) {
         int i = __builtin_ctz(paths);
 
         tally->skipped[i]++;
