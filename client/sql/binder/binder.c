@@ -79,8 +79,10 @@ static void run_passes(struct binder *b)
     }
     if (b->options->pushdown != BINDER_PUSH_NOTHING)
         push_down(b);
-    checks_place(b);
-    index_joins(b);
+    if (!b->options->is_shallow) {
+        checks_place(b);
+        index_joins(b);
+    }
     b->bound->n_places = 0; /* those of folded constants */
     emit_query(b, b->top);
     b->bound->sql = binder_keep(b, buf_slice(&b->out));

@@ -34,6 +34,7 @@ struct binder_options {
     size_t n_parameters;
     enum binder_pushdown pushdown;
     size_t target_offset; /* of the bucket that an UPDATE or DELETE writes; 0 in a query */
+    bool is_shallow;      /* adds no checks and no reader of times, which would nest it deeper */
     /* Runs `sql`, a SELECT of one constant expression. The bytes of *ret are valid until the next
      * call. Returns 0, or a failure, with which the binding ends; `why` then has a sentence. */
     int (*evaluate)(void *ctx, const char *sql, struct datum *ret, char *why, size_t why_bytes);

@@ -12,6 +12,10 @@ bool times_is_argument(const struct expr *call, const struct expr *x)
 /* The first modifier may say what a number counts, so quoit_time sees it too. */
 void times_emit_argument(struct binder *b, const struct expr *call, struct expr *x)
 {
+    if (b->options->is_shallow) {
+        emit_between(b, "", x, "");
+        return;
+    }
     emit_between(b, "quoit_time(", x, "");
     if (x->next && !times_is_argument(call, x->next))
         emit_again(b, ", ", x->next, "");

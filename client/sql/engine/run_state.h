@@ -44,6 +44,7 @@ struct run_counts {
 struct sql_run {
     struct quoit_select *select; /* the program's: has the handle, options and source */
     enum binder_pushdown pushdown;
+    bool is_shallow; /* as in struct binder_options */
     struct temp_vfs vfs;
     struct arena arena; /* names, remarks and the plan */
     const char **names;

@@ -77,6 +77,7 @@ static int bind_source(struct sql_run *run, struct quoit_mistake *mistake)
         .parameters = source->parameters,
         .n_parameters = source->n_parameters,
         .pushdown = run->pushdown,
+        .is_shallow = run->is_shallow,
         .target_offset = run->select->target ? run->select->target->offset : 0,
         .evaluate = evaluate,
         .ctx = run};
@@ -94,7 +95,7 @@ static int bind_source(struct sql_run *run, struct quoit_mistake *mistake)
     return run->functions.checks ? 0 : sql_run_fail_memory(run);
 }
 
-int sql_prepare(struct sql_run *run, struct quoit_mistake *mistake)
+static void prepare(struct sql_run *run, struct quoit_mistake *mistake)
 {
     uint64_t seed = mix_u64(run->select->q->session.config.seed);
     int rc = SQLITE_OK;
@@ -109,6 +110,23 @@ int sql_prepare(struct sql_run *run, struct quoit_mistake *mistake)
         sql_run_fail_sqlite(run, run->db, rc);
         if (sqlite.error_offset(run->db) >= 0)
             bound_locate(&run->bound, (size_t)sqlite.error_offset(run->db), mistake);
+    }
+}
+
+/* Before 3.46, SQLite's parser has room for some 30 nested calls, and the checks take up to two
+ * thirds of it. */
+int sql_prepare(struct sql_run *run, struct quoit_mistake *mistake)
+{
+    prepare(run, mistake);
+    if (run->code < 0 && !run->is_shallow && strstr(run->text, "parser stack overflow")) {
+        sql_unprepare(run);
+        *mistake = (struct quoit_mistake){.size = mistake->size};
+        run->code = 0;
+        run->text[0] = '\0';
+        run->is_shallow = true;
+        sql_run_warn(run, "the statement is nested too deeply for its types and times to be "
+                          "checked: move a part of it into WITH");
+        prepare(run, mistake);
     }
     return run->code < 0 ? select_refuse(mistake, run->code, run->text) : 0;
 }

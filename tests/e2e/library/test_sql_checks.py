@@ -124,6 +124,8 @@ def each_rule_has_its_message():
             if answer["rows"] != rows or answer.get("remarks"):
                 failures.append(f"{sql} gives {answer}")
         report(failures)
+        deep = "date(" * 24 + "'2024-03-0' || length(_key)" + ")" * 24
+        equal(handle.rows(f"SELECT {deep} FROM t LIMIT 1"), [["2024-03-01"]])
         has(str(tried("UPDATE t SET o = '{}'")), "stores a string in 2 records where o was an")
         for value in "json('{}')", "NULL":
             equal(tried(f"UPDATE t SET o = {value}")[2]["remarks"], [])
