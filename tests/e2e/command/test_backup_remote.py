@@ -13,8 +13,8 @@ import sys
 import time
 from pathlib import Path
 
-import faked_clock
 import rig
+import faked_clock
 from backup_folder import all_files, file_of, manifest, rewrite_manifest
 from harness import check, chosen, equal, has, run_all, wait_until
 from remote_site import Site, ended, held_at
