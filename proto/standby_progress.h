@@ -15,8 +15,9 @@
 #define STANDBY_REPORT_VALID_MS (2ull * LIMIT_MIRROR_REPORT_MS)
 
 /* The mirror id with which a restore or a bucket copy fills a tenant that has moved away. It is
- * always the same, so that a second attempt can continue the first. */
-#define STANDBY_LOADER 1u
+ * always the same, so that a second attempt can continue the first, and is none that a program
+ * would choose for its own mirror. */
+#define STANDBY_LOADER UINT64_C(0x6c6f61646572a95d)
 
 /* Up to PROMOTING, these have the numbers of the standby's states. */
 enum standby_phase {
