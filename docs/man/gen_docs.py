@@ -67,7 +67,8 @@ def own_options(tables: Json, verb: Json) -> list[Json]:
 
 
 def verb_options(tables: Json, verb: Json) -> list[Json]:
-    return [*own_options(tables, verb), *tables["common"]]
+    """--strict is common only before a subcommand, where it is for the shell."""
+    return [*own_options(tables, verb), *(o for o in tables["common"] if o["name"] != "strict")]
 
 
 # ---- man ----

@@ -68,7 +68,7 @@ def a_datetime_with_another_zone_does_not_mislead_in_silence(c, connection):
             db.bucket("times", codec="json").put_many(
                 {hour: {"ts": f"2025-07-01T{hour}:00:00Z"} for hour in ("09", "10", "11")})
             with dbapi.connect(c.endpoints, strict=True) as strict:
-                raises(strict.DatabaseError, "ts",
+                raises(strict.ProgrammingError, "spelt differently",
                        lambda: strict.cursor().execute(later, [local]).fetchall())
                 equal(strict.cursor().execute(later, [local.astimezone(timezone.utc)]).fetchall(),
                       [(2,)])
