@@ -386,6 +386,7 @@ bool log_prune(const struct log *log, uint64_t abandoned_ms)
 {
     CLEANUP(listing_deinit) struct listing asked = {0}, probed = {0}, files = {0};
     struct catalog *a = log->catalog;
+    bool has_met_empty = false;
 
     for (size_t i = 0; a->place.remote && i < log->n_folders; i++) {
         for (uint32_t n = 1; n <= PROBED_SEGMENT_MAX && !is_needed(log, i, abandoned_ms); n *= 2) {
@@ -395,9 +396,15 @@ bool log_prune(const struct log *log, uint64_t abandoned_ms)
     }
     if (!remote_probe(&a->place, &asked, &probed))
         return place_failed(a);
-    for (size_t i = 0; i < log->n_folders; i++) {
-        if (!is_needed(log, i, abandoned_ms) && !name_files(log, i, &probed, &files))
+    for (size_t k = 0; k < log->n_folders; k++) {
+        size_t i = (k + log->folders[log->n_folders - 1].number) % log->n_folders, n = files.n;
+
+        if (is_needed(log, i, abandoned_ms) ||
+            (has_met_empty && !listing_find(&probed, segment_name(log, i, 1).s)))
+            continue;
+        if (!name_files(log, i, &probed, &files))
             return false;
+        has_met_empty |= a->place.remote && files.n == n; /* as in the sweep of retain.c */
     }
     return place_remove(&a->place, &files) || place_failed(a);
 }

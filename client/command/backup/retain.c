@@ -20,8 +20,6 @@
 /* A run is visible within this time after its end, also by the clock of another machine. */
 #define VISIBLE_MS (3 * 3600000ull)
 #define SWEEP_FOLDERS 64u /* at a time, so that a store that refuses deletes is not listed whole */
-/* Some stores go on showing a folder whose files are gone, and each look at one costs a request. */
-#define SWEEP_EMPTY_MAX 2u
 
 struct pruning {
     const struct cli *cli;
@@ -32,7 +30,7 @@ struct pruning {
     struct lease lease;
     struct listing garbage;     /* folders of hidden runs and abandoned uploads, to be listed */
     struct listing first, last; /* the files of the other hidden runs, in the order of removal */
-    size_t n_empty;             /* of the folders of `garbage` that were listed */
+    bool has_met_empty;         /* a folder of `garbage`, on a remote */
     struct text unreadable;     /* why the oldest runs stay; or "" */
 };
 
@@ -328,7 +326,7 @@ static bool sort_files(struct pruning *p, const char *folder)
 
     if (!place_list(place, folder, NULL, &files))
         return false;
-    p->n_empty += files.n == 0 && place->remote;
+    p->has_met_empty |= files.n == 0 && place->remote;
     for (size_t i = 0; i < files.n && is_garbage(&files, folder, p->abandoned_ms); i++) {
         const char *name = files.at[i].name;
         bool is_last = !strcmp(basename(name), last_name);
@@ -350,14 +348,15 @@ static bool remove_files(struct pruning *p)
     return is_removed;
 }
 
-/* Each run begins at another folder, so that empty ones hide no garbage for ever. */
+/* Some stores go on showing folders whose files are gone, and each look at one costs a request. So
+ * the first such folder ends the sweep, and the next run begins at another one. */
 static bool sweep(struct pruning *p)
 {
     const struct catalog *a = p->catalog;
     size_t first = a->n_runs > 0 ? a->runs[a->n_runs - 1].number : 0;
     bool is_done = remove_files(p);
 
-    for (size_t i = 0; i < p->garbage.n && p->n_empty < SWEEP_EMPTY_MAX && is_done; i++)
+    for (size_t i = 0; i < p->garbage.n && !p->has_met_empty && is_done; i++)
         is_done = sort_files(p, p->garbage.at[(first + i) % p->garbage.n].name) &&
                   ((i + 1) % SWEEP_FOLDERS != 0 || remove_files(p));
     return is_done && remove_files(p);
