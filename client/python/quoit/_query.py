@@ -273,7 +273,8 @@ class BaseQuery:
         """Blocks. Does not move the position, so the batch may be dropped."""
         if self._batch and (self._asked.strict or not self._batch.plan.streams):
             return self._fetch_rest(self._batch, stop)
-        parked = self._pool.unpark(id(self), self._page)
+        # The select may stand beyond the last row. A new one would lack its counts for the remarks.
+        parked = self._pool.unpark(id(self), self._batch.progress[4] if self._batch else None)
         handle = parked or self._pool.take(self._asked.options[1], stop)
         page = rest = None
         try:

@@ -116,6 +116,17 @@ def other_warnings_reach_the_logger(c, db, g):
         has(query.remarks[0], "typo")
 
 
+def remarks_count_the_records_before_a_batch_too(c, db, g):
+    """The rows are few, so a batch ends long after its last row."""
+    db.create_bucket("sparse")
+    db.bucket("sparse", codec="json").put_many(
+        {f"k{m}": {"n": m if m < 20 else "text"} for m in range(320)})
+    for m in range(20):
+        query = db.query("SELECT _key FROM sparse WHERE n = ?", m)
+        equal(len(list(query)), 1)
+        has(" ".join(query.remarks), "skipped 300 records")
+
+
 def a_result_without_pages_says_that_it_is_truncated(c, db, g):
     for text, truncated in [
             ("m FROM t ORDER BY m LIMIT 2", True), ("m FROM t GROUP BY m LIMIT 2", True),
@@ -167,6 +178,7 @@ if __name__ == "__main__":
             a_warning_fails_a_strict_query, a_strict_stream_ends_with_the_error,
             neither_limit_nor_tokens_escape_strict_mode, a_strict_write_changes_nothing,
             a_shell_can_be_strict, other_warnings_reach_the_logger,
+            remarks_count_the_records_before_a_batch_too,
             a_result_without_pages_says_that_it_is_truncated,
             text_in_another_encoding_changes_nothing, mistakes_say_what_to_write],
             sys.argv[4:]), one, opened, gateway))
