@@ -99,10 +99,33 @@ static void check_choice(struct binder *b, struct site at, struct expr *e)
     checks_compare(b, at, e);
 }
 
+/* The arguments that a constant format prints as numbers. A `*` takes one too. */
+static void check_format(struct binder *b, const struct site *at, const struct expr *format)
+{
+    struct expr *x = format->next;
+
+    if (format->kind != EXPR_LITERAL || format->value.type != DATUM_STRING)
+        return;
+    for (size_t i = 0, n_open = 0; x && i < format->value.bytes.len; i++) {
+        char c = (char)format->value.bytes.data[i];
+
+        if (!n_open || c == '%' || c == 'n') {
+            n_open = !n_open && c == '%';
+        } else if (c && !strchr("-+ #!,.0123456789l", c)) {
+            if (strchr("diuoxXfeEgG*", c))
+                convert(b, at, CHECK_NUMBER, x);
+            n_open = c == '*';
+            x = x->next;
+        }
+    }
+}
+
 static void check_call(struct binder *b, const struct site *at, struct expr *e)
 {
     if (expr_calls(e, "SUM AVG"))
         convert(b, at, CHECK_SUM, e->first);
+    else if (expr_calls(e, "PRINTF FORMAT"))
+        check_format(b, at, e->first);
     else if (expr_calls(e, "IIF IF"))
         convert(b, at, CHECK_CONDITION, e->first);
     else if (expr_calls(e, "MIN MAX") && e->first == e->last)

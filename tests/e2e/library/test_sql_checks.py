@@ -113,6 +113,8 @@ def each_rule_has_its_message():
         join = "SELECT 1 FROM t JOIN t u ON u.id = t.n WHERE typeof({}) = 'integer'"
         warns(join.format("t.n"), "compares 1 string in u.id with")
         warns(join.format("u.id"), "")
+        refused("UPDATE t SET v = printf('%s: 5%% of %-*.2f', kind, 8, price)", 'record "b": ')
+        warns("SELECT printf('%d%% %s', n, price) FROM t", "")
         for sql, says in REFUSALS:
             refused(sql, says)
         for sql, n in SKIPS:
