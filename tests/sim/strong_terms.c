@@ -39,8 +39,13 @@ static uint32_t count_promises(const struct world *w, uint32_t partition, uint64
     ring_lookup(rings_newest(w), partition, &e);
     for (uint32_t s = 0; s < e.n_slots; s++) {
         struct wire_replica slot = {.partition = partition, .incarnation = e.slots[s].incarnation};
+        const struct node *node = &w->nodes[e.slots[s].node];
+        const struct pledge *pledge = &w->strong->pledges[node->index][partition];
 
-        n += durable_promise(w, &w->nodes[e.slots[s].node], &slot).term >= term;
+        if (copies_is_old(w, node)) /* check_promise has seen the pledge on the true disk */
+            n += pledge->incarnation == slot.incarnation && pledge->term >= term;
+        else
+            n += durable_promise(w, node, &slot).term >= term;
     }
     return n;
 }
