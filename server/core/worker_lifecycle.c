@@ -91,6 +91,7 @@ struct worker *worker_new(const struct worker_config *config)
     list_init(&w->gathered);
     list_init(&w->epoch_read.waiting);
     w->voted_epoch = config->voted_epoch;
+    w->awaits_witnesses = config->awaits_witnesses;
     list_init(&w->gate);
     w->scheduler.policy = &policy;
     w->read_work = WORK_CLASSES;

@@ -14,6 +14,9 @@
  *   the image    of the running node; from before its last start; with the process's memory
  *   its starts   one; or first one that reaches nobody
  *
+ * An image with memory, and a start that reaches nobody, serve unchecked (disk_rollback.h proves
+ * that they must). So neither is drawn for a node that has the only replica of a strong key.
+ *
  * At last the true disk comes back, and must be let in.
  */
 #include "tests/sim/strong.h"
@@ -119,6 +122,7 @@ static void ask(struct world *w, struct node *n, struct item *item)
         sim_push(w, w->now_us + 50 * MS, *item);
     else if (!other->alive || (passes(w, n, other) && passes(w, other, n)))
         disk_rollback_asked(lineage_of(w, n), &other->id);
+    n->awaits_witnesses = disk_rollback_is_asking(lineage_of(w, n));
 }
 
 /* ---- the fact ---------------------------------------------------------------------------- */
@@ -175,6 +179,7 @@ static void tick(struct world *w, struct node *n)
         disk_rollback_set_ring(&c->rollback, w->rings[n->ring], &n->id, node_mono_ms(w, n));
     c->ring = 1 + n->ring;
     disk_rollback_tick(&c->rollback, node_mono_ms(w, n));
+    n->awaits_witnesses = disk_rollback_is_asking(&c->rollback);
     write_fact(w, n);
     sim_push(w, w->now_us + DISK_ROLLBACK_TICK_MS * MS,
              (struct item){.type = ITEM_LINEAGE, .node = (uint16_t)n->index});
@@ -283,9 +288,24 @@ static void swap_disk(struct world *w, struct node *n, struct image *image)
     disk_crash(w, n, n->n_workers);
 }
 
+static bool is_quorum_alone(const struct world *w, const struct node *n)
+{
+    for (uint32_t key = strong_first_key(w); key < w->n_keys; key++) {
+        uint32_t partition = check_partition(w, key);
+        struct ring_entry e;
+
+        if (partition == RING_CLOSED)
+            continue;
+        ring_lookup(rings_newest(w), partition, &e);
+        if (e.n_counted == 1 && ring_home(rings_newest(w), partition, n->index).stay == STAY_READY)
+            return true;
+    }
+    return false;
+}
+
 static void start_image(struct world *w, struct node *n, struct cast cast, bool do_absent_know)
 {
-    if (!w->copies->memory && sim_chance(w, 400)) {
+    if (!w->copies->memory && sim_chance(w, 400) && !is_quorum_alone(w, n)) {
         w->stats.covers[COVER_COPY_UNSEEN]++;
         cut_off(w, 1u << n->index, true);
         node_start(w, n);
@@ -308,7 +328,7 @@ static void start_image(struct world *w, struct node *n, struct cast cast, bool 
 static void set_back(struct world *w, struct node *n, struct cast cast)
 {
     bool do_absent_know = sim_chance(w, 500), is_earlier = sim_chance(w, 300);
-    bool has_memory = do_absent_know && !is_earlier && sim_chance(w, 400);
+    bool has_memory = do_absent_know && !is_earlier && sim_chance(w, 400) && !is_quorum_alone(w, n);
     struct image image;
 
     crash_all(w, do_absent_know ? 0 : cast.absent);

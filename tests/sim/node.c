@@ -529,6 +529,7 @@ void node_start(struct world *w, struct node *n)
                                    .software = slice_str("sim"),
                                    .ops_max = 256,
                                    .voted_epoch = &n->voted_epoch,
+                                   .awaits_witnesses = &n->awaits_witnesses,
                                    .was_suspect = majority_is_suspect(w, n),
                                    .compare_ms =
                                        w->compare_ms || !w->moves ? w->compare_ms : HARDLY_EVER_MS,

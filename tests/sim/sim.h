@@ -401,9 +401,10 @@ struct node {
         bool is_agreed[SIM_WORKERS_MAX];
         int64_t error_ms[SIM_WORKERS_MAX]; /* of the time that a worker was last told to be right */
     } verdicts;
-    uint32_t ring;                /* newest known: index in world.rings */
-    _Atomic uint64_t voted_epoch; /* as in worker_config */
-    struct stage {                /* of the slots that it fills, as last seen */
+    uint32_t ring;                 /* newest known: index in world.rings */
+    _Atomic uint64_t voted_epoch;  /* as in worker_config */
+    _Atomic bool awaits_witnesses; /* likewise */
+    struct stage {                 /* of the slots that it fills, as last seen */
         uint64_t incarnation;
         uint8_t stage;
     } stages[SIM_WORKERS_MAX][SIM_ROWS_MAX];

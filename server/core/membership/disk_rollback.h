@@ -22,9 +22,15 @@
  *       hello or proved unreachable, for at most DISK_ROLLBACK_ASK_MS. Otherwise it could form a
  *       quorum with a node that has seen nothing, before a witness refuses it. Nor does it report a
  *       position during that time: that node would store it, and hold it against the genuine disk.
+ *       Nor do its replicas serve its own clients: the only replica of a partition is a quorum
+ *       without any link. This merely delays requests, as a slow disk would.
  *
  * When in doubt, a node is accepted. A start that wrote no fact, such as one of 0.2.0, is neither
  * witnessed nor listed. A position older than the oldest listed start is not compared.
+ *
+ * A copy that reaches no witness cannot be detected. Its disk and all that it hears are the same as
+ * if the node had crashed when the copy was taken, and that node must serve. The same holds for a
+ * copy with its memory until its first hello: it is in the state of a node that was only paused.
  *
  * Nobody is refused while the shared ring has fewer than three replicas, unless a bucket's own
  * partition has three. With two, every quorum includes the other replica; with one, no better copy
@@ -112,7 +118,7 @@ enum disk_rollback_verdict disk_rollback_check(const struct disk_rollback *l,
 void disk_rollback_asked(struct disk_rollback *l, const struct wire_id *id);
 /* Ends the wait for witnesses if its time is over. */
 void disk_rollback_tick(struct disk_rollback *l, uint64_t now_ms);
-/* True while this node must have no link for data. */
+/* True while this node must have no link for data, and its replicas must not serve. */
 bool disk_rollback_is_asking(const struct disk_rollback *l);
 
 /* ---- positions ------------------------------------------------------------------------------- */

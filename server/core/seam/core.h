@@ -148,6 +148,7 @@ struct worker {
     struct ring *ring;
     bool stopping;
     bool slow_path_only;
+    const _Atomic bool *awaits_witnesses; /* as in worker_config */
     bool uprooted;            /* the data directory is gone: new writes would not last */
     uint64_t now_ms, wall_ms; /* of the step under way */
     uint64_t tag;             /* the edge's tag of the request being taken or answered */

@@ -72,6 +72,9 @@ struct worker_config {
     /* This node's register_voted_epoch, or 0 while it is unknown. Another thread stores it before
      * the register's replies leave, which an event could not guarantee. Borrowed; may be NULL. */
     const _Atomic uint64_t *voted_epoch;
+    /* This node's disk_rollback_is_asking: no replica of it serves meanwhile. Another thread stores
+     * it, first before the first ring. Borrowed; may be NULL. */
+    const _Atomic bool *awaits_witnesses;
     bool refuses_scripts; /* --redis-scripts off */
 };
 

@@ -91,6 +91,8 @@ bool floor_serves(const struct worker *w, uint32_t partition)
 {
     const struct floor *f = floor_of(w, partition);
 
+    if (w->awaits_witnesses && *w->awaits_witnesses)
+        return false;
     return !f ||
            (f->handoff == SPLIT_HANDOFF_OVER && !(f->sealed_for && fill_is_sealed(w, partition)));
 }

@@ -148,7 +148,8 @@ uint64_t floor_row_bands(const struct worker *w, uint32_t partition);
 uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
-/* False if our slot is sealed, or is born and still waits (split_handoff.h). */
+/* False if our slot is sealed, or is born and still waits (split_handoff.h), or if the node's disk
+ * may yet turn out to be an old copy (disk_rollback.h, L5). */
 bool floor_serves(const struct worker *w, uint32_t partition);
 /* True if the slot may request and take in records now: it serves, and is not frozen or closing. */
 bool floor_takes_in(const struct worker *w, uint32_t partition);

@@ -43,7 +43,8 @@ struct node {
     struct address client_address, peer_address; /* as advertised */
     struct address http_address;                 /* host "": none */
     char client_text[ADDRESS_TEXT_BYTES], peer_text[ADDRESS_TEXT_BYTES];
-    bool was_suspect;       /* its store was accepted as suspect: it stays out of strong buckets */
+    bool was_suspect; /* its store was accepted as suspect: it stays out of strong buckets */
+    _Atomic bool awaits_witnesses; /* as in worker_config; control stores it */
     uint64_t gaps_given_up; /* the store's gaps up to this serial are closed without repair */
     uint32_t n_workers;
     struct worker_loop *workers[LIMIT_WORKERS_MAX]; /* n_workers of them */

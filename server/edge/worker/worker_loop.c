@@ -585,6 +585,7 @@ static int core_new(struct worker_loop *wl, uint64_t clock_bound_ms)
                                    .clock_watched = true,
                                    .was_suspect = node->was_suspect,
                                    .voted_epoch = &node->voted_epoch,
+                                   .awaits_witnesses = &node->awaits_witnesses,
                                    .seed = prng_next(&wl->loop.prng),
                                    .name = slice_str(node->disk.name),
                                    .software = slice_str("quoitd " QUOIT_VERSION),

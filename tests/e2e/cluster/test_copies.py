@@ -14,6 +14,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 import rig
@@ -28,6 +29,7 @@ subprocess.run(["protoc", f"--proto_path={sys.argv[3]}", f"--python_out={SCRATCH
                 "peer.proto"], check=True)
 PEER = importlib.import_module("peer_pb2")
 STRONG = "-b", "s"
+ASK_S = 1  # DISK_ROLLBACK_ASK_MS
 
 
 def hello(c, to, sender, **fields):
@@ -152,6 +154,24 @@ def a_copy_that_was_started_unseen_is_refused_and_the_true_disk_is_not():
         equal(add(c, 2), 2, "the counter")
 
 
+def a_replica_serves_only_after_the_wait_for_silent_witnesses():
+    with rig.cluster(3) as c:
+        begin(c)
+        equal(c.quoit(2, "put", "k", "v", "-c", "all").returncode, 0, "put")
+        c.stop([2])
+        for i in 0, 1:
+            suspend(c.processes[i].pid, wait_until)
+        began = time.monotonic()
+        c.start([2])
+        c.all_have(2, [2])
+        got = c.quoit(2, "get", "k", "-c", "one")
+        waited = time.monotonic() - began
+        for i in 0, 1:
+            c.processes[i].send_signal(signal.SIGCONT)
+        equal(got.stdout.strip(), "v", got.stderr)
+        check(waited >= ASK_S, f"it has answered after {waited:.2f} s")
+
+
 def a_process_that_hears_of_a_count_it_never_had_ends():
     """As one does that was set back together with its memory."""
     with rig.cluster(3) as c:
@@ -212,6 +232,7 @@ def a_node_that_its_operator_marks_stays_out_of_strong_buckets():
 if __name__ == "__main__":
     TESTS = [a_majority_that_was_set_back_is_refused_until_the_loss_is_accepted,
              a_copy_that_was_started_unseen_is_refused_and_the_true_disk_is_not,
+             a_replica_serves_only_after_the_wait_for_silent_witnesses,
              a_process_that_hears_of_a_count_it_never_had_ends,
              with_two_replicas_a_copy_serves_on, a_snapshot_is_restored_without_its_logs,
              a_node_that_its_operator_marks_stays_out_of_strong_buckets]

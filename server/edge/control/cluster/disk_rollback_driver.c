@@ -99,11 +99,15 @@ bool disk_rollback_driver_is_copy(struct cluster *c, const struct wire_hello *he
     return verdict == DISK_ROLLBACK_SENDER_IS_COPY;
 }
 
-/* Unlocks the rollback state. If the wait for witnesses has just ended, the workers may dial. */
+/* Unlocks the rollback state. If the wait for witnesses has just ended, the workers may serve and
+ * dial. */
 static void unlock_and_go_on(struct cluster *c, bool was_asking)
 {
+    bool is_asking = disk_rollback_is_asking(rollback_of(c));
+
+    c->node->awaits_witnesses = is_asking;
     directory_unlock(c->node->directory);
-    if (!was_asking || disk_rollback_is_asking(rollback_of(c)))
+    if (!was_asking || is_asking)
         return;
     for (uint32_t i = 0; i < ring_wire(c->ring)->n_members; i++)
         cluster_nudge(c, ring_member_node(c->ring, i));
