@@ -180,15 +180,8 @@ static void note_written(struct world *w, uint32_t key, const struct state *stat
         grow_written(h);
     x = &h->written[slot_of(h, state->version, key)];
     if (version_is_none(x->version)) {
-        *x = (struct written){state->version,
-                              key,
-                              state->deleted,
-                              value,
-                              state->expires_ms,
-                              w->now_us,
-                              state_stamp(state),
-                              0,
-                              {0}};
+        *x = (struct written){state->version,    key,       state->deleted,     false, value,
+                              state->expires_ms, w->now_us, state_stamp(state), 0,     {0}};
         if (state->intent)
             x->intent = state->origin;
         h->n_written++;
@@ -222,6 +215,7 @@ void check_stored(struct world *w, uint32_t node, const struct store_op *op, boo
         value = whole->value;
     }
     note_written(w, key, &op->state, value);
+    w->history.written[slot_of(&w->history, op->state.version, key)].is_kept |= kept;
     scans_note_stored(w, node, key, op, kept);
     if (op->state.deleted)
         return;
@@ -450,15 +444,16 @@ static bool is_hidden(const struct written *x, struct purge_floor closed)
 }
 
 /* What an absent key stands for: the newest deletion or expired value that a floor closed there may
- * have hidden. */
-static struct version hidden(const struct world *w, uint32_t key, struct purge_floor closed)
+ * have hidden. only_kept leaves out those that no disk has taken. */
+static struct version hidden(const struct world *w, uint32_t key, struct purge_floor closed,
+                             bool only_kept)
 {
     const struct history *h = &w->history;
     struct version newest = {0};
 
     for (size_t i = 0; closed.hlc && i < h->cap_written; i++)
         if (h->written[i].key == key && is_hidden(&h->written[i], closed) &&
-            older(newest, h->written[i].version))
+            (h->written[i].is_kept || !only_kept) && older(newest, h->written[i].version))
             newest = h->written[i].version;
     return newest;
 }
@@ -482,7 +477,7 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
         check_closed(w, c->key).hlc == 0) /* else it may be any deletion */
         linear_seen(w, c, get->version, x ? x->value : 0);
     if (version_is_none(get->version)) {
-        get->version = hidden(w, c->key, check_closed(w, c->key));
+        get->version = hidden(w, c->key, check_closed(w, c->key), false);
         w->stats.covers[COVER_ABSENT_BELOW] += !version_is_none(get->version);
     }
     if (older(get->version, c->floor))
@@ -492,6 +487,8 @@ static void check_get(struct world *w, uint64_t id, const struct call *c,
                  (unsigned long long)id, (unsigned long long)get->version.hlc,
                  (unsigned long long)get->version.actor, (unsigned long long)c->floor.hlc,
                  (unsigned long long)c->floor.actor);
+    if (version_is_none(from->version)) /* a write that all disks refused was never at a quorum */
+        get->version = hidden(w, c->key, check_closed(w, c->key), true);
     check_raise_floor(w, c->key, get->version);
 }
 
@@ -602,7 +599,7 @@ void check_forgotten(struct world *w, const struct node *n, uint32_t key)
 bool check_has(const struct world *w, uint32_t node, uint32_t key, struct version v)
 {
     return check_is_dropped(w, key) || !older(w->nodes[node].disk.shadow.durable[key], v) ||
-           !older(hidden(w, key, closed_at(w, node, key)), v);
+           !older(hidden(w, key, closed_at(w, node, key), false), v);
 }
 
 void check_switched(struct world *w, uint32_t partition, uint32_t from, uint32_t to)
@@ -629,7 +626,8 @@ static bool deletes_nothing(const struct world *w, const struct ring_entry *e, u
         if (!version_is_none(held) && older(held, v))
             return false;
     }
-    return v.actor == VERSION_ACTOR_STAMPED && !older(hidden(w, key, check_closed(w, key)), v);
+    return v.actor == VERSION_ACTOR_STAMPED &&
+           !older(hidden(w, key, check_closed(w, key), false), v);
 }
 
 void check_owners(struct world *w)

@@ -471,6 +471,7 @@ struct written {
     struct version version;
     uint32_t key;
     bool deleted;
+    bool is_kept;   /* lww: a disk has taken it as the key's newest record */
     uint64_t value; /* the call that wrote it, 0 for a deletion */
     uint64_t expires_ms;
     uint64_t since_us;     /* when the first store was asked */
