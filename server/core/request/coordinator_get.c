@@ -558,14 +558,19 @@ void get_start_local(struct worker *w, struct op *op, uint32_t own,
 static void get_review_fetch(struct worker *w, struct op *op, struct effects *out)
 {
     uint64_t next = op->deadline_ms;
-    int other;
+    int other, err = op->required ? feed_read_refusal(w, op) : 0;
 
+    if (err) { /* the slot that a feed follows has moved, so no reply can decide */
+        op_reply_error(w, op, err, out);
+        return;
+    }
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
         if (op->slots[i].phase == PHASE_ASKED && !op_slot_reachable(w, op, i)) {
             get_fetch_failed(w, op, i, 0, out);
             return;
         }
     if (op_tally(op).asked == 0) { /* a new incarnation took the place of the one asked */
+        op_arm(w, op, next);       /* deciding may only wait */
         get_decide(w, op, out);
         return;
     }

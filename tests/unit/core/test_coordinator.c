@@ -794,6 +794,24 @@ static void test_get_of_a_full_cluster_finds_nothing_where_a_majority_holds_noth
     story_end(s);
 }
 
+/* The fetched value undoes the majority, while the third slot pauses after a refusal. */
+static void test_get_of_a_full_cluster_ends_if_its_fetch_decides_nothing(void **state)
+{
+    struct state older = story_state(5, "old"), newer = story_state(6, "new");
+    struct story *s = full_cluster(&newer, &older);
+
+    story_got(s, 2, -ERR_NOT_YET, NULL, 0);
+    story_answer_get(s, 1, 0, &older);
+    s->lines[0] = '\0';
+    story_answer_get(s, 2, 0, &older);
+    story_expect(s, "send n1 get full\n");
+    story_answer_get(s, 1, 0, &newer);
+    story_pass(s, COORDINATOR_RESEND_MS); /* the fetch's timer fires */
+    story_pass(s, 10000);
+    story_expect(s, "reply 7 DEADLINE\n");
+    story_end(s);
+}
+
 /* With one of three gone, the one that is left may be all that holds an acknowledged write. */
 static void test_get_of_a_full_cluster_insists_when_a_slot_goes_away(void **state)
 {
@@ -1734,6 +1752,7 @@ int main(void)
         cmocka_unit_test(test_a_refusal_for_want_of_space_says_how_much_is_missing),
         cmocka_unit_test(test_get_of_a_full_cluster_answers_what_a_majority_holds),
         cmocka_unit_test(test_get_of_a_full_cluster_finds_nothing_where_a_majority_holds_nothing),
+        cmocka_unit_test(test_get_of_a_full_cluster_ends_if_its_fetch_decides_nothing),
         cmocka_unit_test(test_get_of_a_full_cluster_insists_when_a_slot_goes_away),
         cmocka_unit_test(test_slots_beyond_the_quorum_are_repaired_after_the_answer),
         cmocka_unit_test(test_repairs_under_way_are_bounded),

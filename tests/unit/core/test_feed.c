@@ -667,6 +667,35 @@ static void another_incarnation_or_fence_version_alone_loses_the_position(void *
     }
 }
 
+static enum cluster_fate hold_fetch(struct cluster *c, uint32_t from, uint32_t to,
+                                    const struct wire_peer *msg)
+{
+    return msg->type == PEER_GET && !msg->u.get.brief ? CLUSTER_HOLD : CLUSTER_CARRY;
+}
+
+static void a_read_ends_if_the_followed_slot_moves_during_its_fetch(void **state)
+{
+    struct scene *s = *state;
+    struct wire_request r = changes_request(s);
+    uint32_t p = s->source.partition;
+    const struct wire_ring *ring = ring_wire(s->c->ring);
+
+    put(s, "a", "1");
+    cluster_pass(s->c, CLUSTER_TICK_MS);
+    plant(s, s->other, "a", 0, "2");
+    plant(s, s->third, "a", 0, "2");
+    s->c->fate = hold_fetch;
+    cluster_request_beside(s->c, s->followed, 0, &r);
+    cluster_settle(s->c);
+    assert_int_equal(s->c->n_held, 1);
+    cluster_change_slot(s->c, p, ring_home(s->c->ring, p, s->followed).slot, SLOT_READY,
+                        ring->next_incarnation, ring->fence[p]);
+    cluster_publish_all(s->c);
+    cluster_release(s->c);
+    assert_true(s->c->beside[0].done);
+    assert_true(worker_idle(s->c->workers[s->followed]));
+}
+
 static void a_node_that_is_down_silent_or_cut_off_loses_the_position(void **state)
 {
     struct scene *s = *state;
@@ -791,6 +820,7 @@ int main(void)
         TEST(a_floor_comes_after_the_keys_before_it_or_not_at_all, shared),
         TEST(a_restart_or_a_new_fence_version_loses_the_position, own),
         TEST(another_incarnation_or_fence_version_alone_loses_the_position, shared),
+        TEST(a_read_ends_if_the_followed_slot_moves_during_its_fetch, shared),
         TEST(a_node_that_is_down_silent_or_cut_off_loses_the_position, shared),
         TEST(only_a_reader_that_lags_is_overwritten, small),
         TEST(the_journal_keeps_whole_keys, small),
