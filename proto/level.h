@@ -89,6 +89,8 @@
 #define LEVEL_BULK_HISTORY LEVEL_RECOVERY
 /* And archived periods in the trash. */
 #define LEVEL_ARCHIVE_TRASH LEVEL_RECOVERY
+/* And the latest strong stamp in a replica's page, for which a range delete waits. */
+#define LEVEL_SCAN_HIGH LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

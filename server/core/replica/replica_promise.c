@@ -23,7 +23,7 @@
 #include <assert.h>
 
 /* Time by which the bound on disk leads the stamps. After a restart, stamps may be that far ahead
- * of the clock. The clocks must still adopt them, or a range delete would take them for later. */
+ * of the clock. That must stay within the guard, or a range delete would not wait for them. */
 #define PROMISE_AHEAD_MS (LIMIT_CLOCK_AHEAD_MS - 100u)
 
 static void send_refusal(struct worker *w, struct addr to, enum wire_peer_type type, uint64_t id,

@@ -272,6 +272,16 @@ static int gate_page(struct worker *w, struct pending *p, struct wire_peer *repl
     return p->bytes ? 0 : ERR_NO_MEMORY;
 }
 
+/* The latest strong stamp that the slot has taken, unless the reply's clock covers it. */
+static uint64_t high_of(const struct worker *w, uint32_t partition)
+{
+    const struct floor *f = floor_of(w, partition);
+
+    return f && f->promised.high > w->clock.last && ring_wire(w->ring)->level >= LEVEL_SCAN_HIGH
+               ? f->promised.high
+               : 0;
+}
+
 void replica_scan_scanned(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out)
 {
@@ -289,9 +299,11 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
     if (pending_gives_up(w, p, err, out))
         return;
     assert(page);
-    if (w->has_strong && ring_bucket_is_strong(w->ring, p->bucket))
-        heal_note_page(w, p->until_ms);
     replica_reply_init(w, &reply, PEER_SCAN_REPLY, p->id, &p->replica, 0);
+    if (w->has_strong && ring_bucket_is_strong(w->ring, p->bucket)) {
+        heal_note_page(w, p->until_ms);
+        reply.u.scan_reply.high = high_of(w, p->replica.partition);
+    }
     reply.u.scan_reply.records = page->items;
     reply.u.scan_reply.n_records = sift(p, page->items, page->n);
     reply.u.scan_reply.floor = floor_closed(w, p->replica.partition);

@@ -13,6 +13,12 @@
  * A scan for a range delete (every_replica) asks all slots. It needs W of them too, waits for the
  * others for half of its time, and names the nodes of those that have not answered.
  *
+ * The first such scan is a probe: the range delete takes its stamp from the clock in the reply,
+ * which must be above every acknowledged write. Clocks adopt the stamps of lww writes. But a strong
+ * stamp may be ahead of all clocks, after a restart or a client's mark that was ahead. So the slots
+ * name their latest one, and the probe waits until our clock has passed it. Replying with a later
+ * time instead would delete what other partitions write until then.
+ *
  * The page of a feed's catch-up is a scan too (feed_catch_up.h), and so is that of a query
  * (scan_query.h).
  *
@@ -480,6 +486,24 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
     op_reply(w, op, &res, out);
 }
 
+/* True for a strong stamp that our clock has yet to pass. One from a wrong clock does not count:
+ * the client deletes such records without a stamp. */
+static bool is_ahead(const struct worker *w, uint64_t stamp)
+{
+    return stamp >= clock_told(&w->clock, w->wall_ms) &&
+           stamp <= clock_latest(&w->clock, w->wall_ms);
+}
+
+static void reply_or_wait(struct worker *w, struct op *op, struct effects *out)
+{
+    uint64_t high = op->scan.high;
+
+    if (high && is_ahead(w, high))
+        op_arm(w, op, w->now_ms + version_wall_ms(high - clock_told(&w->clock, w->wall_ms)) + 1);
+    else
+        scan_reply(w, op, out);
+}
+
 /* ---- answers ------------------------------------------------------------------------------- */
 
 static int scan_keep(struct worker *w, struct op *op, struct scan_answer *answer,
@@ -533,9 +557,12 @@ void scan_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire
     }
     if (op_sieves(op))
         scan_query_recv(w, op, slot, msg->u.scan_reply.sieved);
+    if (op->all_until_ms && op->scan.gives != GIVES_KEYS && page.high > op->scan.high &&
+        is_ahead(w, page.high))
+        op->scan.high = page.high;
     op->slots[slot].phase = PHASE_DONE;
     if (has_enough(w, op))
-        scan_reply(w, op, out);
+        reply_or_wait(w, op, out);
     else if (op->scan.asks_one)
         scan_review(w, op, out);
 }
@@ -566,7 +593,7 @@ void scan_review(struct worker *w, struct op *op, struct effects *out)
     else
         op->scan.asks_one = scan_confirm_waits(w, op);
     if (has_enough(w, op))
-        scan_reply(w, op, out);
+        reply_or_wait(w, op, out);
     else
         read_review(w, op, scan_ask, out);
 }

@@ -136,6 +136,7 @@ struct op_scan {
     struct op_match *match;       /* NULL: it has no program (scan_query.h) */
     bool asks_one;                /* the other slots wait for the first page */
     struct blob *kept;            /* holds the records of earlier rounds; not in op.bytes */
+    uint64_t high;                /* a range delete's probe: the stamp that our clock must pass */
 };
 
 /* Who gets the reply of an operation on a strong key. */

@@ -3,7 +3,9 @@
  * The front is z, which lags, and b's pages are lost, so that the pages are those of a and z.
  * A page is written as "0=one 2=two ...": numbers of keys, values, and dots for a cursor.
  */
+#include "proto/level.h"
 #include "server/core/request/scan_merge.h"
+#include "server/core/upkeep/floor.h"
 #include "tests/unit/core/strong_scene.h"
 
 struct pages {
@@ -288,6 +290,91 @@ static void a_scan_at_one_asks_no_leader(void **state)
     assert_string_equal(strong_cost(s), "");
 }
 
+/* ---- range deletes ------------------------------------------------------------------------- */
+
+static void note_now(struct cluster *c, const struct wire_response *res)
+{
+    const struct strong_scene *s = c->ctx;
+
+    *(uint64_t *)s->ctx = res->now;
+}
+
+/* The stamp that a range delete takes from its probe. */
+static uint64_t probe(struct strong_scene *s)
+{
+    struct wire_request r = {.op = OP_SCAN, .key.bucket = s->bucket, .deadline_ms = 1000};
+    uint64_t now = 0;
+
+    r.u.scan = (struct wire_scan_request){.is_range = true,
+                                          .range.key = strong_key_of(s, 0).partition,
+                                          .every_replica = true,
+                                          .page_bytes = 1,
+                                          .gives = GIVES_COUNT};
+    s->ctx = &now;
+    s->c->on_reply = note_now;
+    strong_do(s, s->z, r);
+    s->c->on_reply = NULL;
+    return now - 1;
+}
+
+/* Key 0 is written ahead of the clocks, and key 1 after the probe. */
+static void assert_stamp_separates(struct strong_scene *s, struct wire_request put)
+{
+    struct version before = strong_do(s, s->a, put).version;
+    uint64_t stamp;
+
+    assert_true(version_wall_ms(before.hlc) > s->c->wall_ms);
+    stamp = probe(s);
+    assert_true(version_wall_ms(stamp) <= s->c->wall_ms); /* for all other partitions */
+    strong_do(s, s->a, strong_put(s, 1, "after"));
+    for (uint32_t number = 0; number < 2; number++) {
+        struct wire_request delete = strong_put(s, number, NULL);
+
+        delete.u.stamp = stamp;
+        strong_do(s, s->z, delete);
+    }
+    assert_string_equal(strong_read(s, s->z, 0), "-");
+    assert_string_equal(strong_read(s, s->z, 1), "after");
+}
+
+static void raise_level(struct strong_scene *s)
+{
+    cluster_set_level(s->c, LEVEL_SCAN_HIGH);
+    cluster_publish_all(s->c);
+}
+
+static void a_range_delete_covers_a_write_whose_mark_was_ahead(void **state)
+{
+    struct strong_scene *s = *state;
+    struct wire_request put = strong_put(s, 0, "before");
+
+    raise_level(s);
+    put.attempt = (struct wire_attempt){.id = 1, .mark = strong_now(s) + version_hlc_from_ms(30)};
+    assert_stamp_separates(s, put);
+}
+
+static void a_range_delete_covers_a_write_after_a_restart(void **state)
+{
+    struct strong_scene *s = *state;
+
+    raise_level(s);
+    strong_do(s, s->a, strong_put(s, 0, "old"));
+    cluster_restart(s->c, s->a);
+    cluster_confirm_clock(s->c, s->a, CLOCK_BY_MOST);
+    assert_stamp_separates(s, strong_put(s, 0, "before"));
+}
+
+static void a_probe_does_not_wait_for_the_stamp_of_a_wrong_clock(void **state)
+{
+    struct strong_scene *s = *state;
+    uint64_t begun_ms = s->c->now_ms;
+
+    raise_level(s);
+    floor_of(s->c->workers[s->a], 0)->promised.high = strong_now(s) + version_hlc_from_ms(60000);
+    probe(s);
+    assert_int_equal(s->c->now_ms, begun_ms);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -305,6 +392,9 @@ int main(void)
         STRONG_TEST(a_page_ends_before_a_key_that_cannot_be_read_and_the_next_fails),
         STRONG_TEST(answers_after_the_scans_deadline_are_dropped),
         STRONG_TEST(a_scan_at_one_asks_no_leader),
+        STRONG_TEST(a_range_delete_covers_a_write_whose_mark_was_ahead),
+        STRONG_TEST(a_range_delete_covers_a_write_after_a_restart),
+        STRONG_TEST(a_probe_does_not_wait_for_the_stamp_of_a_wrong_clock),
     };
 
     return cmocka_run_group_tests_name("strong_scan", tests, NULL, NULL);

@@ -435,7 +435,7 @@ static void field_numbers_of_buckets_and_moments_never_change(void **state)
                    {"high", 4}, {"probes", 5});
     ASSERT_NUMBERS(quoit__peer__scan_reply__descriptor, {"records", 1}, {"cursor", 2}, {"floor", 3},
                    {"floor_expiry_ms", 4}, {"page", 5}, {"n_page", 6}, {"place", 7}, {"sieved", 8},
-                   {"confirmed", 9});
+                   {"confirmed", 9}, {"high", 10});
 }
 
 static void field_numbers_of_ranges_never_change(void **state)
