@@ -213,24 +213,27 @@ uint32_t time_text_spelling(struct slice text)
                : 0;
 }
 
-static bool read_any(struct slice text, struct time_text *ret)
+/* Also one whose day and month could be swapped. */
+static bool read_any(struct slice text, bool is_day_first, struct time_text *ret)
 {
     return text.len >= strlen("2026/1/1") && text.len < TIME_TEXT_BYTES &&
-           time_text_parse_clear(text, ret);
+           time_text_parse(text, is_day_first, ret) && !ret->has_short_year;
 }
 
 bool time_text_is_time(struct slice text)
 {
     struct time_text t;
 
-    return read_whole(text, &t) || read_any(text, &t);
+    return read_whole(text, &t) || (read_any(text, true, &t) && !t.has_order);
 }
 
-static bool read_both(struct slice a, struct slice b, struct time_text *x, struct time_text *y)
+static bool read_both(struct slice a, struct slice b, bool is_day_first, struct time_text *x,
+                      struct time_text *y)
 {
     if (time_text_read(a, x) == a.len && time_text_read(b, y) == b.len)
         return a.len > 0 && b.len > 0 && x->separator && y->separator;
-    return read_any(a, x) && read_any(b, y) && !slice_begins(a, b) && !slice_begins(b, a);
+    return read_any(a, is_day_first, x) && read_any(b, is_day_first, y) && !slice_begins(a, b) &&
+           !slice_begins(b, a);
 }
 
 static bool holds(unsigned outcomes, int64_t order)
@@ -238,14 +241,26 @@ static bool holds(unsigned outcomes, int64_t order)
     return outcomes & (order < 0 ? TIME_LESS : order > 0 ? TIME_GREATER : TIME_EQUAL);
 }
 
-bool time_text_misleads(struct slice a, struct slice b, unsigned outcomes)
+static bool misleads(struct slice a, struct slice b, bool is_day_first, unsigned outcomes)
 {
     struct time_text x, y;
     int64_t order;
 
-    if (!read_both(a, b, &x, &y))
+    if (!read_both(a, b, is_day_first, &x, &y))
         return false;
     order = time_text_seconds(&x) - time_text_seconds(&y);
     order = order ? order : (int64_t)x.nanoseconds - y.nanoseconds;
     return holds(outcomes, order) != holds(outcomes, slice_compare(a, b));
+}
+
+/* Spares most strings a second reading. */
+static bool may_have_order(struct slice text)
+{
+    return is_digit_at(text, 0) && !(is_digit_at(text, 1) && is_digit_at(text, 2));
+}
+
+bool time_text_misleads(struct slice a, struct slice b, unsigned outcomes)
+{
+    return misleads(a, b, true, outcomes) ||
+           ((may_have_order(a) || may_have_order(b)) && misleads(a, b, false, outcomes));
 }

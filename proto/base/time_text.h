@@ -86,7 +86,8 @@ uint32_t time_text_spelling(struct slice text);
 /* True if it is a time with one meaning, in any form, of fewer than TIME_TEXT_BYTES. */
 bool time_text_is_time(struct slice text);
 /* True if both are times, and comparing their bytes gives another truth than comparing the
- * instants. A date stands for its whole day or month beside times that are written like it. */
+ * instants. A date stands for its whole day or month beside times that are written like it. If
+ * day and month could be swapped, it is enough that one of the two readings gives another truth. */
 bool time_text_misleads(struct slice a, struct slice b, unsigned outcomes);
 
 #endif

@@ -25,6 +25,7 @@ TYPES = [(int, float), (str,), (bool,), (list,)]  # in the order that SQLite giv
 
 NUMBERS, WORDS = [0, 1, 2, 3, 4, 5, 7], ["ann", "bo", "cy", "dee"]
 TIMES = ["2024-03-13T23:30:00", "2024-03-14T01:00:00", "2024-03-14T10:00:00", "2024-03-15T08:15:00"]
+DOTTED = "24.12.1990"  # date functions do not read it, but comparisons notice that it is a time
 # For each field its usual values, and the odd ones, which only records with g >= 2 have.
 FIELDS = {
     "n": (NUMBERS, []), "m": (NUMBERS + [2.5], []), "s": (WORDS, []), "at": (TIMES, []),
@@ -32,7 +33,7 @@ FIELDS = {
     "price": (NUMBERS + [1.5], ["1,299.00", "20", True, "n/a", "2.5"]),
     "extra": (NUMBERS, [[1], False]), "label": (WORDS, [3, 12]),
     "seen": (TIMES, ["2024-03-14 10:00:00", "2024-03-14T01:00:00+02:00", "2024-03-14 23:00:00"]),
-    "born": (TIMES, ["24.12.1990", 1710410400, "2024-03-14T11:00:00+0000",
+    "born": (TIMES, [DOTTED, 1710410400, "2024-03-14T11:00:00+0000",
                      "2024-03-15 09:00:00+00"])}
 TIDY = {"number": ["n", "m"], "word": ["s"], "time": ["at"]}
 UNTIDY = {"number": ["ref", "ref", "price", "price", "code", "extra"], "word": ["label"],
@@ -112,9 +113,13 @@ class Reading:
         if type_of(a) != type_of(b):
             return self.error(None if is_test else holds(type_of(a), type_of(b)))
         # A date alone is a day as it is written, and no instant.
-        if (x := time_of(a)) and (y := time_of(b)) and x[1][0] and y[1][0]:
+        x, y = time_of(a), time_of(b)
+        if DOTTED in (a, b):
+            x, y = (time_of("1990-12-24T00:00:00" if v == DOTTED else v) for v in (a, b))
+        if x and y and (x[1][0] and y[1][0] or DOTTED in (a, b)):
             if holds(x[0], y[0]) != holds(a, b):
-                return self.error(holds(a, b))
+                self.n_errors += 1  # what is meant is known, and needs no guess
+                return holds(a, b) if self.guess == self.LAX else holds(x[0], y[0])
             self.n_errors += is_join and (x[1] != y[1] or op == "=" and a[19:] != b[19:])
         return holds(a, b)
 

@@ -47,8 +47,9 @@ RULES = [
     ("_key = n", "only a string or an integer stands for a key", "c", ["_key = id"]),
     ("date(at)", '`date(at)` gives NULL for 1 string in at ("24.12.1990")', "b",
      ["date(nullif(at, '24.12.1990'))"]),
-    ("at > '2024-03-14T10:30:00'", "with times that are spelt differently", "c",
-     ["at > '2024-03-14'"]),
+    ("at > '2024-03-14T10:30:00'", "with times that are spelt differently", "b",
+     ["nullif(at, '24.12.1990') > '2024-03-14'"]),
+    ("nullif(at, '24.12.1990') > '2024-03-14T10:30:00'", "are spelt differently", "c", []),
     ("'x' IN tags", "Give the arrays and their elements one type", "b", [])]
 # A write, and what its refusal says.
 REFUSALS = [

@@ -102,6 +102,10 @@ static void text_misleads_only_where_the_instants_give_another_answer(void **sta
     assert_true(time_text_misleads(whole, slice_str("Jan 1, 2020"), TIME_LESS));
     assert_true(time_text_misleads(slice_str("2024-12-01"), slice_str("2024-2-1"), TIME_GREATER));
     assert_false(time_text_misleads(whole, slice_str("2025/01/01"), TIME_LESS));
+    assert_true(time_text_misleads(whole, slice_str("12/31/2026"), TIME_LESS));
+    assert_true(time_text_misleads(whole, slice_str("24.12.1990"), TIME_LESS));
+    assert_true(time_text_misleads(whole, slice_str("01/05/2024"), TIME_LESS));
+    assert_false(time_text_misleads(whole, slice_str("01/02/2024"), TIME_LESS));
     assert_false(time_text_misleads(whole, slice_str("2024-03-14"), TIME_LESS | TIME_EQUAL));
     assert_false(
         time_text_misleads(slice_str("2024/03/14 00:00"), slice_str("2024/03/14"), TIME_GREATER));
