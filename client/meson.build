@@ -6,7 +6,7 @@ binder_sources = files(
   'sql/binder/parse_expr.c', 'sql/binder/parse_operand.c', 'sql/binder/parse_query.c',
   'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
   'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/binder_support.c',
-  'sql/binder/times.c',
+  'sql/binder/times.c', 'sql/binder/check_digits.c',
   'sql/binder/coercions.c', 'sql/binder/assigned.c', 'sql/binder/place_checks.c',
   'sql/binder/check_comparisons.c', 'sql/binder/check_operands.c', 'sql/binder/index_joins.c')
 libquoit_sources = binder_sources + files(
@@ -59,7 +59,7 @@ libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sq
 libquoit_sources += files('sql/dml/assignments.c', 'sql/dml/dml_statement.c', 'sql/dml/execute.c',
   'sql/dml/find_rows.c', 'sql/dml/row_spool.c', 'sql/dml/write_rows.c')
 libquoit_sources += files('sql/aggregates.c', 'sql/functions.c', 'sql/like.c', 'sql/value.c',
-  'sql/time_argument.c',
+  'sql/time_argument.c', 'sql/long_numbers.c',
   'sql/string_search.c', 'sql/type_checks.c', 'sql/type_faults.c',
   'sql/table/cursor.c', 'sql/table/guesses.c',
   'sql/table/join.c', 'sql/table/lookup.c', 'sql/table/report.c',

@@ -184,6 +184,17 @@ static bool read_parameter(struct parser *p, struct datum *ret, struct slice *re
     return true;
 }
 
+static bool note_rounded(struct parser *p, const struct datum *number)
+{
+    struct decimal_list *more = arena_alloc(&p->statement->arena, sizeof(*more));
+
+    if (!more)
+        return parser_fail_memory(p);
+    *more = (struct decimal_list){p->statement->rounded, *number};
+    p->statement->rounded = more;
+    return true;
+}
+
 bool parser_take_constant(struct parser *p, struct datum *ret, struct slice *ret_typed)
 {
     struct lexer *l = &p->lexer;
@@ -197,6 +208,7 @@ bool parser_take_constant(struct parser *p, struct datum *ret, struct slice *ret
         decimal_read(l->now.text, ret);
         p->statement->has_inexact_integer |=
             ret->type == DATUM_REAL && has_only_digits(l->now.text);
+        is_read = !ret->is_rounded || note_rounded(p, ret);
     } else if (l->now.kind == LEXEME_STRING) {
         ret->type = DATUM_STRING;
         is_read = unquote(p, l->now.text, &ret->bytes);

@@ -11,6 +11,8 @@
 #define RECORDS_BYTES (DIAGNOSTICS_COUNT_BYTES + sizeof("at least  records"))
 #define NAMED_PATH_BYTES 256u
 #define WARNING_BYTES (2 * NAMED_PATH_BYTES + 384u) /* a warning names its path twice at most */
+#define NO_KEY                                                                                     \
+    "is neither a string nor an integer, and so stands for no key. Write CAST(%s AS INTEGER)"
 #define INCLUDE "Compare it with that type too, or include them all with OR "
 #define IMPORT_TYPES "If they were imported from CSV, `quoit import --types auto` gives them types"
 
@@ -259,6 +261,8 @@ static void warn_about_path(struct diagnostics *f, const struct statement *s, si
                     n_not_times ? records_text(n_not_times, records) : "records", path);
     if (!remark && t->skipped[i] > 0 && !(f->key_paths >> i & 1))
         warn_about_skipped(f, i, path);
+    else if (f->key_paths >> i & 1 && t->skipped_types[i] >> DATUM_BOOLEAN & 1)
+        add_warning(f, "the join skipped at least 1 record where %s " NO_KEY, path, path);
     if (!remark && t->unsummed[i] > 0)
         add_warning(f,
                     "sum and avg skipped %s where %s is not a number. GROUP BY %s shows its values",
@@ -344,10 +348,8 @@ static void warn_about_join(struct diagnostics *f, const struct statement *s)
 
     if (f->n_not_keys > 0) {
         name_path(s->program.paths[s->program.items[s->join_item].path], path);
-        add_warning(f,
-                    "the join skipped %s where %s is neither a string nor an integer, and so "
-                    "stands for no key. Write CAST(%s AS INTEGER)",
-                    records_text(f->n_not_keys, records), path, path);
+        add_warning(f, "the join skipped %s where %s " NO_KEY, records_text(f->n_not_keys, records),
+                    path, path);
     }
     for (size_t i = 0; i < s->joined.n_paths; i++)
         warn_about_rounded(f, f->n_joined_rounded[i], name_path(s->joined.paths[i], path));

@@ -20,6 +20,8 @@
 /* Values of one IN. In a page token, each key counts as a partition. */
 #define STATEMENT_LIST_MAX LIMIT_PARTITIONS_MAX
 
+struct decimal_list;
+
 struct statement_column {
     bool is_joined;
     bool is_stored; /* it is the _value of `*` */
@@ -41,6 +43,7 @@ struct statement {
     uint8_t join_item;        /* the item of `program` that has the other bucket's key */
     uint32_t quoted_paths;    /* bits of the program's paths that were one word in double quotes */
     bool uses_number_text;    /* a parameter that is no string has stood for its text */
+    const struct decimal_list *rounded; /* the constants that have lost digits in `program` */
     size_t n_columns;
     const char *names[STATEMENT_COLUMNS_MAX];
     struct statement_column columns[STATEMENT_COLUMNS_MAX];

@@ -244,8 +244,9 @@ int sql_functions_register(sqlite3 *db, struct sql_functions *f)
     int rc = sql_aggregates_register(db, f->run);
 
     if (rc == SQLITE_OK) /* it is not deterministic, so that SQLite calls it for each row */
-        rc = sqlite.create_function_v2(db, "quoit_check", 2, SQLITE_UTF8, f, check, NULL, NULL,
-                                       NULL);
+        rc = sqlite.create_function_v2(db, "quoit_check", 2,
+                                       SQLITE_UTF8 | SQLITE_SUBTYPE | SQLITE_RESULT_SUBTYPE, f,
+                                       check, NULL, NULL, NULL);
     for (size_t i = 0; rc == SQLITE_OK && i < sizeof(list) / sizeof(list[0]); i++)
         rc = sqlite.create_function_v2(db, list[i].name, list[i].n_arguments,
                                        SQLITE_UTF8 | SQLITE_DETERMINISTIC | list[i].flags, f,

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "client/sql/long_numbers.h"
 #include "client/sql/type_faults.h"
 #include "client/sql/value.h"
 #include "proto/base/time_text.h"
@@ -11,8 +12,7 @@
 
 #define N_CLASSES (DATUM_OBJECT + 1)
 #define MIXED_SPELLINGS UINT32_MAX
-#define SPELT_WITH_Z (1u << 30) /* above the bits of time_text_spelling */
-#define SPELT_WITH_ZONE (1u << 29)
+#define ZONE_SHIFT 20u /* above the bits of time_text_spelling */
 
 /* What the subjects of a check have been, or its partners. Classes are bits, without null. */
 struct side {
@@ -32,9 +32,11 @@ _Static_assert(TIME_TEXT_BYTES < FAULT_EXAMPLE_BYTES, "the head of a longer stri
 
 struct state {
     struct side subject, partner;
-    struct fault first; /* which counts them all */
-    struct fault harm;  /* the last one that may matter to an UPDATE or DELETE */
-    uint64_t n_shifted; /* times whose offset a date_trunc has ignored */
+    struct fault first;               /* which counts them all */
+    struct fault harm;                /* the last one that may matter to an UPDATE or DELETE */
+    struct fault of_group;            /* of the last group of a min or max */
+    uint64_t n_shifted;               /* times whose offset a date_trunc has ignored */
+    struct long_numbers long_numbers; /* in the subjects of CHECK_DIGITS */
 };
 
 struct type_checks {
@@ -53,6 +55,8 @@ struct type_checks *type_checks_new(const struct bound_statement *bound)
 
 void type_checks_free(struct type_checks *all)
 {
+    for (size_t i = 0; all && i < all->bound->n_checks; i++)
+        long_numbers_deinit(&all->states[i].long_numbers);
     free(all);
 }
 
@@ -158,6 +162,20 @@ static void note_exact(const struct bound_check *c, struct state *s, const struc
         (s->subject.is_waiting || (type != DATUM_INTEGER && type != DATUM_BOOLEAN));
 }
 
+/* A GROUP BY may compute with the elements of a subject only after it has seen all subjects. */
+static void note_digits(const struct bound_check *c, struct state *s, const struct bound_probe *p,
+                        struct datum d)
+{
+    if (p->role == PROBE_SUBJECT && !c->is_of_elements)
+        long_numbers_clear(&s->long_numbers);
+    if (p->role == PROBE_SUBJECT && d.type >= DATUM_STRING)
+        long_numbers_add(&s->long_numbers, d.bytes);
+    if (p->role == PROBE_RESULT && d.type == DATUM_REAL &&
+        long_numbers_find(&s->long_numbers, &d.real) &&
+        (!c->numbers || decimal_match(&d, c->numbers) != DECIMAL_DIFFERS))
+        add_fault(c, s, (struct fault){0}, &d, HARM_ALL);
+}
+
 /* ---- pairs --------------------------------------------------------------------------------- */
 
 static unsigned truth_of(unsigned outcomes, int order)
@@ -229,14 +247,20 @@ static void note_pair(const struct bound_check *c, struct state *s, const struct
 
 /* ---- joins and sorts ----------------------------------------------------------------------- */
 
-/* Times with a Z sort like those without a zone, but never equal them. */
+/* Times with Z, +00:00, +0000 or no zone sort alike, but never equal each other. */
 static uint32_t spelling_of(const struct bound_check *c, const struct datum *d)
 {
     uint32_t spelling = d->type == DATUM_STRING ? time_text_spelling(d->bytes) : 0;
     struct time_text t;
+    struct slice zone;
 
-    if (spelling && c->outcomes == TIME_EQUAL && time_text_read(d->bytes, &t) && t.has_zone)
-        spelling |= d->bytes.data[d->bytes.len - 1] == 'Z' ? SPELT_WITH_Z : SPELT_WITH_ZONE;
+    if (!spelling || c->outcomes != TIME_EQUAL || !time_text_read(d->bytes, &t) || !t.has_zone)
+        return spelling;
+    zone = slice_from(d->bytes, t.fields_len);
+    while (strchr(".,0123456789", zone.data[0]))
+        zone = slice_from(zone, 1);
+    for (size_t i = 0; i < zone.len; i++)
+        spelling += (uint32_t)zone.data[i] << ZONE_SHIFT;
     return spelling;
 }
 
@@ -310,11 +334,24 @@ static struct fault fault_of_members(const struct bound_check *c, const struct s
     return f;
 }
 
-/* min or max has its result, so the next values belong to another group. */
+/* The next values belong to another group. */
 static void end_group(const struct bound_check *c, struct state *s)
 {
-    struct fault f = fault_of_members(c, s, false);
+    s->of_group = fault_of_members(c, s, false);
+    s->subject = (struct side){0};
+}
 
+/* The fault of a group counts once its min or max is used. */
+static void use_group(const struct bound_check *c, struct state *s)
+{
+    struct fault f;
+
+    if (classes_of(&s->subject, false))
+        end_group(c, s);
+    f = s->of_group;
+    s->of_group.n = 0;
+    if (f.n == 0)
+        return;
     if (c->harm && s->harm.n == 0)
         s->harm = f;
     if (s->first.n == 0) {
@@ -323,7 +360,6 @@ static void end_group(const struct bound_check *c, struct state *s)
         s->first.n += f.n;
         s->first.n_partners += f.n_partners;
     }
-    s->subject = (struct side){0};
 }
 
 static bool has_members(const struct bound_check *c)
@@ -336,8 +372,10 @@ static bool has_members(const struct bound_check *c)
 static void note(const struct bound_check *c, struct state *s, const struct bound_probe *p,
                  const struct datum *value)
 {
-    if (has_members(c) && p->role == PROBE_RESULT)
+    if (p->role == PROBE_GROUP)
         end_group(c, s);
+    else if (has_members(c) && p->role == PROBE_RESULT)
+        use_group(c, s);
     else if (has_members(c))
         note_member(c, p->role == PROBE_SUBJECT ? &s->subject : &s->partner, p, value);
     else if (c->rule == CHECK_COMPARE || c->rule == CHECK_TEST)
@@ -346,6 +384,8 @@ static void note(const struct bound_check *c, struct state *s, const struct boun
         note_time(c, s, p, value);
     else if (c->rule == CHECK_EXACT)
         note_exact(c, s, p, value);
+    else if (c->rule == CHECK_DIGITS)
+        note_digits(c, s, p, *value);
     else if (value->type != DATUM_NULL && !p->is_type_tested && !fits(c->rule, *value))
         add_fault(c, s, (struct fault){0}, value, c->rule == CHECK_KEY ? HARM_NULL : HARM_ALL);
 }
@@ -366,8 +406,10 @@ void type_checks_begin_record(struct type_checks *all)
         struct state *s = &all->states[i];
 
         s->subject.of_record = s->partner.of_record = 0;
-        if (all->bound->checks[i].is_per_record)
-            s->harm.n = 0;
+        if (!all->bound->checks[i].is_per_record)
+            continue;
+        s->harm.n = 0;
+        long_numbers_clear(&s->long_numbers);
     }
 }
 

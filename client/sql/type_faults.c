@@ -72,7 +72,8 @@ static void say_fault(char *text, const struct bound_check *c, const struct faul
         [CHECK_CONDITION] = {"cannot convert", " to true or false"},
         [CHECK_TEXT] = {"cannot convert", " to a string without loss"},
         [CHECK_TIME] = {"gives NULL for", ""},
-        [CHECK_EXACT] = {"rounds", ": integers have 64 bits"}};
+        [CHECK_EXACT] = {"rounds", ": integers have 64 bits"},
+        [CHECK_DIGITS] = {"rounds", ": the JSON has more digits than a double keeps"}};
 
     SAY("%s ", f->is_spelling ? "compares" : words[c->rule][0]);
     say_subject(text, c, f, is_single);
@@ -140,6 +141,12 @@ static void advise(char *text, const struct bound_check *c, const struct fault *
     if (c->rule == CHECK_TIME) {
         SAY("A time is ISO 8601 text or Unix seconds, and a modifier looks like '+1 day'. Divide "
             "milliseconds by 1000, or leave such values out");
+        return;
+    }
+    if (c->rule == CHECK_DIGITS) {
+        SAY("The operator -> gives all digits, as a string. To accept the rounding, write "
+            "CAST(%s AS REAL)",
+            x->text);
         return;
     }
     if (c->rule == CHECK_EXACT) {

@@ -33,7 +33,10 @@ struct datum {
         bool boolean;
         int64_t integer;
         __int128 wide __attribute__((packed, aligned(8)));
-        double real;
+        struct {
+            double real;
+            uint64_t digest; /* if is_rounded: a hash of those digits */
+        };
         struct slice bytes;
     };
 };

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/number.h"
+
 /* Digits that always fit 64 bits. */
 #define WORD_DIGITS 19
 /* Digits with which programs print a double. Any further ones are lost. */
@@ -156,8 +158,8 @@ static double by_strtod(const struct parts *n)
     return strtod(text, NULL);
 }
 
-/* Without the zeros at both ends. */
-static size_t count_digits(const struct parts *n)
+/* Both results are without the zeros at both ends. */
+static size_t count_digits(const struct parts *n, uint64_t *ret_digest)
 {
     size_t n_seen = 0, n_digits = 0;
 
@@ -166,6 +168,7 @@ static size_t count_digits(const struct parts *n)
 
         n_seen += n_seen > 0 || c != '0';
         n_digits = c != '0' ? n_seen : n_digits;
+        *ret_digest = c != '0' ? mix_u64(*ret_digest + (n_seen << 8 | c)) : *ret_digest;
     }
     return n_digits;
 }
@@ -201,8 +204,8 @@ size_t decimal_read(struct slice text, struct datum *ret)
         real = fits && power >= -WORD_DIGITS && power <= WORD_DIGITS ? scale(word, (int)power)
                                                                      : by_strtod(&n);
         *ret = datum_real(is_negative ? -real : real);
-        ret->is_rounded =
-            (!fits || word >= tens[DOUBLE_DIGITS]) && count_digits(&n) > DOUBLE_DIGITS;
+        ret->is_rounded = (!fits || word >= tens[DOUBLE_DIGITS]) &&
+                          count_digits(&n, &ret->digest) > DOUBLE_DIGITS;
     }
     return text.len - rest.len;
 }
@@ -307,4 +310,38 @@ size_t decimal_print_as_sqlite(const struct datum *number, char ret[DECIMAL_TEXT
         to = print_digits(to, digits, power);
     *to = 0;
     return (size_t)(to - ret);
+}
+
+/* ---- long numbers ------------------------------------------------------------------------ */
+
+/* 0 if a double keeps all digits of the number. */
+static uint64_t digest_of(const struct datum *number)
+{
+    char text[DECIMAL_TEXT_BYTES];
+    struct datum real = *number;
+
+    if (number->type != DATUM_REAL) {
+        size_t len = decimal_print(number, text);
+
+        text[len] = '.';
+        decimal_read(slice_of(text, len + 1), &real);
+    }
+    return real.is_rounded ? real.digest : 0;
+}
+
+enum decimal_match decimal_match(const struct datum *d, const struct decimal_list *list)
+{
+    enum decimal_match match = DECIMAL_DIFFERS;
+
+    for (; list && datum_class(d) == DATUM_REAL && match != DECIMAL_SAME; list = list->next) {
+        const struct datum *other = &list->number;
+
+        if (datum_class(other) != DATUM_REAL || datum_double(d) != datum_double(other))
+            continue;
+        if (d->type == DATUM_REAL || other->type == DATUM_REAL)
+            match = digest_of(d) == digest_of(other) ? DECIMAL_SAME : DECIMAL_CONFUSED;
+        else if (datum_whole(d) == datum_whole(other))
+            match = DECIMAL_SAME;
+    }
+    return match;
 }

@@ -20,4 +20,24 @@ size_t decimal_print(const struct datum *number, char ret[DECIMAL_TEXT_BYTES]);
  * 47.1, 1.0e+21, Inf. */
 size_t decimal_print_as_sqlite(const struct datum *number, char ret[DECIMAL_TEXT_BYTES]);
 
+/* True for a number that a double may not hold: an integer beyond int64_t, or a rounded real. */
+static inline bool decimal_is_long(const struct datum *d)
+{
+    return d->type == DATUM_WIDE || d->is_rounded;
+}
+
+struct decimal_list {
+    const struct decimal_list *next;
+    struct datum number;
+};
+
+enum decimal_match {
+    DECIMAL_DIFFERS,
+    DECIMAL_CONFUSED, /* their digits differ, but they are compared as the same double */
+    DECIMAL_SAME
+};
+
+/* The closest match of a value with any in the list. What is no number differs. */
+enum decimal_match decimal_match(const struct datum *d, const struct decimal_list *list);
+
 #endif

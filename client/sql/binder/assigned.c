@@ -1,5 +1,6 @@
 /* assigned: keeps the types of what SET assigns. A condition becomes a boolean, since SQLite's 1
- * would not equal `true` in later queries. See passes.h. */
+ * would not equal `true` in later queries. For the same reason, the elements of json_each keep
+ * their types here, and in the JSON that any statement builds. See passes.h. */
 #include "client/sql/binder/passes.h"
 
 static bool has_word(const char *sql, const char *word)
@@ -44,6 +45,25 @@ static void keep_boolean(struct binder *b, struct expr *e)
             if (passes_on(e, x))
                 keep_boolean(b, x);
         }
+    }
+    binder_leave(b);
+}
+
+void assigned_keep_elements(struct binder *b, struct expr *e)
+{
+    const struct subquery *q;
+
+    e = expr_unaliased(e);
+    if (e->keeps_type || names_is_extract(e))
+        return;
+    binder_enter(b, e->place);
+    e->keeps_type = true;
+    q = e->kind == EXPR_COLUMN ? e->source->query : e->query;
+    for (const struct arm *arm = q && q->is_resolved ? q->arms : NULL; arm; arm = arm->next)
+        assigned_keep_elements(b, expr_arm_item(arm, e->query ? 0 : e->item->index)->expr);
+    for (struct expr *x = e->first; x; x = x->next) {
+        if (passes_on(e, x))
+            assigned_keep_elements(b, x);
     }
     binder_leave(b);
 }

@@ -73,6 +73,9 @@ static void run_passes(struct binder *b)
     if (b->options->target_offset > 0)
         assigned_keep_booleans(b, b->top);
     resolve_query(b, b->top);
+    for (struct item *item = b->top->arms->items; item && b->options->target_offset > 0;
+         item = item->next)
+        assigned_keep_elements(b, item->expr);
     for (const struct arm *arm = b->arms; arm; arm = arm->next_of_all) {
         for (const struct source *s = arm->sources; s; s = s->next)
             native_add_guesses(b, s);

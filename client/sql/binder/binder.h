@@ -57,6 +57,11 @@ struct bound_guess {
     bool may_be_foreign; /* a field of another table */
     bool may_be_alias, may_be_string;
     size_t column; /* of the result, if an UPDATE assigns a value that is computed from it */
+    /* If an UPDATE or DELETE compares it: with these constants and the next fields of its list; */
+    const struct decimal_list *numbers;
+    size_t n_partners;
+    bool has_long_number;
+    bool is_computed; /* or in a way that only SQLite knows */
 };
 
 /* Its rows are those of the native `SELECT columns FROM from [WHERE where] [GROUP BY group_by]`. */
@@ -80,6 +85,7 @@ struct bound_table {
     size_t n_columns;
     const struct bound_guess *guesses;
     const struct bound_guess *assigned;    /* the fields that SET reads */
+    const struct bound_guess *compared;    /* those whose digits may select a record */
     const struct bound_guess *type_tested; /* those whose type a condition asks for */
     bool has_harmful_skips; /* as in struct bound_check: a record that `where` skips may do harm */
 };

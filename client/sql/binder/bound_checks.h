@@ -10,7 +10,7 @@
 #ifndef QUOIT_CLIENT_SQL_BINDER_BOUND_CHECKS_H
 #define QUOIT_CLIENT_SQL_BINDER_BOUND_CHECKS_H
 
-#include "proto/base/slice.h"
+#include "proto/query/decimal_text.h"
 
 /* What a check demands of the values that are not null. */
 enum check_rule {
@@ -27,7 +27,8 @@ enum check_rule {
     CHECK_TEXT,      /* no array or object */
     CHECK_KEY,       /* a string or an integer */
     CHECK_TIME,      /* such that the result is not null, unless a partner is */
-    CHECK_EXACT      /* a real, or such that the result is none: integers have not overflowed */
+    CHECK_EXACT,     /* a real, or such that the result is none: integers have not overflowed */
+    CHECK_DIGITS     /* JSON, in which the result is no number with more digits than a double */
 };
 
 /* Bits: wrong values of a condition. */
@@ -58,20 +59,22 @@ struct bound_check {
     unsigned harm;
     bool is_per_record;  /* it is evaluated anew for each record that may be written */
     bool is_pair;        /* it has one partner, which SQLite may evaluate first */
-    bool is_of_elements; /* its partners are the elements of an array */
+    bool is_of_elements; /* its partners, or results, are the elements of an array */
     unsigned traced;     /* bits by probe_role: a table probes them, so an index may hide them */
     /* Of the constant partners, which have no probes. Classes are bits by datum_class. */
     unsigned classes;
     unsigned excused; /* classes of a subject for which the user has offered an alternative */
     unsigned outcomes;
     const struct check_time *times;
-    uint8_t unit; /* of a date_trunc: enum scalar_function; else 0 */
+    const struct decimal_list *numbers; /* of CHECK_DIGITS: if any, only these meet the result */
+    uint8_t unit;                       /* of a date_trunc: enum scalar_function; else 0 */
 };
 
 enum probe_role {
     PROBE_SUBJECT,
     PROBE_PARTNER,
-    PROBE_RESULT /* of a date function or arithmetic; or of min or max, where it ends a group */
+    PROBE_RESULT, /* of a function or arithmetic. That of min or max ends a group */
+    PROBE_GROUP   /* ends it earlier, before HAVING may drop it */
 };
 
 /* Probes are numbered from 1. An expression or a column names the first of its own, or 0. */

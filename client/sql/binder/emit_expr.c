@@ -60,6 +60,15 @@ static void emit_column(struct binder *b, const struct expr *e, bool is_key)
     }
 }
 
+/* json_each gives 1 for true, and text for an array or object. */
+static void emit_element(struct binder *b, const struct expr *e)
+{
+    binder_put_number(b, "CASE s", e->source->id);
+    binder_put(b, ".type WHEN 'true' THEN x'31' WHEN 'false' THEN x'30' ELSE quoit_from_json(");
+    emit_column(b, e, false);
+    binder_put(b, ") END");
+}
+
 /* SQLite looks up and indexes only columns, not the results of functions. */
 static bool has_key_column(const struct expr *e)
 {
@@ -132,6 +141,8 @@ static void emit_bare(struct binder *b, struct expr *e)
 {
     if (e->is_pushed) {
         binder_put(b, "1");
+    } else if (e->keeps_type && expr_is_element(e)) {
+        emit_element(b, e);
     } else if (e->field || e->kind == EXPR_COLUMN) {
         emit_column(b, e, false);
     } else if (e->kind == EXPR_KEY && has_key_column(e->first) && !e->first->probe) {

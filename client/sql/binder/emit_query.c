@@ -149,7 +149,12 @@ static void emit_arm(struct binder *b, const struct arm *arm)
         binder_put(b, term->before[0] ? ", " : " GROUP BY ");
         emit_term(b, term, false);
     }
-    emit_between(b, arm->is_pushed ? " WHERE " : " HAVING ", arm->having, "");
+    if (arm->group_end && arm->group_end->probe) {
+        emit_between(b, " HAVING ", arm->group_end, "");
+        emit_between(b, " AND (", arm->having, ")");
+    } else {
+        emit_between(b, arm->is_pushed ? " WHERE " : " HAVING ", arm->having, "");
+    }
     emit_between(b, " WINDOW ", arm->windows, "");
 }
 

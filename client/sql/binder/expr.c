@@ -57,6 +57,12 @@ bool expr_is_key(struct expr *e)
            (e->field ? slice_equal(e->field->path, path_of_root(PATH_KEY)) : e->item->is_key);
 }
 
+bool expr_is_element(const struct expr *e)
+{
+    return e->kind == EXPR_COLUMN && e->source->function &&
+           expr_word_is_among(e->item->name, "VALUE ATOM");
+}
+
 bool expr_is_operator(const struct expr *e, const char *signs)
 {
     struct slice sign = slice_str(e->kind == EXPR_OTHER && e->last ? e->last->before : "");

@@ -7,6 +7,7 @@
 #include "client/sql/binder/passes.h"
 #include "proto/base/bytes.h"
 
+#define EXTRACT_END ")) END"
 #define NO_COLUMN "there is no column %.*s; case counts in its name"
 
 static struct slice read_path(struct binder *b, struct slice text, struct slice place)
@@ -161,7 +162,7 @@ static void extract(struct binder *b, struct expr *e, struct slice steps)
     struct slice path = json_path_of(b, e, steps);
 
     e->kind = EXPR_OTHER;
-    e->after = ")) END";
+    e->after = EXTRACT_END;
     expr_add(e, "CASE WHEN NOT json_valid(quoit_to_json(",
              column_of(b, e->source, e->item, e->place));
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
@@ -169,6 +170,11 @@ static void extract(struct binder *b, struct expr *e, struct slice steps)
         expr_add(e, parts[i][1], expr_new(b, EXPR_LITERAL, e->place));
         e->last->value = datum_string(path);
     }
+}
+
+bool names_is_extract(const struct expr *e)
+{
+    return strcmp(e->after, EXTRACT_END) == 0;
 }
 
 /* Makes a column mean what lies these steps within it. */

@@ -75,6 +75,8 @@ bool expr_calls(const struct expr *e, const char *names);
 /* Whether it is a field, or _key, of a bucket; also through aliases and subqueries. */
 bool expr_is_field(struct expr *e);
 bool expr_is_key(struct expr *e);
+/* Whether it is the column `value` or `atom` of a json_each or json_tree. */
+bool expr_is_element(const struct expr *e);
 /* signs: the operators, with spaces between them. */
 bool expr_is_operator(const struct expr *e, const char *signs);
 /* Whether SQLite makes 1, 0 or NULL of it. */
@@ -133,6 +135,8 @@ void names_add_item(struct binder *b, struct arm *arm, struct item *item);
 void names_expand_star(struct binder *b, struct arm *arm, const struct item *star);
 /* Returns the path without its qualifier, if the name is one. */
 struct slice names_resolve(struct binder *b, const struct scope *scope, struct expr *e);
+/* Whether a name has become a step into a computed value. It ends with that value and a path. */
+bool names_is_extract(const struct expr *e);
 void resolve_query(struct binder *b, struct subquery *q);
 /* Gives a predicate whose operands are resolved its meaning. */
 void predicates_bind(struct binder *b, struct expr *e);
@@ -190,11 +194,13 @@ void emit_between(struct binder *b, const char *before, struct expr *e, const ch
 void emit_again(struct binder *b, const char *before, struct expr *e, const char *after);
 void emit_query(struct binder *b, const struct subquery *q);
 
-/* ---- assigned.c: for the select of an UPDATE ---- */
-/* Before its names are resolved. */
+/* ---- assigned.c ---- */
+/* For the select of an UPDATE, before its names are resolved. */
 void assigned_keep_booleans(struct binder *b, const struct subquery *q);
+/* For a resolved value that is stored, or put into JSON. */
+void assigned_keep_elements(struct binder *b, struct expr *e);
 
-/* ---- place_checks.c, check_comparisons.c, check_operands.c: see bound_checks.h ---- */
+/* ---- place_checks.c and the check_*.c: see bound_checks.h ---- */
 #define CHECKS_INTEGER_OPERATORS "% & | << >> ~"
 #define CHECKS_OPERATORS "+ - * / " CHECKS_INTEGER_OPERATORS
 #define CHECKS_NUMBER_CALLS                                                                        \
@@ -223,6 +229,8 @@ void checks_place(struct binder *b);
 /* The harm of a condition under NOT. */
 unsigned checks_negated(unsigned harm);
 
+/* For any expression. The site's `whole` is still its parent, if it has one. */
+void checks_digits(struct binder *b, const struct site *at, struct expr *e);
 void checks_compare(struct binder *b, struct site at, struct expr *e);
 /* compound: the query whose item `e` names, if it has several arms; else NULL. */
 void checks_sort(struct binder *b, const struct site *at, struct expr *e,

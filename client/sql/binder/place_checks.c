@@ -106,8 +106,11 @@ static void check_extreme(struct binder *b, const struct site *at, struct expr *
     size_t n_before = b->bound->n_checks;
 
     checks_sort(b, at, call->first, NULL);
-    if (b->bound->n_checks > n_before && call->is_aggregate && !expr_has_collation(b, call->first))
-        checks_probe(b, at->arm, call, PROBE_RESULT, 0);
+    if (b->bound->n_checks == n_before || !call->is_aggregate || expr_has_collation(b, call->first))
+        return;
+    checks_probe(b, at->arm, call, PROBE_RESULT, 0);
+    if (at->arm->group_end)
+        checks_probe(b, at->arm, at->arm->group_end, PROBE_GROUP, 0);
 }
 
 /* For CASE, min and max, where any outcome of a comparison may give any value. */
@@ -339,9 +342,11 @@ static struct site site_of(struct site at, const struct expr *x)
 
 static void walk(struct binder *b, struct site at, struct expr *e)
 {
-    if (e)
-        note_assigned(b, &at, e);
-    if (!e || e->is_pushed || e->field ||
+    if (!e)
+        return;
+    note_assigned(b, &at, e);
+    checks_digits(b, &at, e);
+    if (e->is_pushed || e->field ||
         (!at.is_assigned && expr_is_constant(e) && !times_has_unreadable(b, e)))
         return;
     binder_enter(b, e->place);
@@ -453,5 +458,11 @@ static void walk_query(struct binder *b, struct site at, const struct subquery *
 
 void checks_place(struct binder *b)
 {
+    for (struct arm *arm = b->arms; arm; arm = arm->next_of_all) {
+        if (!arm->having)
+            continue;
+        arm->group_end = expr_new(b, EXPR_LITERAL, arm->having_place);
+        arm->group_end->value = datum_integer(1);
+    }
     walk_query(b, (struct site){.harm = HARM_TRUE}, b->top);
 }

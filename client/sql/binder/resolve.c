@@ -1,6 +1,10 @@
 /* resolve: walks a query in the order in which its names become visible. See passes.h. */
 #include "client/sql/binder/passes.h"
 
+#define JSON_BUILDERS                                                                              \
+    "JSON_ARRAY JSON_OBJECT JSON_GROUP_ARRAY JSON_GROUP_OBJECT JSON_QUOTE JSON_SET JSON_INSERT "   \
+    "JSON_REPLACE"
+
 static void resolve_subquery(struct binder *b, struct subquery *q, struct subquery *parent,
                              struct arm *outer)
 {
@@ -79,6 +83,8 @@ static void resolve_expr(struct binder *b, struct scope scope, struct expr *e)
         resolve_expr(b, scope, x);
         if (e->kind == EXPR_OTHER || (e->kind == EXPR_CALL && !expr_calls(e, "COUNT")))
             predicates_mark(b, x, USE_COMPUTED);
+        if (expr_calls(e, JSON_BUILDERS))
+            assigned_keep_elements(b, x);
     }
     resolve_expr(b, scope, e->suffix);
     hints_check_expr(b, e);

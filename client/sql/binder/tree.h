@@ -50,6 +50,7 @@ struct expr {
     bool is_test;      /* a predicate of the native grammar: a field against literals */
     bool is_pushed;    /* a condition that all rows of its table meet */
     bool is_bytes;     /* its parent reads only its bytes, as hex() does */
+    bool keeps_type;   /* it is stored or put into JSON, so json_each must not make 1 of true */
     struct slice place;
     const char *before, *after;
     struct expr *first, *last, *next;
@@ -148,6 +149,7 @@ struct arm {
     size_t n_items;
     struct source *sources;
     struct expr *where, *groups, *having, *windows, *rows;
+    struct expr *group_end; /* a true that precedes HAVING, if it has probes */
     bool is_distinct, is_grouped, has_window;
     bool is_pushed; /* its table's rows are its groups */
 };

@@ -290,16 +290,25 @@ static uint32_t bit_of(const struct program *p, struct slice path)
     return bit;
 }
 
+static const char *rounding_of(const struct quoit_select *s, const struct bound_guess *g)
+{
+    uint32_t bit = bit_of(&s->statement.program, g->path);
+
+    return bit ? s->diagnostics.of_rounded[__builtin_ctz(bit)] : NULL;
+}
+
 /* The remark that speaks against an UPDATE or DELETE, or NULL. */
 static const char *find_harm(const struct bound_table *t, const struct quoit_select *s)
 {
     const struct diagnostics *f = &s->diagnostics;
 
     for (const struct bound_guess *g = t->assigned; g && !t->is_target; g = g->next) {
-        uint32_t bit = bit_of(&s->statement.program, g->path);
-
-        if (bit && f->of_rounded[__builtin_ctz(bit)])
-            return f->of_rounded[__builtin_ctz(bit)];
+        if (rounding_of(s, g))
+            return rounding_of(s, g);
+    }
+    for (const struct bound_guess *g = t->compared; g && !t->is_target; g = g->next) {
+        if (rounding_of(s, g))
+            return rounding_of(s, g);
     }
     return t->has_harmful_skips && f->of_skips ? f->of_skips : f->of_wrong_rows;
 }
@@ -311,8 +320,14 @@ static void warn(struct sql_run *run, const struct bound_table *t, struct quoit_
 
     for (const struct bound_guess *g = t->type_tested; g; g = g->next)
         s->diagnostics.type_tested_paths |= bit_of(p, g->path);
-    for (size_t i = 0; i < t->n_columns && is_lookup; i++)
-        s->diagnostics.key_paths |= t->columns[i].is_key ? bit_of(p, t->columns[i].path) : 0;
+    for (size_t i = 0; i < t->n_columns && is_lookup; i++) {
+        uint32_t bit = t->columns[i].is_key ? bit_of(p, t->columns[i].path) : 0;
+        unsigned classes = bit ? p->classes[__builtin_ctz(bit)] : 0;
+
+        /* The field may also have been looked up as it is, with values of one type. */
+        if (classes >> DATUM_STRING & classes >> DATUM_REAL & 1)
+            s->diagnostics.key_paths |= bit;
+    }
     diagnostics_warn(&s->diagnostics, &s->statement);
     if (run->select->target && find_harm(t, s))
         sql_refuse_skips(run, t->bucket, find_harm(t, s));

@@ -124,9 +124,10 @@ int sql_step_prepare(struct sql_run *run, struct quoit_mistake *mistake)
         run->code = 0;
         run->text[0] = '\0';
         run->is_shallow = true;
-        sql_run_warn(run, "the statement is nested too deeply for its types and times to be "
-                          "checked: move a part of it into WITH");
-        prepare(run, mistake);
+        sql_run_doubt(run, "the statement is nested too deeply for its types and times to be "
+                           "checked: move a part of it into WITH");
+        if (run->code == 0)
+            prepare(run, mistake);
     }
     return run->code < 0 ? select_refuse(mistake, run->code, run->text) : 0;
 }

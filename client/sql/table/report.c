@@ -129,6 +129,15 @@ static void warn_about_unknown(const struct table *t, const char *name)
         sql_run_warn(t->all->run, "%s " DIAGNOSTICS_UNKNOWN, name);
 }
 
+static bool is_compared(const struct table *t, const struct bound_column *c)
+{
+    const struct bound_guess *g = t->bound->compared;
+
+    while (g && !slice_equal(g->path, c->path))
+        g = g->next;
+    return g != NULL;
+}
+
 static void warn_about_column(const struct table *t, size_t column)
 {
     const struct bound_column *c = &t->bound->columns[column];
@@ -136,9 +145,9 @@ static void warn_about_column(const struct table *t, size_t column)
     char count[DIAGNOSTICS_COUNT_BYTES];
 
     if (n_rounded > 0)
-        sql_run_warn(t->all->run, "in %s %s, " DIAGNOSTICS_ROUNDED,
-                     diagnostics_count_text(n_rounded, count),
-                     n_rounded == 1 ? "record" : "records", column_name(t, column));
+        (is_compared(t, c) ? sql_run_doubt : sql_run_warn)(
+            t->all->run, "in %s %s, " DIAGNOSTICS_ROUNDED, diagnostics_count_text(n_rounded, count),
+            n_rounded == 1 ? "record" : "records", column_name(t, column));
     /* Nodes count missing fields only if they project. The same words avoid a second warning. */
     if (t->projections[0] && c->path.len > 1 && t->types[column] == 1u << DATUM_NULL)
         warn_about_unknown(t, c->text);

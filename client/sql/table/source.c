@@ -32,7 +32,7 @@ static bool write_select(const struct source *s, const struct in_list *in, struc
         ok &= table_put(text, b->where[0] ? " AND " : " WHERE ", b->columns[in->column].text);
     for (size_t i = 0; i < in->n; i++)
         ok &= table_put(text, i ? "," : " IN (", i + 1 < in->n ? "?" : "?)");
-    /* Both types are sought in turn. Naming them spares the nodes a search for witnesses. */
+    /* Both types are sought in turn. Naming them leaves the nodes only booleans to sample. */
     if (in->n > 0 && b->columns[in->column].is_key)
         ok &= table_put(text, " AND (", b->columns[in->column].text) &&
               table_put(text, " >= '' OR ", b->columns[in->column].text) &&

@@ -140,11 +140,95 @@ def long_decimals_are_not_rounded_in_silence(c):
     has(c.run("query --yes", "UPDATE money SET c = round(b, 2)"), "Updated 4 rows")
 
 
+def json_functions_do_not_round_in_silence(c):
+    c.load("docs", ['{"id":123456789012345678901,"k":0,"p":0.5,"l":[5,0.1234567890123456789],'
+                    '"o":[{"n":1e0,"big":99999999999999999999}]}',
+                    '{"id":7,"k":1,"p":0.25,"l":[1.5],"s":"\\\\"1.50000000000000000001"}'],
+           kind="strong")
+    for value in ("_value ->> 'id'", "json_extract(_value, '$.id')",
+                  "CAST(_value ->> 'id' AS TEXT)",
+                  "(SELECT j.atom FROM json_tree(d._value) j WHERE j.key = 'id')",
+                  "(SELECT json_group_array(value) FROM json_each(d.l))",
+                  "(SELECT j.value.big FROM json_each(d.o) j)"):
+        has(c.warnings(f"SELECT {value} FROM docs d"), "the JSON has more digits")
+        has(c.refusal(f"UPDATE docs AS d SET v = {value}"), 'record "0": the statement rounds')
+        equal(c.warnings(f"SELECT {value} FROM docs d WHERE k = 1"), "")
+    has(c.warnings("SELECT k, sum(j.value) FROM docs, json_each(l) j GROUP BY k"), "more digits")
+    has(c.refusal("DELETE FROM docs WHERE _value ->> 'id' = 1.2345678901234568e20"), "rounds")
+    for value in ("_value ->> 'p'", "_value -> 'id'", "CAST(_value ->> 'id' AS REAL)",
+                  "_value ->> 'id' > 9", "(SELECT j.value.n FROM json_each(d.o) j)",
+                  "(SELECT count(*) FROM json_each(d.l) WHERE value = 5)",
+                  "(SELECT value FROM json_each(d.l) WHERE key = 0)"):
+        equal(c.warnings(f"SELECT {value} FROM docs d"), "")
+        equal(c.told("query --dry-run", f"UPDATE docs AS d SET v = {value}")["matched"], 2)
+
+
+def elements_keep_their_types_in_json(c):
+    elements = [True, 1, False, "true", {"a": [None]}, 0.1]
+    c.load("flags", [{"l": elements}], kind="strong")
+    for source in "json_each(f.l)", "(SELECT DISTINCT value, key FROM json_each(f.l) ORDER BY key)":
+        c.run("query --yes", "UPDATE flags AS f SET b = (SELECT value FROM json_each(f.l)), "
+              f"v = (SELECT json_group_array(value) FROM {source})")
+        equal(json.dumps(c.told("query", "SELECT b, v FROM flags")["rows"]),
+              json.dumps([{"b": True, "v": elements}]))
+    equal(c.told("query", "SELECT count(*) n FROM flags, json_each(l) WHERE value = 1")["rows"],
+          [{"n": 2}])
+
+
+def a_write_tells_apart_numbers_that_round_alike(c):
+    long = "0.12345678901234567"
+    c.load("near", [f'{{"a":{long}88,"b":{long}89,"c":{long}880}}', '{"a":1.0000000000000000001}',
+                    '{"a":2}', '{"a":10000000000000000000001}'], kind="strong")
+    for also in "", " AND length(_key) = 1":
+        for test, key in ((f"a = {long}89", 0), (f"a IN (3, {long}89)", 0),
+                          ("a <= 1 AND a > 0.5", 1), ("a = 2.0000000000000000001", 2),
+                          ("a = 1e22", 3)):
+            has(c.refusal(f"DELETE FROM near WHERE {test}{also}"),
+                f'record "{key}" may be selected wrongly: a is compared')
+        for test, n in (f"a = {long}88", 1), (f"a IN ({long}89, {long}88)", 1), ("a < 1.5", 2):
+            told = c.told("query --dry-run", f"DELETE FROM near WHERE {test}{also}")
+            equal((told["matched"], told["remarks"]), (n, []), test)
+    first = "DELETE FROM near WHERE _key = '0' AND {}".format
+    has(c.refusal(first("a = b")), "rounds to the same double")
+    for test in ("a - b = 0", "a IN (SELECT u.b FROM near u)",
+                 "1 IN (SELECT u.a FROM near u WHERE u._key = '1')"):
+        has(c.refusal(first(test)), "has more digits")
+    for test in "a = c", "CAST(a AS REAL) = CAST(b AS REAL)", "a < length(_key)":
+        equal(c.told("query --dry-run", first(test))["matched"], 1, test)
+
+
+def a_lookup_of_keys_in_an_index_shows_booleans(c):
+    c.load("buyers", [{"n": 1}], keys=["1"])
+    c.load("sales", [{"price": 1}, {"price": True}], index="price")
+    join = "SELECT o._key, c._key FROM sales o JOIN buyers c ON c._key = o.price WHERE {}".format
+    has(c.warnings(join("c._key = '1'")), "stands for no key")
+    has(c.warnings(join("o.price IN (SELECT s1.n FROM buyers s1)")), "where price is")
+    c.load("refunds", [{"price": 1}, {"price": "1"}], index="price")
+    has(c.warnings("SELECT c.n FROM refunds o LEFT JOIN buyers c ON c._key = o.price "
+                   "WHERE o.price IN (SELECT s1.n FROM buyers s1)"), "where price is a string")
+
+
+def zones_and_ambiguous_dates_are_not_compared_in_silence(c):
+    at = "2024-03-14T09:30:00"
+    c.load("zones", [{"a": at + "+00:00", "b": at + "+0000", "c": at + ".5+00:00",
+                      "d": "01/02/2026"}])
+    join = "SELECT x._key FROM zones x JOIN zones y ON y.a = x.{}".format
+    has(c.warnings(join("b")), "spelt differently")
+    equal(c.warnings(join("c")), "")
+    for field in "d", "d || ''":
+        has(c.refusal(f"DELETE FROM zones WHERE {field} < '2025-01-01'"), "spelt differently")
+        has(c.warnings(f"SELECT a FROM zones WHERE {field} < '2026-01-15'"), "spelt differently")
+        equal(c.warnings(f"SELECT a FROM zones WHERE {field} < '2027-01-01'"), "")
+
+
 TESTS = [a_local_index_shows_other_types, a_join_by_index_deletes_no_false_orphans,
          a_global_index_tries_the_other_type, order_min_and_max_judge_their_matches,
          a_test_of_times_warns_if_its_truth_is_wrong, a_wrongly_selected_time_stops_a_write,
          date_trunc_reports_offsets_that_matter, a_lookup_join_counts_what_is_no_key,
-         long_decimals_are_not_rounded_in_silence]
+         long_decimals_are_not_rounded_in_silence, json_functions_do_not_round_in_silence,
+         elements_keep_their_types_in_json, a_write_tells_apart_numbers_that_round_alike,
+         a_lookup_of_keys_in_an_index_shows_booleans,
+         zones_and_ambiguous_dates_are_not_compared_in_silence]
 
 if __name__ == "__main__":
     with Cluster(1) as shared:

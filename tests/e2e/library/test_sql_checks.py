@@ -53,6 +53,7 @@ RULES = [
     ("'x' IN tags", "Give the arrays and their elements one type", "b", [])]
 # A write, and what its refusal says.
 REFUSALS = [
+    ("UPDATE t SET id = n + missing", "no record of t has a value for missing"),
     ("UPDATE t SET n = nn + 1", "no record of t has a value for nn"),
     ("UPDATE t SET n = '15E2621' + n", "to a number without loss"),
     ("UPDATE t SET n = 1 + id * 4611686018427387904", 'record "b": the statement rounds a number'),
@@ -77,6 +78,7 @@ SKIPS = [
     ("DELETE FROM t WHERE date(at) < '2000-01-01' OR n = 2", 1)]
 # Queries whose answer or success a probe could change.
 ANSWERS = [
+    ("SELECT max(id) FROM t GROUP BY kind HAVING count(upper(kind)) = 1", [["2"]]),
     ("SELECT n FROM (SELECT CAST(n AS INTEGER) n FROM t WHERE _key = 'a' UNION ALL "
      "SELECT CAST(7 AS INTEGER)) WHERE n = '1'", [[1]]),
     ("SELECT '1' IN (SELECT u.n FROM t u WHERE u.n > 9 UNION SELECT CAST(1 AS INTEGER))", [[1]]),
@@ -138,6 +140,8 @@ def each_rule_has_its_message():
         report(failures)
         deep = "date(" * 24 + "'2024-03-0' || length(_key)" + ")" * 24
         equal(handle.rows(f"SELECT {deep} FROM t LIMIT 1"), [["2024-03-01"]])
+        if handle.ask(f"SELECT {deep} FROM t")["remarks"]:  # SQLite is older than 3.46
+            refused(f"UPDATE t SET v = {deep}", "nested too deeply")
         has(str(tried("UPDATE t SET o = '{}'")), "stores a string in 2 records where o was an")
         for value in "json('{}')", "NULL":
             equal(tried(f"UPDATE t SET o = {value}")[2]["remarks"], [])
