@@ -8,12 +8,14 @@
  * Closed loop: an operation starts when the previous one ends, and its latency counts from then.
  * Open loop: operations follow a schedule. If no client is free, an operation starts late, but its
  * latency counts from its scheduled time. So a node that stalls for a second shows as a thousand
- * slow operations, not as one (no coordinated omission).
+ * slow operations, not as one (no coordinated omission). Under a lasting overload that delay grows
+ * without limit, so --skip-late leaves out the operations that cannot start on time.
  *
  * Operations count if they start inside the measuring window, and each is waited for. The rate is
  * the number of successes divided by the window's length. In open loop the window extends to the
  * last success, since a schedule that was not kept took longer. Failures never extend it: waiting
- * for a time-out is not work.
+ * for a time-out is not work. Operations of the warm-up that end in the window count there too,
+ * since they take its time.
  *
  * With transfers the keys are accounts, and each operation is a transaction on two of them: a write
  * moves an amount if the first account has it, and a read gets both.
@@ -29,6 +31,8 @@
 
 #define BENCH_VALUE_SPREAD 4096u /* bytes: a value starts at a random offset below this */
 #define BENCH_ERROR_CODES 64
+/* --skip-late skips an operation that could not start within this part of its time-out. */
+#define BENCH_LATE_PART 10u
 /* A new account has 1000, and a transfer moves up to 10: about 1 % are refused in the long run. */
 #define BENCH_BALANCE "1000"
 #define BENCH_AMOUNT_MAX 10
@@ -52,11 +56,15 @@ struct bench_config {
     enum bench_distribution distribution;
     enum bench_write write;
     const char *prefix;
-    bool no_load, repeat;
+    bool no_load, repeat, skip_late;
 };
 
 struct bench_stats {
     uint64_t errors, not_found, conflicts;
+    uint64_t skipped;
+    /* Successes that ended within --duration, and those of them that took less than the time-out
+     * from their scheduled start. */
+    uint64_t completed, in_time;
     uint64_t refused;                        /* transfers from an account that lacked the amount */
     uint64_t wait_max_ns;                    /* of any operation, also one that has failed */
     uint64_t client_ops_min, client_ops_max; /* operations that one client ended without an error */

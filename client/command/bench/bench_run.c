@@ -6,6 +6,7 @@
 
 #include "client/command/bench/bench.h"
 #include "client/command/shared/cli/progress.h"
+#include "proto/base/number.h"
 
 #define POLL_MS 100
 #define PROGRESS_BATCH 256u
@@ -164,6 +165,11 @@ static int send(struct hand *h)
 
 /* ---- measuring --------------------------------------------------------------------------- */
 
+static uint64_t patience_ns(const struct bench_thread *t)
+{
+    return t->bench->cli->config.timeout_ms * 1000000ull;
+}
+
 static void count(struct bench_thread *t, const struct hand *h, int code)
 {
     struct bench_stats *s = &t->stats;
@@ -171,7 +177,8 @@ static void count(struct bench_thread *t, const struct hand *h, int code)
 
     if (++t->n_counted % PROGRESS_BATCH == 0)
         atomic_fetch_add_explicit(&t->bench->n_done, PROGRESS_BATCH, memory_order_relaxed);
-    if (h->start_ns < t->bench->start_ns || h->start_ns >= t->bench->stop_ns)
+    if ((t->gap_ns ? t->now_ns : h->start_ns) < t->bench->start_ns ||
+        h->start_ns >= t->bench->stop_ns)
         return; /* warming up */
     if (took > s->wait_max_ns)
         s->wait_max_ns = took;
@@ -188,6 +195,10 @@ static void count(struct bench_thread *t, const struct hand *h, int code)
             s->conflicts++;
         return;
     }
+    if (t->now_ns < t->bench->stop_ns) {
+        s->completed++;
+        s->in_time += took <= patience_ns(t);
+    }
     s->last_ns = t->now_ns;
     s->not_found += code == QUOIT_NOT_FOUND;
     histogram_add(h->kind == OP_READ || h->kind == OP_RMW_READ ? &s->reads : &s->writes, took);
@@ -202,10 +213,21 @@ static void idle(struct hand *h)
     t->idle = h;
 }
 
+static void skip_late(struct bench_thread *t)
+{
+    uint64_t until_ns =
+        min_u64(minus_u64(t->now_ns, patience_ns(t) / BENCH_LATE_PART), t->bench->stop_ns);
+
+    for (; t->next_ns < until_ns; t->next_ns += t->gap_ns)
+        t->stats.skipped += t->next_ns >= t->bench->start_ns;
+}
+
 static void start_due(struct bench_thread *t)
 {
     struct hand *h;
 
+    if (t->bench->config->skip_late)
+        skip_late(t);
     while (t->idle && t->next_ns <= t->now_ns && t->next_ns < t->bench->stop_ns) {
         h = t->idle;
         t->idle = h->next_idle;
@@ -296,14 +318,12 @@ static void give_up_late(struct bench_thread *t)
 
 static void run_open(struct bench_thread *t)
 {
-    uint64_t patience_ns = t->bench->cli->config.timeout_ms * 1000000ull;
-
     t->gap_ns = 1000000000ull * t->bench->config->threads / t->bench->config->rate;
     t->gap_ns = t->gap_ns ? t->gap_ns : 1;
     t->now_ns = clock_ns();
     /* All threads follow the same schedule, however late this one starts. */
     t->next_ns = t->bench->start_ns - t->bench->config->warmup_us * 1000;
-    while (t->next_ns < t->bench->stop_ns && t->now_ns < t->bench->stop_ns + patience_ns &&
+    while (t->next_ns < t->bench->stop_ns && t->now_ns < t->bench->stop_ns + patience_ns(t) &&
            !interrupted()) {
         start_due(t);
         quoit_poll(t->q, 0);

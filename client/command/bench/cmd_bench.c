@@ -133,6 +133,9 @@ static int parse_config(const struct cli *cli, struct bench_config *c)
         return report_usage(cli, "--prefix: at most %d bytes", BENCH_PREFIX_MAX);
     c->no_load = cli->opt.of[OPT_NO_LOAD] != NULL;
     c->repeat = cli->opt.of[OPT_REPEAT] != NULL;
+    c->skip_late = cli->opt.of[OPT_SKIP_LATE] != NULL;
+    if (c->skip_late && !c->rate)
+        return report_usage(cli, "--skip-late needs a schedule; give --rate");
     if (c->duration_us == 0 || c->duration_us > 86400000000ull)
         return report_usage(cli, "--duration: a time up to 24h");
     if (c->clients * c->depth > BENCH_HANDS_MAX)
@@ -243,6 +246,9 @@ static void merge(struct team *team)
         all->not_found += s->not_found;
         all->conflicts += s->conflicts;
         all->refused += s->refused;
+        all->skipped += s->skipped;
+        all->completed += s->completed;
+        all->in_time += s->in_time;
         if (s->wait_max_ns > all->wait_max_ns)
             all->wait_max_ns = s->wait_max_ns;
         if (i == 0 || s->client_ops_min < all->client_ops_min)
@@ -301,6 +307,18 @@ static json_t *transfers_json(const struct team *team)
     });
 }
 
+static json_t *schedule_json(const struct team *team)
+{
+    const struct bench_stats *s = team->stats;
+    double seconds = (double)(team->bench.stop_ns - team->bench.start_ns) / 1e9;
+
+    return FIELDS({
+        field_real("completed_per_s", (double)s->completed / seconds),
+        field_real("in_time_per_s", (double)s->in_time / seconds),
+        field_int("skipped", s->skipped),
+    });
+}
+
 static json_t *result_json(const struct team *team)
 {
     static const char *const distributions[] = {"uniform", "zipf", "latest"};
@@ -325,6 +343,7 @@ static json_t *result_json(const struct team *team)
         field_json("reads", side_json(team, &s->reads)),
         field_json("writes", side_json(team, &s->writes)),
         FIELD_IF(c->write == BENCH_TRANSFER, field_json(NULL, transfers_json(team))),
+        FIELD_IF(c->rate, field_json(NULL, schedule_json(team))),
         field_json("error_codes", codes_json(s)),
         field_real("client_cpu_seconds", team->client_cpu),
         FIELD_IF(c->mix, field_text("mix", text_format("%c", c->mix).s)),
@@ -394,6 +413,10 @@ static void print_table(const struct team *team, const json_t *o)
            text_plural(c->clients), c->depth, c->reads);
     if (c->rate)
         printf(", open loop at %" PRIu64 "/s", c->rate);
+    if (s->skipped || s->in_time < s->completed)
+        printf("\nbehind schedule: %s/s succeeded within their timeout, and %s were skipped",
+               text_count((uint64_t)json_number_value(json_object_get(o, "in_time_per_s"))).s,
+               text_count(s->skipped).s);
     if (c->write != BENCH_PUT)
         printf("\nwrites are %s%s", writes[c->write], c->write == BENCH_TRANSFER ? "s" : "");
     if (c->write == BENCH_TRANSFER)
@@ -570,7 +593,8 @@ const struct verb verb_bench = {
              "loop). With --rate, requests start on a schedule and latency is measured from\n"
              "the scheduled time, so stalls are not hidden. Throughput is successful\n"
              "operations per second of --duration; with --rate, that time extends to the last\n"
-             "success, but never to a failure.\n\n"
+             "success, but never to a failure. To measure an overload, add --skip-late, which\n"
+             "skips the requests that cannot start within a tenth of their timeout.\n\n"
              "Each client keeps to its own connections. With --connections, a thread's clients\n"
              "share one handle, which routes each request; `auto` is the library's default.\n\n"
              "In a strong bucket, --write add increments counters that start at 0. --write cas\n"
@@ -586,10 +610,10 @@ const struct verb verb_bench = {
                 "  quoit bench -b accounts --write transfer --keys 10    ten hot accounts\n"
                 "  quoit bench --rate 5000 --assert 'p99_us<5000,errors=0' -o json\n",
     .outputs = "table|json|jsonl",
-    .options =
-        OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS,
-                OPT_CONNECTIONS, OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_DURATION, OPT_WARMUP,
-                OPT_THREADS, OPT_SEED, OPT_PREFIX, OPT_NO_LOAD, OPT_TTL, OPT_REPEAT, OPT_ASSERT),
+    .options = OPTIONS(OPT_MIX, OPT_READS, OPT_WRITE, OPT_KEYS, OPT_VALUE_SIZE, OPT_CLIENTS,
+                       OPT_CONNECTIONS, OPT_DEPTH, OPT_DISTRIBUTION, OPT_RATE, OPT_SKIP_LATE,
+                       OPT_DURATION, OPT_WARMUP, OPT_THREADS, OPT_SEED, OPT_PREFIX, OPT_NO_LOAD,
+                       OPT_TTL, OPT_REPEAT, OPT_ASSERT),
     .common = OPTIONS(OPTS_OF_RECORDS, OPT_QUIET),
     .exits = "0 measured, 11 an assertion failed, 5 no node reachable, 1 nothing worked\n"
              "      or the sum has changed",
