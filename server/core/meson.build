@@ -20,7 +20,7 @@ core_lib = static_library('core', [
   'activity/usage_counters.c', 'activity/request_sampler.c',
   'activity/origins.c', 'activity/scan_counts.c', 'health/size_skew.c', 'value/growth.c',
   'steward/steward_lead.c',
-  'fast_path.c', 'forwarding.c', 'worker.c', 'worker_lifecycle.c',
+  'backpressure.c', 'fast_path.c', 'forwarding.c', 'worker.c', 'worker_lifecycle.c',
   'barrier/barrier.c', 'barrier/relay.c',
   'feed/changes.c', 'feed/feed.c', 'feed/long_poll.c', 'request/feed_catch_up.c',
   'request/feed_read.c',

@@ -79,6 +79,8 @@ struct worker *worker_new(const struct worker_config *config)
     prng_init(&w->prng, config->seed);
     hedge_init(w);
     slow_trace_init(w, config->slow_ms);
+    list_init(&w->held[false].conns);
+    list_init(&w->held[true].conns);
     admission_init(&w->reads, w->ops_max);
     admission_init(&w->writes, (uint32_t)admission_share(w->ops_max));
     clock_init(&w->clock, actor_of(config, false), config->clock_bound_ms);

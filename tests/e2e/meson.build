@@ -84,6 +84,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'redis_scripts': [2, [quoitd, quoit_exe]],
     'redis_full': [1, [quoitd, quoit_exe]],
     'forwarding': [1, [quoitd, quoit_exe, proto_dir]],
+    'backpressure': [1, [quoitd, quoit_exe, proto_dir]],
     'volume': [1, [quoitd, proto_dir]],
     'client': [1, [quoitd, proto_dir]],
     'tls': [2, [quoitd, quoit_exe, proto_dir]],

@@ -40,7 +40,11 @@ exe = executable('jobs', ['edits.c', 'heap.c', 'jobs.c', 'jobs_balance.c', 'jobs
   'jobs_demand.c', 'seeds.c'],
   dependencies: core_dep, kwargs: for_tests)
 jobs_link = custom_target(input: exe, kwargs: as_link)
-test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link]
+
+# Who gets a busy worker's room: its admission alone. See overload.c.
+exe = executable('overload', ['overload.c', 'seeds.c'], dependencies: core_dep, kwargs: for_tests)
+overload_link = custom_target(input: exe, kwargs: as_link)
+test_targets += [sim_link, search_link, gossip_link, registers_link, jobs_link, overload_link]
 
 # Meson has malloc fill memory; a worker's tables are tens of MiB of untouched zeros.
 sim_test = {'env': {'MALLOC_PERTURB_': '0'}, 'timeout': 1200}
@@ -112,6 +116,7 @@ sim_runs = {
   'queries repeats itself': [[sim_command, '--twice', '--queries', '--partitions'], '2', []],
   'registers seeds': [registers_link[0], '1..15', ['1..400']],
   'registers repeats itself': [[registers_link[0], '--twice'], '1001..1010', []],
+  'overload seeds': [overload_link[0], '1..12', ['13..200']],
   'jobs': [jobs_link[0], '1..10', ['1..100']],
   'jobs with partitions': [[jobs_link[0], '--partitions'], '1..3', ['1..30']],
   'jobs with late writes': [[jobs_link[0], '--demand'], '1', ['1..30']],

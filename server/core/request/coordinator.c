@@ -129,7 +129,8 @@ static inline bool overloaded(struct worker *w, const struct wire_request *req)
     } else if (!admission_takes(&w->reads, w->ops_used - w->n_writes)) {
         return true;
     }
-    return op_only_reserve_is_left(w) || (w->inflight_bytes + bytes > bytes_max && w->ops_used > 0);
+    return req->is_overdue || op_only_reserve_is_left(w) ||
+           (w->inflight_bytes + bytes > bytes_max && w->ops_used > 0);
 }
 
 bool coordinator_is_overloaded(struct worker *w, const struct wire_request *req)

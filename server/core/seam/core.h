@@ -126,6 +126,19 @@ struct demanded {
     uint64_t period, again_ms;
 };
 
+/* Connections that wait for room, of reads or of writes (backpressure.h). */
+struct held_queue {
+    struct list conns;
+    uint64_t n_ends_spent; /* of its admission's n_ended, on requests that went ahead */
+    uint64_t n_ended_min;  /* no turn begins before this many requests of both kinds have ended */
+};
+
+struct held_turn {
+    struct list *link; /* NULL: no connection has its turn */
+    uint32_t n_sent;
+    bool is_write; /* the queue that it came from */
+};
+
 struct self_message {
     struct wire_peer msg;
     struct blob *owner;
@@ -201,6 +214,8 @@ struct worker {
         size_t bytes;
     } write_backs;
     struct admission reads, writes;
+    struct held_queue held[2]; /* of reads, and of writes */
+    struct held_turn turn;
     uint32_t n_writes;        /* of ops_used */
     size_t write_bytes;       /* of inflight_bytes */
     struct latency front;     /* of replies to clients */

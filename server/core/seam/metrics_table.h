@@ -13,6 +13,8 @@
     X(n_ops, gauge, "quoit_requests_in_flight", "Data requests in flight.")                        \
     X(inflight_bytes, gauge, "quoit_requests_in_flight_bytes",                                     \
       "Bytes of keys and values in the requests in flight.")                                       \
+    X(n_held, counter, "quoit_backpressure_waits_total",                                           \
+      "Times that a client's connection had to wait because too many requests were in flight.")    \
     X(n_following, gauge, "quoit_feed_requests_waiting",                                           \
       "Watch requests that are waiting for changes.")                                              \
     X(n_events, counter, "quoit_feed_events_total",                                                \

@@ -12,8 +12,8 @@
 
 struct worker;
 
-/* Client requests in flight per worker; more are refused with OVERLOADED. Each costs about 1
- * KiB. */
+/* Client requests in flight per worker; more wait, or are refused with OVERLOADED. Each costs about
+ * 1 KiB. */
 #define WORKER_OPS_MAX 8192u
 /* Operations of a worker, with those that others have admitted and forwarded to it (forwarding.h):
  * all that eight workers may admit. Memory is touched only as far as it is used. */

@@ -2,16 +2,16 @@
  *
  * An overloaded node that admits every request finishes none in time: the queue grows until each
  * request waits longer than its client does, and all work is wasted. A worker therefore admits only
- * as many requests as it can finish within a part of their time-out. It refuses the rest at once;
- * that is cheap, and clients retry.
+ * as many requests as it can finish within a part of their time-out. The rest waits on its
+ * connections for a while (../seam/backpressure.h), and is then refused.
  *
  * A fixed limit does not do: with 8192 requests, 1 to 13 % of the peak rate are left at twice that
  * load. So the limit is found the way TCP finds its window:
  *   - If most requests of a window were late, the node is saturated. The limit falls to the number
  *     of requests that the node finishes in half of the allowed time (in flight = rate x time,
  *     Little's law).
- *   - If most were in time and a request was refused, the limit grows. It doubles until it has been
- *     too high once; from then on it grows by an eighth.
+ *   - If most were in time and a request found no room, the limit grows. It doubles until it has
+ *     been too high once; from then on it grows by an eighth.
  *
  * Only requests that began under the current limit count, so the limit does not change again before
  * its effect is seen. As a result, requests use only a part of their time-out, and the node stays
@@ -36,6 +36,14 @@ bool admission_takes(struct admission *a, uint32_t in_flight)
         return true;
     a->full = true;
     return false;
+}
+
+uint64_t admission_note_full(struct admission *a, uint64_t now_ms)
+{
+    a->full = true;
+    if (!a->full_ms)
+        a->full_ms = now_ms;
+    return a->full_ms;
 }
 
 static uint64_t late_ms(uint64_t patience_ms)
@@ -78,6 +86,9 @@ void admission_ended(struct admission *a, uint64_t now_ms, uint64_t begun_ms, ui
 {
     uint64_t took_ms = now_ms - begun_ms, allowed_ms = late_ms(patience_ms);
 
+    a->n_ended++;
+    if (took_ms < allowed_ms)
+        a->full_ms = 0;
     if (begun_ms < a->changed_ms)
         return;
     if (a->n == 0)

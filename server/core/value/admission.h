@@ -27,8 +27,10 @@ struct admission {
     uint64_t window_ms;  /* when the first counted request ended */
     uint32_t n, n_late;
     uint64_t allowed_ms; /* sum, over counted requests, of the time after which each is late */
-    bool full;           /* a request was refused in this window */
-    bool fell;           /* the limit was too high once, so it now grows slowly */
+    uint64_t n_ended;
+    uint64_t full_ms; /* see admission_note_full; 0: a request has ended in time since */
+    bool full;        /* a request found no room in this window */
+    bool fell;        /* the limit was too high once, so it now grows slowly */
 };
 
 /* The part of a worker's capacity that one kind of request may use: writes, of the requests and of
@@ -42,6 +44,9 @@ static inline size_t admission_share(size_t max)
 void admission_init(struct admission *a, uint32_t max);
 /* True if one more request may be admitted while `in_flight` requests are under way. */
 bool admission_takes(struct admission *a, uint32_t in_flight);
+/* A request has to wait for room. Returns since when that has been so without any request ending in
+ * time. */
+uint64_t admission_note_full(struct admission *a, uint64_t now_ms);
 /* Records the end of a request, whatever its result. patience_ms: its time-out when it began. */
 void admission_ended(struct admission *a, uint64_t now_ms, uint64_t begun_ms, uint64_t patience_ms);
 

@@ -225,6 +225,8 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
         c->is_previewed = at < ahead;
         enum conn_verdict verdict = c->handler->on_frame(c, body);
         c->is_previewed = false;
+        if (verdict == CONN_AGAIN)
+            break;
         at += used;
         if (verdict >= CONN_MOVE) {
             c->handler->on_move(c, verdict == CONN_MOVE_WITH ? rest : slice_from(in, at));
@@ -254,24 +256,29 @@ static void conn_keep(struct conn *c, struct slice rest, size_t want, bool used)
         conn_close(c, -ERR_NO_MEMORY);
 }
 
+static void drain_kept(struct conn *c)
+{
+    size_t want, used = conn_drain(c, buf_slice(&c->in), &want);
+
+    if (c->state != CONN_OPEN)
+        return;
+    buf_consume(&c->in, used);
+    conn_keep(c, buf_slice(&c->in), want, used > 0);
+}
+
 void conn_resume(struct conn *c)
 {
-    size_t want;
-
     c->holds &= (uint8_t)~HOLD_TURN;
     if (c->state != CONN_OPEN || c->holds)
         return;
     turn_begin(c, loop_catch_up(c->loop));
-    if (c->in.len > 0) {
-        c->waited_ms = loop_now_ms(c->loop) - c->active_ms;
-        c->queued_ms = c->waited_ms + c->socket_ms;
-        size_t used = conn_drain(c, buf_slice(&c->in), &want);
-        c->waited_ms = 0;
-        if (c->state != CONN_OPEN)
-            return;
-        buf_consume(&c->in, used);
-        conn_keep(c, buf_slice(&c->in), want, used > 0);
-    }
+    c->waited_ms = loop_now_ms(c->loop) - c->active_ms;
+    c->queued_ms = c->waited_ms + c->socket_ms;
+    if (c->large && !c->handler->find_end)
+        conn_large_received(c, 0); /* it is whole after CONN_AGAIN */
+    else if (c->in.len > 0)
+        drain_kept(c);
+    c->waited_ms = 0;
     if (c->tls && c->state == CONN_OPEN)
         conn_tls_resume(c);
     if (c->frame_ms)
@@ -377,6 +384,9 @@ static void on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
     loop_note_awake(c->loop);
     uint64_t now_ns = loop_catch_up(c->loop);
     c->active_ms = loop_now_ms(c->loop);
+    if (!c->was_read_full)
+        c->backlog_ms = c->active_ms;
+    c->was_read_full = (size_t)nread == buf->len && !c->large;
     c->queued_ms = c->socket_ms = socket_ms(c);
     if (conn_is_shaking(c)) {
         conn_handshake_received(c, slice_of(buf->base, (size_t)nread));

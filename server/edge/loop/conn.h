@@ -85,9 +85,10 @@ enum conn_hold {
 enum conn_verdict {
     CONN_NEXT = 0,  /* the frame is handled */
     CONN_QUICK = 1, /* as CONN_NEXT, for a frame that is about a single record */
+    CONN_AGAIN = 2, /* the owner has put c on hold, and gets this frame again. Not with find_end */
     /* Moves are not allowed while c->large is set: the connection is closed instead. */
-    CONN_MOVE = 2,     /* on_move takes the socket, and the bytes after this frame */
-    CONN_MOVE_WITH = 3 /* as CONN_MOVE, including this frame */
+    CONN_MOVE = 3,     /* on_move takes the socket, and the bytes after this frame */
+    CONN_MOVE_WITH = 4 /* as CONN_MOVE, including this frame */
 };
 
 /* Whether a connection must be encrypted. */
@@ -193,6 +194,8 @@ struct conn {
     uint32_t n_quick;     /* quick frames since the last look at the clock */
     bool is_previewed;    /* during on_frame: the last look_ahead has seen the frame, in place */
     uint64_t active_ms;   /* when bytes last arrived */
+    uint64_t backlog_ms;  /* likewise, but of several full reads in a row the first counts */
+    bool was_read_full;   /* the last read may have left bytes in the socket */
     uint64_t waited_ms;   /* during on_frame: minimum time that the frame has been buffered */
     uint64_t queued_ms;   /* the same, with its time in the socket, as far as that is known */
     uint64_t socket_ms;   /* that time in the socket, of the last read */
@@ -233,6 +236,8 @@ int conn_move_in(struct conn *c, struct loop *l, const struct conn_handler *hand
  * hold in on_frame no further frame is handled. With no reason left, the next flush goes on. */
 void conn_hold(struct conn *c, enum conn_hold why);
 void conn_release(struct conn *c, enum conn_hold why);
+/* Does that part of the flush now. Not inside a callback of a connection. */
+void conn_resume(struct conn *c);
 
 /* The buffer to append frames to, or NULL if nothing may be sent. Call conn_sent after
  * appending. */
@@ -281,7 +286,6 @@ void conn_tls_free(struct conn_tls *t);
 /* Called by the loop. */
 void conn_handshake_collect(struct loop *l);
 void conn_flush(struct conn *c);
-void conn_resume(struct conn *c);
 void conn_sweep(struct conn *c, uint64_t now_ms);
 /* Whether other connections wait for the room that c's large frame occupies. */
 bool conn_is_waited_for(const struct conn *c);

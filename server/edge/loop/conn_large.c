@@ -180,6 +180,8 @@ size_t conn_large_received(struct conn *c, size_t n)
     enum conn_verdict verdict = c->handler->on_frame(c, slice_of(c->large->data, len));
     struct slice beyond = slice_of(c->large->data + len, c->large_len - len);
 
+    if (verdict == CONN_AGAIN)
+        return 0;
     slice_put(c->loop->receive, beyond);
     conn_large_drop(c);
     c->frame_ms = 0;

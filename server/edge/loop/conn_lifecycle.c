@@ -31,7 +31,7 @@ static int conn_begin(struct conn *c, struct loop *l, const struct conn_handler 
     c->state = state;
     uv_tcp_init(&l->uv, &c->tcp);
     c->handle.data = c;
-    c->active_ms = c->progress_ms = loop_now_ms(l);
+    c->active_ms = c->backlog_ms = c->progress_ms = loop_now_ms(l);
     return 0;
 }
 

@@ -43,11 +43,13 @@ bool fast_get_takes(struct redis_conn *rc, const struct redis_call *call)
 
     if (!suits(rc, call))
         return false;
-    struct wire_request req = {.id = ++pipeline->requests.last_id,
-                               .op = OP_GET,
+    struct wire_request req = {.op = OP_GET,
                                .key = {.bucket = pipeline->bucket.id, .partition = call->args[1]},
                                .level = LEVEL_QUORUM,
                                .any_type = true};
+    if (client_must_wait(&rc->client, &req, loop_now_ms(&rc->client.wl->loop)))
+        return false;
+    req.id = ++pipeline->requests.last_id;
     pipeline->fast_get = call;
     client_ask(&rc->client, &req, (struct slice){0});
     if (pipeline->fast_get)

@@ -354,7 +354,7 @@ bool retry_send(struct redis_conn *rc, uint64_t *turn_ns)
 {
     struct list *unsent = &rc->pipeline.requests.unsent, batch;
     uint64_t now_ms = loop_now_ms(&rc->client.wl->loop), next_ms = UINT64_MAX;
-    bool is_over = false;
+    bool is_over = false, is_held;
 
     list_init(&batch);
     list_splice(&batch, unsent);
@@ -364,12 +364,19 @@ bool retry_send(struct redis_conn *rc, uint64_t *turn_ns)
 
         list_remove(&r->link);
         is_over = is_over || (is_due && is_turn_over(turn_ns));
-        if (is_due && !is_over) {
+        r->wire.is_overdue = false; /* each attempt may wait */
+        is_held = is_due && !is_over &&
+                  client_must_wait(&rc->client, &r->wire,
+                                   min_u64(max_u64(r->begun_ms, r->pause.retry_ms), now_ms));
+        if (is_due && !is_over && !is_held) {
             send_attempt(rc, r, now_ms);
-        } else {
-            list_append(unsent, &r->link);
-            next_ms = min_u64(next_ms, is_due ? now_ms : r->pause.retry_ms);
+            continue;
         }
+        list_append(unsent, &r->link);
+        if (is_held)
+            list_splice(unsent, &batch);
+        else
+            next_ms = min_u64(next_ms, is_due ? now_ms : r->pause.retry_ms);
     }
     if (next_ms != UINT64_MAX)
         client_wake(&rc->client, next_ms);

@@ -269,6 +269,17 @@ void client_wakes_run(struct worker_loop *wl)
     }
 }
 
+void client_wakes_release(struct worker_loop *wl)
+{
+    for (struct list *link; (link = backpressure_next(wl->core));) {
+        struct client *cl = list_entry(link, struct client, held);
+
+        list_remove(&cl->waking);
+        protocol_of(cl)->on_wake(cl);
+    }
+    wl->has_held = backpressure_has_queued(wl->core);
+}
+
 /* ---- coming and going ---------------------------------------------------------------------- */
 
 /* The connection has ended for a reason of TLS. The client may know no more than an alert. */
@@ -294,6 +305,7 @@ static void client_free(struct client *cl, const struct client_protocol *protoco
 {
     if (protocol->deinit)
         protocol->deinit(cl);
+    list_remove(&cl->held);
     list_remove(&cl->waking);
     list_remove(&cl->optional);
     auth_deinit(&cl->auth);
@@ -327,6 +339,7 @@ static struct client *client_new(struct worker_loop *wl, const struct client_pro
     cl->counted = counted;
     cl->region = ORIGINS_LOCAL;
     cl->begun_ms = loop_now_ms(&wl->loop);
+    list_init(&cl->held);
     list_init(&cl->waking);
     list_init(&cl->optional);
     forward_route_init(&cl->route);

@@ -53,6 +53,9 @@ void client_wakes_init(struct worker_loop *wl);
 /* Wakes the clients whose time has come. Not from inside a step of the core. */
 void client_wakes_run(struct worker_loop *wl);
 
+/* Wakes the clients that have waited for room, as far as there is some. Not inside a step. */
+void client_wakes_release(struct worker_loop *wl);
+
 /* Takes a LETTER_LOGIN. */
 void client_password_checked(struct worker_loop *wl, const struct letter *letter);
 /* As auth_settle and auth_redact, for an EFFECT_REPLY. */

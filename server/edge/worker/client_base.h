@@ -7,6 +7,7 @@
 #ifndef QUOIT_EDGE_CLIENT_BASE_H
 #define QUOIT_EDGE_CLIENT_BASE_H
 
+#include "server/core/seam/backpressure.h"
 #include "server/edge/worker/client.h"
 #include "server/edge/worker/worker_loop.h"
 
@@ -18,7 +19,8 @@ struct client_protocol {
     /* Of the rest of that struct, which begins as zero. Both may be NULL. */
     void (*init)(struct client *cl);
     void (*deinit)(struct client *cl);
-    /* The time of client_wake has come. Never inside a step of the core. */
+    /* The time of client_wake has come, or the turn after client_must_wait. Never inside a step of
+     * the core. */
     void (*on_wake)(struct client *cl);
 };
 
@@ -28,6 +30,7 @@ struct client {
     struct worker_loop *wl;
     struct auth auth;
     struct forward_route route;
+    struct list held;     /* in a queue of the core: client_must_wait */
     struct list waking;   /* in a list of wl->wakes */
     struct list optional; /* in wl->optional */
     uint64_t wake_ms;
@@ -67,13 +70,31 @@ void client_send_refusal(struct conn *c, uint64_t id, int error, const char *tex
  * operations. Of several times the earliest holds, and the others are forgotten. */
 void client_wake(struct client *cl, uint64_t due_ms);
 
+/* True if the request has to wait for room in the worker, and so have those behind it. Ask again
+ * within on_wake. since_ms: when it arrived. */
+static inline bool client_must_wait(struct client *cl, struct wire_request *req, uint64_t since_ms)
+{
+    struct backpressure_ask ask = {.link = &cl->held,
+                                   .request = req,
+                                   .n_in_flight = cl->conn.n_answers - cl->conn.n_idle,
+                                   .now_ms = loop_now_ms(&cl->wl->loop),
+                                   .since_ms = since_ms};
+    uint64_t until_ms = backpressure_hold(cl->wl->core, &ask);
+
+    if (!until_ms)
+        return false;
+    cl->wl->has_held = true;
+    client_wake(cl, until_ms);
+    return true;
+}
+
 /* ---- client_optional.c ---- */
 
 /* The hello calls the connection optional. False: it was refused for lack of room. */
 bool client_optional_admit(struct client *cl, uint64_t hello_id);
 /* True if the auth layer's refusal rc ends an optional connection. Its request gets no answer. */
 bool client_optional_refused(struct client *cl, int rc);
-/* The on_wake of a protocol with optional connections. */
+/* Part of the on_wake of a protocol with optional connections. */
 void client_optional_wake(struct client *cl);
 
 #endif

@@ -83,6 +83,10 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
         if (req.u.hello.is_optional && !client_optional_admit(cl, req.id))
             return CONN_NEXT;
     }
+    if (client_must_wait(cl, &req, c->backlog_ms)) {
+        conn_hold(c, HOLD_QUEUE);
+        return CONN_AGAIN;
+    }
     cl->known = true;
     cl->wl->has_read_large = false;
     client_ask(cl, &req, body);
@@ -171,6 +175,15 @@ static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
     return true;
 }
 
+static void on_wake(struct client *cl)
+{
+    if (cl->conn.holds & HOLD_QUEUE) {
+        conn_release(&cl->conn, HOLD_QUEUE);
+        conn_resume(&cl->conn); /* at once, since its turn ends with this call */
+    }
+    client_optional_wake(cl);
+}
+
 static const struct client_protocol frames = {.handler = {.on_frame = on_frame,
                                                           .on_move = on_move,
                                                           .on_broken = on_broken,
@@ -182,7 +195,7 @@ static const struct client_protocol frames = {.handler = {.on_frame = on_frame,
                                                           .idle_closes = true,
                                                           .pauses = true},
                                               .bytes = sizeof(struct client),
-                                              .on_wake = client_optional_wake};
+                                              .on_wake = on_wake};
 
 void client_accept_frames(void *worker_loop, int fd)
 {

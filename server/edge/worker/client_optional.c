@@ -67,7 +67,7 @@ bool client_optional_refused(struct client *cl, int rc)
 
 void client_optional_wake(struct client *cl)
 {
-    if (cl->conn.state != CONN_OPEN)
+    if (cl->conn.state != CONN_OPEN || !(cl->conn.holds & HOLD_END))
         return;
     if (cl->conn.n_answers > 0) {
         client_wake(cl, loop_now_ms(&cl->wl->loop) + OPTIONAL_CHECK_MS);

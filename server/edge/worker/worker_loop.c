@@ -504,6 +504,8 @@ static void on_flush(struct loop *l)
 {
     struct worker_loop *wl = (struct worker_loop *)l;
 
+    if (wl->has_held)
+        client_wakes_release(wl);
     if (wl->owes_step || wl->batch.n > 0 || wl->dones.n > 0 || !list_empty(&wl->wakes.now) ||
         (wl->outbox_set && post_outboxes(wl)))
         flush_rounds(wl);

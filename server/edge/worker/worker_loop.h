@@ -115,6 +115,7 @@ struct worker_loop {
     struct request_sampler recorder;
     uint32_t n_idle_sheets; /* sent since the last one with requests */
     bool has_read_large;    /* during this frame of a client, which is then not a quick one */
+    bool has_held;          /* clients may be waiting for room: client_must_wait */
     bool owes_step;      /* the core has had events of a batch, and not its last step (event.h) */
     bool is_timer_stale; /* the core's deadline may have changed since arm_timer */
     bool stepping, read, stopping, finishing, idle_told, closing;
