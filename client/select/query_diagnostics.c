@@ -207,7 +207,7 @@ static const char *warn_about(const struct diagnostics *f, const struct statemen
     if (is_text && classes & 1u << DATUM_BOOLEAN && t->texts[i] + n_absent >= n_seen)
         return "was compared with a boolean, but the records have only strings "
                "there. " IMPORT_TYPES;
-    if (is_text && p->summed_paths >> i & 1)
+    if (is_text && p->summed_paths >> i & 1 && (t->unsummed[i] > 0 || f->has_old_page))
         return "was summed, but the records have only strings there. " IMPORT_TYPES;
     return NULL;
 }

@@ -65,6 +65,7 @@ def what_was_read_is_told_and_likely_mistakes_are_named(_, h):
     has(remarks("zip > 5"), "zip was compared with a number, but the records have only strings")
     has(remarks("zip = TRUE"), "import --types")
     has(remarks("age > 1", "avg(zip)"), "zip was summed")
+    equal(remarks("age < -1 AND zip IS NOT NULL", "avg(zip)"), "")
     has(remarks("age = '5'"), "age was compared with a string, but the records have only numbers")
     has(remarks("Age = 5"), "Age is a field that none of the records read has. Case")
     has(remarks("_key > 'a'", '"c1"'), "c1 is a field that none of the records read has. Double")
