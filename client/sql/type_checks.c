@@ -12,6 +12,7 @@
 
 #define N_CLASSES (DATUM_OBJECT + 1)
 #define MIXED_SPELLINGS UINT32_MAX
+#define MARGIN 1e-12   /* relative: the errors of thousands of roundings */
 #define ZONE_SHIFT 20u /* above the bits of time_text_spelling */
 
 /* What the subjects of a check have been, or its partners. Classes are bits, without null. */
@@ -37,6 +38,8 @@ struct state {
     struct fault of_group;            /* of the last group of a min or max */
     uint64_t n_shifted;               /* times whose offset a date_trunc has ignored */
     struct long_numbers long_numbers; /* in the subjects of CHECK_DIGITS */
+    double largest;                   /* of the terms of CHECK_MARGIN, for this subject */
+    bool is_close, was_close;         /* its fault: for this record, and for any */
 };
 
 struct type_checks {
@@ -245,6 +248,34 @@ static void note_pair(const struct bound_check *c, struct state *s, const struct
     subject->is_waiting = !c->is_pair;
 }
 
+static double size_of(const struct datum *d)
+{
+    return datum_class(d) == DATUM_REAL ? fabs(datum_double(d)) : 0;
+}
+
+static void note_margin(const struct bound_check *c, struct state *s, const struct bound_probe *p,
+                        const struct datum *d)
+{
+    struct side *subject = &s->subject, *partner = &s->partner;
+
+    s->largest = size_of(d) > s->largest ? size_of(d) : s->largest;
+    if (p->role == PROBE_RESULT)
+        return;
+    keep(p->role == PROBE_SUBJECT ? subject : partner, p, d);
+    if (!subject->is_waiting || !partner->is_waiting)
+        return;
+    if (subject->classes & partner->classes & 1u << DATUM_REAL &&
+        !(fabs(datum_double(&subject->value) - datum_double(&partner->value)) >
+          s->largest * MARGIN)) {
+        s->is_close = s->was_close = true;
+        if (c->has_long_constant)
+            add_fault(c, s, (struct fault){0}, &subject->value, HARM_ALL);
+    }
+    partner->is_waiting = false;
+    subject->is_waiting = !c->is_pair;
+    s->largest = c->is_pair ? 0 : s->largest;
+}
+
 /* ---- joins and sorts ----------------------------------------------------------------------- */
 
 /* Times with Z, +00:00, +0000 or no zone sort alike, but never equal each other. */
@@ -386,6 +417,8 @@ static void note(const struct bound_check *c, struct state *s, const struct boun
         note_exact(c, s, p, value);
     else if (c->rule == CHECK_DIGITS)
         note_digits(c, s, p, *value);
+    else if (c->rule == CHECK_MARGIN)
+        note_margin(c, s, p, value);
     else if (value->type != DATUM_NULL && !p->is_type_tested && !fits(c->rule, *value))
         add_fault(c, s, (struct fault){0}, value, c->rule == CHECK_KEY ? HARM_NULL : HARM_ALL);
 }
@@ -409,8 +442,18 @@ void type_checks_begin_record(struct type_checks *all)
         if (!all->bound->checks[i].is_per_record)
             continue;
         s->harm.n = 0;
+        s->is_close = false;
+        s->largest = 0;
         long_numbers_clear(&s->long_numbers);
     }
+}
+
+bool type_checks_may_decide(const struct type_checks *all, const struct bound_guess *field,
+                            bool is_of_record)
+{
+    const struct state *s = field->margin ? &all->states[field->margin - 1] : NULL;
+
+    return !s || (is_of_record ? s->is_close : s->was_close);
 }
 
 bool type_checks_find_harm(const struct type_checks *all, char text[TYPE_CHECKS_TEXT_BYTES])

@@ -21,6 +21,10 @@ void type_checks_free(struct type_checks *all); /* accepts NULL */
 void type_checks_note(struct type_checks *all, size_t probe, const struct datum *value);
 /* The table that is to be written has moved to another record. */
 void type_checks_begin_record(struct type_checks *all);
+/* True if the rounding of a compared field may have decided its comparison: for the current record
+ * of the table that is to be written, or else for any. */
+bool type_checks_may_decide(const struct type_checks *all, const struct bound_guess *field,
+                            bool is_of_record);
 
 /* These return true, and fill `text` with a sentence, if there is such a fault. */
 bool type_checks_find_harm(const struct type_checks *all, char text[TYPE_CHECKS_TEXT_BYTES]);

@@ -73,7 +73,8 @@ static void say_fault(char *text, const struct bound_check *c, const struct faul
         [CHECK_TEXT] = {"cannot convert", " to a string without loss"},
         [CHECK_TIME] = {"gives NULL for", ""},
         [CHECK_EXACT] = {"rounds", ": integers have 64 bits"},
-        [CHECK_DIGITS] = {"rounds", ": the JSON has more digits than a double keeps"}};
+        [CHECK_DIGITS] = {"rounds", ": the JSON has more digits than a double keeps"},
+        [CHECK_MARGIN] = {"compares", " with a constant that is too close to it for a double"}};
 
     SAY("%s ", f->is_spelling ? "compares" : words[c->rule][0]);
     say_subject(text, c, f, is_single);
@@ -149,8 +150,9 @@ static void advise(char *text, const struct bound_check *c, const struct fault *
             x->text);
         return;
     }
-    if (c->rule == CHECK_EXACT) {
-        SAY("To accept that, write CAST(... AS REAL) around an operand");
+    if (c->rule == CHECK_EXACT || c->rule == CHECK_MARGIN) {
+        SAY("To accept that, write CAST(... AS REAL) around %s",
+            c->rule == CHECK_EXACT ? "an operand" : "the constant");
         return;
     }
     if (c->rule == CHECK_NUMBER && f->class == DATUM_STRING && strchr(c->text, '+'))

@@ -1,6 +1,7 @@
 /* assigned: keeps the types of what SET assigns. A condition becomes a boolean, since SQLite's 1
  * would not equal `true` in later queries. For the same reason, the elements of json_each keep
- * their types here, and in the JSON that any statement builds. See passes.h. */
+ * their types here, and in the JSON that any statement builds. So do the booleans that a write
+ * takes from json_extract and ->>. See passes.h. */
 #include "client/sql/binder/passes.h"
 
 static bool has_word(const char *sql, const char *word)

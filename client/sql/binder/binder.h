@@ -62,6 +62,7 @@ struct bound_guess {
     size_t n_partners;
     bool has_long_number;
     bool is_computed; /* or in a way that only SQLite knows */
+    size_t margin;    /* 1 + the CHECK_MARGIN without whose fault its rounding is harmless; or 0 */
 };
 
 /* Its rows are those of the native `SELECT columns FROM from [WHERE where] [GROUP BY group_by]`. */

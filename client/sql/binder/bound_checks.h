@@ -28,7 +28,10 @@ enum check_rule {
     CHECK_KEY,       /* a string or an integer */
     CHECK_TIME,      /* such that the result is not null, unless a partner is */
     CHECK_EXACT,     /* a real, or such that the result is none: integers have not overflowed */
-    CHECK_DIGITS     /* JSON, in which the result is no number with more digits than a double */
+    CHECK_DIGITS,    /* JSON, in which the result is no number with more digits than a double */
+    /* Not so close to its partner that rounding may decide their order. The results are the terms
+     * of both. That matters only with a long constant, or field: see struct bound_guess. */
+    CHECK_MARGIN
 };
 
 /* Bits: wrong values of a condition. */
@@ -57,10 +60,11 @@ struct bound_check {
     struct check_operand subject, partner;
     /* The wrong values that may make an UPDATE or DELETE write a record, or store another value. */
     unsigned harm;
-    bool is_per_record;  /* it is evaluated anew for each record that may be written */
-    bool is_pair;        /* it has one partner, which SQLite may evaluate first */
-    bool is_of_elements; /* its partners, or results, are the elements of an array */
-    unsigned traced;     /* bits by probe_role: a table probes them, so an index may hide them */
+    bool is_per_record;     /* it is evaluated anew for each record that may be written */
+    bool is_pair;           /* it has one partner, which SQLite may evaluate first */
+    bool is_of_elements;    /* its partners, or results, are the elements of an array */
+    bool has_long_constant; /* of CHECK_MARGIN */
+    unsigned traced;        /* bits by probe_role: a table probes them, so an index may hide them */
     /* Of the constant partners, which have no probes. Classes are bits by datum_class. */
     unsigned classes;
     unsigned excused; /* classes of a subject for which the user has offered an alternative */

@@ -4,6 +4,7 @@
  * SQLite's JSON functions round such a number. Their results get a check, which also sees the JSON.
  * Fields are rounded before SQLite or a node's condition sees them. So an UPDATE or DELETE lists
  * those that it compares, and ../engine/refuse.c looks at their digits in each selected record.
+ * Where SQLite calculates with them, a check tells whether the result came close to its bound.
  */
 #include "client/sql/binder/passes.h"
 
@@ -44,8 +45,7 @@ static struct expr *json_of(struct expr *e)
 
     if (expr_is_element(e))
         return e->source->function->first;
-    if (e->kind == EXPR_ARROW ? strstr(e->last->before, ">>") != NULL
-                              : expr_calls(e, "JSON_EXTRACT") && expr_count(e) == 2)
+    if (expr_is_extraction(e))
         return x;
     if (!names_is_extract(e))
         return NULL;
@@ -66,7 +66,8 @@ static void check_json(struct binder *b, struct site at, const struct expr *pare
         return;
     for (const struct expr *x = parent ? parent->first : NULL; x; x = x->next) {
         has_only_constants &= x == e || x->kind == EXPR_LITERAL;
-        if (e->kind == EXPR_COLUMN && coercions_compares(parent, x) && checks_is_cast(x))
+        if (e->kind == EXPR_COLUMN && checks_is_cast(x) &&
+            (parent->kind == EXPR_IN_QUERY || coercions_compares(parent, x)))
             return; /* with a probe, the column would take on the affinity of the CAST */
     }
     if (has_only_constants && !(numbers = numbers_of(b, parent)))
@@ -133,6 +134,54 @@ static bool can_do_harm(const struct expr *e, unsigned harm)
            e->is_negated;
 }
 
+static void list_computed(struct binder *b, const struct site *at, const struct expr *e)
+{
+    struct bound_guess *g = list_field(b, e);
+
+    g->is_computed = true;
+    g->margin = at->margin;
+}
+
+/* True if the error of its value stays tiny beside the terms of the comparison above it. A
+ * difference loses digits, so it must not be scaled afterwards. */
+static bool keeps_margin(const struct expr *parent, const struct expr *e)
+{
+    if (expr_is_operator(e, "+ -") && e->first != e->last)
+        return is_comparison(parent) ||
+               (parent && expr_is_operator(parent, "+ -") && parent->first != parent->last);
+    return is_field(e) || e->kind == EXPR_QUERY || expr_is_operator(e, "+ - * /") ||
+           expr_calls(e, "ABS COALESCE IFNULL MIN MAX SUM AVG TOTAL");
+}
+
+static void probe_terms(struct binder *b, const struct site *at, const struct expr *sum)
+{
+    for (struct expr *x = sum->first; x && expr_is_operator(sum, "+ -"); x = x->next) {
+        if (!expr_is_operator(x, "+ -"))
+            checks_probe(b, at->arm, x, PROBE_RESULT, 0);
+        probe_terms(b, at, x);
+    }
+}
+
+/* Returns the comparison's margin. An equality has none, and SQLite may look up rows by it. */
+static size_t check_margin(struct binder *b, struct site at, struct expr *e)
+{
+    bool can_probe = e->kind == EXPR_BETWEEN ||
+                     (e->kind == EXPR_COMPARE && strpbrk(e->last->before, "<>!") != NULL);
+
+    for (struct expr *x = e->first; x; x = x->next)
+        can_probe &= x->kind != EXPR_OPAQUE && !checks_is_cast(x) && !expr_has_collation(b, x) &&
+                     (!x->query || x->query->arms->n_items == 1);
+    if (!can_probe || e->is_test || is_of_record(e) || expr_is_constant(e))
+        return 0;
+    at.whole = e;
+    checks_add(b, &at, CHECK_MARGIN, e->first, NULL)->is_pair = e->kind == EXPR_COMPARE;
+    for (struct expr *x = e->first; x; x = x->next) {
+        checks_probe(b, at.arm, x, x == e->first ? PROBE_SUBJECT : PROBE_PARTNER, 0);
+        probe_terms(b, &at, x);
+    }
+    return b->bound->n_checks;
+}
+
 static void note_comparison(struct binder *b, const struct site *at, const struct expr *e)
 {
     if (is_of_record(e)) {
@@ -141,8 +190,10 @@ static void note_comparison(struct binder *b, const struct site *at, const struc
     }
     for (const struct expr *x = e->first; x && can_do_harm(e, at->harm); x = x->next) {
         if (is_field(x) && !e->is_test)
-            list_field(b, x)->is_computed = true;
-        if (x->kind == EXPR_LITERAL && x->value.is_rounded)
+            list_computed(b, at, x);
+        if (x->kind == EXPR_LITERAL && x->value.is_rounded && at->margin)
+            b->bound->checks[at->margin - 1].has_long_constant = true;
+        else if (x->kind == EXPR_LITERAL && x->value.is_rounded)
             binder_fail(b, x->place,
                         "this number has more digits than a double keeps, so others may equal it. "
                         "Compare it directly with a field of the bucket that is changed");
@@ -158,7 +209,7 @@ static void note_pushed(struct binder *b, const struct expr *e)
         note_pushed(b, x);
 }
 
-void checks_digits(struct binder *b, const struct site *at, struct expr *e)
+void checks_digits(struct binder *b, struct site *at, struct expr *e)
 {
     const struct expr *parent = at->whole == e ? NULL : at->whole;
 
@@ -166,10 +217,14 @@ void checks_digits(struct binder *b, const struct site *at, struct expr *e)
         check_json(b, *at, parent, e);
     if (b->options->target_offset == 0)
         return;
+    if (is_comparison(e))
+        at->margin = check_margin(b, *at, e);
+    else if (!keeps_margin(parent, e))
+        at->margin = 0;
     if (e->is_pushed)
         note_pushed(b, e);
     else if (is_comparison(e))
         note_comparison(b, at, e);
     else if (is_field(e) && !at->is_assigned && !is_comparison(parent) && !accepts_rounding(parent))
-        list_field(b, e)->is_computed = true;
+        list_computed(b, at, e);
 }

@@ -124,6 +124,15 @@ static void emit_arrow(struct binder *b, const struct expr *e)
     emit_between(b, e->last->before, e->last, ")");
 }
 
+/* json_extract and ->> give 1 for true. */
+static void emit_extraction(struct binder *b, const struct expr *e)
+{
+    emit_again(b, "CASE quoit_to_json(", e->first, ")");
+    emit_again(b, " -> (", e->last, ") WHEN 'true' THEN x'31' WHEN 'false' THEN x'30' ELSE ");
+    (e->kind == EXPR_CALL ? emit_call : emit_arrow)(b, e);
+    binder_put(b, " END");
+}
+
 /* A plus keeps `(a, b) IN` from the virtual table, which would get it without its collations. */
 static void emit_operands(struct binder *b, const struct expr *e)
 {
@@ -143,6 +152,8 @@ static void emit_bare(struct binder *b, struct expr *e)
         binder_put(b, "1");
     } else if (e->keeps_type && expr_is_element(e)) {
         emit_element(b, e);
+    } else if (e->keeps_type && b->options->target_offset > 0 && expr_is_extraction(e)) {
+        emit_extraction(b, e);
     } else if (e->field || e->kind == EXPR_COLUMN) {
         emit_column(b, e, false);
     } else if (e->kind == EXPR_KEY && has_key_column(e->first) && !e->first->probe) {
@@ -227,10 +238,12 @@ void emit_between(struct binder *b, const char *before, struct expr *e, const ch
         binder_put(b, after);
         return;
     }
+    binder_put(b, e->is_late ? "(SELECT " : "");
     emit_again(b, e->probe ? "quoit_check(" : "", e, "");
     if (e->probe) {
         binder_put_number(b, ", ", e->probe);
         binder_put(b, ")");
     }
+    binder_put(b, e->is_late ? ")" : "");
     binder_put(b, after);
 }

@@ -27,6 +27,12 @@ static void emit_item(struct binder *b, const struct arm *arm, const struct item
         emit_again(b, " WHEN ", e, " | 0");
         emit_again(b, " THEN ", e, " | 0");
         emit_again(b, " ELSE ", e, " END");
+    } else if (arm->query != b->top && expr_is_element(e) && (e->probe || e->keeps_type)) {
+        /* Beside a CAST to text, SQLite converts any number but that of a column. This has the
+         * value of its first arm and the affinity of its last. */
+        emit_between(b, "(SELECT ", e, " UNION ALL SELECT ");
+        binder_put_number(b, "s", e->source->id);
+        binder_put(b, ".value)");
     } else {
         emit_between(b, "", e, "");
     }

@@ -63,6 +63,12 @@ bool expr_is_element(const struct expr *e)
            expr_word_is_among(e->item->name, "VALUE ATOM");
 }
 
+bool expr_is_extraction(const struct expr *e)
+{
+    return e->kind == EXPR_ARROW ? strstr(e->last->before, ">>") != NULL
+                                 : expr_calls(e, "JSON_EXTRACT") && expr_count(e) == 2;
+}
+
 bool expr_is_operator(const struct expr *e, const char *signs)
 {
     struct slice sign = slice_str(e->kind == EXPR_OTHER && e->last ? e->last->before : "");

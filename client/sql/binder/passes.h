@@ -77,6 +77,8 @@ bool expr_is_field(struct expr *e);
 bool expr_is_key(struct expr *e);
 /* Whether it is the column `value` or `atom` of a json_each or json_tree. */
 bool expr_is_element(const struct expr *e);
+/* Whether it is a ->>, or a json_extract of one path. */
+bool expr_is_extraction(const struct expr *e);
 /* signs: the operators, with spaces between them. */
 bool expr_is_operator(const struct expr *e, const char *signs);
 /* Whether SQLite makes 1, 0 or NULL of it. */
@@ -219,7 +221,8 @@ struct site {
     bool is_per_record;              /* it is in an item of a subquery that names the target */
     bool is_assigned;                /* it is part of what SET assigns */
     bool is_term;                    /* it is an operand of +, -, * or / */
-    size_t column;                   /* of the result, if so */
+    size_t column;                   /* of the result, if it is assigned */
+    size_t margin;                   /* as in struct bound_guess */
 };
 
 /* For a resolved WHERE, ON or HAVING. */
@@ -229,8 +232,9 @@ void checks_place(struct binder *b);
 /* The harm of a condition under NOT. */
 unsigned checks_negated(unsigned harm);
 
-/* For any expression. The site's `whole` is still its parent, if it has one. */
-void checks_digits(struct binder *b, const struct site *at, struct expr *e);
+/* For any expression. The site's `whole` is still its parent, if it has one. Sets the site's
+ * `margin` for the operands. */
+void checks_digits(struct binder *b, struct site *at, struct expr *e);
 void checks_compare(struct binder *b, struct site at, struct expr *e);
 /* compound: the query whose item `e` names, if it has several arms; else NULL. */
 void checks_sort(struct binder *b, const struct site *at, struct expr *e,

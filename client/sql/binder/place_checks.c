@@ -366,6 +366,29 @@ static void walk(struct binder *b, struct site at, struct expr *e)
     binder_leave(b);
 }
 
+static bool has_late_condition(const struct subquery *q)
+{
+    bool is_found = false;
+
+    for (const struct arm *arm = q ? q->arms : NULL; arm; arm = arm->next) {
+        for (const struct source *s = arm->sources; s; s = s->next)
+            is_found |= arm->where && s->is_correlated;
+    }
+    return is_found;
+}
+
+/* SQLite merges a derived table's conditions with those around it, and tests those with a
+ * correlated subquery last. The outer ones must wait too, or probes would see dropped rows. A bare
+ * field has no probe, and stays fit for lookups. */
+static void delay_columns(struct binder *b, const struct arm *arm, struct expr *e)
+{
+    e->is_late = e->kind == EXPR_COLUMN && e->source->arm == arm && !e->source->is_recursion &&
+                 has_late_condition(e->source->query) && (e->probe || !e->item->is_field) &&
+                 !expr_has_collation(b, e);
+    for (struct expr *x = e->first; x; x = x->next)
+        delay_columns(b, arm, x);
+}
+
 static void walk_condition(struct binder *b, struct site at, struct expr *e)
 {
     at.is_conjunct = true;
@@ -376,6 +399,7 @@ static void walk_condition(struct binder *b, struct site at, struct expr *e)
     walk(b, at, e);
     if (!expr_is_constant(e))
         convert(b, &at, CHECK_CONDITION, e);
+    delay_columns(b, at.arm, e);
 }
 
 /* True if a row that meets its conditions can only add to the rows of its query. */
@@ -402,6 +426,7 @@ static void walk_arm(struct binder *b, struct site at, const struct arm *arm)
     for (const struct item *item = arm->items; item; item = item->next) {
         struct site own = value;
 
+        own.margin = arm->having || arm->query->arms->next ? 0 : at.margin;
         own.is_per_record = b->options->target_offset > 0 && arm->query->names_top;
         if (arm == b->top->arms && b->options->target_offset > 0)
             own = (struct site){

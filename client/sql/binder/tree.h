@@ -50,7 +50,8 @@ struct expr {
     bool is_test;      /* a predicate of the native grammar: a field against literals */
     bool is_pushed;    /* a condition that all rows of its table meet */
     bool is_bytes;     /* its parent reads only its bytes, as hex() does */
-    bool keeps_type;   /* it is stored or put into JSON, so json_each must not make 1 of true */
+    bool keeps_type;   /* it is stored or put into JSON, so true must not become 1 */
+    bool is_late;      /* COLUMN: it is read in a subquery, which delays its condition */
     struct slice place;
     const char *before, *after;
     struct expr *first, *last, *next;

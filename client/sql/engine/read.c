@@ -298,7 +298,8 @@ static const char *rounding_of(const struct quoit_select *s, const struct bound_
 }
 
 /* The remark that speaks against an UPDATE or DELETE, or NULL. */
-static const char *find_harm(const struct bound_table *t, const struct quoit_select *s)
+static const char *find_harm(const struct sql_run *run, const struct bound_table *t,
+                             const struct quoit_select *s)
 {
     const struct diagnostics *f = &s->diagnostics;
 
@@ -307,7 +308,7 @@ static const char *find_harm(const struct bound_table *t, const struct quoit_sel
             return rounding_of(s, g);
     }
     for (const struct bound_guess *g = t->compared; g && !t->is_target; g = g->next) {
-        if (rounding_of(s, g))
+        if (rounding_of(s, g) && type_checks_may_decide(run->functions.checks, g, false))
             return rounding_of(s, g);
     }
     return t->has_harmful_skips && f->of_skips ? f->of_skips : f->of_wrong_rows;
@@ -329,8 +330,8 @@ static void warn(struct sql_run *run, const struct bound_table *t, struct quoit_
             s->diagnostics.key_paths |= bit;
     }
     diagnostics_warn(&s->diagnostics, &s->statement);
-    if (run->select->target && find_harm(t, s))
-        sql_refuse_skips(run, t->bucket, find_harm(t, s));
+    if (run->select->target && find_harm(run, t, s))
+        sql_refuse_skips(run, t->bucket, find_harm(run, t, s));
     for (size_t i = 0; i < s->diagnostics.n_remarks; i++) {
         if (run->bound.n_tables > 1)
             sql_run_warn(run, "in %s, %s", s->statement.bucket, s->diagnostics.remarks[i]);

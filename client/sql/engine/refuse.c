@@ -8,6 +8,7 @@
 
 #define SHOWN_KEY_BYTES 48u  /* leaves room for a node's sentence */
 #define SHORT_REAL_BYTES 16u /* 15 digits and a point */
+#define PRINT_ERROR 1e-14    /* relative, of so many digits */
 #define N_RECORD_COLUMNS 3u  /* key, sort key and value come first */
 /* Takes a record, and a path twice. */
 #define CONFUSED                                                                                   \
@@ -68,16 +69,37 @@ static void refuse_misspelt_fields(struct sql_run *run)
     }
 }
 
+/* True if a string or JSON has a real that is the field's as SQLite prints it. In a string, any
+ * real of full length counts, since it may have been calculated from the field. */
+static bool has_rounding(const struct datum *text, const struct datum *field)
+{
+    for (size_t at = 0, len; at < text->bytes.len; at += len ? len : 1) {
+        struct datum d = {0};
+        double error;
+
+        len = decimal_read(slice_from(text->bytes, at), &d);
+        if (d.type != DATUM_REAL ||
+            (d.is_rounded && (text->type != DATUM_STRING || d.digest == field->digest)))
+            continue;
+        error = __builtin_fabs(__builtin_fabs(d.real / field->real) - 1);
+        if (error < PRINT_ERROR || (text->type == DATUM_STRING && len >= SHORT_REAL_BYTES))
+            return true;
+    }
+    return false;
+}
+
 /* True if a new value has taken over the rounding of a field. round(x, 2) has not. */
 static bool is_stored_rounded(struct sql_run *run, const struct bound_guess *g)
 {
     struct datum new = cell_of(run, g->column), old;
     char digits[DECIMAL_TEXT_BYTES];
 
-    if (new.type != DATUM_REAL ||
+    if (new.type < DATUM_REAL ||
         !json_parser_get(cell_of(run, N_RECORD_COLUMNS - 1).bytes, g->path, &old) ||
         !old.is_rounded)
         return false;
+    if (new.type != DATUM_REAL)
+        return has_rounding(&new, &old);
     new.real = __builtin_fabs(new.real);
     return new.real == __builtin_fabs(old.real) || decimal_print(&new, digits) > SHORT_REAL_BYTES;
 }
@@ -127,7 +149,8 @@ static void refuse_compared_fields(struct sql_run *run)
         const struct bound_table *t = &run->bound.tables[i];
 
         for (const struct bound_guess *g = t->compared; g && t->is_target; g = g->next) {
-            if (g->is_computed && field_of(run, g).is_rounded)
+            if (g->is_computed && type_checks_may_decide(run->functions.checks, g, true) &&
+                field_of(run, g).is_rounded)
                 sql_run_fail(run, -ERR_REFUSED,
                              "%s: " DIAGNOSTICS_ROUNDED ", or write CAST(%s AS REAL)",
                              name_row(run, name), g->text, g->text);

@@ -133,7 +133,8 @@ static bool is_compared(const struct table *t, const struct bound_column *c)
 {
     const struct bound_guess *g = t->bound->compared;
 
-    while (g && !slice_equal(g->path, c->path))
+    while (g &&
+           !(slice_equal(g->path, c->path) && type_checks_may_decide(t->all->checks, g, false)))
         g = g->next;
     return g != NULL;
 }

@@ -197,6 +197,41 @@ def a_write_tells_apart_numbers_that_round_alike(c):
         equal(c.told("query --dry-run", first(test))["matched"], 1, test)
 
 
+def a_write_is_refused_only_if_rounding_may_decide(c):
+    c.load("wallets", ['{"b":100.000000000000000001,"fee":100}', '{"b":7.123456789012345678901}',
+                       '{"b":0.30000000000000004,"fee":0.1}'], kind="strong")
+    pi = "3.14159265358979323846"
+    for test, n in (("b * 2 > 10", 2), ("b - fee < 1 AND _key = '2'", 1), ("abs(b) + 1 != 5", 3),
+                    ("b / 2 BETWEEN 1 AND 10", 1), ("b >= (SELECT avg(u.b) FROM wallets u)", 1),
+                    ("fee * 2 <= (SELECT u.b FROM wallets u WHERE u._key = '1')", 1),
+                    ("b + 0 <= 0.30000000000000004", 1), (f"fee * 2 >= {pi}", 1),
+                    ("b * 1 <= 100 AND _key != '0'", 2)):
+        equal(c.told("query --dry-run", f"DELETE FROM wallets WHERE {test}")["matched"], n, test)
+    for test in ("b * 2 <= 200", "b - fee < 1e-19", "(b - fee) * 1e20 < 5",
+                 "b + 0 BETWEEN 9 AND 100", "b * 1e20 - fee * 1e20 < 5",
+                 "CAST(b AS INTEGER) + 0 < 500",
+                 "fee >= (SELECT u.b FROM wallets u WHERE u._key = '0')"):
+        has(c.refusal(f"DELETE FROM wallets WHERE {test}"), "b has more digits")
+    has(c.refusal("DELETE FROM wallets WHERE fee + 0 >= 100.000000000000000001"), "too close")
+
+
+def a_write_stores_no_rounded_text_and_no_1_for_true(c):
+    c.load("texts", ['{"b":1234.123456789012345678,"d":0.30000000000000004,'
+                     '"o":{"t":true,"f":false,"s":"true","n":1}}'], kind="strong")
+    for value in ("CAST(b AS TEXT)", "'$' || b", "CAST(b * 2 AS TEXT)", "json_array(b)",
+                  "printf('%.18f', b)"):
+        has(c.refusal(f"UPDATE texts SET v = {value}"), "b has more digits")
+    for value, stored in (("printf('%.2f', b)", "1234.12"), ("iif(b > 5, 'high', 'low')", "high"),
+                          ("_value -> 'b'", "1234.123456789012345678"),
+                          ("json_array(d, b > 5 AND d > 5)", [0.30000000000000004, False]),
+                          ("json_extract(o, '$.t')", True), ("o ->> 'f'", False),
+                          ("coalesce(o ->> 'no', o ->> '$.t')", True), ("(o ->> 't') + 1", 2),
+                          ("json_array(o ->> 't', o ->> 's', o ->> 'n')", [True, "true", 1])):
+        c.run("query --yes", f"UPDATE texts SET v = {value}")
+        equal(json.dumps(c.told("query", "SELECT v FROM texts")["rows"]),
+              json.dumps([{"v": stored}]), value)
+
+
 def a_lookup_of_keys_in_an_index_shows_booleans(c):
     c.load("buyers", [{"n": 1}], keys=["1"])
     c.load("sales", [{"price": 1}, {"price": True}], index="price")
@@ -206,6 +241,20 @@ def a_lookup_of_keys_in_an_index_shows_booleans(c):
     c.load("refunds", [{"price": 1}, {"price": "1"}], index="price")
     has(c.warnings("SELECT c.n FROM refunds o LEFT JOIN buyers c ON c._key = o.price "
                    "WHERE o.price IN (SELECT s1.n FROM buyers s1)"), "where price is a string")
+
+
+def checks_change_no_answer(c):
+    c.load("lists", [{"l": [5], "s": "5", "v": 1}, {"v": "x"}])
+    elements = "(SELECT j.value v, s FROM lists, json_each(l) j) x"
+    for text in (f"count(*) n FROM {elements} WHERE x.v = CAST(x.s AS TEXT)",
+                 f"count(json_array(x.v)) n FROM {elements} WHERE x.v = CAST(5 AS TEXT)",
+                 *(f"count(*) n FROM lists t WHERE CAST(s AS TEXT) {op} "
+                   "(SELECT value FROM json_each(t.l))" for op in ("IN", "=")),
+                 "count(*) n FROM lists, json_each(l) j WHERE j.value IN (SELECT CAST(5 AS TEXT))",
+                 *(f"count(*) n FROM (SELECT {v} v FROM lists t WHERE EXISTS (SELECT 1 FROM lists "
+                   "u WHERE u.s = t.s)) d WHERE d.v = 2" for v in ("coalesce(t.v, 0)", "t.v * 7"))):
+        told = c.told("query", "SELECT " + text)
+        equal((told["rows"], told["remarks"]), ([{"n": 0}], []), text)
 
 
 def zones_and_ambiguous_dates_are_not_compared_in_silence(c):
@@ -227,7 +276,9 @@ TESTS = [a_local_index_shows_other_types, a_join_by_index_deletes_no_false_orpha
          date_trunc_reports_offsets_that_matter, a_lookup_join_counts_what_is_no_key,
          long_decimals_are_not_rounded_in_silence, json_functions_do_not_round_in_silence,
          elements_keep_their_types_in_json, a_write_tells_apart_numbers_that_round_alike,
-         a_lookup_of_keys_in_an_index_shows_booleans,
+         a_write_is_refused_only_if_rounding_may_decide,
+         a_write_stores_no_rounded_text_and_no_1_for_true,
+         a_lookup_of_keys_in_an_index_shows_booleans, checks_change_no_answer,
          zones_and_ambiguous_dates_are_not_compared_in_silence]
 
 if __name__ == "__main__":
