@@ -15,5 +15,7 @@ bool sql_dispatch_is_too_big(const struct quoit_select *s);
 /* Hands a select that has given no row over to SQLite, if that can take it. A process that knows
  * the select to be too big thus avoids reading the bucket to find that out again. */
 void sql_dispatch_start_over(struct quoit_select *s);
+/* Loads SQLite now, while the process can still read files. A statement reports a failure. */
+void sql_dispatch_load_sqlite(void);
 
 #endif

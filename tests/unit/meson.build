@@ -327,6 +327,7 @@ unit_tests = {
     'sql_tables': [client_dep, sqlite_dep, wrap_malloc_dep],
     'sql_sandbox': client_dep,
     'gateway_decoding': gateway_dep,
+    'gateway_landlock': gateway_dep,
     'gateway_formats': [cli_dep, client_dep,
       declare_dependency(link_with: gateway_lib, link_args: '-Wl,--wrap=realloc')],
     'users_text': [cli_dep, client_dep],

@@ -11,9 +11,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/command/gateway/landlock.h"
 #include "client/command/gateway/pool.h"
 #include "client/command/gateway/sql_child_main.h"
+#include "client/sql/no_sqlite.h"
 #include "proto/os/clocks.h"
+#include "proto/os/file.h"
 
 #define DEADLINE_MS 30000u
 #define GRACE_MS 2000u          /* to report the deadline; writes in flight get one second */
@@ -44,6 +47,7 @@ struct request {
     struct quoit_config config;
     struct quoit_security security;
     const char *zone, *trace;
+    const char *temp_dir; /* or NULL */
 };
 
 /* ---- frames -------------------------------------------------------------------------------- */
@@ -143,6 +147,7 @@ static bool code_request(struct codec *c, struct request *r)
                                   &r->config.client,
                                   &r->zone,
                                   &r->trace,
+                                  &r->temp_dir,
                                   &r->security.tls_dir,
                                   &r->security.forwarded_for,
                                   &r->security.user,
@@ -210,6 +215,13 @@ static bool confine(void)
            lower_limit(RLIMIT_CPU, CPU_SECONDS) && prctl(PR_SET_NAME, "quoit-sql") == 0;
 }
 
+/* Must precede the first request, which may start a thread. */
+static bool give_up_files(const char *temp_dir)
+{
+    sql_dispatch_load_sqlite();
+    return (!temp_dir || setenv("TMPDIR", temp_dir, 1) == 0) && landlock_confine(temp_dir);
+}
+
 static bool serve(struct request *r)
 {
     struct sql_sink sink = {send_rows, ask_to_write};
@@ -223,6 +235,8 @@ static bool serve(struct request *r)
     code = quoit_new_secure(&r->config, &r->security, why, &q);
     if (code < 0) {
         sql_outcome_fail(&outcome, code, why);
+    } else if (!give_up_files(r->temp_dir)) {
+        sql_outcome_fail(&outcome, -QUOIT_ERR_INTERNAL, "cannot confine the statement's process");
     } else {
         quoit_trace(q, r->trace);
         sql_job_run(&r->job, q, &sink, &outcome);
@@ -340,7 +354,9 @@ static bool relay(const struct channel *c, struct sql_outcome *outcome, bool *re
 void sql_child_run(const struct sql_job *job, const struct exchange *x, struct sql_sink *sink,
                    struct sql_outcome *outcome)
 {
-    struct request r = {getpid(), *job, x->config->cluster, x->security, x->config->zone, x->trace};
+    struct request r = {getpid(), *job, x->config->cluster, x->security, x->config->zone,
+                        x->trace, NULL};
+    char temp_dir[FILE_PATH_BYTES];
     struct channel c = {.fd = -1, .sink = sink};
     bool has_written = false;
     pid_t pid = 0;
@@ -351,6 +367,9 @@ void sql_child_run(const struct sql_job *job, const struct exchange *x, struct s
                          text_format("cannot start a process for SQLite: %s", strerror(e)).s);
         return;
     }
+    /* Without one, only a statement that needs temporary files fails. */
+    if (file_path(file_temporary_dir(), "quoit-sql-XXXXXX", temp_dir) == 0)
+        r.temp_dir = mkdtemp(temp_dir);
     if (job->how.deadline_ms == 0 || job->how.deadline_ms > DEADLINE_MS)
         r.job.how.deadline_ms = DEADLINE_MS;
     c.until_ms = clock_ms() + r.job.how.deadline_ms + GRACE_MS;
@@ -365,4 +384,6 @@ void sql_child_run(const struct sql_job *job, const struct exchange *x, struct s
     kill(pid, SIGKILL);
     waitpid(pid, NULL, 0);
     close(c.fd);
+    if (r.temp_dir)
+        rmdir(r.temp_dir);
 }

@@ -1,8 +1,9 @@
 /* sql_child: runs a statement in a process of its own, so that SQLite never runs in the gateway.
  *
  * The child is a fresh start of this program, and inherits no memory and no connection. It gets the
- * caller's login through a socket, limits its own resources, and dies with the gateway. It has the
- * gateway's user id, and so can read the same files.
+ * caller's login through a socket, limits its own resources, and dies with the gateway. Once it has
+ * read its TLS files, it gives up the file system (landlock.h), except for a temporary directory
+ * that the gateway makes for it alone.
  *
  *     gateway                       child
  *     JOB            ------------>

@@ -239,6 +239,11 @@ bool sql_dispatch_is_too_big(const struct quoit_select *s)
 }
 
 /* If SQLite cannot take the select, its failure stands. */
+void sql_dispatch_load_sqlite(void)
+{
+    (void)sqlite_load();
+}
+
 void sql_dispatch_start_over(struct quoit_select *s)
 {
     struct quoit_mistake mistake = {0};
