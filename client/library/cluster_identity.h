@@ -12,5 +12,7 @@ uint64_t cluster_identity_of(const struct quoit *q);
 bool cluster_has_standby(const struct quoit *q);
 /* True if self-healing has marked a member out, as of the last quoit_ring. */
 bool cluster_has_member_out(const struct quoit *q);
+/* About how many descriptors the handle has open, which grows with the size of the cluster. */
+unsigned cluster_count_descriptors(const struct quoit *q);
 
 #endif

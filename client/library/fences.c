@@ -119,6 +119,17 @@ uint64_t cluster_identity_of(const struct quoit *q)
     return bytes_get_be(q->session.cluster_id.b, sizeof(uint64_t)) ^ q->session.ring_seed;
 }
 
+unsigned cluster_count_descriptors(const struct quoit *q)
+{
+    const struct pool *p = &q->session.pool;
+    unsigned n = 5; /* of its event loop */
+
+    for (uint32_t i = 0; i < p->n_targets; i++)
+        for (uint32_t lane = 0; lane < p->targets[i]->n_conns; lane++)
+            n += p->targets[i]->conns[lane].state != POOL_IDLE;
+    return n;
+}
+
 bool cluster_has_standby(const struct quoit *q)
 {
     return q->has_standby;

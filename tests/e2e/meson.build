@@ -27,6 +27,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'gateway_keys': [1, [quoitd, quoit_exe]],
     'gateway_outcomes': [2, [quoitd, quoit_exe]],
     'gateway_server': [2, [quoitd, quoit_exe]],
+    'gateway_shares': [2, [quoitd, quoit_exe]],
     'gateway_retries': [1, [quoitd, quoit_exe]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
@@ -215,7 +216,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # under ASan the medium ones and those of "nodes".
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'python_barrier',
-    'gateway_streams',
+    'gateway_streams', 'gateway_shares',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',
     'archive 1', 'auto_lead', 'sql_engine 2', 'gateway_openapi',

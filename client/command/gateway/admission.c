@@ -39,8 +39,6 @@ static void check_route(struct request *r)
         problem_reply(x, 400, "BAD_REQUEST", "a value is written whole, without Content-Range");
     else if (route_is_open(x->target.route) && r->is_admitted_first)
         problem_reply(x, 400, "BAD_REQUEST", "this route takes no body");
-    else if (!route_is_open(x->target.route) && r->connection->is_surplus)
-        problem_reply(x, 503, "TOO_MANY_CONNECTIONS", "the gateway has too many connections");
 }
 
 void admission_check_headers(struct request *r)
@@ -88,9 +86,25 @@ static void find_login(struct request *r)
     else
         r->login =
             login_cache_get(&r->loop->logins, &wanted, &r->caller, previous_id, r->loop->now_ms);
+    /* Every other route asks a node, which checks the login itself. */
+    if (r->login)
+        r->needs_fresh_login = !login_cache_renew(r->login, r->x.target.route == ROUTE_query ||
+                                                                r->x.target.route == ROUTE_execute);
     c->login_id = r->login ? r->login->id : 0;
     c->caller = r->caller;
     crypto_wipe(&wanted, sizeof(wanted));
+}
+
+static bool take_connection_share(struct request *r)
+{
+    if (!r->has_connection_share)
+        r->has_connection_share = share_take(r->x.share, SHARE_CONNECTION, 1);
+    if (!r->has_connection_share) {
+        struct problem p = share_problem(r->x.share, SHARE_CONNECTION);
+
+        problem_send(&r->x, &p);
+    }
+    return r->has_connection_share;
 }
 
 bool admission_log_in(struct request *r)
@@ -100,21 +114,24 @@ bool admission_log_in(struct request *r)
         return !r->status;
     if (!r->login)
         find_login(r);
-    if (!r->login || r->login->is_pending) {
+    if (!r->login || r->login->is_pending || (r->needs_fresh_login && r->login->is_renewing)) {
         r->awaits_login = !r->status;
         return false;
     }
-    if (r->login->code < 0) {
+    if (r->login->code < 0 && (r->login->is_refused || r->needs_fresh_login)) {
         struct problem p = problem_of(r->login->code, r->login->why.s);
 
         if (r->login->code == -QUOIT_ERR_OVERLOADED && strstr(p.detail.s, "wrong passwords"))
             p.status = 429;
+        exchange_delay_reply(&r->x);
         problem_send(&r->x, &p);
         return false;
     }
+    r->needs_fresh_login = false;
+    r->x.share = r->login->share;
     r->x.q = r->login->q;
     r->x.bucket_cache = &r->login->bucket_cache;
     r->x.user = r->login->user;
     r->x.security = login_cache_security(r->login, r->address);
-    return true;
+    return take_connection_share(r);
 }

@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "client/command/gateway/landlock.h"
 #include "client/command/gateway/pool.h"
 #include "client/command/gateway/server.h"
 #include "client/command/shared/cli/login.h"
@@ -173,6 +174,20 @@ static int load_http(struct server *s)
                : CLI_OK;
 }
 
+static int prepare(struct server *s)
+{
+    if (!landlock_is_available())
+        monitoring_log("warn",
+                       "Landlock is not available (%s), so the processes that run SQLite can "
+                       "read the gateway's files",
+                       strerror(errno));
+    server_set_limits(s);
+    s->config.pool = pool_new();
+    s->config.shares = shares_new(s->connections_max);
+    return s->config.pool && s->config.shares ? CLI_OK
+                                              : report_exit(CLI_ERROR, "gateway: out of memory");
+}
+
 static uint32_t default_loops(void)
 {
     cpu_set_t cpus;
@@ -193,13 +208,14 @@ static int cmd_gateway(struct cli *cli)
         code = configure(cli, &token, &s.config);
     if (code == CLI_OK)
         code = load_http(&s);
-    if (code == CLI_OK && !(s.config.pool = pool_new()))
-        code = report_exit(CLI_ERROR, "gateway: out of memory");
+    if (code == CLI_OK)
+        code = prepare(&s);
     if (code == CLI_OK)
         code = open_listener(cli, &s.config, &fd);
     if (code == CLI_OK)
         code = server_run(&s, (unsigned)n_loops, fd, cli->q);
     pool_free(s.config.pool);
+    shares_free(s.config.shares);
     https_release(s.https.current);
     return code;
 }

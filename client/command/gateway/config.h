@@ -7,7 +7,7 @@
 
 /* A request body or an unstreamed response: the largest value in base64, with its envelope. */
 #define GATEWAY_BODY_BYTES_MAX ((size_t)12 << 20)
-#define GATEWAY_MEMORY_BYTES_MAX ((size_t)256 << 20) /* all bodies and responses together */
+#define GATEWAY_MEMORY_BYTES_MAX ((size_t)256 << 20) /* one user's bodies and responses */
 #define GATEWAY_HEADER_BYTES_MAX ((size_t)32 << 10) /* with the request line; fits a resume token */
 #define GATEWAY_CONNECTIONS_MAX 4096u
 
@@ -16,6 +16,7 @@ struct gateway_config {
     struct quoit_security security; /* of --tls and --user */
     const char *zone;               /* that of `cluster`; or NULL */
     struct pool *pool;              /* has a lock of its own */
+    struct shares *shares;          /* likewise */
     const char *idempotency_bucket; /* or NULL */
     const char *token;              /* of --token-file; or NULL */
     const char *origins, *hosts;    /* lists with commas; or NULL */

@@ -217,6 +217,9 @@ void connections_tick(struct event_loop *loop)
             free(c);
         } else if (must_close(c)) {
             abort_connection(c);
+        } else if (c->request && c->request->is_delayed) {
+            c->request->is_delayed = false;
+            connection_resume(c);
         } else if (loop->now_ms >= c->deadline_ms) {
             time_out(c);
         }

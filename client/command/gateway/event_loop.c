@@ -58,7 +58,8 @@ static bool take_posted(struct event_loop *loop, int *wait_ms)
     } else if (is_finished) {
         exchange_request_free(r);
     } else if (r->x.on_gone && !r->was_told_gone) {
-        r->was_told_gone = r->login->needs_poll = true;
+        r->was_told_gone = true;
+        login_cache_wake(r->login);
         r->x.on_gone(&r->x);
         *wait_ms = 0;
     }
@@ -70,7 +71,7 @@ static int run_handles(struct event_loop *loop)
 {
     int wait_ms = SERVER_TICK_MS;
 
-    login_cache_poll(&loop->logins, loop->now_ms, &wait_ms);
+    login_cache_poll(&loop->logins, &wait_ms);
     if (loop->logins.has_settled)
         for (struct connection *c = LIST_FIRST(&loop->connections); c; c = LIST_NEXT(c, link))
             if (c->request && c->request->awaits_login)
@@ -95,6 +96,8 @@ static void wait_for_events(struct event_loop *loop, int wait_ms)
 
         if (data & EVENT_OF_CONNECTION)
             connection_on_event((void *)(uintptr_t)(data ^ EVENT_OF_CONNECTION), events[i].events);
+        else if (data & LOGIN_EVENT)
+            login_cache_wake((void *)(uintptr_t)(data ^ LOGIN_EVENT));
         else
             *(bool *)(uintptr_t)data = true;
     }
@@ -118,6 +121,7 @@ static void *run(void *arg)
         if (loop->now_ms >= tick_ms) {
             tick_ms = loop->now_ms + SERVER_TICK_MS;
             connections_tick(loop);
+            login_cache_tick(&loop->logins, loop->now_ms);
         }
     }
     connections_tick(loop);
@@ -141,12 +145,15 @@ static void deinit(struct event_loop *loop)
     close(loop->inbox[1]);
 }
 
-bool event_loop_start(struct event_loop *loop, struct server *s)
+bool event_loop_start(struct event_loop *loop, struct server *s, unsigned n_loops)
 {
     *loop = (struct event_loop){.server = s, .inbox = {-1, -1}, .lock = PTHREAD_MUTEX_INITIALIZER};
     STAILQ_INIT(&loop->posted);
     loop->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    loop->logins = (struct login_cache){.config = &s->config, .epoll_fd = loop->epoll_fd};
+    loop->logins = (struct login_cache){.config = &s->config,
+                                        .epoll_fd = loop->epoll_fd,
+                                        .n_loops = n_loops,
+                                        .descriptors_max = s->idle_descriptors_max / 4 * 3};
     loop->daemon = http_io_start(loop);
     if (loop->daemon && pipe2(loop->inbox, O_CLOEXEC | O_NONBLOCK) == 0 &&
         watch(loop, loop->inbox[0], &loop->has_mail) &&

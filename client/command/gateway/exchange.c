@@ -30,6 +30,7 @@ struct request *exchange_request_new(struct connection *c, const char *url)
     r->x.config = &c->loop->server->config;
     r->x.target.route = ROUTE_NONE;
     r->x.user = "";
+    r->x.share = c->loop->server->anonymous;
     r->x.address = r->address;
     thread_cond_init(&r->has_room);
     r->loop->n_requests++;
@@ -46,13 +47,15 @@ void exchange_request_free(struct request *r)
         r->x.on_free(&r->x);
     if (secret)
         crypto_wipe((char *)secret, strlen(secret));
+    share_release(r->x.share, SHARE_MEMORY, minus_u64(r->charged_bytes, REQUEST_SMALL_BYTES));
     if (r->login) {
         r->login->is_retired |= r->status == 401;
         r->login->n_refs--;
+        if (r->login->is_retired)
+            login_cache_wake(r->login);
     }
     r->loop->n_requests--;
     r->loop->server->n_requests--;
-    r->loop->server->memory_bytes -= minus_u64(r->charged_bytes, REQUEST_SMALL_BYTES);
     pthread_cond_destroy(&r->has_room);
     arena_deinit(&r->arena);
     buf_deinit(&r->body);
@@ -63,15 +66,10 @@ void exchange_request_free(struct request *r)
 bool exchange_charge(struct exchange *x, size_t len)
 {
     struct request *r = request_of(x);
-    atomic_size_t *total = &r->loop->server->memory_bytes;
     size_t more = minus_u64(len, minus_u64(REQUEST_SMALL_BYTES, r->charged_bytes));
 
-    if (len > GATEWAY_MEMORY_BYTES_MAX)
+    if (more > 0 && !share_take(x->share, SHARE_MEMORY, more))
         return false;
-    if (more > 0 && atomic_fetch_add(total, more) + more > GATEWAY_MEMORY_BYTES_MAX) {
-        *total -= more;
-        return false;
-    }
     r->charged_bytes += len;
     return true;
 }
@@ -85,7 +83,9 @@ void *exchange_alloc(struct exchange *x, size_t len)
 
 void exchange_request_refuse_memory(struct request *r)
 {
-    problem_reply(&r->x, 503, "OVERLOADED", "the gateway has no memory left for this request");
+    struct problem p = share_problem(r->x.share, SHARE_MEMORY);
+
+    problem_send(&r->x, &p);
 }
 
 void exchange_request_refuse_size(struct request *r)
@@ -132,6 +132,11 @@ void exchange_add_header(struct exchange *x, const char *name, const char *value
     r->lacks_header |= !exchange_request_add_header(r, &r->response_headers, name, value);
 }
 
+void exchange_delay_reply(struct exchange *x)
+{
+    request_of(x)->is_delayed = true;
+}
+
 bool exchange_is_gone(const struct exchange *x)
 {
     return request_of(x)->is_gone;
@@ -167,6 +172,7 @@ static void publish(struct request *r, unsigned status, bool is_finished, bool i
 void exchange_request_detach(struct request *r)
 {
     r->connection = NULL;
+    share_release(r->x.share, SHARE_CONNECTION, r->has_connection_share);
     pthread_mutex_lock(&r->loop->lock);
     r->is_gone = true;
     if (r->phase != REQUEST_HANDLER)

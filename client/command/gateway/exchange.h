@@ -21,6 +21,7 @@ struct exchange {
 
     struct quoit_security security; /* the caller's login, for a handle in another thread */
     const char *user;               /* as the nodes know the caller; "" without a login */
+    struct share *share;            /* that user's */
     const char *address;            /* the caller's IP address */
     const char *trace;              /* a valid traceparent, or NULL */
 
@@ -44,7 +45,7 @@ const char *exchange_header(const struct exchange *x, const char *name);
 bool exchange_has_type(const struct exchange *x, const char *type);
 /* Zeroed memory that is charged and freed with the exchange. NULL: answer 503. */
 void *exchange_alloc(struct exchange *x, size_t len);
-/* Counts bytes against GATEWAY_MEMORY_BYTES_MAX until the exchange is freed. False: answer 503. */
+/* Counts bytes against the user's share until the exchange is freed. False: answer 503. */
 bool exchange_charge(struct exchange *x, size_t len);
 
 bool exchange_is_gone(const struct exchange *x);
@@ -53,6 +54,9 @@ bool exchange_is_stopping(const struct exchange *x);
 
 /* Adds a response header. Copies both strings. */
 void exchange_add_header(struct exchange *x, const char *name, const char *value);
+/* Loop only. Holds the reply back for up to 100 ms, so that a client which retries a refused
+ * request at once cannot keep the loop busy. */
+void exchange_delay_reply(struct exchange *x);
 /* Finishes with a copy of `body`. `type` may be NULL if that is empty. Without memory for it, a GET
  * or query gets 503, and any other request loses its connection, which claims no outcome. */
 void exchange_reply(struct exchange *x, unsigned status, const char *type, struct slice body);

@@ -109,7 +109,7 @@ static enum MHD_Result respond_or_wait(struct request *r)
     struct MHD_Response *response = NULL;
     enum MHD_Result result = MHD_NO;
 
-    if (!r->status) {
+    if (!r->status || r->is_delayed) {
         connection_suspend(c);
         return MHD_YES;
     }
@@ -243,7 +243,7 @@ static void run_handler(struct request *r)
     r->x.body = r->body.len > 0 ? buf_slice(&r->body) : slice_str("");
     if (r->login) {
         (void)quoit_trace(r->x.q, r->x.trace);
-        r->login->needs_poll = true;
+        login_cache_wake(r->login);
     }
     handlers[r->x.target.route](&r->x);
 }

@@ -17,6 +17,8 @@
 #define ROUTE_NAME(name, ...) #name,
 #define TEXT_TYPE "text/plain; charset=utf-8"
 #define DURATION "quoit_gateway_request_duration_seconds"
+#define SHARE_USED "quoit_gateway_share_used"
+#define SHARE_REFUSALS "quoit_gateway_share_refusals_total"
 
 static const char *const route_names[] = {ROUTES(ROUTE_NAME) "none"};
 static const double bounds_s[] = {0.00025, 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1, 2.5, 10};
@@ -89,14 +91,31 @@ static void print_durations(FILE *to, const char *route, const struct route_metr
     fprintf(to, DURATION "_count{route=\"%s\"} %" PRIu64 "\n", route, n);
 }
 
+static void print_shares(FILE *to, struct shares *shares)
+{
+    struct share_usage usage[SHARE_N_RESOURCES];
+
+    print_family(to, SHARE_USED, "gauge", "What all users together hold of a resource.");
+    for (enum share_resource i = 0; i < SHARE_N_RESOURCES; i++) {
+        usage[i] = shares_usage(shares, i);
+        fprintf(to, SHARE_USED "{resource=\"%s\"} %" PRIu64 "\n", usage[i].name, usage[i].used);
+    }
+    print_family(to, SHARE_REFUSALS, "counter", "Refusals because a user's share was used up.");
+    for (size_t i = 0; i < SHARE_N_RESOURCES; i++)
+        fprintf(to, SHARE_REFUSALS "{resource=\"%s\"} %" PRIu64 "\n", usage[i].name,
+                usage[i].n_refused);
+}
+
 static void print_metrics(FILE *to, const struct server *s)
 {
     print_gauge(to, "quoit_gateway_ready", s->is_ready, "1 if a node answered the last ping.");
     print_gauge(to, "quoit_gateway_connections", s->n_connections, "Open HTTP connections.");
     print_gauge(to, "quoit_gateway_connections_max", s->connections_max, "The connection limit.");
     print_gauge(to, "quoit_gateway_requests_in_flight", s->n_requests, "Unfinished requests.");
-    print_gauge(to, "quoit_gateway_buffered_bytes", s->memory_bytes,
+    print_gauge(to, "quoit_gateway_buffered_bytes",
+                shares_usage(s->config.shares, SHARE_MEMORY).used,
                 "Memory that large requests and responses hold.");
+    print_shares(to, s->config.shares);
     print_family(to, "quoit_gateway_requests_total", "counter", "Finished requests.");
     for (size_t r = 0; r <= ROUTE_NONE; r++)
         for (unsigned status = 0; status < STATUS_END; status++)

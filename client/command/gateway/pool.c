@@ -2,40 +2,40 @@
 #include "client/command/gateway/pool.h"
 
 #include <stdlib.h>
+#include <sys/resource.h>
 
+#include "client/library/cluster_identity.h"
+#include "proto/base/c_string.h"
+#include "proto/base/limits.h"
 #include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 
-#define READERS_MAX 32u /* each reads up to 16 MiB ahead, and holds up to 64 MiB of groups */
-
-static const struct {
-    unsigned n_max;
-    const char *what;
-} limits[POOL_N_SLOTS] = {
-    [POOL_REQUEST] = {256, "running or waiting scans and statements"},
-    [POOL_WATCH] = {256, "watches"},
-    [POOL_READER] = {READERS_MAX, "running scans and statements"},
-    [POOL_CHILD] = {4, "statements that need SQLite"},
-};
+#define NICENESS 10    /* so that hundreds of these threads leave the event loops their turn */
+#define IDLE_MAX 256u  /* handles, of all users; one user has up to SHARE_READERS_MAX */
+#define IDLE_MS 60000u /* how long an idle handle, and so its password, is kept */
 
 struct idle_handle {
     struct quoit *q;
     struct buf login;
+    char user[LIMIT_NAME_BYTES + 1];
+    uint64_t since_ms;
+    unsigned n_descriptors;
 };
 
 struct pool {
     pthread_mutex_t lock;
-    pthread_cond_t released[POOL_N_SLOTS];
-    unsigned n_used[POOL_N_SLOTS];
-    struct idle_handle idle[READERS_MAX]; /* the oldest first */
+    pthread_cond_t thread_ended;
+    unsigned n_threads;
+    struct idle_handle idle[IDLE_MAX]; /* the oldest first */
     size_t n_idle;
-    pthread_t ended; /* not joined yet */
+    unsigned n_descriptors; /* of those */
+    pthread_t ended;        /* not joined yet */
     bool has_ended;
 };
 
 struct task {
     struct exchange *x;
-    enum pool_slot slot;
+    enum share_resource resource;
     void (*run)(struct exchange *x);
 };
 
@@ -54,8 +54,7 @@ struct pool *pool_new(void)
     if (!pool)
         return NULL;
     pthread_mutex_init(&pool->lock, NULL);
-    for (size_t i = 0; i < POOL_N_SLOTS; i++)
-        thread_cond_init(&pool->released[i]);
+    thread_cond_init(&pool->thread_ended);
     return pool;
 }
 
@@ -64,76 +63,52 @@ void pool_free(struct pool *pool)
     if (!pool)
         return;
     pthread_mutex_lock(&pool->lock);
-    for (size_t i = 0; i < POOL_N_SLOTS; i++) {
-        while (pool->n_used[i] > 0)
-            pthread_cond_wait(&pool->released[i], &pool->lock);
-    }
+    while (pool->n_threads > 0)
+        pthread_cond_wait(&pool->thread_ended, &pool->lock);
     pthread_mutex_unlock(&pool->lock);
     if (pool->has_ended)
         pthread_join(pool->ended, NULL);
     for (size_t i = 0; i < pool->n_idle; i++)
         idle_deinit(&pool->idle[i]);
-    for (size_t i = 0; i < POOL_N_SLOTS; i++)
-        pthread_cond_destroy(&pool->released[i]);
+    pthread_cond_destroy(&pool->thread_ended);
     pthread_mutex_destroy(&pool->lock);
     free(pool);
 }
 
-/* ---- slots --------------------------------------------------------------------------------- */
-
-static bool try_acquire(struct pool *pool, enum pool_slot slot, bool waits)
-{
-    bool is_free;
-
-    pthread_mutex_lock(&pool->lock);
-    if (waits && pool->n_used[slot] == limits[slot].n_max)
-        thread_cond_wait(&pool->released[slot], &pool->lock, clock_ms() + POOL_TICK_MS);
-    is_free = pool->n_used[slot] < limits[slot].n_max;
-    pool->n_used[slot] += is_free;
-    pthread_mutex_unlock(&pool->lock);
-    return is_free;
-}
-
-static struct problem all_in_use(enum pool_slot slot)
-{
-    struct text why = text_format("the gateway has reached its limit of %u %s", limits[slot].n_max,
-                                  limits[slot].what);
-
-    return problem_of(-QUOIT_ERR_OVERLOADED, why.s);
-}
-
-bool pool_acquire(struct exchange *x, enum pool_slot slot, uint32_t timeout_ms,
+bool pool_acquire(struct exchange *x, enum share_resource resource, uint32_t timeout_ms,
                   struct problem *ret_problem)
 {
     uint64_t until_ms = clock_ms() + (timeout_ms ? timeout_ms : x->config->cluster.timeout_ms);
 
-    while (!try_acquire(x->config->pool, slot, true)) {
-        if (exchange_is_gone(x) || clock_ms() >= until_ms) {
-            *ret_problem = all_in_use(slot);
-            return false;
-        }
-    }
-    return true;
-}
-
-void pool_release(struct pool *pool, enum pool_slot slot)
-{
-    pthread_mutex_lock(&pool->lock);
-    pool->n_used[slot]--;
-    pthread_cond_signal(&pool->released[slot]);
-    pthread_mutex_unlock(&pool->lock);
+    if (share_wait(x, resource, until_ms))
+        return true;
+    *ret_problem = share_problem(x->share, resource);
+    return false;
 }
 
 /* ---- threads ------------------------------------------------------------------------------- */
+
+static void count_thread(struct pool *pool, bool starts)
+{
+    pthread_mutex_lock(&pool->lock);
+    pool->n_threads = starts ? pool->n_threads + 1 : pool->n_threads - 1;
+    pthread_cond_signal(&pool->thread_ended);
+    pthread_mutex_unlock(&pool->lock);
+}
 
 static void *run_task(void *arg)
 {
     const struct task task = *(struct task *)arg; /* the original is freed with the exchange */
     struct pool *pool = task.x->config->pool;
+    struct share *share = task.x->share;
     pthread_t previous;
     bool has_previous;
 
+    /* In Linux this affects only the thread, and the processes that it starts. */
+    (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICENESS);
+    thread_is_bulk();
     task.run(task.x);
+    share_release(share, task.resource, 1);
     pthread_mutex_lock(&pool->lock);
     previous = pool->ended;
     has_previous = pool->has_ended;
@@ -142,25 +117,29 @@ static void *run_task(void *arg)
     pthread_mutex_unlock(&pool->lock);
     if (has_previous)
         pthread_join(previous, NULL);
-    pool_release(pool, task.slot);
+    count_thread(pool, false);
     return NULL;
 }
 
-void pool_run(struct exchange *x, enum pool_slot slot, void (*run)(struct exchange *x))
+void pool_run(struct exchange *x, enum share_resource resource, void (*run)(struct exchange *x))
 {
     struct task *task = exchange_alloc(x, sizeof(*task));
     pthread_t thread;
 
-    if (!try_acquire(x->config->pool, slot, false)) {
-        struct problem p = all_in_use(slot);
+    if (!share_take(x->share, resource, 1)) {
+        struct problem p = share_problem(x->share, resource);
 
+        exchange_delay_reply(x);
         problem_send(x, &p);
         return;
     }
+    count_thread(x->config->pool, true);
     if (task)
-        *task = (struct task){x, slot, run};
-    if (!task || thread_start(&thread, slot == POOL_WATCH ? "watch" : "read", run_task, task) < 0) {
-        pool_release(x->config->pool, slot);
+        *task = (struct task){x, resource, run};
+    if (!task ||
+        thread_start(&thread, resource == SHARE_WATCH ? "watch" : "read", run_task, task) < 0) {
+        share_release(x->share, resource, 1);
+        count_thread(x->config->pool, false);
         problem_reply_code(x, -QUOIT_ERR_NO_MEMORY, NULL);
     }
 }
@@ -190,7 +169,42 @@ static struct idle_handle remove_idle(struct pool *pool, size_t i)
     struct idle_handle h = pool->idle[i];
 
     memmove(&pool->idle[i], &pool->idle[i + 1], (--pool->n_idle - i) * sizeof(h));
+    pool->n_descriptors -= h.n_descriptors;
     return h;
+}
+
+/* Returns the handle that has made room, if any: the user's own oldest, or else anyone's. */
+static struct idle_handle add_idle(struct pool *pool, struct idle_handle h)
+{
+    struct idle_handle dropped = {0};
+    size_t n_own = 0, oldest_own = 0;
+
+    pthread_mutex_lock(&pool->lock);
+    for (size_t i = 0; i < pool->n_idle; i++)
+        if (!strcmp(pool->idle[i].user, h.user) && n_own++ == 0)
+            oldest_own = i;
+    if (n_own == SHARE_READERS_MAX || pool->n_idle == IDLE_MAX)
+        dropped = remove_idle(pool, oldest_own);
+    pool->idle[pool->n_idle++] = h;
+    pool->n_descriptors += h.n_descriptors;
+    pthread_mutex_unlock(&pool->lock);
+    return dropped;
+}
+
+void pool_trim(struct pool *pool, unsigned descriptors_max)
+{
+    for (;;) {
+        struct idle_handle dropped = {0};
+
+        pthread_mutex_lock(&pool->lock);
+        if ((pool->n_idle > 0 && clock_ms() >= pool->idle[0].since_ms + IDLE_MS) ||
+            (pool->n_idle > SHARE_READERS_MAX && pool->n_descriptors > descriptors_max))
+            dropped = remove_idle(pool, 0);
+        pthread_mutex_unlock(&pool->lock);
+        if (!dropped.q)
+            return;
+        idle_deinit(&dropped);
+    }
 }
 
 static struct quoit *take_idle(struct pool *pool, const struct quoit_security *security)
@@ -222,12 +236,12 @@ struct quoit *pool_borrow(struct exchange *x, uint32_t timeout_ms, struct proble
     struct quoit *q;
     int r;
 
-    if (!pool_acquire(x, POOL_READER, timeout_ms, ret_problem))
+    if (!pool_acquire(x, SHARE_READER, timeout_ms, ret_problem))
         return NULL;
     q = take_idle(x->config->pool, &x->security);
     r = q ? 0 : quoit_new_secure(&x->config->cluster, &x->security, why, &q);
     if (r < 0) {
-        pool_release(x->config->pool, POOL_READER);
+        share_release(x->share, SHARE_READER, 1);
         *ret_problem = problem_of(r, why);
         return NULL;
     }
@@ -238,19 +252,16 @@ struct quoit *pool_borrow(struct exchange *x, uint32_t timeout_ms, struct proble
 
 void pool_return(struct exchange *x, struct quoit *q, int code)
 {
-    struct idle_handle h = {.q = q, .login = login_of(&x->security)}, dropped = h;
-    struct pool *pool = x->config->pool;
+    struct idle_handle h = {.q = q,
+                            .login = login_of(&x->security),
+                            .since_ms = clock_ms(),
+                            .n_descriptors = cluster_count_descriptors(q)};
 
+    c_string_copy(h.user, sizeof(h.user), slice_str(x->user));
     quoit_stop_when(q, NULL, NULL);
     /* A handle remembers a refused login, and a cancelled one has pages on their way. */
-    if (h.login.len > 0 && code != -QUOIT_ERR_LOGIN && code != -QUOIT_ERR_CLOSED) {
-        dropped = (struct idle_handle){0};
-        pthread_mutex_lock(&pool->lock);
-        if (pool->n_idle == READERS_MAX)
-            dropped = remove_idle(pool, 0);
-        pool->idle[pool->n_idle++] = h;
-        pthread_mutex_unlock(&pool->lock);
-    }
-    idle_deinit(&dropped);
-    pool_release(pool, POOL_READER);
+    if (h.login.len > 0 && code != -QUOIT_ERR_LOGIN && code != -QUOIT_ERR_CLOSED)
+        h = add_idle(x->config->pool, h);
+    idle_deinit(&h);
+    share_release(x->share, SHARE_READER, 1);
 }

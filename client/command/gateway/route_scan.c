@@ -90,5 +90,5 @@ static void serve(struct exchange *x)
 
 void route_scan(struct exchange *x)
 {
-    pool_run(x, POOL_REQUEST, serve);
+    pool_run(x, SHARE_THREAD, serve);
 }

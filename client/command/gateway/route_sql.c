@@ -124,10 +124,10 @@ static void run(struct answer *a)
     if (a->outcome.may_need_sqlite)
         a->outcome.status.place = 0; /* where the native planner gave up, which is no mistake */
     if (a->outcome.may_need_sqlite &&
-        pool_acquire(a->x, POOL_CHILD, a->job.options.timeout_ms, &a->problem)) {
+        pool_acquire(a->x, SHARE_CHILD, a->job.options.timeout_ms, &a->problem)) {
         a->job.is_too_big = a->outcome.is_too_big;
         sql_child_run(&a->job, a->x, &a->sink, &a->outcome);
-        pool_release(a->x->config->pool, POOL_CHILD);
+        share_release(a->x->share, SHARE_CHILD, 1);
     }
     if (a->outcome.status.code != 0)
         fail(a, a->outcome.status.code, a->outcome.status.detail.s);
@@ -180,10 +180,10 @@ static void serve(struct exchange *x)
 
 void route_query(struct exchange *x)
 {
-    pool_run(x, POOL_REQUEST, serve);
+    pool_run(x, SHARE_THREAD, serve);
 }
 
 void route_execute(struct exchange *x)
 {
-    pool_run(x, POOL_REQUEST, serve);
+    pool_run(x, SHARE_THREAD, serve);
 }

@@ -181,7 +181,7 @@ static void serve(struct exchange *x)
 
 void route_watch(struct exchange *x)
 {
-    pool_run(x, POOL_WATCH, serve);
+    pool_run(x, SHARE_WATCH, serve);
 }
 
 void route_watch_post(struct exchange *x)

@@ -2,6 +2,7 @@
 #include "client/command/gateway/server.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netdb.h>
 #include <poll.h>
 #include <signal.h>
@@ -10,6 +11,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "client/command/gateway/pool.h"
 #include "client/command/shared/cli/cli.h"
 #include "client/library/cluster_identity.h"
 #include "proto/base/number.h"
@@ -27,8 +29,9 @@ struct acceptor {
     bool has_pinged;
 };
 
-/* Half of the descriptors are left for the connections to the nodes. */
-static unsigned connection_limit(void)
+/* Half of the descriptors are left for the connections to the nodes, and idle handles may have
+ * half of those: a quarter of that in the pool, and the rest in the login caches. */
+void server_set_limits(struct server *s)
 {
     struct rlimit limit = {0};
 
@@ -40,7 +43,8 @@ static unsigned connection_limit(void)
 
     if (n < GATEWAY_CONNECTIONS_MAX)
         monitoring_log("warn", "the limit on open files (ulimit -n) allows only %u connections", n);
-    return n;
+    s->connections_max = n;
+    s->idle_descriptors_max = (unsigned)min_u64((limit.rlim_cur - n) / 2, INT_MAX);
 }
 
 /* The loop with the fewest connections. NULL: even those for refusals are used up. */
@@ -118,6 +122,7 @@ static void serve(struct acceptor *a)
         if (clock_ms() >= a->ping_ms && quoit_ping_async(a->probe, &cli_at_once, on_ping, a) == 0)
             a->ping_ms = UINT64_MAX;
         quoit_poll(a->probe, 0);
+        pool_trim(a->server->config.pool, a->server->idle_descriptors_max / 4);
         struct pollfd fds[] = {{.fd = a->signal_fd, .events = POLLIN},
                                {.fd = quoit_fd(a->probe), .events = POLLIN},
                                {.fd = accept_all(a) ? a->listen_fd : -1, .events = POLLIN}};
@@ -159,12 +164,12 @@ int server_run(struct server *s, unsigned n_loops, int listen_fd, struct quoit *
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGHUP);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
-    s->connections_max = connection_limit();
+    s->anonymous = share_open(s->config.shares, "");
     a.signal_fd = signalfd(-1, &signals, SFD_CLOEXEC);
     s->loops = calloc(n_loops, sizeof(*s->loops));
     s->metrics = monitoring_new();
-    while (a.signal_fd >= 0 && s->loops && s->metrics && s->n_loops < n_loops &&
-           event_loop_start(&s->loops[s->n_loops], s))
+    while (a.signal_fd >= 0 && s->loops && s->metrics && s->anonymous && s->n_loops < n_loops &&
+           event_loop_start(&s->loops[s->n_loops], s, n_loops))
         s->n_loops++;
     if (s->n_loops == n_loops) {
         announce(&a);
@@ -183,5 +188,6 @@ int server_run(struct server *s, unsigned n_loops, int listen_fd, struct quoit *
         event_loop_join(&s->loops[i]);
     free(s->loops);
     free(s->metrics);
+    share_close(s->anonymous);
     return s->n_loops == n_loops ? CLI_OK : CLI_ERROR;
 }

@@ -11,8 +11,10 @@
 #include "client/command/gateway/exchange.h"
 #include "client/command/gateway/https.h"
 #include "client/command/gateway/login_cache.h"
+#include "client/command/gateway/share.h"
 
-/* The data of an epoll event points to a flag to set or, with this bit, to a connection. */
+/* The data of an epoll event points to a flag to set or, with this bit, to a connection. See also
+ * LOGIN_EVENT. */
 #define EVENT_OF_CONNECTION (1ull << 63)
 #define SERVER_TICK_MS 100         /* how often time limits are checked */
 #define REQUEST_SMALL_BYTES 16384u /* each request may use these beyond the memory budget */
@@ -22,8 +24,9 @@ struct server {
     struct https https;
     struct event_loop *loops;
     unsigned n_loops, connections_max;
+    unsigned idle_descriptors_max; /* for all handles without a request */
+    struct share *anonymous;       /* of requests that have not logged in */
     atomic_uint n_connections, n_requests;
-    atomic_size_t memory_bytes;
     atomic_bool is_ready;        /* a node has answered the last ping */
     atomic_bool has_standby;     /* and has told of a read-only bucket */
     _Atomic uint64_t stop_at_ms; /* after SIGTERM, when the remaining connections are closed */
@@ -89,7 +92,9 @@ struct request {
     struct buf body;
     uint64_t start_ns;
     bool is_admitted_first; /* before its body is read */
+    bool needs_fresh_login, has_connection_share;
     bool awaits_login, is_responding, was_told_gone;
+    bool is_delayed;   /* its response waits for the next tick */
     bool lacks_header; /* there was no memory for one of the response */
 
     /* Written under the loop's lock. */
@@ -106,11 +111,13 @@ static inline struct request *request_of(const struct exchange *x)
     return (struct request *)x;
 }
 
-/* server.c: serves until SIGTERM, and closes listen_fd. Returns the exit code. */
+/* server.c: sets the limits that depend on that on open files, and raises that one. */
+void server_set_limits(struct server *s);
+/* Serves until SIGTERM, and closes listen_fd. Returns the exit code. */
 int server_run(struct server *s, unsigned n_loops, int listen_fd, struct quoit *probe);
 
 /* event_loop.c */
-bool event_loop_start(struct event_loop *loop, struct server *s);
+bool event_loop_start(struct event_loop *loop, struct server *s, unsigned n_loops);
 bool event_loop_send(const struct event_loop *loop, int fd); /* any thread */
 void event_loop_join(struct event_loop *loop);               /* after stop_at_ms is set */
 

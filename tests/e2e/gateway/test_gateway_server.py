@@ -212,7 +212,8 @@ def connections_and_descriptors_run_out():
             g.get("/v1/healthz", expect=200)
             busy[0].sendall(b"0\r\n\r\n")
             answer(busy[0], 200)
-            wait_until("the idle one gives way", lambda: g.get(KEY).status == 200)
+            wait_until("the idle one gives way", lambda: g.get(KEY).status == 200 and
+                       select.select([busy[0]], [], [], 0)[0])
             equal(until_closed(busy[0]), b"")
             resource.prlimit(g.process.pid, resource.RLIMIT_NOFILE, (8, 96))
             queued = send(g, head("GET", path="/healthz"))

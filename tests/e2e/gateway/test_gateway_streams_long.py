@@ -86,16 +86,31 @@ def a_sort_that_outgrows_memory_starts_over_in_a_child(c, g):
     check("libsqlite3" not in proc(g.process.pid, "maps"), "the gateway has loaded SQLite")
 
 
+def node_sockets(g):
+    """The gateway's sockets that are connected to a node."""
+    nodes = {f"{port:04X}" for port in g.cluster.clients}
+    rows = map(str.split, proc(g.process.pid, "net/tcp").splitlines()[1:])
+    names = {f"socket:[{row[9]}]" for row in rows if row[2][-4:] in nodes}
+    return names & {os.path.basename(os.path.realpath(fd))
+                    for fd in Path(f"/proc/{g.process.pid}/fd").iterdir()}
+
+
 def a_stalled_reader_is_closed_and_an_idle_one_gets_heartbeats(c, g):
     c.create("stalled --by range --replicas 1 --feed 1d")
     c.fill("stalled", "k", 300, 100_000)
     path = "/v1/buckets/stalled/watch"
     with Gateway(c, auth=ADA) as g, g.get(path + "?prefix=z") as idle:
+        idle.until("ready")
+        before = node_sockets(g)
+        g.get("/v1/buckets/stalled/keys?prefix=z", expect=200)
+        kept = node_sockets(g) - before
+        check(kept, "the scan's handle is not kept")
         with g.get(path + "?initial=true", expect=200) as stalled:
             wait_until("one watch is closed", lambda: len(threads(g, "watch")) == 1, 200)
             with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
                 stalled.raw.read()
                 check(False, "the stream has ended as a complete one does")
+        wait_until("the scan's idle handle is closed", lambda: kept - node_sockets(g), 200)
         g.stop()
         check(idle.raw.read().count(b": heartbeat\nid: ") >= 3, "too few heartbeats")
 
