@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """gateway: the speed of `quoit gateway` before three nodes, with TLS on every hop and a login.
 
-    tests/bench/gateway.py [--build build] [--only throughput|latency|memory]
+    tests/bench/gateway.py [--build build] [--only throughput|latency|memory|neighbour]
 
 throughput  wrk on a strong bucket, and on the JSON gateways of three etcd members. Both have TLS,
             a user who is not root, linearizable reads and synced writes. They take turns.
 latency     the median of one client through the gateway, minus that of `quoit bench`.
 memory      the gateway's peak RSS while it streams a query to a slow reader.
+neighbour   one tenant's latency on the idle gateway, and while another tenant sends all it can:
+            gets, scans, queries, statements that need SQLite and watches, each alone, then all.
 
 CPU is that of all server processes. `scripts/setup bench` installs wrk and etcd.
 """
@@ -36,6 +38,14 @@ KEYS = [f"key{i:06}" for i in range(1000)]
 VALUE = "v" * servers.VALUE
 RATIOS_MIN, ADDED_US_MAX, MEMORY_MIB_MAX = {"GET": 4, "PUT": 2}, 200, 64
 READER_ROWS_PER_S, READER_STALL_S = 50_000, 5
+QUIET, P99_RATIO_MAX, QUIET_PAUSE_S = ("quiet", PASSWORD), 2, 0.001
+# What the noisy tenant sends: its connections, which exceed a user's share where there is one.
+FLOODS = {
+    "gets": (64, "GET", key_path("strong", KEYS[0]), None),
+    "scans": (300, "GET", "/v1/buckets/strong/keys", None),
+    "queries": (64, "POST", "/v1/query", {"sql": "SELECT count(*) FROM strong"}),
+    "sqlite": (16, "POST", "/v1/query", {"sql": "SELECT sum(length(_key)) FROM strong"}),
+    "watches": (300, "GET", "/v1/buckets/fed/watch", None)}
 # Follows the tables `ports` and `requests`. wrk's threads are spread over the ports.
 LUA = """
 local n_threads = 0
@@ -210,14 +220,79 @@ def memory(c, g, args):
            f"{before_mib:.0f} before; goal {MEMORY_MIB_MAX}", peak_mib() < MEMORY_MIB_MAX)
 
 
+@contextlib.contextmanager
+def flood(c, g, name):
+    n_connections, method, path, body = FLOODS[name]
+    script = c.root / f"{name}.lua"
+    script.write_text(f"wrk.method = '{method}'\n" +
+                      (f"wrk.body = [[{json.dumps(body)}]]\n" if body else ""))
+    process = subprocess.Popen(
+        ["wrk", "-t1", f"-c{n_connections}", "-d1h", "-s", script, g.url + path,
+         "-H", f"Authorization: {authorization(LOGIN)}", "-H", "Content-Type: application/json"],
+        stdout=subprocess.DEVNULL)
+    try:
+        yield
+        equal(process.poll(), None, "wrk's exit code")
+    finally:
+        process.kill()
+        process.wait()
+
+
+def quiet_tenant(g, seconds):
+    """Times gets, and then asks for one of everything else. Returns p50, p99 and the errors."""
+    headers, times_us, n_errors = {"Authorization": authorization(QUIET)}, [], 0
+    with contextlib.closing(g.connect()) as connection:
+        g.get(FLOODS["gets"][2], auth=QUIET, connection=connection)
+        end = time.monotonic() + seconds
+        while (start := time.monotonic()) < end:
+            connection.request("GET", key_path("strong", KEYS[-1]), headers=headers)
+            with connection.getresponse() as response:
+                response.read()
+            times_us.append((time.monotonic() - start) * 1e6)
+            n_errors += response.status != 200
+            time.sleep(QUIET_PAUSE_S)
+    for _, method, path, body in FLOODS.values():
+        with g.request(method, path, json=body, auth=QUIET) as response:
+            n_errors += response.status != 200
+    cuts = statistics.quantiles(times_us, n=100, method="inclusive")
+    return cuts[49], cuts[98], n_errors
+
+
+def neighbour(c, g, args):
+    def answered():
+        page = g.get("/v1/metrics", expect=200).body.decode()
+        return {route: int(n) for route, n in
+                re.findall(r'requests_total{route="(get|scan|query)",status="200"} (\d+)', page)}
+    c.create("fed --feed 1d")
+    c.add_user(QUIET[0], roles=["reader"], password=PASSWORD)
+    p50_us, idle_us, _ = quiet_tenant(g, args.seconds)
+    print(f"idle: p50 {p50_us:,.0f} us, p99 {idle_us:,.0f} us")
+    for names in [args.floods] if args.floods else [*([name] for name in FLOODS), FLOODS]:
+        with contextlib.ExitStack() as floods:
+            for name in names:
+                floods.enter_context(flood(c, g, name))
+            time.sleep(args.warmup)
+            before, start = answered(), time.monotonic()
+            p50_us, p99_us, n_errors = quiet_tenant(g, args.seconds)
+            rates = ", ".join(f"{route} {(n - before[route]) / (time.monotonic() - start):,.0f}/s"
+                              for route, n in answered().items())
+        report(f"beside {', '.join(names)} (in all: {rates}): {n_errors} errors, p50 "
+               f"{p50_us:,.0f} us, p99 {p99_us:,.0f} us, {p99_us / idle_us:.1f} times the idle "
+               f"one; goal {P99_RATIO_MAX}", not n_errors and p99_us <= P99_RATIO_MAX * idle_us)
+        wait_until("the flood has ended", lambda: g.total("quoit_gateway_requests_in_flight") == 1)
+
+
 def main():
-    parts = {part.__name__: part for part in (throughput, latency, memory)}
+    parts = {part.__name__: part for part in (throughput, latency, memory, neighbour)}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=lambda name: Path(name).resolve(), default="build")
     parser.add_argument("--only", choices=parts)
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=int, default=2, help="of a turn of `throughput`")
+    parser.add_argument("--seconds", type=int, default=2,
+                        help="of a turn of `throughput` or `neighbour`")
+    parser.add_argument("--floods", nargs="+", choices=FLOODS, help="of `neighbour`: only these")
+    parser.add_argument("--warmup", type=int, default=2, help="seconds of a flood before a turn")
     parser.add_argument("--connections", type=int, default=33)
     parser.add_argument("--rows", type=int, default=1_000_000)
     args = parser.parse_args()
