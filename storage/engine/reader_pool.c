@@ -71,6 +71,7 @@ static void *thread_main(void *arg)
     struct reader_request *r;
 
     free(arg);
+    thread_is_bulk();
     while ((r = take(t.pool)) != NULL) {
         r->read(t.pool->ctx, t.number, slice_of(r->what, r->len));
         finish(t.pool, r);

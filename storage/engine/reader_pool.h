@@ -8,7 +8,9 @@
  * requester then does the read itself, so no result has to be checked against writes made
  * meanwhile. The second read costs 2 us; waiting for the disk costs 60 us or more.
  *
- * Threads begin with the first ask and sleep while there is none.
+ * Threads begin with the first ask and sleep while there is none. They are bulk threads (thread.h).
+ * Each read wakes one of them twice, for the request and for the disk's answer. If it took the core
+ * from the owner each time, the owner's cached reads would wait for all of the pool's threads.
  */
 #ifndef QUOIT_STORAGE_READER_POOL_H
 #define QUOIT_STORAGE_READER_POOL_H

@@ -5,7 +5,7 @@ Before each measurement the node is restarted, and its data file is evicted from
 Then a small bucket is read, whose gets are the cached ones.
 
     query    the rate of a cold query, beside the same query on cached data
-    gets     the median of cached gets beside gets of cold keys, beside that without
+    gets     the median and p99 of cached gets beside gets of cold keys, against those without
     move     the same while half of the cold data moves to a second node
 
     tests/bench/cold.py [--build build] [--only move] [--records 400000] [--sorted-runs always]
@@ -28,6 +28,7 @@ VALUE_BYTES = 1000
 CACHED = ("-b", "cached", "--keys", "1000", "--reads", "100")
 GETS_PER_S = 1000
 SECONDS = 2
+ROUNDS = 3
 
 
 class ColdNode(Nodes):
@@ -78,10 +79,11 @@ def result(command: "subprocess.Popen[str]") -> dict[str, float]:
     return json.loads(told)
 
 
-def tell_gets(beside: str, during: dict[str, float], alone: dict[str, float]) -> None:
-    name = f"median of cached gets {beside}"
-    compare({name: [during["p50_us"]], "without": [alone["p50_us"]]}, name, "without", "us", most=2)
-    print(f"  p99: {during['p99_us']:,.0f} us; without: {alone['p99_us']:,.0f}")
+def tell_gets(beside: str, during: list[dict[str, float]], alone: list[dict[str, float]]) -> None:
+    for figure, field in ("median", "p50_us"), ("p99", "p99_us"):
+        name = f"{figure} of cached gets {beside}"
+        compare({name: [told[field] for told in during],
+                 "without": [told[field] for told in alone]}, name, "without", "us", most=2)
 
 
 def query(node: ColdNode) -> None:
@@ -96,14 +98,23 @@ def query(node: ColdNode) -> None:
 
 
 def gets(node: ColdNode) -> None:
-    alone, before = result(node.begin_cached_gets(SECONDS)), node.counts()
-    cold = node.begin("bench", "--no-load", "--keys", node.n_records, "--value-size", VALUE_BYTES,
-                      "--reads", 100, "--rate", node.cold_gets_per_s, "--depth", 16,
-                      "--warmup", "100ms", "--duration", f"{SECONDS}s")
-    tell_gets("beside cold gets", result(node.begin_cached_gets(SECONDS)), alone)
-    told = result(cold)
-    print(f"  {told['ops_per_s']:,.0f} cold gets/s, with a median of {told['p50_us']:,.0f} us")
-    node.tell_waits(before)
+    """In rounds, because one stall of the machine decides the p99 of a measurement."""
+    alone: list[dict[str, float]] = []
+    during: list[dict[str, float]] = []
+    for i in range(ROUNDS):
+        if i > 0:
+            node.restart_cold()
+        alone.append(result(node.begin_cached_gets(SECONDS)))
+        before = node.counts()
+        cold = node.begin("bench", "--no-load", "--keys", node.n_records, "--value-size",
+                          VALUE_BYTES, "--reads", 100, "--rate", node.cold_gets_per_s,
+                          "--depth", 16, "--warmup", "100ms", "--duration", f"{SECONDS}s")
+        during.append(result(node.begin_cached_gets(SECONDS)))
+        told = result(cold)
+        print(f"  {told['ops_per_s']:,.0f} cold gets/s, with a median of {told['p50_us']:,.0f} us; "
+              f"p99 of cached gets: {during[-1]['p99_us']:,.0f} us")
+        node.tell_waits(before)
+    tell_gets("beside cold gets", during, alone)
 
 
 def move(node: ColdNode) -> None:
@@ -114,7 +125,7 @@ def move(node: ColdNode) -> None:
     cached = node.begin_cached_gets(600)
     result(adding)
     cached.send_signal(2)
-    tell_gets("during a move", result(cached), alone)
+    tell_gets("during a move", [result(cached)], [alone])
     print(f"  {node.n_records * VALUE_BYTES / 2e6 / (time.monotonic() - began):,.0f} MB/s moved")
     node.tell_waits(before)
 
