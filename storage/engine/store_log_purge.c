@@ -25,11 +25,11 @@
  * A zone in which the last case is possible is *unsettled* up to an LSN (`zone_unsettled`). It is
  * purged only when two conditions hold. First, its owner's entries up to that LSN are on disk,
  * where they have lost against the tombstone. Second, no replay can restore them: their log groups
- * count as applied (pass_place), which the purging transaction makes durable. The log tracks LSNs
- * per segment only, so under continuous puts this may take until a segment is full. Tables are
- * frozen early meanwhile, so that a moment without puts is enough. A zone with no load since a
- * clean start is settled, whatever other zones receive: a node that is being filled loads for
- * hours, and keeps purging the data that it already has.
+ * count as applied (pass_place), which the purging transaction makes durable. The purge has the log
+ * note a boundary after that LSN, and has the table frozen. So one pass settles the zone, even
+ * under continuous puts. A zone with no load since a clean start is settled, whatever other zones
+ * receive: a node that is being filled loads for hours, and keeps purging the data that it already
+ * has.
  *
  * A purge includes the tombstones that its requester has in memory, because under steady puts a
  * table may stay there for very long. If one of them is old enough to go, the table is frozen and
@@ -70,6 +70,7 @@ bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq)
     *ret_seq = 0;
     if (unsettled == 0)
         return true;
+    log_note_boundary(s->log, unsettled);
     applied = part_applied(s, p);
     if (applied < unsettled) /* always true during a load (LSN_NONE) */
         return false;
@@ -77,8 +78,7 @@ bool purge_is_settled(struct store_log *s, uint32_t zone, uint64_t *ret_seq)
     return log_is_behind(s->log, unsettled, *ret_seq);
 }
 
-/* True if the owner should freeze its active table to settle the zone. Then for a moment the part
- * has nothing in memory alone, and the whole log may count as applied. */
+/* True if the owner should freeze its active table to settle the zone. */
 static bool wants_freeze(struct store_log *s, uint32_t zone)
 {
     const struct part *p = &s->parts[part_of(s, zone_range(zone).first)];

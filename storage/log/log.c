@@ -33,6 +33,7 @@
 #include <unistd.h>
 
 #include "proto/base/err.h"
+#include "proto/base/number.h"
 
 void log_publish_used(struct log *l)
 {
@@ -429,7 +430,7 @@ uint64_t log_seq_of(struct log *l, uint64_t lsn)
     uint64_t seq;
 
     pthread_mutex_lock(&l->lock);
-    seq = l->seq_released;
+    seq = max_u64(l->seq_released, l->boundary.lsn_max <= lsn ? l->boundary.seq : 0);
     for (size_t i = 0; i < l->n_segments; i++) {
         const struct log_segment *s = l->segments[i];
 
@@ -447,8 +448,27 @@ bool log_is_behind(struct log *l, uint64_t lsn, uint64_t seq)
     pthread_mutex_lock(&l->lock);
     for (size_t i = 0; i < l->n_segments; i++)
         behind = behind && (l->segments[i]->last_seq <= seq || l->segments[i]->lsn_before >= lsn);
+    behind = behind || (lsn <= l->boundary.durable && l->boundary.seq <= seq);
     pthread_mutex_unlock(&l->lock);
     return behind;
+}
+
+/* The segments' ends and `durable` change together under the lock, so the boundary is true now. It
+ * stays true, because groups never change and later groups have higher numbers. */
+void log_note_boundary(struct log *l, uint64_t lsn)
+{
+    struct log_boundary *b = &l->boundary;
+
+    pthread_mutex_lock(&l->lock);
+    if (lsn > b->durable && lsn <= log_durable(l)) {
+        b->durable = log_durable(l);
+        b->seq = l->seq_released;
+        for (size_t i = 0; i < l->n_segments; i++) {
+            b->seq = max_u64(b->seq, l->segments[i]->last_seq);
+            b->lsn_max = max_u64(b->lsn_max, l->segments[i]->lsn_max);
+        }
+    }
+    pthread_mutex_unlock(&l->lock);
 }
 
 void log_release(struct log *l, uint64_t seq)

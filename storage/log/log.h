@@ -190,6 +190,10 @@ struct log_erasure log_erasure(struct log *l);
 uint64_t log_seq_of(struct log *l, uint64_t lsn);
 /* True if all records up to the durable LSN `lsn` are in groups up to seq. */
 bool log_is_behind(struct log *l, uint64_t lsn, uint64_t seq);
+/* The two functions above know only the ends of segments, and one more *boundary* between groups.
+ * If `lsn` is durable and lies beyond the boundary, this moves the boundary to the end of the log.
+ * Any thread. */
+void log_note_boundary(struct log *l, uint64_t lsn);
 /* Frees the segments of groups up to seq for reuse. The store must have recorded durably that those
  * groups are applied. */
 void log_release(struct log *l, uint64_t seq);

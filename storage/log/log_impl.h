@@ -95,6 +95,11 @@ struct log {
     struct log_segment *head;
     uint64_t head_offset;  /* of the next group */
     struct log_place last; /* the last durable group */
+    /* The end of the log at some earlier time (log_note_boundary). The groups up to seq have all
+     * LSNs up to `durable`, and those that are not released have none above lsn_max. */
+    struct log_boundary {
+        uint64_t seq, lsn_max, durable;
+    } boundary;
     _Atomic uint64_t used_bytes;
     struct log_segment *free; /* by number */
     /* The smallest request that log_admit refused, if any. */

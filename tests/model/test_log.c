@@ -172,6 +172,33 @@ static void a_segment_is_kept_until_all_in_it_is_applied(void **state)
     log_rig_deinit(&rig);
 }
 
+static void a_boundary_within_a_segment_is_known_once_it_is_noted(void **state)
+{
+    struct log_rig rig;
+    uint64_t lsn[4];
+
+    log_rig_init(&rig);
+    log_rig_start(&rig);
+    for (uint64_t i = 0; i < ARRAY_LEN(lsn); i++) {
+        lsn[i] = log_rig_must_put(&rig, 1, i, LOG_RIG_LEN_MIN);
+        log_rig_wait_durable(&rig, lsn[i]);
+        if (i > 0) /* only the first call moves it */
+            log_note_boundary(rig.l, lsn[0]);
+    }
+    log_note_boundary(rig.l, lsn[3] + 1);
+    assert_int_equal(log_seq_of(rig.l, lsn[0]), 0);
+    assert_int_equal(log_seq_of(rig.l, lsn[1]), 2);
+    assert_int_equal(log_seq_of(rig.l, lsn[2]), 2);
+    assert_true(log_is_behind(rig.l, lsn[1], 2));
+    assert_false(log_is_behind(rig.l, lsn[1], 1));
+    assert_false(log_is_behind(rig.l, lsn[2], 2));
+    log_rig_apply(&rig, lsn[2]);
+    log_rig_stop(&rig);
+    log_rig_start(&rig);
+    log_rig_assert_replayed(&rig, 1, 2, 2);
+    log_rig_deinit(&rig);
+}
+
 /* ---- many appenders ----------------------------------------------------------------------- */
 
 struct appender {
@@ -460,6 +487,7 @@ int main(void)
         cmocka_unit_test(what_is_applied_is_not_replayed),
         cmocka_unit_test(segments_go_round),
         cmocka_unit_test(a_segment_is_kept_until_all_in_it_is_applied),
+        cmocka_unit_test(a_boundary_within_a_segment_is_known_once_it_is_noted),
         cmocka_unit_test(appenders_keep_their_order),
         cmocka_unit_test(a_list_larger_than_a_group_is_cut_between_records),
         cmocka_unit_test(the_largest_records_always_find_room),

@@ -625,9 +625,31 @@ static void without_room_it_ends_and_is_tried_again(void **state)
     rig_close(&rig);
 }
 
+/* Otherwise continuous puts would hold the purge up, and have their table flushed all the time. */
+static void one_flush_after_a_load_is_enough(void **state)
+{
+    struct store_stats stats;
+    struct rig rig;
+
+    set_up(&rig);
+    scrub_put(&rig, N_DELETED, 30, false);
+    load_tombstone(&rig, N_DELETED + 1, 25);
+    purge_all(&rig, 20);
+    scrub_put(&rig, N_DELETED, 40, false);
+    purge_all(&rig, 25);
+    assert_int_equal(rig.s->ops->stats(rig.s, 0, &stats), 0);
+    assert_int_equal(stats.n_purged, N_DELETED + 1);
+    assert_true(stats.in_memory_bytes > 0);
+    rig_kill_and_reopen(&rig);
+    assert_gone(&rig, N_DELETED + 1, 25);
+    assert_int_equal(scrub_get(&rig, N_DELETED), 40);
+    rig_close(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_flush_after_a_load_is_enough),
         cmocka_unit_test(what_is_in_memory_is_taken_along),
         cmocka_unit_test(later_entries_do_not_hold_up_a_purge),
         cmocka_unit_test(entries_over_a_tombstone_are_counted_with_it_and_without),
