@@ -150,7 +150,7 @@ data: /var/lib/quoit
 #steward-every: 10s
 
 # Bytes per second at which the background scrub verifies checksums: 4KiB or more, or 0 for off. By
-# default it reads all records once a day, at no more than 1MiB per second. Example:
+# default it reads all records once a day. A busy node may scrub more slowly. Example:
 #scrub-rate: 10MiB
 
 # ---- logging (to standard error) -----------------------------------------------------------------

@@ -30,6 +30,7 @@
     X(WORK_STREAMING, "streaming") /* copying records for a move or a repair */                    \
     X(WORK_INDEX, "index")                                                                         \
     X(WORK_CLEANUP, "cleanup") /* tombstones, moved data, stale index entries, old transactions */ \
+    X(WORK_SCRUB, "scrub")                                                                         \
     X(WORK_COUNTING, "counting")                                                                   \
     X(WORK_COMPACTION, "compaction") /* of sorted runs, and the conversion to them */
 

@@ -124,7 +124,8 @@ static int log_store_stats(struct store *store, uint32_t queue, struct store_sta
     stats.n_syncs = log_n_syncs(s->log); /* the log counts them itself */
     for (size_t i = 0; i < WORK_CLASSES; i++)
         stats.work_us[i] = atomic_load(&s->apply.schedule.work_us[i]) +
-                           atomic_load(&s->compactor.schedule.work_us[i]);
+                           atomic_load(&s->compactor.schedule.work_us[i]) +
+                           atomic_load(&s->scrubber.schedule.work_us[i]);
     store_log_space_stats(s, &stats);
     lmdb_file_stats(&s->env, &stats);
     store_log_size_stats(s, &stats);

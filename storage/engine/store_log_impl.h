@@ -351,6 +351,7 @@ struct scrubber {
     struct store_scrub out; /* the result, in SCRUB_DONE; before that the thread's own */
     /* the thread's own */
     struct zone told;
+    struct schedule schedule;
 };
 
 #define STORE_LOG_COUNTER(field, ...) _Atomic uint64_t field;

@@ -16,7 +16,6 @@
  */
 #include "storage/engine/store_log_impl.h"
 
-#include <sched.h>
 #include <stdio.h>
 
 #include "proto/base/number.h"
@@ -30,9 +29,6 @@
 #define BUILD_ZONE_RECORDS 64u
 /* A large value counts as one more record for each of these bytes, since it is parsed. */
 #define BUILD_RECORD_BYTES 256u
-/* Records after which the thread offers its core: about 100 us. A worker that wakes on that core
- * would otherwise wait for the end of our time slice, which is milliseconds. */
-#define BUILD_YIELD_RECORDS 64u
 /* Records per slice after a full-sized slice found no space. */
 #define BUILD_RECORDS_FEW 64u
 /* Pause of a build that has no room, or no memory. */
@@ -72,8 +68,7 @@ static bool is_full(const struct build *b)
 
 static void count_work(struct build *b, size_t n_records)
 {
-    if (b->n % BUILD_YIELD_RECORDS + n_records >= BUILD_YIELD_RECORDS)
-        (void)sched_yield();
+    schedule_note_records(b->s, WORK_INDEX, n_records);
     b->n += n_records;
 }
 

@@ -19,10 +19,12 @@
 /* Microseconds of a turn for each page of a slice. A disk needs about 20 for a scattered page, and
  * the log's syncs wait meanwhile. So under load a put waits about as long as it takes itself. */
 #define TURN_US_PER_PAGE 5u
+/* Records after which a thread offers its core: at most about 100 us. */
+#define YIELD_RECORDS 64u
 /* Writes per second for each step of pressure, and the time over which they are counted. */
 #define PRESSURE_WRITES 1000u
 #define PRESSURE_MS 250u
-/* Minimum shares: of either class; what each step adds for a purge; and the most that it gets. */
+/* Minimum shares: of each class; what each step adds for a purge; and the most that it gets. */
 #define SHARE_PERCENT 12u
 #define PURGE_STEP_PERCENT 4u
 #define PURGE_MAX_PERCENT 25u
@@ -35,6 +37,7 @@ void schedule_init(struct schedule *x)
 {
     x->policy = (struct scheduler_policy){.min_percent = {[WORK_INDEX] = SHARE_PERCENT,
                                                           [WORK_CLEANUP] = SHARE_PERCENT,
+                                                          [WORK_SCRUB] = SHARE_PERCENT,
                                                           [WORK_COMPACTION] = SHARE_PERCENT},
                                           .pause_max_ms = 1000};
     x->scheduler.policy = &x->policy;
@@ -98,12 +101,18 @@ uint64_t schedule_compaction(struct store_log *s, uint64_t begin_ns, size_t back
     return scheduler_next_ms(&x->scheduler, WORK_COMPACTION, now_ms);
 }
 
+static struct schedule *schedule_of(struct store_log *s, enum work_class work)
+{
+    return work == WORK_SCRUB ? &s->scrubber.schedule : &s->apply.schedule;
+}
+
 bool schedule_allows(struct store_log *s, enum work_class work, uint64_t *ret_wait_ms)
 {
+    struct schedule *x = schedule_of(s, work);
     uint64_t now_ms = clock_ms(), next_ms;
 
-    sample_clients(s, &s->apply.schedule, now_ms);
-    next_ms = scheduler_next_ms(&s->apply.schedule.scheduler, work, now_ms);
+    sample_clients(s, x, now_ms);
+    next_ms = scheduler_next_ms(&x->scheduler, work, now_ms);
     if (next_ms > now_ms)
         *ret_wait_ms = min_u64(*ret_wait_ms, next_ms - now_ms);
     return next_ms <= now_ms;
@@ -127,15 +136,21 @@ size_t schedule_pages(const struct store_log *s, size_t most)
     return (size_t)min_u64(most, turn_us / TURN_US_PER_PAGE * (1 + s->apply.schedule.pressure));
 }
 
-void schedule_yield(const struct store_log *s)
+void schedule_note_records(struct store_log *s, enum work_class work, size_t n)
 {
-    offer_core(s, &s->apply.schedule);
+    struct schedule *x = schedule_of(s, work);
+
+    x->n_records += n;
+    if (x->n_records < YIELD_RECORDS)
+        return;
+    x->n_records = 0;
+    offer_core(s, x);
 }
 
 void schedule_charge(struct store_log *s, enum work_class work, uint64_t begin_ns)
 {
     uint64_t end_ns = clock_ns();
 
-    sample_clients(s, &s->apply.schedule, end_ns / 1000000);
-    charge(&s->apply.schedule, work, begin_ns, end_ns);
+    sample_clients(s, schedule_of(s, work), end_ns / 1000000);
+    charge(schedule_of(s, work), work, begin_ns, end_ns);
 }

@@ -17,8 +17,10 @@
  * The own records of a band follow the others of its last zone. A slice of them checks the chunks
  * that it has touched, and those are rebuilt at once: a band may hold all of a node's records.
  *
- * The thread begins with the first slice that is asked for, and sleeps between them.
+ * The thread begins with the first slice that is asked for, and sleeps between them. The caller
+ * decides how much it wants read; beside clients a slice also waits for the scheduler.
  */
+#include "proto/os/clocks.h"
 #include "proto/os/thread.h"
 #include "storage/engine/store_log_impl.h"
 
@@ -30,7 +32,8 @@
 void scrubber_init(struct store_log *s)
 {
     pthread_mutex_init(&s->scrubber.lock, NULL);
-    pthread_cond_init(&s->scrubber.more, NULL);
+    thread_cond_init(&s->scrubber.more);
+    schedule_init(&s->scrubber.schedule);
 }
 
 void scrubber_deinit(struct store_log *s)
@@ -153,6 +156,15 @@ static int read_told(struct store_log *s, uint32_t zone)
     return r == -ERR_CORRUPT ? 1 : r;
 }
 
+static void saw_record(void *ctx, uint32_t bucket, struct slice store_key,
+                       const struct state *state)
+{
+    struct index_check *check = ctx;
+
+    index_check_record(check, bucket, store_key, state);
+    schedule_note_records(check->s, WORK_SCRUB, 1);
+}
+
 /* As layers_scrub_zone, and checks that the records have their entries in the indexes. */
 static int fold_zone(struct store_log *s, struct scrub_fold *f)
 {
@@ -160,7 +172,7 @@ static int fold_zone(struct store_log *s, struct scrub_fold *f)
     int r;
 
     index_check_begin(&check, s, reader_of(s));
-    f->saw = index_check_record;
+    f->saw = saw_record;
     f->ctx = &check;
     fault_guard_enter();
     r = layers_scrub_zone(&s->layers, reader_of(s), f);
@@ -317,12 +329,22 @@ static void scrub_slice(struct store_log *s, const struct store_scrub_place *fro
 
 /* ---- the thread ---------------------------------------------------------------------------- */
 
-/* Under the lock: whether there is something to do; waits for it. */
-static bool wait_asked(struct scrubber *c)
+/* Under the lock: waits until a slice is asked for and may run. False: the store is closing. */
+static bool wait_for_turn(struct store_log *s)
 {
-    while (c->state != SCRUB_ASKED && !c->stopping)
-        pthread_cond_wait(&c->more, &c->lock);
-    return !c->stopping;
+    struct scrubber *c = &s->scrubber;
+
+    while (!c->stopping) {
+        uint64_t ms = UINT64_MAX;
+
+        if (c->state != SCRUB_ASKED)
+            pthread_cond_wait(&c->more, &c->lock);
+        else if (schedule_allows(s, WORK_SCRUB, &ms))
+            return true;
+        else
+            thread_cond_wait(&c->more, &c->lock, clock_ms() + ms);
+    }
+    return false;
 }
 
 static void *scrubber_main(void *arg)
@@ -330,12 +352,15 @@ static void *scrubber_main(void *arg)
     struct store_log *s = arg;
     struct scrubber *c = &s->scrubber;
 
+    thread_is_bulk();
     pthread_mutex_lock(&c->lock);
-    while (wait_asked(c)) {
+    while (wait_for_turn(s)) {
+        uint64_t begin_ns = clock_ns();
         uint32_t queue = c->queue;
 
         pthread_mutex_unlock(&c->lock);
         scrub_slice(s, &c->from, c->bytes_max, &c->out);
+        schedule_charge(s, WORK_SCRUB, begin_ns);
         pthread_mutex_lock(&c->lock);
         c->state = SCRUB_DONE;
         pthread_mutex_unlock(&c->lock);

@@ -8,8 +8,6 @@
 
 /* Most pages that a purge slice dirties; half a MB, behind which a sync of the log may wait. */
 #define PURGE_PAGES_MAX 128u
-/* Records that a purge changes before it offers its core: about 100 us. */
-#define PURGE_YIELD_RECORDS 64u
 /* Cost of reading one zone's summary in a purge, counted as this many records. */
 #define PURGE_ZONE_RECORDS 64u
 
@@ -47,8 +45,8 @@ static int purge_records(struct slice_run *run, struct purge_place *at)
         if (rc != 0)
             return rc;
         run->n_purged += removes;
-        if (++run->n_changes % PURGE_YIELD_RECORDS == 0)
-            schedule_yield(run->s);
+        run->n_changes++;
+        schedule_note_records(run->s, WORK_CLEANUP, 1);
         walk->ended = !at->reads_all && !run->recount && run->zone->info.n_tombstones == 0;
     }
     return 0;

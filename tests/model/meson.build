@@ -89,6 +89,8 @@ fault_tests = {
       '-Wl,--wrap=memtable_new_derived'])]],
   'store_mark': ['test_store_mark.c', fault_dep],
   'store_scrub': ['test_store_scrub.c', tamper_dep],
+  'store_schedule': ['test_store_schedule.c', [tamper_dep, declare_dependency(
+    link_args: ['-Wl,--wrap=scheduler_next_ms', '-Wl,--wrap=scheduler_charge'])]],
   'store_log_power': ['test_store_log_power.c', fault_dep],
   'store_lmdb': ['test_store_lmdb.c', [fault_dep, declare_dependency(
     link_args: '-Wl,--wrap=lmdb_txn_begin')]],

@@ -17,6 +17,8 @@
 
 #define STEPS 3000u
 #define STEPS_QUICK 600u
+/* The scrub gives way to the work, which goes on for up to this many times its steps. */
+#define STEPS_FACTOR 30u
 
 static unsigned steps;
 static uint64_t first_seed = 1;
@@ -499,6 +501,11 @@ static void work_step(struct work *w)
     }
 }
 
+static bool has_scrubbed_enough(const struct work *w)
+{
+    return w->n_slices > steps / 10 && w->n_records > steps;
+}
+
 static void a_store_at_work_never_disagrees(void **state)
 {
     struct work w = {.random = {.s = first_seed}, .hlc = 1};
@@ -506,11 +513,11 @@ static void a_store_at_work_never_disagrees(void **state)
     print_message("# seed %llu\n", (unsigned long long)first_seed);
     rig_slice_records = WORK_SLICE_RECORDS;
     rig_open_with(&w.rig, RIG_LOG, RIG_MAP_BYTES, WORK_TABLES_BYTES);
-    for (unsigned i = 0; i < steps; i++)
+    for (unsigned i = 0; i < steps || (i < steps * STEPS_FACTOR && !has_scrubbed_enough(&w)); i++)
         work_step(&w);
     print_message("# %llu slices, %llu records\n", (unsigned long long)w.n_slices,
                   (unsigned long long)w.n_records);
-    assert_true(w.n_slices > steps / 10 && w.n_records > steps);
+    assert_true(has_scrubbed_enough(&w));
     assert_true(scrub_sums_are_true(&w.rig));
     rig_close(&w.rig);
     rig_slice_records = 0;

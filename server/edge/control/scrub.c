@@ -2,8 +2,9 @@
  *
  *   timer --> request --> (a thread of the store) --> woken --> log, count, pause --> timer
  *
- * The store decides what is damaged and repairs its own summaries; this file only sets the pace. A
- * damaged record is reported to the worker that owns it, which heals it from the other replicas
+ * The store decides what is damaged and repairs its own summaries; this file only spreads a round
+ * over a day, or keeps to --scrub-rate. The store's scheduler protects the clients. A damaged
+ * record is reported to the worker that owns it, which heals it from the other replicas
  * (server/core/upkeep/heal.h). A rebuilt summary is enough for the replicas to see what is missing.
  *
  * After each start the round begins in a random zone, so that a node that is restarted every few
@@ -30,9 +31,7 @@
 
 uint64_t scrub_rate_of(uint64_t used_bytes)
 {
-    uint64_t rate = used_bytes / SCRUB_ROUND_S + 1;
-
-    return rate < SCRUB_RATE_MAX ? rate : SCRUB_RATE_MAX;
+    return used_bytes / SCRUB_ROUND_S + 1;
 }
 
 uint64_t scrub_pause_ms(uint64_t cost_bytes, uint64_t rate)

@@ -10,9 +10,6 @@ struct control;
 /* Target duration of one round: a day. A damaged copy is then found long before a second copy is
  * likely to be damaged. */
 #define SCRUB_ROUND_S 86400u
-/* Highest rate in bytes a second, unless one is configured: some tenths of a percent of a core, and
- * a hundredth of what a slow disk reads. A store of more than 84 GiB then takes more than a day. */
-#define SCRUB_RATE_MAX (1u << 20)
 /* Bytes read at a time: a few milliseconds of disk time, and few wake-ups. */
 #define SCRUB_SLICE_BYTES (256u << 10)
 /* Bytes charged for a slice besides its records: the zone's summary. */

@@ -151,7 +151,8 @@
            .preset = "10s")                                                                        \
     OPTION("scrub-rate", size, scrub_rate, "SIZE",                                                 \
            "Bytes per second at which the background scrub verifies checksums: 4KiB or more, "     \
-           "or 0 for off [enough to read all records once a day, but at most 1MiB per second]",    \
+           "or 0 for off. A busy node may scrub more slowly [enough to read all records once a "   \
+           "day]",                                                                                 \
            .min = CONFIG_SCRUB_RATE_MIN, .max = CONFIG_SCRUB_RATE_MAX, .example = "10MiB",         \
            .may_be_off = true)                                                                     \
     OPTION("slow-request", duration, slow_ms, "TIME",                                              \

@@ -117,18 +117,17 @@ static uint64_t pause_at(uint64_t rate)
         SCRUB_SLICE_COST_BYTES + SCRUB_SLICE_BYTES + SLICE_RECORDS * SCRUB_RECORD_COST_BYTES, rate);
 }
 
-/* All of a store in a day, unless that is too much for its disk. */
+/* All of a store in a day, however large it is. */
 static void a_round_takes_a_day(void **state)
 {
     const uint64_t day_ms = (uint64_t)SCRUB_ROUND_S * 1000;
-    const uint64_t sizes[] = {1u << 20, 1ull << 30, 64ull << 30};
+    const uint64_t sizes[] = {1u << 20, 1ull << 30, 64ull << 30, 512ull << 30};
 
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
         uint64_t slice = 100000, n = sizes[i] / slice + 1, rate = scrub_rate_of(sizes[i]);
 
         assert_in_range(n * scrub_pause_ms(slice, rate), day_ms * 9 / 10, day_ms * 11 / 10);
     }
-    assert_int_equal(scrub_rate_of(UINT64_MAX), SCRUB_RATE_MAX);
     assert_true(scrub_pause_ms(0, UINT64_MAX) > 0);
 }
 
