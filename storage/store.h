@@ -277,6 +277,21 @@ static inline uint64_t store_earlier_end(uint64_t a_ms, uint64_t b_ms)
 /* Keys of one prefetch: about as many loads from memory as a core can have under way. */
 #define STORE_PREFETCH_MAX 16u
 
+/* Keys of one get_many. */
+#define STORE_READS_MAX 32u
+
+struct store_reads {
+    uint32_t n;
+    uint64_t tokens[STORE_READS_MAX];
+    struct key keys[STORE_READS_MAX];
+    /* Out: what `get` gives for each. */
+    struct store_read {
+        int error;
+        uint64_t lsn;
+        struct state state;
+    } found[STORE_READS_MAX];
+};
+
 struct store_item {
     uint64_t token;
     struct key key;
@@ -748,6 +763,20 @@ struct store_ops {
 struct store {
     const struct store_ops *ops;
 };
+
+static inline void store_get_many(struct store *s, uint32_t queue, struct store_reads *r)
+{
+    for (uint32_t i = 0; i < r->n; i++) {
+        uint32_t n_left = r->n - i;
+
+        if (i % STORE_PREFETCH_MAX == 0 && n_left > 1 && s->ops->prefetch)
+            s->ops->prefetch(s, queue, &r->tokens[i], &r->keys[i],
+                             n_left < STORE_PREFETCH_MAX ? n_left : STORE_PREFETCH_MAX);
+        r->found[i].state = (struct state){0};
+        r->found[i].error =
+            s->ops->get(s, queue, r->tokens[i], &r->keys[i], &r->found[i].state, &r->found[i].lsn);
+    }
+}
 
 /* try_begin and try_end, for any engine. */
 static inline void store_try_begin(struct store *s, uint32_t queue, const struct store_try *t)

@@ -98,9 +98,10 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out);
 /* 0, -ERR_BAD_REQUEST, -ERR_NO_MEMORY, or -ERR_LEVEL: a ring in it is invalid for this version and
  * has a higher level than ours. A message of a later version yields PEER_NONE: ignore it. */
 int wire_peer_unpack(struct slice body, struct arena *arena, struct wire_peer *ret);
-/* The key of a PEER_GET that has no term, without decoding the rest. It borrows from the body.
- * False: this is another message, or its key is malformed. */
-bool wire_peer_peek_get(struct slice body, struct key *ret);
+/* Unpacks up to n_max gets, puts and replies to those, from the whole frames at the front of `in`.
+ * Stops before any other frame, also a malformed one. Returns their number, and their bytes in
+ * *ret_used. They borrow from `in`. */
+size_t wire_peer_unpack_run(struct slice in, struct wire_peer *ret, size_t n_max, size_t *ret_used);
 
 /* The ring alone, for the disk. Pack appends the bare message (no frame header). */
 int wire_ring_pack(const struct wire_ring *ring, struct buf *out);

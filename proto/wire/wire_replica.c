@@ -324,16 +324,6 @@ static int take_prefix(const uint8_t **from, const uint8_t *end, unsigned form,
     }
 }
 
-bool wire_peer_peek_get(struct slice body, struct key *ret)
-{
-    const uint8_t *from;
-
-    if (body.len < HEAD_BYTES || body.data[0] != 0 || body.data[1] != FORM_GET)
-        return false;
-    from = body.data + HEAD_BYTES;
-    return take_key(&from, body.data + body.len, ret) == 0;
-}
-
 int wire_data_unpack(struct slice body, struct wire_peer *ret)
 {
     const uint8_t *from, *end;
@@ -372,4 +362,20 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
     default:
         return 0;
     }
+}
+
+size_t wire_peer_unpack_run(struct slice in, struct wire_peer *ret, size_t n_max, size_t *ret_used)
+{
+    size_t n = 0, at = 0, used, want;
+    struct slice body;
+
+    for (; n < n_max && frame_next(slice_from(in, at), &body, &used, &want) == 1; n++, at += used) {
+        if (body.len < HEAD_BYTES || body.data[0] != 0 || body.data[1] > FORM_STRONG_PUT_REPLY)
+            break;
+        zero_message(&ret[n], sizeof(ret[n]));
+        if (wire_data_unpack(body, &ret[n]) < 0 || !wire_data_is(ret[n].type))
+            break;
+    }
+    *ret_used = at;
+    return n;
 }

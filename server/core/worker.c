@@ -8,7 +8,7 @@
  */
 #include "proto/base/number.h"
 #include "server/core/barrier/barrier.h"
-#include "server/core/fast_path.h"
+#include "server/core/batch/batch.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/index/lookup_admit.h"
@@ -96,6 +96,20 @@ static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_pee
         coordinator_recv_reply(w, op, slot, msg, out);
 }
 
+static void recv_batch_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
+                             struct effects *out)
+{
+    uint64_t op_id = batch_recv_reply(w, node, msg, out);
+    struct wire_peer copy;
+
+    if (!op_id)
+        return;
+    copy = *msg;
+    copy.id = op_id;
+    recv_op_reply(w, node, &copy, out);
+    w->batches->owes_step = true;
+}
+
 /* Passes a reply to the owner of its id. An owner that reads the body gets only the types that it
  * asks for, or checks the type itself. */
 static void recv_reply(struct worker *w, struct addr from, uint32_t node,
@@ -104,6 +118,9 @@ static void recv_reply(struct worker *w, struct addr from, uint32_t node,
     switch (id_owner(msg->id)) {
     case OWNER_OP:
         recv_op_reply(w, node, msg, out);
+        break;
+    case OWNER_BATCH:
+        recv_batch_reply(w, node, msg, out);
         break;
     case OWNER_WRITE_BACK:
         background_repair_recv(w, msg);
@@ -148,7 +165,6 @@ static void recv_peer(struct worker *w, struct addr from, uint32_t node,
 {
     uint64_t until_ms = until_ms_of(w, msg, waited_ms);
 
-    worker_adopt_time(w, msg->hlc, out);
     if (peer_table[msg->type].role == PEER_IS_NOTICE)
         recv_notice(w, from, node, msg, out);
     else if (peer_table[msg->type].role == PEER_IS_REPLY)
@@ -174,6 +190,12 @@ static void drain_self(struct worker *w, struct effects *out)
         recv_peer(w, self, w->node, &m->msg, 0, m->owner, out);
     }
     w->self_n = w->self_at = 0;
+}
+
+static void send_batch(struct worker *w, enum batch_kind kind, struct effects *out)
+{
+    batch_send(w, kind, out);
+    drain_self(w, out);
 }
 
 /* ---- what becomes runnable ----------------------------------------------------------------- */
@@ -297,6 +319,7 @@ static bool drain_sweep(struct worker *w, struct effects *out)
 
 static void start_sweep(struct worker *w)
 {
+    batch_hand_over_all(w);
     w->sweep.active = true;
     w->sweep.next = 0;
     feed_stir(w);
@@ -364,6 +387,7 @@ static void tell_missed(struct worker *w, uint32_t node, struct effects *out)
 static void node_changed(struct worker *w, uint32_t node, struct effects *out)
 {
     w->nodes[node].mute_ms = 0;
+    own_slots_update(w);
     if (worker_node_up(w, node)) {
         antientropy_node_back(w, node);
         heal_node_back(w);
@@ -451,6 +475,7 @@ static void recv_ring(struct worker *w, const struct event *in)
 
     if (w->ring && ring_epoch(ring) <= ring_epoch(w->ring))
         return;
+    batch_hand_over_all(w);
     salvage_note_slots(w, ring);
     if (floors_recv_ring(w, ring, in->u.ring.facts, in->u.ring.n_facts) < 0)
         return; /* no memory: keep the old ring */
@@ -460,6 +485,8 @@ static void recv_ring(struct worker *w, const struct event *in)
         heal_note_unseen_replies(w);
     }
     w->ring = ring_ref(ring);
+    w->ring_epoch = ring_epoch(ring);
+    own_slots_update(w);
     w->has_strong = ring_has_strong_bucket(ring);
     w->has_switch = cutover_any(ring_wire(ring)) || ring_wire(ring)->n_trash > 0;
     if (w->has_switch && held)
@@ -487,8 +514,7 @@ static void recv_stored(struct worker *w, const struct event *in, struct effects
 {
     switch (id_owner(in->u.stored.cookie)) {
     case OWNER_PENDING:
-        if (!fast_path_stored(w, &in->u.stored, out))
-            replica_stored(w, in, out);
+        replica_stored(w, in, out);
         break;
     case OWNER_CLOCK:
         clock_renewed(&w->clock, w->wall_ms, in->u.stored.error);
@@ -605,6 +631,8 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
     case EVENT_MORE:
         break;
     case EVENT_REQUEST:
+        if (w->batches->open[BATCH_WRITES] && op_writes(in->u.request.request->op))
+            send_batch(w, BATCH_WRITES, out);
         worker_adopt_time(w, in->u.request.request->hlc, out);
         w->tag = in->u.request.tag;
         w->queued_ms = in->u.request.queued_ms;
@@ -620,12 +648,13 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         else if (lookup_admit_is_needed(in->u.request.request))
             lookup_admit_request(w, in->u.request.conn, in->u.request.request,
                                  in->u.request.waited_ms, out);
-        else if (!fast_path_write(w, in, out))
+        else
             coordinator_recv_request(w, in->u.request.conn, in->u.request.request,
                                      in->u.request.waited_ms, out);
         break;
     case EVENT_PEER:
         w->stats.n_peer_in++;
+        worker_adopt_time(w, in->u.peer.msg->hlc, out);
         recv_peer(w, in->u.peer.from, in->u.peer.node, in->u.peer.msg, in->u.peer.waited_ms,
                   in->u.peer.owner, out);
         break;
@@ -717,15 +746,86 @@ int worker_step(struct worker *w, const struct event *in, struct effects *out)
         drain_self(w, out);
     if (in->is_in_batch && is_of_request(in))
         return !strong_has_work(w) || drain_strong(w, out) ? 0 : STEP_MORE;
+    batch_expire(w);
+    w->batches->owes_step = false;
     wheel_expire(&w->wheel, w->now_ms, &w->expired);
-    return drain(w, in->type, out);
+    return drain(w, in->type, out) == 0 && !w->batches->owes_step ? 0 : STEP_MORE;
+}
+
+/* ---- batches: seam/batch_step.h ------------------------------------------------------------ */
+
+static inline void recv_in_run(struct worker *w, const struct event *in, struct effects *out)
+{
+    const struct wire_peer *msg = in->type == EVENT_PEER ? in->u.peer.msg : NULL;
+    bool is_reply = msg && peer_table[msg->type].role == PEER_IS_REPLY;
+
+    if (!msg) {
+        recv_stored(w, in, out);
+        w->batches->owes_step = true;
+        return;
+    }
+    w->stats.n_peer_in++;
+    if (msg->hlc > w->clock.last)
+        worker_adopt_time(w, msg->hlc, out);
+    if (is_reply && id_owner(msg->id) == OWNER_BATCH) {
+        recv_batch_reply(w, in->u.peer.node, msg, out);
+    } else if (msg->type != PEER_GET || !batch_take_peer_get(w, in)) {
+        recv_peer(w, in->u.peer.from, in->u.peer.node, msg, in->u.peer.waited_ms, in->u.peer.owner,
+                  out);
+        w->batches->owes_step = true;
+    }
+}
+
+size_t batch_step_run(struct worker *w, const struct event *events, size_t n, struct effects *out)
+{
+    size_t at = 0;
+
+    assert(n > 0 && n <= BATCH_ITEMS_MAX && w->batches->reads.n == 0);
+    worker_begin_step(w, events, out);
+    do {
+        recv_in_run(w, &events[at++], out);
+        if (w->self_n > 0)
+            drain_self(w, out);
+    } while ((!strong_has_work(w) || drain_strong(w, out)) && at < n && worker_room(w, out));
+    return at;
+}
+
+bool batch_has_work(const struct worker *w)
+{
+    const struct batches *all = w->batches;
+
+    return all->open[BATCH_GETS] || all->open[BATCH_WRITES] || !list_empty(&all->readable) ||
+           all->reads.n > 0;
+}
+
+void batch_step(struct worker *w, const struct event *in, struct effects *out)
+{
+    struct batches *all = w->batches;
+
+    worker_begin_step(w, in, out);
+    if (all->reads.n == 0) {
+        send_batch(w, all->open[BATCH_WRITES] ? BATCH_WRITES : BATCH_GETS, out);
+        return;
+    }
+    for (uint32_t left = batch_read_done(w, out); left; left &= left - 1) {
+        const struct event *get = all->asked[batch_first(left)];
+
+        recv_peer(w, get->u.peer.from, get->u.peer.node, get->u.peer.msg, get->u.peer.waited_ms,
+                  NULL, out);
+        all->owes_step = true;
+    }
+}
+
+bool batch_owes_step(const struct worker *w)
+{
+    return w->batches->owes_step;
 }
 
 #define TAKE_DEADLINE(part) at_ms = min_u64(at_ms, part##_deadline_ms(w));
 
 uint64_t worker_deadline_ms(struct worker *w)
 {
-    uint64_t at_ms = wheel_next_ms(&w->wheel);
+    uint64_t at_ms = min_u64(wheel_next_ms(&w->wheel), w->batches->due_ms);
 
     TIMED_PARTS(TAKE_DEADLINE)
     TAKE_DEADLINE(heal)

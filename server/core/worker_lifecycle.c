@@ -2,6 +2,7 @@
  * function is in worker.c. */
 #include "proto/base/bytes.h"
 #include "server/core/barrier/barrier.h"
+#include "server/core/batch/batch.h"
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/replica/recent_writes.h"
@@ -66,7 +67,6 @@ struct worker *worker_new(const struct worker_config *config)
     w->nodes[w->node].was_suspect = config->was_suspect;
     w->index = config->worker;
     w->n_workers = config->n_workers;
-    w->slow_path_only = config->slow_path_only;
     w->ops_max = config->ops_max ? config->ops_max : WORKER_OPS_MAX;
     w->forwarded_max = w->ops_max * w->n_workers < WORKER_OPS_TABLE_MAX
                            ? w->ops_max * (w->n_workers - 1)
@@ -108,7 +108,7 @@ struct worker *worker_new(const struct worker_config *config)
         floors_init(w) < 0 || purge_init(w, config) < 0 || fill_init(w) < 0 || tidy_init(w) < 0 ||
         recent_writes_init(w) < 0 || gauges_init(w, config->round_ms) < 0 ||
         strong_repair_queue_init(w) < 0 || strong_init(w, config->known_bytes) < 0 ||
-        sweeper_init(w) < 0 || salvage_init(w) < 0) {
+        sweeper_init(w) < 0 || batch_init(w) < 0 || salvage_init(w) < 0) {
         worker_free(w);
         return NULL;
     }
@@ -148,6 +148,7 @@ void worker_free(struct worker *w)
     journal_deinit(w);
     floors_deinit(w);
     replica_deinit(w);
+    batch_deinit(w);
     ring_unref(w->ring);
     blob_unref(w->name);
     blob_unref(w->software);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "server/core/ring/store_indexes.h"
+#include "server/core/seam/batch_step.h"
 
 /* Slots are filled by comparing, so somebody has to; but all else is left to requests. */
 #define HARDLY_EVER_MS 3600000u
@@ -174,80 +175,116 @@ static void arm_tick(struct world *w, struct node *n, uint32_t worker)
             .type = ITEM_TICK, .node = (uint16_t)n->index, .worker = (uint16_t)worker, .a = at_us});
 }
 
-/* Half of the runs take the slow path only. The others take the fast path and make batches as an
- * edge does, but not always: an edge does not while its reads wait for the disk. */
-static bool is_long_way_only(const struct world *w)
-{
-    return w->options.seed % 4 < 2;
-}
-
+/* A quarter of the runs make no batches. The others do as an edge does, but not always: an edge
+ * does not while its reads wait for the disk. */
 static bool hurries(struct world *w)
 {
-    return !is_long_way_only(w) && sim_chance(w, 800);
+    return w->options.seed % 4 != 0 && sim_chance(w, 900);
 }
 
-static bool step_fast(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+static void owe_step(struct world *w, struct node *n, uint32_t worker)
 {
-    struct store *s = n->disk.store;
-    struct fast_read g = {0};
-    bool is_answered;
-
-    if (!worker_wants_fast_read(n->workers[worker], in, &g) || !hurries(w))
-        return false;
-    g.error = s->ops->get(s, worker, g.token, g.key, &g.state, &g.lsn);
-    is_answered = worker_step_fast(n->workers[worker], in, &g, &w->effects);
-    carry_out(w, n, worker);
-    if (n->alive)
-        s->ops->read_end(s, worker);
-    w->stats.covers[g.asks_others ? COVER_SHORT_QUORUM : COVER_SHORT] += is_answered;
-    return is_answered;
-}
-
-static void join_batch(struct world *w, struct node *n, uint32_t worker, struct event *in)
-{
-    in->is_in_batch = in->type != EVENT_TICK && hurries(w);
-    if (!in->is_in_batch)
-        n->owed_us[worker] = 0;
-    else if (!n->owed_us[worker])
+    if (!n->owed_us[worker])
         n->owed_us[worker] = w->now_us + 1 + sim_below(w, MS / 2);
+}
+
+/* Carries out the effects of a step. False: the node has gone down meanwhile. */
+static bool end_step(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+{
+    uint32_t generation = n->generation;
+
+    strong_check_step(w, n, worker, in);
+    parts_check_step(w, n, worker, in);
+    timelines_look(w, n, worker);
+    carry_out(w, n, worker);
+    if (w->moves)
+        stages_look(w, n, worker);
+    return n->alive && n->generation == generation;
+}
+
+/* Reads for the worker's batches, and sends them too unless only_reads. False as for end_step. */
+static bool step_batches(struct world *w, struct node *n, uint32_t worker, const struct event *in,
+                         bool only_reads)
+{
+    struct event more = {.type = EVENT_MORE, .now_ms = in->now_ms, .wall_ms = in->wall_ms};
+    struct worker *core = n->workers[worker];
+    struct store *s = n->disk.store;
+
+    while (batch_has_work(core) && !w->failed) {
+        struct store_reads *reads = batch_wants_reads(core);
+
+        if (!reads && only_reads)
+            break;
+        if (reads)
+            store_get_many(s, worker, reads);
+        if (reads && sim_chance(w, 30))
+            reads->found[sim_below(w, reads->n)].error = -ERR_NOT_YET;
+        w->stats.covers[reads ? COVER_BATCH_READ : COVER_BATCH_SENT]++;
+        batch_step(core, &more, &w->effects);
+        if (!end_step(w, n, worker, &more))
+            return false;
+        s->ops->read_end(s, worker);
+    }
+    return true;
+}
+
+/* False: the event needs an ordinary step. */
+static bool step_in_batch(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+{
+    enum batch_taken taken;
+
+    if (in->type == EVENT_STORED ||
+        (in->type == EVENT_PEER && batch_runs_message(in->u.peer.msg->type))) {
+        batch_step_run(n->workers[worker], in, 1, &w->effects);
+        if (end_step(w, n, worker, in))
+            step_batches(w, n, worker, in, true);
+        return true;
+    }
+    taken = in->type == EVENT_REQUEST ? batch_take(n->workers[worker], in) : BATCH_NOT_TAKEN;
+    if (taken == BATCH_FULL || (taken == BATCH_READABLE && sim_chance(w, 500)))
+        step_batches(w, n, worker, in, taken != BATCH_FULL);
+    return taken != BATCH_NOT_TAKEN;
+}
+
+static void step_alone(struct world *w, struct node *n, uint32_t worker, struct event *in)
+{
+    struct event more = {.type = EVENT_MORE, .now_ms = in->now_ms, .wall_ms = in->wall_ms};
+    int r;
+
+    if (in->type == EVENT_TICK && !step_batches(w, n, worker, in, false))
+        return;
+    if (in->type == EVENT_TICK)
+        n->owed_us[worker] = 0;
+    for (r = STEP_MORE; r == STEP_MORE && !w->failed; in = &more) {
+        r = worker_step(n->workers[worker], in, &w->effects);
+        if (!end_step(w, n, worker, in))
+            return;
+    }
 }
 
 void node_step(struct world *w, struct node *n, uint32_t worker, struct event *in)
 {
+    struct worker_stats before = *worker_counters(n->workers[worker]);
+    const struct worker_stats *after = worker_counters(n->workers[worker]);
     uint32_t generation = n->generation;
-    struct event more = {.type = EVENT_MORE};
-    int r;
 
-    in->now_ms = more.now_ms = node_mono_ms(w, n);
-    in->wall_ms = more.wall_ms = node_wall_ms(w, n);
+    in->now_ms = node_mono_ms(w, n);
+    in->wall_ms = node_wall_ms(w, n);
     n->set_back = n->set_back || in->wall_ms + LIMIT_CLOCK_AHEAD_MS < n->wall_most_ms;
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
     queries_note_step(w, n, worker);
     background_before_step(w, n, worker);
-    if (step_fast(w, n, worker, in)) {
-        if (n->alive && n->generation == generation)
-            arm_tick(w, n, worker);
-        return;
-    }
-    join_batch(w, n, worker, in);
-    do {
-        const struct worker_stats *counters = worker_counters(n->workers[worker]);
-        uint64_t n_shared = counters->n_shared, n_offered = counters->n_offered;
-
-        r = worker_step(n->workers[worker], in, &w->effects);
-        w->stats.covers[COVER_SHARED] += counters->n_shared - n_shared;
-        w->stats.covers[COVER_SALVAGE_OFFERED] += counters->n_offered - n_offered;
-        strong_check_step(w, n, worker, in);
-        parts_check_step(w, n, worker, in);
-        timelines_look(w, n, worker);
-        carry_out(w, n, worker);
-        if (w->moves)
-            stages_look(w, n, worker);
-        in = &more;
-    } while (r == STEP_MORE && !w->failed);
+    in->is_in_batch = in->type != EVENT_TICK && hurries(w);
+    if (!in->is_in_batch || !step_in_batch(w, n, worker, in))
+        step_alone(w, n, worker, in);
     if (!n->alive || n->generation != generation)
         return;
+    w->stats.covers[COVER_SHARED] += after->n_shared - before.n_shared;
+    w->stats.covers[COVER_SALVAGE_OFFERED] += after->n_offered - before.n_offered;
+    w->stats.covers[COVER_HANDED_OVER] += after->n_handed_over - before.n_handed_over;
+    if (in->is_in_batch || batch_has_work(n->workers[worker]))
+        owe_step(w, n, worker);
     background_after_step(w, n, worker);
     arm_tick(w, n, worker);
 }
@@ -535,7 +572,6 @@ void node_start(struct world *w, struct node *n)
                                        w->compare_ms || !w->moves ? w->compare_ms : HARDLY_EVER_MS,
                                    .purge_age_ms = w->purge_age_ms,
                                    .clock_watched = w->options.expiry,
-                                   .slow_path_only = is_long_way_only(w),
                                    .clock_trust_ms = SIM_TRUST_MS,
                                    .load_bytes = w->options.seed % 2 ? 1 : 0};
 

@@ -72,8 +72,9 @@ struct pending *pending_of(struct worker *w, uint64_t cookie)
 
 static enum replica_use use_of(const struct wire_peer *msg);
 
-struct pending *pending_new(struct worker *w, enum pending_kind kind, struct addr from,
-                            const struct wire_peer *msg)
+static inline __attribute__((always_inline)) struct pending *
+take_pending(struct worker *w, enum pending_kind kind, struct addr from,
+             const struct wire_peer *msg)
 {
     struct pending *p;
 
@@ -91,15 +92,26 @@ struct pending *pending_new(struct worker *w, enum pending_kind kind, struct add
     p->until_ms = 0;
     p->id = msg->id;
     p->replica = msg->replica;
-    p->n_shared = w->ring ? wire_ring_n_shared(ring_wire(w->ring)) : 0;
     p->bytes = NULL;
     p->pull = NULL;
     p->token = 0;
     p->source = 0;
-    p->fills = use_of(msg) == USE_FILL;
+    p->fills = false;
     p->gated_bytes = 0;
     list_init(&p->gated);
     w->pendings_used++;
+    return p;
+}
+
+struct pending *pending_new(struct worker *w, enum pending_kind kind, struct addr from,
+                            const struct wire_peer *msg)
+{
+    struct pending *p = take_pending(w, kind, from, msg);
+
+    if (!p)
+        return NULL;
+    p->n_shared = w->ring ? wire_ring_n_shared(ring_wire(w->ring)) : 0;
+    p->fills = use_of(msg) == USE_FILL;
     return p;
 }
 
@@ -109,7 +121,8 @@ void pending_free(struct worker *w, struct pending *p)
     w->gated_bytes -= p->gated_bytes;
     worker_bury(w, p->bytes);
     p->bytes = NULL;
-    worker_bury(w, pull_job_end(p->pull));
+    if (p->pull)
+        worker_bury(w, pull_job_end(p->pull));
     p->pull = NULL;
     if (p->to_pass) {
         worker_bury(w, p->to_pass);
@@ -159,7 +172,7 @@ void replica_reply_init(const struct worker *w, struct wire_peer *reply, enum wi
     reply->error = error;
     reply->term = 0;
     reply->hlc = w->clock.last;
-    reply->ring_epoch = w->ring ? ring_epoch(w->ring) : 0;
+    reply->ring_epoch = w->ring_epoch;
     reply->deadline_ms = 0;
 }
 
@@ -232,7 +245,7 @@ static int check_use(const struct worker *w, uint32_t partition, const struct ri
     return floor_serves(w, partition) ? 0 : ERR_NOT_YET;
 }
 
-int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use)
+static int check_by_ring(const struct worker *w, const struct wire_replica *r, enum replica_use use)
 {
     struct ring_entry entry;
 
@@ -248,6 +261,16 @@ int replica_check(const struct worker *w, const struct wire_replica *r, enum rep
         entry.slots[r->slot].incarnation != r->incarnation)
         return ERR_NOT_OWNER;
     return check_use(w, r->partition, &entry.slots[r->slot], use);
+}
+
+static inline bool serves_plainly(const struct worker *w, const struct wire_replica *r)
+{
+    return own_slot_is(worker_own_slot(w, r->partition), r) && floor_serves(w, r->partition);
+}
+
+int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use)
+{
+    return serves_plainly(w, r) ? 0 : check_by_ring(w, r, use);
 }
 
 static enum replica_use use_of(const struct wire_peer *msg)
@@ -421,7 +444,8 @@ static struct blob *store_key_of(uint64_t token, const struct key *key)
  * newer write that was acknowledged. */
 static bool is_filling(const struct worker *w, const struct wire_replica *r)
 {
-    return ring_home(w->ring, r->partition, w->node).stay == STAY_JOINS;
+    return !worker_own_slot(w, r->partition) &&
+           ring_home(w->ring, r->partition, w->node).stay == STAY_JOINS;
 }
 
 void replica_store(struct worker *w, struct addr from, const struct wire_peer *msg, uint64_t token,
@@ -429,7 +453,7 @@ void replica_store(struct worker *w, struct addr from, const struct wire_peer *m
 {
     const struct state *state = &msg->u.put.state;
     const struct floor *floor = floor_of(w, msg->replica.partition);
-    struct pending *p = pending_new(w, PENDING_PUT, from, msg);
+    struct pending *p = take_pending(w, PENDING_PUT, from, msg);
     struct effect *e;
 
     if (state->kind == STATE_STRONG) {
@@ -539,17 +563,28 @@ bool replica_admits(struct worker *w, struct addr from, const struct wire_peer *
         replica_refuse(w, from, msg, err, out);
         return false;
     }
-    if (ring_owner(w->ring, msg->replica.partition, w->n_workers) != w->index) {
+    if (!worker_own_slot(w, msg->replica.partition) &&
+        ring_owner(w->ring, msg->replica.partition, w->n_workers) != w->index) {
         replica_relay(w, from, msg, until_ms, owner, out);
         return false;
     }
     return true;
 }
 
+/* True if replica_admits would be, for the most frequent request. */
+static inline bool is_plain_put(const struct worker *w, const struct wire_peer *msg,
+                                uint64_t until_ms)
+{
+    return msg->type == PEER_PUT && until_ms > w->now_ms && !w->stopping &&
+           !w->nodes[w->node].was_suspect && serves_plainly(w, &msg->replica) &&
+           !(w->has_switch && msg->ring_epoch < w->ring_epoch) &&
+           !ring_has_dropped(w->ring, msg->u.put.key.bucket);
+}
+
 void replica_recv(struct worker *w, struct addr from, const struct wire_peer *msg,
                   uint64_t until_ms, struct blob *owner, struct effects *out)
 {
-    if (!replica_admits(w, from, msg, until_ms, owner, out))
+    if (!is_plain_put(w, msg, until_ms) && !replica_admits(w, from, msg, until_ms, owner, out))
         return;
     if (msg->type == PEER_GET)
         recv_get(w, from, msg, until_ms, out);
@@ -739,13 +774,13 @@ void replica_scanned(struct worker *w, const struct event *in, struct effects *o
 /* Handles a write-back that the opened floor refused. A record that the closed floor forgets
  * counts as held. Any other record is fetched from its source, and the reply is NOT_YET. True: that
  * reply has been sent. False: the caller sends *reply. */
-static bool answer_below_floor(struct worker *w, struct pending *p, struct wire_peer *reply,
-                               struct effects *out)
+static bool answer_below_floor(struct worker *w, struct pending *p,
+                               struct wire_peer_put_reply *reply, struct effects *out)
 {
     if (!p->source || !p->bytes)
         return false;
     if (purge_floor_forgets(floor_closed(w, p->replica.partition), &p->header)) {
-        reply->u.put_reply.outcome = OUTCOME_DUPLICATE;
+        reply->outcome = OUTCOME_DUPLICATE;
         return false;
     }
     if (floor_takes_in(w, p->replica.partition))
@@ -767,7 +802,7 @@ static void refuse_for_space(struct worker *w, struct pending *p, uint64_t missi
 }
 
 /* A put from before its bucket had stamps has not kept its key. */
-void pending_note_stored(struct worker *w, const struct pending *p)
+static void pending_note_stored(struct worker *w, const struct pending *p)
 {
     uint64_t token;
     struct key key;
@@ -783,7 +818,8 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
 {
     const struct store_done *done = &in->u.stored;
     struct pending *p = pending_of(w, done->cookie);
-    struct wire_peer reply;
+    struct wire_peer_put_reply result;
+    struct wire_peer *reply;
 
     if (!p)
         return;
@@ -837,17 +873,17 @@ void replica_stored(struct worker *w, const struct event *in, struct effects *ou
         return;
     }
     heal_note_reply(w, p->token, p->until_ms);
-    replica_reply_init(w, &reply, PEER_PUT_REPLY, p->id, &p->replica, 0);
-    reply.u.put_reply.outcome = done->outcome;
-    reply.u.put_reply.version = done->version;
-    reply.u.put_reply.meets_barrier = p->meets_barrier;
+    result = (struct wire_peer_put_reply){
+        .outcome = done->outcome, .version = done->version, .meets_barrier = p->meets_barrier};
     if (done->outcome == OUTCOME_SUPERSEDED &&
         recent_writes_has(w, &p->replica, p->token, p->header.version)) {
-        reply.u.put_reply.outcome = OUTCOME_DUPLICATE;
-        reply.u.put_reply.version = p->header.version;
+        result.outcome = OUTCOME_DUPLICATE;
+        result.version = p->header.version;
     }
-    if (done->outcome == OUTCOME_SUPERSEDED_FLOOR && answer_below_floor(w, p, &reply, out))
+    if (done->outcome == OUTCOME_SUPERSEDED_FLOOR && answer_below_floor(w, p, &result, out))
         return;
-    worker_send(w, p->from, &reply, NULL, out);
+    reply = worker_emit_send(w, p->from, NULL, out);
+    replica_reply_init(w, reply, PEER_PUT_REPLY, p->id, &p->replica, 0);
+    reply->u.put_reply = result;
     pending_free(w, p);
 }

@@ -77,8 +77,6 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms);
 void replica_scanned(struct worker *w, const struct event *in, struct effects *out);
-/* Notes a put with the outcome STORED in the journal. Call only while worker.has_feed. */
-void pending_note_stored(struct worker *w, const struct pending *p);
 void replica_stored(struct worker *w, const struct event *in, struct effects *out);
 /* Answers one gated request whose LSN is durable. */
 void replica_release(struct worker *w, struct pending *p, struct effects *out);

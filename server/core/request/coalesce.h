@@ -33,6 +33,12 @@ static inline bool coalesce_may_gather(const struct worker *w, uint64_t token)
     return hot_detector_add(&heat, token);
 }
 
+/* Counts a get that does not wait, because coalesce_may_gather was false. */
+static inline void coalesce_count(struct worker *w, uint64_t token)
+{
+    (void)hot_detector_add(&w->shares[hot_detector_cell(token)].heat, token);
+}
+
 /* Counts an admitted get of a client. True: it waits, and the caller must not begin it. */
 bool coalesce_gathers(struct worker *w, struct op *op);
 

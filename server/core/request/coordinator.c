@@ -178,7 +178,8 @@ static bool is_watch(const struct op *op)
     return op->is_strong && op->strong.update.condition == IF_UNCHANGED;
 }
 
-bool coordinator_prepare(struct worker *w, struct op *op, struct effects *out)
+/* Finds the slots, and how many are needed. False: the operation has ended, or waits. */
+static bool prepare(struct worker *w, struct op *op, struct effects *out)
 {
     if ((w->has_fence || op->mirror) && fence_check_ends_write(w, op, out))
         return false;
@@ -197,7 +198,7 @@ bool coordinator_prepare(struct worker *w, struct op *op, struct effects *out)
 
 void coordinator_begin(struct worker *w, struct op *op, struct effects *out)
 {
-    if (!coordinator_prepare(w, op, out))
+    if (!prepare(w, op, out))
         return;
     op_arm(w, op, op->deadline_ms);
     if (op->kind == OP_GET && !is_watch(op))
@@ -268,8 +269,7 @@ static inline struct op *new_op(struct worker *w, const struct wire_request *req
 }
 
 static int admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
-                 const struct ring_place *known, bool is_forwarded, struct op **ret,
-                 struct effects *out)
+                 bool is_forwarded, struct op **ret, struct effects *out)
 {
     uint64_t ms = worker_patience_ms(req);
     int err = waited_ms >= ms ? ERR_DEADLINE : request_refusal(w, req);
@@ -302,7 +302,7 @@ static int admit(struct worker *w, const struct wire_request *req, uint64_t wait
         return ERR_NO_MEMORY;
     }
     if (req->op != OP_SCAN) {
-        struct ring_place place = known ? *known : ring_locate(w->ring, &op->key);
+        struct ring_place place = ring_locate(w->ring, &op->key);
 
         op->token = place.token;
         op->partition = place.partition;
@@ -318,7 +318,7 @@ static int admit(struct worker *w, const struct wire_request *req, uint64_t wait
 int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
                       struct op **ret, struct effects *out)
 {
-    return admit(w, req, waited_ms, NULL, false, ret, out);
+    return admit(w, req, waited_ms, false, ret, out);
 }
 
 static const char *refusal_text(const struct worker *w, const struct wire_request *req, int err)
@@ -330,16 +330,15 @@ static const char *refusal_text(const struct worker *w, const struct wire_reques
     return req->op == OP_SCAN ? scan_wrong(w, req) : order_key_fault(&req->key);
 }
 
-struct op *coordinator_take_at(struct worker *w, uint64_t conn, const struct wire_request *req,
-                               uint64_t waited_ms, const struct ring_place *place,
-                               struct effects *out)
+struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_request *req,
+                            uint64_t waited_ms, struct effects *out)
 {
     struct op *op = NULL;
     int err;
 
     if ((w->has_switch || (req->mirror && w->ring)) && pause_refuses(w, conn, req, out))
         return NULL;
-    err = admit(w, req, waited_ms, place, w->is_forwarded, &op, out);
+    err = admit(w, req, waited_ms, w->is_forwarded, &op, out);
     if (!op) {
         worker_reply_refusal(w, conn, req->id, err, refusal_text(w, req, err), out);
         if (w->queued_ms >= w->slow_ms)

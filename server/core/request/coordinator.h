@@ -14,22 +14,9 @@ bool coordinator_is_overloaded(struct worker *w, const struct wire_request *req)
 /* Makes an operation for a request, and does not begin it. 0, or the error to refuse it with. */
 int coordinator_admit(struct worker *w, const struct wire_request *req, uint64_t waited_ms,
                       struct op **ret, struct effects *out);
-/* The same for a client's request. NULL: it has been refused. place: that of its key, or NULL if
- * the caller has not looked it up. */
-struct op *coordinator_take_at(struct worker *w, uint64_t conn, const struct wire_request *req,
-                               uint64_t waited_ms, const struct ring_place *place,
-                               struct effects *out);
-
-static inline struct op *coordinator_take(struct worker *w, uint64_t conn,
-                                          const struct wire_request *req, uint64_t waited_ms,
-                                          struct effects *out)
-{
-    return coordinator_take_at(w, conn, req, waited_ms, NULL, out);
-}
-
-/* The first half of coordinator_begin: finds the slots, and how many are needed. True: the caller
- * starts the operation. False: it has ended, or waits. */
-bool coordinator_prepare(struct worker *w, struct op *op, struct effects *out);
+/* The same for a client's request. NULL: it has been refused. */
+struct op *coordinator_take(struct worker *w, uint64_t conn, const struct wire_request *req,
+                            uint64_t waited_ms, struct effects *out);
 void coordinator_begin(struct worker *w, struct op *op, struct effects *out);
 /* The operation that waits for this reply, and the slot that sent it; or NULL. */
 struct op *coordinator_op_of(struct worker *w, uint32_t node, const struct wire_peer *msg,

@@ -408,21 +408,10 @@ static void get_decide(struct worker *w, struct op *op, struct effects *out)
 static void get_take(struct worker *w, struct op *op, uint32_t slot,
                      const struct wire_peer_get_reply *reply)
 {
-    struct quorum_answer *a = &op->slots[slot].answer;
-
     if (op->stage == STAGE_READ)
         hedge_answered(w, op, slot);
     op->slots[slot].phase = PHASE_DONE;
-    *a = (struct quorum_answer){.answered = true};
-    if (reply->found == FOUND_ABSENT) {
-        a->absent = true;
-        a->floor = reply->floor;
-        return;
-    }
-    a->version = reply->state.version;
-    a->deleted = reply->state.deleted;
-    a->hollow = reply->state.hollow;
-    a->expires_ms = reply->state.expires_ms;
+    op->slots[slot].answer = get_answer_of(reply);
 }
 
 static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,
@@ -518,38 +507,6 @@ void get_start(struct worker *w, struct op *op, struct effects *out)
     op->reread = false;
     op->spreads = op->spreads || ring_entry_slot(&op->entry, w->node) >= 0;
     read_start(w, op, get_ask, out);
-}
-
-/* As get_keep for the first state, but a small value goes behind the key in op.small. No effect
- * points there while a request is admitted. */
-static void get_keep_first(struct worker *w, struct op *op, const struct state *state)
-{
-    size_t at = op->key.partition.len + op->key.sort.len;
-
-    if (at + state->value.len > sizeof op->small) {
-        get_keep(w, op, state);
-    } else if (op_charge(w, op, state->value.len)) {
-        slice_put(op->small + at, state->value);
-        op->state = *state;
-        op->state.value.data = op->small + at;
-        op->have_state = true;
-    }
-}
-
-void get_start_local(struct worker *w, struct op *op, uint32_t own,
-                     const struct wire_peer_get_reply *reply, struct effects *out)
-{
-    struct op_slot *s = &op->slots[own];
-
-    op_move(op, STAGE_READ);
-    s->full = true;
-    s->tries = 1;
-    s->asked_ms = w->now_ms;
-    get_take(w, op, own, reply);
-    if (reply->found == FOUND_STATE)
-        get_keep_first(w, op, &reply->state);
-    op->spreads = true;
-    get_start(w, op, out);
 }
 
 /* A slow fetch is hedged like any read: the next slot is asked for its whole state in the same

@@ -57,26 +57,19 @@
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-/* Makes the message for a slot, which from now on may hold the write. */
-static void put_message(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *ret)
-{
-    ret->type = PEER_PUT;
-    ret->u.put.key = op->key;
-    ret->u.put.state = op->state;
-    ret->u.put.first_hand = op->first_hand;
-    ret->u.put.source = 0;
-    ret->u.put.needed = false;
-    op->slots[slot].maybe = true;
-    op_address(w, op, slot, ret);
-    op_note_asked(w, op, slot, ret);
-}
-
+/* From now on the slot may hold the write. */
 static void put_ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     struct wire_peer msg;
 
-    put_message(w, op, slot, &msg);
-    op_send(w, op, slot, &msg, out);
+    msg.type = PEER_PUT;
+    msg.u.put.key = op->key;
+    msg.u.put.state = op->state;
+    msg.u.put.first_hand = op->first_hand;
+    msg.u.put.source = 0;
+    msg.u.put.needed = false;
+    op->slots[slot].maybe = true;
+    op_ask(w, op, slot, &msg, out);
 }
 
 /* When the write is sent to an ASKED slot again, or an earlier time: within COORDINATOR_RESEND_MS
@@ -127,7 +120,7 @@ static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out
 
 /* ---- stamping ------------------------------------------------------------------------------ */
 
-static void put_renew_clock(struct worker *w, struct effects *out)
+void put_renew_clock(struct worker *w, struct effects *out)
 {
     uint64_t bound = clock_renewal(&w->clock, w->wall_ms);
     struct effect *e;
@@ -222,7 +215,7 @@ static bool put_take_version(struct worker *w, struct op *op, struct effects *ou
         op_reply_error(w, op, ERR_DEADLINE, out);
         return false;
     }
-    if (op->ttl_ms && !expiry_stamp(w, op)) {
+    if (op->ttl_ms && !expiry_after(w, op->need, op->ttl_ms, &op->state.expires_ms)) {
         expiry_refuse(w, op, out);
         return false;
     }
@@ -324,20 +317,6 @@ void put_start(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     put_stamp(w, op, out);
-}
-
-bool put_start_local(struct worker *w, struct op *op, uint32_t own, struct wire_peer *ret,
-                     struct effects *out)
-{
-    bool is_alone = op->entry.n_slots == 1;
-
-    put_set_kind(op);
-    if ((!is_alone && !put_may_start(w, op, out)) || !put_take_version(w, op, out))
-        return false;
-    op_move(op, STAGE_WRITE);
-    put_message(w, op, own, ret);
-    op_arm(w, op, is_alone ? put_due_ms(w, op, own) : put_ask_due(w, op, out));
-    return true;
 }
 
 /* A version just above `highest`, which our clock cannot or must not reach. It must differ from
@@ -486,7 +465,7 @@ static int put_restamp(struct worker *w, struct op *op, bool unseen, struct effe
 
 /* ---- deciding ------------------------------------------------------------------------------ */
 
-void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out)
+static void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out)
 {
     struct wire_response res = {.type = RESULT_WRITE};
 

@@ -1,28 +1,21 @@
 /* expiry: see expiry.h. The time comes from value/clock.h. */
 #include "server/core/request/expiry.h"
 
-static bool time_of(const struct worker *w, const struct op *op, uint64_t *ret_ms)
-{
-    return clock_expiry_ms(&w->clock, w->now_ms, op->need == 1, ret_ms);
-}
-
-bool expiry_stamp(const struct worker *w, struct op *op)
+bool expiry_after(const struct worker *w, uint32_t need, uint64_t ttl_ms, uint64_t *ret_ms)
 {
     uint64_t time_ms;
 
-    if (!time_of(w, op, &time_ms))
+    if (!clock_expiry_ms(&w->clock, w->now_ms, need == 1, &time_ms))
         return false;
-    op->state.expires_ms =
-        time_ms < LIMIT_EXPIRES_MS - op->ttl_ms ? time_ms + op->ttl_ms : LIMIT_EXPIRES_MS;
+    *ret_ms = time_ms < LIMIT_EXPIRES_MS - ttl_ms ? time_ms + ttl_ms : LIMIT_EXPIRES_MS;
     return true;
 }
 
-bool expiry_left_ms(const struct worker *w, const struct op *op, uint64_t expires_ms,
-                    uint64_t *ret_ms)
+bool expiry_left_for(const struct worker *w, uint32_t need, uint64_t expires_ms, uint64_t *ret_ms)
 {
     uint64_t time_ms;
 
-    if (!time_of(w, op, &time_ms))
+    if (!clock_expiry_ms(&w->clock, w->now_ms, need == 1, &time_ms))
         return false;
     *ret_ms = expires_ms > time_ms ? expires_ms - time_ms : 0;
     return true;

@@ -24,6 +24,7 @@
  * Only first tries are timed: a reply after a resend may belong to either try (Karn's rule).
  */
 #include "server/core/request/hedge.h"
+#include "proto/base/number.h"
 
 /* The lowest bits of a rank. Distance counts between the two. */
 #define RANK_PRIMARY 1u
@@ -48,26 +49,25 @@ bool hedge_take(struct worker *w)
     return true;
 }
 
-static inline uint32_t rank_of(const struct worker *w, const struct op *op, uint32_t slot)
+static inline uint32_t rank_of(const struct worker *w, uint32_t node, bool is_primary)
 {
-    const struct node_state *n = &w->nodes[op->entry.slots[slot].node];
+    const struct node_state *n = &w->nodes[node];
     uint32_t trust = n->suspect ? 0 : hedge_is_slow(n, w->now_ms) ? 1 : 2;
 
-    return 8 * trust + 4 * (op->entry.slots[slot].node == w->node) +
-           RANK_SAME_ZONE * (n->near & !n->slow) +
-           RANK_PRIMARY * (slot == op->entry.primary && !op->spreads);
+    return 8 * trust + 4 * (node == w->node) + RANK_SAME_ZONE * (n->near & !n->slow) +
+           RANK_PRIMARY * is_primary;
 }
 
-static uint32_t remoteness_ms(const struct worker *w, const struct op *op, uint32_t slot)
+static uint32_t remoteness_ms(const struct worker *w, uint32_t node)
 {
-    const struct node_state *n = &w->nodes[op->entry.slots[slot].node];
+    const struct node_state *n = &w->nodes[node];
 
     return n->distance_ms + (n->slow ? HEDGE_LATE_MS : 0);
 }
 
-static uint64_t lot_of(struct worker *w, const struct op *op, uint32_t slot)
+static uint64_t lot_of(struct worker *w, uint32_t node)
 {
-    struct hedge_node *n = &w->nodes[op->entry.slots[slot].node].reads;
+    struct hedge_node *n = &w->nodes[node].reads;
 
     if (n->lot_ms != w->now_ms) {
         n->lot = prng_next(&w->prng);
@@ -76,13 +76,14 @@ static uint64_t lot_of(struct worker *w, const struct op *op, uint32_t slot)
     return n->lot;
 }
 
-bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_t other)
+static inline bool prefers(struct worker *w, uint32_t node, bool is_primary, uint32_t other,
+                           bool is_other_primary)
 {
-    uint32_t rank = rank_of(w, op, slot), other_rank = rank_of(w, op, other);
+    uint32_t rank = rank_of(w, node, is_primary), other_rank = rank_of(w, other, is_other_primary);
     uint64_t lot;
 
     if (!(rank & RANK_SAME_ZONE) && (rank | RANK_PRIMARY) == (other_rank | RANK_PRIMARY)) {
-        uint32_t ms = remoteness_ms(w, op, slot), other_ms = remoteness_ms(w, op, other);
+        uint32_t ms = remoteness_ms(w, node), other_ms = remoteness_ms(w, other);
 
         if (ms != other_ms &&
             (distance_is_nearer(ms, other_ms) || distance_is_nearer(other_ms, ms)))
@@ -90,8 +91,37 @@ bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_
     }
     if (rank != other_rank)
         return rank > other_rank;
-    lot = lot_of(w, op, slot);
-    return lot > lot_of(w, op, other);
+    lot = lot_of(w, node);
+    return lot > lot_of(w, other);
+}
+
+bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_t other)
+{
+    uint32_t primary = op->spreads ? UINT32_MAX : op->entry.primary;
+
+    return prefers(w, op->entry.slots[slot].node, slot == primary, op->entry.slots[other].node,
+                   other == primary);
+}
+
+bool hedge_prefers_node(struct worker *w, uint32_t node, uint32_t other)
+{
+    return prefers(w, node, false, other, false);
+}
+
+static uint32_t delay_ms(const struct node_state *n, bool is_known)
+{
+    /* The slot that was asked may be a quarter farther away, and still count as equal. */
+    uint32_t trip_ms = n->distance_ms + n->distance_ms / 4;
+    uint32_t ms = latency_p95_ms(&n->reads.latency);
+
+    if (!is_known || ms == LATENCY_UNKNOWN)
+        return trip_ms + HEDGE_UNKNOWN_MS;
+    return min_u32(max_u32(ms, trip_ms + HEDGE_MIN_MS), trip_ms + HEDGE_MAX_MS);
+}
+
+uint32_t hedge_get_delay_ms(const struct worker *w, uint32_t node)
+{
+    return delay_ms(&w->nodes[node], true);
 }
 
 uint32_t hedge_delay_ms(const struct worker *w, const struct op *op)
@@ -99,25 +129,10 @@ uint32_t hedge_delay_ms(const struct worker *w, const struct op *op)
     bool known = op->kind == OP_GET && op->stage == STAGE_READ; /* pages and writes take longer */
     uint32_t best = UINT32_MAX;
 
-    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
-        uint32_t ms;
-
-        if (op->entry.slots[i].state != SLOT_READY || op->slots[i].phase != PHASE_IDLE ||
-            !op_slot_reachable(w, op, i))
-            continue;
-        const struct node_state *n = &w->nodes[op->entry.slots[i].node];
-        /* The slot that was asked may be a quarter farther away, and still count as equal. */
-        uint32_t trip_ms = n->distance_ms + n->distance_ms / 4;
-
-        ms = latency_p95_ms(&n->reads.latency);
-        if (!known || ms == LATENCY_UNKNOWN)
-            ms = trip_ms + HEDGE_UNKNOWN_MS;
-        else if (ms < trip_ms + HEDGE_MIN_MS)
-            ms = trip_ms + HEDGE_MIN_MS;
-        else if (ms > trip_ms + HEDGE_MAX_MS)
-            ms = trip_ms + HEDGE_MAX_MS;
-        best = ms < best ? ms : best;
-    }
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->entry.slots[i].state == SLOT_READY && op->slots[i].phase == PHASE_IDLE &&
+            op_slot_reachable(w, op, i))
+            best = min_u32(best, delay_ms(&w->nodes[op->entry.slots[i].node], known));
     return best;
 }
 
@@ -154,16 +169,26 @@ void hedge_silent(struct worker *w, const struct op *op, uint32_t slot)
     n->silent_until_ms = w->now_ms + HEDGE_SILENT_MS;
 }
 
+void hedge_answered_in_time(struct worker *w, uint32_t node, uint64_t took_ms, uint32_t n_reads)
+{
+    struct hedge_node *n = &w->nodes[node].reads;
+
+    latency_add_many(&n->latency, w->now_ms, took_ms, n_reads);
+    if (n->silent_until_ms <= w->now_ms)
+        n->n_late = 0;
+}
+
 void hedge_answered(struct worker *w, struct op *op, uint32_t slot)
 {
-    struct hedge_node *n = &w->nodes[op->entry.slots[slot].node].reads;
+    uint32_t node = op->entry.slots[slot].node;
     struct op_slot *s = &op->slots[slot];
 
     if (s->tries != 1)
         return;
-    latency_add(&n->latency, w->now_ms, w->now_ms - s->asked_ms);
-    if (!s->late && n->silent_until_ms <= w->now_ms)
-        n->n_late = 0;
+    if (s->late)
+        latency_add(&w->nodes[node].reads.latency, w->now_ms, w->now_ms - s->asked_ms);
+    else
+        hedge_answered_in_time(w, node, w->now_ms - s->asked_ms, 1);
     s->late = false;
 }
 

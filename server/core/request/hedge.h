@@ -38,6 +38,10 @@ static inline bool hedge_is_slow(const struct node_state *n, uint64_t now_ms)
 
 /* Whether `slot` is asked before `other`. Both are reachable. */
 bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_t other);
+/* The same for two nodes, and a get that prefers no primary. */
+bool hedge_prefers_node(struct worker *w, uint32_t node, uint32_t other);
+/* Time to wait for the replies to a get before this node is asked too. */
+uint32_t hedge_get_delay_ms(const struct worker *w, uint32_t node);
 /* Time to wait for a reply before one more slot is asked. UINT32_MAX: no slot is left to ask. */
 uint32_t hedge_delay_ms(const struct worker *w, const struct op *op);
 /* True if the hedge delay has passed for a request sent at asked_ms. */
@@ -48,6 +52,8 @@ void hedge_late(struct worker *w, struct op *op, uint32_t slot);
 void hedge_silent(struct worker *w, const struct op *op, uint32_t slot);
 /* The slot has answered a read. */
 void hedge_answered(struct worker *w, struct op *op, uint32_t slot);
+/* The node has answered this many reads before their hedge delay was over. */
+void hedge_answered_in_time(struct worker *w, uint32_t node, uint64_t took_ms, uint32_t n_reads);
 /* At the end of a read: for each late slot that has not replied, records the time until now as its
  * latency. */
 void hedge_ended(struct worker *w, const struct op *op);

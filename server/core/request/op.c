@@ -303,13 +303,18 @@ void op_enter(struct worker *w, struct op *op)
 _Static_assert(offsetof(struct op, timer.link) == 0, "a timer's link points to its operation");
 _Static_assert(WORKER_OPS_TABLE_MAX <= 0x10000, "an index fits its bits of a message id");
 
-/* Generation (28 bits), round (8), slot (8), index (16). */
+/* Generation (27 bits), round (8), slot (8), index (16). */
 uint64_t op_message_id(const struct worker *w, const struct op *op, uint32_t slot)
 {
     uint64_t index = (uint64_t)(op - w->ops);
     uint64_t place = (uint64_t)op->round << 24 | (uint64_t)slot << 16 | index;
 
     return id_make(OWNER_OP, (uint64_t)op->generation << 32 | place);
+}
+
+uint64_t op_message_id_at(uint64_t id, uint32_t slot)
+{
+    return id | (uint64_t)slot << 16;
 }
 
 struct op *op_of_message(struct worker *w, uint64_t id, uint32_t *ret_slot)

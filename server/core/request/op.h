@@ -269,7 +269,7 @@ struct op {
     uint64_t stamp;     /* delete: versions above it must stay; 0: an ordinary write */
     uint64_t ttl_ms;    /* put: time to live, from its stamp on; 0: none, or state has a moment */
     struct state state; /* put: what is written; get: newest full state known */
-    struct blob *value; /* get: holds state.value, unless that lies in `small` */
+    struct blob *value; /* get: holds state.value */
     struct scan_answer scans[LIMIT_SLOTS_MAX];
     struct op_scan scan;
     uint64_t all_until_ms; /* scan: all slots are asked, and waited for until then; 0: only W */
@@ -353,6 +353,8 @@ void op_arm(struct worker *w, struct op *op, uint64_t at_ms);
 /* Copies the partition's entry from the current ring, and resets all slots. */
 void op_enter(struct worker *w, struct op *op);
 uint64_t op_message_id(const struct worker *w, const struct op *op, uint32_t slot);
+/* The same round's id for another slot, from that of slot 0. */
+uint64_t op_message_id_at(uint64_t id, uint32_t slot);
 /* Fills in the envelope of a message to a slot, except its id and deadline. */
 void op_address(const struct worker *w, const struct op *op, uint32_t slot, struct wire_peer *msg);
 /* Sends a message that op_address has prepared. */
@@ -433,13 +435,8 @@ void put_start(struct worker *w, struct op *op, struct effects *out);
 void put_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void put_review(struct worker *w, struct op *op, struct effects *out);
-/* As put_start, for a write without a stamp whose slot `own` is READY on this worker, while none
- * waits for the clock. True: the other slots have been asked, and the caller hands *ret to `own`.
- * False: the write has ended, or waits. */
-bool put_start_local(struct worker *w, struct op *op, uint32_t own, struct wire_peer *ret,
-                     struct effects *out);
-/* Acknowledges the write, which `acks` slots have stored. */
-void put_reply(struct worker *w, struct op *op, uint32_t acks, struct effects *out);
+/* Has the store raise the clock's bound, if that is due. Call after stamping. */
+void put_renew_clock(struct worker *w, struct effects *out);
 /* Stamps a version and begins the write, or goes on waiting for the clock. */
 void put_stamp(struct worker *w, struct op *op, struct effects *out);
 
@@ -461,10 +458,18 @@ void read_refused(struct worker *w, struct op *op, uint32_t slot, int err, read_
                   struct effects *out);
 
 void get_start(struct worker *w, struct op *op, struct effects *out);
-/* As get_start, for a get that needs several slots, of which `own` has given its whole reply
- * already. Call only in the step that has admitted the get. */
-void get_start_local(struct worker *w, struct op *op, uint32_t own,
-                     const struct wire_peer_get_reply *reply, struct effects *out);
+/* What a slot's reply counts for. */
+static inline struct quorum_answer get_answer_of(const struct wire_peer_get_reply *reply)
+{
+    if (reply->found == FOUND_ABSENT)
+        return (struct quorum_answer){.answered = true, .absent = true, .floor = reply->floor};
+    return (struct quorum_answer){.answered = true,
+                                  .deleted = reply->state.deleted,
+                                  .hollow = reply->state.hollow,
+                                  .version = reply->state.version,
+                                  .expires_ms = reply->state.expires_ms};
+}
+
 void get_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
               struct effects *out);
 void get_review(struct worker *w, struct op *op, struct effects *out);

@@ -193,6 +193,20 @@ void slow_trace_tell(const struct worker *w, const struct op *op, const struct o
         s->waited_for = name_of(w, d.longest_node);
 }
 
+void slow_trace_add_wait(const struct worker *w, struct slow *s, uint64_t since_ms, uint32_t node)
+{
+    struct op_delay d = {.open_ms = since_ms, .longest_node = NO_NODE};
+
+    d.wait = node == w->node ? (struct op_wait){SLOW_DISK, NO_NODE}
+                             : (struct op_wait){SLOW_REPLICA, node};
+    excuse(w, &d);
+    book(&d, w->now_ms);
+    for (uint32_t part = 0; part < SLOW_PARTS; part++)
+        s->ms[part] += d.ms[part];
+    if (d.longest_ms >= w->watch_ms)
+        s->waited_for = name_of(w, d.longest_node);
+}
+
 void slow_trace_tell_queued(const struct worker *w, uint64_t conn, const struct wire_request *req,
                             const struct wire_response *res, struct effects *out)
 {

@@ -23,6 +23,8 @@ void slow_trace_charge(const struct worker *w, struct op *op, uint32_t slot);
 /* asker: the operation that has asked the slots, which is `op` unless that shares its question. */
 void slow_trace_tell(const struct worker *w, const struct op *op, const struct op *asker,
                      const struct wire_response *res, struct effects *out);
+/* For a request without an operation: adds its wait for that node's slot, which ends now. */
+void slow_trace_add_wait(const struct worker *w, struct slow *s, uint64_t since_ms, uint32_t node);
 /* For a request that was answered at once, without an operation, after worker.queued_ms. */
 void slow_trace_tell_queued(const struct worker *w, uint64_t conn, const struct wire_request *req,
                             const struct wire_response *res, struct effects *out);

@@ -495,6 +495,11 @@ uint32_t ring_member_node(const struct ring *ring, uint32_t member)
     return ring->nodes[member];
 }
 
+const struct ring_slot *ring_slots(const struct ring *ring, uint32_t partition)
+{
+    return &ring->slots[(size_t)partition * ring->wire.n_slots];
+}
+
 void ring_lookup(const struct ring *ring, uint32_t partition, struct ring_entry *ret)
 {
     const struct ring_head *head = &ring->heads[partition];

@@ -105,6 +105,8 @@ struct ring_entry {
 };
 
 void ring_lookup(const struct ring *ring, uint32_t partition, struct ring_entry *ret);
+/* The slots of that entry, where they lie in the ring. */
+const struct ring_slot *ring_slots(const struct ring *ring, uint32_t partition);
 /* True if the slot is being filled: it gets writes, but is not read and its replies do not
  * count. */
 static inline bool ring_slot_fills(const struct ring_slot *slot)

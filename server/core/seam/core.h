@@ -22,6 +22,7 @@
 #include "server/base/prng.h"
 #include "server/base/wheel.h"
 #include "server/core/ring/ring.h"
+#include "server/core/seam/own_slots.h"
 #include "server/core/seam/reply_id.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/admission.h"
@@ -33,7 +34,7 @@
 
 #define WORKER_UNIT_EFFECTS 32u
 #define WORKER_UNIT_GRAVES 64u
-#define WORKER_SELF_MAX 64u
+#define WORKER_SELF_MAX 96u /* the puts of a batch, their refusals, and what follows from those */
 #define WORKER_NODES_MAX LIMIT_NODES_MAX
 #define WORKER_GRAVES_MAX 1024u
 
@@ -46,6 +47,7 @@
 #define OP_NONE_INDEX UINT32_MAX
 
 struct op;
+struct batches;
 struct pending;
 struct antientropy;
 struct gap_heal;
@@ -159,8 +161,8 @@ struct worker {
     uint64_t forced_actor; /* actor of versions that are stamped ahead of the clock */
     uint64_t forced_n;     /* number of such versions */
     struct ring *ring;
+    uint64_t ring_epoch; /* of that; 0: there is none */
     bool stopping;
-    bool slow_path_only;
     const _Atomic bool *awaits_witnesses; /* as in worker_config */
     bool uprooted;            /* the data directory is gone: new writes would not last */
     uint64_t now_ms, wall_ms; /* of the step under way */
@@ -191,6 +193,7 @@ struct worker {
     struct epoch_read epoch_read;
     const _Atomic uint64_t *voted_epoch; /* as in worker_config */
 
+    struct batches *batches;
     struct pending *pendings;
     uint32_t pendings_free, pendings_used, pendings_high;
     struct list gate;
@@ -260,6 +263,8 @@ struct worker {
     /* By partition: requests that have reached its slot since slot_load_turn
      * (../report/slot_load.h). */
     uint32_t n_served[LIMIT_PARTITIONS_MAX];
+    uint32_t n_own_slots;
+    struct own_slot own_slots[LIMIT_PARTITIONS_MAX];
 };
 
 /* ---- emit.c ------------------------------------------------------------------------------ */
@@ -273,11 +278,31 @@ static inline bool worker_room(const struct worker *w, const struct effects *out
 
 /* Begins a step: empties the list of effects and the graves, and takes the event's times. */
 void worker_begin_step(struct worker *w, const struct event *in, struct effects *out);
+/* Takes the event's times, between steps. */
+static inline void worker_take_times(struct worker *w, const struct event *in)
+{
+    if (in->now_ms == w->now_ms && in->wall_ms == w->wall_ms)
+        return;
+    w->now_ms = in->now_ms;
+    w->wall_ms = in->wall_ms;
+    clock_look(&w->clock, in->now_ms, in->wall_ms);
+}
+
 /* Drops the references that worker_bury has kept. */
 void worker_empty_graves(struct worker *w);
 /* Adopts a peer's or client's time, unless the clock's guard refuses it. */
 void worker_adopt_time(struct worker *w, uint64_t hlc, struct effects *out);
-struct effect *worker_emit(struct effects *out, enum effect_type type);
+
+static inline struct effect *worker_emit(struct effects *out, enum effect_type type)
+{
+    struct effect *e = &out->list[out->n];
+
+    assert(out->n < EFFECTS_MAX); /* units are bounded: see WORKER_UNIT_EFFECTS */
+    out->n++;
+    e->type = type;
+    return e;
+}
+
 /* Emits the read of a full page, forward from the cursor. The caller sets its range. */
 struct effect *worker_emit_scan(struct effects *out, uint64_t cookie, struct slice cursor);
 void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_t b);
@@ -285,6 +310,23 @@ void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_
  * the message's bytes, or NULL. */
 void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, struct blob *owner,
                  struct effects *out);
+/* As worker_send, for a message that the caller fills in afterwards. */
+static inline struct wire_peer *worker_emit_send(struct worker *w, struct addr to,
+                                                 struct blob *owner, struct effects *out)
+{
+    struct effect *e;
+
+    if (to.kind == ADDR_SELF) {
+        assert(w->self_n < WORKER_SELF_MAX);
+        w->self[w->self_n].owner = owner;
+        return &w->self[w->self_n++].msg;
+    }
+    e = worker_emit(out, EFFECT_SEND);
+    e->u.send.to = to;
+    e->u.send.owner = owner;
+    return &e->u.send.msg;
+}
+
 /* Drops a reference after this step's effects have been carried out. Accepts NULL. */
 static inline void worker_bury(struct worker *w, struct blob *blob)
 {
@@ -307,6 +349,13 @@ static inline bool worker_node_up(const struct worker *w, uint32_t node)
 {
     return node == w->node ||
            (node < WORKER_NODES_MAX && w->nodes[node].up && !w->nodes[node].gone);
+}
+
+/* NULL unless the partition is a plain one of this worker (own_slots.h). Takes any number. */
+static inline const struct own_slot *worker_own_slot(const struct worker *w, uint32_t partition)
+{
+    return partition < w->n_own_slots && w->own_slots[partition].slots ? &w->own_slots[partition]
+                                                                       : NULL;
 }
 
 /* The round trip to a node, rounded down; 0 if it is not known. It only chooses whom to ask and how

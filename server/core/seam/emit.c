@@ -29,16 +29,6 @@ void worker_adopt_time(struct worker *w, uint64_t hlc, struct effects *out)
     }
 }
 
-struct effect *worker_emit(struct effects *out, enum effect_type type)
-{
-    struct effect *e;
-
-    assert(out->n < EFFECTS_MAX); /* units are bounded: see WORKER_UNIT_EFFECTS */
-    e = &out->list[out->n++];
-    e->type = type;
-    return e;
-}
-
 struct effect *worker_emit_scan(struct effects *out, uint64_t cookie, struct slice cursor)
 {
     struct effect *e = worker_emit(out, EFFECT_SCAN);
@@ -61,18 +51,7 @@ void worker_trace(struct effects *out, enum trace_type type, uint64_t a, uint64_
 void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, struct blob *owner,
                  struct effects *out)
 {
-    struct effect *e;
-
-    if (to.kind == ADDR_SELF) {
-        assert(w->self_n < WORKER_SELF_MAX);
-        w->self[w->self_n].msg = *msg;
-        w->self[w->self_n++].owner = owner;
-        return;
-    }
-    e = worker_emit(out, EFFECT_SEND);
-    e->u.send.to = to;
-    e->u.send.msg = *msg;
-    e->u.send.owner = owner;
+    *worker_emit_send(w, to, owner, out) = *msg;
 }
 
 struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
@@ -87,7 +66,7 @@ struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_
     res->id = id;
     res->type = type;
     res->error = (struct wire_error){0};
-    res->ring_epoch = w->ring ? ring_epoch(w->ring) : 0;
+    res->ring_epoch = w->ring_epoch;
     res->hlc = w->clock.last;
     res->now = clock_told(&w->clock, w->wall_ms);
     return res;

@@ -114,7 +114,6 @@ struct event {
             const struct wire_peer *msg;
             struct blob *owner;
             uint64_t waited_ms; /* on this node, since it arrived or a sibling sent it */
-            const struct forwarding_place *place; /* of a get's key; NULL: not looked up yet */
         } peer;
         struct {
             uint32_t node;

@@ -13,6 +13,10 @@
     X(n_ops, gauge, "quoit_requests_in_flight", "Data requests in flight.")                        \
     X(inflight_bytes, gauge, "quoit_requests_in_flight_bytes",                                     \
       "Bytes of keys and values in the requests in flight.")                                       \
+    X(n_in_batch, counter, "quoit_batched_requests_total",                                         \
+      "Gets and writes that began in a batch.")                                                    \
+    X(n_handed_over, counter, "quoit_batch_handovers_total",                                       \
+      "Requests that left their batch because a reply was unusual or late, or the ring changed.")  \
     X(n_held, counter, "quoit_backpressure_waits_total",                                           \
       "Times that a client's connection had to wait because too many requests were in flight.")    \
     X(n_following, gauge, "quoit_feed_requests_waiting",                                           \

@@ -4,8 +4,8 @@
  * A worker gives each request to a peer an id, and each effect on the store a cookie. Both come
  * back unchanged, and both have one form:
  *
- *     bits 63..60   the owner: the part of the worker that waits for the answer
- *     bits 59..0    the owner's own number, as a rule a generation and an index into its table
+ *     bits 63..59   the owner: the part of the worker that waits for the answer
+ *     bits 58..0    the owner's own number, as a rule a generation and an index into its table
  *
  * worker.c switches on the owner. An owner with a table then compares the whole id with the one
  * that it waits for, so a late answer matches nothing. Other nodes only echo ids: the form may
@@ -32,10 +32,11 @@ enum id_owner {
     OWNER_SALVAGE,    /* upkeep/salvage.c */
     OWNER_TIDY,       /* upkeep/tidy.c */
     OWNER_SWEEPER,    /* txn/sweeper.c */
-    OWNER_CHANGES     /* feed/changes.c */
+    OWNER_CHANGES,    /* feed/changes.c */
+    OWNER_BATCH       /* batch/batch_send.c */
 };
 
-#define ID_NUMBER_BITS 60
+#define ID_NUMBER_BITS 59
 
 /* Bits of `number` beyond ID_NUMBER_BITS are cut off: a generation in the highest bits wraps. */
 static inline uint64_t id_make(enum id_owner owner, uint64_t number)

@@ -59,7 +59,6 @@ struct worker_config {
     size_t inflight_bytes_max; /* 0 = WORKER_INFLIGHT_BYTES */
     bool clock_watched;        /* EVENT_CLOCK will come; nothing is stamped before */
     bool was_suspect;          /* the store may have lost what it acknowledged: see node_state */
-    bool slow_path_only;       /* for tests that compare: never take fast_path.c */
     uint32_t purge_age_ms;     /* tombstones older than this may be purged; 0: drive no rounds */
     uint32_t clock_trust_ms;   /* 0 = WORKER_CLOCK_TRUST_MS */
     uint32_t compare_ms;       /* interval between comparisons of a pair of replicas; 0: never */
@@ -105,19 +104,6 @@ struct worker_stats {
     uint64_t unsettled_ms; /* age of the oldest watermark of a partition with a feed */
 };
 
-/* One record that the caller reads before the step of the event that asks for it. */
-struct fast_read {
-    const struct key *key; /* borrowed from the event */
-    uint64_t token;
-    struct wire_replica replica; /* the slot that answers */
-    uint64_t left_ms;            /* until the deadline of the read */
-    bool asks_others;            /* the get needs other slots too */
-    /* Filled in by the caller, as the store's get gives them: */
-    int error;
-    struct state state;
-    uint64_t lsn;
-};
-
 struct worker *worker_new(const struct worker_config *config); /* NULL: out of memory */
 void worker_free(struct worker *w);
 
@@ -128,13 +114,6 @@ static inline bool update_needs_types(const struct wire_update *update)
 
 /* 0, or STEP_MORE: carry the effects out and call again with EVENT_MORE. */
 int worker_step(struct worker *w, const struct event *in, struct effects *out);
-/* The fast path of a plain read, which a caller may try before worker_step (fast_path.c). True: the
- * caller reads ret->key if that takes no wait for the disk, and calls worker_step_fast at once. */
-bool worker_wants_fast_read(const struct worker *w, const struct event *in, struct fast_read *ret);
-/* True: the event has been handled. The effects may borrow the record's bytes, and
- * worker_deadline_ms may have changed. False: there are none, and the event goes to worker_step. */
-bool worker_step_fast(struct worker *w, const struct event *in, const struct fast_read *g,
-                      struct effects *out);
 /* This thread has not listened to other nodes or the disk between these times (monotonic). Only
  * EFFECT_SLOW depends on it. */
 void worker_stood_still(struct worker *w, uint64_t from_ms, uint64_t until_ms);

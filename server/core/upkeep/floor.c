@@ -41,21 +41,9 @@ static uint64_t floor_cookie(enum floor_work work, uint32_t partition, uint64_t 
 
 /* ---- the table ----------------------------------------------------------------------------- */
 
-static struct floor *floor_at(const struct floors *fl, uint32_t partition)
+bool floor_is_sealed(const struct worker *w, uint32_t partition)
 {
-    uint32_t row = partition - fl->n_shared;
-
-    return partition < fl->n_shared ? &fl->list[partition]
-                                    : &fl->blocks[row / FLOOR_BLOCK][row % FLOOR_BLOCK];
-}
-
-struct floor *floor_of(const struct worker *w, uint32_t partition)
-{
-    const struct floors *fl = w->floors;
-    struct floor *f =
-        partition < fl->n_shared || partition < fl->n ? floor_at(fl, partition) : NULL;
-
-    return f && f->incarnation ? f : NULL;
+    return fill_is_sealed(w, partition);
 }
 
 uint64_t floor_row_bands(const struct worker *w, uint32_t partition)
@@ -85,16 +73,6 @@ static bool wants_to_close(const struct floor *f)
 {
     return !purge_floor_covers(f->closed, f->closing) ||
            !kept_floor_covers(f->feed, f->feed_closing);
-}
-
-bool floor_serves(const struct worker *w, uint32_t partition)
-{
-    const struct floor *f = floor_of(w, partition);
-
-    if (w->awaits_witnesses && *w->awaits_witnesses)
-        return false;
-    return !f ||
-           (f->handoff == SPLIT_HANDOFF_OVER && !(f->sealed_for && fill_is_sealed(w, partition)));
 }
 
 bool floor_takes_healed(const struct worker *w, uint32_t partition)

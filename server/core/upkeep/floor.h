@@ -137,9 +137,25 @@ void floors_deinit(struct worker *w);
 int floors_recv_ring(struct worker *w, const struct ring *ring, const struct floor_fact *facts,
                      size_t n_facts);
 
+static inline struct floor *floor_at(const struct floors *fl, uint32_t partition)
+{
+    uint32_t row = partition - fl->n_shared;
+
+    return partition < fl->n_shared ? &fl->list[partition]
+                                    : &fl->blocks[row / FLOOR_BLOCK][row % FLOOR_BLOCK];
+}
+
 /* The floors of our slot; NULL if this worker does not own the partition, or the node has no
  * slot. */
-struct floor *floor_of(const struct worker *w, uint32_t partition);
+static inline struct floor *floor_of(const struct worker *w, uint32_t partition)
+{
+    const struct floors *fl = w->floors;
+    struct floor *f =
+        partition < fl->n_shared || partition < fl->n ? floor_at(fl, partition) : NULL;
+
+    return f && f->incarnation ? f : NULL;
+}
+
 /* A bit for each band in which this worker has owned the row since the start, so that it may have
  * left work unfinished there. 0 on the shared ring. */
 uint64_t floor_row_bands(const struct worker *w, uint32_t partition);
@@ -148,9 +164,21 @@ uint64_t floor_row_bands(const struct worker *w, uint32_t partition);
 uint64_t floors_legacy_high(const struct worker *w);
 /* The closed floor; zero if there is none. */
 struct purge_floor floor_closed(const struct worker *w, uint32_t partition);
+/* As fill_is_sealed, whose header needs this one. */
+bool floor_is_sealed(const struct worker *w, uint32_t partition);
+
 /* False if our slot is sealed, or is born and still waits (split_handoff.h), or if the node's disk
  * may yet turn out to be an old copy (disk_rollback.h, L5). */
-bool floor_serves(const struct worker *w, uint32_t partition);
+static inline bool floor_serves(const struct worker *w, uint32_t partition)
+{
+    const struct floor *f = floor_of(w, partition);
+
+    if (w->awaits_witnesses && *w->awaits_witnesses)
+        return false;
+    return !f ||
+           (f->handoff == SPLIT_HANDOFF_OVER && !(f->sealed_for && floor_is_sealed(w, partition)));
+}
+
 /* True if the slot may request and take in records now: it serves, and is not frozen or closing. */
 bool floor_takes_in(const struct worker *w, uint32_t partition);
 /* The same for records that replace damaged ones. A sealed slot may take those: it is complete only

@@ -34,15 +34,16 @@ static uint32_t find_p95(const struct latency *l)
     return (uint32_t)scale_highest(i, SCALE_BITS);
 }
 
-void latency_add(struct latency *l, uint64_t now_ms, uint64_t took_ms)
+void latency_add_many(struct latency *l, uint64_t now_ms, uint64_t took_ms, uint32_t n)
 {
     forget(l, now_ms);
     if (l->n == 0)
         l->halved_ms = now_ms;
-    l->counts[scale_bucket(min_u64(took_ms, LATENCY_MS_MAX), SCALE_BITS)]++;
-    l->n++;
+    l->counts[scale_bucket(min_u64(took_ms, LATENCY_MS_MAX), SCALE_BITS)] += (uint16_t)n;
+    l->n += n;
+    l->fresh += n;
     l->added_ms = now_ms;
-    if (++l->fresh < LATENCY_FRESH_MAX && l->n != LATENCY_COUNT_MIN)
+    if (l->fresh < LATENCY_FRESH_MAX && (l->n < LATENCY_COUNT_MIN || l->n - n >= LATENCY_COUNT_MIN))
         return;
     l->fresh = 0;
     l->p95_ms = find_p95(l);

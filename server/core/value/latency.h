@@ -38,7 +38,14 @@ struct latency {
     uint64_t added_ms;  /* when the last sample was added */
 };
 
-void latency_add(struct latency *l, uint64_t now_ms, uint64_t took_ms);
+/* Adds n equal samples; n is far below LATENCY_COUNT_MAX. */
+void latency_add_many(struct latency *l, uint64_t now_ms, uint64_t took_ms, uint32_t n);
+
+static inline void latency_add(struct latency *l, uint64_t now_ms, uint64_t took_ms)
+{
+    latency_add_many(l, now_ms, took_ms, 1);
+}
+
 /* The time in milliseconds that 95 of 100 replies did not exceed, or LATENCY_UNKNOWN. */
 uint32_t latency_p95_ms(const struct latency *l);
 /* Like latency_p95_ms, but at least 1. Returns 0 if the percentile is unknown or the newest sample

@@ -6,20 +6,6 @@
  */
 #include "server/core/value/quorum.h"
 
-uint32_t quorum_need(enum wire_level level, uint32_t n)
-{
-    switch (level) {
-    case LEVEL_ONE:
-        return 1;
-    case LEVEL_ALL:
-        return n;
-    case LEVEL_DEFAULT:
-    case LEVEL_QUORUM:
-        break;
-    }
-    return n / 2 + 1;
-}
-
 static bool is_forgotten(const struct quorum_answer *a, struct purge_floor floor)
 {
     const struct state header = {

@@ -8,7 +8,10 @@
 #include "proto/wire/wire.h"
 
 /* Slots that a level needs: 1, n/2 + 1 or n. n counts the READY and the REPLACING slots. */
-uint32_t quorum_need(enum wire_level level, uint32_t n);
+static inline uint32_t quorum_need(enum wire_level level, uint32_t n)
+{
+    return level == LEVEL_ONE ? 1 : level == LEVEL_ALL ? n : n / 2 + 1;
+}
 
 /* One slot's answer to a read, without the value. */
 struct quorum_answer {

@@ -205,12 +205,17 @@ static int conn_next(struct conn *c, struct slice in, struct slice *ret_body, si
  * the incomplete frame that follows, 0 if unknown. */
 static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
 {
-    size_t at = 0, ahead = c->handler->look_ahead ? 0 : SIZE_MAX;
+    size_t at = 0;
 
     *ret_want = 0;
     while (c->state == CONN_OPEN && c->holds == 0 && at < in.len) {
         struct slice body, rest = slice_of(in.data + at, in.len - at);
         size_t used, want;
+        if (c->handler->on_frames && (used = c->handler->on_frames(c, rest))) {
+            if ((at += used) < in.len)
+                conn_turn_check(c);
+            continue;
+        }
         int rc = conn_next(c, rest, &body, &used, &want);
         if (rc < 0) {
             conn_break(c, rc, rest);
@@ -220,11 +225,7 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
             *ret_want = want;
             break;
         }
-        if (at >= ahead && used < rest.len)
-            ahead = at + c->handler->look_ahead(c, rest);
-        c->is_previewed = at < ahead;
         enum conn_verdict verdict = c->handler->on_frame(c, body);
-        c->is_previewed = false;
         if (verdict == CONN_AGAIN)
             break;
         at += used;

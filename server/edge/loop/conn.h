@@ -111,9 +111,9 @@ struct conn_handler {
      * If on_large or on_crowded refuse it, these bytes (c->want) are discarded. on_large is asked
      * whenever the frame needs more memory, and must refuse at LIMIT_FRAME_BYTES. */
     bool (*find_end)(struct conn *c, struct slice in, size_t *ret_len);
-    /* Optional: a preview of the frames at the front of `in`, before on_frame gets them. It must
-     * not act on them. Returns the bytes that it need not see again. */
-    size_t (*look_ahead)(struct conn *c, struct slice in);
+    /* Optional: handles several whole frames at the front of `in` together, and returns their
+     * bytes. 0: the first goes to on_frame. */
+    size_t (*on_frames)(struct conn *c, struct slice in);
     /* One frame; body is borrowed for the call. */
     enum conn_verdict (*on_frame)(struct conn *c, struct slice body);
     void (*on_move)(struct conn *c, struct slice unread);
@@ -192,7 +192,6 @@ struct conn {
     uint64_t turn_ms;     /* loop time of its last turn */
     uint64_t turn_ns;     /* start of that turn, by uv_hrtime */
     uint32_t n_quick;     /* quick frames since the last look at the clock */
-    bool is_previewed;    /* during on_frame: the last look_ahead has seen the frame, in place */
     uint64_t active_ms;   /* when bytes last arrived */
     uint64_t backlog_ms;  /* likewise, but of several full reads in a row the first counts */
     bool was_read_full;   /* the last read may have left bytes in the socket */

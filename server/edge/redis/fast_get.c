@@ -1,6 +1,6 @@
 /* fast_get: the fast path for a single-key read on an otherwise idle connection. It needs no job.
  *
- * The get is sent at once, and the worker often answers within that call (../../core/fast_path.c).
+ * The get is sent at once, and the worker often needs only its own store to answer it.
  * The reply then goes straight to the connection. In every other case the command gets its job
  * afterwards, as if the job had sent the get, so no request is admitted twice.
  */
@@ -52,6 +52,8 @@ bool fast_get_takes(struct redis_conn *rc, const struct redis_call *call)
     req.id = ++pipeline->requests.last_id;
     pipeline->fast_get = call;
     client_ask(&rc->client, &req, (struct slice){0});
+    if (pipeline->fast_get)
+        worker_loop_read_batches(rc->client.wl);
     if (pipeline->fast_get)
         give_job(rc);
     return true;

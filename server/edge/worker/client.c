@@ -151,8 +151,12 @@ static void hand_on(struct client *cl, const struct wire_request *req, struct sl
                                             .queued_ms = c->queued_ms,
                                             .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
 
-        if (!cl->wl->forward.requests || !forward_request(cl, &event, &place))
-            worker_loop_feed(cl->wl, &event);
+        if (cl->wl->forward.requests && forward_request(cl, &event, &place))
+            return;
+        /* A large reply must stop the reading before more are owed. */
+        if (worker_loop_feed_request(cl->wl, &event) == BATCH_READABLE &&
+            (c->answer_size == 0 || c->answer_size > CONN_ANSWER_SMALL_BYTES))
+            worker_loop_read_batches(cl->wl);
     }
 }
 
@@ -209,7 +213,7 @@ void client_ask_unchecked(struct client *cl, const struct wire_request *req)
                                         .tag = meter_tag(&cl->wl->meters, req->op)}};
 
     conn_owe_answer(&cl->conn);
-    worker_loop_feed(cl->wl, &event);
+    worker_loop_feed_request(cl->wl, &event);
 }
 
 /* ---- waking -------------------------------------------------------------------------------- */

@@ -134,6 +134,7 @@ void forward_recall(struct worker_loop *wl, uint32_t owner);
 /* forward_owner.c */
 void forward_recv_request(struct worker_loop *wl, const struct forward_request *r);
 /* Gives the request to this worker's core, which admits it anew if it is its own. */
-void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag);
+/* True: it has joined a batch. */
+bool forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag);
 
 #endif

@@ -2,9 +2,10 @@
  * back the effects for their connections. It keeps no state for a request. */
 #include "server/edge/worker/forward_impl.h"
 
-void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag)
+bool forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop);
+    enum batch_taken taken;
     struct event event;
 
     event.type = EVENT_REQUEST;
@@ -19,9 +20,10 @@ void forward_feed(struct worker_loop *wl, const struct forward_request *r, uint6
     event.u.request.is_forwarded = loop_of_conn(r->conn) != wl->index;
     if (wl->stopping)
         forwarding_set_stopping(wl->core, false);
-    worker_loop_feed(wl, &event);
+    taken = worker_loop_feed_request(wl, &event);
     if (wl->stopping)
         forwarding_set_stopping(wl->core, true);
+    return taken != BATCH_NOT_TAKEN;
 }
 
 void forward_recv_request(struct worker_loop *wl, const struct forward_request *r)
@@ -33,8 +35,7 @@ void forward_recv_request(struct worker_loop *wl, const struct forward_request *
         forward_return(wl, r))
         return;
     wl->forward.last_reply = NULL;
-    forward_feed(wl, r, r->index);
-    if (r->is_awaited && !wl->forward.last_reply &&
+    if (!forward_feed(wl, r, r->index) && r->is_awaited && !wl->forward.last_reply &&
         (waits = forward_entry_add(wl, from, ENTRY_WAITS, sizeof(*waits), 0, NULL)))
         waits->index = r->index;
 }

@@ -89,41 +89,34 @@ static void recv_hello_reply(struct link *link, const struct wire_peer *msg)
     peers_hello_reply(link->slot, msg);
 }
 
-static const struct forwarding_place *previewed_place(struct link *link, const struct key *key)
+static void make_event(const struct link *link, const struct wire_peer *msg, struct event *ret)
 {
-    struct link_preview *p = &link->wl->preview;
+    ret->type = EVENT_PEER; /* an initializer would clear the whole union */
+    ret->u.peer.from = (struct addr){.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
+    ret->u.peer.node = link->node;
+    ret->u.peer.msg = msg;
+    ret->u.peer.owner = msg->type == PEER_PUT ? link->conn.large : NULL;
+    ret->u.peer.waited_ms = link->conn.waited_ms;
+}
 
-    if (!link->conn.is_previewed || p->next == p->n ||
-        p->keys[p->next].partition.data != key->partition.data)
-        return NULL;
-    return &p->places[p->next++];
+static void note_standstill(const struct link *link)
+{
+    if (link->conn.socket_ms)
+        worker_stood_still(link->wl->core, link->conn.active_ms - link->conn.socket_ms,
+                           link->conn.active_ms);
 }
 
 static void recv_message(struct link *link, const struct wire_peer *msg)
 {
-    struct event event; /* an initializer would clear the whole union */
+    struct event event;
 
-    event.type = EVENT_PEER;
-    event.is_in_batch = false;
-    event.u.peer.from = (struct addr){.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
-    event.u.peer.node = link->node;
-    event.u.peer.msg = msg;
-    event.u.peer.owner = msg->type == PEER_PUT ? link->conn.large : NULL;
-    event.u.peer.waited_ms = link->conn.waited_ms;
-    event.u.peer.place = msg->type == PEER_GET ? previewed_place(link, &msg->u.get.key) : NULL;
     if (!link->greeted) {
         conn_close(&link->conn, -ERR_BAD_REQUEST);
         return;
     }
-    if (link->conn.socket_ms)
-        worker_stood_still(link->wl->core, link->conn.active_ms - link->conn.socket_ms,
-                           link->conn.active_ms);
+    make_event(link, msg, &event);
+    note_standstill(link);
     worker_loop_feed(link->wl, &event);
-}
-
-static bool is_about_one_record(enum wire_peer_type type)
-{
-    return type == PEER_GET || type == PEER_GET_REPLY || type == PEER_PUT || type == PEER_PUT_REPLY;
 }
 
 static enum conn_verdict on_frame(struct conn *c, struct slice body)
@@ -142,38 +135,24 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
         recv_hello_reply(link, &msg);
     else if (peer_table[msg.type].thread == PEER_BY_WORKER) /* others are ignored on this link */
         recv_message(link, &msg);
-    return is_about_one_record(msg.type) ? CONN_QUICK : CONN_NEXT;
+    return CONN_NEXT;
 }
 
-/* Announces the gets among the next frames to the store. One by one, they would spend a third of
- * their time on cache misses. */
-static size_t look_ahead(struct conn *c, struct slice in)
+/* Takes the gets, puts and their replies at the front of `in` as one run. */
+static size_t on_frames(struct conn *c, struct slice in)
 {
-    struct worker_loop *wl = ((struct link *)c)->wl;
-    struct store *s = wl->node->store;
-    struct key *keys = wl->preview.keys;
-    uint64_t tokens[STORE_PREFETCH_MAX];
-    size_t n = 0, at = 0, used, want;
-    struct slice body;
+    struct link *link = (struct link *)c;
+    struct wire_peer msgs[BATCH_ITEMS_MAX];
+    struct event events[BATCH_ITEMS_MAX];
+    size_t used = 0, n = link->greeted ? wire_peer_unpack_run(in, msgs, BATCH_ITEMS_MAX, &used) : 0;
 
-    if (!wl->ring || !s->ops->prefetch)
-        return in.len;
-    for (uint32_t i = 0; i < STORE_PREFETCH_MAX; i++, at += used) {
-        if (frame_next(slice_from(in, at), &body, &used, &want) != 1)
-            break;
-        if (!wire_peer_peek_get(body, &keys[n]))
-            continue;
-        struct ring_place place = ring_locate(wl->ring, &keys[n]);
-        if (place.partition == RING_CLOSED) /* it may have no store key */
-            continue;
-        wl->preview.places[n] = (struct forwarding_place){place, ring_epoch(wl->ring)};
-        tokens[n++] = place.token;
-    }
-    wl->preview.n = n;
-    wl->preview.next = 0;
-    if (n > 1)
-        s->ops->prefetch(s, wl->index, tokens, keys, n);
-    return at;
+    if (n == 0)
+        return 0;
+    for (size_t i = 0; i < n; i++)
+        make_event(link, &msgs[i], &events[i]);
+    note_standstill(link);
+    worker_loop_feed_run(link->wl, events, n);
+    return used;
 }
 
 static void on_broken(struct conn *c, int error, uint64_t limit, uint64_t actual)
@@ -192,12 +171,13 @@ static void on_closed(struct conn *c)
 
 /* The dialling side must always read replies: pausing it could deadlock both sides. */
 static const struct conn_handler dialled = {.on_open = on_open,
+                                            .on_frames = on_frames,
                                             .on_frame = on_frame,
                                             .on_broken = on_broken,
                                             .on_closed = on_closed,
                                             .peer = true,
                                             .trusted = true};
-static const struct conn_handler handed_over = {.look_ahead = look_ahead,
+static const struct conn_handler handed_over = {.on_frames = on_frames,
                                                 .on_frame = on_frame,
                                                 .on_broken = on_broken,
                                                 .on_closed = on_closed,

@@ -22,13 +22,6 @@ struct link {
     bool greeted;           /* the hello has been answered */
 };
 
-/* The gets of the last look-ahead on any link of a worker, so that no key is hashed twice. */
-struct link_preview {
-    struct key keys[STORE_PREFETCH_MAX]; /* point into the frames */
-    struct forwarding_place places[STORE_PREFETCH_MAX];
-    size_t n, next;
-};
-
 /* Dials for a slot. NULL: the attempt could not be started. */
 struct link *link_dial(struct worker_loop *wl, struct peer_slot *slot, uint32_t node,
                        const struct sockaddr *to);

@@ -33,29 +33,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define REAP_MAX 256u
+#define REAP_MAX BATCH_ITEMS_MAX
 #define NEVER_MS UINT64_MAX
 
 /* ---- the core ------------------------------------------------------------------------------ */
-
-/* The fast path of a plain read. False: the event has to take the slow path. */
-static bool step_fast(struct worker_loop *wl, const struct event *event)
-{
-    struct store *s = wl->node->store;
-    struct fast_read g;
-
-    if (!worker_wants_fast_read(wl->core, event, &g) ||
-        (s->ops->is_cold && s->ops->is_cold(s, wl->index)))
-        return false;
-    g.state = (struct state){0};
-    g.lsn = 0;
-    g.error = s->ops->get(s, wl->index, g.token, g.key, &g.state, &g.lsn);
-    wl->read = true;
-    if (!worker_step_fast(wl->core, event, &g, wl->effects))
-        return false;
-    worker_effects_run(wl, wl->effects);
-    return true;
-}
 
 static void step_long(struct worker_loop *wl, struct event *event)
 {
@@ -70,16 +51,18 @@ static void step_long(struct worker_loop *wl, struct event *event)
     }
 }
 
+static inline void set_times(struct worker_loop *wl, struct event *event)
+{
+    event->now_ms = loop_now_ms(&wl->loop);
+    event->wall_ms = loop_wall_ms(&wl->loop);
+}
+
 static void step_once(struct worker_loop *wl, struct event *event)
 {
     assert(!wl->stepping);
     wl->stepping = wl->is_timer_stale = true;
-    event->now_ms = loop_now_ms(&wl->loop);
-    event->wall_ms = loop_wall_ms(&wl->loop);
-    if (wl->stopping && !wl->finishing && event->type == EVENT_REQUEST)
-        wl->quiet_ms = event->now_ms;
-    if (!step_fast(wl, event))
-        step_long(wl, event);
+    set_times(wl, event);
+    step_long(wl, event);
     wl->stepping = false;
 }
 
@@ -108,6 +91,97 @@ void worker_loop_feed(struct worker_loop *wl, struct event *event)
     if (wl->dones.n > 0)
         feed_dones(wl);
 }
+
+/* ---- batches: core/seam/batch_step.h ------------------------------------------------------- */
+
+static bool is_cold(const struct worker_loop *wl)
+{
+    struct store *s = wl->node->store;
+
+    return s->ops->is_cold && s->ops->is_cold(s, wl->index);
+}
+
+static void run_batch_effects(struct worker_loop *wl)
+{
+    assert(!wl->stepping);
+    wl->stepping = true;
+    worker_effects_run(wl, wl->effects);
+    wl->stepping = false;
+}
+
+static void step_batch(struct worker_loop *wl)
+{
+    struct event times;
+
+    set_times(wl, &times);
+    batch_step(wl->core, &times, wl->effects);
+    run_batch_effects(wl);
+}
+
+static void read_batches(struct worker_loop *wl)
+{
+    for (struct store_reads *reads; (reads = batch_wants_reads(wl->core)); step_batch(wl)) {
+        bool must_wait = is_cold(wl);
+
+        for (uint32_t i = 0; must_wait && i < reads->n; i++)
+            reads->found[i].error = -ERR_NOT_YET;
+        if (!must_wait)
+            store_get_many(wl->node->store, wl->index, reads);
+        wl->read = true;
+    }
+}
+
+static void end_batch_steps(struct worker_loop *wl)
+{
+    wl->owes_step |= batch_owes_step(wl->core);
+    if (wl->dones.n > 0)
+        feed_dones(wl);
+}
+
+void worker_loop_read_batches(struct worker_loop *wl)
+{
+    read_batches(wl);
+    end_batch_steps(wl);
+}
+
+static void flush_batches(struct worker_loop *wl)
+{
+    for (read_batches(wl); batch_has_work(wl->core); read_batches(wl)) {
+        step_batch(wl);
+        wl->is_timer_stale = true;
+    }
+    end_batch_steps(wl);
+}
+
+enum batch_taken worker_loop_feed_request(struct worker_loop *wl, struct event *event)
+{
+    enum batch_taken taken = BATCH_NOT_TAKEN;
+
+    assert(!wl->stepping);
+    set_times(wl, event);
+    if (wl->stopping && !wl->finishing)
+        wl->quiet_ms = event->now_ms;
+    if (event->u.request.request->op != OP_GET || !is_cold(wl))
+        taken = batch_take(wl->core, event);
+    if (taken == BATCH_NOT_TAKEN)
+        worker_loop_feed(wl, event);
+    else if (taken == BATCH_FULL)
+        flush_batches(wl);
+    return taken;
+}
+
+void worker_loop_feed_run(struct worker_loop *wl, struct event *events, size_t n)
+{
+    for (size_t at = 0; at < n;) {
+        set_times(wl, &events[at]);
+        at += batch_step_run(wl->core, &events[at], n - at, wl->effects);
+        run_batch_effects(wl);
+        worker_loop_read_batches(wl);
+    }
+    wl->is_timer_stale |= wl->owes_step;
+}
+
+/* ---- the core's timer ---------------------------------------------------------------------- */
 
 /* Logs records healed and fetched from other replicas, at most once per REPAIRS_TELL_MS. */
 static void tell_repairs(struct worker_loop *wl)
@@ -167,14 +241,16 @@ static void reap(struct worker_loop *wl)
 {
     struct store *s = wl->node->store;
     struct store_done done[REAP_MAX];
+    struct event events[REAP_MAX];
     size_t n;
 
     do {
         n = s->ops->reap(s, wl->index, done, REAP_MAX);
         for (size_t i = 0; i < n; i++) {
-            struct event event = {.type = EVENT_STORED, .u.stored = done[i]};
-            worker_loop_feed(wl, &event);
+            events[i].type = EVENT_STORED;
+            events[i].u.stored = done[i];
         }
+        worker_loop_feed_run(wl, events, n);
     } while (n == REAP_MAX);
     do {
         n = worker_effects_fetched(wl);
@@ -487,6 +563,8 @@ static __attribute__((noinline)) void flush_rounds(struct worker_loop *wl)
     for (unsigned round = 0; again && round < FLUSH_ROUNDS_MAX; round++) {
         if (!list_empty(&wl->wakes.now))
             client_wakes_run(wl);
+        if (batch_has_work(wl->core))
+            flush_batches(wl);
         if (wl->owes_step)
             worker_loop_feed(wl, &(struct event){.type = EVENT_MORE});
         if (wl->batch.n > 0)
@@ -494,7 +572,8 @@ static __attribute__((noinline)) void flush_rounds(struct worker_loop *wl)
         again = wl->dones.n > 0;
         if (again)
             feed_dones(wl);
-        again |= post_outboxes(wl) || wl->owes_step || !list_empty(&wl->wakes.now);
+        again |= post_outboxes(wl) || wl->owes_step || batch_has_work(wl->core) ||
+                 !list_empty(&wl->wakes.now);
     }
     if (again)
         loop_wake(&wl->loop);
@@ -506,6 +585,8 @@ static void on_flush(struct loop *l)
 
     if (wl->has_held)
         client_wakes_release(wl);
+    if (batch_has_work(wl->core))
+        flush_batches(wl);
     if (wl->owes_step || wl->batch.n > 0 || wl->dones.n > 0 || !list_empty(&wl->wakes.now) ||
         (wl->outbox_set && post_outboxes(wl)))
         flush_rounds(wl);

@@ -6,7 +6,7 @@
 #include "server/base/spares.h"
 #include "server/core/activity/recent_rates.h"
 #include "server/core/activity/request_sampler.h"
-#include "server/core/seam/worker.h"
+#include "server/core/seam/batch_step.h"
 #include "server/edge/front/auth.h"
 #include "server/edge/loop/listener.h"
 #include "server/edge/process/node.h"
@@ -122,7 +122,6 @@ struct worker_loop {
     uv_thread_t thread;
     struct slow_reports slow;
     struct forward forward;
-    struct link_preview preview;
 };
 
 /* 0 or negative; call worker_loop_free after a failure too. Takes over fds, the worker's listening
@@ -137,6 +136,13 @@ void worker_loop_free(struct worker_loop *wl);
 /* Fills in the event's times, steps the core and carries out the effects. Loop thread only, and not
  * from inside a step. */
 void worker_loop_feed(struct worker_loop *wl, struct event *event);
+
+/* The same for a client's request, which joins a batch if it can. */
+enum batch_taken worker_loop_feed_request(struct worker_loop *wl, struct event *event);
+/* The same for a run of events: see batch_step_run. */
+void worker_loop_feed_run(struct worker_loop *wl, struct event *events, size_t n);
+/* Answers the gets that need only this worker's store now, instead of in the flush. */
+void worker_loop_read_batches(struct worker_loop *wl);
 
 /* Call before a scan or another long read. Its time is charged to the worker's scheduler once the
  * core has taken its result. */
