@@ -64,7 +64,7 @@ edge_lib = static_library('edge', [
   'worker/forward_owner.c', 'worker/forward_receive.c',
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_report.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
-  'worker/worker_range_reads.c', 'worker/salvage_file.c',
+  'worker/worker_range_reads.c', 'worker/worker_store.c', 'worker/salvage_file.c',
   'worker/usage_walk.c', 'worker/client_frames.c',
   'worker/client_optional.c',
   'front/auth_quota.c',

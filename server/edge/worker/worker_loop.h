@@ -172,16 +172,26 @@ static inline uint64_t workers_sum(const struct node *node, size_t offset)
 }
 
 /* worker_effects.c */
-/* Carries out up to FETCHED_MAX operations whose data has come from disk; results of reads go to
- * the dones. Returns their number; after FETCHED_MAX, call again. */
-size_t worker_effects_fetched(struct worker_loop *wl);
 void worker_effects_run(struct worker_loop *wl, const struct effects *effects);
 /* Carries out an EFFECT_REPLY for a connection of this worker. */
 void worker_effects_reply(struct worker_loop *wl, const struct effect *e);
-/* Submits the batch to the store. Operations that fail at once go to the dones. */
-void worker_effects_submit(struct worker_loop *wl);
 int worker_effects_init(struct worker_loop *wl);
 void worker_effects_deinit(struct worker_loop *wl);
+
+/* worker_store.c */
+/* Each carries out the effect of its name; worker_store_write an EFFECT_STORE. */
+void worker_store_get(struct worker_loop *wl, const struct effect *e);
+void worker_store_write(struct worker_loop *wl, const struct effect *e);
+void worker_store_load(struct worker_loop *wl, const struct effect *e);
+void worker_store_purge(struct worker_loop *wl, const struct effect *e);
+void worker_store_wipe(struct worker_loop *wl, const struct effect *e);
+void worker_store_save(struct worker_loop *wl, const struct effect *e);
+/* Carries out up to FETCHED_MAX operations whose data has come from disk; results of reads go to
+ * the dones. Returns their number; after FETCHED_MAX, call again. */
+size_t worker_effects_fetched(struct worker_loop *wl);
+/* Submits the batch to the store. Operations that fail at once go to the dones. */
+void worker_effects_submit(struct worker_loop *wl);
+void worker_store_deinit(struct worker_loop *wl);
 
 /* worker_range_reads.c */
 /* Carries out an EFFECT_SCAN, EFFECT_LEAVES, EFFECT_SUM or EFFECT_INFO, or parks it. */
