@@ -7,6 +7,7 @@
 #ifndef QUOIT_PROTO_STATE_H
 #define QUOIT_PROTO_STATE_H
 
+#include "proto/base/err.h"
 #include "proto/base/limits.h"
 #include "proto/base/slice.h"
 #include "proto/enums.wire.h"
@@ -188,7 +189,17 @@ static inline bool state_kind_is_sound(const struct state *state)
     return state->kind == STATE_LWW && version_is_none(state->origin) && state->request_id == 0;
 }
 
-/* 0, or -ERR_KEY_EMPTY, -ERR_KEY_TOO_LARGE. */
-int key_check(const struct key *key);
+/* 0, or -ERR_KEY_EMPTY, -ERR_KEY_TOO_LARGE. The sort key counts towards the limit because both lie
+ * in one stored key. Only the partition key must not be empty, since it places the record. */
+static inline int key_check(const struct key *key)
+{
+    if (key->partition.len == 0)
+        return -ERR_KEY_EMPTY;
+    /* Compared one by one first: the sum of two lengths from a caller could wrap. */
+    if (key->partition.len > LIMIT_KEY_BYTES || key->sort.len > LIMIT_KEY_BYTES ||
+        key->partition.len + key->sort.len > LIMIT_KEY_BYTES)
+        return -ERR_KEY_TOO_LARGE;
+    return 0;
+}
 
 #endif

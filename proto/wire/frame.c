@@ -44,8 +44,3 @@ int frame_next(struct slice in, struct slice *ret_body, size_t *ret_used, size_t
     *ret_used = total;
     return 1;
 }
-
-void frame_header(uint8_t out[4], uint32_t len)
-{
-    bytes_put_be(out, len, LIMIT_FRAME_HEADER_BYTES);
-}

@@ -5,14 +5,15 @@
  *   | endian               | of that many bytes     |   1 .. LIMIT_FRAME_BYTES
  *   +----------------------+------------------------+
  *
- * Each message has a frame of its own, which costs it 4 bytes and about 1 % of its instructions.
- * One frame around all messages of a wake-up would save only that: they share one write already.
+ * Each message has a frame of its own, except in the batch frames between nodes (wire_batch.h).
  *
  * Pure: bytes in, frames out. Nothing is allocated; frame_next looks at what has arrived so far.
  */
 #ifndef QUOIT_PROTO_WIRE_FRAME_H
 #define QUOIT_PROTO_WIRE_FRAME_H
 
+#include "proto/base/bytes.h"
+#include "proto/base/limits.h"
 #include "proto/base/slice.h"
 
 /* Looks for a whole frame at the front of `in`.
@@ -23,6 +24,9 @@
 int frame_next(struct slice in, struct slice *ret_body, size_t *ret_used, size_t *ret_want);
 
 /* Writes the header for a message of len bytes. */
-void frame_header(uint8_t out[4], uint32_t len);
+static inline void frame_header(uint8_t out[4], uint32_t len)
+{
+    bytes_put_be(out, len, LIMIT_FRAME_HEADER_BYTES);
+}
 
 #endif

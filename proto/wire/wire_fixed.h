@@ -139,17 +139,35 @@ static inline uint8_t *put_head(uint8_t *to, const struct wire_peer *msg, enum f
     return put_u32(put_u32(to, msg->deadline_ms), (uint32_t)msg->error);
 }
 
+/* Makes room for a frame of up to `len` bytes, which the caller writes from *ret on. 0 or
+ * -ERR_NO_MEMORY. */
+static inline int begin_frame(struct buf *out, size_t len, uint8_t **ret)
+{
+    len += LIMIT_FRAME_HEADER_BYTES;
+    if (len > out->cap - out->len && buf_reserve(out, len) < 0)
+        return -ERR_NO_MEMORY;
+    *ret = out->data + out->len + LIMIT_FRAME_HEADER_BYTES;
+    return 0;
+}
+
+/* Appends that frame, with its final length. */
+static inline void end_frame(struct buf *out, size_t len)
+{
+    uint8_t *header = out->data + out->len;
+
+    out->len += LIMIT_FRAME_HEADER_BYTES + len;
+    frame_header(header, (uint32_t)len);
+}
+
 /* Appends a frame of `len` bytes, which the caller must fill from *ret on. 0, -ERR_NO_MEMORY,
  * -ERR_FRAME_TOO_LARGE. */
 static inline int put_frame(struct buf *out, size_t len, uint8_t **ret)
 {
     if (len > LIMIT_FRAME_BYTES)
         return -ERR_FRAME_TOO_LARGE;
-    if (buf_reserve(out, LIMIT_FRAME_HEADER_BYTES + len) < 0)
+    if (begin_frame(out, len, ret) < 0)
         return -ERR_NO_MEMORY;
-    frame_header(out->data + out->len, (uint32_t)len);
-    *ret = out->data + out->len + LIMIT_FRAME_HEADER_BYTES;
-    out->len += LIMIT_FRAME_HEADER_BYTES + len;
+    end_frame(out, len);
     return 0;
 }
 

@@ -211,7 +211,7 @@ def a_new_field_is_one_line_of_the_schema():
         sources = [*out.glob("*.c"), *ROOT.glob("proto/wire/wire*.c"),
                    *(ROOT / f"proto/{name}.c" for name in
                      ("base/err", "base/slice", "bucket_definition", "redis_collection",
-                      "level", "scan_bounds", "state", "wire/frame",
+                      "level", "scan_bounds", "wire/frame",
                       "wire/message_tables"))]
         subprocess.run([*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-I", folder,
                         "-I", ROOT, "-isystem", out, *sources, "-lprotobuf-c", "-o", out / "main"],
