@@ -2,9 +2,14 @@
 
 A direct message with a oneof is an envelope, and gets wire_direct_unpack_NAME and
 wire_direct_pack_NAME (proto/wire/wire_codecs.h). The others get static functions: read_NAME,
-size_NAME and write_NAME. proto/wire/wire_direct.h has the functions that these call.
+payload_NAME and write_NAME. proto/wire/wire_direct.h has the functions that these call.
 
-Each field passes through a variable of the type that it has in protobuf-c's struct, so the
+A reader tries the fields by ascending numbers, and begins again until the input ends. So it takes
+any order, and the usual one in one pass. A writer makes room for the *payload*, which is the
+contents of the fields of type bytes, and for the most that all else can take. It writes each length
+after the message.
+
+A field passes through a variable of the type that it has in protobuf-c's struct, so the
 statements that check and convert it are those of emit_convert.py.
 """
 from __future__ import annotations
@@ -20,6 +25,9 @@ from schema import Field, Message, Schema
 KINDS = {"bool": (0, "varint"), "uint32": (0, "varint"), "uint64": (0, "varint"),
          "sint64": (0, "zigzag"), "fixed64": (1, "fixed64"), "fixed32": (5, "fixed32"),
          "bytes": (2, "bytes")}
+# Type -> the most bytes of a value, or of its length. A negative enum takes 64 bits.
+BYTES_MAX = {"bool": 1, "uint32": 5, "uint64": 10, "sint64": 10, "fixed64": 8, "fixed32": 4,
+             "bytes": 5, "enum": 10}
 NUMBER_MAX = 2047  # of a field whose tag has two bytes
 DECLINE = "return WIRE_NOT_DIRECT;"
 
@@ -73,18 +81,35 @@ def call(verb: str, m: Message, f: Field, struct: str, *before: str) -> str:
 
 # ---- reading ------------------------------------------------------------------------------------
 
-def take(f: Field) -> list[str]:
+def is_copied(m: Message, f: Field) -> bool:
+    """Whether the field goes into the zeroed struct as it is. An absent one then costs nothing."""
+    return not f.message and read_value(m, f, "V", "T") in (["T = V;"], ["T = pb_slice(V);"])
+
+
+def take(m: Message, f: Field) -> list[str]:
     if f.oneof:
         return [f"chosen = {f.number};", "direct_take_message(&in, &body);"]
     if f.message:
         return [f"direct_take_message(&in, &{variable(f)});"]
     cast = "" if f.type_name == "bytes" else f"({pb_value_type(f)})"
-    return [f"{variable(f)} = {cast}direct_take_{kind(f)[1]}(&in);"]
+    value = f"{cast}direct_take_{kind(f)[1]}(&in)"
+    if is_copied(m, f):
+        return read_value(m, f, value, "ret->" + path(f))
+    return [f"{variable(f)} = {value};"]
+
+
+def take_fields(m: Message, fields: list[Field]) -> list[str]:
+    lines = ["const uint8_t *first = in.at;"]
+    for f in sorted(fields, key=lambda f: f.number):
+        lines += block(f"if (direct_takes_tag(&in, {tag_of(f)}))",
+                       [*take(m, f), *block("if (in.at == in.end)", ["break;"])])
+    return block("while (in.at != in.end)",
+                 lines + block("if (in.at == first)", ["direct_give_up(&in);"]))
 
 
 def convert(m: Message, f: Field) -> list[str]:
     if not f.message:
-        return read_value(m, f, variable(f), "ret->" + path(f))
+        return [] if is_copied(m, f) else read_value(m, f, variable(f), "ret->" + path(f))
     if not is_direct(f):
         return []
     lines = [call("read", m, f, "ret", variable(f), "r") + ";"]
@@ -94,12 +119,11 @@ def convert(m: Message, f: Field) -> list[str]:
 def read_body(m: Message) -> list[str]:
     fields = [f for f in m.fields if is_direct(f)]
     lines = ["struct direct_in in = direct_in_of(bytes, r);",
-             *(f"{pb_value_type(f)} {variable(f)} = {{0}};" for f in fields if not f.oneof)]
+             *(f"{pb_value_type(f)} {variable(f)} = {{0}};" for f in fields
+               if not f.oneof and not is_copied(m, f))]
     if m.oneof:
         lines += ["struct slice body = {0};", "unsigned chosen = 0;"]
-    lines += block("while (in.at != in.end)",
-                   c_switch("direct_take_tag(&in)", {tag_of(f): take(f) for f in fields},
-                            ["direct_give_up(&in);"]))
+    lines += take_fields(m, fields)
     lines += [line for f in m.fields if not f.oneof for line in convert(m, f) + valid(f)]
     chosen = {str(f.number): [f"ret->{selector(f.oneof)[1]} = {case_of(f)};",
                               call("read", m, f, "ret", "body", "r") + ";"]
@@ -110,35 +134,48 @@ def read_body(m: Message) -> list[str]:
 
 # ---- writing ------------------------------------------------------------------------------------
 
-def if_sent(m: Message, f: Field, statement: str) -> list[str]:
-    """Runs the statement if the field is sent. Unless that is a message, its variable is set."""
+def if_sent(m: Message, f: Field, *statements: str) -> list[str]:
+    """Runs the statements if the field is sent. Unless that is a message, its variable is set."""
     if f.message:
-        return block(f"if ({condition(f)})", [statement]) if condition(f) else [statement]
-    v = variable(f)
-    lines = [f"{pb_value_type(f)} {v};", *write_value(m, f, "from->" + path(f), v),
-             *block(f"if ({v}{'.len' if f.type_name == 'bytes' else ''})", [statement])]
+        lines = list(statements)
+    else:
+        v = variable(f)
+        lines = [f"{pb_value_type(f)} {v};", *write_value(m, f, "from->" + path(f), v),
+                 *block(f"if ({v}{'.len' if f.type_name == 'bytes' else ''})", list(statements))]
     return block(f"if ({condition(f)})", lines) if condition(f) else ["{", *indented(lines), "}"]
 
 
-def size_field(m: Message, f: Field) -> list[str]:
+def overhead(f: Field) -> int:
+    """The most bytes that the field takes without its payload."""
+    inner = sum(map(overhead, f.message.fields)) if f.message else 0
+    own = BYTES_MAX["bytes" if f.message else "enum" if f.enum else f.type_name]
+    return (1 if f.number << 3 < 0x80 else 2) + own + inner
+
+
+def payload_field(m: Message, f: Field) -> list[str]:
     if not is_direct(f):
         if not m.oneof:
             raise f.wrong(f"only an envelope may hold {f.type_name}, which lacks @direct")
         return if_sent(m, f, DECLINE)
-    size = (f"message({tag_of(f)}, {call('size', m, f, 'from')})" if f.message else
-            f"{kind(f)[1]}({tag_of(f)}, {variable(f)})")
-    return if_sent(m, f, f"len += direct_size_{size};")
+    if f.message:
+        return if_sent(m, f, f"len += {call('payload', m, f, 'from')};")
+    return if_sent(m, f, f"len += {variable(f)}.len;") if f.type_name == "bytes" else []
+
+
+def payload_fields(m: Message) -> list[str]:
+    return [line for f in m.fields if not f.oneof for line in payload_field(m, f)]
+
+
+def write_message(m: Message, f: Field, payload: str) -> list[str]:
+    return [f"uint8_t *fields = direct_begin_message(to, {tag_of(f)}, {payload});",
+            f"to = direct_end_message(to, {tag_of(f)}, fields, "
+            f"{call('write', m, f, 'from', 'fields')});"]
 
 
 def write_field(m: Message, f: Field) -> list[str]:
-    if not f.message:
-        return if_sent(m, f, f"to = direct_put_{kind(f)[1]}(to, {tag_of(f)}, {variable(f)});")
-    head = f"direct_put_varint(to, {tag_of(f)}, {call('size', m, f, 'from')})"
-    return if_sent(m, f, f"to = {call('write', m, f, 'from', head)};")
-
-
-def size_fields(m: Message) -> list[str]:
-    return [line for f in m.fields if not f.oneof for line in size_field(m, f)]
+    if f.message:
+        return if_sent(m, f, *write_message(m, f, call("payload", m, f, "from")))
+    return if_sent(m, f, f"to = direct_put_{kind(f)[1]}(to, {tag_of(f)}, {variable(f)});")
 
 
 def write_fields(m: Message) -> list[str]:
@@ -149,24 +186,27 @@ def write_fields(m: Message) -> list[str]:
         if not in_oneof:
             lines += [line for f in run for line in write_field(m, f)]
             continue
-        lines += c_switch("chosen", {tag_of(f): [
-            f"to = direct_put_varint(to, {tag_of(f)}, body_len);",
-            f"to = {call('write', m, f, 'from', 'to')};"] for f in run}, [])
+        lines += c_switch("chosen", {tag_of(f): ["{", *indented(write_message(m, f, "body_len")),
+                                                 "}"] for f in run}, [])
     return lines
 
 
 def pack_body(m: Message) -> list[str]:
     assert m.oneof
-    lines = ["size_t len = 0, body_len = 0;", "unsigned chosen = 0;", "uint8_t *to;", "int rc;"]
+    room = sum(overhead(f) for f in m.fields if is_direct(f) and not f.oneof)
+    lines = [f"size_t len = 0, body_len = 0, room = {room};", "unsigned chosen = 0;",
+             "uint8_t *to, *begin;"]
     if "unless" in m.oneof.marks:
         lines += block(f"if ({expression(m.oneof.marks['unless'], 'from->')})", [DECLINE])
-    bodies = {f.name: [f"chosen = {tag_of(f)};", f"body_len = {call('size', m, f, 'from')};"]
+    bodies = {f.name: [f"chosen = {tag_of(f)};", f"body_len = {call('payload', m, f, 'from')};",
+                       f"room += {overhead(f)};"]
               if is_direct(f) else [] for f in m.fields if f.oneof}
     return [*lines, *switch(m, "from->", bodies, []), *block("if (!chosen)", [DECLINE]),
-            *size_fields(m),
-            "rc = put_frame(out, len + direct_size_message(chosen, body_len), &to);",
-            *block("if (rc < 0)", ["return rc;"]), *write_fields(m),
-            "assert(to == out->data + out->len);", "return 0;"]
+            *payload_fields(m),
+            *block("if (len + body_len > LIMIT_FRAME_BYTES)", ["return -ERR_FRAME_TOO_LARGE;"]),
+            "room += len + body_len;",
+            *block("if (begin_frame(out, room, &begin) < 0)", ["return -ERR_NO_MEMORY;"]),
+            "to = begin;", *write_fields(m), "return direct_end_frame(out, begin, to, room);"]
 
 
 # ---- the file -----------------------------------------------------------------------------------
@@ -177,8 +217,8 @@ def functions(m: Message) -> list[str]:
                      f"{plain} *ret)", read_body(m))
     if not m.oneof:
         return [*lines,
-                *function(f"DIRECT_INLINE size_t size_{name}(const {plain} *from)",
-                          ["size_t len = 0;", *size_fields(m), "return len;"]),
+                *function(f"DIRECT_INLINE size_t payload_{name}(const {plain} *from)",
+                          ["size_t len = 0;", *payload_fields(m), "return len;"]),
                 *function(f"DIRECT_INLINE uint8_t *write_{name}(uint8_t *to, const {plain} *from)",
                           [*write_fields(m), "return to;"])]
     return [*lines,

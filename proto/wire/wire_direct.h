@@ -69,6 +69,17 @@ DIRECT_INLINE unsigned direct_take_tag(struct direct_in *in)
     return tag < VARINT_MORE || in->at == in->end ? tag : tag | (unsigned)*in->at++ << CHAR_BIT;
 }
 
+/* Takes the tag if it comes next. A byte must be left. */
+DIRECT_INLINE bool direct_takes_tag(struct direct_in *in, unsigned tag)
+{
+    if (in->at[0] != (uint8_t)tag)
+        return false;
+    if (tag >= VARINT_MORE && (in->end - in->at < 2 || in->at[1] != tag >> CHAR_BIT))
+        return false;
+    in->at += tag < VARINT_MORE ? 1 : 2;
+    return true;
+}
+
 /* Takes only the shortest form of a number of 64 bits. What protobuf-c makes of the others depends
  * on the field's type. */
 DIRECT_INLINE uint64_t direct_take_varint(struct direct_in *in)
@@ -77,14 +88,13 @@ DIRECT_INLINE uint64_t direct_take_varint(struct direct_in *in)
 
     if (__builtin_expect(value < VARINT_MORE, 1))
         return value;
-    value -= VARINT_MORE;
     for (unsigned shift = VARINT_BITS; shift < 64 && in->at != in->end; shift += VARINT_BITS) {
         uint64_t byte = *in->at++;
 
-        value |= (byte & (VARINT_MORE - 1)) << shift;
+        value += (byte - 1) << shift; /* the 1 clears VARINT_MORE of the byte before */
         if (byte >= VARINT_MORE)
             continue;
-        if (byte != 0 && value >> shift == byte)
+        if (byte != 0 && (shift < 63 || byte == 1))
             return value;
         break;
     }
@@ -136,7 +146,7 @@ DIRECT_INLINE void direct_take_message(struct direct_in *in, struct slice *messa
         *message = direct_take_slice(in);
 }
 
-/* ---- writing: the size of a field with its tag, and its bytes -------------------------------- */
+/* ---- writing: fields with their tags ------------------------------------------------------- */
 
 DIRECT_INLINE size_t direct_size_tag(unsigned tag)
 {
@@ -174,29 +184,14 @@ DIRECT_INLINE uint64_t direct_zigzag(int64_t value)
     return (uint64_t)value << 1 ^ -((uint64_t)value >> 63);
 }
 
-DIRECT_INLINE size_t direct_size_zigzag(unsigned tag, int64_t value)
-{
-    return direct_size_varint(tag, direct_zigzag(value));
-}
-
 DIRECT_INLINE uint8_t *direct_put_zigzag(uint8_t *to, unsigned tag, int64_t value)
 {
     return direct_put_varint(to, tag, direct_zigzag(value));
 }
 
-DIRECT_INLINE size_t direct_size_fixed32(unsigned tag, uint32_t value)
-{
-    return direct_size_tag(tag) + sizeof(value);
-}
-
 DIRECT_INLINE uint8_t *direct_put_fixed32(uint8_t *to, unsigned tag, uint32_t value)
 {
     return put_u32(direct_put_tag(to, tag), value);
-}
-
-DIRECT_INLINE size_t direct_size_fixed64(unsigned tag, uint64_t value)
-{
-    return direct_size_tag(tag) + sizeof(value);
 }
 
 DIRECT_INLINE uint8_t *direct_put_fixed64(uint8_t *to, unsigned tag, uint64_t value)
@@ -210,14 +205,40 @@ DIRECT_INLINE size_t direct_size_message(unsigned tag, size_t len)
     return direct_size_varint(tag, len) + len;
 }
 
-DIRECT_INLINE size_t direct_size_bytes(unsigned tag, ProtobufCBinaryData bytes)
-{
-    return direct_size_message(tag, bytes.len);
-}
-
 DIRECT_INLINE uint8_t *direct_put_bytes(uint8_t *to, unsigned tag, ProtobufCBinaryData bytes)
 {
     return slice_put(direct_put_varint(to, tag, bytes.len), pb_slice(bytes));
+}
+
+/* A message is written before its length is known, behind room for the tag and for the length
+ * `least`, which it has for certain. Returns where its fields begin. */
+DIRECT_INLINE uint8_t *direct_begin_message(uint8_t *head, unsigned tag, size_t least)
+{
+    return head + direct_size_varint(tag, least);
+}
+
+/* Writes the tag and the length, and moves the fields if those need more room. Returns the end. */
+DIRECT_INLINE uint8_t *direct_end_message(uint8_t *head, unsigned tag, const uint8_t *fields,
+                                          const uint8_t *end)
+{
+    size_t len = (size_t)(end - fields), head_len = direct_size_varint(tag, len);
+
+    if (__builtin_expect(head + head_len != fields, 0))
+        memmove(head + head_len, fields, len);
+    return direct_put_varint(head, tag, len) + len;
+}
+
+/* Appends the frame that begin_frame has given `room` bytes from `body` on. */
+DIRECT_INLINE int direct_end_frame(struct buf *out, const uint8_t *body, const uint8_t *end,
+                                   size_t room)
+{
+    size_t len = (size_t)(end - body);
+
+    assert(len <= room);
+    if (len > LIMIT_FRAME_BYTES)
+        return -ERR_FRAME_TOO_LARGE;
+    end_frame(out, len);
+    return 0;
 }
 
 #endif
