@@ -100,7 +100,7 @@ int wire_peer_pack(const struct wire_peer *msg, struct buf *out);
 int wire_peer_unpack(struct slice body, struct arena *arena, struct wire_peer *ret);
 /* Unpacks up to n_max gets, puts and replies to those, from the whole frames at the front of `in`.
  * Stops before any other frame, also a malformed one. Returns their number, and their bytes in
- * *ret_used. They borrow from `in`. */
+ * *ret_used. They borrow from `in`. Only this takes batch frames (wire_batch.h), if they fit. */
 size_t wire_peer_unpack_run(struct slice in, struct wire_peer *ret, size_t n_max, size_t *ret_used);
 
 /* The ring alone, for the disk. Pack appends the bare message (no frame header). */

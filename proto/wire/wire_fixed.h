@@ -22,7 +22,8 @@ enum form {
     FORM_STRONG_PUT = 9,
     FORM_STRONG_PUT_REPLY = 10,
     FORM_LEAD = 11,
-    FORM_LEAD_REPLY = 12
+    FORM_LEAD_REPLY = 12,
+    FORM_BATCH = 13
 };
 
 #define HEAD_BYTES 56u

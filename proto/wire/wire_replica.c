@@ -30,10 +30,11 @@
  *
  * A value takes the rest of the frame, so no field can be appended. A later version must define
  * another form, and send it only at a cluster level that includes it. An unknown form reads as
- * PEER_NONE.
+ * PEER_NONE. wire_batch.c has the form for several messages.
  */
 #include "proto/wire/wire_replica.h"
 
+#include "proto/wire/wire_batch.h"
 #include "proto/wire/wire_fixed.h"
 
 #define MOMENT_BYTES 8u
@@ -359,9 +360,22 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
         return wire_lead_take(from, end, flags, body.data[3], ret);
     case FORM_LEAD_REPLY:
         return wire_lead_take_reply(from, end, flags, ret);
+    case FORM_BATCH: /* wire_peer_unpack_run has refused it, or it has no place here */
+        return -ERR_BAD_REQUEST;
     default:
         return 0;
     }
+}
+
+/* The number of gets, puts and replies that it has taken from one frame. */
+static size_t unpack_frame(struct slice body, struct wire_peer *ret, size_t n_max)
+{
+    if (body.len < HEAD_BYTES || body.data[0] != 0)
+        return 0;
+    if (body.data[1] > FORM_STRONG_PUT_REPLY)
+        return wire_batch_unpack(body, ret, n_max);
+    zero_message(ret, sizeof(*ret));
+    return wire_data_unpack(body, ret) == 0 && wire_data_is(ret->type);
 }
 
 size_t wire_peer_unpack_run(struct slice in, struct wire_peer *ret, size_t n_max, size_t *ret_used)
@@ -369,12 +383,13 @@ size_t wire_peer_unpack_run(struct slice in, struct wire_peer *ret, size_t n_max
     size_t n = 0, at = 0, used, want;
     struct slice body;
 
-    for (; n < n_max && frame_next(slice_from(in, at), &body, &used, &want) == 1; n++, at += used) {
-        if (body.len < HEAD_BYTES || body.data[0] != 0 || body.data[1] > FORM_STRONG_PUT_REPLY)
+    while (n < n_max && at < in.len && frame_next(slice_from(in, at), &body, &used, &want) == 1) {
+        size_t n_taken = unpack_frame(body, &ret[n], n_max - n);
+
+        if (n_taken == 0)
             break;
-        zero_message(&ret[n], sizeof(ret[n]));
-        if (wire_data_unpack(body, &ret[n]) < 0 || !wire_data_is(ret[n].type))
-            break;
+        n += n_taken;
+        at += used;
     }
     *ret_used = at;
     return n;

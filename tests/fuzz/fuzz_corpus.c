@@ -1,6 +1,7 @@
 /* Writes the seed corpus: fuzz_corpus DIR makes DIR/frame, DIR/request ... with one file for each
  * sample message, in the form that the fuzzers read (a byte of choice, then the bytes).
  */
+#include "proto/wire/wire_batch.h"
 #include "server/core/record/intent.h"
 #include "server/core/record/txn_decision.h"
 #include "server/core/record/txn_items.h"
@@ -50,6 +51,19 @@ static void write_message(const char *folder, size_t number, struct buf *frame, 
     if (frame->len < 64)
         must(buf_append_slice(stream, buf_slice(frame)));
     frame->len = 0;
+}
+
+static void write_batches(struct buf *frame, struct buf *stream)
+{
+    struct wire_peer msgs[4];
+    const struct wire_peer *list[] = {&msgs[0], &msgs[1], &msgs[2], &msgs[3]};
+
+    for (size_t t = 0; t < sizeof(sample_plain_types) / sizeof(*sample_plain_types); t++) {
+        for (uint32_t i = 0; i < 4; i++)
+            msgs[i] = sample_plain_peer(sample_plain_types[t], i);
+        must(wire_batch_pack(list, 4, frame) ? 0 : -ERR_NO_MEMORY);
+        write_message("peer", SAMPLE_PEERS + t, frame, stream);
+    }
 }
 
 /* Two records for the walk, and a whole group with them. */
@@ -363,6 +377,7 @@ int main(int argc, char **argv)
         must(wire_peer_pack(&peers[i], &frame));
         write_message("peer", i, &frame, &stream);
     }
+    write_batches(&frame, &stream);
     struct wire_ring *ring = sample_ring(LIMIT_PARTITIONS_MIN, 3, 3);
     must(wire_ring_pack(ring, &frame));
     write_file("ring", 0, 0xff, buf_slice(&frame));

@@ -4,7 +4,7 @@
  *   FUZZ_UNPACK   its unpack
  *   FUZZ_PACK     its pack
  *   FUZZ_HEADER   bytes of frame header that pack writes
- *   FUZZ_WAYS     if it has a direct codec: the function that compares that with protobuf-c
+ *   FUZZ_WAYS     if it has two encodings or codecs: the function that compares them
  *
  * The first byte of the input chooses the arena's budget, so that running out of it is fuzzed too.
  * What unpack accepts is packed, unpacked and packed again: both packed forms must be the same.

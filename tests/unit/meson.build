@@ -66,6 +66,7 @@ unit_tests = {
     'wire': rigs['wire_sample'],
     'wire_access': rigs['wire_sample'],
     'wire_bad': rigs['wire_sample'],
+    'wire_batch': rigs['wire_sample'],
     'wire_bucket': rigs['wire_sample'],
     'wire_map': proto_dep,
     'wire_heal': proto_dep,

@@ -10,9 +10,14 @@
 #include "server/edge/worker/link.h"
 #include "proto/base/err.h"
 #include "proto/wire/frame.h"
+#include "proto/wire/wire_batch.h"
 #include "server/core/ring/ring.h"
 #include "server/edge/worker/worker_loop.h"
 #include <stdlib.h>
+
+_Static_assert(WIRE_BATCH_MAX <= BATCH_ITEMS_MAX &&
+                   LIMIT_FRAME_HEADER_BYTES + WIRE_BATCH_BYTES_MAX < CONN_LARGE_BYTES,
+               "on_frames takes every batch frame");
 
 static bool link_pack(struct link *link, const struct wire_peer *msg)
 {
@@ -50,6 +55,31 @@ bool link_send(struct link *link, const struct wire_peer *msg)
         return false;
     peer_refusal(msg, ERR_OVERLOADED, &refusal); /* the requester can then ask another replica */
     return link_pack(link, &refusal);
+}
+
+size_t link_send_many(struct link *link, const struct wire_peer *const *msgs, size_t n)
+{
+    const struct ring *ring = link->wl->ring;
+    bool may_batch = ring && ring_wire(ring)->level >= LEVEL_BATCH_FRAMES;
+    struct buf *out = conn_out(&link->conn);
+    size_t at = 0;
+
+    if (!out || conn_unsent(&link->conn) > LINK_OUT_BYTES_MAX)
+        return 0;
+    while (at < n) {
+        size_t n_packed = may_batch ? wire_batch_pack(msgs + at, n - at, out) : 0;
+
+        if (n_packed > 0)
+            at += n_packed;
+        else if (wire_peer_value(msgs[at]).len < CONN_ZERO_COPY_BYTES &&
+                 wire_peer_pack(msgs[at], out) == 0)
+            at++;
+        else
+            break;
+    }
+    if (at > 0)
+        conn_sent(&link->conn);
+    return at;
 }
 
 static void send_hello(struct link *link, enum wire_peer_type type, uint32_t worker_to)

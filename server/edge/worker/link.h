@@ -30,5 +30,8 @@ void link_accept(struct worker_loop *wl, struct letter *letter);
 /* Appends one message. A read reply that does not fit is replaced by OVERLOADED. False: nothing was
  * sent; for a request, the caller must tell the core. */
 bool link_send(struct link *link, const struct wire_peer *msg);
+/* Appends up to BATCH_ITEMS_MAX gets, puts and replies to those, with one check of the link's room.
+ * Returns how many of the first it has taken. The others are for link_send. */
+size_t link_send_many(struct link *link, const struct wire_peer *const *msgs, size_t n);
 
 #endif

@@ -174,31 +174,63 @@ static void send_sibling(struct worker_loop *wl, const struct effect *e)
     } /* else like a lost message: its deadline ends it */
 }
 
+/* NULL: there is none now. */
+static inline struct link *find_link(struct worker_loop *wl, const struct addr *to)
+{
+    if (to->kind == ADDR_LINK)
+        return (struct link *)loop_find_conn(&wl->loop, to->link);
+    assert(to->kind == ADDR_NODE); /* the core sends to itself inside a step */
+    return peers_pick(&wl->peers, to->node, to->worker);
+}
+
 static void run_send(struct worker_loop *wl, const struct effect *e)
 {
-    const struct addr *to = &e->u.send.to;
-    struct link *link = NULL;
+    struct link *link;
 
-    switch (to->kind) {
-    case ADDR_WORKER:
+    if (e->u.send.to.kind == ADDR_WORKER) {
         send_sibling(wl, e);
         return;
-    case ADDR_LINK:
-        link = (struct link *)loop_find_conn(&wl->loop, to->link);
-        break;
-    case ADDR_NODE:
-        link = peers_pick(&wl->peers, to->node, to->worker);
-        break;
-    case ADDR_SELF:
-        assert(to->kind != ADDR_SELF); /* the core does that inside a step */
     }
+    link = find_link(wl, &e->u.send.to);
     if (!link || link_send(link, &e->u.send.msg) || !peer_asks_slot(e->u.send.msg.type))
         return;
     struct addr from = {.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
     dones_refuse(&wl->dones, &from, link->node, &e->u.send.msg);
 }
 
-/* ---- letters to the control thread ------------------------------------------------------------ */
+/* True if e sends a get, a put or a reply to those to this address. */
+static inline bool sends_data_to(const struct effect *e, const struct addr *to)
+{
+    const struct addr *its = &e->u.send.to;
+
+    return e->type == EFFECT_SEND && its->kind == to->kind && its->node == to->node &&
+           its->worker == to->worker && its->link == to->link &&
+           batch_runs_message(e->u.send.msg.type);
+}
+
+/* Sends e together with those that follow it to the same link. Returns their number. */
+static __attribute__((noinline)) size_t run_sends(struct worker_loop *wl, const struct effect *e,
+                                                  const struct effect *end)
+{
+    const struct wire_peer *msgs[BATCH_ITEMS_MAX];
+    const struct addr to = e->u.send.to;
+    struct link *link;
+    size_t n = 0;
+
+    end = end - e > BATCH_ITEMS_MAX ? e + BATCH_ITEMS_MAX : end;
+    for (const struct effect *at = e; at < end && sends_data_to(at, &to); at++)
+        msgs[n++] = &at->u.send.msg;
+    if (n < 2) {
+        run_send(wl, e);
+        return 1;
+    }
+    link = find_link(wl, &to);
+    for (size_t i = link ? link_send_many(link, msgs, n) : n; i < n; i++)
+        run_send(wl, &e[i]);
+    return n;
+}
+
+/* ---- letters to the control thread ---------------------------------------------------------- */
 
 /* A letter lost for lack of memory is made up for by the next change, or when a report misses
  * it. */
@@ -289,7 +321,11 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
                 forward_reply(wl, e);
             break;
         case EFFECT_SEND:
-            run_send(wl, e);
+            if (e + 1 < end && e->u.send.to.kind != ADDR_WORKER &&
+                sends_data_to(e + 1, &e->u.send.to))
+                e += run_sends(wl, e, end) - 1;
+            else
+                run_send(wl, e);
             break;
         case EFFECT_GET:
             worker_store_get(wl, e);

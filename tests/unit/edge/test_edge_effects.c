@@ -1113,12 +1113,15 @@ static void large_values_go_out_without_a_copy(void **state)
     rig_free(r);
 }
 
+static uint32_t ring_level; /* of the rings that follow */
+
 static struct ring *ring_of_one_node(void)
 {
     static uint32_t zero[64], one[64];
     static uint64_t incarnation[64];
     static struct wire_member member;
     struct wire_ring wire = {.epoch = 1,
+                             .level = ring_level,
                              .cluster_id = {{2}},
                              .n_partitions = 64,
                              .n_replicas = 1,
@@ -1245,6 +1248,113 @@ static void a_full_link_refuses_instead_of_losing(void **state)
     rig_free(r);
 }
 
+/* ---- several messages for one link ----------------------------------------------------------- */
+
+/* Returns a new link's address. Its other end is *ret_fd. */
+static struct addr open_link(struct rig *r, int *ret_fd)
+{
+    struct letter *letter = letter_new(LETTER_SOCKET, 0);
+    int fds[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+    letter->u.socket.fd = fds[1];
+    link_accept(&r->wl, letter);
+    letter_free(letter);
+    conn_flush(last_conn(r)); /* the hello */
+    *ret_fd = fds[0];
+    return (struct addr){.kind = ADDR_LINK, .link = last_conn(r)->id};
+}
+
+/* Fills the effects with n plain puts, with ids from 0 on. */
+static void plan_puts(struct rig *r, struct addr to, uint32_t n)
+{
+    r->effects.n = n;
+    for (uint32_t i = 0; i < n; i++) {
+        r->effects.list[i] =
+            (struct effect){.type = EFFECT_SEND, .u.send = {.to = to, .msg = put_request(i)}};
+        r->effects.list[i].u.send.msg.u.put.first_hand = true;
+    }
+}
+
+/* The out-buffer has the ids from `first` to `end`, in this order. Returns the number of frames. */
+static size_t frames_with(const struct conn *c, uint64_t first, uint64_t end)
+{
+    struct wire_peer msgs[BATCH_ITEMS_MAX];
+    struct slice in = buf_slice(&c->out), body;
+    size_t n_frames = 0, used, want;
+
+    for (; frame_next(in, &body, &used, &want) == 1; in = slice_from(in, used), n_frames++) {
+        size_t n = wire_peer_unpack_run(slice_of(in.data, used), msgs, BATCH_ITEMS_MAX, &want);
+
+        for (size_t i = 0; i < n; i++)
+            assert_int_equal(msgs[i].id, first++);
+    }
+    assert_int_equal(first, end);
+    assert_int_equal(c->unsent, c->out.len);
+    return n_frames;
+}
+
+static void puts_for_one_link_share_frames_from_their_level_on(void **state)
+{
+    const uint32_t n = 3 + BATCH_ITEMS_MAX + 2;
+
+    for (uint32_t level = LEVEL_BATCH_FRAMES - 1; level <= LEVEL_BATCH_FRAMES; level++) {
+        struct rig *r = rig_new();
+        int fds[2];
+        struct addr one = open_link(r, &fds[0]), other = open_link(r, &fds[1]);
+        bool shares = level == LEVEL_BATCH_FRAMES;
+
+        ring_level = level;
+        r->wl.ring = ring_of_one_node();
+        ring_level = 0;
+        plan_puts(r, other, n);
+        for (uint32_t i = 0; i < 3; i++)
+            r->effects.list[i].u.send.to = one;
+        r->effects.list[2].u.send.msg.u.put.needed = true; /* so it goes alone */
+        worker_effects_run(&r->wl, &r->effects);
+        assert_int_equal(frames_with(loop_find_conn(&r->wl.loop, one.link), 0, 3), shares ? 2 : 3);
+        assert_int_equal(frames_with(last_conn(r), 3, n), shares ? 2 : n - 3);
+        ring_unref(r->wl.ring);
+        close(fds[0]);
+        close(fds[1]);
+        rig_free(r);
+    }
+}
+
+static void a_large_value_among_puts_is_not_copied(void **state)
+{
+    static const uint8_t bytes[CONN_ZERO_COPY_BYTES];
+    struct rig *r = rig_new();
+    int fd;
+
+    plan_puts(r, open_link(r, &fd), 4);
+    r->effects.list[2].u.send.msg.u.put.state.value = slice_of(bytes, sizeof(bytes));
+    worker_effects_run(&r->wl, &r->effects);
+    assert_true(last_conn(r)->out.cap < CONN_ZERO_COPY_BYTES);
+    assert_int_equal(frames_with(last_conn(r), 3, 4), 1); /* the kernel has the others */
+    close(fd);
+    rig_free(r);
+}
+
+static void a_full_link_refuses_each_of_several_puts(void **state)
+{
+    static const uint8_t bytes[1u << 20];
+    struct wire_peer filler = put_request(9);
+    struct rig *r = rig_new();
+    int fd;
+    struct addr to = open_link(r, &fd);
+
+    filler.u.put.state.value = slice_of(bytes, sizeof(bytes));
+    while (conn_unsent(last_conn(r)) <= LINK_OUT_BYTES_MAX)
+        send_peer(r, to, &filler);
+    plan_puts(r, to, 3);
+    worker_effects_run(&r->wl, &r->effects);
+    for (uint32_t i = 0; i < 3; i++)
+        assert_refused(r, &r->effects.list[i].u.send.msg, PEER_PUT_REPLY, ADDR_LINK);
+    close(fd);
+    rig_free(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1269,6 +1379,9 @@ int main(void)
         cmocka_unit_test(a_request_without_memory_for_its_letter_bounces),
         cmocka_unit_test(the_client_that_is_idle_for_longest_makes_room),
         cmocka_unit_test(values_on_their_way_to_a_sibling_are_bounded),
+        cmocka_unit_test(puts_for_one_link_share_frames_from_their_level_on),
+        cmocka_unit_test(a_large_value_among_puts_is_not_copied),
+        cmocka_unit_test(a_full_link_refuses_each_of_several_puts),
         cmocka_unit_test(refusals_are_bounded),
         cmocka_unit_test(what_a_leader_says_of_a_write_is_never_refused),
         cmocka_unit_test(large_values_go_out_without_a_copy),

@@ -918,3 +918,39 @@ void sample_ring_free(struct wire_ring *ring)
     free((void *)ring->slot_incarnation);
     free(ring);
 }
+
+const enum wire_peer_type sample_plain_types[4] = {PEER_GET, PEER_PUT, PEER_GET_REPLY,
+                                                   PEER_PUT_REPLY};
+
+struct wire_peer sample_plain_peer(enum wire_peer_type type, uint32_t i)
+{
+    struct key key = {7 + i, slice_of("key", 1 + i % 3), slice_of("sort", i % 5)};
+    struct state state = {.kind = STATE_LWW,
+                          .deleted = i % 4 == 1,
+                          .version = {0x019b76daa8000001 + i, 0x0102030405060000 + i},
+                          .expires_ms = i % 2 ? 0 : 1800000000000 + i};
+    struct wire_peer msg = {.type = type,
+                            .id = 0x1112131415161700 + i,
+                            .deadline_ms = 0x21222300 + i,
+                            .hlc = 0x3132333435363738,
+                            .ring_epoch = 0x4142434445464748,
+                            .replica = {.partition = 0x51525300 + i,
+                                        .slot = 0x61626300 + i,
+                                        .incarnation = 0x7172737475767700 + i,
+                                        .fence = 0x81828300 + i}};
+
+    if (type == PEER_GET) {
+        msg.u.get = (struct wire_peer_get){.key = key, .brief = i % 2};
+    } else if (type == PEER_PUT) {
+        state.value = slice_of("a value", state.deleted ? 0 : i % 8);
+        msg.u.put = (struct wire_peer_put){.key = key, .state = state, .first_hand = true};
+    } else if (type == PEER_PUT_REPLY) {
+        msg.u.put_reply.outcome = (enum wire_outcome)(OUTCOME_STORED + i % 4);
+        msg.u.put_reply.version = state.version;
+    } else if (i % 4 == 2) {
+        msg.u.get_reply.floor = (struct purge_floor){state.version.hlc, 1700000000000 + i};
+    } else {
+        msg.u.get_reply = (struct wire_peer_get_reply){.found = FOUND_BRIEF, .state = state};
+    }
+    return msg;
+}

@@ -31,6 +31,10 @@ void sample_requests(struct wire_request out[SAMPLE_REQUESTS]);
 void sample_responses(struct wire_response out[SAMPLE_RESPONSES]);
 void sample_peers(struct wire_peer out[SAMPLE_PEERS]);
 
+/* The types that a batch frame takes, and messages that can share one. Each i gives another. */
+extern const enum wire_peer_type sample_plain_types[4];
+struct wire_peer sample_plain_peer(enum wire_peer_type type, uint32_t i);
+
 /* The last samples of each kind. They fill in messages whose envelopes are set already. */
 void sample_strong_requests(struct wire_request out[SAMPLE_STRONG_REQUESTS]);
 void sample_strong_responses(struct wire_response out[SAMPLE_STRONG_RESPONSES]);
