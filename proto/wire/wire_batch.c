@@ -37,7 +37,7 @@
 #define ABSENT 2u
 
 /* The loops below are compiled once for each form, which is then a constant. */
-#define PER_FORM static inline __attribute__((always_inline))
+#define PER_FORM inline __attribute__((always_inline))
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
@@ -47,7 +47,7 @@ static inline bool state_is_plain(const struct state *state)
 }
 
 /* The bytes that follow the message's head. 0: it is not plain. */
-PER_FORM size_t plain_bytes(const struct wire_peer *msg, enum form form)
+static PER_FORM size_t plain_bytes(const struct wire_peer *msg, enum form form)
 {
     const struct wire_peer_put *put = &msg->u.put;
     const struct wire_peer_get_reply *got = &msg->u.get_reply;
@@ -77,7 +77,7 @@ static inline uint8_t *put_header(uint8_t *to, const struct state *state)
     return put_u64(put_version(to, state->version), state->expires_ms);
 }
 
-PER_FORM uint8_t *put_item(uint8_t *restrict to, const struct wire_peer *msg, enum form form)
+static PER_FORM uint8_t *put_item(uint8_t *restrict to, const struct wire_peer *msg, enum form form)
 {
     const struct wire_peer_put *put = &msg->u.put;
     const struct wire_peer_get_reply *got = &msg->u.get_reply;
@@ -109,8 +109,8 @@ static inline bool may_join(const struct wire_peer *msg, const struct wire_peer 
            msg->ring_epoch == first->ring_epoch && !msg->error && !msg->term;
 }
 
-PER_FORM size_t pack_as(enum form form, const struct wire_peer *const *msgs, size_t n_max,
-                        struct buf *out)
+static PER_FORM size_t pack_as(enum form form, const struct wire_peer *const *msgs, size_t n_max,
+                               struct buf *out)
 {
     size_t n = 0, len = BATCH_HEAD_BYTES;
     uint8_t *to;
@@ -223,8 +223,8 @@ static inline bool take_put_reply(const uint8_t **from, const uint8_t *end, unsi
 }
 
 /* Sets every field but the two that are shared. Of the union, that is only the type's member. */
-PER_FORM bool take_item(const uint8_t **from, const uint8_t *end, enum form form,
-                        struct wire_peer *ret)
+static PER_FORM bool take_item(const uint8_t **from, const uint8_t *end, enum form form,
+                               struct wire_peer *ret)
 {
     unsigned small;
 
@@ -255,7 +255,7 @@ PER_FORM bool take_item(const uint8_t **from, const uint8_t *end, enum form form
     }
 }
 
-PER_FORM size_t unpack_as(enum form form, struct slice body, size_t n, struct wire_peer *ret)
+static PER_FORM size_t unpack_as(enum form form, struct slice body, size_t n, struct wire_peer *ret)
 {
     const uint8_t *from = body.data + 4, *end = body.data + body.len;
     uint64_t hlc = take_u64(&from), ring_epoch = take_u64(&from);
