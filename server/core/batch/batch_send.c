@@ -69,21 +69,35 @@ static void send_to(struct worker *w, const struct batch *b, uint32_t peer, stru
     }
 }
 
+/* The other items stay: as operations they would be sent later, and a newer write of their key
+ * could overtake them. */
+static void leave_out(struct worker *w, struct batch *b, uint32_t overdue)
+{
+    batch_hand_over(w, b, overdue);
+    for (struct batch_peer *p = b->peers; p < b->peers + b->n_peers; p++)
+        p->asked &= ~overdue;
+    batch_settle(w, b);
+}
+
 void batch_send(struct worker *w, enum batch_kind kind, struct effects *out)
 {
     struct batch *b = w->batches->open[kind];
     uint64_t deadline_ms = UINT64_MAX;
+    uint32_t overdue = 0;
 
     w->batches->open[kind] = NULL;
-    for (uint32_t i = 0; i < b->n_items; i++)
-        deadline_ms = min_u64(deadline_ms, b->items[i].deadline_ms);
+    for (uint32_t i = 0; i < b->n_items; i++) {
+        if (b->items[i].deadline_ms > w->now_ms)
+            deadline_ms = min_u64(deadline_ms, b->items[i].deadline_ms);
+        else
+            overdue |= 1u << i;
+    }
     if (kind == BATCH_WRITES)
         put_renew_clock(w, out);
-    if (deadline_ms <= w->now_ms) {
-        batch_hand_over(w, b, b->live);
-        batch_settle(w, b);
+    if (overdue)
+        leave_out(w, b, overdue);
+    if (!b->live)
         return;
-    }
     b->is_sent = true;
     b->sent_ms = w->now_ms;
     batch_arm(w, b, min_u64(deadline_ms, w->now_ms + COORDINATOR_RESEND_MS));

@@ -199,6 +199,8 @@ static void hand_over(struct worker *w, struct batch *b, uint32_t i)
         op->state = item->state;
         op->first_hand = true;
         op->doubted = item->doubted;
+        for (uint32_t down = item->doubted; down; down &= down - 1)
+            op->slots[batch_first(down)].phase = PHASE_DOWN; /* a reply may precede the review */
     } else {
         op->reread = false;
         op->spreads = true;

@@ -206,7 +206,9 @@ static void choose_slots(struct worker *w, struct batch *b, const struct plan *p
         add_slot(w, b, p, best);
     }
     b->n_messages += p->need - 1;
-    for (; b->n_peers > n_peers && others; others &= others - 1)
+    if (b->n_peers == n_peers && b->due_ms != UINT64_MAX)
+        return;
+    for (; others; others &= others - 1)
         batch_arm(w, b, w->now_ms + hedge_get_delay_ms(w, slots[batch_first(others)].node));
 }
 

@@ -414,6 +414,14 @@ static void get_take(struct worker *w, struct op *op, uint32_t slot,
     op->slots[slot].answer = get_answer_of(reply);
 }
 
+static bool get_awaits_earlier_slot(const struct op *op, uint32_t slot)
+{
+    for (uint32_t i = 0; i < op->entry.n_slots; i++)
+        if (op->slots[i].phase == PHASE_ASKED && op->slots[i].asked_ms < op->slots[slot].asked_ms)
+            return true;
+    return false;
+}
+
 static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,
                           const struct wire_peer *msg, struct effects *out)
 {
@@ -428,9 +436,13 @@ static void get_recv_read(struct worker *w, struct op *op, uint32_t slot,
      * Earlier values are copied, unless the read has begun again: the new replies may be older than
      * this one. */
     get_decide_read(w, op, whole ? state : NULL, out);
-    if (whole && op->used && op->generation == generation && op->round == round &&
-        op->stage == STAGE_READ)
+    if (!op->used || op->generation != generation || op->round != round || op->stage != STAGE_READ)
+        return;
+    if (whole)
         get_keep(w, op, state); /* no room: it is fetched again when it can go out at once */
+    /* A get from a batch asks its own slot last, which must not put off the others' hedge. */
+    if (op->entry.slots[slot].node == w->node && get_awaits_earlier_slot(op, slot))
+        read_review(w, op, get_ask, out);
 }
 
 static void get_fetch_failed(struct worker *w, struct op *op, uint32_t slot, int err,
