@@ -8,6 +8,7 @@
 #include "tests/sim/queries.h"
 
 #include "proto/base/err.h"
+#include "server/core/seam/batch_step.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,10 @@
 #define SLACK_US (100 * MS)
 /* Gets that travel together arrive at multiples of this time. */
 #define CROWD_US (30 * MS)
+/* Per mille of a client's turns that send a pipeline, and of those that may fill a batch. */
+#define PIPELINE_SHARE 100u
+#define LONG_PIPELINE_SHARE 20u
+#define PIPELINE_CALLS 6u
 
 struct key client_key(const struct world *w, uint32_t key, char text[16])
 {
@@ -162,7 +167,11 @@ static void send_call(struct world *w, uint64_t id)
     item.bytes = blob_copy(buf_slice(&w->scratch));
     item.worker = (uint16_t)sim_below(w, n->n_workers);
     at_us = w->now_us + c->late_us + n->slow_us + sim_delay(w, 2 * MS);
-    if (travels_in_crowd(w, c)) {
+    if (w->pipeline_us) { /* to the worker that an edge would forward it to */
+        if (!parts_is_closed(w, c->key))
+            item.worker = (uint16_t)ring_owner(rings_newest(w), c->partition, n->n_workers);
+        at_us = w->pipeline_us;
+    } else if (travels_in_crowd(w, c)) {
         item.worker = 0;
         at_us += CROWD_US - at_us % CROWD_US;
     }
@@ -259,24 +268,60 @@ void client_draw_deadline(struct world *w, struct call *call)
                          (call->op != OP_PUT || !parts_is_closed(w, call->key));
 }
 
-void client_act(struct world *w, uint32_t index)
+static struct call draw_call(struct world *w, enum wire_op op, uint32_t node)
 {
-    struct client *client = &w->clients[index];
-    struct call call = {.op = draw_op(w),
-                        .level = client_draw_level(w),
-                        .node = (uint32_t)sim_below(w, w->n_nodes),
-                        .key = (uint32_t)sim_below(w, w->n_keys - w->n_strong_keys),
-                        .whole = sim_chance(w, 500)};
+    struct call call = {.op = op, .node = node};
 
-    if (!client->active)
-        return;
+    call.level = client_draw_level(w);
+    call.key = (uint32_t)sim_below(w, w->n_keys - w->n_strong_keys);
+    call.whole = sim_chance(w, 500);
     call.partition = check_partition(w, call.key);
     call.life = expiry_draw_life(w);
     if (w->scans && call.op == OP_DELETE && sim_chance(w, 500))
         call.stamp = scans_draw_stamp(w, call.key);
     client_draw_deadline(w, &call);
-    if (client->n_open < client->depth && !rests_spare(w, call.key))
+    return call;
+}
+
+static void make_call(struct world *w, uint32_t index, enum wire_op op, uint32_t node)
+{
+    struct call call = draw_call(w, op, node);
+
+    if (!rests_spare(w, call.key))
         client_call(w, index, call);
+}
+
+/* Calls that reach the node in one wake-up, and so make batches of several items. */
+static void send_pipeline(struct world *w, uint32_t index, enum wire_op op, uint32_t node)
+{
+    bool is_long = op != OP_SCAN && sim_chance(w, LONG_PIPELINE_SHARE);
+    uint64_t n = is_long ? BATCH_ITEMS_MAX + PIPELINE_CALLS : 2 + sim_below(w, PIPELINE_CALLS - 1);
+
+    w->pipeline_us = w->now_us + w->nodes[node].slow_us + 1 + sim_delay(w, 2 * MS);
+    for (uint64_t i = 0; i < n; i++)
+        make_call(w, index, is_long || sim_chance(w, 600) ? op : draw_op(w), node);
+    w->pipeline_us = 0;
+}
+
+static void take_turn(struct world *w, uint32_t index)
+{
+    enum wire_op op = draw_op(w);
+    uint32_t node = (uint32_t)sim_below(w, w->n_nodes);
+
+    if (node_makes_batches(w) && !w->healed && sim_chance(w, PIPELINE_SHARE))
+        send_pipeline(w, index, op, node);
+    else
+        make_call(w, index, op, node);
+}
+
+void client_act(struct world *w, uint32_t index)
+{
+    struct client *client = &w->clients[index];
+
+    if (!client->active)
+        return;
+    if (client->n_open < client->depth)
+        take_turn(w, index);
     sim_push(w, w->now_us + 100 + sim_delay(w, w->healed ? 300 * MS : client->pause_us),
              (struct item){.type = ITEM_CLIENT, .a = index});
 }

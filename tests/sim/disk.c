@@ -12,6 +12,7 @@
 #include "tests/sim/feed.h"
 #include "tests/sim/queries.h"
 
+#include "server/core/seam/batch_step.h"
 #include "server/core/seam/range_count.h"
 #include "storage/record.h"
 
@@ -303,19 +304,19 @@ static void tell_durable(struct world *w, struct node *n, uint32_t worker)
 static void reap(struct world *w, struct node *n, uint32_t worker)
 {
     struct store *s = n->disk.store;
-    struct store_done dones[16];
-    size_t n_dones;
+    struct store_done dones[BATCH_ITEMS_MAX];
+    size_t n_dones, run_max = node_makes_batches(w) ? BATCH_ITEMS_MAX : 1;
 
     n->reaping[worker] = false;
     if (sim_chance(w, 500))
         tell_durable(w, n, worker);
-    while ((n_dones = s->ops->reap(s, worker, dones, 16)) > 0)
-        for (size_t i = 0; i < n_dones; i++) {
-            struct event in = {.type = EVENT_STORED};
+    while ((n_dones = s->ops->reap(s, worker, dones, run_max)) > 0) {
+        struct event events[BATCH_ITEMS_MAX];
 
-            in.u.stored = dones[i];
-            node_step(w, n, worker, &in);
-        }
+        for (size_t i = 0; i < n_dones; i++)
+            events[i] = (struct event){.type = EVENT_STORED, .u.stored = dones[i]};
+        node_step_run(w, n, worker, events, n_dones);
+    }
     tell_durable(w, n, worker);
 }
 

@@ -12,7 +12,7 @@
  * that: neither one that the key had for some time as well, nor one that came and went within it.
  *
  * Deletions are writes like others. Tombstones carry no value that names their call, so they are
- * put together by the operation that sends them. What has an unknown outcome, or was written at
+ * put together by the request that sends them. What has an unknown outcome, or was written at
  * level one, takes effect at any later time or never: it counts from the first get that returns it.
  * So does each version of a delete with a stamp, whichever operations have sent it.
  * Gets at level one and scans are not held to any of this, nor are writes that were stamped anew
@@ -20,7 +20,7 @@
  */
 #include "tests/sim/sim.h"
 
-#include "server/core/seam/reply_id.h"
+#include "server/core/batch/batch.h"
 
 #include <stdlib.h>
 
@@ -56,8 +56,23 @@ void linear_free(struct world *w)
 
 /* ---- which write it is ------------------------------------------------------------------- */
 
-/* Slot and round stand in the middle of an operation's message ids, and change. */
-#define OPERATION(id) ((id)&0xffffffff0000ffffull)
+/* The call of the client's delete that has this version, or 0. Entries that have ended in this step
+ * count too. */
+static uint64_t call_of_delete(const struct worker *core, struct version v)
+{
+    for (const struct op *op = core->ops; op < core->ops + core->ops_high; op++)
+        if (op->kind == OP_DELETE && !op->is_inside && !op->is_strong &&
+            version_compare(op->state.version, v) == 0)
+            return op->conn;
+    for (uint32_t k = 0; k < core->batches->n_all; k++) {
+        const struct batch *b = core->batches->all[k];
+
+        for (uint32_t i = 0; b->kind == BATCH_WRITES && i < b->n_items; i++)
+            if (version_compare(b->items[i].state.version, v) == 0)
+                return b->items[i].conn;
+    }
+    return 0;
+}
 
 static struct tombstone *tombstone_of(struct world *w, uint32_t key, struct version v)
 {
@@ -75,9 +90,8 @@ static struct tombstone *tombstone_of(struct world *w, uint32_t key, struct vers
 void linear_sent(struct world *w, const struct node *n, uint32_t worker,
                  const struct wire_peer *msg)
 {
-    uint64_t process = n->boot << 16 | n->index << 8 | worker;
-    struct linear *l = &w->linear;
     struct tombstone *t;
+    uint64_t call;
     int key;
 
     if (msg->type != PEER_PUT || !msg->u.put.state.deleted || msg->u.put.source ||
@@ -87,15 +101,11 @@ void linear_sent(struct world *w, const struct node *n, uint32_t worker,
         return;
     key = client_key_index(w, &msg->u.put.key);
     t = key < 0 ? NULL : tombstone_of(w, (uint32_t)key, msg->u.put.state.version);
-    if (!t || t->process)
+    if (!t || t->span || !(call = call_of_delete(n->workers[worker], t->version)))
         return;
-    t->process = process;
-    t->operation = OPERATION(msg->id);
-    for (size_t i = l->n_tombstones; i-- > 0 && !t->span;)
-        if (l->tombstones[i].process == process && l->tombstones[i].operation == t->operation)
-            t->span = l->tombstones[i].span;
-    if (!t->span)
-        t->span = span_new(w, (uint32_t)key);
+    if (!w->history.calls[call].span)
+        w->history.calls[call].span = span_new(w, (uint32_t)key);
+    t->span = w->history.calls[call].span;
 }
 
 static uint32_t span_of(struct world *w, uint32_t key, struct version v, uint64_t value)

@@ -46,6 +46,7 @@ struct report {
     bool is_fresh; /* its seeds come from the clock */
     struct stats stats;
     uint64_t n_seeds, n_failed, simulated_us;
+    uint64_t n_batched; /* seeds with wide batches and runs of both kinds */
     clock_t began;
 };
 
@@ -63,6 +64,10 @@ static const char *const cover_text[COVER_TRACE] = {"writes acknowledged",
                                                     "reads of what was not durable yet",
                                                     "reads for batches",
                                                     "batches sent",
+                                                    "batches that became full",
+                                                    "batches of several items for several nodes",
+                                                    "runs of several messages",
+                                                    "runs of several completions",
                                                     "requests handed over from batches",
                                                     "gets that shared a question",
                                                     "operations lost in crashes",
@@ -222,8 +227,17 @@ static const char *const trace_text[TRACE_NO_ROOM + 1] = {
     "hedged reads",
     "reads without what too few have room for"};
 
+static bool has_batched(const struct stats *before, const struct stats *after)
+{
+    for (uint32_t i = COVER_BATCH_WIDE; i <= COVER_RUN_OF_COMPLETIONS; i++)
+        if (after->covers[i] == before->covers[i])
+            return false;
+    return true;
+}
+
 static void run_seed(struct report *r, uint64_t seed)
 {
+    const struct stats before = r->stats;
     static char name[32];
     uint64_t hash, again, us;
     char why[512];
@@ -237,6 +251,7 @@ static void run_seed(struct report *r, uint64_t seed)
         printf("seed %llu FAILED at %.3f s: %s\n", (unsigned long long)seed, (double)us / 1e6, why);
         return;
     }
+    r->n_batched += has_batched(&before, &r->stats);
     r->simulated_us += us;
     if (r->twice) {
         struct stats ignored = {0};
@@ -296,6 +311,9 @@ static void run_minutes(struct report *r, double minutes)
 
 /* Seeds that see everything; the rarest things happen in some of them only. */
 #define COVERS_ALL 400
+/* Of so many seeds or more, one in BATCHED_PARTS must count in report.n_batched. */
+#define COVERS_BATCHED 100
+#define BATCHED_PARTS 4
 /* Seeds with --expiry, --scans, --strong or --copies that see everything about their mode. */
 #define COVERS_EXPIRY 100
 #define COVERS_SCANS 60
@@ -610,6 +628,12 @@ int main(int argc, char **argv)
     if (result)
         return result;
     zeros = summary(&r);
+    if (!r.quiet)
+        printf("%llu seeds had wide batches and runs\n", (unsigned long long)r.n_batched);
+    if (r.n_seeds >= COVERS_BATCHED && r.n_batched < r.n_seeds / BATCHED_PARTS) {
+        printf("too few seeds had wide batches and runs\n");
+        return 1;
+    }
     if (r.options.partitions || r.options.feed || r.options.queries || r.options.balance ||
                 r.options.cutover || r.options.salvage
             ? count_unseen(&r) > 0

@@ -60,6 +60,7 @@ class Mutant:
     replacement: str | list[str]
     catcher: str
     seed: int | None = None
+    users: list[str] | None = None
 
     @property
     def program(self):
@@ -98,6 +99,8 @@ def mutated_files(source, mutant):
         content = files.get(file) or (source / file).read_text("utf-8")
         if content.count(text) != 1:
             raise NotCaught(f"its text occurs {content.count(text)} times in {file}")
+        if file.endswith(".h") and not mutant.users:
+            raise NotCaught("it changes a header, and names no users")
         if text == replacement:
             raise NotCaught("it changes nothing")
         files[file] = content.replace(text, replacement)
@@ -128,10 +131,18 @@ def run_compiler(build, command, code=""):
 def build_mutant(source, build, work, mutant):
     """Returns the catcher's executable with the mutant in it."""
     objects = []
+    files = {user: (source / user).read_text("utf-8") for user in mutant.users or []}
     for file, content in mutated_files(source, mutant).items():
+        if file.endswith(".h"):
+            (work / file).parent.mkdir(parents=True, exist_ok=True)
+            (work / file).write_text(content, "utf-8")
+        else:
+            files[file] = content
+    for file, content in files.items():
         objects.append(work / f"{len(objects)}.o")
-        run_compiler(build, [*compile_command(build, file), "-w", "-O0", "-g0", "-o", objects[-1],
-                             "-c", "-xc", "-"], f'#line 1 "{file}"\n{content}')
+        run_compiler(build, [*compile_command(build, file), "-iquote", work,
+                             "-w", "-O0", "-g0", "-o", objects[-1], "-c", "-xc", "-"],
+                     f'#line 1 "{file}"\n{content}')
     link, exe = link_command(build, mutant.program), work / "mutant"
     at = link.index("-o")
     gold = ["-fuse-ld=gold"] if shutil.which("ld.gold") else []

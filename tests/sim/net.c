@@ -11,6 +11,7 @@
  * counter << 24 | dialling node << 16 | its worker << 8 | worker at the other end. */
 #include "tests/sim/queries.h"
 
+#include "server/core/seam/batch_step.h"
 #include "server/core/seam/reply_id.h"
 
 #include <stdlib.h>
@@ -48,6 +49,7 @@ static void fly(struct world *w, struct link *l, bool answer, uint32_t from_work
                 struct item item, uint32_t from, uint32_t to)
 {
     uint64_t *last = &l->arrival_us[answer][from_worker][item.worker];
+    uint64_t *sent_us = &l->sent_us[answer][from_worker][item.worker];
     uint64_t delay = l->latency_us + sim_delay(w, 2 * MS) + w->nodes[from].slow_us +
                      w->nodes[to].slow_us + regions_round_trip_ms(w, from, to) * MS / 2;
 
@@ -63,6 +65,9 @@ static void fly(struct world *w, struct link *l, bool answer, uint32_t from_work
         sim_push(w, w->now_us + sim_delay(w, 200 * MS), item);
         return;
     }
+    if (*sent_us == w->now_us && node_makes_batches(w) && sim_chance(w, 900))
+        delay = 1; /* in one segment with the last */
+    *sent_us = w->now_us;
     *last = w->now_us + delay > *last ? w->now_us + delay : *last;
     sim_push(w, *last, item);
 }
@@ -252,6 +257,41 @@ void net_send(struct world *w, struct node *n, uint32_t worker, const struct add
     sim_fail(w, "%s.%u sends to nowhere (kind %d, node %u)", n->name, worker, to->kind, to->node);
 }
 
+/* A leader's question comes alone, because strong_check_step looks at the step's first effect. */
+static bool joins_runs(const struct wire_peer *msg)
+{
+    return batch_runs_message(msg->type) && !(msg->type == PEER_GET && msg->term);
+}
+
+/* True if the next item is a message that has arrived together with `first`, and may join it. */
+static bool is_next_in_run(const struct world *w, const struct item *first, struct wire_peer *ret)
+{
+    const struct item *next = w->heap.items;
+    size_t used;
+
+    return w->heap.n > 0 && next->type == ITEM_MESSAGE && next->at_us == first->at_us &&
+           next->a == first->a && next->b == first->b && next->generation == first->generation &&
+           wire_peer_unpack_run(blob_slice(next->bytes), ret, 1, &used) == 1 && joins_runs(ret);
+}
+
+static void feed_run(struct world *w, struct node *n, const struct item *first, struct event in)
+{
+    struct wire_peer msgs[BATCH_ITEMS_MAX];
+    struct event events[BATCH_ITEMS_MAX];
+    struct item items[BATCH_ITEMS_MAX];
+    size_t count = 1;
+
+    events[0] = in;
+    for (; count < BATCH_ITEMS_MAX && is_next_in_run(w, first, &msgs[count]); count++) {
+        items[count] = heap_pop(&w->heap);
+        events[count] = in;
+        events[count].u.peer.msg = &msgs[count];
+    }
+    node_step_run(w, n, first->worker, events, count);
+    while (--count > 0)
+        item_free(&items[count]);
+}
+
 void net_arrive(struct world *w, struct node *n, struct item *item)
 {
     uint32_t from = ID_FROM(item->a), sender = (uint32_t)(item->b >> 8);
@@ -278,7 +318,10 @@ void net_arrive(struct world *w, struct node *n, struct item *item)
     in.u.peer.from = (struct addr){.kind = ADDR_LINK, .node = sender, .link = item->a};
     in.u.peer.node = sender;
     in.u.peer.msg = &msg;
-    node_step(w, n, item->worker, &in);
+    if (node_makes_batches(w) && joins_runs(&msg))
+        feed_run(w, n, item, in);
+    else
+        node_step(w, n, item->worker, &in);
 }
 
 /* ---- links ------------------------------------------------------------------------------- */

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/core/batch/batch.h"
 #include "server/core/ring/store_indexes.h"
-#include "server/core/seam/batch_step.h"
 
 /* Slots are filled by comparing, so somebody has to; but all else is left to requests. */
 #define HARDLY_EVER_MS 3600000u
@@ -175,11 +175,16 @@ static void arm_tick(struct world *w, struct node *n, uint32_t worker)
             .type = ITEM_TICK, .node = (uint16_t)n->index, .worker = (uint16_t)worker, .a = at_us});
 }
 
-/* A quarter of the runs make no batches. The others do as an edge does, but not always: an edge
- * does not while its reads wait for the disk. */
+/* A quarter of the runs make none. */
+bool node_makes_batches(const struct world *w)
+{
+    return w->options.seed % 4 != 0;
+}
+
+/* As an edge, but not always: an edge makes no batches while its reads wait for the disk. */
 static bool hurries(struct world *w)
 {
-    return w->options.seed % 4 != 0 && sim_chance(w, 900);
+    return node_makes_batches(w) && sim_chance(w, 900);
 }
 
 static void owe_step(struct world *w, struct node *n, uint32_t worker)
@@ -188,18 +193,33 @@ static void owe_step(struct world *w, struct node *n, uint32_t worker)
         n->owed_us[worker] = w->now_us + 1 + sim_below(w, MS / 2);
 }
 
-/* Carries out the effects of a step. False: the node has gone down meanwhile. */
-static bool end_step(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+/* Carries out the effects of a step for these events. False: the node has gone down meanwhile. */
+static bool end_step(struct world *w, struct node *n, uint32_t worker, const struct event *in,
+                     size_t n_events)
 {
     uint32_t generation = n->generation;
 
-    strong_check_step(w, n, worker, in);
-    parts_check_step(w, n, worker, in);
+    for (size_t i = 0; i < n_events; i++) {
+        strong_check_step(w, n, worker, &in[i]);
+        parts_check_step(w, n, worker, &in[i]);
+    }
     timelines_look(w, n, worker);
     carry_out(w, n, worker);
     if (w->moves)
         stages_look(w, n, worker);
     return n->alive && n->generation == generation;
+}
+
+/* True if the batch that is sent next has several items, and asks several other nodes. */
+static bool is_next_batch_wide(const struct worker *core)
+{
+    struct batch *const *open = core->batches->open;
+    const struct batch *b = open[BATCH_WRITES] ? open[BATCH_WRITES] : open[BATCH_GETS];
+    uint32_t n_others = 0;
+
+    for (uint32_t i = 0; i < b->n_peers; i++)
+        n_others += b->peers[i].to.kind == ADDR_NODE;
+    return b->n_items > 1 && n_others > 1;
 }
 
 /* Reads for the worker's batches, and sends them too unless only_reads. False as for end_step. */
@@ -220,27 +240,43 @@ static bool step_batches(struct world *w, struct node *n, uint32_t worker, const
         if (reads && sim_chance(w, 30))
             reads->found[sim_below(w, reads->n)].error = -ERR_NOT_YET;
         w->stats.covers[reads ? COVER_BATCH_READ : COVER_BATCH_SENT]++;
+        w->stats.covers[COVER_BATCH_WIDE] += !reads && is_next_batch_wide(core);
         batch_step(core, &more, &w->effects);
-        if (!end_step(w, n, worker, &more))
+        if (!end_step(w, n, worker, &more, 1))
             return false;
         s->ops->read_end(s, worker);
     }
     return true;
 }
 
+static void step_run(struct world *w, struct node *n, uint32_t worker, const struct event *events,
+                     size_t n_events)
+{
+    for (size_t at = 0, n_taken; at < n_events && !w->failed; at += n_taken) {
+        const struct event *in = &events[at];
+
+        n_taken = batch_step_run(n->workers[worker], in, n_events - at, &w->effects);
+        w->stats
+            .covers[in->type == EVENT_PEER ? COVER_RUN_OF_MESSAGES : COVER_RUN_OF_COMPLETIONS] +=
+            n_taken > 1;
+        if (!end_step(w, n, worker, in, n_taken) || !step_batches(w, n, worker, in, true))
+            return;
+    }
+}
+
 /* False: the event needs an ordinary step. */
-static bool step_in_batch(struct world *w, struct node *n, uint32_t worker, const struct event *in)
+static bool step_in_batch(struct world *w, struct node *n, uint32_t worker, const struct event *in,
+                          size_t n_events)
 {
     enum batch_taken taken;
 
     if (in->type == EVENT_STORED ||
         (in->type == EVENT_PEER && batch_runs_message(in->u.peer.msg->type))) {
-        batch_step_run(n->workers[worker], in, 1, &w->effects);
-        if (end_step(w, n, worker, in))
-            step_batches(w, n, worker, in, true);
+        step_run(w, n, worker, in, n_events);
         return true;
     }
     taken = in->type == EVENT_REQUEST ? batch_take(n->workers[worker], in) : BATCH_NOT_TAKEN;
+    w->stats.covers[COVER_BATCH_FULL] += taken == BATCH_FULL;
     if (taken == BATCH_FULL || (taken == BATCH_READABLE && sim_chance(w, 500)))
         step_batches(w, n, worker, in, taken != BATCH_FULL);
     return taken != BATCH_NOT_TAKEN;
@@ -257,26 +293,30 @@ static void step_alone(struct world *w, struct node *n, uint32_t worker, struct 
         n->owed_us[worker] = 0;
     for (r = STEP_MORE; r == STEP_MORE && !w->failed; in = &more) {
         r = worker_step(n->workers[worker], in, &w->effects);
-        if (!end_step(w, n, worker, in))
+        if (!end_step(w, n, worker, in, 1))
             return;
     }
 }
 
-void node_step(struct world *w, struct node *n, uint32_t worker, struct event *in)
+void node_step_run(struct world *w, struct node *n, uint32_t worker, struct event *events,
+                   size_t n_events)
 {
     struct worker_stats before = *worker_counters(n->workers[worker]);
     const struct worker_stats *after = worker_counters(n->workers[worker]);
     uint32_t generation = n->generation;
+    struct event *in = events;
 
-    in->now_ms = node_mono_ms(w, n);
-    in->wall_ms = node_wall_ms(w, n);
+    for (size_t i = 0; i < n_events; i++) {
+        events[i].now_ms = node_mono_ms(w, n);
+        events[i].wall_ms = node_wall_ms(w, n);
+    }
     n->set_back = n->set_back || in->wall_ms + LIMIT_CLOCK_AHEAD_MS < n->wall_most_ms;
     if (in->wall_ms > n->wall_most_ms)
         n->wall_most_ms = in->wall_ms;
     queries_note_step(w, n, worker);
     background_before_step(w, n, worker);
-    in->is_in_batch = in->type != EVENT_TICK && hurries(w);
-    if (!in->is_in_batch || !step_in_batch(w, n, worker, in))
+    in->is_in_batch = n_events > 1 || (in->type != EVENT_TICK && hurries(w));
+    if (!in->is_in_batch || !step_in_batch(w, n, worker, in, n_events))
         step_alone(w, n, worker, in);
     if (!n->alive || n->generation != generation)
         return;
@@ -287,6 +327,11 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
         owe_step(w, n, worker);
     background_after_step(w, n, worker);
     arm_tick(w, n, worker);
+}
+
+void node_step(struct world *w, struct node *n, uint32_t worker, struct event *in)
+{
+    node_step_run(w, n, worker, in, 1);
 }
 
 void node_tell(struct world *w, struct node *n, uint32_t worker, uint64_t delay_us,

@@ -122,6 +122,10 @@ enum cover {
     COVER_GATED,
     COVER_BATCH_READ,
     COVER_BATCH_SENT,
+    COVER_BATCH_FULL,
+    COVER_BATCH_WIDE,
+    COVER_RUN_OF_MESSAGES,
+    COVER_RUN_OF_COMPLETIONS,
     COVER_HANDED_OVER,
     COVER_SHARED,
     COVER_LOST_UNSYNCED,
@@ -417,6 +421,7 @@ struct link {
     uint64_t id;
     uint64_t latency_us;
     uint64_t arrival_us[2][SIM_WORKERS_MAX][SIM_WORKERS_MAX]; /* last; [1]: of answers */
+    uint64_t sent_us[2][SIM_WORKERS_MAX][SIM_WORKERS_MAX];    /* likewise */
     struct item *held[2];                                     /* sent into a partition */
     size_t n_held[2];
 };
@@ -451,7 +456,7 @@ struct call {
     uint64_t judged_ms;    /* read: the time that its node may go by, as it answers; 0: none */
     uint32_t n_stored;     /* stores that took its value */
     uint32_t partition;    /* scan */
-    uint32_t span;         /* put: its place in linear.spans, once it was seen */
+    uint32_t span;         /* write: its place in linear.spans, once it was seen */
     uint32_t era;          /* of its key when it started: see parts.h */
     uint32_t stored_era;   /* put: the even era of the area that it is stored in */
     uint8_t type;          /* put: enum value_type */
@@ -502,7 +507,6 @@ struct sighting {
 struct tombstone {
     uint32_t key, span;
     struct version version;
-    uint64_t process, operation;
 };
 
 struct linear {
@@ -628,6 +632,7 @@ struct world {
     bool enabled[N_FAULTS], healed, demanding, storm;
     uint32_t loss, duplicate, reorder; /* per mille, now */
     uint64_t late_us;                  /* of the message that is being sent; 0: as any other */
+    uint64_t pipeline_us;              /* when the calls being made arrive; 0: each on its own */
     bool is_single;                    /* that message is never repeated */
     bool rotten[SIM_KEYS_MAX];         /* some node has a corrupt record of the key */
 
@@ -658,6 +663,10 @@ void node_crash(struct world *w, struct node *n);
 void node_stop(struct world *w, struct node *n);
 void node_item(struct world *w, struct node *n, struct item *item);
 void node_step(struct world *w, struct node *n, uint32_t worker, struct event *in);
+/* The same for events that batch_step_run takes. */
+void node_step_run(struct world *w, struct node *n, uint32_t worker, struct event *events,
+                   size_t n_events);
+bool node_makes_batches(const struct world *w);
 uint64_t node_mono_ms(const struct world *w, const struct node *n);
 uint64_t node_wall_ms(const struct world *w, const struct node *n);
 /* Control tells a worker something, in order. */

@@ -11,11 +11,12 @@
 void strong_check_invariants(const struct worker *worker)
 {
     const struct list *resting = &worker->strong->keys.resting;
-    uint32_t n_left = worker->ops_used + worker->n_forwarded;
+    uint32_t n_left = worker->ops_used + worker->n_forwarded; /* items of batches too */
 
     if (!list_empty(resting))
         strong_key_invariant(worker, list_entry(resting->prev, struct strong_key, resting));
-    for (const struct op *op = worker->ops; n_left > 0; op++) {
+    for (const struct op *op = worker->ops; n_left > 0 && op < worker->ops + worker->ops_high;
+         op++) {
         const struct op_strong *s = &op->strong;
 
         n_left -= op->used;
