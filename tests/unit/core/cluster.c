@@ -8,6 +8,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/floor_facts.h"
 #include "server/core/ring/store_indexes.h"
+#include "server/core/seam/batch_step.h"
 #include "server/core/seam/range_count.h"
 
 #include <stdio.h>
@@ -291,18 +292,48 @@ static void carry_out(struct cluster *c, uint32_t node, struct effect *list, uin
         reap(c, node);
 }
 
-static bool step_fast(struct cluster *c, uint32_t node, const struct event *e, struct effects *out)
+static void set_times(const struct cluster *c, uint32_t node, struct event *e)
 {
-    struct store *s = c->stores[node];
-    struct fast_read g = {0};
+    e->now_ms = c->now_ms;
+    e->wall_ms = c->wall_ms + (uint64_t)c->ahead_ms[node];
+}
 
-    if (!c->options.glances || !worker_wants_fast_read(c->workers[node], e, &g))
-        return false;
-    g.error = s->ops->get(s, 0, g.token, g.key, &g.state, &g.lsn);
-    if (!worker_step_fast(c->workers[node], e, &g, out))
-        return false;
-    c->n_short++;
-    return true;
+static void step_batches(struct cluster *c, uint32_t node, bool only_reads, struct effects *effects)
+{
+    struct event times = {.type = EVENT_MORE};
+
+    set_times(c, node, &times);
+    while (batch_has_work(c->workers[node])) {
+        struct store_reads *reads = batch_wants_reads(c->workers[node]);
+
+        if (!reads && only_reads)
+            return;
+        if (reads) {
+            store_get_many(c->stores[node], 0, reads);
+            c->n_batch_reads += reads->n;
+        }
+        batch_step(c->workers[node], &times, effects);
+        carry_out(c, node, effects->list, effects->n);
+    }
+}
+
+/* False: the event needs an ordinary step. */
+static bool step_in_batch(struct cluster *c, uint32_t node, const struct event *e,
+                          struct effects *effects)
+{
+    enum batch_taken taken;
+
+    if (e->type == EVENT_STORED ||
+        (e->type == EVENT_PEER && batch_runs_message(e->u.peer.msg->type))) {
+        batch_step_run(c->workers[node], e, 1, effects);
+        carry_out(c, node, effects->list, effects->n);
+        step_batches(c, node, true, effects);
+        return true;
+    }
+    taken = e->type == EVENT_REQUEST ? batch_take(c->workers[node], e) : BATCH_NOT_TAKEN;
+    if (taken == BATCH_FULL || (taken != BATCH_NOT_TAKEN && !c->is_gathering))
+        step_batches(c, node, false, effects);
+    return taken != BATCH_NOT_TAKEN;
 }
 
 void cluster_step(struct cluster *c, uint32_t node, struct event *e)
@@ -311,16 +342,29 @@ void cluster_step(struct cluster *c, uint32_t node, struct event *e)
     int r;
 
     assert_non_null(effects);
+    set_times(c, node, e);
+    if (c->options.batches && step_in_batch(c, node, e, effects))
+        *e = (struct event){.type = EVENT_MORE};
     do {
-        e->now_ms = c->now_ms;
-        e->wall_ms = c->wall_ms + (uint64_t)c->ahead_ms[node];
-        r = step_fast(c, node, e, effects) ? 0 : worker_step(c->workers[node], e, effects);
+        set_times(c, node, e);
+        r = worker_step(c->workers[node], e, effects);
         /* Effects' bytes live until the next step, and what is read leads to one: scans keep their
          * cursor in the worker, which copies; so only the list is kept. */
         carry_out(c, node, effects->list, effects->n);
         *e = (struct event){.type = EVENT_MORE};
     } while (r == STEP_MORE);
     free(effects);
+}
+
+void cluster_send_batches(struct cluster *c, uint32_t node)
+{
+    struct effects *effects = malloc(sizeof(*effects));
+
+    assert_non_null(effects);
+    c->is_gathering = false;
+    step_batches(c, node, false, effects);
+    free(effects);
+    cluster_step(c, node, &(struct event){.type = EVENT_MORE});
 }
 
 /* ---- messages and time --------------------------------------------------------------------- */
@@ -709,7 +753,6 @@ static void start_worker(struct cluster *c, uint32_t node)
                                    .compare_ms = c->options.never_compares ? 0 : CLUSTER_COMPARE_MS,
                                    .load_bytes = c->options.load_bytes,
                                    .journal_bytes = c->options.journal_bytes,
-                                   .slow_path_only = c->options.slow_path_only,
                                    .purge_age_ms = c->options.purge_age_ms,
                                    .clock_trust_ms = c->options.clock_trust_ms,
                                    .outcome_ms = c->options.outcome_ms,

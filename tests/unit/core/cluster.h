@@ -65,9 +65,8 @@ struct cluster_options {
     uint32_t ops_max;
     uint32_t load_bytes; /* these three as in worker_config */
     size_t journal_bytes;
-    bool slow_path_only;
     bool never_compares; /* spares the processor where repair plays no part */
-    bool glances;        /* reads try the fast path */
+    bool batches;        /* as the edge: server/core/seam/batch_step.h */
 };
 
 struct cluster {
@@ -84,7 +83,7 @@ struct cluster {
     uint32_t at, n, n_held;
     uint64_t n_sent[CLUSTER_TYPES], n_bytes, n_lost;
     int refusals[CLUSTER_TYPES];                /* the first error of each type of answer */
-    uint64_t n_short;                           /* reads that took the fast path */
+    uint64_t n_batch_reads;                     /* keys that were read for batches */
     uint32_t n_demands;                         /* for periods, by all workers */
     uint64_t n_purges;                          /* carried out by a store */
     struct wire_filling filling[CLUSTER_NODES]; /* as a worker told last */
@@ -94,6 +93,7 @@ struct cluster {
     uint32_t n_syncs[CLUSTER_NODES]; /* those that made something durable */
     bool cut[CLUSTER_NODES];         /* nothing goes in or out */
     bool hung[CLUSTER_NODES];        /* its disk: no sync ends, until cluster_sync */
+    bool is_gathering;               /* batches stay open, until cluster_send_batches */
     enum cluster_fate (*fate)(struct cluster *c, uint32_t from, uint32_t to,
                               const struct wire_peer *msg);
     void (*on_purge)(struct cluster *c, uint32_t node, struct store_range range);
@@ -158,6 +158,8 @@ void cluster_confirm_clock(struct cluster *c, uint32_t node, enum clock_witnesse
 /* ---- time and messages ---- */
 
 void cluster_step(struct cluster *c, uint32_t node, struct event *e);
+/* Ends is_gathering, and sends the node's batches. Delivers no message. */
+void cluster_send_batches(struct cluster *c, uint32_t node);
 /* Its disk works again. */
 void cluster_sync(struct cluster *c, uint32_t node);
 /* Delivers the next message under way; false: there is none. */

@@ -52,12 +52,12 @@ static inline int start(void **state, struct cluster_options options)
 
 static inline int setup(void **state)
 {
-    return start(state, (struct cluster_options){.glances = true});
+    return start(state, (struct cluster_options){.batches = true});
 }
 
 static inline int setup_alone(void **state)
 {
-    return start(state, (struct cluster_options){.replicas = 1, .glances = true});
+    return start(state, (struct cluster_options){.replicas = 1, .batches = true});
 }
 
 static inline int teardown(void **state)
@@ -133,7 +133,7 @@ static inline int resume(struct scene *s)
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-/* With one replica, requests try the fast path. */
+/* With one replica, a batch needs no other node. */
 #define TEST_ALONE(f)                                                                              \
     {                                                                                              \
 #f "_alone", f, setup_alone, teardown, NULL                                                \

@@ -239,9 +239,9 @@ static void a_retired_id_is_refused_unless_it_is_meant(void **state)
     assert_int_equal(s->c->answer.limit, 0);
 }
 
-static int setup_with_glances(void **state)
+static int setup_with_batches(void **state)
 {
-    *state = txn_scene_new(&(struct cluster_options){.glances = true, .never_compares = true});
+    *state = txn_scene_new(&(struct cluster_options){.batches = true, .never_compares = true});
     return 0;
 }
 
@@ -255,13 +255,13 @@ int main(void)
         TXN_TEST(a_read_finishes_a_committed_intent_during_the_pause),
         TXN_TEST(the_second_wait_outlasts_transactions_that_read_the_old_bucket),
         cmocka_unit_test_setup_teardown(
-            a_node_that_has_missed_the_switch_gets_no_quorum_for_the_old_bucket, setup_with_glances,
+            a_node_that_has_missed_the_switch_gets_no_quorum_for_the_old_bucket, setup_with_batches,
             txn_scene_teardown),
         TXN_TEST(its_read_ends_when_it_hears_of_the_switch),
         TXN_TEST(a_leader_that_hears_of_the_switch_ends_the_reads_of_others),
         TXN_TEST(a_node_that_has_missed_the_switch_takes_no_write_for_the_copy),
         cmocka_unit_test_setup_teardown(a_retired_id_is_refused_unless_it_is_meant,
-                                        setup_with_glances, txn_scene_teardown),
+                                        setup_with_batches, txn_scene_teardown),
     };
 
     return cmocka_run_group_tests_name("cutover_pause", tests, NULL, NULL);

@@ -120,7 +120,7 @@ static void a_get_at_one_shows_the_old_state_and_judges_its_moment(void **state)
 
 static void the_short_way_shows_no_intent(void **state)
 {
-    struct strong_scene *s = strong_scene_new(&(struct cluster_options){.glances = true});
+    struct strong_scene *s = strong_scene_new(&(struct cluster_options){.batches = true});
 
     assert_gets_show_old_states(s);
     strong_scene_free(s);

@@ -426,7 +426,7 @@ static void the_highest_figures_of_the_newest_fence_version_are_kept(void **stat
 }
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, end)
-/* With one replica, requests take the fast path. */
+/* With one replica, requests need no other node. */
 #define CASE_ALONE(f) ((struct CMUnitTest){#f "_alone", f, setup_alone, end, NULL})
 
 int main(void)

@@ -228,11 +228,11 @@ static void a_fill_starts_from_the_legacy(void **state)
 
 static void a_born_slot_serves_when_its_first_fact_is_durable(void **state)
 {
-    for (uint32_t glances = 0; glances < 2; glances++) {
+    for (uint32_t batches = 0; batches < 2; batches++) {
         struct row_scene s;
         uint32_t right;
 
-        row_init(&s, &(struct cluster_options){.glances = glances}, BUCKET_LWW, 3);
+        row_init(&s, &(struct cluster_options){.batches = batches}, BUCKET_LWW, 3);
         row_load(&s, 3, N);
         right = split(&s);
         s.c->hung[0] = true;

@@ -237,7 +237,7 @@ static void a_purge_hides_no_write_from_a_failed_check(void **state)
 
 static void a_watch_does_not_go_the_short_way(void **state)
 {
-    struct txn_scene *s = txn_scene_new(&(struct cluster_options){.glances = true});
+    struct txn_scene *s = txn_scene_new(&(struct cluster_options){.batches = true});
     struct wire_request r = watch_of(s);
 
     (void)state;

@@ -6,7 +6,7 @@ static struct cluster *c;
 
 static int begin(void **state)
 {
-    c = cluster_new(&(struct cluster_options){.replicas = *(uint32_t *)*state, .glances = true});
+    c = cluster_new(&(struct cluster_options){.replicas = *(uint32_t *)*state, .batches = true});
     return 0;
 }
 
@@ -67,7 +67,7 @@ static void each_request_for_a_key_names_it(void **state)
     for (uint32_t node = 0; node < CLUSTER_NODES; node++)
         for (size_t i = 0; i < sizeof buckets / sizeof *buckets; i++)
             check_all(node, buckets[i]);
-    assert_true(c->n_short > 0);
+    assert_true(c->n_batch_reads > 0);
 }
 
 static void a_scan_across_keys_names_its_partition(void **state)

@@ -31,7 +31,7 @@ static void without_a_majority_nothing_is_in_doubt(void **state)
 
 static void one_replica_is_enough_where_there_is_only_one(void **state)
 {
-    struct txn_scene *s = txn_scene_new(&(struct cluster_options){.replicas = 1, .glances = true});
+    struct txn_scene *s = txn_scene_new(&(struct cluster_options){.replicas = 1, .batches = true});
 
     assert_string_equal(txn_ask(s, C, BOTH "; get c"), "done 1 1 -");
     txn_stop_at(s, UPDATE_COMMIT, NULL, BOTH);

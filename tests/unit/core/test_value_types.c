@@ -42,7 +42,7 @@ static struct txn_scene *scene_new(const struct cluster_options *options)
 
 static int set_up(void **state)
 {
-    *state = scene_new(&(struct cluster_options){.never_compares = true, .glances = true});
+    *state = scene_new(&(struct cluster_options){.never_compares = true, .batches = true});
     return 0;
 }
 
@@ -123,14 +123,15 @@ static void a_put_gives_the_key_its_type_in_buckets_of_either_kind(void **state)
     }
 }
 
-static void the_short_way_leaves_the_refusal_to_the_long_one(void **state)
+static void a_batch_leaves_the_refusal_to_an_operation(void **state)
 {
     struct txn_scene *s = *state;
 
     put(s, "w", TYPE_SET);
-    s->c->n_short = 0;
+    s->c->n_batch_reads = 0;
     assert_reads_at(s, A, LEVEL_ONE, "w", "set");
-    assert_int_equal(s->c->n_short, 1);
+    assert_int_equal(s->c->n_batch_reads, 2);
+    assert_int_equal(worker_counters(s->c->workers[A])->n_handed_over, 1);
 }
 
 static void a_get_that_the_leader_answers_has_the_type(void **state)
@@ -317,7 +318,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TYPE_TEST(a_put_gives_the_key_its_type_in_buckets_of_either_kind),
-        TYPE_TEST(the_short_way_leaves_the_refusal_to_the_long_one),
+        TYPE_TEST(a_batch_leaves_the_refusal_to_an_operation),
         TYPE_TEST(a_get_that_the_leader_answers_has_the_type),
         TYPE_TEST(a_get_that_writes_back_copies_the_type),
         TYPE_TEST(what_needs_a_string_is_refused_and_writes_nothing),

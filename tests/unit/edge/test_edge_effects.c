@@ -1153,38 +1153,52 @@ static struct ring *ring_of_one_node(void)
     return ring;
 }
 
-static void a_link_announces_the_gets_that_the_store_can_have(void **state)
+static void start_core(struct rig *r, struct ring *ring)
 {
-    const struct wire_peer get = {.type = PEER_GET, .u.get.key = {1, slice_str("key"), {0}}};
-    struct wire_peer put = put_request(5), unknown = get;
+    const struct worker_config config = {.node_id = {{1}}, .n_workers = 1};
+    const struct event events[] = {{.type = EVENT_RING, .u.ring.ring = ring},
+                                   {.type = EVENT_DURABLE, .u.durable.lsn = UINT64_MAX}};
+
+    r->wl.core = worker_new(&config);
+    assert_non_null(r->wl.core);
+    for (size_t i = 0; i < ARRAY_LEN(events); i++)
+        (void)worker_step(r->wl.core, &events[i], &r->effects);
+}
+
+static void a_link_reads_the_keys_of_a_run_of_gets_together(void **state)
+{
+    struct wire_peer get = {
+        .type = PEER_GET, .deadline_ms = 60000, .u.get.key = {1, slice_str("key"), {0}}};
     struct letter *letter = letter_new(LETTER_SOCKET, 0);
+    struct ring *ring = ring_of_one_node();
+    uint32_t partition = ring_locate(ring, &get.u.get.key).partition;
     struct rig *r = rig_new();
     struct buf in = {0};
     struct conn *c;
-    size_t at;
+    size_t at, one;
     int fds[2];
 
+    start_core(r, ring);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
     letter->u.socket.fd = fds[1];
     link_accept(&r->wl, letter);
     letter_free(letter);
     c = last_conn(r);
-    unknown.u.get.key.bucket = BUCKET_OWN | 2;
-    assert_int_equal(wire_peer_pack(&put, &in), 0);
-    assert_int_equal(wire_peer_pack(&unknown, &in), 0);
-    for (uint32_t i = 0; i < STORE_PREFETCH_MAX + 2; i++)
+    get.replica =
+        (struct wire_replica){.partition = partition, .incarnation = 1 + partition, .fence = 1};
+    for (uint32_t i = 0; i < BATCH_ITEMS_MAX + 3; i++)
         assert_int_equal(wire_peer_pack(&get, &in), 0);
+    one = in.len / (BATCH_ITEMS_MAX + 3);
     in.len--; /* the last frame is incomplete */
 
-    assert_int_equal(c->handler->look_ahead(c, buf_slice(&in)), in.len); /* no ring yet */
-    assert_int_equal(n_prefetched, 0);
-    r->wl.ring = ring_of_one_node();
-    at = c->handler->look_ahead(c, buf_slice(&in));
-    assert_int_equal(n_prefetched, STORE_PREFETCH_MAX - 2);
-    at += c->handler->look_ahead(c, slice_from(buf_slice(&in), at));
-    assert_int_equal(n_prefetched, STORE_PREFETCH_MAX + 1);
-    assert_int_equal(c->handler->look_ahead(c, slice_from(buf_slice(&in), at)), 0);
-    ring_unref(r->wl.ring);
+    at = c->handler->on_frames(c, buf_slice(&in));
+    assert_int_equal(at, BATCH_ITEMS_MAX * one);
+    assert_int_equal(n_prefetched, BATCH_ITEMS_MAX);
+    at += c->handler->on_frames(c, slice_from(buf_slice(&in), at));
+    assert_int_equal(n_prefetched, BATCH_ITEMS_MAX + 2);
+    assert_int_equal(c->handler->on_frames(c, slice_from(buf_slice(&in), at)), 0);
+    worker_free(r->wl.core);
+    ring_unref(ring);
     buf_deinit(&in);
     close(fds[0]);
     rig_free(r);
@@ -1385,7 +1399,7 @@ int main(void)
         cmocka_unit_test(refusals_are_bounded),
         cmocka_unit_test(what_a_leader_says_of_a_write_is_never_refused),
         cmocka_unit_test(large_values_go_out_without_a_copy),
-        cmocka_unit_test(a_link_announces_the_gets_that_the_store_can_have),
+        cmocka_unit_test(a_link_reads_the_keys_of_a_run_of_gets_together),
         cmocka_unit_test(a_full_link_refuses_instead_of_losing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -619,25 +619,37 @@ static void a_get_of_the_future_is_none(void **state)
     assert_int_equal(msg.id, 7);
 }
 
-static void a_peek_finds_the_key_of_a_whole_get_only(void **state)
+static void a_run_ends_before_a_frame_that_is_no_whole_get_put_or_reply(void **state)
 {
     const struct key asked = {1, slice_str("key"), slice_str("sort")};
-    struct wire_peer msg = {.type = PEER_GET, .u.get.key = asked};
+    const struct wire_peer get = {.type = PEER_GET, .id = 7, .u.get.key = asked};
+    const struct wire_peer missed = {.type = PEER_MISSED};
+    struct wire_peer run[4];
     struct buf b = {0};
-    struct key key;
+    size_t one, used;
 
-    assert_int_equal(wire_peer_pack(&msg, &b), 0);
-    buf_consume(&b, LIMIT_FRAME_HEADER_BYTES);
-    assert_true(wire_peer_peek_get(buf_slice(&b), &key));
-    assert_int_equal(key.bucket, asked.bucket);
-    assert_true(slice_equal(key.partition, asked.partition) && slice_equal(key.sort, asked.sort));
-    for (size_t len = 0; len < b.len; len++)
-        assert_false(wire_peer_peek_get(slice_of(b.data, len), &key));
-    for (size_t i = 0; i < 2; i++) { /* the two bytes that tell the form */
-        b.data[i]++;
-        assert_false(wire_peer_peek_get(buf_slice(&b), &key));
-        b.data[i]--;
+    assert_int_equal(wire_peer_pack(&get, &b), 0);
+    one = b.len;
+    assert_int_equal(wire_peer_pack(&get, &b), 0);
+    for (size_t len = 0; len <= b.len; len++) {
+        assert_int_equal(wire_peer_unpack_run(slice_of(b.data, len), run, 4, &used), len / one);
+        assert_int_equal(used, len / one * one);
     }
+    assert_true(run[1].type == PEER_GET && run[1].id == 7 && run[1].u.get.key.bucket == 1);
+    assert_true(slice_equal(run[1].u.get.key.partition, asked.partition) &&
+                slice_equal(run[1].u.get.key.sort, asked.sort));
+    assert_int_equal(wire_peer_unpack_run(buf_slice(&b), run, 1, &used), 1);
+    assert_int_equal(used, one);
+    for (size_t i = 0; i < 2; i++) { /* the two bytes that tell the form */
+        b.data[one + LIMIT_FRAME_HEADER_BYTES + i] ^= 0x80;
+        assert_int_equal(wire_peer_unpack_run(buf_slice(&b), run, 4, &used), 1);
+        assert_int_equal(used, one);
+        b.data[one + LIMIT_FRAME_HEADER_BYTES + i] ^= 0x80;
+    }
+    assert_int_equal(wire_peer_pack(&missed, &b), 0);
+    assert_int_equal(wire_peer_pack(&get, &b), 0);
+    assert_int_equal(wire_peer_unpack_run(buf_slice(&b), run, 4, &used), 2);
+    assert_int_equal(used, 2 * one);
     buf_deinit(&b);
 }
 
@@ -1116,7 +1128,7 @@ int main(void)
         cmocka_unit_test(a_peer_message_of_the_future_is_none),
         cmocka_unit_test(a_get_of_the_future_is_none),
         cmocka_unit_test(what_was_not_said_is_not_stored),
-        cmocka_unit_test(a_peek_finds_the_key_of_a_whole_get_only),
+        cmocka_unit_test(a_run_ends_before_a_frame_that_is_no_whole_get_put_or_reply),
         cmocka_unit_test(peer_states_and_keys_are_checked),
         cmocka_unit_test(forms_are_checked),
         cmocka_unit_test(rings_told_are_checked),

@@ -1,6 +1,5 @@
-/* test_fast_path: two clusters get the same requests and faults. One may take the fast path and the
- * other may not. All their answers must be the same bytes, for as many gets and puts between
- * nodes. */
+/* test_batch_twin: two clusters get the same requests and faults. One makes batches and the other
+ * does not. All their answers must be the same bytes, for as many puts between nodes. */
 #include "server/base/prng.h"
 #include "server/core/request/op.h"
 #include "tests/unit/core/fill_scene.h"
@@ -8,7 +7,8 @@
 #define SEEDS 12u
 #define ROUNDS 600u
 #define KEYS 6u
-#define LATE_MS 1500u /* beyond the deadline of all requests here */
+#define PIPELINE_KEYS 8u /* beyond those */
+#define LATE_MS 1500u    /* beyond the deadline of all requests here */
 
 /* One of the twins. Both draw the same numbers. */
 struct twin {
@@ -18,6 +18,10 @@ struct twin {
     uint32_t buckets[3]; /* lww, strong, and one that is dropped */
     uint32_t n_corrupt, n_unknown, n_no_quorum;
     char text[32];
+    /* The answers to a pipeline may come in another order, and so with other times. */
+    bool is_in_pipeline;
+    struct buf by_id[CLUSTER_BESIDE_MAX];
+    uint32_t n_together; /* pipelines of which batches have taken several requests */
 };
 
 static uint32_t draw(struct twin *t, uint32_t n)
@@ -28,17 +32,23 @@ static uint32_t draw(struct twin *t, uint32_t n)
 static void note_answer(struct cluster *c, const struct wire_response *res)
 {
     struct twin *t = c->ctx;
+    struct wire_response timeless = *res;
 
-    assert_int_equal(wire_response_pack(res, &t->answers), 0);
+    timeless.hlc = timeless.now = 0;
+    if (t->is_in_pipeline)
+        assert_int_equal(wire_response_pack(&timeless, &t->by_id[res->id % CLUSTER_BESIDE_MAX]), 0);
+    else
+        assert_int_equal(wire_response_pack(res, &t->answers), 0);
     t->n_corrupt += res->error.code == ERR_CORRUPT;
     t->n_unknown += res->error.code == ERR_UNKNOWN_OUTCOME;
     t->n_no_quorum += res->error.code == ERR_NO_QUORUM;
 }
 
-static void twin_begin(struct twin *t, uint64_t seed, uint32_t replicas, bool is_short)
+static void twin_begin(struct twin *t, uint64_t seed, uint32_t replicas, bool batches)
 {
+    /* Comparisons would repair the twins at different times, since they draw their pauses. */
     struct cluster_options options = {
-        .replicas = replicas, .slow_path_only = !is_short, .glances = is_short};
+        .replicas = replicas, .batches = batches, .never_compares = true};
 
     *t = (struct twin){.c = cluster_new(&options), .buckets = {BUCKET_DEFAULT}};
     t->c->ctx = t;
@@ -111,9 +121,12 @@ static void hang_disk(struct twin *t, struct key key)
     struct wire_request put = draw_request(t, OP_PUT, key), get = draw_request(t, OP_GET, key);
     uint32_t node = owner_of(t, key);
 
+    get.deadline_ms += 100; /* answers that are due together have no order */
     t->c->hung[node] = true;
     cluster_request_beside(t->c, node, 0, &put);
+    cluster_settle(t->c);
     cluster_request_beside(t->c, node, 1, &get);
+    cluster_settle(t->c);
     cluster_pass(t->c, draw(t, 2) ? CLUSTER_TICK_MS : LATE_MS);
     buf_append(&t->answers, "sync", 4);
     cluster_sync(t->c, node);
@@ -170,6 +183,71 @@ static void lose_nodes(struct twin *t, struct key key)
     }
 }
 
+/* Only writes share a key: a get has no order among the requests that overlap it. */
+static void send_pipeline(struct twin *t, uint32_t node, uint32_t n)
+{
+    const struct worker *w = t->c->workers[node];
+    uint32_t written = draw(t, 1u << PIPELINE_KEYS), read = 0, n_ops = 0;
+
+    t->c->is_gathering = true;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t k = draw(t, PIPELINE_KEYS);
+        enum wire_op op = !(written >> k & 1) ? OP_GET : draw(t, 4) ? OP_PUT : OP_DELETE;
+        struct wire_request r = draw_request(t, op, cluster_key(KEYS + k, t->text));
+
+        if (read >> k & 1)
+            continue;
+        read |= (uint32_t)(op == OP_GET) << k;
+        r.hlc = 0;
+        memset(t->c->workers[node]->shares, 0, sizeof(w->shares));
+        cluster_request_beside(t->c, node, i, &r);
+    }
+    for (uint32_t i = 0; i < w->ops_high; i++)
+        n_ops += w->ops[i].used;
+    t->n_together += w->ops_used > n_ops + 1;
+    cluster_send_batches(t->c, node);
+}
+
+/* Several requests of one wake-up, while another node is well, full, silent, down or going down. */
+static void pipeline(struct twin *t)
+{
+    uint32_t node = draw(t, CLUSTER_NODES), other = (node + 1 + draw(t, 2)) % CLUSTER_NODES;
+    enum {
+        FULL,
+        SILENT,
+        DOWN,
+        GOING_DOWN,
+        N_FATES = 8
+    } fate = draw(t, N_FATES);
+    /* Only an ordinary write renews a clock's lease that has run out. */
+    struct wire_request renewal = {.op = OP_DELETE,
+                                   .key = cluster_key(KEYS + PIPELINE_KEYS, t->text)};
+    struct cluster *c = t->c;
+
+    cluster_pass(c, LIMIT_CLOCK_AHEAD_MS); /* no clock is ahead any more */
+    cluster_request(c, node, &renewal);
+    cluster_await_answer(c);
+    t->is_in_pipeline = true;
+    store_mem_set_full(c->stores[other], fate == FULL);
+    c->cut[other] = fate == SILENT || fate == DOWN || fate == GOING_DOWN;
+    cluster_tell_link(c, node, other, fate != DOWN);
+    send_pipeline(t, node, 2 + draw(t, CLUSTER_BESIDE_MAX - 1));
+    if (fate == GOING_DOWN)
+        cluster_tell_link(c, node, other, false);
+    cluster_settle(c);
+    cluster_pass(c, LATE_MS);
+    c->cut[other] = t->is_in_pipeline = false;
+    store_mem_set_full(c->stores[other], false);
+    cluster_tell_link(c, node, other, true);
+    for (struct buf *b = t->by_id; b < t->by_id + CLUSTER_BESIDE_MAX; b++) {
+        buf_append(&t->answers, b->data, b->len);
+        b->len = 0;
+    }
+    /* Each message of a batch has told its receiver the time of the batch's last write. */
+    for (uint32_t i = 0; i < CLUSTER_NODES; i++)
+        clock_adopt(&c->workers[i]->clock, c->wall_ms, version_hlc_from_ms(c->wall_ms));
+}
+
 /* As another coordinator. Some name a partition that is not the key's. */
 static void ask_slot(struct twin *t, struct key key)
 {
@@ -183,10 +261,10 @@ static void ask_slot(struct twin *t, struct key key)
 static void play_round(struct twin *t, uint32_t round)
 {
     struct key key = draw_key(t);
-    uint32_t what = draw(t, 44);
+    uint32_t what = draw(t, 48);
 
-    /* The slow path draws lots for the slots that it asks. Both twins are to draw the same,
-     * and to find no key hot: only the slow path counts its gets. */
+    /* Both twins are to draw the same lots for the slots that they ask, and to find no key hot:
+     * a batch does not count the gets that need one slot. */
     cluster_pass(t->c, 1);
     for (uint32_t i = 0; i < CLUSTER_NODES; i++) {
         prng_init(&t->c->workers[i]->prng, round);
@@ -207,6 +285,8 @@ static void play_round(struct twin *t, uint32_t round)
         write_from_the_future(t, key);
     else if (what == 40)
         lose_nodes(t, key);
+    else if (what > 43)
+        pipeline(t);
     else if (what > 40)
         diverge(t, key);
     else if (t->c->options.replicas == 1 && round > ROUNDS * 3 / 4) /* nobody can heal it */
@@ -215,7 +295,7 @@ static void play_round(struct twin *t, uint32_t round)
 
 static void test_both_ways_give_the_same_answers(void **state)
 {
-    uint32_t n_corrupt = 0, n_unknown = 0, n_no_quorum = 0;
+    uint32_t n_corrupt = 0, n_unknown = 0, n_no_quorum = 0, n_together = 0;
     uint64_t n_repairs = 0;
 
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
@@ -228,11 +308,11 @@ static void test_both_ways_give_the_same_answers(void **state)
             play_round(&twins[1], round);
             if (!slice_equal(buf_slice(&twins[0].answers), buf_slice(&twins[1].answers)))
                 fail_msg("the answers differ in round %u of seed %u", round, (unsigned)seed);
-            assert_int_equal(twins[0].c->n_sent[PEER_GET], twins[1].c->n_sent[PEER_GET]);
             assert_int_equal(twins[0].c->n_sent[PEER_PUT], twins[1].c->n_sent[PEER_PUT]);
         }
-        assert_int_equal(twins[0].c->n_short, 0);
-        assert_true(twins[1].c->n_short > ROUNDS / 4);
+        assert_int_equal(twins[0].c->n_batch_reads, 0);
+        assert_true(twins[1].c->n_batch_reads > ROUNDS / 4);
+        n_together += twins[1].n_together;
         n_corrupt += twins[1].n_corrupt;
         n_unknown += twins[1].n_unknown;
         n_no_quorum += twins[1].n_no_quorum;
@@ -240,174 +320,18 @@ static void test_both_ways_give_the_same_answers(void **state)
         for (int i = 0; i < 2; i++) {
             cluster_free(twins[i].c);
             buf_deinit(&twins[i].answers);
+            for (uint32_t k = 0; k < CLUSTER_BESIDE_MAX; k++)
+                buf_deinit(&twins[i].by_id[k]);
         }
     }
     assert_true(n_corrupt > 0 && n_unknown > 0 && n_no_quorum > 0 && n_repairs > 0);
-}
-
-/* ---- slots that may not take it ------------------------------------------------------------ */
-
-/* True if a get at `one` would take the fast path on the node. */
-static bool is_short(struct cluster *c, uint32_t node)
-{
-    struct wire_request r = {.op = OP_GET, .level = LEVEL_ONE, .key = key_of(c, 0)};
-    struct event in = {.type = EVENT_REQUEST, .u.request.request = &r};
-    struct fast_read g;
-
-    return worker_wants_fast_read(c->workers[node], &in, &g);
-}
-
-static void test_a_sealed_slot_goes_the_long_way(void **state)
-{
-    struct scene s = scene_new();
-
-    begin_step(s.c, STEP_MOVE, s.slot, s.to, MOVED);
-    cluster_publish_all(s.c);
-    assert_true(is_short(s.c, s.from));
-    permit(s.c, s.to, 10000);
-    await_phase(s.c, s.to, FILL_READY);
-    assert_false(is_short(s.c, s.from));
-    assert_false(is_short(s.c, s.to));
-    cluster_free(s.c);
-}
-
-static void test_a_slot_beside_a_joining_one_goes_the_long_way(void **state)
-{
-    struct scene s = scene_new();
-
-    assert_true(is_short(s.c, s.from));
-    begin_step(s.c, STEP_GROW, 2, s.to, MOVED);
-    cluster_publish_all(s.c);
-    assert_false(is_short(s.c, s.from));
-    cluster_free(s.c);
-}
-
-static void test_a_suspect_or_stopping_node_goes_the_long_way(void **state)
-{
-    struct scene s = scene_new();
-    struct worker *w = s.c->workers[s.from];
-
-    w->nodes[w->node].was_suspect = true;
-    assert_false(is_short(s.c, s.from));
-    w->nodes[w->node].was_suspect = false;
-    assert_true(is_short(s.c, s.from));
-    cluster_step(s.c, s.from, &(struct event){.type = EVENT_STOP});
-    assert_false(is_short(s.c, s.from));
-    cluster_free(s.c);
-}
-
-/* ---- quorum gets ---------------------------------------------------------------------------- */
-
-static struct cluster *three_replicas(void)
-{
-    struct cluster *c =
-        cluster_new(&(struct cluster_options){.glances = true, .never_compares = true});
-
-    cluster_start(c);
-    return c;
-}
-
-/* Through node 0. Its answer comes in c->beside[number]. */
-static void quorum_get(struct cluster *c, uint32_t number, uint32_t key)
-{
-    char text[32];
-    struct wire_request r = {.op = OP_GET, .level = LEVEL_QUORUM, .key = cluster_key(key, text)};
-
-    cluster_request_beside(c, 0, number, &r);
-}
-
-static void test_a_quorum_get_reads_its_own_slot_in_place_and_asks_one_other(void **state)
-{
-    struct cluster *c = three_replicas();
-
-    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
-        cluster_write_key(c, node, 1, 0, "v");
-    quorum_get(c, 0, 1);
-    assert_int_equal(c->n_short, 1);
-    assert_int_equal(c->workers[0]->pendings_high, 0);
-    assert_false(c->beside[0].done);
-    cluster_settle(c);
-    assert_int_equal(c->n_sent[PEER_GET], 1);
-    assert_string_equal(c->beside[0].value, "v");
-    assert_int_equal(c->beside[0].replicas, 2);
-    cluster_free(c);
-}
-
-static void test_a_hot_key_is_not_read_before_it_is_coalesced(void **state)
-{
-    struct cluster *c = three_replicas();
-
-    for (uint32_t i = 1; i <= HOT_DETECTOR_MAX; i++) {
-        uint64_t n_short = c->n_short;
-
-        quorum_get(c, 0, 1);
-        assert_int_equal(c->n_short - n_short, i < HOT_DETECTOR_THRESHOLD);
-        cluster_settle(c);
-        assert_true(c->beside[0].done);
-    }
-    cluster_free(c);
-}
-
-static void test_a_get_that_is_refused_for_overload_is_not_read(void **state)
-{
-    struct cluster *c = three_replicas();
-
-    c->workers[0]->reads.limit = 1;
-    quorum_get(c, 0, 1);
-    quorum_get(c, 1, 2);
-    assert_int_equal(c->n_short, 1);
-    assert_int_equal(c->beside[1].error, ERR_OVERLOADED);
-    assert_true(c->workers[0]->reads.full); /* so the limit can grow */
-    cluster_settle(c);
-    cluster_free(c);
-}
-
-static void test_a_pipeline_asks_one_other_node_whatever_its_primaries(void **state)
-{
-    struct cluster *c = three_replicas();
-    uint32_t first = c->n;
-
-    for (uint32_t key = 0; key < CLUSTER_BESIDE_MAX; key++)
-        quorum_get(c, key, key);
-    assert_int_equal(c->n - first, CLUSTER_BESIDE_MAX);
-    for (uint32_t i = first; i < c->n; i++)
-        assert_int_equal(c->queue[i].to, c->queue[first].to);
-    cluster_settle(c);
-    cluster_free(c);
-}
-
-/* ---- batches ------------------------------------------------------------------------------- */
-
-static void test_a_timer_that_is_due_waits_for_the_last_step_of_a_batch(void **state)
-{
-    struct scene s = scene_new();
-    struct wire_request put = {.op = OP_PUT, .key = key_of(s.c, 0), .deadline_ms = 1000};
-    struct wire_request ping = {.op = OP_PING, .id = 1};
-    struct event in = {.type = EVENT_REQUEST, .is_in_batch = true, .u.request.request = &ping};
-
-    s.c->hung[s.from] = true;
-    cluster_request_beside(s.c, s.from, 0, &put);
-    s.c->now_ms += LATE_MS;
-    s.c->answer.done = false;
-    cluster_step(s.c, s.from, &in);
-    assert_true(s.c->answer.done && !s.c->beside[0].done);
-    cluster_step(s.c, s.from, &(struct event){.type = EVENT_TICK});
-    assert_true(s.c->beside[0].done);
-    cluster_free(s.c);
+    assert_true(n_together > 10 * SEEDS);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_both_ways_give_the_same_answers),
-        cmocka_unit_test(test_a_sealed_slot_goes_the_long_way),
-        cmocka_unit_test(test_a_slot_beside_a_joining_one_goes_the_long_way),
-        cmocka_unit_test(test_a_suspect_or_stopping_node_goes_the_long_way),
-        cmocka_unit_test(test_a_quorum_get_reads_its_own_slot_in_place_and_asks_one_other),
-        cmocka_unit_test(test_a_hot_key_is_not_read_before_it_is_coalesced),
-        cmocka_unit_test(test_a_get_that_is_refused_for_overload_is_not_read),
-        cmocka_unit_test(test_a_pipeline_asks_one_other_node_whatever_its_primaries),
-        cmocka_unit_test(test_a_timer_that_is_due_waits_for_the_last_step_of_a_batch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
