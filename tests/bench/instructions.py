@@ -23,16 +23,21 @@ wake-up, and of sixteen requests each worker gets two.
 --beside OTHER counts gets, puts and adds in a strong bucket instead, of this build and of another,
 and fails if this one takes over BESIDE_GROWTH_MAX more.
 
+With --setups it counts gets and puts at depth 16 in each of SETUPS, or in those named, and prints
+the ratios to OTHER. Each round has keys of its own there, so that none becomes a hot key.
+
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
-    tests/bench/instructions.py [--build build] --beside ../old/build
+    tests/bench/instructions.py [--build build] --beside ../old/build [--setups [NAME...]]
 """
 import argparse
 import contextlib
+import dataclasses
 import itertools
 import json
 import pathlib
 import re
 import shutil
+import signal
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -40,7 +45,7 @@ sys.path.insert(0, str(HERE.parent / "e2e/common"))
 
 import client                                        # noqa: E402
 import rig                                           # noqa: E402
-from harness import check, wait_until                # noqa: E402
+from harness import check, comes_true, wait_until    # noqa: E402
 
 RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
@@ -64,14 +69,36 @@ UNCOUNTED = ("main", "apply_main", "scrubber_main", "pair_next", "store_log_leav
              "take_look", "request_counts_turn", "slot_load_turn", "on_usage_timer")
 
 
+@dataclasses.dataclass(frozen=True)
+class Setup:
+    n: int = 3
+    workers: int = 1
+    has_tenant: bool = False     # TLS, a user with rights for one key prefix, and a limit
+    has_feed: bool = False
+    is_list: bool = False
+    has_sort_keys: bool = False  # and a time to live
+    has_runs: bool = False
+    has_dead_node: bool = False
+
+
+SETUPS = {"plain": Setup(), "tenant": Setup(has_tenant=True), "feed": Setup(has_feed=True),
+          "list": Setup(is_list=True), "sort-keys": Setup(has_sort_keys=True),
+          "workers": Setup(workers=4), "runs": Setup(has_runs=True),
+          "dead-node": Setup(has_dead_node=True),
+          "all": Setup(3, 4, True, True, True, True, True, True), "five-nodes": Setup(n=5)}
+SETUP_ROUNDS = 8
+TENANT = "acme"
+METRICS_S = 3  # the workers' figures reach the metrics once a second
+
+
 class Nodes(rig.Cluster):
     extra_options = ()
 
-    def __init__(self, build, n, partitions, workers):
+    def __init__(self, build, n, partitions, workers, more=(), **options):
         build = build.resolve()
         super().__init__(n, programs=(build / "server/quoitd", build / "client/quoit"),
                          partitions=partitions, workers=workers, slow_request="1h",
-                         more=self.extra_options)
+                         more=(*self.extra_options, *more), **options)
         self.counts, self.wrap = rig.scratch(), []
 
     def program(self, i):
@@ -125,23 +152,27 @@ def keys_of(c, kind):
 def request(c, bucket, operation, name):
     key = c.key(name.replace(b"key", b"sum") if operation == "add" else name, bucket=bucket)
     if operation == "add":
-        made = c.request(update=c.pb.UpdateRequest(key=key, kind="UPDATE_ADD", amount=1))
-    elif operation == "get":
-        made = c.request(get=c.pb.GetRequest(key=key))
-    else:
-        made = c.request(put=c.pb.PutRequest(key=key, value=VALUE, level=c.pb.LEVEL_ALL))
-    made.deadline_ms = DEADLINE_MS
-    return client.frame(made.SerializeToString())
+        return c.request(update=c.pb.UpdateRequest(key=key, kind="UPDATE_ADD", amount=1))
+    if operation == "get":
+        return c.request(get=c.pb.GetRequest(key=key))
+    return c.request(put=c.pb.PutRequest(key=key, value=VALUE, level=c.pb.LEVEL_ALL))
+
+
+def send_all(c: client.Client, requests: list, depth: int) -> int:
+    """Sends `depth` requests at a time. Returns how many were refused."""
+    refused = 0
+    for first in range(0, len(requests), depth):
+        together = requests[first:][:depth]
+        for made in together:
+            made.deadline_ms, made.hlc = DEADLINE_MS, c.hlc
+        c.send_bytes(b"".join(client.frame(made.SerializeToString()) for made in together))
+        refused += sum(c.receive().HasField("error") for _ in together)
+    return refused
 
 
 def load(c, bucket, keys, operation, depth):
-    """One request for each key, `depth` of them at a time. Returns how many were refused."""
-    refused = 0
-    for first in range(0, REQUESTS, depth):
-        c.send_bytes(b"".join(request(c, bucket, operation, key) for key in keys[first:][:depth]))
-        answers = [c.receive() for _ in range(depth)]
-        refused += sum(answer.HasField("error") for answer in answers)
-    return refused
+    """One request for each key. Returns how many were refused."""
+    return send_all(c, [request(c, bucket, operation, key) for key in keys], depth)
 
 
 def per_request(nodes, clients, buckets, cases):
@@ -222,18 +253,102 @@ def compare_builds(build, other):
         sys.exit(f"instructions: over {BESIDE_GROWTH_MAX:.0%} more than in {other}")
 
 
+def prepare(nodes: Nodes, setup: Setup) -> int:
+    """Returns the id of the bucket."""
+    nodes.run("admin bucket create shop",
+              *(["--feed", "1h"] if setup.has_feed else []),
+              *(["--ttl", "1d"] if setup.has_sort_keys else []),
+              *(["--by", "list", "--listed", TENANT, "--parts", "16"] if setup.is_list else []))
+    with nodes.client() as c:
+        bucket = c.bucket("LIST")[b"shop"]
+    if setup.has_tenant:
+        nodes.run("admin limit set shop", *([TENANT] if setup.is_list else []),
+                  "--rate", "1000000", "--quota", "10GiB")
+        nodes.run(f"admin role add {TENANT}")
+        nodes.run(f"admin role grant {TENANT} read,write --bucket shop --prefix {TENANT}:")
+        nodes.add_user(TENANT, roles=[TENANT])
+    return bucket
+
+
+def setup_keys(c: client.Client, setup: Setup, bucket: int) -> list:
+    """The keys of each round. The first node has a replica of each."""
+    ring = c.ring()
+    names = (f"{TENANT}:key-{i}".encode() for i in itertools.count())
+    if setup.n > ring.n_slots:
+        names = (name for name in names if any(member.name == b"n0" for member in client.owners_of(
+            ring, client.partition_of(ring, name, bucket))))
+    return [[c.key(name, b"2027-01-31" * setup.has_sort_keys, bucket)
+             for name in itertools.islice(names, REQUESTS)] for _ in range(SETUP_ROUNDS)]
+
+
+def load_setup(c: client.Client, setup: Setup, keys: list, operation: str) -> int:
+    level = c.pb.LEVEL_QUORUM if setup.has_dead_node else c.pb.LEVEL_ALL
+    fields = {"value": VALUE, "level": level} if operation == "put" else {}
+    return send_all(c, [c.request(**{operation: {"key": key, **fields}}) for key in keys], 16)
+
+
+def measure_setup(build: pathlib.Path, setup: Setup) -> dict[str, int]:
+    """Instructions per get and put, and the percentage of requests that ended in a batch."""
+    runs = ("--sorted-runs", "always") if setup.has_runs else ()
+    user = TENANT if setup.has_tenant else "root"
+    living = range(setup.n - setup.has_dead_node)
+    with Nodes(build, setup.n, 64, setup.workers, runs, tls=setup.has_tenant,
+               monitors=True) as nodes, contextlib.ExitStack() as stack:
+        nodes.wait_healthy()
+        bucket = prepare(nodes, setup)
+        with nodes.client() as c:
+            rounds = setup_keys(c, setup, bucket)
+            wait_until("all keys are stored", lambda: not any(
+                load_setup(c, dataclasses.replace(setup, has_dead_node=False), keys, "put")
+                for keys in rounds))
+        nodes.restart_under_callgrind()
+        if setup.has_dead_node:
+            logged = len(nodes.log(0))
+            nodes.stop([setup.n - 1], signal.SIGKILL)
+            wait_until("the node is down", lambda: "member is down" in nodes.log(0)[logged:])
+        clients = [stack.enter_context(nodes.client(i, user)) for i in living]
+        clients[0].hello(worker=1)
+        nodes.counted(clients)
+        found = {}
+        for operation in "get", "put":
+            counts = [(load_setup(clients[0], setup, keys, operation), nodes.counted(clients))
+                      for keys in rounds]
+            check(not all(refused for refused, _ in counts), "each round had refusals")
+            found[operation] = round(min(n for refused, n in counts if not refused) / REQUESTS)
+        n_sent, batched = 2 * SETUP_ROUNDS * REQUESTS, "quoit_batched_requests_total"
+        if batched in nodes.scrape(0):
+            comes_true(lambda: nodes.total(batched, [0]) >= n_sent, METRICS_S)
+            n_ended = nodes.total(batched, [0]) - nodes.total("quoit_batch_handovers_total", [0])
+            found["batched"] = round(100 * n_ended / n_sent)
+        return found
+
+
+def compare_setups(build: pathlib.Path, other: pathlib.Path, names: list[str]) -> None:
+    for name in names:
+        ours, theirs = (measure_setup(b, SETUPS[name]) for b in (build, other))
+        ratios = "".join(f"   {op} {ours[op]:>6,} / {theirs[op]:>6,} = {ours[op] / theirs[op]:.2f}"
+                         for op in ("get", "put"))
+        print(f"{name:10}{ratios}   in batches {ours.get('batched', 0)} %", flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--build", default="build", type=pathlib.Path)
     parser.add_argument("--record", action="store_true", help="write down what is found")
     parser.add_argument("--beside", type=pathlib.Path, metavar="OTHER",
                         help="compare strong requests with those of this other build")
+    parser.add_argument("--setups", nargs="*", choices=SETUPS, metavar="NAME",
+                        help=f"with --beside: compare gets and puts in {', '.join(SETUPS)}")
     parser.add_argument("--sorted-runs", metavar="MODE", help="as for quoitd")
     args = parser.parse_args()
     if args.sorted_runs:
         Nodes.extra_options = ("--sorted-runs", args.sorted_runs)
     if not shutil.which("valgrind"):
         sys.exit("instructions: valgrind is missing: scripts/setup check installs it")
+    if args.setups is not None:
+        if not args.beside:
+            parser.error("--setups needs --beside")
+        return compare_setups(args.build, args.beside, args.setups or list(SETUPS))
     if args.beside:
         return compare_builds(args.build, args.beside)
     # Three nodes get few partitions, since they compare all of them after a start.
