@@ -61,8 +61,7 @@ static uint64_t wait_until_ms(struct worker *w, bool is_write, const struct back
     return min_u64(due_ms, stall_ms);
 }
 
-/* Not inlined, so that a worker with room does not pay for its stack frame. */
-static __attribute__((noinline)) uint64_t hold(struct worker *w, const struct backpressure_ask *ask)
+static uint64_t hold(struct worker *w, const struct backpressure_ask *ask)
 {
     bool is_write = op_writes(ask->request->op);
     bool keeps_place = w->turn.link == ask->link && w->turn.n_sent == 0;
@@ -87,12 +86,17 @@ bool backpressure_has_queued(const struct worker *w)
     return !list_empty(&w->held[false].conns) || !list_empty(&w->held[true].conns);
 }
 
-uint64_t backpressure_hold(struct worker *w, const struct backpressure_ask *ask)
+bool backpressure_may_hold(const struct worker *w)
 {
     bool is_far_from_limits = w->ops_used < admission_share(ADMISSION_MIN) &&
                               w->inflight_bytes < w->inflight_bytes_max / 4;
 
-    return is_far_from_limits && !backpressure_has_queued(w) ? 0 : hold(w, ask);
+    return !is_far_from_limits || backpressure_has_queued(w);
+}
+
+uint64_t backpressure_hold(struct worker *w, const struct backpressure_ask *ask)
+{
+    return backpressure_may_hold(w) ? hold(w, ask) : 0;
 }
 
 struct list *backpressure_next(struct worker *w)

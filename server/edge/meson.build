@@ -66,7 +66,7 @@ edge_lib = static_library('edge', [
   'worker/slow_report.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
   'worker/worker_range_reads.c', 'worker/worker_store.c', 'worker/salvage_file.c',
   'worker/usage_walk.c', 'worker/client_frames.c',
-  'worker/client_optional.c',
+  'worker/client_optional.c', 'worker/client_postpone.c',
   'front/auth_quota.c',
   'monitor/metrics_limits.c', 'monitor/metrics_zones.c',
   ],

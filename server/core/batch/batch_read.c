@@ -87,6 +87,37 @@ struct store_reads *batch_wants_reads(struct worker *w)
     return &all->reads;
 }
 
+/* All items of such a batch are read together, so `at` is also the index of the item. */
+uint64_t batch_reader(const struct worker *w, uint32_t at)
+{
+    const struct batch *b = w->batches->reading;
+
+    return b && b->kind == BATCH_LOCAL_GETS ? b->items[at].conn : 0;
+}
+
+void batch_give_back(struct worker *w, uint32_t at, struct event *ret, struct wire_request *ret_req)
+{
+    struct batch *b = w->batches->reading;
+    const struct batch_item *item = &b->items[at];
+
+    b->live &= ~(1u << at);
+    *(item->is_forwarded ? &w->n_forwarded : &w->ops_used) -= 1;
+    *ret_req = (struct wire_request){.op = OP_GET,
+                                     .id = item->id,
+                                     .key = item->key,
+                                     .level = (enum wire_level)item->level,
+                                     .deadline_ms = (uint32_t)(item->deadline_ms - b->begun_ms),
+                                     .any_type = item->any_type,
+                                     .live_only = item->is_live_only,
+                                     .trace_id = item->trace_id};
+    *ret = (struct event){.type = EVENT_REQUEST,
+                          .u.request = {.conn = item->conn,
+                                        .request = ret_req,
+                                        .queued_ms = item->queued_ms,
+                                        .tag = item->tag,
+                                        .is_forwarded = item->is_forwarded}};
+}
+
 static bool agrees(const struct batch_item *item, const struct state *state)
 {
     if (item->need == 1)
@@ -142,7 +173,8 @@ static void answer_clients(struct worker *w, struct batch *b, struct effects *ou
     uint32_t at = 0, others = 0;
 
     for (uint32_t left = b->to_read; left; left &= left - 1, at++)
-        others |= answers_client(w, b, batch_first(left), at, out) ? 0 : 1u << batch_first(left);
+        if (b->live >> batch_first(left) & 1 && !answers_client(w, b, batch_first(left), at, out))
+            others |= 1u << batch_first(left);
     b->to_read = 0;
     batch_hand_over(w, b, others);
     batch_settle(w, b);

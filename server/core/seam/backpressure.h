@@ -40,6 +40,8 @@ struct backpressure_ask {
 /* 0: pass the request on now. Otherwise the connection is queued, and must ask again at that time
  * at the latest. Not inside a step. */
 uint64_t backpressure_hold(struct worker *w, const struct backpressure_ask *ask);
+/* False: backpressure_hold would return 0, whatever the request. */
+bool backpressure_may_hold(const struct worker *w);
 
 /* The link of the connection whose turn begins; it lasts until the next call. Call until NULL. */
 struct list *backpressure_next(struct worker *w);

@@ -40,6 +40,12 @@ bool batch_has_work(const struct worker *w);
 /* Keys that the caller must read before its next call, which is batch_step; NULL: none. It need not
  * wait for the disk: any error makes the key's request take the ordinary path. */
 struct store_reads *batch_wants_reads(struct worker *w);
+/* The connection whose get wants the key `at` of those reads; 0 unless it needs only this store. */
+uint64_t batch_reader(const struct worker *w, uint32_t at);
+/* Takes that get out of its batch, as if batch_take had not taken it. The event points to the
+ * request, whose key is valid until the next call of another function. */
+void batch_give_back(struct worker *w, uint32_t at, struct event *ret,
+                     struct wire_request *ret_req);
 /* Answers the gets whose keys were just read; without those, sends a batch. Of `in` only the times
  * count. The effects may borrow the records' bytes. */
 void batch_step(struct worker *w, const struct event *in, struct effects *out);

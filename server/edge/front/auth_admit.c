@@ -342,18 +342,23 @@ static int refuse_switched(struct auth *d, const struct wire_request *req, struc
 }
 
 /* Hidden buckets are refused here, because the nodes' own requests for them bypass this check. */
-static int check_shown(struct auth *d, const struct wire_request *req, const struct ring *ring)
+static __attribute__((noinline)) int refuse_hidden(struct auth *d, const struct wire_request *req,
+                                                   const struct ring *ring)
 {
     uint32_t bucket = req->op == OP_CHANGES ? req->u.changes->bucket : req->key.bucket, item = 0;
 
-    if (!ring || !ring_hides_any(ring))
-        return 0;
     while (req->op == OP_TXN && item < req->u.txn.n_items && !ring_hides(ring, bucket))
         bucket = req->u.txn.items[item++].key.bucket;
     if (!ring_hides(ring, bucket))
         return 0;
     d->way->item = item;
     return auth_refuse(d, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
+}
+
+static inline int check_shown(struct auth *d, const struct wire_request *req,
+                              const struct ring *ring)
+{
+    return ring && ring_hides_any(ring) ? refuse_hidden(d, req, ring) : 0;
 }
 
 /* Whether a setting is for the bucket's administrator depends on what the bucket has now. */

@@ -93,29 +93,6 @@ void conn_release(struct conn *c, enum conn_hold why)
         conn_resume_soon(c);
 }
 
-static size_t owed_bytes(const struct conn *c)
-{
-    return (c->n_answers - c->n_idle) * c->answer_size;
-}
-
-void conn_owe_answer(struct conn *c)
-{
-    c->n_answers++;
-    if (c->n_answers >= CONN_ANSWERS_MAX || owed_bytes(c) > CONN_OWED_BYTES_MAX)
-        conn_hold(c, HOLD_ANSWERS);
-}
-
-void conn_answered(struct conn *c, size_t size)
-{
-    size_t faded = c->answer_size - c->answer_size / 8;
-
-    c->answer_size = size > faded ? size : faded;
-    if (c->n_answers > 0)
-        c->n_answers--;
-    if (c->n_answers <= CONN_ANSWERS_RESUME && owed_bytes(c) <= CONN_OWED_BYTES_MAX / 2)
-        conn_release(c, HOLD_ANSWERS);
-}
-
 bool conn_takes_answer(const struct conn *c, size_t size)
 {
     size_t all = c->loop->unsent_bytes;

@@ -250,6 +250,13 @@ void conn_sent_gap(struct conn *c, struct wire_gap gap);
 /* Encodes a response to a client and appends it. size: as for conn_takes_answer. 0, -ERR_CLOSED,
  * -ERR_OVERLOADED, or the error of the encoder; nothing is appended then. */
 int conn_respond(struct conn *c, const struct wire_response *res, size_t size);
+/* The usual case of conn_respond, but conn_sent is left to the caller, who may append more first.
+ * False: nothing is appended. */
+static inline bool conn_appends_small(struct conn *c, const struct wire_response *res, size_t size)
+{
+    return size <= CONN_ANSWER_SMALL_BYTES && c->state == CONN_OPEN && !c->handler->on_response &&
+           c->handler->encode(res, &c->out) == 0;
+}
 /* Clears n_awaited, so that the next flush writes what has waited. */
 void conn_uncork(struct conn *c);
 /* Bytes not yet taken by the kernel. */
@@ -260,9 +267,32 @@ static inline bool conn_owes(const struct conn *c)
     return c->n_answers > 0 || c->is_busy;
 }
 
-/* Count a request as read, and as answered. size: bytes of the reply, even if it was refused. */
-void conn_owe_answer(struct conn *c);
-void conn_answered(struct conn *c, size_t size);
+static inline size_t conn_owed_bytes(const struct conn *c)
+{
+    return (c->n_answers - c->n_idle) * c->answer_size;
+}
+
+/* Counts a request as read. */
+static inline void conn_owe_answer(struct conn *c)
+{
+    c->n_answers++;
+    if (c->n_answers >= CONN_ANSWERS_MAX || conn_owed_bytes(c) > CONN_OWED_BYTES_MAX)
+        conn_hold(c, HOLD_ANSWERS);
+}
+
+/* Counts it as answered. size: bytes of the reply, even if it was refused. */
+static inline void conn_answered(struct conn *c, size_t size)
+{
+    size_t faded = c->answer_size - c->answer_size / 8;
+
+    c->answer_size = size > faded ? size : faded;
+    if (c->n_answers > 0)
+        c->n_answers--;
+    if (c->holds & HOLD_ANSWERS && c->n_answers <= CONN_ANSWERS_RESUME &&
+        conn_owed_bytes(c) <= CONN_OWED_BYTES_MAX / 2)
+        conn_release(c, HOLD_ANSWERS);
+}
+
 /* Whether a reply of `size` bytes may be appended; if not, send OVERLOADED. */
 bool conn_takes_answer(const struct conn *c, size_t size);
 

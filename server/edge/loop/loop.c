@@ -27,17 +27,12 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#define ID_SLOT_BITS 24
 #define NO_SLOT UINT32_MAX
 
-uint64_t loop_wall_ms(struct loop *l)
+void loop_read_wall_clock(struct loop *l)
 {
-    uint64_t now_ms = loop_now_ms(l);
-    if (l->wall_at_ms != now_ms) {
-        l->wall_ms = clock_wall_ms();
-        l->wall_at_ms = now_ms;
-    }
-    return l->wall_ms;
+    l->wall_ms = clock_wall_ms();
+    l->wall_at_ms = loop_now_ms(l);
 }
 
 uint64_t loop_catch_up(struct loop *l)
@@ -378,8 +373,8 @@ int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id)
     l->free_slot = slot->next_free;
     slot->conn = c;
     slot->generation++;
-    *ret_id =
-        (uint64_t)l->index << LOOP_CONN_ID_BITS | (uint64_t)slot->generation << ID_SLOT_BITS | i;
+    *ret_id = (uint64_t)l->index << LOOP_CONN_ID_BITS |
+              (uint64_t)slot->generation << LOOP_CONN_SLOT_BITS | i;
     list_append(&l->conns, &c->all);
     l->n_conns++;
     if (!uv_is_active((const uv_handle_t *)&l->sweep) &&
@@ -390,22 +385,13 @@ int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id)
 
 void loop_remove_conn(struct loop *l, struct conn *c, uint64_t id)
 {
-    uint32_t i = (uint32_t)(id & ((1u << ID_SLOT_BITS) - 1));
+    uint32_t i = (uint32_t)(id & ((1u << LOOP_CONN_SLOT_BITS) - 1));
     assert(l->slots[i].conn == c);
     l->slots[i].conn = NULL;
     l->slots[i].next_free = l->free_slot;
     l->free_slot = i;
     list_remove(&c->all);
     l->n_conns--;
-}
-
-struct conn *loop_find_conn(const struct loop *l, uint64_t id)
-{
-    uint32_t i = (uint32_t)(id & ((1u << ID_SLOT_BITS) - 1));
-    if (i >= l->n_slots || !l->slots[i].conn ||
-        l->slots[i].generation != (uint32_t)(id >> ID_SLOT_BITS))
-        return NULL;
-    return l->slots[i].conn;
 }
 
 uint32_t loop_count_plain(const struct loop *l)

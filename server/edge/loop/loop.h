@@ -58,6 +58,8 @@ struct loop;
 
 /* A connection's id has the index of its loop above these bits. */
 #define LOOP_CONN_ID_BITS 56
+/* Its lowest bits are the index in loop.slots. */
+#define LOOP_CONN_SLOT_BITS 24
 
 struct loop_hooks {
     /* Woken by another thread: mailbox, store. */
@@ -160,9 +162,15 @@ static inline void loop_note_awake(struct loop *l)
 
 static inline uint64_t loop_now_ms(const struct loop *l)
 {
-    return uv_now(&l->uv);
+    return l->uv.time; /* uv_now, without a call into the library */
 }
-uint64_t loop_wall_ms(struct loop *l);
+void loop_read_wall_clock(struct loop *l);
+static inline uint64_t loop_wall_ms(struct loop *l)
+{
+    if (l->wall_at_ms != loop_now_ms(l))
+        loop_read_wall_clock(l);
+    return l->wall_ms;
+}
 /* Both clocks are read once per wake-up. This reads them again if that was more than LOOP_LAG_MS
  * ago. Call after receiving: a thread that stood still would else take a fresh stamp for one from
  * the future, and a late reply for one in time. Returns uv_hrtime. */
@@ -184,7 +192,14 @@ void loop_post_one(struct loop *to, struct letter *letter);
 /* Connections by id; ids are unique in the process and never reused. */
 int loop_add_conn(struct loop *l, struct conn *c, uint64_t *ret_id);
 void loop_remove_conn(struct loop *l, struct conn *c, uint64_t id);
-struct conn *loop_find_conn(const struct loop *l, uint64_t id);
+static inline struct conn *loop_find_conn(const struct loop *l, uint64_t id)
+{
+    uint32_t i = (uint32_t)(id & ((1u << LOOP_CONN_SLOT_BITS) - 1));
+    if (i >= l->n_slots || !l->slots[i].conn ||
+        l->slots[i].generation != (uint32_t)(id >> LOOP_CONN_SLOT_BITS))
+        return NULL;
+    return l->slots[i].conn;
+}
 static inline uint32_t loop_of_conn(uint64_t id)
 {
     return (uint32_t)(id >> LOOP_CONN_ID_BITS);

@@ -93,10 +93,10 @@ void client_password_checked(struct worker_loop *wl, const struct letter *letter
     answer_login(cl, letter->u.login.id, letter->u.login.tag, rc, &who);
 }
 
-const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
+const struct wire_response *client_screen(struct client *cl, const struct effect *e, size_t bytes,
                                           struct wire_response *room)
 {
-    struct auth *auth = &((struct client *)c)->auth;
+    struct auth *auth = &cl->auth;
     const struct wire_response *res = &e->u.reply.response;
     bool is_blind = e->u.reply.tag & CLIENT_TAG_BLIND;
 
@@ -128,36 +128,54 @@ uint32_t client_region(const struct conn *c)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-/* A request that has passed the auth layer goes to whoever answers it. */
-static void hand_on(struct client *cl, const struct wire_request *req, struct slice body,
-                    bool is_blind)
+bool client_is_held(struct client *cl, struct wire_request *req, uint64_t since_ms)
 {
-    struct conn *c = &cl->conn;
-    uint64_t tag = meter_tag(&cl->wl->meters, req->op);
+    struct backpressure_ask ask = {.link = &cl->held,
+                                   .request = req,
+                                   .n_in_flight = cl->conn.n_answers - cl->conn.n_idle,
+                                   .now_ms = loop_now_ms(&cl->wl->loop),
+                                   .since_ms = since_ms};
+    uint64_t until_ms = backpressure_hold(cl->wl->core, &ask);
 
+    if (!until_ms)
+        return false;
+    cl->wl->has_held = true;
+    client_wake(cl, until_ms);
+    return true;
+}
+
+/* Counts a request that has passed the auth layer. Returns its tag. */
+static inline uint64_t owe_answer(struct client *cl, enum wire_op op)
+{
     cl->n_requests++;
-    c->n_idle += req->op == OP_CHANGES;
-    conn_owe_answer(c);
-    if (req->op == OP_LOGIN) {
-        take_login(cl, req, tag);
-    } else if (question_is(cl->wl, req)) {
-        question_ask(cl->wl, c, req, body, tag);
-    } else {
-        struct forwarding_place place;
-        struct event event = {.type = EVENT_REQUEST,
-                              .u.request = {.conn = c->id,
-                                            .request = req,
-                                            .waited_ms = c->waited_ms,
-                                            .queued_ms = c->queued_ms,
-                                            .tag = is_blind ? tag | CLIENT_TAG_BLIND : tag}};
+    conn_owe_answer(&cl->conn);
+    return meter_tag(&cl->wl->meters, op);
+}
 
-        if (cl->wl->forward.requests && forward_request(cl, &event, &place))
-            return;
-        /* A large reply must stop the reading before more are owed. */
-        if (worker_loop_feed_request(cl->wl, &event) == BATCH_READABLE &&
-            (c->answer_size == 0 || c->answer_size > CONN_ANSWER_SMALL_BYTES))
-            worker_loop_read_batches(cl->wl);
-    }
+/* rc: of auth_admit. */
+static inline __attribute__((always_inline)) void
+ask_core(struct client *cl, const struct wire_request *req, uint64_t tag, int rc)
+{
+    const struct conn *c = &cl->conn;
+    struct worker_loop *wl = cl->wl;
+    struct forwarding_place place;
+    struct event event; /* an initializer would clear the whole union */
+
+    event.type = EVENT_REQUEST;
+    event.u.request.conn = c->id;
+    event.u.request.request = req;
+    event.u.request.owner = NULL;
+    event.u.request.waited_ms = c->waited_ms;
+    event.u.request.queued_ms = c->queued_ms;
+    event.u.request.tag = rc == AUTH_BLIND ? tag | CLIENT_TAG_BLIND : tag;
+    event.u.request.place = NULL;
+    event.u.request.is_forwarded = false;
+    if (wl->forward.requests && forward_request(cl, &event, &place))
+        return;
+    /* A large reply must stop the reading before more are owed. */
+    if (worker_loop_feed_request(wl, &event) == BATCH_READABLE &&
+        c->answer_size > CONN_ANSWER_SMALL_BYTES)
+        worker_loop_read_batches(wl);
 }
 
 /* For a feed consumer's request, whose history the core then returns. False: it was refused. */
@@ -180,10 +198,12 @@ static bool renew_history(struct client *cl, struct wire_request *req)
     return false;
 }
 
-bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
+/* Not inlined, so that a get or put does not pay for its stack frame. rc: of auth_admit. */
+static __attribute__((noinline)) bool ask_any(struct client *cl, struct wire_request *req,
+                                              struct slice body, int rc)
 {
     struct worker_loop *wl = cl->wl;
-    int rc = auth_admit(&cl->auth, req, wl->ring);
+    uint64_t tag;
 
     if (rc < 0) {
         if (client_optional_refused(cl, rc))
@@ -196,12 +216,31 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
     if ((req->op == OP_CHANGES || (req->op == OP_SCAN && req->u.scan.since)) && wl->ring &&
         !renew_history(cl, req))
         return false;
-    hand_on(cl, req, body, rc == AUTH_BLIND);
+    cl->conn.n_idle += req->op == OP_CHANGES;
+    tag = owe_answer(cl, req->op);
+    if (req->op == OP_LOGIN)
+        take_login(cl, req, tag);
+    else if (question_is(wl, req))
+        question_ask(wl, &cl->conn, req, body, tag);
+    else
+        ask_core(cl, req, tag, rc);
     if (req->op != OP_SCAN)
         return true;
     scan_counts_note(&wl->tally.scans, req);
     if (wl->recorder.n > 0)
         request_sampler_note_scan(&wl->recorder, req);
+    return true;
+}
+
+bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
+{
+    const struct ring *ring = cl->wl->ring;
+    int rc = auth_admit(&cl->auth, req, ring);
+
+    if (rc < 0 || (req->op != OP_GET && req->op != OP_PUT) || !ring ||
+        worker_lacks_level(ring, req))
+        return ask_any(cl, req, body, rc);
+    ask_core(cl, req, owe_answer(cl, req->op), rc);
     return true;
 }
 
@@ -312,6 +351,7 @@ static void client_free(struct client *cl, const struct client_protocol *protoco
     list_remove(&cl->held);
     list_remove(&cl->waking);
     list_remove(&cl->optional);
+    client_postponed_free(cl);
     auth_deinit(&cl->auth);
     forward_route_deinit(&cl->route);
     free(cl);
@@ -346,6 +386,7 @@ static struct client *client_new(struct worker_loop *wl, const struct client_pro
     list_init(&cl->held);
     list_init(&cl->waking);
     list_init(&cl->optional);
+    list_init(&cl->postponed);
     forward_route_init(&cl->route);
     auth_init(&cl->auth, &wl->doorway, &cl->conn);
     if (protocol->init)

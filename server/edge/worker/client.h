@@ -5,6 +5,7 @@
 #include "server/edge/loop/conn.h"
 
 struct request_counts_tab;
+struct store_reads;
 struct worker_loop;
 
 /* At the connection limit, a client idle for this long is closed to admit a new one. Longer than
@@ -56,11 +57,11 @@ void client_wakes_run(struct worker_loop *wl);
 /* Wakes the clients that have waited for room, as far as there is some. Not inside a step. */
 void client_wakes_release(struct worker_loop *wl);
 
+/* Call between the reads of a batch and its step, if a value is large (client_postpone.c). */
+void client_postpone_gets(struct worker_loop *wl, const struct store_reads *reads);
+
 /* Takes a LETTER_LOGIN. */
 void client_password_checked(struct worker_loop *wl, const struct letter *letter);
-/* As auth_settle and auth_redact, for an EFFECT_REPLY. */
-const struct wire_response *client_screen(struct conn *c, const struct effect *e, size_t bytes,
-                                          struct wire_response *room);
 void client_asker(const struct conn *c, struct asker *ret);
 /* Empty if nobody is logged in. */
 struct slice client_user(const struct conn *c);

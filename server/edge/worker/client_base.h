@@ -30,9 +30,10 @@ struct client {
     struct worker_loop *wl;
     struct auth auth;
     struct forward_route route;
-    struct list held;     /* in a queue of the core: client_must_wait */
-    struct list waking;   /* in a list of wl->wakes */
-    struct list optional; /* in wl->optional */
+    struct list held;      /* in a queue of the core: client_must_wait */
+    struct list waking;    /* in a list of wl->wakes */
+    struct list optional;  /* in wl->optional */
+    struct list postponed; /* gets whose replies have found no room: client_postpone.c */
     uint64_t wake_ms;
     uint64_t begun_ms;
     uint64_t n_requests;                            /* that have been admitted */
@@ -61,6 +62,16 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body);
 /* The same without the auth layer, for a get or write that the node has composed itself. */
 void client_ask_unchecked(struct client *cl, const struct wire_request *req);
 
+/* As auth_settle and auth_redact, for an EFFECT_REPLY. */
+const struct wire_response *client_screen(struct client *cl, const struct effect *e, size_t bytes,
+                                          struct wire_response *room);
+
+static inline bool client_needs_screen(const struct client *cl, const struct effect *e)
+{
+    return cl->auth.n_bills > 0 || e->u.reply.tag & CLIENT_TAG_BLIND ||
+           e->u.reply.response.type == RESULT_SCAN;
+}
+
 /* As client_send_error, with a whole error or a sentence. The code may have either sign. */
 void client_refuse(struct conn *c, uint64_t id, struct wire_error error);
 void client_send_refusal(struct conn *c, uint64_t id, int error, const char *text, uint64_t limit,
@@ -70,23 +81,20 @@ void client_send_refusal(struct conn *c, uint64_t id, int error, const char *tex
  * operations. Of several times the earliest holds, and the others are forgotten. */
 void client_wake(struct client *cl, uint64_t due_ms);
 
+bool client_is_held(struct client *cl, struct wire_request *req, uint64_t since_ms);
+
 /* True if the request has to wait for room in the worker, and so have those behind it. Ask again
  * within on_wake. since_ms: when it arrived. */
 static inline bool client_must_wait(struct client *cl, struct wire_request *req, uint64_t since_ms)
 {
-    struct backpressure_ask ask = {.link = &cl->held,
-                                   .request = req,
-                                   .n_in_flight = cl->conn.n_answers - cl->conn.n_idle,
-                                   .now_ms = loop_now_ms(&cl->wl->loop),
-                                   .since_ms = since_ms};
-    uint64_t until_ms = backpressure_hold(cl->wl->core, &ask);
-
-    if (!until_ms)
-        return false;
-    cl->wl->has_held = true;
-    client_wake(cl, until_ms);
-    return true;
+    return backpressure_may_hold(cl->wl->core) && client_is_held(cl, req, since_ms);
 }
+
+/* ---- client_postpone.c ---- */
+
+/* Part of on_wake. True: gets still wait, so HOLD_QUEUE must stay. */
+bool client_postponed_wake(struct client *cl);
+void client_postponed_free(struct client *cl);
 
 /* ---- client_optional.c ---- */
 

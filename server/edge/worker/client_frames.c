@@ -16,7 +16,7 @@
 #include <inttypes.h>
 
 /* The content of a request was refused by its checks. */
-static void refuse(struct conn *c, const struct wire_request *req, int rc)
+static __attribute__((noinline)) void refuse(struct conn *c, const struct wire_request *req, int rc)
 {
     struct wire_error error = {.code = rc,
                                .text = slice_str(req->wrong ? req->wrong : err_text(rc))};
@@ -53,7 +53,8 @@ static void take_zone(struct client *cl, struct slice zone)
 }
 
 /* True if the hello asks for another worker, and this connection can still move there. */
-static bool take_hello(struct client *cl, const struct wire_hello_request *hello)
+static __attribute__((noinline)) bool take_hello(struct client *cl,
+                                                 const struct wire_hello_request *hello)
 {
     uint32_t wanted = hello->worker;
 
@@ -177,7 +178,7 @@ static bool on_crowded(struct conn *c, struct slice head, uint64_t waited_ms)
 
 static void on_wake(struct client *cl)
 {
-    if (cl->conn.holds & HOLD_QUEUE) {
+    if (!client_postponed_wake(cl) && cl->conn.holds & HOLD_QUEUE) {
         conn_release(&cl->conn, HOLD_QUEUE);
         conn_resume(&cl->conn); /* at once, since its turn ends with this call */
     }

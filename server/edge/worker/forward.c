@@ -153,7 +153,8 @@ bool forward_return(struct worker_loop *wl, const struct forward_request *r)
     struct forward_request *back = add_plain(wl, loop_of_conn(r->conn), &r->request);
 
     if (back)
-        memcpy(back, r, offsetof(struct forward_request, request));
+        memcpy(&back->index, &r->index,
+               offsetof(struct forward_request, request) - offsetof(struct forward_request, index));
     return back;
 }
 

@@ -22,11 +22,9 @@ static uint64_t now_us(void)
     return uv_hrtime() / 1000;
 }
 
-uint64_t meter_tag(struct meters *m, enum wire_op op)
+void meter_begin(struct meters *m)
 {
-    if (m->began_us == 0)
-        m->began_us = now_us();
-    return m->began_us << METER_TAG_VERB_BITS | (uint64_t)op;
+    m->began_us = now_us();
 }
 
 uint64_t meter_tag_us(uint64_t tag)
@@ -39,30 +37,17 @@ void meter_refused(struct meters *m, enum wire_op op, enum meter_outcome outcome
     meter_add(&m->answers[op][outcome], 1);
 }
 
-void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome)
-{
-    enum wire_op verb = meter_tag_op(tag);
-
-    if (tag == 0)
-        return;
-    meter_add(&m->answers[verb][outcome], 1);
-    if (verb == OP_CHANGES) /* its time is that of waiting for news */
-        return;
-    m->pending[m->n_pending++] = tag;
-    if (m->n_pending == METER_PENDING_MAX)
-        meter_flush(m);
-}
-
 void meter_flush(struct meters *m)
 {
     uint64_t now = m->n_pending > 0 ? now_us() : 0;
 
-    for (uint32_t i = 0; i < m->n_pending; i++) {
-        enum wire_op verb = meter_tag_op(m->pending[i]);
-        uint64_t us = now - (m->pending[i] >> METER_TAG_VERB_BITS);
+    for (uint32_t i = 0, n; i < m->n_pending; i += n) {
+        uint64_t tag = m->pending[i], us = now - meter_tag_us(tag);
 
-        meter_add(&m->took[verb][meter_bucket(us)], 1);
-        meter_add(&m->took_us[verb], us);
+        for (n = 1; i + n < m->n_pending && m->pending[i + n] == tag;)
+            n++;
+        meter_add(&m->took[meter_tag_op(tag)][meter_bucket(us)], n);
+        meter_add(&m->took_us[meter_tag_op(tag)], n * us);
     }
     m->n_pending = 0;
     m->began_us = 0;

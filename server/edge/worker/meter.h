@@ -109,27 +109,49 @@ static inline uint64_t meter_get(const meter *m)
 
 /* ---- the worker's thread ------------------------------------------------------------------- */
 
-/* Returns a tag that holds the arrival time and the verb of a new request. Never 0. */
-uint64_t meter_tag(struct meters *m, enum wire_op op);
-/* That time, by uv_hrtime. */
-uint64_t meter_tag_us(uint64_t tag);
-
 /* A tag has microseconds since some start, and the verb in the lowest bits. */
 #define METER_TAG_VERB_BITS 5u
 _Static_assert(METER_VERBS <= 1u << METER_TAG_VERB_BITS, "a verb fits its bits");
+
+/* Reads the clock for the first request of a wake-up. */
+void meter_begin(struct meters *m);
+
+/* Returns a tag that holds the arrival time and the verb of a new request. Never 0. */
+static inline uint64_t meter_tag(struct meters *m, enum wire_op op)
+{
+    if (m->began_us == 0)
+        meter_begin(m);
+    return m->began_us << METER_TAG_VERB_BITS | (uint64_t)op;
+}
+
+/* That time, by uv_hrtime. */
+uint64_t meter_tag_us(uint64_t tag);
 
 static inline enum wire_op meter_tag_op(uint64_t tag)
 {
     return (enum wire_op)(tag & ((1u << METER_TAG_VERB_BITS) - 1));
 }
 
-/* Counts the reply to a tagged request. Tag 0 counts nothing. */
-void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome);
 /* Counts a request that was refused before it got a tag; no latency is recorded. */
 void meter_refused(struct meters *m, enum wire_op op, enum meter_outcome outcome);
 /* Records the latencies of the wake-up. Call after its replies are written. */
 void meter_flush(struct meters *m);
 void meter_set_core(struct meters *m, const struct worker_stats *stats);
+
+/* Counts the reply to a tagged request. Tag 0 counts nothing. */
+static inline void meter_answered(struct meters *m, uint64_t tag, enum meter_outcome outcome)
+{
+    enum wire_op verb = meter_tag_op(tag);
+
+    if (tag == 0)
+        return;
+    meter_add(&m->answers[verb][outcome], 1);
+    if (verb == OP_CHANGES) /* its time is that of waiting for news */
+        return;
+    m->pending[m->n_pending++] = tag;
+    if (m->n_pending == METER_PENDING_MAX)
+        meter_flush(m);
+}
 
 /* ---- any thread ---------------------------------------------------------------------------- */
 

@@ -9,7 +9,7 @@
  * core learns of that by itself.
  */
 #include "proto/base/err.h"
-#include "server/edge/worker/client.h"
+#include "server/edge/worker/client_base.h"
 #include "server/edge/worker/worker_loop.h"
 #include <assert.h>
 #include <inttypes.h>
@@ -18,7 +18,7 @@
 /* ---- messages ------------------------------------------------------------------------------ */
 
 /* Bytes of keys and values that a refusal would save. The envelope is small and not counted. */
-static size_t payload_size(const struct wire_response *res)
+static inline size_t payload_size(const struct wire_response *res)
 {
     size_t size = 0;
 
@@ -26,6 +26,8 @@ static size_t payload_size(const struct wire_response *res)
         return 0;
     if (res->type == RESULT_GET)
         return res->u.get.value.len;
+    if (res->type == RESULT_WRITE)
+        return 0;
     if (res->type == RESULT_UPDATE)
         return res->u.update.value.len;
     if (res->type == RESULT_TXN)
@@ -73,7 +75,8 @@ static void record_reply(struct worker_loop *wl, const struct effect *e, size_t 
 }
 
 /* c: NULL if the client is gone. size: the response's payload. */
-static void count_reply(struct worker_loop *wl, struct conn *c, const struct effect *e, size_t size)
+static inline __attribute__((always_inline)) void
+count_reply(struct worker_loop *wl, struct conn *c, const struct effect *e, size_t size)
 {
     const struct subject *s = &e->u.reply.subject;
     struct request_counts_tab *tab = c ? client_tab(c) : &wl->gone_tab;
@@ -103,29 +106,61 @@ static void count_reply(struct worker_loop *wl, struct conn *c, const struct eff
     }
 }
 
-void worker_effects_reply(struct worker_loop *wl, const struct effect *e)
+/* code: what the client has got. */
+static inline enum meter_outcome outcome_of(const struct wire_response *res, int code)
 {
-    struct conn *c = loop_find_conn(&wl->loop, e->u.reply.conn);
+    if (code)
+        return meter_outcome_of(code);
+    if (res->type == RESULT_GET)
+        return res->u.get.found ? METER_OK : METER_NOT_FOUND;
+    if (res->type == RESULT_UPDATE && !res->u.update.done)
+        return METER_CONFLICT;
+    return res->type == RESULT_TXN && res->u.txn.outcome == TXN_REFUSED ? METER_CONFLICT : METER_OK;
+}
+
+/* True if it has appended a small reply, after which conn_sent is due. */
+static inline bool reply_to(struct worker_loop *wl, struct conn *c, const struct effect *e)
+{
     const struct wire_response *res = &e->u.reply.response;
     size_t size = payload_size(res);
-    enum meter_outcome outcome;
+    int code = res->error.code;
     struct wire_response room;
+    bool is_appended = false;
 
     if (e->u.reply.subject.bucket)
         count_reply(wl, c, e, size);
     if (c) {
-        c->n_idle -= meter_tag_op(e->u.reply.tag) == OP_CHANGES;
+        if (meter_tag_op(e->u.reply.tag) == OP_CHANGES)
+            c->n_idle--;
         conn_answered(c, size);
-        res = client_screen(c, e, size, &room);
+        if (client_needs_screen((struct client *)c, e))
+            res = client_screen((struct client *)c, e, size, &room);
+        is_appended = conn_appends_small(c, res, size);
+        code = is_appended ? res->error.code : pack_reply(c, res, size);
     }
-    outcome = meter_outcome_of(c ? pack_reply(c, res, size) : res->error.code);
-    if (outcome == METER_OK && res->type == RESULT_GET && !res->u.get.found)
-        outcome = METER_NOT_FOUND;
-    if (outcome == METER_OK && res->type == RESULT_UPDATE && !res->u.update.done)
-        outcome = METER_CONFLICT;
-    if (outcome == METER_OK && res->type == RESULT_TXN && res->u.txn.outcome == TXN_REFUSED)
-        outcome = METER_CONFLICT;
-    meter_answered(&wl->meters, e->u.reply.tag & ~CLIENT_TAG_BLIND, outcome);
+    meter_answered(&wl->meters, e->u.reply.tag & ~CLIENT_TAG_BLIND, outcome_of(res, code));
+    return is_appended;
+}
+
+/* Carries out the replies to one connection that begin at e. Returns the last of them. */
+static const struct effect *run_replies(struct worker_loop *wl, const struct effect *e,
+                                        const struct effect *end)
+{
+    uint64_t id = e->u.reply.conn;
+    struct conn *c = loop_find_conn(&wl->loop, id);
+    bool is_appended = false;
+
+    do
+        is_appended |= reply_to(wl, c, e++);
+    while (e < end && e->type == EFFECT_REPLY && e->u.reply.conn == id);
+    if (is_appended)
+        conn_sent(c);
+    return e - 1;
+}
+
+void worker_effects_reply(struct worker_loop *wl, const struct effect *e)
+{
+    run_replies(wl, e, e + 1);
 }
 
 /* The letter for a sibling. While too many bytes are on their way there, a large reply to a
@@ -316,7 +351,7 @@ void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
         switch (e->type) {
         case EFFECT_REPLY:
             if (loop_of_conn(e->u.reply.conn) == wl->index)
-                worker_effects_reply(wl, e);
+                e = run_replies(wl, e, end);
             else
                 forward_reply(wl, e);
             break;

@@ -118,6 +118,14 @@ static void step_batch(struct worker_loop *wl)
     run_batch_effects(wl);
 }
 
+static bool has_large_value(const struct store_reads *reads)
+{
+    for (const struct store_read *read = reads->found; read < reads->found + reads->n; read++)
+        if (!read->error && read->state.value.len > CONN_ANSWER_SMALL_BYTES)
+            return true;
+    return false;
+}
+
 static void read_batches(struct worker_loop *wl)
 {
     for (struct store_reads *reads; (reads = batch_wants_reads(wl->core)); step_batch(wl)) {
@@ -128,6 +136,10 @@ static void read_batches(struct worker_loop *wl)
         if (!must_wait)
             store_get_many(wl->node->store, wl->index, reads);
         wl->read = true;
+        if (has_large_value(reads)) {
+            wl->has_read_large = true;
+            client_postpone_gets(wl, reads);
+        }
     }
 }
 

@@ -92,6 +92,25 @@ def pipelined_large_gets_are_answered():
         node.stop()
 
 
+def a_burst_of_large_local_gets_is_not_refused():
+    """They form one batch before any size is known. The replies are far above the limit at which
+    they would be refused, and the put behind them is not lost."""
+    with Node("--workers", "1") as node, node.client(timeout_s=60) as c:
+        c.put(b"small", b"x" * 100)
+        for i in range(2):
+            c.put(b"big", bytes([i]) * (4 * MIB), sort_key=b"%d" % i)
+        c.get(b"small")
+        requests = [c.request(get=PB.GetRequest(key=c.key(b"big", b"%d" % (i % 2))),
+                              deadline_ms=60000) for i in range(40)]
+        requests.append(c.request(put=PB.PutRequest(key=c.key(b"small"), value=b"y")))
+        c.send_bytes(b"".join(frame(r.SerializeToString()) for r in requests))
+        responses = {r.id: r for r in (c.receive() for _ in requests)}
+        equal([responses[r.id].error.code for r in requests], [0] * len(requests))
+        for i, r in enumerate(requests[:-1]):
+            check(responses[r.id].get.value == bytes([i % 2]) * (4 * MIB), f"value {i}")
+        node.stop()
+
+
 def many_who_take_nothing_are_bounded():
     """One get of 8 MiB each, unread: together they may cost the loop's bound and no more."""
     patient = {"stall-timeout": "5m"}  # the crowd is to stay, however slow all of this is
@@ -166,7 +185,8 @@ def slow_large_frames_do_not_keep_others_out():
 
 
 TESTS = [large_hellos_do_not_move, slow_large_frames_do_not_keep_others_out,
-         pipelined_large_gets_are_answered, many_who_take_nothing_are_bounded]
+         pipelined_large_gets_are_answered, a_burst_of_large_local_gets_is_not_refused,
+         many_who_take_nothing_are_bounded]
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[3:])
