@@ -376,7 +376,7 @@ static void a_strong_record_that_was_stored_again_counts_by_its_stamp(void **sta
     assert_string_equal(catch_up(s, s->other), "a=1");
 }
 
-static struct floor *floor_at(const struct scene *s, uint32_t node)
+static struct floor *floor_on(const struct scene *s, uint32_t node)
 {
     return floor_of(s->c->workers[node], s->source.partition);
 }
@@ -395,7 +395,7 @@ static void a_later_page_checks_the_kept_floor_of_each_slot(void **state)
     put(s, "a", "1");
     put(s, "b", "1");
     assert_string_equal(ask(s, s->other, page), "b=1");
-    floor_at(s, s->other)->feed.hlc = 1;
+    floor_on(s, s->other)->feed.hlc = 1;
     assert_string_equal(ask(s, s->other, page), "TOO_OLD");
 }
 
@@ -411,7 +411,7 @@ static void note_key(struct cluster *c, uint32_t node, enum effect_type type, ui
 static void raise_kept(struct cluster *c, uint32_t node, enum effect_type type, uint64_t cookie)
 {
     if (type == EFFECT_SCAN)
-        floor_at(c->ctx, node)->feed.hlc = 1;
+        floor_on(c->ctx, node)->feed.hlc = 1;
 }
 
 static void a_page_has_the_position_from_before_its_read_and_the_kept_floor_from_after(void **state)
@@ -595,7 +595,7 @@ static void a_slot_whose_fill_still_lands_is_not_followed(void **state)
     struct scene *s = *state;
 
     begin_landing(s);
-    floor_at(s, s->followed)->has_copies_landing = true;
+    floor_on(s, s->followed)->has_copies_landing = true;
     probe(s);
     assert_int_not_equal(s->source.node.b[0] - 1u, s->followed);
 }
