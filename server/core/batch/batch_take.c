@@ -18,7 +18,7 @@
 #include "server/core/seam/forwarding.h"
 
 /* Each is compiled into both of its callers, so that a get pays for no check of a write. */
-#define TAKE_INLINE static inline __attribute__((always_inline))
+#define TAKE_INLINE inline __attribute__((always_inline))
 
 /* What the checks find out. */
 struct plan {
@@ -38,7 +38,7 @@ bool batch_looks_up_bucket(struct worker *w, uint32_t id)
     return true;
 }
 
-TAKE_INLINE bool is_plain(struct worker *w, const struct event *in)
+static TAKE_INLINE bool is_plain(struct worker *w, const struct event *in)
 {
     const struct wire_request *req = in->u.request.request;
 
@@ -51,7 +51,7 @@ TAKE_INLINE bool is_plain(struct worker *w, const struct event *in)
            (req->hlc <= w->clock.last || clock_adopt(&w->clock, w->wall_ms, req->hlc));
 }
 
-TAKE_INLINE bool finds_slots(const struct worker *w, const struct event *in, struct plan *p)
+static TAKE_INLINE bool finds_slots(const struct worker *w, const struct event *in, struct plan *p)
 {
     const struct wire_request *req = in->u.request.request;
     const struct forwarding_place *known = in->u.request.place;
@@ -75,7 +75,7 @@ TAKE_INLINE bool finds_slots(const struct worker *w, const struct event *in, str
 
 /* A get that is answered from this worker's store waits for nothing, and so needs no admission. It
  * only reserves the operation that it may become. */
-TAKE_INLINE bool has_room(struct worker *w, const struct event *in, enum batch_kind kind)
+static TAKE_INLINE bool has_room(struct worker *w, const struct event *in, enum batch_kind kind)
 {
     if (in->u.request.is_forwarded)
         return w->n_forwarded < w->forwarded_max;
@@ -86,13 +86,14 @@ TAKE_INLINE bool has_room(struct worker *w, const struct event *in, enum batch_k
 
 /* ---- joining ------------------------------------------------------------------------------- */
 
-TAKE_INLINE struct batch *open_batch(struct worker *w, enum batch_kind kind)
+static TAKE_INLINE struct batch *open_batch(struct worker *w, enum batch_kind kind)
 {
     return w->batches->open[kind] ? w->batches->open[kind] : batch_open(w, kind);
 }
 
-TAKE_INLINE struct batch_item *add_item(struct worker *w, struct batch *b, const struct event *in,
-                                        const struct plan *p, enum batch_kind kind)
+static TAKE_INLINE struct batch_item *add_item(struct worker *w, struct batch *b,
+                                               const struct event *in, const struct plan *p,
+                                               enum batch_kind kind)
 {
     const struct wire_request *req = in->u.request.request;
     struct batch_item *item = &b->items[b->n_items];
@@ -143,8 +144,8 @@ static struct batch_peer *add_peer(const struct worker *w, struct batch *b, uint
 }
 
 /* The last item is to ask this slot. */
-TAKE_INLINE void add_slot(const struct worker *w, struct batch *b, const struct plan *p,
-                          uint32_t slot)
+static TAKE_INLINE void add_slot(const struct worker *w, struct batch *b, const struct plan *p,
+                                 uint32_t slot)
 {
     uint32_t node = p->slot->slots[slot].node, i = b->n_items - 1, worker = w->index;
     struct batch_peer *peer = b->peers, *end = peer + b->n_peers;
@@ -160,7 +161,7 @@ TAKE_INLINE void add_slot(const struct worker *w, struct batch *b, const struct 
 }
 
 /* True unless any item fits. */
-TAKE_INLINE bool is_full(const struct batch *b)
+static TAKE_INLINE bool is_full(const struct batch *b)
 {
     return b->n_items == BATCH_ITEMS_MAX || b->n_bytes > BATCH_BYTES - BATCH_ITEM_BYTES ||
            b->n_peers > BATCH_PEERS_MAX - LIMIT_SLOTS_MAX ||
@@ -178,7 +179,7 @@ static bool has_barred_slot(const struct worker *w, const struct own_slot *slot)
 }
 
 /* The order holds for a wake-up, and most items have the same nodes. */
-TAKE_INLINE bool prefers(struct worker *w, struct batch *b, uint32_t node, uint32_t other)
+static TAKE_INLINE bool prefers(struct worker *w, struct batch *b, uint32_t node, uint32_t other)
 {
     if ((b->preferred != node || b->passed_over != other) &&
         (b->preferred != other || b->passed_over != node)) {
