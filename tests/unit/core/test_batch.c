@@ -183,6 +183,19 @@ static void a_suspect_or_stopping_node_makes_no_batch(void **state)
     cluster_free(s.c);
 }
 
+/* Its disk may yet turn out to be an old copy. */
+static void a_node_that_awaits_its_witnesses_uses_no_slot_of_its_own(void **state)
+{
+    _Atomic bool awaits = true;
+
+    c->workers[0]->awaits_witnesses = &awaits;
+    cluster_write_record(c, 0, key_at(0), 10, slice_str("old copy"), false);
+    assert_done(ask(get_of(0, LEVEL_ONE)), 0);
+    assert_false(c->beside[0].found);
+    assert_done(ask(put_of(1, LEVEL_QUORUM, "v")), 0);
+    cluster_assert_holds(c, 0, key_at(1), NULL);
+}
+
 static void a_quorum_get_asks_one_other_slot_and_reads_its_own_last(void **state)
 {
     write_everywhere(0, "v");
@@ -548,6 +561,7 @@ int main(void)
         cmocka_unit_test(a_sealed_slot_answers_no_batch),
         cmocka_unit_test(a_slot_beside_a_joining_one_makes_no_batch),
         cmocka_unit_test(a_suspect_or_stopping_node_makes_no_batch),
+        TEST(a_node_that_awaits_its_witnesses_uses_no_slot_of_its_own),
         TEST(a_quorum_get_asks_one_other_slot_and_reads_its_own_last),
         TEST(a_hot_key_is_coalesced_instead),
         TEST(the_items_of_a_batch_count_for_admission),

@@ -133,7 +133,7 @@ static void a_time_that_the_node_has_reached_passes_after_its_clock_was_set_back
     story_expect(s, "reply 7 CLOCK\n");
     s->stamp--;
     story_del(s, 8, LEVEL_QUORUM);
-    story_expect(s, SENT_TO_ALL "trace CLOCK_AHEAD\nstore put 2\n"); /* of its own envelope */
+    story_expect(s, SENT_TO_ALL "store put 2\n");
     story_end(s);
 }
 
