@@ -62,6 +62,7 @@ edge_lib = static_library('edge', [
   'worker/client.c', 'worker/counts.c', 'worker/dones.c', 'worker/link.c',
   'worker/link_cert_check.c', 'worker/forward.c', 'worker/forward_batch.c',
   'worker/forward_owner.c', 'worker/forward_receive.c',
+  'worker/stretch.c',
   'worker/meter.c', 'worker/parked.c', 'worker/peers.c', 'worker/question.c', 'worker/tour.c',
   'worker/slow_report.c', 'worker/worker_effects.c', 'worker/worker_loop.c',
   'worker/worker_range_reads.c', 'worker/salvage_file.c',

@@ -8,11 +8,14 @@ Their p99 beside each kind of work is compared with that of the idle cluster in 
     local     a local index is built and dropped, again and again
     global    a global index is built
     purge     as many records as there are documents have expired, and are purged
-    all       query, global and purge at once
+    move      a fourth node joins, and its weight is raised and lowered, again and again
+    all       query, global, purge and move at once
     trickle   the time of the query beside 20 gets a second, against its time alone
 
 Each measurement also prints the share of a thread that each class of work had on a node, and how
-fast records were purged and indexed: a low p99 is easy if the work stands still.
+fast records were purged, indexed and copied: a low p99 is easy if the work stands still. And it
+prints the share of a worker's time in stretches over 256 us between two polls, on the node where
+that is highest. That figure is CPU time, and needs no quiet machine.
 
     tests/bench/background.py [--build build] [--only global] [--records 300000] [--rounds 1]
 """
@@ -34,7 +37,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import servers
-from feed import BUCKET, Turns, beside, compare, in_turns
+from feed import BUCKET, Turns, beside, compare, in_turns, verdict
 from queries import FILTERED, Nodes
 
 RATES = {"gets": 2000, "puts": 500}
@@ -42,17 +45,32 @@ KEYS = 2000
 WARMUP_S = 0.6
 HEAD_START = 0.3  # of a global build, which costs more once the memtables are full of entries
 PURGE_AGE_S = 12  # the partitions' purge rounds are spread over this time
+OPTIONS = ["--purge-age", f"{PURGE_AGE_S}s", "--clock-trust", "1s"]
 PURGED = "quoit_store_purged_total"
 INDEXED = "quoit_index_entries_stored_total"
+COPIED = "quoit_repair_fetched_records_total"
+STRETCHES = "quoit_worker_stretch_seconds_total"
+LONG_S = 256e-6
+LONG_SHARE_MAX = 0.003
 ARMS = {"query": {"query"}, "local": {"local"}, "global": {"global"}, "purge": {"purge"},
-        "all": {"query", "global", "purge"}}
+        "move": {"move"}, "all": {"query", "global", "purge", "move"}}
+
+
+def mean(nodes: list[Counter[str]]) -> Counter[str]:
+    return Counter({name: n // len(nodes) for name, n in sum(nodes, Counter()).items()})
+
+
+def long_stretches_us(node: Counter[str]) -> int:
+    return sum(n for name, n in node.items()
+               if name.startswith(STRETCHES) and float(name.split('"')[1]) > LONG_S)
 
 
 class Cluster(Nodes):
     def __init__(self, args: argparse.Namespace, directory: Path) -> None:
-        super().__init__(args, directory, args.nodes,
-                         ["--purge-age", f"{PURGE_AGE_S}s", "--clock-trust", "1s"])
+        super().__init__(args, directory, args.nodes, OPTIONS)
+        self.long_shares: dict[str, list[float]] = {}
         self.numbers = itertools.count()
+        self.spare, self.weights = "", []
         self.write_keys("--keys", str(KEYS))
         self.load()
 
@@ -60,15 +78,17 @@ class Cluster(Nodes):
         self.ms("bench", "--reads", "100", "--clients", "16", "--depth", "16", "--warmup", "0s",
                 "--duration", "200ms", *options)
 
-    def metrics(self) -> Counter[str]:
-        """The mean over the nodes, in millionths."""
-        sums: Counter[str] = Counter()
+    def metrics_by_node(self) -> list[Counter[str]]:
+        """In millionths."""
+        nodes = []
         for port in self.server.http_ports:
             with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=30) as page:
-                for name, value in re.findall(r"^(quoit_\S+_total\S*) (\S+)$",
-                                              page.read().decode(), re.M):
-                    sums[name] += round(float(value) * 1e6 / self.args.nodes)
-        return sums
+                nodes.append(Counter({name: round(float(value) * 1e6) for name, value in re.findall(
+                    r"^(quoit_\S+_total\S*) (\S+)$", page.read().decode(), re.M)}))
+        return nodes
+
+    def metrics(self) -> Counter[str]:
+        return mean(self.metrics_by_node())
 
     def clients(self, kind: str, rate: int, seconds: float) -> list[str]:
         return [*self.quoit, "bench", "-o", "json", "--no-load", "--keys", str(KEYS),
@@ -129,6 +149,31 @@ class Cluster(Nodes):
             yield
         subprocess.run([*self.quoit, *drop], capture_output=True)  # it may be gone already
 
+    @contextlib.contextmanager
+    def another_node(self) -> Iterator[None]:
+        """A spare, which is drained and stopped afterwards."""
+        name, first = f"spare{next(self.numbers)}", self.server.processes[0].args
+        listen, peer, http = (f"127.0.0.1:{port}" for port in servers.free_ports(3))
+        self.server.start([first[0], "--data", str(self.directory / name), "--name", name,
+                           "--listen", listen, "--peer-listen", peer, "--http-listen", http,
+                           "--join", first[first.index("--peer-listen") + 1], "--map-size", "4GiB",
+                           *OPTIONS])
+        servers.wait_until(name, lambda: not subprocess.run(
+            [*self.quoit, "admin", "add", name, "--spare", "--yes"], capture_output=True).returncode)
+        self.server.http_ports.append(int(http.split(":")[1]))
+        self.spare, self.weights = name, ["1", "2"]
+        yield
+        self.server.http_ports.pop()
+        self.ms("admin", "drain", name, "--yes")
+        self.server.processes[-1].terminate()
+        self.server.processes.pop().wait()
+
+    def moving(self) -> contextlib.AbstractContextManager[None]:
+        """Its first plan replaces the job that an earlier call has left running."""
+        self.weights.reverse()
+        return self.repeating(*(["admin", "weight", self.spare, weight, "--yes"]
+                                for weight in self.weights))
+
     def p99_us(self, kind: str, arm: str) -> float:
         """Short work begins after the clients, for it would run at full speed without them."""
         work = ARMS.get(arm, set())
@@ -136,19 +181,25 @@ class Cluster(Nodes):
             clients = stack.enter_context(beside(
                 self.clients(kind, RATES[kind], self.args.seconds), subprocess.PIPE))
             time.sleep(WARMUP_S / 3)
-            before, began = self.metrics(), time.monotonic()
+            before, began = self.metrics_by_node(), time.monotonic()
             if "query" in work:
                 stack.enter_context(self.repeating(["query", FILTERED]))
             if "local" in work:
                 stack.enter_context(self.building())
+            if "move" in work:
+                stack.enter_context(self.moving())
             told = json.loads(clients.communicate()[0])
-            done, us = self.metrics() - before, (time.monotonic() - began) * 1e6
+            nodes = [now - then for now, then in zip(self.metrics_by_node(), before)]
+            done, us = mean(nodes), (time.monotonic() - began) * 1e6
+        long_share = max(map(long_stretches_us, nodes)) / us
+        self.long_shares.setdefault(arm, []).append(long_share)
         shares = [f"{name.split(chr(34))[1]} {n / us:.1%}" for name, n in done.items()
                   if name.startswith("quoit_background_") and n / us >= 0.0005]
         rates = [f"{done[name] / us:,.0f} {verb}/s"
-                 for name, verb in ((PURGED, "purged"), (INDEXED, "indexed")) if done[name]]
+                 for name, verb in ((PURGED, "purged"), (INDEXED, "indexed"), (COPIED, "copied"))
+                 if done[name]]
         print(f"  {kind}, {arm}: p50 {told['p50_us']:,.0f} us, p99 {told['p99_us']:,.0f} us; "
-              f"{', '.join(shares + rates)}", flush=True)
+              f"long stretches {long_share:.2%}; {', '.join(shares + rates)}", flush=True)
         if told["errors"]:
             sys.exit(f"background: {told['errors']} {kind} have failed")
         return float(told["p99_us"])
@@ -175,6 +226,8 @@ def latencies(cluster: Cluster, arms: list[str]) -> None:
                 statistics.median(cluster.p99_us(kind, "idle") for _ in range(3)))
         for arm in arms:
             with contextlib.ExitStack() as stack:
+                if "move" in ARMS[arm]:
+                    stack.enter_context(cluster.another_node())
                 if "purge" in ARMS[arm]:
                     stack.enter_context(cluster.purging())
                 if "global" in ARMS[arm]:
@@ -186,6 +239,10 @@ def latencies(cluster: Cluster, arms: list[str]) -> None:
     for kind, arm in itertools.product(RATES, arms):
         name = f"p99 of {kind}, {arm}"
         compare({**turns[kind], name: turns[kind][arm]}, name, "idle", "us", most=2)
+    for arm, shares in cluster.long_shares.items():
+        share = statistics.mean(shares)
+        print(f"time in stretches over 256 us, {arm}: {share:.2%}; goal: at most "
+              f"{LONG_SHARE_MAX:.1%}, {verdict(share <= LONG_SHARE_MAX)}")
 
 
 def main() -> None:

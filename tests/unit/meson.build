@@ -262,6 +262,7 @@ unit_tests = {
     'edge_accept_queue': edge_dep,
     'edge_ring_shelf': [edge_dep, rigs['wire_sample']],
     'edge_scrub': edge_dep,
+    'edge_stretch': edge_dep,
     'edge_slow_history': edge_dep,
   },
   'client': {

@@ -85,6 +85,23 @@ static void write_background(struct prometheus *p, const struct control *c)
     }
 }
 
+static void write_stretches(struct prometheus *p, const struct node *n)
+{
+    prom_head(p, METRIC_COUNTER, "quoit_worker_stretch_seconds_total",
+              "CPU time of the workers, by the length in seconds of their stretches between two "
+              "polls for requests. Each series begins where the one before ends. Sampled.");
+    for (uint32_t i = 0; i < STRETCH_BUCKETS; i++) {
+        uint64_t ns = 0;
+
+        for (uint32_t k = 0; k < n->n_workers; k++)
+            ns += meter_get(&n->workers[k]->stretches.ns[i]);
+        if (i + 1 < STRETCH_BUCKETS)
+            prom_series(p, "{up_to=\"%.6f\"} %.6f", (STRETCH_FIRST_US << i) / 1e6, (double)ns / 1e9);
+        else
+            prom_series(p, "{up_to=\"+Inf\"} %.6f", (double)ns / 1e9);
+    }
+}
+
 static const char *const outcome_names[METER_OUTCOMES] = {[METER_OK] = "ok",
                                                           [METER_NOT_FOUND] = "not_found",
                                                           [METER_CONFLICT] = "conflict",
@@ -180,6 +197,7 @@ static void write_requests(struct prometheus *p, const struct control *c)
     WORKER_REPLICA_FIGURES(OF_WORKERS)
     WORKER_INDEX_FIGURES(OF_INDEXES)
     write_background(p, c);
+    write_stretches(p, c->node);
     write_unsettled(p, n);
     metrics_write_trends(p, c);
     prom_gauge(p, "quoit_salvage_file_bytes",

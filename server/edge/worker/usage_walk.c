@@ -226,6 +226,7 @@ static bool take_turn(struct worker_loop *wl, bool (*step)(struct worker_loop *)
     while (goes_on && !read->is_deferred && uv_hrtime() < begun_ns + turn_us * 1000);
     cpu_ns = clock_thread_ns() - cpu_ns;
     scheduler_charge(scheduler, WORK_COUNTING, now_ms, cpu_ns / 1000);
+    stretch_watch(&wl->stretches);
     if (work_ns)
         *work_ns += cpu_ns;
     return goes_on;

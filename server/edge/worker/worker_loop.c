@@ -18,6 +18,7 @@
 #include "server/edge/worker/worker_loop.h"
 #include "proto/base/err.h"
 #include "proto/base/number.h"
+#include "proto/os/clocks.h"
 #include "server/core/health/verdict.h"
 #include "server/core/report/slot_load.h"
 #include "server/core/ring/floor_facts.h"
@@ -99,6 +100,7 @@ static void feed_dones(struct worker_loop *wl)
     if (wl->reads_ns) {
         worker_charge_reads(wl->core, (uv_hrtime() - wl->reads_ns) / 1000);
         wl->reads_ns = 0;
+        stretch_watch(&wl->stretches);
     }
 }
 
@@ -558,6 +560,8 @@ static void on_flushed(struct loop *l)
         return;
     if (!l->polled && loop_now_ms(l) - l->polled_ms > LOOP_LAG_MS)
         slow_report_wake_up(wl);
+    if (!l->polled && stretch_is_wanted(&wl->stretches))
+        stretch_note(&wl->stretches, clock_thread_ns());
     if (wl->owes_step) /* a connection that was held has been read during the flush */
         loop_wake(l);
     if (wl->is_timer_stale)

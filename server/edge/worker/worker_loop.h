@@ -18,6 +18,7 @@
 #include "server/edge/worker/peers.h"
 #include "server/edge/worker/question.h"
 #include "server/edge/worker/slow_report.h"
+#include "server/edge/worker/stretch.h"
 
 /* Rounds of one flush. Submitting and posting can fail and feed new events, hence several. */
 #define FLUSH_ROUNDS_MAX 4u
@@ -110,6 +111,7 @@ struct worker_loop {
     struct own_question own;
     struct usage_walk *usage;
     struct meters meters;
+    struct stretches stretches;
     struct request_counts tally;
     struct request_counts_tab gone_tab; /* of requests whose client has not waited for the answer */
     struct request_sampler recorder;
