@@ -8,11 +8,14 @@
 struct scan_page {
     struct store_page *page;
     size_t bytes_max;
-    struct slice last; /* store key of the page's last record */
+    uint64_t (*clock_ns)(void);
+    uint64_t time_max_ns, begun_ns; /* as in store_scan, and when that time began */
+    struct slice last;              /* store key of the page's last record */
 };
 
-/* Empties the page and sets page->lsn to lsn, which holds even if no record is added. */
-void scan_page_begin(struct scan_page *p, struct store_page *page, size_t bytes_max, uint64_t lsn);
+/* Empties the page, and starts its clock. */
+void scan_page_begin(struct scan_page *p, struct store_page *page, const struct store_scan *what,
+                     uint64_t (*clock_ns)(void));
 /* Adds a record if it fits. False: the page is full, with or without this record. */
 bool scan_page_add(struct scan_page *p, struct slice store_key, const struct key *key,
                    const struct state *state, uint64_t lsn);

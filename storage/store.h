@@ -337,6 +337,7 @@ struct store_scan {
     struct slice low, high;
     bool reverse;
     size_t bytes_max;
+    uint64_t time_max_ns;               /* the page may end after about this time; 0: no limit */
     const struct store_index_scan *via; /* may be NULL */
 };
 

@@ -29,11 +29,18 @@ uint32_t scheduler_load(const struct scheduler *s, uint64_t now_ms)
     return (uint32_t)__builtin_popcountll(s->client_bits << gap_ms);
 }
 
+bool scheduler_is_busy(const struct scheduler *s, uint64_t now_ms)
+{
+    return scheduler_load(s, now_ms) >= SCHEDULER_WINDOW_MS / 16;
+}
+
 uint32_t scheduler_turn_us(const struct scheduler *s, uint64_t now_ms)
 {
-    uint32_t us = SCHEDULER_TURN_MAX_US / (1 + scheduler_load(s, now_ms));
+    uint32_t n = 1 + scheduler_load(s, now_ms);
 
-    return us > SCHEDULER_TURN_MIN_US ? us : SCHEDULER_TURN_MIN_US;
+    if (s->policy->commits)
+        return (uint32_t)max_u64(SCHEDULER_TURN_MAX_US / n, SCHEDULER_COMMIT_MIN_US);
+    return (uint32_t)max_u64(SCHEDULER_TURN_MAX_US / (n * n), SCHEDULER_TURN_MIN_US);
 }
 
 uint64_t scheduler_next_ms(const struct scheduler *s, enum work_class work, uint64_t now_ms)

@@ -43,10 +43,12 @@ enum work_class {
 #define SCHEDULER_WINDOW_MS 64u
 /* Milliseconds that a write reserves: it lasts longer than a read, and needs the disk. */
 #define SCHEDULER_WRITE_MS 4u
-/* A turn under load is about as long as a get's round trip, so it at most doubles its latency. */
-#define SCHEDULER_TURN_MIN_US 128u
 /* A turn without load. The first client that comes may have to wait for it. */
 #define SCHEDULER_TURN_MAX_US 4096u
+/* A turn under full load: about half of a get's round trip, which may meet several. */
+#define SCHEDULER_TURN_MIN_US 50u
+/* The same if each turn ends with a commit. Such turns also shrink more slowly. */
+#define SCHEDULER_COMMIT_MIN_US 128u
 /* A turn below this costs no more than a client's request, and causes no pause. */
 #define SCHEDULER_TURN_FREE_US 32u
 /* Unused time is saved up for this long, so that a timer that fires late loses nothing. */
@@ -55,6 +57,7 @@ enum work_class {
 struct scheduler_policy {
     /* Minimum share of the thread's time. 0: the class has only spare time. */
     uint8_t min_percent[WORK_CLASSES];
+    bool commits;          /* each turn ends with a commit */
     uint32_t pause_max_ms; /* however long a turn took, for it may have waited for a disk */
 };
 
@@ -63,6 +66,7 @@ struct scheduler {
     const struct scheduler_policy *policy;
     uint64_t client_ms;             /* when a client was last served */
     uint64_t client_bits;           /* bit i: client_ms - i is reserved */
+    uint64_t n_requests;            /* noted so far */
     uint64_t spare_us;              /* the spare time is used up until this time */
     uint64_t own_us[WORK_CLASSES];  /* likewise each minimum share */
     uint64_t used_us[WORK_CLASSES]; /* all that was charged */
@@ -75,6 +79,7 @@ void scheduler_note_clients(struct scheduler *s, uint64_t now_ms, uint64_t n_ms)
  * in batches, as they do on a thread that is behind. Cheap enough for every request. */
 static inline void scheduler_note_request(struct scheduler *s, uint64_t now_ms, uint32_t n_ms)
 {
+    s->n_requests++;
     if (s->client_ms != now_ms)
         scheduler_note_clients(s, now_ms, 0);
     for (uint32_t i = 0; i < n_ms; i++)
@@ -83,6 +88,8 @@ static inline void scheduler_note_request(struct scheduler *s, uint64_t now_ms, 
 
 /* Of the last SCHEDULER_WINDOW_MS milliseconds, those that are reserved. */
 uint32_t scheduler_load(const struct scheduler *s, uint64_t now_ms);
+/* True if there are more than a few requests, so that turns are near their shortest. */
+bool scheduler_is_busy(const struct scheduler *s, uint64_t now_ms);
 /* How long a turn that begins now should take. */
 uint32_t scheduler_turn_us(const struct scheduler *s, uint64_t now_ms);
 /* The earliest time for the next turn of the class; now_ms if it need not wait. */

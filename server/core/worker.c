@@ -12,7 +12,6 @@
 #include "server/core/feed/feed.h"
 #include "server/core/index/index.h"
 #include "server/core/index/lookup_admit.h"
-#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/request/background_read_repair.h"
@@ -90,6 +89,8 @@ static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_pee
     if (!op)
         return;
     slow_trace_note(w, op, slot);
+    if (msg->type == PEER_SCAN_REPLY)
+        turns_note_page(w, op, msg);
     if (op_is_led(op))
         strong_recv_reply(w, op, slot, msg, out);
     else
@@ -246,17 +247,6 @@ static bool drain_gate(struct worker *w, struct effects *out)
     return true;
 }
 
-static bool drain_reads(struct worker *w, enum event_type step, struct effects *out)
-{
-    bool is_done;
-
-    if (!w->has_queued_reads)
-        return true;
-    is_done = read_queue_drain(w, step, out);
-    drain_self(w, out);
-    return is_done;
-}
-
 /* Stamps operations that wait for the clock, oldest first, until one has to go on waiting. */
 static bool drain_stamping(struct worker *w, struct effects *out)
 {
@@ -334,15 +324,15 @@ static bool drain_epoch_read(struct worker *w, struct effects *out)
     return list_empty(&w->expired);
 }
 
-static int drain(struct worker *w, enum event_type step, struct effects *out)
+static int drain(struct worker *w, struct effects *out)
 {
     return drain_timers(w, out) && drain_feed(w, out) && drain_index(w, out) &&
-                   drain_gathered(w, out) && drain_gate(w, out) && drain_reads(w, step, out) &&
-                   drain_sweep(w, out) && drain_stamping(w, out) && heal_gap_drain(w, out) &&
-                   heal_drain(w, out) && drain_purge(w, out) && floors_drain(w, out) &&
-                   fill_drain(w, out) && antientropy_drain(w, out) && tidy_drain(w, out) &&
-                   drain_salvage(w, out) && drain_sweeper(w, out) && drain_barrier(w, out) &&
-                   drain_strong(w, out) && drain_epoch_read(w, out) && list_empty(&w->gathered)
+                   drain_gathered(w, out) && drain_gate(w, out) && drain_sweep(w, out) &&
+                   drain_stamping(w, out) && heal_gap_drain(w, out) && heal_drain(w, out) &&
+                   drain_purge(w, out) && floors_drain(w, out) && fill_drain(w, out) &&
+                   antientropy_drain(w, out) && tidy_drain(w, out) && drain_salvage(w, out) &&
+                   drain_sweeper(w, out) && drain_barrier(w, out) && drain_strong(w, out) &&
+                   drain_epoch_read(w, out) && list_empty(&w->gathered)
                ? 0
                : STEP_MORE;
 }
@@ -516,35 +506,9 @@ static void recv_stored(struct worker *w, const struct event *in, struct effects
     }
 }
 
-/* Notes the class of work that a finished read was for. */
-static void note_read(struct worker *w, uint64_t cookie, bool is_scan)
-{
-    enum id_owner owner = id_owner(cookie);
-    const struct pending *p = owner == OWNER_PENDING ? pending_of(w, cookie) : NULL;
-
-    if (owner == OWNER_COMPARISON)
-        w->read_work = is_scan ? WORK_STREAMING : WORK_REPAIR;
-    else if (owner == OWNER_HEAL)
-        w->read_work = WORK_REPAIR;
-    else if (owner != OWNER_PENDING)
-        w->read_work = WORK_CLEANUP;
-    else if (p && p->work != WORK_CLASSES)
-        w->read_work = p->work;
-}
-
-void worker_charge_reads(struct worker *w, uint64_t took_us)
-{
-    if (w->read_work == WORK_CLASSES)
-        return;
-    if (w->read_work == WORK_QUERY)
-        w->was_page_long = took_us >= SCHEDULER_TURN_FREE_US;
-    scheduler_charge(&w->scheduler, w->read_work, w->now_ms, took_us);
-    w->read_work = WORK_CLASSES;
-}
-
 static void recv_scanned(struct worker *w, const struct event *in, struct effects *out)
 {
-    note_read(w, in->u.scanned.cookie, true);
+    turns_note_read(w, in->u.scanned.cookie, true);
     switch (id_owner(in->u.scanned.cookie)) {
     case OWNER_PENDING:
         replica_scanned(w, in, out);
@@ -571,7 +535,7 @@ static void recv_scanned(struct worker *w, const struct event *in, struct effect
 
 static void recv_leaves(struct worker *w, const struct event *in, struct effects *out)
 {
-    note_read(w, in->u.leaves.cookie, false);
+    turns_note_read(w, in->u.leaves.cookie, false);
     if (id_owner(in->u.leaves.cookie) == OWNER_COMPARISON)
         antientropy_recv_leaves(w, in, out);
     else
@@ -580,7 +544,7 @@ static void recv_leaves(struct worker *w, const struct event *in, struct effects
 
 static void recv_summed(struct worker *w, const struct event *in, struct effects *out)
 {
-    note_read(w, in->u.summed.cookie, false);
+    turns_note_read(w, in->u.summed.cookie, false);
     if (id_owner(in->u.summed.cookie) == OWNER_COMPARISON)
         antientropy_recv_summed(w, in, out);
     else if (id_owner(in->u.summed.cookie) == OWNER_PURGE)
@@ -591,7 +555,7 @@ static void recv_summed(struct worker *w, const struct event *in, struct effects
 
 static void recv_info(struct worker *w, const struct event *in)
 {
-    note_read(w, in->u.info.cookie, false);
+    turns_note_read(w, in->u.info.cookie, false);
     if (id_owner(in->u.info.cookie) == OWNER_TIDY)
         tidy_recv_info(w, in);
     else
@@ -626,6 +590,8 @@ static void recv_event(struct worker *w, const struct event *in, struct effects 
         break;
     case EVENT_PEER:
         w->stats.n_peer_in++;
+        if (turns_times_message(in->u.peer.msg->type))
+            turns_note_message(w, in->u.peer.msg);
         recv_peer(w, in->u.peer.from, in->u.peer.node, in->u.peer.msg, in->u.peer.waited_ms,
                   in->u.peer.owner, out);
         break;
@@ -718,7 +684,7 @@ int worker_step(struct worker *w, const struct event *in, struct effects *out)
     if (in->is_in_batch && is_of_request(in))
         return !strong_has_work(w) || drain_strong(w, out) ? 0 : STEP_MORE;
     wheel_expire(&w->wheel, w->now_ms, &w->expired);
-    return drain(w, in->type, out);
+    return drain(w, out);
 }
 
 #define TAKE_DEADLINE(part) at_ms = min_u64(at_ms, part##_deadline_ms(w));
@@ -734,8 +700,8 @@ uint64_t worker_deadline_ms(struct worker *w)
     TAKE_DEADLINE(fill)
     TAKE_DEADLINE(antientropy)
     TAKE_DEADLINE(tidy)
-    if (w->has_queued_reads)
-        TAKE_DEADLINE(read_queue)
+    if (w->turns.n_queued > 0)
+        TAKE_DEADLINE(turns)
     if (epoch_read_is_wanted(w))
         at_ms = min_u64(at_ms, w->epoch_read.ask_ms);
     return max_u64(at_ms, w->now_ms);

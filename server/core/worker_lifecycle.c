@@ -25,10 +25,11 @@
 #include <stdlib.h>
 
 /* Under full load, clients keep over half of a worker even if all classes have work. Repair is
- * mostly idle, but a rolling restart waits for it. Streaming never asks: it has a rate in bytes,
- * which operators can set (upkeep/fill_pace.c). */
+ * mostly idle, but a rolling restart waits for it. Streaming also has a rate in bytes, for the
+ * sake of disks and links (upkeep/fill_pace.c). */
 static const struct scheduler_policy policy = {.min_percent = {[WORK_QUERY] = 6,
-                                                               [WORK_REPAIR] = 20,
+                                                               [WORK_REPAIR] = 15,
+                                                               [WORK_STREAMING] = 10,
                                                                [WORK_INDEX] = 6,
                                                                [WORK_CLEANUP] = 6,
                                                                [WORK_COUNTING] = 6},
@@ -96,9 +97,7 @@ struct worker *worker_new(const struct worker_config *config)
     w->awaits_witnesses = config->awaits_witnesses;
     list_init(&w->gate);
     w->scheduler.policy = &policy;
-    w->read_work = WORK_CLASSES;
-    for (size_t i = 0; i < WORK_CLASSES; i++)
-        list_init(&w->read_queues[i]);
+    turns_init(w);
     list_init(&w->runnable);
     w->name = blob_copy(config->name);
     w->software = blob_copy(config->software);
@@ -130,6 +129,7 @@ void worker_free(struct worker *w)
             worker_empty_graves(w);
         }
     worker_empty_graves(w);
+    turns_deinit(w);
     antientropy_deinit(w);
     heal_deinit(w);
     purge_deinit(w);

@@ -19,12 +19,15 @@
 
 #include <stdlib.h>
 
+#include "proto/base/number.h"
 #include "proto/query/time_order.h"
 
 /* Most entries that one page walks: about a millisecond. */
 #define INDEX_SCAN_ENTRIES_MAX 16384u
 /* Most keys that are kept. They are sorted and thinned out when there are twice this number. */
 #define INDEX_SCAN_KEEP_MAX 1024u
+/* The same for a page with a time limit, which would not get to read more. */
+#define INDEX_SCAN_KEEP_TIMED 256u
 /* The ranges of a via, and for each the damaged records of its index. */
 #define INDEX_SCAN_RANGES_MAX (2 * STORE_RANGES_MAX)
 
@@ -217,7 +220,7 @@ static void pick_all(struct index_scan *v, struct slice low, struct slice end, s
     v->low = low;
     v->horizon = end;
     v->n = 0;
-    v->n_keep = n_keep < INDEX_SCAN_KEEP_MAX ? n_keep : INDEX_SCAN_KEEP_MAX;
+    v->n_keep = n_keep;
     for (size_t i = 0; i < v->n_wanted; i++) {
         v->range = &v->wanted[i];
         if (v->range->is_sample && v->range->n_sampled >= STORE_WITNESSES_MAX)
@@ -257,9 +260,11 @@ static bool read_picks(struct index_scan *v, struct scan_span *span, struct scan
 static bool fill_region(struct index_scan *v, struct scan_span *span, struct slice end,
                         struct scan_page *fill)
 {
+    size_t n_max = fill->time_max_ns ? INDEX_SCAN_KEEP_TIMED : INDEX_SCAN_KEEP_MAX;
+
     v->has_failed = !is_built_below(v, end);
     while (!v->has_failed) {
-        pick_all(v, span->low, end, fill->page->cap - fill->page->n + 1);
+        pick_all(v, span->low, end, min_u64(fill->page->cap - fill->page->n + 1, n_max));
         if (v->has_failed)
             break;
         fill->page->is_sifted = true;

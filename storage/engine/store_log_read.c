@@ -12,6 +12,7 @@
  * that hides a key.
  */
 #include "proto/base/bytes.h"
+#include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 
 #include <assert.h>
@@ -436,7 +437,7 @@ int store_log_scan(struct store *store, uint32_t queue, const struct store_scan 
 
     if (r < 0)
         return r;
-    scan_page_begin(&fill, page, what->bytes_max, 0);
+    scan_page_begin(&fill, page, what, clock_ns);
     r = part_look(s, queue);
     if (r < 0)
         return r;
@@ -527,10 +528,12 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
             lsn = it.entry->lsn;
             if (on_disk >> key.bucket % 64 & 1)
                 r = layers_get(&s->layers, queue, store_key, LAYERS_PEEK, &old);
-            if (r == 0 && (i == 1 || must_look_twice(p, lsn)))
-                r = part_find(s, queue, token, store_key, &now, &lsn);
             if (r < 0)
                 return r;
+            if (must_look_twice(p, lsn) && merge_states(&now, &old) == OUTCOME_STORED) {
+                now = old;
+                lsn = 0;
+            }
             zone_change(z, token, &key, &old, &now);
             *ret_lsn = lsn > *ret_lsn ? lsn : *ret_lsn;
         }

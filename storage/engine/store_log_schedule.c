@@ -39,6 +39,7 @@ void schedule_init(struct schedule *x)
                                                           [WORK_CLEANUP] = SHARE_PERCENT,
                                                           [WORK_SCRUB] = SHARE_PERCENT,
                                                           [WORK_COMPACTION] = SHARE_PERCENT},
+                                          .commits = true,
                                           .pause_max_ms = 1000};
     x->scheduler.policy = &x->policy;
 }

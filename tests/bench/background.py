@@ -159,7 +159,7 @@ class Cluster(Nodes):
                            "--join", first[first.index("--peer-listen") + 1], "--map-size", "4GiB",
                            *OPTIONS])
         servers.wait_until(name, lambda: not subprocess.run(
-            [*self.quoit, "admin", "add", name, "--spare", "--yes"], capture_output=True).returncode)
+            [*self.quoit, "admin", "add", name, "--spare", "-y"], capture_output=True).returncode)
         self.server.http_ports.append(int(http.split(":")[1]))
         self.spare, self.weights = name, ["1", "2"]
         yield

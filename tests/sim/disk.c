@@ -22,6 +22,7 @@ struct read {
     uint32_t worker;
     bool scan, leaves, info, sum, made;
     struct blob *bytes; /* key: partition, sort; or the cursor and bounds of a scan */
+    struct blob *kept;  /* of a read that has waited for its turn: what.via lies in it */
     struct key key;
     struct store_range range;
     struct store_scan what;
@@ -40,6 +41,7 @@ void read_free(struct read *r)
     if (!r)
         return;
     blob_unref(r->bytes);
+    blob_unref(r->kept);
     blob_unref(r->value);
     free(r);
 }
@@ -344,13 +346,15 @@ static void keep_interval(struct read *r, struct store_range *range)
     range->high = store_bound_slice(&r->high);
 }
 
-void disk_read(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
+void disk_read(struct world *w, struct node *n, uint32_t worker, const struct effect *e,
+               struct blob *kept)
 {
     struct read *r = calloc(1, sizeof(*r));
     uint8_t *at;
 
     if (!r)
         abort();
+    r->kept = kept;
     r->worker = worker;
     r->scan = e->type == EFFECT_SCAN;
     r->leaves = e->type == EFFECT_LEAVES;

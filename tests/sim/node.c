@@ -113,11 +113,13 @@ static void carry_out(struct world *w, struct node *n, uint32_t worker)
             net_send(w, n, worker, &e->u.send.to, &e->u.send.msg);
             break;
         case EFFECT_GET:
+            disk_read(w, n, worker, e, NULL);
+            break;
         case EFFECT_SCAN:
         case EFFECT_LEAVES:
         case EFFECT_SUM:
         case EFFECT_INFO:
-            disk_read(w, n, worker, e);
+            background_read(w, n, worker, e);
             break;
         case EFFECT_PURGE:
             disk_purge(w, n, worker, e);
@@ -216,6 +218,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
 {
     uint32_t generation = n->generation;
     struct event more = {.type = EVENT_MORE};
+    bool is_tick = in->type == EVENT_TICK;
     int r;
 
     in->now_ms = more.now_ms = node_mono_ms(w, n);
@@ -248,7 +251,7 @@ void node_step(struct world *w, struct node *n, uint32_t worker, struct event *i
     } while (r == STEP_MORE && !w->failed);
     if (!n->alive || n->generation != generation)
         return;
-    background_after_step(w, n, worker);
+    background_after_step(w, n, worker, is_tick);
     arm_tick(w, n, worker);
 }
 
@@ -509,7 +512,7 @@ static void free_workers(struct node *n)
         n->reaping[i] = false;
     }
     memset(n->mail_us, 0, sizeof(n->mail_us));
-    memset(n->queue_heads, 0, sizeof(n->queue_heads));
+    memset(n->classes_seen, 0, sizeof(n->classes_seen));
 }
 
 void node_deinit(struct world *w, struct node *n)

@@ -386,9 +386,11 @@ struct node {
     uint64_t owed_us[SIM_WORKERS_MAX]; /* when the last step of a batch comes; 0: none is owed */
     uint64_t mail_us[SIM_WORKERS_MAX + 1][SIM_WORKERS_MAX]; /* last arrival; [0]: of control */
     bool reaping[SIM_WORKERS_MAX];
-    struct queue_head { /* of a read queue, as last seen */
-        uint64_t cookie, since_ms;
-    } queue_heads[SIM_WORKERS_MAX][WORK_CLASSES];
+    struct class_seen {            /* a class of background work */
+        uint64_t used_us, used_ms; /* its time so far, and when that last rose */
+        uint64_t waits_ms;         /* its queue has not been served since; 0: it is empty */
+        uint32_t n_passed;         /* ticks at which that was due in vain */
+    } classes_seen[SIM_WORKERS_MAX][WORK_CLASSES];
     uint64_t started_us, paused_us, slow_us;
     uint64_t disturbed_us;             /* when something last excused late answers */
     uint64_t wall_most_ms;             /* highest seen by this process */
@@ -683,7 +685,9 @@ void disk_submit(struct world *w, struct node *n, uint32_t worker, const struct 
 void disk_purge(struct world *w, struct node *n, uint32_t worker, const struct effect *e);
 void disk_load(struct world *w, struct node *n, uint32_t worker, const struct effect *e);
 void disk_wipe(struct world *w, struct node *n, uint32_t worker, const struct effect *e);
-void disk_read(struct world *w, struct node *n, uint32_t worker, const struct effect *e);
+/* kept: the blob in which the effect lies, whose reference it takes over; or NULL. */
+void disk_read(struct world *w, struct node *n, uint32_t worker, const struct effect *e,
+               struct blob *kept);
 /* Takes the node down; its disk is empty from now on. */
 void disk_lose(struct world *w, struct node *n);
 /* Damages the record of a key, if there is one and it is on the disk. */
@@ -1156,7 +1160,8 @@ void ambush_item(struct world *w, const struct item *item);
 
 /* background.c. These draw nothing from the run's generator. */
 void background_before_step(struct world *w, struct node *n, uint32_t worker);
-void background_after_step(struct world *w, struct node *n, uint32_t worker);
+void background_read(struct world *w, struct node *n, uint32_t worker, const struct effect *e);
+void background_after_step(struct world *w, struct node *n, uint32_t worker, bool was_tick);
 
 /* ---- regions.c */
 /* In b of ITEM_NODE_SEEN: the rest is a distance in ms << 1 | whether the node is slow. A type of

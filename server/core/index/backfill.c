@@ -33,10 +33,6 @@
 #define PASS_BYTES_MAX (64u << 10)
 /* The rest after a page of a catch-up is as long as the page took, up to this time. */
 #define PASS_REST_MAX_MS 100u
-/* Estimated time of the puts of a page: wake-ups and a sync on each replica, and each entry. That
- * is spent on several workers, but each of them also builds, and causes as much here. */
-#define PASS_PAGE_US 200u
-#define PASS_ENTRY_US 16u
 
 struct turn {
     struct span *span;             /* NULL: the turn is free from `ms` on */
@@ -60,7 +56,7 @@ struct backfill {
     struct turn list[PASS_TURNS];
     struct list queues[QUEUES], resting;
     bool is_builds_turn;
-    uint64_t build_ms; /* no build has a turn before */
+    uint64_t build_ms; /* under load: a build's page is being read until then, at most */
     uint64_t wake_ms;  /* no span of `resting` is due before */
 };
 
@@ -256,6 +252,7 @@ static void recv_put(struct worker *w, uint64_t cookie, const struct wire_respon
     struct turn *turn = &w->indexers->turns->list[cookie];
 
     (void)out;
+    turns_charge_class(w, WORK_INDEX, w->now_ms, 0); /* with the rest of the stretch */
     if (res->error.code)
         turn->error = res->error.code;
     if (--turn->n_puts == 0)
@@ -265,10 +262,9 @@ static void recv_put(struct worker *w, uint64_t cookie, const struct wire_respon
 static void pace_page(struct worker *w, struct turn *turn)
 {
     turn->limit = min_u32((indexer_window(w) + PASS_TURNS - 1) / PASS_TURNS, PASS_RECORDS);
-    if (turn->span->is_whole || scheduler_load(&w->scheduler, w->now_ms) == 0)
-        return;
-    turn->limit = min_u32(turn->limit, scheduler_turn_us(&w->scheduler, w->now_ms) / PASS_ENTRY_US);
-    w->indexers->turns->build_ms = w->now_ms + PASS_REST_MAX_MS; /* or until the page is charged */
+    turn->limit = turns_batch(w, WORK_INDEX, turn->limit);
+    if (!turn->span->is_whole && scheduler_load(&w->scheduler, w->now_ms) > 0)
+        w->indexers->turns->build_ms = w->now_ms + PASS_REST_MAX_MS;
 }
 
 static void fit_page(struct worker *w, const struct turn *turn, const struct wire_scan_result *page)
@@ -305,16 +301,6 @@ static void put_entries(struct worker *w, struct turn *turn, const struct wire_s
     }
 }
 
-/* Under load, the next page of a build waits for the share of this one. */
-static void charge_page(struct worker *w, const struct turn *turn)
-{
-    if (turn->n_puts > 0)
-        scheduler_charge(&w->scheduler, WORK_INDEX, w->now_ms,
-                         PASS_PAGE_US + turn->n_puts * PASS_ENTRY_US);
-    if (!turn->span->is_whole)
-        w->indexers->turns->build_ms = scheduler_next_ms(&w->scheduler, WORK_INDEX, w->now_ms);
-}
-
 static void recv_page(struct worker *w, uint64_t cookie, const struct wire_response *res,
                       struct effects *out)
 {
@@ -329,7 +315,8 @@ static void recv_page(struct worker *w, uint64_t cookie, const struct wire_respo
         fit_page(w, turn, page);
         put_entries(w, turn, page);
     }
-    charge_page(w, turn);
+    if (!turn->span->is_whole)
+        w->indexers->turns->build_ms = 0;
     if (turn->n_puts == 0)
         end_page(w, turn);
 }
@@ -409,6 +396,12 @@ static uint32_t next_turn(const struct backfill *t)
     return next;
 }
 
+static uint64_t build_due_ms(const struct worker *w)
+{
+    return max_u64(w->indexers->turns->build_ms,
+                   scheduler_next_ms(&w->scheduler, WORK_INDEX, w->now_ms));
+}
+
 uint64_t backfill_deadline_ms(const struct worker *w)
 {
     const struct backfill *t = w->indexers->turns;
@@ -417,7 +410,7 @@ uint64_t backfill_deadline_ms(const struct worker *w)
     if (next == PASS_TURNS)
         return t->wake_ms;
     return min_u64(t->wake_ms, max_u64(t->list[next].ms,
-                                       list_empty(&t->queues[QUEUE_OTHERS]) ? t->build_ms : 0));
+                                       list_empty(&t->queues[QUEUE_OTHERS]) ? build_due_ms(w) : 0));
 }
 
 void backfill_go_on(struct worker *w)
@@ -430,9 +423,9 @@ void backfill_go_on(struct worker *w)
         wake(w);
         return;
     }
-    t->is_builds_turn =
-        list_empty(&t->queues[QUEUE_OTHERS]) ||
-        (!t->is_builds_turn && t->build_ms <= w->now_ms && !list_empty(&t->queues[QUEUE_BUILDS]));
+    t->is_builds_turn = list_empty(&t->queues[QUEUE_OTHERS]) ||
+                        (!t->is_builds_turn && build_due_ms(w) <= w->now_ms &&
+                         !list_empty(&t->queues[QUEUE_BUILDS]));
     queue = &t->queues[t->is_builds_turn ? QUEUE_BUILDS : QUEUE_OTHERS];
     begin_turn(w, &t->list[next], list_entry(queue->next, struct span, link));
 }

@@ -14,8 +14,6 @@
 /* Pause between two pages, and the entries of one: some hundred gets a second. */
 #define REST_MS 10u
 #define PAGE_ENTRIES 8u
-/* Estimated time to check an entry: a get, which no read of this worker shows. */
-#define ENTRY_US 8u
 /* A pass hurries while more than one entry in this many is stale, and so keeps up with writes. */
 #define HURRY_PARTS 4u
 /* Tries of one page, and the pause between two. Then the pass leaves the rest of its partition,
@@ -105,7 +103,6 @@ static void recv_page(struct worker *w, uint64_t cookie, const struct wire_respo
     }
     c->n_failures = 0;
     c->n_read += tally ? tally->n_read : 0;
-    scheduler_charge(&w->scheduler, WORK_CLEANUP, w->now_ms, tally ? tally->n_read * ENTRY_US : 0);
     store_bound_set(&c->cursor, tally ? res->u.scan.cursor : (struct slice){0});
     c->at += c->cursor.len == 0;
     c->due_ms = max_u64(w->now_ms + (tally && hurries(w) ? 0 : REST_MS),
@@ -158,7 +155,8 @@ static void read_page(struct worker *w)
         c->due_ms = c->bucket ? c->due_ms : look_ms(w);
         return;
     }
-    req.u.scan.limit = hurries(w) ? 0 : PAGE_ENTRIES;
+    req.u.scan.limit =
+        turns_batch(w, WORK_CLEANUP, hurries(w) ? LIMIT_SCAN_PAGE_RECORDS : PAGE_ENTRIES);
     req.u.scan.cursor = store_bound_slice(&c->cursor);
     switch (internal_request_begin(w, &req, recv_page, 0, NULL)) {
     case 0:

@@ -152,26 +152,20 @@ int query_filter_new(const struct worker *w, const struct wire_peer *msg, struct
     return 0;
 }
 
-void query_filter_narrow(struct query_filter *s, const struct store_scan *scan)
+uint32_t query_filter_narrow(struct query_filter *s, struct store_scan *what)
 {
-    struct store_scan *what = &s->what;
     struct slice until = s->asked.until;
-    uint8_t *at = s->after;
 
-    *what = *scan;
-    what->cursor = slice_keep(&at, scan->cursor);
     what->via = s->via.via.n > 0 ? &s->via.via : NULL;
     what->bytes_max = s->asked.follows ? FOLLOWER_BYTES : LIMIT_SCAN_PAGE_BYTES;
-    s->n_max = s->asked.follows ? LIMIT_SCAN_PAGE_RECORDS : FIRST_RECORDS;
-    if (until.len == 0)
-        return;
-    if (what->reverse) {
+    if (until.len > 0 && what->reverse) {
         what->low = until;
-        return;
+    } else if (until.len > 0) {
+        *slice_put(s->cursor, until) = 0; /* the least store key above it */
+        what->high = until.len < STORE_CURSOR_BYTES_MAX ? slice_of(s->cursor, until.len + 1)
+                                                        : scan_range_prefix_end(until, s->cursor);
     }
-    *slice_put(s->cursor, until) = 0; /* the least store key above it */
-    what->high = until.len < STORE_CURSOR_BYTES_MAX ? slice_of(s->cursor, until.len + 1)
-                                                    : scan_range_prefix_end(until, s->cursor);
+    return s->asked.follows ? LIMIT_SCAN_PAGE_RECORDS : FIRST_RECORDS;
 }
 
 /* ---- after the read ------------------------------------------------------------------------ */

@@ -41,9 +41,7 @@ struct query_filter {
     struct wire_sieved sieved;
     struct wire_tally tally;
     struct query_filter_by_index via;
-    struct store_scan what; /* these two: what the store is to read */
-    uint32_t n_max;
-    uint8_t after[STORE_CURSOR_BYTES_MAX], cursor[STORE_CURSOR_BYTES_MAX + 1];
+    uint8_t cursor[STORE_CURSOR_BYTES_MAX + 1];
     uint8_t bytes[];
 };
 
@@ -58,8 +56,8 @@ void query_filter_by_stamps(struct query_filter_by_index *v, uint32_t bucket, ui
 /* Keeps the request in a new blob, which holds a struct query_filter. 0, or the error to reply
  * with. */
 int query_filter_new(const struct worker *w, const struct wire_peer *msg, struct blob **ret);
-/* Sets what the store reads of a scan, and what it may skip. The scan's bounds must last. */
-void query_filter_narrow(struct query_filter *s, const struct store_scan *scan);
+/* Sets how far the store reads, and what it may skip. Returns the most records of the page. */
+uint32_t query_filter_narrow(struct query_filter *s, struct store_scan *what);
 /* Keeps the proposed ones of the reply's records, which are records[], and completes the reply. */
 void query_filter_run(const struct worker *w, struct query_filter *s, struct wire_record *records,
                       bool is_sifted, struct wire_scan_reply *reply);

@@ -50,9 +50,9 @@ struct pending {
     bool meets_barrier;    /* GET, BRIEF, PUT: as in its reply */
     uint32_t source;       /* PUT, write-back: 1 + a slot that holds the record; else 0 */
     struct pull_job *pull; /* PULL: its progress */
-    struct list gated;     /* in worker.gate, or in one of worker.read_queues */
+    struct list gated;     /* in worker.gate */
     enum work_class work;  /* SCAN, COMPARE, PULL, PURGE: of its reads; WORK_CLASSES: a client's */
-    uint64_t overdue_ms;   /* in a read queue: from then on it does not wait for the scheduler */
+    uint64_t overdue_ms;   /* likewise: from then on they do not wait for their share of time */
     uint64_t lsn;          /* gated: answer when durable */
     struct wire_peer reply; /* gated */
     size_t gated_bytes;     /* of worker.gated_bytes */
@@ -161,14 +161,10 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
                      struct effects *out);
 void replica_leaves(struct worker *w, const struct event *in, struct effects *out);
 void replica_summed(struct worker *w, const struct event *in, struct effects *out);
-/* Resumes the sums of a row after their rest. */
-void replica_compare_go_on(struct worker *w, struct pending *p, struct effects *out);
 
 /* replica_purge.c */
 void replica_purge(struct worker *w, struct addr from, const struct wire_peer *msg,
                    uint64_t until_ms, struct effects *out);
-/* Resumes a LIST after its rest. */
-void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *out);
 void replica_purge_stored(struct worker *w, struct pending *p, const struct event *in,
                           struct effects *out);
 void replica_purge_leaves(struct worker *w, struct pending *p, const struct event *in,

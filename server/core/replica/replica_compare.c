@@ -7,10 +7,8 @@
  * A row has no tree. The interval that a request names is cut and summed anew each time
  * (upkeep/range_digest.h).
  */
-#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
-#include "server/core/upkeep/fill.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 
@@ -135,7 +133,7 @@ static void begin_row(struct worker *w, struct pending *p, const struct compare_
     row->ask = *ask;
     row->ask.is_first = msg->u.compare.low.len == 0;
     row->bounds_only = msg->u.compare.bounds_only && !row->ask.is_first;
-    digest_sums_init(w, &row->sums, interval, fill_is_sealed(w, p->replica.partition));
+    digest_sums_init(&row->sums, interval);
     row->sums.cuts = true;
     digest_sums_emit(&row->sums, pending_cookie(w, p), out);
 }
@@ -157,15 +155,9 @@ static void answer_row(struct worker *w, struct pending *p, struct effects *out)
     pending_answer(w, p, &reply, sums->lsn, out);
 }
 
-void replica_compare_go_on(struct worker *w, struct pending *p, struct effects *out)
-{
-    digest_sums_emit(&row_ask_of(p)->sums, pending_cookie(w, p), out);
-}
-
 void replica_summed(struct worker *w, const struct event *in, struct effects *out)
 {
     struct pending *p = pending_of(w, in->u.summed.cookie);
-    enum digest_sums_next next;
     int err;
 
     if (!p)
@@ -177,11 +169,8 @@ void replica_summed(struct worker *w, const struct event *in, struct effects *ou
     err = in->u.summed.error ? -in->u.summed.error : pending_check(w, p);
     if (pending_gives_up(w, p, err, out))
         return;
-    next = digest_sums_take(&row_ask_of(p)->sums, in->u.summed.result);
-    if (next == DIGEST_SUMS_DONE || row_ask_of(p)->bounds_only)
+    if (digest_sums_take(&row_ask_of(p)->sums, in->u.summed.result) || row_ask_of(p)->bounds_only)
         answer_row(w, p, out);
-    else if (next == DIGEST_SUMS_REST)
-        read_queue_resume(w, p, p->fills);
     else
         digest_sums_emit(&row_ask_of(p)->sums, pending_cookie(w, p), out);
 }
@@ -224,7 +213,7 @@ void replica_compare(struct worker *w, struct addr from, const struct wire_peer 
         return;
     }
     p->work = fills ? WORK_STREAMING : WORK_REPAIR;
-    p->overdue_ms = w->now_ms + READ_QUEUE_PATIENCE_MS;
+    p->overdue_ms = w->now_ms + TURNS_PATIENCE_MS;
     if (ring_row(w->ring, msg->replica.partition)) {
         begin_row(w, p, &ask, msg, out);
         return;

@@ -6,6 +6,7 @@
  * up to where, and the asker continues there. A record of ours that fails its checksum is left out.
  */
 #include "proto/base/array.h"
+#include "proto/base/number.h"
 #include "server/core/record/records.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
@@ -36,6 +37,7 @@ struct pull_job {
     uint64_t lsn;
     uint32_t partition;
     struct purge_floor closed; /* our purge floor */
+    bool is_small;             /* clients are served: sending a full reply would take too long */
     bool young, damaged;
 };
 
@@ -211,7 +213,6 @@ static void emit_scan(struct worker *w, struct pending *p, struct slice cursor, 
     const struct pull_job *job = p->pull;
     struct effect *e = worker_emit_scan(out, pending_cookie(w, p), cursor);
 
-    p->work = WORK_STREAMING;
     e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, job->leaves[job->at],
                                            job->leaves[job->end - 1]);
     if (job->low.len > 0) {
@@ -254,6 +255,9 @@ void replica_pull(struct worker *w, struct addr from, const struct wire_peer *ms
     }
     p->pull = job_new(msg);
     if (p->pull) {
+        p->work = WORK_STREAMING;
+        p->overdue_ms = p->fills || msg->u.pull.quiet_ms ? w->now_ms + TURNS_PATIENCE_MS : 0;
+        p->pull->is_small = scheduler_is_busy(&w->scheduler, w->now_ms);
         p->pull->partition = msg->replica.partition;
         p->pull->closed = floor_closed(w, msg->replica.partition);
         next_run(w, p, out);
@@ -265,6 +269,15 @@ void replica_pull(struct worker *w, struct addr from, const struct wire_peer *ms
 static bool has_room(const struct pull_job *job, const struct wire_record *r)
 {
     return job->n_records == 0 || job->size + record_bytes(r) <= job->bytes_max;
+}
+
+/* A small reply is just large enough for the asker to load it in one piece. */
+static bool is_full(const struct pull_job *job)
+{
+    size_t charged = max_u64(job->size, job->n_records * ANTIENTROPY_RECORD_BYTES_MIN);
+
+    return job->n_records == PULL_RECORDS_MAX || job->n_looked == PULL_LOOKED_MAX ||
+           (job->is_small && charged >= ANTIENTROPY_LOAD_BYTES);
 }
 
 enum page_end {
@@ -288,7 +301,7 @@ static int read_page(struct worker *w, struct pull_job *job, const struct store_
         if (job->until.len && slice_compare(at, place_slice(&job->until)) > 0)
             return 0;
         *ret = PAGE_FULL;
-        if (job->n_records == PULL_RECORDS_MAX || job->n_looked == PULL_LOOKED_MAX)
+        if (is_full(job))
             return 0;
         wanted = !floor_has_removed(w, job->partition, job->closed, r) && is_wanted(job, r) &&
                  (state_is_gone(&r->state) || !job->deletions);

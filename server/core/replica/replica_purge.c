@@ -18,17 +18,12 @@
  * them and another not yet. That includes those that a feed keeps: an earlier round has compared
  * them. So lists agree although slots differ for a while on feeds or on the kept floor.
  */
-#include "proto/base/number.h"
-#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/purge.h"
 #include "storage/merge.h"
-
-/* Records of a leaf that a LIST reads in a microsecond. A leaf may be of any size. */
-#define PURGE_RECORDS_PER_US 1u
 
 /* The request and its progress, kept in pending.bytes. */
 struct purge_ask {
@@ -37,7 +32,6 @@ struct purge_ask {
     uint64_t lsn;
     bool root_only;
     uint32_t n, at;     /* number of leaves (0: all, from the tree), and the one being read */
-    uint32_t n_looked;  /* since the last rest */
     struct place after; /* the scan continues after this key */
     uint32_t leaves[LIMIT_PULL_LEAVES];
     uint64_t digests[LIMIT_PULL_LEAVES];
@@ -63,17 +57,6 @@ static void answer(struct worker *w, struct pending *p, uint64_t entered, const 
 
 /* ---- lists --------------------------------------------------------------------------------- */
 
-static uint32_t turn_records(const struct worker *w)
-{
-    return min_u32(scheduler_turn_us(&w->scheduler, w->now_ms) * PURGE_RECORDS_PER_US,
-                   LIMIT_SCAN_PAGE_RECORDS);
-}
-
-static void rest(struct worker *w, struct pending *p)
-{
-    read_queue_resume(w, p, purge_is_pressed(w, p->replica.partition));
-}
-
 static void read_all(struct worker *w, struct pending *p, struct effects *out)
 {
     struct effect *e = worker_emit(out, EFFECT_LEAVES);
@@ -89,7 +72,6 @@ static void read_leaf(struct worker *w, struct pending *p, struct effects *out)
     struct effect *e = worker_emit_scan(out, pending_cookie(w, p), place_slice(&ask->after));
 
     e->u.scan.what.range = ring_leaf_range(w->ring, p->replica.partition, leaf, leaf);
-    e->u.scan.n_max = turn_records(w);
 }
 
 /* 0, or the error to answer with. */
@@ -147,18 +129,13 @@ void replica_purge_scanned(struct worker *w, struct pending *p, const struct eve
     for (size_t i = 0; i < page->n; i++)
         count(w, ask, &page->items[i]);
     ask->lsn = page->lsn > ask->lsn ? page->lsn : ask->lsn;
-    ask->n_looked += (uint32_t)page->n;
     place_set(&ask->after,
               page->more ? slice_of(page->cursor, page->cursor_len) : (struct slice){0});
     ask->at += !page->more;
-    if (ask->at == ask->n) {
+    if (ask->at == ask->n)
         answer(w, p, ask->entered, ask->digests, ask->n, ask->lsn, out);
-    } else if (ask->n_looked < turn_records(w)) {
+    else if (!pending_gives_up(w, p, 0, out))
         read_leaf(w, p, out);
-    } else {
-        ask->n_looked = 0;
-        rest(w, p);
-    }
 }
 
 static void read_interval(struct worker *w, struct pending *p, const struct wire_peer *msg,
@@ -166,7 +143,7 @@ static void read_interval(struct worker *w, struct pending *p, const struct wire
 {
     struct purge_ask *ask = ask_of(p);
 
-    digest_sums_init(w, &ask->sums, interval, false);
+    digest_sums_init(&ask->sums, interval);
     ask->sums.filters = msg->u.purge.n_leaves > 0;
     ask->sums.filter = (struct store_filter){ask->floor, ask->closed};
     digest_sums_emit(&ask->sums, pending_cookie(w, p), out);
@@ -183,20 +160,10 @@ void replica_purge_summed(struct worker *w, struct pending *p, const struct even
         heal_record(w, store_bound_slice(&result->sum.rest));
     if (err)
         pending_refuse(w, p, err, out);
-    else if (digest_sums_take(&ask->sums, result) == DIGEST_SUMS_DONE)
+    else if (digest_sums_take(&ask->sums, result))
         answer(w, p, ask->entered, ask->sums.digests, 1, ask->sums.lsn, out);
-    else
-        rest(w, p);
-}
-
-void replica_purge_go_on(struct worker *w, struct pending *p, struct effects *out)
-{
-    if (pending_gives_up(w, p, 0, out))
-        return;
-    if (ask_of(p)->sums.n > 0)
-        digest_sums_emit(&ask_of(p)->sums, pending_cookie(w, p), out);
-    else
-        read_leaf(w, p, out);
+    else if (!pending_gives_up(w, p, 0, out))
+        digest_sums_emit(&ask->sums, pending_cookie(w, p), out);
 }
 
 /* ---- steps --------------------------------------------------------------------------------- */
@@ -260,7 +227,7 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
     struct store_range interval;
 
     p->work = WORK_CLEANUP;
-    p->overdue_ms = w->now_ms + READ_QUEUE_PATIENCE_MS;
+    p->overdue_ms = w->now_ms + TURNS_PATIENCE_MS;
     ask->entered = f->entered;
     switch (msg->u.purge.step) {
     case PURGE_NONE:

@@ -13,7 +13,6 @@
  */
 #include "server/core/record/records.h"
 #include "server/core/replica/query_filter.h"
-#include "server/core/replica/read_queue.h"
 #include "server/core/replica/replica.h"
 #include "server/core/report/gauge.h"
 #include "server/core/seam/scan_deadline.h"
@@ -179,13 +178,13 @@ static void read_page(struct worker *w, struct pending *p, const struct wire_sca
     p->work = p->sieve ? WORK_QUERY : scan->feed == FEED_OF_WORKER ? WORK_INDEX : WORK_CLASSES;
     if (p->work == WORK_CLASSES && !ring_hides(w->ring, p->bucket))
         scheduler_note_request(&w->scheduler, w->now_ms, 1);
-    if (p->sieve) {
-        query_filter_narrow(query_filter_of(p), &what);
-        read_queue_page(w, p, out);
-        return;
-    }
+    p->overdue_ms = p->sieve ? UINT64_MAX : 0; /* an index's build waits at its coordinator */
     e = worker_emit_scan(out, pending_cookie(w, p), scan->cursor);
     e->u.scan.what = what;
+    if (p->sieve) {
+        e->u.scan.n_max = query_filter_narrow(query_filter_of(p), &e->u.scan.what);
+        return;
+    }
     if (what.low.len > 0 && scan->limit && scan->limit < LIMIT_SCAN_PAGE_RECORDS)
         e->u.scan.n_max = scan->limit;
 }
@@ -316,6 +315,7 @@ void replica_scan_scanned(struct worker *w, struct pending *p, const struct even
         reply.u.scan_reply.cursor = slice_of(page->cursor, page->cursor_len);
     if (p->sieve)
         query_filter_run(w, query_filter_of(p), page->items, page->is_sifted, &reply.u.scan_reply);
+    w->turns.piece.goes_on |= reply.u.scan_reply.cursor.len > 0;
     if (p->digest && p->digest == records_digest(page->items, reply.u.scan_reply.n_records)) {
         reply.u.scan_reply.confirmed = p->digest; /* ../request/scan_confirm.h */
         reply.u.scan_reply.n_records = 0;

@@ -519,13 +519,14 @@ const struct ring_move *ring_move(const struct ring *ring, uint32_t partition)
 struct ring_home ring_home(const struct ring *ring, uint32_t partition, uint32_t node)
 {
     const struct ring_slot *slots = &ring->slots[(size_t)partition * ring->wire.n_slots];
-    const struct ring_move *move = ring_move(ring, partition);
+    const struct ring_move *move;
 
     for (uint32_t s = 0; s < ring->wire.n_slots; s++)
         if (slots[s].state != SLOT_NONE && slots[s].node == node)
             return (struct ring_home){.stay = ring_slot_fills(&slots[s]) ? STAY_JOINS : STAY_READY,
                                       .slot = s,
                                       .incarnation = slots[s].incarnation};
+    move = ring_move(ring, partition);
     if (move && move->node == node)
         return (struct ring_home){STAY_FOLLOWS, move->slot, move->incarnation};
     return (struct ring_home){0};

@@ -23,6 +23,7 @@
 #include "server/base/wheel.h"
 #include "server/core/ring/ring.h"
 #include "server/core/seam/reply_id.h"
+#include "server/core/seam/turns_state.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/admission.h"
 #include "server/core/value/clock.h"
@@ -197,10 +198,7 @@ struct worker {
     size_t gated_bytes; /* of gated replies; at most inflight_bytes_max, or one reply */
 
     struct scheduler scheduler;
-    enum work_class read_work; /* what worker_charge_reads charges; WORK_CLASSES: nothing */
-    struct list read_queues[WORK_CLASSES]; /* of pendings: ../replica/read_queue.h */
-    bool has_queued_reads;                 /* false: they are all empty */
-    bool was_page_long;                    /* the last page of a query took a turn's time */
+    struct turns turns;
 
     struct self_message self[WORKER_SELF_MAX];
     uint32_t self_n, self_at;

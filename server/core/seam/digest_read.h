@@ -16,7 +16,6 @@ struct sum_order {
 };
 
 struct digest_result {
-    size_t work; /* taken off the budget */
     struct store_sum sum;
     struct store_cut cut;
 };
@@ -27,13 +26,10 @@ static inline int digest_read(struct store *s, uint32_t queue, const struct sum_
 {
     const struct store_filter *filter = order->filters ? &order->filter : NULL;
     size_t left = order->budget;
-    int rc;
 
     ret->sum.rest.len = 0;
-    rc = order->cuts ? s->ops->cut(s, queue, order->range, &ret->cut)
-                     : s->ops->sum(s, queue, order->range, filter, &left, &ret->sum);
-    ret->work = order->budget - left;
-    return rc;
+    return order->cuts ? s->ops->cut(s, queue, order->range, &ret->cut)
+                       : s->ops->sum(s, queue, order->range, filter, &left, &ret->sum);
 }
 
 #endif

@@ -17,8 +17,8 @@
  *
  * Batches: a caller that has several events at hand marks them with is_in_batch. After those of
  * gets and puts the step then does not look for other work that is due. The caller owes one step
- * without the mark before it sleeps: EVENT_MORE will do. Long reads begin only with EVENT_TICK, so
- * the caller sends its replies before a tick, and reads its sockets between two.
+ * without the mark before it sleeps: EVENT_MORE will do. Queued reads begin after a tick (turns.h),
+ * so the caller sends its replies before a tick, and reads its sockets between two.
  *
  * Deadlines: a message says how many milliseconds were left when it was sent. Its event says how
  * long it has waited on this node since, in a sibling worker's mailbox or on a connection that was

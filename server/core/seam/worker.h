@@ -138,9 +138,6 @@ bool worker_step_fast(struct worker *w, const struct event *in, const struct fas
 /* This thread has not listened to other nodes or the disk between these times (monotonic). Only
  * EFFECT_SLOW depends on it. */
 void worker_stood_still(struct worker *w, uint64_t from_ms, uint64_t until_ms);
-/* Reports the time of scans, sums and other long reads, with the steps that took their results.
- * Call after the last of these steps. The worker knows which class of work they were for. */
-void worker_charge_reads(struct worker *w, uint64_t took_us);
 /* For background work that the caller does on this thread, and for the metrics. */
 struct scheduler *worker_scheduler(struct worker *w);
 /* Monotonic milliseconds; UINT64_MAX: never. */

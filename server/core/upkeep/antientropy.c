@@ -560,6 +560,7 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
     switch ((enum comparison_stage)s->stage) {
     case COMPARISON_FREE:
     case COMPARISON_LEAVES:
+    case COMPARISON_SUM:
     case COMPARISON_SCAN:
         return true;
     case COMPARISON_DRAIN:
@@ -576,16 +577,12 @@ static bool comparison_drain(struct worker *w, struct comparison *s, struct effe
             return false;
         comparison_gate(w, s, (enum comparison_stage)s->gate_stage, out);
         return true;
-    case COMPARISON_SUM:
     case COMPARISON_REST:
         if (s->until_ms > w->now_ms)
             return true;
         if (!worker_room(w, out))
             return false;
-        if (s->stage == COMPARISON_SUM)
-            antientropy_row_sum(w, s, out);
-        else
-            pull_go_on(w, s, out);
+        pull_go_on(w, s, out);
         return true;
     case COMPARISON_COMPARE:
     case COMPARISON_PULL:
@@ -683,7 +680,7 @@ uint64_t antientropy_deadline_ms(const struct worker *w)
     for (uint32_t i = 0; i < a->n_entries; i++) {
         const struct comparison *s = &a->comparisons[i];
         bool waits = s->stage == COMPARISON_REST || s->stage == COMPARISON_COMPARE ||
-                     s->stage == COMPARISON_PULL || s->stage == COMPARISON_SUM;
+                     s->stage == COMPARISON_PULL;
 
         if (s->stage == COMPARISON_DRAIN && s->pull.n_merging == 0)
             return w->now_ms;

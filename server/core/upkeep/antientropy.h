@@ -178,11 +178,11 @@ struct missed {
 enum comparison_stage {
     COMPARISON_FREE,
     COMPARISON_LEAVES,  /* reads its own leaves */
-    COMPARISON_SUM,     /* reads its own digests of a row's parts; rests until until_ms */
+    COMPARISON_SUM,     /* reads its own digests of a row's parts */
     COMPARISON_GATE,    /* waits until what its next request reveals is durable */
     COMPARISON_COMPARE, /* asked for parts */
     COMPARISON_SCAN,    /* reads its own records of leaves that differ */
-    COMPARISON_REST,    /* has pulled more than its rate allows; goes on at until_ms */
+    COMPARISON_REST,    /* waits for its rate or its share of time; goes on at until_ms */
     COMPARISON_PULL,    /* asked for records */
     COMPARISON_MERGE,   /* gives them to the store */
     COMPARISON_DRAIN    /* has ended; waits until the store has finished its merges */
@@ -222,6 +222,7 @@ struct pull {
     struct blob *blob; /* records that came, and their bytes */
     const struct wire_record *records;
     uint32_t n_records, n_emitted, n_merging;
+    bool has_waited;    /* for the share of time of its next request */
     bool loads;         /* the records go to the store in one piece */
     struct blob *items; /* the items of that load; NULL: none is under way */
 };
@@ -284,6 +285,7 @@ struct antientropy {
     uint64_t look_ms;       /* when to look for due pairs */
     uint64_t rest_ms;       /* only pairs that are urgent or ours begin before this time */
     uint64_t pull_us;       /* the rate of repairs is used up until this time */
+    uint64_t ask_ms;        /* under load: the last time that was given to a request */
     uint64_t fill_us;       /* the same for the rate of fills */
     uint64_t full_until_ms; /* the store is full: only deletions are fetched until then */
     uint32_t full_pause_ms; /* length of the last such pause; 0: no refusal since */
@@ -348,6 +350,8 @@ bool antientropy_may_fill_from(const struct worker *w, uint32_t node, bool seale
 uint32_t antientropy_lane_room(const struct worker *w, uint32_t node);
 /* True if fills have run ahead of their rate, and must rest. */
 bool antientropy_fills_rest(const struct worker *w);
+/* True if the comparison does not wait for its share of the worker's time. */
+bool comparison_is_hurried(const struct worker *w, const struct comparison *s);
 /* has_copies: a comparison of kind COPIES exists. is_copying: one is reading, pulling or storing
  * records, not just comparing or resting. */
 bool antientropy_has_copies(const struct worker *w);
@@ -422,8 +426,6 @@ void comparison_ask(struct worker *w, struct comparison *s, struct wire_peer *ms
 void antientropy_row_start(struct worker *w, struct comparison *s, struct effects *out);
 /* The part that is being compared or pulled. */
 struct store_range antientropy_row_interval(const struct comparison *s);
-/* Reads on in the stage SUM. */
-void antientropy_row_sum(struct worker *w, struct comparison *s, struct effects *out);
 void antientropy_row_recv_parts(struct worker *w, struct comparison *s, const struct wire_peer *msg,
                                 struct effects *out);
 /* The present part needs nothing more: goes on with the next, or ends. */

@@ -23,6 +23,7 @@
  * beside clients' writes; so large replies are loaded in one piece (store.h). The few records
  * fetched from a sealed source go through the log, which is quicker for them.
  */
+#include "proto/base/number.h"
 #include "server/core/record/intent.h"
 #include "server/core/record/records.h"
 #include "server/core/report/usage_cache.h"
@@ -37,11 +38,6 @@
 
 /* Merges given to the store by one unit of work. */
 #define MERGES_AT_ONCE 16u
-/* Time that a slot needs to scan a leaf with few records. */
-#define LEAF_SCAN_US 8u
-/* Bytes that a routine repair is charged for each leaf under full load, whether it fetches anything
- * or not. At ANTIENTROPY_BYTES_PER_S its scans then take 6 % of a worker. */
-#define LEAF_BYTES 4096u
 
 /* ---- leaves and tokens --------------------------------------------------------------------- */
 
@@ -65,19 +61,9 @@ static bool knows_nothing_of(const struct comparison *s, uint32_t index)
     return !s->row && ((const uint64_t *)(const void *)s->leaves->data)[s->arcs[index]] == 0;
 }
 
-/* True if nobody waits for the comparison, so that it can give way to clients. */
-static bool is_routine(const struct comparison *s)
+static bool may_take(const struct comparison *s, uint32_t index)
 {
-    return !s->filling && !s->urgent;
-}
-
-/* Each side reads the leaves of a request in one turn. */
-static bool may_take(const struct worker *w, const struct comparison *s, uint32_t index)
-{
-    uint32_t n = index - s->pull.at;
-
-    return index < s->n_arcs && n < LIMIT_PULL_LEAVES &&
-           (!is_routine(s) || n * LEAF_SCAN_US < scheduler_turn_us(&w->scheduler, w->now_ms));
+    return index < s->n_arcs && index - s->pull.at < LIMIT_PULL_LEAVES;
 }
 
 static void emit_scan(struct worker *w, struct comparison *s, struct effects *out)
@@ -96,15 +82,15 @@ static void scan_next(struct worker *w, struct comparison *s, struct effects *ou
 {
     struct pull *p = &s->pull;
 
-    while (may_take(w, s, p->scan_at) && p->scanned.len == 0 && knows_nothing_of(s, p->scan_at))
+    while (may_take(s, p->scan_at) && p->scanned.len == 0 && knows_nothing_of(s, p->scan_at))
         p->scan_at++;
-    if (!may_take(w, s, p->scan_at)) {
+    if (!may_take(s, p->scan_at)) {
         p->end = p->scan_at;
         comparison_gate(w, s, COMPARISON_PULL, out);
         return;
     }
     p->scan_end = p->scan_at + 1;
-    while (may_take(w, s, p->scan_end) && s->arcs[p->scan_end] == s->arcs[p->scan_end - 1] + 1)
+    while (may_take(s, p->scan_end) && s->arcs[p->scan_end] == s->arcs[p->scan_end - 1] + 1)
         p->scan_end++;
     emit_scan(w, s, out);
 }
@@ -243,6 +229,27 @@ static void settle(struct worker *w, struct comparison *s, uint64_t bytes)
     wake_fills(w);
 }
 
+bool comparison_is_hurried(const struct worker *w, const struct comparison *s)
+{
+    return s->filling ? s->sealed || fill_is_hurried(w) : s->urgent;
+}
+
+/* Under load, requests go out one at a time, in the order in which they have come here. So their
+ * replies, each of which takes a turn, do not arrive together. */
+static bool waits_for_share(struct worker *w, struct comparison *s)
+{
+    struct antientropy *a = w->antientropy;
+    uint64_t at_ms =
+        max_u64(scheduler_next_ms(&w->scheduler, WORK_STREAMING, w->now_ms), a->ask_ms + 1);
+
+    if (s->pull.has_waited || comparison_is_hurried(w, s) ||
+        !scheduler_is_busy(&w->scheduler, w->now_ms))
+        return false;
+    s->pull.has_waited = true;
+    s->until_ms = a->ask_ms = at_ms;
+    return at_ms > w->now_ms;
+}
+
 void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
 {
     uint64_t spent_us = *share_of(w, s);
@@ -266,8 +273,13 @@ void pull_go_on(struct worker *w, struct comparison *s, struct effects *out)
         s->until_ms = (spent_us + 999) / 1000;
         return;
     }
+    if (waits_for_share(w, s)) {
+        comparison_move(s, COMPARISON_REST);
+        return;
+    }
     if (s->row && antientropy_row_cuts_rest(w, s, out))
         return;
+    s->pull.has_waited = false;
     pay_ahead(w, s);
     begin_question(w, s, out);
 }
@@ -358,10 +370,6 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
         s->failed = true; /* what else differs stays */
         charge(w, s, ANTIENTROPY_DELETIONS_BYTES);
     }
-    if (is_routine(s))
-        charge(w, s,
-               msg.u.pull.n_leaves * LEAF_BYTES * scheduler_load(&w->scheduler, w->now_ms) /
-                   SCHEDULER_WINDOW_MS);
     comparison_move(s, COMPARISON_PULL);
     comparison_ask(w, s, &msg, out);
 }

@@ -35,10 +35,9 @@ struct store_range antientropy_row_interval(const struct comparison *s)
     return digest_descent_interval(&row_of(s)->descent);
 }
 
-void antientropy_row_sum(struct worker *w, struct comparison *s, struct effects *out)
+static void read_sum(struct worker *w, struct comparison *s, struct effects *out)
 {
     comparison_move(s, COMPARISON_SUM);
-    s->until_ms = UINT64_MAX;
     digest_sums_emit(&row_of(s)->ours, comparison_cookie(w, s, 0), out);
 }
 
@@ -72,8 +71,8 @@ void antientropy_row_start(struct worker *w, struct comparison *s, struct effect
         pull_part(w, s, out);
         return;
     }
-    digest_sums_init(w, &row_of(s)->ours, antientropy_row_interval(s), s->sealed);
-    antientropy_row_sum(w, s, out);
+    digest_sums_init(&row_of(s)->ours, antientropy_row_interval(s));
+    read_sum(w, s, out);
 }
 
 static void go_on(struct worker *w, struct comparison *s, struct effects *out)
@@ -162,7 +161,7 @@ void antientropy_row_recv_parts(struct worker *w, struct comparison *s, const st
     struct row_descent *row = row_of(s);
     bool is_sound = msg->u.compare_reply.n_sums > 0;
 
-    digest_sums_init(w, &row->ours, antientropy_row_interval(s), s->sealed);
+    digest_sums_init(&row->ours, antientropy_row_interval(s));
     for (size_t i = 0; is_sound && i < msg->u.compare_reply.n_sums; i++) {
         is_sound = i == 0 || digest_sums_cut_at(&row->ours, sums[i].low);
         row->theirs[i] = sums[i].digest;
@@ -171,7 +170,7 @@ void antientropy_row_recv_parts(struct worker *w, struct comparison *s, const st
     if (is_sound && s->cuts)
         pull_parts(w, s, out);
     else if (is_sound)
-        antientropy_row_sum(w, s, out);
+        read_sum(w, s, out);
     else
         comparison_end(w, s, COMPARISON_FAILED);
 }
@@ -204,7 +203,7 @@ void antientropy_recv_summed(struct worker *w, const struct event *in, struct ef
     uint32_t number;
     struct comparison *s = comparison_of_cookie(w, in->u.summed.cookie, &number);
     struct digest_sums *ours;
-    enum digest_sums_next next;
+    bool is_done;
 
     if (!s || !comparison_lives(s))
         return;
@@ -214,12 +213,10 @@ void antientropy_recv_summed(struct worker *w, const struct event *in, struct ef
         return;
     }
     ours = &row_of(s)->ours;
-    next = digest_sums_take(ours, in->u.summed.result);
+    is_done = digest_sums_take(ours, in->u.summed.result);
     s->lsn = ours->lsn > s->lsn ? ours->lsn : s->lsn;
-    if (next == DIGEST_SUMS_REST) {
-        s->until_ms = s->filling || s->urgent ? w->now_ms + 1 : worker_next_turn_ms(w, WORK_REPAIR);
-    } else if (next == DIGEST_SUMS_MORE) {
-        antientropy_row_sum(w, s, out);
+    if (!is_done) {
+        read_sum(w, s, out);
     } else if (s->n_arcs > 0) {
         judge_parts(w, s, out);
     } else {

@@ -95,8 +95,7 @@ struct comparison;
 /* Most bytes per second that one worker fetches for fills. Records are charged as in
  * antientropy.h. */
 #define FILL_BYTES_PER_S ((uint64_t)256 << 20)
-/* The same while clients are served, here or at the sources. Copying a MB takes about 5 ms of a
- * processor, so this is less than a fifth of the worker's time. Raising the rate until clients
+/* The same while clients are served, here or at the sources. Raising the rate until clients
  * suffer would make them suffer again and again. */
 #define FILL_BYTES_PER_S_BESIDE ((uint64_t)32 << 20)
 /* Least bytes per second, however long clients wait, so that filling ends: for all workers of a
@@ -229,7 +228,9 @@ bool fill_is_hushed(const struct worker *w);
 void fill_heard_clients(struct worker *w, uint32_t p95_ms);
 /* Bytes per second that comparisons for fills may fetch. */
 uint64_t fill_bytes_per_s(struct worker *w);
-/* True if an operator has limited that rate. */
+/* True if an operator has raised the least rate, which a share of time must then not undercut. */
+bool fill_is_hurried(const struct worker *w);
+/* True if an operator has limited the rate. */
 bool fill_is_limited(const struct worker *w);
 
 /* fill_window.c. Requests that may be in flight to a source beyond the usual limits; 0 below

@@ -5,6 +5,9 @@
  *   hush    stop requesting copies --> wait for requests in flight --> seal the slots that have
  *           caught up --> wait until they are done --> copy again
  *
+ * The rate protects disks and links. The time of the workers, here and at the sources, is shared
+ * out by their schedulers (seam/turns.h).
+ *
  * A sealed slot serves nobody until its last differences are here and a ring is decided. That is a
  * chain of a dozen messages, syncs and wake-ups on three machines, each short, but each queued
  * behind any copying. So copying and sealing take turns. A batch of slots is sealed together and
@@ -17,6 +20,7 @@
  * A hush is bounded: if no ring can be decided, copying goes on all the same. Each worker takes its
  * own turns, because the node's other workers copy on other processors.
  */
+#include "proto/base/number.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/fill.h"
 
@@ -39,14 +43,21 @@ static uint32_t clients_wait_ms(const struct worker *w)
     return ours_ms > w->fills->theirs_ms ? ours_ms : w->fills->theirs_ms;
 }
 
+static uint64_t usual_least_per_s(const struct worker *w)
+{
+    return max_u64(FILL_NODE_BYTES_PER_S_MIN / w->n_workers, FILL_BYTES_PER_S_MIN);
+}
+
+bool fill_is_hurried(const struct worker *w)
+{
+    return w->fills->permit.least_per_s > usual_least_per_s(w);
+}
+
 static uint64_t least_per_s(const struct worker *w)
 {
     uint64_t wanted = w->fills->permit.least_per_s;
-    uint64_t least = FILL_NODE_BYTES_PER_S_MIN / w->n_workers;
 
-    if (wanted)
-        return wanted < FILL_BYTES_PER_S ? wanted : FILL_BYTES_PER_S;
-    return least > FILL_BYTES_PER_S_MIN ? least : FILL_BYTES_PER_S_MIN;
+    return wanted ? min_u64(wanted, FILL_BYTES_PER_S) : usual_least_per_s(w);
 }
 
 /* True if nothing was filled lately. A large value is charged over seconds without any request,

@@ -400,7 +400,7 @@ static bool descend(struct worker *w, struct purge_round *r, struct effects *out
         ask_all(w, r, out);
     } else if (r->n_leaves == 0) {
         purge_round_move(r, PURGE_CUT);
-        digest_sums_init(w, &row->cut, digest_descent_interval(&row->descent), false);
+        digest_sums_init(&row->cut, digest_descent_interval(&row->descent));
         row->cut.cuts = true;
         digest_sums_emit(&row->cut, id_make(OWNER_PURGE, r->question), out);
     } else if (++r->n_quick < PURGE_QUICK_TRIES) {

@@ -1,6 +1,5 @@
 /* range_digest: see range_digest.h. */
 #include "server/core/upkeep/range_digest.h"
-#include "proto/base/number.h"
 #include <assert.h>
 
 static struct store_range between(const struct store_bound *low, const struct store_bound *high)
@@ -40,14 +39,9 @@ bool digest_interval_has_leaf(const struct worker *w, uint32_t partition, struct
 
 /* ---- sums ---------------------------------------------------------------------------------- */
 
-void digest_sums_init(const struct worker *w, struct digest_sums *s, struct store_range interval,
-                      bool is_sealed)
+void digest_sums_init(struct digest_sums *s, struct store_range interval)
 {
-    size_t turn = is_sealed
-                      ? (size_t)STORE_SUM_BUDGET * DIGEST_SUMS_SEALED_TURNS
-                      : max_u64(scheduler_turn_us(&w->scheduler, w->now_ms), DIGEST_SUMS_TURN_MIN);
-
-    *s = (struct digest_sums){.n = 1, .turn = turn, .left = turn};
+    *s = (struct digest_sums){.n = 1};
     store_bound_set(&s->bounds[0], interval.low);
     store_bound_set(&s->bounds[1], interval.high);
     s->from = s->bounds[0];
@@ -73,7 +67,7 @@ void digest_sums_emit(const struct digest_sums *s, uint64_t cookie, struct effec
                            .cuts = s->cuts,
                            .filters = s->filters,
                            .filter = s->filter,
-                           .budget = s->left};
+                           .budget = STORE_SUM_BUDGET};
 }
 
 /* Takes LIMIT_COMPARE_SUMS parts at most, evenly from those that the store offers. */
@@ -87,25 +81,18 @@ static void take_cut(struct digest_sums *s, const struct store_cut *cut)
     s->cuts = false;
 }
 
-enum digest_sums_next digest_sums_take(struct digest_sums *s, const struct digest_result *summed)
+bool digest_sums_take(struct digest_sums *s, const struct digest_result *summed)
 {
     const struct store_sum *sum = &summed->sum;
 
     if (s->cuts) {
         take_cut(s, &summed->cut);
-        return DIGEST_SUMS_MORE;
+        return false;
     }
     s->digests[s->at] ^= sum->digest;
     s->lsn = sum->lsn > s->lsn ? sum->lsn : s->lsn;
     s->from = sum->rest.len > 0 ? sum->rest : s->bounds[++s->at];
-    if (s->at == s->n)
-        return DIGEST_SUMS_DONE;
-    if (sum->rest.len == 0 && summed->work < s->left) {
-        s->left -= summed->work;
-        return DIGEST_SUMS_MORE;
-    }
-    s->left = s->turn;
-    return DIGEST_SUMS_REST;
+    return s->at == s->n;
 }
 
 /* ---- descents ------------------------------------------------------------------------------ */

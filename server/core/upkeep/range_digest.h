@@ -7,7 +7,7 @@
  * makes a large range differ, but rarely the same small one a moment later. So under constant
  * writes a descent dies out, instead of reading the whole partition.
  *
- *   sums      the digests of adjacent parts, read in time slices so that clients do not wait
+ *   sums      the digests of adjacent parts, read in turns so that clients do not wait
  *   descent   the parts that are still to compare, lowest first
  *
  * Private to server/core.
@@ -19,8 +19,6 @@
 
 /* Least work of a turn. The store caches no digests of much shorter stretches. */
 #define DIGEST_SUMS_TURN_MIN 256u
-/* Full turns without a rest if the slot is sealed: nobody serves it meanwhile. */
-#define DIGEST_SUMS_SEALED_TURNS 8u
 /* Parts that a descent holds: nine cuts deep, which is 8^9 of the store's smallest parts. */
 #define DIGEST_DESCENT_PARTS_MAX 64u
 
@@ -43,25 +41,17 @@ struct digest_sums {
     bool cuts;               /* the interval is still to be cut */
     bool filters;
     struct store_filter filter;
-    size_t turn, left; /* work of one turn, and what is left of the present one */
-};
-
-enum digest_sums_next {
-    DIGEST_SUMS_DONE,
-    DIGEST_SUMS_MORE, /* call digest_sums_emit again */
-    DIGEST_SUMS_REST  /* the same, in another turn */
 };
 
 /* One part: the interval. The caller may then set `cuts` or the filter, or call
  * digest_sums_cut_at. */
-void digest_sums_init(const struct worker *w, struct digest_sums *s, struct store_range interval,
-                      bool is_sealed);
+void digest_sums_init(struct digest_sums *s, struct store_range interval);
 /* Cuts the last part in two. False: the bound does not lie inside it, or there are too many. */
 bool digest_sums_cut_at(struct digest_sums *s, struct slice bound);
 /* Emits the next read, which borrows from *s. */
 void digest_sums_emit(const struct digest_sums *s, uint64_t cookie, struct effects *out);
-/* Takes the result of that read, which has not failed. */
-enum digest_sums_next digest_sums_take(struct digest_sums *s, const struct digest_result *summed);
+/* Takes the result of that read, which has not failed. False: call digest_sums_emit again. */
+bool digest_sums_take(struct digest_sums *s, const struct digest_result *summed);
 
 /* What a part of a descent needs. */
 enum part_need {

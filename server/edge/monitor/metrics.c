@@ -96,7 +96,8 @@ static void write_stretches(struct prometheus *p, const struct node *n)
         for (uint32_t k = 0; k < n->n_workers; k++)
             ns += meter_get(&n->workers[k]->stretches.ns[i]);
         if (i + 1 < STRETCH_BUCKETS)
-            prom_series(p, "{up_to=\"%.6f\"} %.6f", (STRETCH_FIRST_US << i) / 1e6, (double)ns / 1e9);
+            prom_series(p, "{up_to=\"%.6f\"} %.6f", (STRETCH_FIRST_US << i) / 1e6,
+                        (double)ns / 1e9);
         else
             prom_series(p, "{up_to=\"+Inf\"} %.6f", (double)ns / 1e9);
     }

@@ -11,9 +11,9 @@ static uint32_t bucket_of(uint64_t ns)
     return i;
 }
 
-void stretch_note(struct stretches *s, uint64_t cpu_ns)
+uint64_t stretch_note(struct stretches *s, uint64_t cpu_ns)
 {
-    uint64_t ns = cpu_ns - s->begun_ns;
+    uint64_t ns = s->weight ? cpu_ns - s->begun_ns : 0;
 
     meter_add(&s->ns[bucket_of(ns)], ns * s->weight);
     s->begun_ns = cpu_ns;
@@ -26,4 +26,5 @@ void stretch_note(struct stretches *s, uint64_t cpu_ns)
         s->weight = 0;
         s->n_skipped = STRETCH_SAMPLE - 2;
     }
+    return ns;
 }

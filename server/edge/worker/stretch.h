@@ -26,8 +26,9 @@ struct stretches {
     uint64_t begun_ns;
 };
 
-/* Ends a stretch and begins the next, at this CPU time of the thread. */
-void stretch_note(struct stretches *s, uint64_t cpu_ns);
+/* Ends a stretch and begins the next, at this CPU time of the thread. Returns the length of the
+ * one that ends, or 0 if it was not measured. */
+uint64_t stretch_note(struct stretches *s, uint64_t cpu_ns);
 
 /* Call before each poll. True: call stretch_note. */
 static inline bool stretch_is_wanted(struct stretches *s)

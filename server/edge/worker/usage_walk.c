@@ -4,11 +4,15 @@
 #include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "server/core/limits/census.h"
+#include "server/core/seam/turns.h"
 #include "server/edge/worker/counts.h"
 #include "server/edge/worker/tour.h"
 #include "server/edge/worker/worker_loop.h"
 
 #include <stdlib.h>
+
+/* Partitions that a walk passes between two looks at the clock, if none needs counting. */
+#define STEP_PARTITIONS 64u
 
 struct usage_walk {
     struct usage_cache *cache; /* the core's */
@@ -28,6 +32,8 @@ struct usage_walk {
     uint64_t epoch;           /* under which `next` was 0 */
     uint64_t work_ns, due_ms; /* so far; of the next walk */
     struct usage_pass pass;
+    bool has_walked;   /* the last turn has reached the end, so the next may send the snapshot */
+    bool has_new_ring; /* which the cache has not seen */
 };
 
 static void update_cache(struct worker_loop *wl)
@@ -188,9 +194,9 @@ static bool walk_some(struct worker_loop *wl)
     if (u->epoch != ring_epoch(t->ring))
         u->next = 0;
     u->epoch = ring_epoch(t->ring);
-    for (; u->next < ring_wire(t->ring)->n_partitions; u->next++)
-        if (usage_cache_holds(t, u->next) &&
-            usage_cache_update(t, &u->pass, u->next, wl->node->store))
+    for (uint32_t n = 0; u->next < ring_wire(t->ring)->n_partitions; u->next++)
+        if (n++ == STEP_PARTITIONS || (usage_cache_holds(t, u->next) &&
+                                       usage_cache_update(t, &u->pass, u->next, wl->node->store)))
             return true;
     return false;
 }
@@ -212,9 +218,8 @@ static bool is_urgent(const struct usage_walk *u)
 /* Takes steps for one turn, and adds their CPU time to *work_ns. False: the reader has finished. */
 static bool take_turn(struct worker_loop *wl, bool (*step)(struct worker_loop *), uint64_t *work_ns)
 {
-    struct scheduler *scheduler = worker_scheduler(wl->core);
-    uint64_t now_ms = loop_now_ms(&wl->loop), cpu_ns = clock_thread_ns(), begun_ns = uv_hrtime();
-    uint64_t turn_us = max_u64(scheduler_turn_us(scheduler, now_ms),
+    uint64_t cpu_ns = clock_thread_ns(), begun_ns = uv_hrtime();
+    uint64_t turn_us = max_u64(turns_left_us(wl->core, loop_now_ms(&wl->loop)),
                                is_urgent(wl->usage) ? USAGE_URGENT_TURN_US : 0);
     struct polled_read *read = &wl->usage->cache->read;
     bool goes_on;
@@ -225,7 +230,7 @@ static bool take_turn(struct worker_loop *wl, bool (*step)(struct worker_loop *)
         goes_on = step(wl);
     while (goes_on && !read->is_deferred && uv_hrtime() < begun_ns + turn_us * 1000);
     cpu_ns = clock_thread_ns() - cpu_ns;
-    scheduler_charge(scheduler, WORK_COUNTING, now_ms, cpu_ns / 1000);
+    turns_charge_class(wl->core, WORK_COUNTING, loop_now_ms(&wl->loop), cpu_ns / 1000);
     stretch_watch(&wl->stretches);
     if (work_ns)
         *work_ns += cpu_ns;
@@ -252,7 +257,9 @@ static void on_usage_timer(uv_timer_t *timer)
     struct letter *census = u->census_letter;
     uint64_t now_ms = loop_now_ms(&wl->loop);
 
-    if (u->n_questions > 0) {
+    if (u->has_new_ring) {
+        usage_walk_look(wl);
+    } else if (u->n_questions > 0) {
         if (!take_turn(wl, answer_some, NULL))
             end_question(wl);
     } else if (census) {
@@ -260,8 +267,10 @@ static void on_usage_timer(uv_timer_t *timer)
             end_census(wl);
     } else if (u->is_behind) {
         u->is_behind = take_turn(wl, catch_up, NULL);
-    } else if (!take_turn(wl, walk_some, &u->work_ns)) {
-        u->is_walking = false;
+    } else if (u->is_walking && (!u->has_walked || u->epoch != ring_epoch(u->cache->ring))) {
+        u->has_walked = !take_turn(wl, walk_some, &u->work_ns);
+    } else if (u->is_walking) {
+        u->is_walking = u->has_walked = false;
         u->due_ms = now_ms + min_u64(u->work_ns * USAGE_AGE_FACTOR / 1000000, USAGE_AGE_MAX_MS);
         if (!send_snapshot(wl))
             u->pass.since = 0;
@@ -273,6 +282,7 @@ void usage_walk_look(struct worker_loop *wl)
 {
     struct usage_walk *u = wl->usage;
 
+    u->has_new_ring = false;
     update_cache(wl);
     if (u->is_walking || u->cache->version == u->pass.since || loop_now_ms(&wl->loop) < u->due_ms)
         return;
@@ -280,6 +290,14 @@ void usage_walk_look(struct worker_loop *wl)
     u->work_ns = u->next = 0;
     u->pass = usage_cache_begin(u->cache, count_held(u->cache), false);
     set_timer(wl, 0);
+}
+
+/* Taking a ring is a long stretch already. */
+void usage_walk_note_ring(struct worker_loop *wl)
+{
+    wl->usage->has_new_ring = true;
+    if (!wl->closing)
+        loop_set_timer(&wl->usage->timer, on_usage_timer, loop_now_ms(&wl->loop) + 1);
 }
 
 void usage_walk_take(struct worker_loop *wl, struct letter *letter)

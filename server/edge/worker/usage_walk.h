@@ -42,8 +42,10 @@ struct usage_snapshot {
 int usage_walk_new(struct worker_loop *wl);
 void usage_walk_free(struct worker_loop *wl); /* frees the waiting letters too */
 
-/* Call about once a second, after the meters are updated, and with each ring. */
+/* Call about once a second, after the meters are updated. */
 void usage_walk_look(struct worker_loop *wl);
+/* Call with each ring. */
+void usage_walk_note_ring(struct worker_loop *wl);
 /* Takes a LETTER_QUESTION, and passes it on to the next worker or to control; or a LETTER_CENSUS,
  * and sends it back with the figures. */
 void usage_walk_take(struct worker_loop *wl, struct letter *letter);

@@ -23,6 +23,7 @@
 #include "server/core/report/slot_load.h"
 #include "server/core/ring/floor_facts.h"
 #include "server/core/ring/ring.h"
+#include "server/core/seam/turns.h"
 #include "server/edge/loop/conn.h"
 #include "server/edge/loop/loop_resolve.h"
 #include "server/edge/worker/client.h"
@@ -60,6 +61,8 @@ static bool step_fast(struct worker_loop *wl, const struct event *event)
 
 static void step_long(struct worker_loop *wl, struct event *event)
 {
+    if (event->type == EVENT_PEER && turns_times_message(event->u.peer.msg->type))
+        worker_loop_time_read(wl);
     wl->owes_step = event->is_in_batch = event->type != EVENT_TICK && event->type != EVENT_MORE;
     int more = worker_step(wl->core, event, wl->effects);
     worker_effects_run(wl, wl->effects);
@@ -98,16 +101,16 @@ static void feed_dones(struct worker_loop *wl)
         dones_release(&wl->dones, &done);
     }
     if (wl->reads_ns) {
-        worker_charge_reads(wl->core, (uv_hrtime() - wl->reads_ns) / 1000);
+        if (turns_charge(wl->core, (uv_hrtime() - wl->reads_ns) / 1000))
+            stretch_watch(&wl->stretches);
         wl->reads_ns = 0;
-        stretch_watch(&wl->stretches);
     }
 }
 
 void worker_loop_feed(struct worker_loop *wl, struct event *event)
 {
     step_once(wl, event);
-    if (wl->dones.n > 0)
+    if (wl->dones.n > 0 || wl->reads_ns)
         feed_dones(wl);
 }
 
@@ -147,6 +150,8 @@ static void on_core_timer(uv_timer_t *timer)
         worker_stood_still(wl->core, due_ms, now_ms);
     wl->armed_ms = NEVER_MS;
     worker_loop_feed(wl, &tick);
+    for (struct blob *read; (read = turns_take(wl->core)); feed_dones(wl))
+        worker_range_read_again(wl, read);
     tell_repairs(wl);
 }
 
@@ -215,7 +220,7 @@ static void take_ring(struct worker_loop *wl, struct ring *ring)
     worker_loop_feed(wl, &event);
     floor_facts_free(&facts);
     peers_set_ring(&wl->peers, ring);
-    usage_walk_look(wl);
+    usage_walk_note_ring(wl);
 }
 
 static void take_peer(struct worker_loop *wl, const struct letter *letter)
@@ -543,6 +548,11 @@ static void tell_idle(struct worker_loop *wl)
         loop_post_one(wl->node->control_loop, letter);
 }
 
+static __attribute__((noinline)) void end_stretch(struct worker_loop *wl)
+{
+    turns_end(wl->core, stretch_note(&wl->stretches, clock_thread_ns()) / 1000);
+}
+
 static void on_flushed(struct loop *l)
 {
     struct worker_loop *wl = (struct worker_loop *)l;
@@ -561,7 +571,7 @@ static void on_flushed(struct loop *l)
     if (!l->polled && loop_now_ms(l) - l->polled_ms > LOOP_LAG_MS)
         slow_report_wake_up(wl);
     if (!l->polled && stretch_is_wanted(&wl->stretches))
-        stretch_note(&wl->stretches, clock_thread_ns());
+        end_stretch(wl);
     if (wl->owes_step) /* a connection that was held has been read during the flush */
         loop_wake(l);
     if (wl->is_timer_stale)

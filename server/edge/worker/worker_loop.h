@@ -100,7 +100,7 @@ struct worker_loop {
     uint64_t quiet_ms;    /* stopping: time of the last request; finishing: its start */
     uint64_t armed_ms;    /* due time of `timer`; UINT64_MAX = not set */
     uint64_t armed_at_ms; /* when it was set */
-    uint64_t reads_ns;    /* when the long reads whose dones are queued began; 0: there are none */
+    uint64_t reads_ns;    /* when the work began that is still to be charged; 0: there is none */
     uint64_t durable;     /* the durable LSN last reported to the core */
     uint64_t given;       /* LSN of the last operation that the store took */
     uint64_t moved_ms;    /* when `durable` last advanced, or fell behind `given` */
@@ -182,7 +182,7 @@ void worker_effects_deinit(struct worker_loop *wl);
 /* worker_range_reads.c */
 /* Carries out an EFFECT_SCAN, EFFECT_LEAVES, EFFECT_SUM or EFFECT_INFO, or parks it. */
 void worker_range_read(struct worker_loop *wl, const struct effect *e);
-/* The same for the `owner` of a PARKED_RANGE, whose reference it takes over. */
+/* The same for a read that has waited for its turn or for the disk. Takes over the reference. */
 void worker_range_read_again(struct worker_loop *wl, struct blob *kept);
 
 #endif

@@ -1,12 +1,16 @@
 /* worker_range_reads: carries out the effects that read a range: scans, leaves, sums and counts.
  *
+ * A read of background work waits for its turn (core/seam/turns.h).
+ *
  * Each runs inside a try (store.h). If it would have waited for the disk, its result is discarded,
  * and a copy of the effect is parked until the store has read the missing pages. Then it runs again
  * from the start, so it sees the store as it is when its done event is queued. A scan whose
  * request has timed out meanwhile is not run again: its done event says DEADLINE.
  */
+#include "server/core/seam/kept_read.h"
 #include "server/core/seam/range_count.h"
 #include "server/core/seam/scan_deadline.h"
+#include "server/core/seam/turns.h"
 #include "server/edge/worker/worker_loop.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -113,84 +117,6 @@ static enum store_fetch try_once(struct worker_loop *wl, const struct effect *e,
     return when;
 }
 
-/* ---- a copy of the effect ------------------------------------------------------------------ */
-
-/* The bounds of a scan's range, its cursor and its own bounds, and those of two index ranges. */
-#define SLICES_MAX (5 + 3 * STORE_RANGES_MAX)
-
-struct kept_read {
-    struct effect effect;
-    struct store_try try;
-    struct store_index_scan via;
-    uint32_t bytes[]; /* the ids of a count's feeds, then the slices */
-};
-
-_Static_assert(offsetof(struct blob, data) % _Alignof(struct kept_read) == 0,
-               "the bytes of a blob are aligned for a read");
-
-static struct kept_read *kept_in(struct blob *b)
-{
-    return (struct kept_read *)(void *)b->data;
-}
-
-/* Points ret at the slices of the read; returns their number. */
-static size_t slices_of(struct kept_read *k, struct slice *ret[SLICES_MAX])
-{
-    struct effect *e = &k->effect;
-    struct store_range *range = e->type == EFFECT_SCAN     ? &e->u.scan.what.range
-                                : e->type == EFFECT_LEAVES ? &e->u.leaves.range
-                                : e->type == EFFECT_SUM    ? &e->u.sum.range
-                                                           : &e->u.info.range;
-    size_t n = 0;
-
-    ret[n++] = &range->low;
-    ret[n++] = &range->high;
-    if (e->type != EFFECT_SCAN)
-        return n;
-    ret[n++] = &e->u.scan.what.cursor;
-    ret[n++] = &e->u.scan.what.low;
-    ret[n++] = &e->u.scan.what.high;
-    for (size_t i = 0; i < k->via.n; i++) {
-        ret[n++] = &k->via.ranges[i].low;
-        ret[n++] = &k->via.ranges[i].high;
-        ret[n++] = &k->via.ranges[i].time;
-    }
-    return n;
-}
-
-/* A blob with the effect and all that it points to; NULL: no memory. */
-static struct blob *keep(const struct effect *e)
-{
-    bool has_via = e->type == EFFECT_SCAN && e->u.scan.what.via;
-    size_t n_ids = e->type == EFFECT_INFO ? 2 * e->u.info.feeds.n : 0, len = 0, n;
-    struct kept_read *k, head = {.effect = *e};
-    struct slice *slices[SLICES_MAX];
-    struct blob *b;
-    uint8_t *at;
-
-    if (has_via)
-        head.via = *e->u.scan.what.via;
-    n = slices_of(&head, slices);
-    for (size_t i = 0; i < n; i++)
-        len += slices[i]->len;
-    b = blob_new(sizeof(head) + n_ids * sizeof(uint32_t) + len);
-    if (!b)
-        return NULL;
-    k = kept_in(b);
-    *k = head;
-    if (has_via)
-        k->effect.u.scan.what.via = &k->via;
-    if (n_ids > 0)
-        k->effect.u.info.feeds.ranges =
-            memcpy(k->bytes, e->u.info.feeds.ranges, n_ids * sizeof(uint32_t));
-    at = (uint8_t *)(k->bytes + n_ids);
-    for (size_t i = slices_of(k, slices); i-- > 0; at += slices[i]->len) {
-        slice_put(at, *slices[i]);
-        slices[i]->data = at;
-    }
-    return b;
-}
-
 /* ---- trying, and trying again -------------------------------------------------------------- */
 
 /* For a read that cannot be parked. */
@@ -204,18 +130,26 @@ static void park(struct worker_loop *wl, struct blob *kept)
     parked_put(&wl->parked, kept ? PARKED_RANGE : PARKED_GONE, &(struct store_op){.owner = kept});
 }
 
-void worker_range_read(struct worker_loop *wl, const struct effect *e)
+static void read_or_park(struct worker_loop *wl, const struct effect *e)
 {
     struct store_try t = {0};
     enum store_fetch when = try_once(wl, e, &t);
-    struct blob *kept = when == STORE_FETCH_LATER ? keep(e) : NULL;
+    struct blob *kept = when == STORE_FETCH_LATER ? kept_read_new(e) : NULL;
 
     if (when == STORE_FETCH_LATER)
         park(wl, kept);
     if (kept)
-        kept_in(kept)->try = t;
+        kept_read_in(kept)->try = t;
     else if (when != STORE_FETCH_NOW)
         read_waiting(wl, e);
+}
+
+void worker_range_read(struct worker_loop *wl, const struct effect *e)
+{
+    struct effect read = *e;
+
+    if (turns_admit(wl->core, &read, wl->reads_ns ? (uv_hrtime() - wl->reads_ns) / 1000 : 0))
+        read_or_park(wl, &read);
 }
 
 /* True if the read is a scan that nobody waits for. Its done event is queued then. */
@@ -235,7 +169,7 @@ static bool gives_up(struct worker_loop *wl, const struct effect *e)
 
 void worker_range_read_again(struct worker_loop *wl, struct blob *kept)
 {
-    struct kept_read *k = kept_in(kept);
+    struct kept_read *k = kept_read_in(kept);
     enum store_fetch when =
         gives_up(wl, &k->effect) ? STORE_FETCH_NOW : try_once(wl, &k->effect, &k->try);
 

@@ -1215,32 +1215,43 @@ static void what_was_pulled_across_a_split_is_not_answered(void **state)
     assert_not_answered_across_a_split(EFFECT_SCAN, PEER_PULL_REPLY);
 }
 
-static enum cluster_fate note_widest_pull(struct cluster *c, uint32_t from, uint32_t to,
-                                          const struct wire_peer *msg)
-{
-    size_t *n_leaves = c->ctx;
+struct pulls {
+    size_t n_records_max;
+    uint64_t asked_ms[CLUSTER_NODES];
+    uint32_t n_together; /* requests in the same millisecond as their node's last one */
+};
 
-    if (msg->type == PEER_PULL && msg->u.pull.n_leaves > *n_leaves)
-        *n_leaves = msg->u.pull.n_leaves;
+static enum cluster_fate note_pulls(struct cluster *c, uint32_t from, uint32_t to,
+                                    const struct wire_peer *msg)
+{
+    struct pulls *pulls = c->ctx;
+
+    if (msg->type == PEER_PULL) {
+        pulls->n_together += pulls->asked_ms[from] == c->now_ms;
+        pulls->asked_ms[from] = c->now_ms;
+    }
+    if (msg->type == PEER_PULL_REPLY && msg->u.pull_reply.n_records > pulls->n_records_max)
+        pulls->n_records_max = msg->u.pull_reply.n_records;
     return CLUSTER_CARRY;
 }
 
-static void under_load_a_routine_repair_pulls_few_leaves_at_a_time(void **state)
+static void under_load_a_routine_repair_pulls_little_at_a_time(void **state)
 {
     struct cluster *c = cluster_new(NULL);
-    size_t n_leaves = 0;
+    struct pulls pulls = {0};
     char text[32];
 
     cluster_start(c);
     cluster_pass(c, 100);
-    c->fate = note_widest_pull;
-    c->ctx = &n_leaves;
-    for (uint32_t k = 0; k < 50; k++)
+    c->fate = note_pulls;
+    c->ctx = &pulls;
+    for (uint32_t k = 0; k < 200; k++)
         cluster_write_record(c, 1, cluster_key_in(c, 0, k, text), 2 * ANTIENTROPY_QUIET_MS,
                              slice_str("v"), false);
     cluster_pass_with_clients(c, 2 * ROUND_MS);
     assert_true(cluster_is_equal(c));
-    assert_int_equal(n_leaves, 16);
+    assert_int_equal(pulls.n_records_max, ANTIENTROPY_LOAD_BYTES / ANTIENTROPY_RECORD_BYTES_MIN);
+    assert_int_equal(pulls.n_together, 0);
     cluster_free(c);
 }
 
@@ -1252,7 +1263,7 @@ int main(void)
         cmocka_unit_test(equals_cost_one_question_per_pair_and_round),
         cmocka_unit_test(what_a_node_has_missed_is_there_soon_after_it_is_back),
         cmocka_unit_test(a_full_node_fetches_little_until_it_has_room),
-        cmocka_unit_test(under_load_a_routine_repair_pulls_few_leaves_at_a_time),
+        cmocka_unit_test(under_load_a_routine_repair_pulls_little_at_a_time),
         cmocka_unit_test(a_node_that_refused_puts_is_behind_until_it_has_them),
         cmocka_unit_test(writes_that_never_cease_keep_no_node_behind),
         cmocka_unit_test(writes_in_flight_do_not_keep_a_node_behind_for_long),

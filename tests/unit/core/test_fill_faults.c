@@ -241,7 +241,9 @@ static void copying_never_rests_below_its_least(void **state)
     assert_int_equal(least_of_one_in(to, 2), FILL_NODE_BYTES_PER_S_MIN / 2);
     assert_int_equal(least_of_one_in(to, 64), FILL_BYTES_PER_S_MIN);
     assert_int_equal(rate_in_need(c, to, 1000000, 0), 1000000);
+    assert_false(fill_is_hurried(to));
     assert_int_equal(rate_in_need(c, to, 50000000, 0), 50000000);
+    assert_true(fill_is_hurried(to));
     assert_int_equal(rate_in_need(c, to, 50000000, 2000000), 2000000); /* the limit wins */
     assert_int_equal(rate_in_need(c, to, UINT64_MAX, 0), FILL_BYTES_PER_S);
     cluster_free(c);

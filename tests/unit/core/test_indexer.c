@@ -3,6 +3,7 @@
 #include "proto/query/program_build.h"
 #include "server/core/index/indexer.h"
 #include "server/core/request/scan_merge.h"
+#include "server/core/seam/turns.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/purge.h"
@@ -34,6 +35,13 @@ static void each_kind_of_bucket_is_built_and_then_followed(void **state)
     }
 }
 
+static void charge_last_page(struct cluster *c, uint32_t node, enum effect_type type,
+                             uint64_t cookie)
+{
+    turns_charge(c->workers[node], 200);
+    turns_end(c->workers[node], 0);
+}
+
 static void a_build_is_slow_only_while_there_are_clients(void **state)
 {
     uint32_t id;
@@ -42,6 +50,7 @@ static void a_build_is_slow_only_while_there_are_clients(void **state)
     load(0, 300);
     cluster_pass_with_clients(s.c, 1);
     id = define("a", true);
+    s.c->on_read = charge_last_page;
     publish();
     cluster_pass_with_clients(s.c, 40);
     assert_in_range(s.n_entry_puts / 2, 40, 100);

@@ -7,6 +7,7 @@
 #include "proto/query/partial_result.h"
 #include "proto/query/program_build.h"
 #include "proto/query/row_codec.h"
+#include "server/core/seam/turns.h"
 #include "tests/unit/core/cluster.h"
 #include "tests/unit/core/own_ring.h"
 
@@ -319,37 +320,26 @@ static void rows_that_outgrow_the_page_end_it(void **state)
     assert_string_equal(next_page(s), "b");
 }
 
-static void pages_are_small_and_wait_only_under_load(void **state)
+static void only_a_short_last_page_uses_no_turn(void **state)
 {
     struct scene *s = *state;
-    struct scheduler *scheduler = worker_scheduler(s->c->workers[0]);
-    struct wire_request get = {.op = OP_GET, .key = key_of(s, "none")};
-    char name[16], value[1024];
-    uint64_t begun_ms;
+    struct worker *w = s->c->workers[0];
+    char name[16], value[4096];
 
-    snprintf(value, sizeof value, "%-1000s", LOW);
-    for (int i = 0; i < 200; i++) {
+    snprintf(value, sizeof value, "%-4000s", LOW);
+    put(s, "first", value);
+    assert_string_equal(match(s), "");
+    assert_false(turns_charge(w, SCHEDULER_TURN_FREE_US - 1));
+    assert_string_equal(match(s), "");
+    assert_true(turns_charge(w, SCHEDULER_TURN_FREE_US));
+    for (int i = 0; i < 100; i++) {
         snprintf(name, sizeof name, "%03d", i);
         put(s, name, value);
     }
     assert_string_equal(match(s), "...");
-    cluster_pass(s->c, SCHEDULER_WINDOW_MS);
-    cluster_request(s->c, 0, &get);
-    assert_int_equal(scheduler_load(scheduler, s->c->now_ms), 1);
-    assert_string_equal(match(s), "");
-    worker_charge_reads(s->c->workers[0], 0);
-    for (uint32_t ms = 0; ms < SCHEDULER_WINDOW_MS; ms++) {
-        cluster_pass(s->c, 1);
-        cluster_request(s->c, 0, &get);
-    }
-    begun_ms = s->c->now_ms;
-    assert_string_equal(match(s), "...");
-    assert_in_range(s->tally.n_read, 30, 34);
-    assert_int_equal(s->c->now_ms, begun_ms);
-    worker_charge_reads(s->c->workers[0], 2000);
-    assert_int_equal(scheduler->used_us[WORK_QUERY], 2000);
-    next_page(s);
-    assert_int_equal(s->c->now_ms, begun_ms + 2 * CLUSTER_TICK_MS); /* 2 ms are 6 % of 33 */
+    assert_true(turns_charge(w, 1));
+    turns_end(w, 0);
+    assert_int_equal(worker_scheduler(w)->used_us[WORK_QUERY], 2 * SCHEDULER_TURN_FREE_US);
 }
 
 static void what_cannot_be_answered_is_refused(void **state)
@@ -389,7 +379,7 @@ int main(void)
         TEST(a_limit_counts_matches_and_no_record_is_counted_twice, strong),
         TEST(many_differences_take_several_pages, own),
         TEST(rows_that_outgrow_the_page_end_it, shared),
-        TEST(pages_are_small_and_wait_only_under_load, own),
+        TEST(only_a_short_last_page_uses_no_turn, shared),
         TEST(what_cannot_be_answered_is_refused, shared),
     };
 
