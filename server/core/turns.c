@@ -20,6 +20,9 @@
  * each microsecond of a turn. Below the least, the fixed cost of a page would be nearly all. */
 #define PARTS_WHOLE 256u
 #define PARTS_LEAST 32u
+/* The least time for which the reads of a sealed slot go on between two polls. That slot serves
+ * nobody meanwhile, and on a saturated worker each poll adds to its pause. */
+#define SEALED_US 128u
 
 static struct kept_read *first_of(const struct worker *w, enum work_class work)
 {
@@ -58,7 +61,7 @@ void turns_deinit(struct worker *w)
 struct purpose {
     enum work_class work; /* WORK_CLASSES: a client's, or nobody's any more */
     uint64_t overdue_ms;  /* from then on it does not wait for its share */
-    bool is_sealed;       /* it is for a slot that serves nobody meanwhile, and gets long turns */
+    bool is_sealed;       /* it is for a slot that serves nobody meanwhile, and gets longer turns */
 };
 
 static struct purpose purpose_of_pending(const struct worker *w, const struct pending *p)
@@ -180,7 +183,7 @@ static bool must_wait(const struct worker *w, struct purpose purpose, uint64_t r
     if (purpose.work == WORK_CLASSES)
         return false;
     if (purpose.is_sealed)
-        return w->turns.all_spent_us + running_us >= SCHEDULER_TURN_MAX_US;
+        return !has_time(w, running_us) && w->turns.all_spent_us + running_us >= SEALED_US;
     return !has_time(w, running_us) || due_ms(w, purpose.work, purpose.overdue_ms) > w->now_ms ||
            turns_deadline_ms(w) <= w->now_ms;
 }
