@@ -36,6 +36,7 @@ libquoit_sources = binder_sources + files(
   'library/session/buffer_pool.c', 'library/session/txn_id_text.c',
   'library/session/session_workers.c',
   'library/session/session_nearest.c', 'library/session/session_ping.c',
+  'library/session/session_hedge.c',
   'library/session/session_late.c', 'library/session/recent_writes.c',
   'library/net/client_dial.c', 'library/net/client_link.c', 'library/net/client_tls.c',
   'library/net/client_uv.c',

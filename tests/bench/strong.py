@@ -7,11 +7,12 @@ Three nodes and three members of etcd, if that is installed, run side by side on
              rounds, and the median of the ratios within a round, beside the goal
     syncs    one client, one write at a time: syncs and messages between nodes, per write
     pause    a node that leads a third of the partitions is killed or stopped: the slowest write
+    frozen   a node is stopped: the slowest get of a running handle, and of a new `quoit get`
     txn      transactions of two keys, as in rates; for ten hot accounts, whether a client starves
     held     the coordinator of many transfers is killed: the time until all accounts are free
     patch    patches of one document of 1 KB, beside adds to one key
 
-    tests/bench/strong.py [--build build] [--only rates|syncs|pause|txn|held|patch] [--rounds 15]
+    tests/bench/strong.py [--build build] [--only PART] [--rounds 15]
 """
 import argparse
 import json
@@ -66,6 +67,7 @@ PATCH_GOAL = 0.5
 HELD_GOAL_S = 2
 HELD_ACCOUNTS = 1000, 10  # most transfers hold their keys; most wait for them
 PAUSE_GOAL_S = 1.5
+FROZEN_GOAL_MS = 100
 FAULT_S = 4  # of load after a fault
 
 
@@ -236,6 +238,45 @@ def run_pause(options: argparse.Namespace, nodes: Nodes) -> None:
               f"goal {PAUSE_GOAL_S} s: {'met' if met else 'NOT met'}")
 
 
+def frozen_gets_ms(nodes: Nodes, i: int, name: str, clients: int) -> float:
+    """The slowest get of a run in whose middle node i stops."""
+    with subprocess.Popen(nodes.bench(name, 1, clients, loads=False),
+                          stdout=subprocess.PIPE) as bench:
+        time.sleep(0.5)
+        nodes.server.processes[i].send_signal(signal.SIGSTOP)
+        result = json.loads(bench.communicate()[0])
+    if result["errors"] or result["not_found"]:
+        sys.exit(f"strong: errors or missing keys in {name}: {result}")
+    return float(result["max_us"]) / 1e3
+
+
+def frozen_command_ms(nodes: Nodes, i: int, name: str) -> float:
+    """From the start of the process, just after node i has stopped, to its end."""
+    bucket = LOADS[name][0]
+    servers.run(nodes.command("put", "-b", bucket, "-c", "all", "frozen", 1))
+    nodes.server.processes[i].send_signal(signal.SIGSTOP)
+    begun_s = time.monotonic()
+    servers.run(nodes.command("get", "-b", bucket, "frozen"))
+    return (time.monotonic() - begun_s) * 1e3
+
+
+def run_frozen(options: argparse.Namespace, nodes: Nodes) -> None:
+    for name in "lww get", "strong get":
+        nodes.fill(name)
+        ways: dict[str, Callable[..., float]] = {
+            "one client": partial(frozen_gets_ms, clients=1),
+            f"{options.clients} clients": partial(frozen_gets_ms, clients=options.clients),
+            "new command": frozen_command_ms}
+        for way, measure in ways.items():
+            times_ms = []
+            for i in range(NODES):
+                times_ms.append(measure(nodes, i, name))
+                nodes.recover(i)
+                time.sleep(1)  # until the other nodes ask it again
+            print(f"{name + ', ' + way:24} {', '.join(f'{ms:.0f}' for ms in times_ms)} ms; goal "
+                  f"{FROZEN_GOAL_MS} ms: {'met' if max(times_ms) <= FROZEN_GOAL_MS else 'NOT met'}")
+
+
 def held_after_kill(options: argparse.Namespace, nodes: Nodes, n_accounts: int) -> float:
     """Seconds until each account has been read. One node coordinates all transfers, and their
     client dies with it, since its repeats would free the keys sooner."""
@@ -286,8 +327,8 @@ def run_patch(options: argparse.Namespace, nodes: Nodes) -> None:
 
 def main() -> None:
     parts: dict[str, Callable[[argparse.Namespace, Nodes], None]] = {
-        "rates": run_rates, "syncs": run_syncs, "pause": run_pause, "txn": run_txn,
-        "held": run_held, "patch": run_patch}
+        "rates": run_rates, "syncs": run_syncs, "pause": run_pause, "frozen": run_frozen,
+        "txn": run_txn, "held": run_held, "patch": run_patch}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")

@@ -1,5 +1,6 @@
 /* node_timing: what a handle has measured about its nodes, and how it ranks them. Only data:
- * session_ping.c measures, session_late.c finds late nodes, and session_nearest.c ranks. */
+ * session_ping.c measures, session_late.c finds late nodes, session_hedge.c silent ones, and
+ * session_nearest.c ranks. */
 #ifndef QUOIT_CLIENT_NODE_TIMING_H
 #define QUOIT_CLIENT_NODE_TIMING_H
 
@@ -42,6 +43,11 @@ struct node_timing {
     uint64_t overdue_ms;  /* late: the ping under way counts against it from then on; 0: none */
     uint64_t return_ms;   /* late: the earliest time of its return; else when it has returned */
     uint32_t n_relapses;
+
+    uint64_t probed_ms;   /* a get has had it probed, and nothing has arrived since; 0: not so */
+    bool is_silent;       /* gets have left it since then */
+    uint32_t delay_ms;    /* the longest recent time of a reply that took TIMING_DELAY_MS or more */
+    uint64_t delay_at_ms; /* of that reply */
 };
 
 /* The best owners of a partition of the shared ring, for a get. */
@@ -60,6 +66,8 @@ struct ranking {
     uint64_t even_ms;  /* since when all nodes have had one rank */
     uint64_t wary_ms;  /* after a delayed reply: until then all are noted, and nodes are pinged */
     uint64_t race_ms;  /* when to dial all endpoints, if none has accepted; 0: never */
+    uint64_t hedge_ms; /* when gets in flight need hedge_tick; UINT64_MAX: never */
+    uint32_t hedge_debt, hedge_rotor; /* requests that must follow the hedges; as of this `rotor` */
     bool is_on, has_zones;
     char zone[LIMIT_NAME_BYTES + 1]; /* the one that nodes are told: configured, or the nearest */
     uint32_t zone_changes;

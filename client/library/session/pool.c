@@ -159,6 +159,7 @@ bool pool_start(struct pool *p, uint32_t conn, uint64_t now_ms)
     c->now = c->answer_ms = 0;
     c->flight_bytes_max = POOL_FLIGHT_BYTES_FIRST;
     c->eased_ms = 0;
+    c->dialed_ms = now_ms;
     c->timeout_ms = now_ms + (POOL_CONNECT_MS << doublings);
     p->n_connecting++;
     return true;

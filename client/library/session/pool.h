@@ -117,6 +117,7 @@ struct pool_conn {
     uint32_t dirty_next;
     uint32_t worker;     /* the node's worker that serves this connection */
     uint64_t timeout_ms; /* CONNECTING, or suspect: when to give up */
+    uint64_t dialed_ms;  /* when it became CONNECTING */
     uint64_t rx_ms;      /* when something last arrived */
     uint64_t probed_ms;
     uint64_t answer_ms;      /* latency of the last reply */

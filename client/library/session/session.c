@@ -723,7 +723,7 @@ static void tick_slot(struct session *s, uint64_t now_ms, struct session_slot *r
                 session_blame(s, r, now_ms);
             slot_expire(s, r);
         } else if (now_ms >= r->attempt_ms) {
-            r->wide = !r->delayed;
+            r->wide = !r->delayed && !r->dials_second;
             slot_route(s, r, now_ms);
         }
         break;
@@ -738,14 +738,30 @@ static void tick_slot(struct session *s, uint64_t now_ms, struct session_slot *r
         slot_wake_at(s, r->attempt_ms < r->deadline_ms ? r->attempt_ms : r->deadline_ms);
 }
 
+/* When to give up a connection that is being made. A request with FAIL_FAST gives a node no second
+ * chance, so a connection that it has waited for from the start gets all of its time. */
+static uint64_t give_up_ms(const struct session *s, const struct pool_conn *c, uint64_t now_ms)
+{
+    uint64_t ms = c->timeout_ms;
+
+    for (uint32_t i = s->wait.head; now_ms >= ms && i != POOL_NONE; i = s->slots[i].next) {
+        const struct session_slot *r = &s->slots[i];
+
+        if (r->flags & SESSION_FAIL_FAST && r->deadline_ms - r->timeout_ms <= c->dialed_ms)
+            ms = max_u64(ms, r->deadline_ms);
+    }
+    return ms;
+}
+
 static void tick_connecting(struct session *s, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < s->pool.n_targets && s->pool.n_connecting > 0; i++) {
         for (uint32_t lane = 0; lane < s->pool.targets[i]->n_conns; lane++) {
-            const struct pool_conn *c = &s->pool.targets[i]->conns[lane];
+            struct pool_conn *c = &s->pool.targets[i]->conns[lane];
 
             if (c->state != POOL_CONNECTING)
                 continue;
+            c->timeout_ms = give_up_ms(s, c, now_ms);
             if (now_ms >= c->timeout_ms)
                 session_drop(s, now_ms, i * s->pool.lanes + lane, "no answer to the connection");
             else
@@ -758,6 +774,8 @@ void session_tick(struct session *s, uint64_t now_ms)
 {
     uint32_t i;
 
+    if (now_ms >= s->ranking.hedge_ms)
+        hedge_tick(s, now_ms);
     if (now_ms < s->wake_ms || now_ms < s->next_tick_ms)
         return;
     s->next_tick_ms = now_ms + s->n_pending / SESSION_TICK_REQUESTS_PER_MS;
@@ -826,5 +844,6 @@ uint64_t session_deadline(const struct session *s)
 {
     if (s->done.head != POOL_NONE || s->dirty_head != POOL_NONE)
         return 0;
-    return max_u64(s->wake_ms, s->next_tick_ms);
+    return min_u64(max_u64(s->wake_ms, s->next_tick_ms),
+                   s->n_pending && s->ranking.is_on ? s->ranking.hedge_ms : SESSION_WAIT_FOREVER);
 }

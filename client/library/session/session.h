@@ -35,6 +35,8 @@
  *
  * Near and late nodes: session_nearest.c, session_ping.c and session_late.c.
  *
+ * A get at a silent node is also sent to another one: session_hedge.c.
+ *
  * Logins, and nodes that refuse a certificate or password: session_login.c.
  *
  * A request's id on the wire is generation << 32 | slot. Each attempt raises the generation, so a
@@ -106,6 +108,9 @@
 #define SESSION_QUICK_UNKNOWN 2u
 /* A request that has no connection after this time, or after its share, tries all nodes. */
 #define SESSION_WIDEN_MS 250u
+/* Before that it tries a second node, if the first has not answered its Hello in this time. That is
+ * several times what a TLS handshake takes. */
+#define SESSION_SECOND_DIAL_MS 25u
 /* Interval at which a request on a silent connection checks whether another one has come up. */
 #define SESSION_LOOK_AGAIN_MS 20u
 /* Minimum time that a suspect connection stays open while other requests are in flight on it. */

@@ -52,8 +52,11 @@ void session_drop(struct session *s, uint64_t now_ms, uint32_t conn, const char 
 
 void session_received(struct session *s, uint64_t now_ms, uint32_t conn)
 {
+    struct node_timing *n = &pool_target_of(&s->pool, conn)->timing;
     struct pool_conn *c = pool_conn(&s->pool, conn);
 
+    if (n->probed_ms)
+        hedge_note_bytes(s, n, now_ms);
     if (c->suspect && s->pool.is_auto)
         pool_trust_node(&s->pool, conn);
     c->rx_ms = now_ms;
@@ -591,7 +594,8 @@ int session_answer(struct session *s, uint64_t now_ms, uint32_t conn,
     if (i >= s->n_used)
         return res->id == SESSION_LOGIN_ID ? login_answered(s, now_ms, conn, res) : 0;
     r = &s->slots[i];
-    if (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32))
+    if (!(r->is_hedged && hedge_takes_reply(s, conn, r, res)) &&
+        (r->state != SLOT_FLIGHT || r->conn != conn || r->generation != (uint32_t)(res->id >> 32)))
         return 0; /* reply to an abandoned attempt */
     c->answer_ms = now_ms - r->sent_ms;
     if (c->answer_ms >= s->ranking.note_ms)

@@ -402,11 +402,26 @@ static bool is_coming(const struct session *s, uint32_t conn)
     return c->state == POOL_CONNECTING || c->state == POOL_DRAINING;
 }
 
-/* Nothing is up: starts the first connection that may be started, or all when `wide`. */
-static uint64_t start_some(struct session *s, const struct session_slot *r,
-                           const struct candidates *c, uint64_t now_ms)
+/* When to dial a second node, because the only one that is being dialed has not answered its Hello.
+ * The kernel of a stopped process accepts connections. */
+static uint64_t second_dial_ms(struct session *s, const struct session_slot *r,
+                               const struct candidates *c)
 {
-    uint64_t retry = SESSION_WAIT_FOREVER, since = begun_ms(r);
+    for (uint32_t i = 0; s->ranking.is_on && c->n > 1 && s->pool.n_connecting == 1 && i < c->n;
+         i++) {
+        const struct pool_conn *first = pool_conn(&s->pool, conn_for(s, r, c->targets[i]));
+
+        if (first->state == POOL_CONNECTING && first->step == POOL_STEP_HELLO)
+            return first->dialed_ms + SESSION_SECOND_DIAL_MS;
+    }
+    return SESSION_WAIT_FOREVER;
+}
+
+/* Nothing is up: starts the first connection that may be started, or all when `wide`. */
+static uint64_t start_some(struct session *s, struct session_slot *r, const struct candidates *c,
+                           uint64_t now_ms)
+{
+    uint64_t retry = SESSION_WAIT_FOREVER, since = begun_ms(r), second_ms;
     uint32_t widen_ms = SESSION_WIDEN_MS < slot_share_ms(r) ? SESSION_WIDEN_MS : slot_share_ms(r);
     bool connecting = false, all_failed = true;
     const struct pool_target *t;
@@ -433,12 +448,16 @@ static uint64_t start_some(struct session *s, const struct session_slot *r,
             if (pool_conn(&s->pool, conn)->state == POOL_UP)
                 continue;
         }
-        if (r->wide || !connecting)
+        if (r->wide || !connecting || now_ms >= second_dial_ms(s, r, c))
             session_start(s, conn, now_ms);
         connecting |= is_coming(s, conn);
         if (t->failures > 0 && t->retry_at_ms < retry)
             retry = t->retry_at_ms;
     }
+    second_ms = second_dial_ms(s, r, c);
+    r->dials_second = second_ms > now_ms && second_ms < now_ms + widen_ms;
+    if (r->dials_second)
+        return second_ms;
     if (connecting || retry > now_ms + widen_ms)
         return now_ms + widen_ms;
     return retry > now_ms ? retry : now_ms + 1;

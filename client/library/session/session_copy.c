@@ -42,8 +42,8 @@ int slot_fill(struct session *s, struct session_slot *r, const struct session_re
 
 void slot_reset(struct session_slot *r, uint64_t now_ms, uint32_t timeout_ms)
 {
-    r->lost = r->late = r->delayed = r->wide = r->has_token = false;
-    r->is_strong = r->is_anew = false;
+    r->lost = r->late = r->delayed = r->wide = r->dials_second = r->has_token = false;
+    r->is_strong = r->is_anew = r->is_hedged = false;
     r->attempts = r->no_quorum = r->n_terms = r->n_unknown = r->n_limited = r->n_overdue = 0;
     r->named.hlc = 0;
     r->home_advice = 0;

@@ -109,6 +109,8 @@ int session_pack(struct session *s, uint64_t now_ms, uint32_t slot, struct buf *
     if (req->op == OP_SCAN && req->u.scan.every_replica)
         r->attempt_ms += slot_share_ms(r);
     slot_move(s, r, SLOT_FLIGHT, POOL_NONE);
+    if (req->op == OP_GET)
+        hedge_watch(s, now_ms);
     if (slot_is_watched(r))
         strong_watch(s, r);
     else

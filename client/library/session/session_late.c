@@ -141,6 +141,7 @@ void late_note_reply(struct session *s, struct session_slot *r, uint64_t now_ms)
     uint64_t own_ms = c->flight.n / LATE_OWN_REQUESTS + c->flight_bytes / LATE_OWN_BYTES;
     uint32_t took_ms = (uint32_t)minus_u64(now_ms - r->sent_ms, own_ms), class = class_of(r);
 
+    hedge_note_reply(n, r, now_ms);
     if (took_ms >= TIMING_DELAY_MS && (class < TIMING_CLASSES || r->is_strong)) {
         s->ranking.wary_ms = now_ms + LATE_MEMORY_MS;
         s->ranking.note_ms = 0;

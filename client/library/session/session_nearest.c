@@ -1,4 +1,4 @@
-/* session_nearest: orders a key's owners by distance, with late ones last.
+/* session_nearest: orders a key's owners by distance, with late and silent ones last.
  *
  * A zone is as near as its nearest member. So one connection measures a zone, its nodes share the
  * load evenly, and a cluster without zones has no distances. Zones at about the same distance form
@@ -29,6 +29,7 @@ void nearest_init(struct session *s)
     s->ranking = (struct ranking){.ping_ms = SESSION_WAIT_FOREVER,
                                   .note_ms = SESSION_WAIT_FOREVER,
                                   .best_ms = SESSION_WAIT_FOREVER,
+                                  .hedge_ms = SESSION_WAIT_FOREVER,
                                   .is_on = s->config.zone && !s->config.direct};
     if (s->config.zone)
         c_string_copy(s->ranking.zone, sizeof(s->ranking.zone), slice_str(s->config.zone));
@@ -131,7 +132,7 @@ void nearest_rank(struct session *s, uint64_t now_ms)
     for (uint32_t i = 0; i < ring->n_members; i++) {
         const struct node_timing *n = timing_of_member(s, i);
 
-        if (n && (n->tier > 0 || n->is_late || n->is_slow)) {
+        if (n && (n->tier > 0 || n->is_late || n->is_silent || n->is_slow)) {
             s->ranking.until_ms = SESSION_WAIT_FOREVER;
             s->ranking.best = calloc(ring->n_partitions, sizeof(*s->ranking.best));
             if (s->ranking.best)
@@ -178,7 +179,7 @@ static uint64_t record_hash(const struct session_slot *r)
 
 static uint32_t rank_of(const struct node_timing *n)
 {
-    return n ? (n->is_late ? RANK_LATE : 0) + n->tier : UINT32_MAX;
+    return n ? (n->is_late || n->is_silent ? RANK_LATE : 0) + n->tier : UINT32_MAX;
 }
 
 bool nearest_find_best(const struct session *s, uint32_t partition)
@@ -225,6 +226,12 @@ void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_
         s->ranking.best_ms = now_ms + HOT_KEYS_WRITTEN_MS;
     if (r->deadline_ms - r->timeout_ms <= s->ranking.even_ms) /* it was routed by rank */
         s->ranking.until_ms = max_u64(s->ranking.until_ms, now_ms + HOT_KEYS_WRITTEN_MS);
+}
+
+bool nearest_follows_write(const struct session *s, const struct session_slot *r)
+{
+    return r->has_token && recent_writes_find(&s->ranking.writes, record_hash(r), r->sent_ms) ==
+                               r->conn / s->pool.lanes;
 }
 
 /* Keeps the order of equals. Returns how many have the lowest rank. */

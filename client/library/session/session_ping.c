@@ -126,7 +126,8 @@ static void ping_member(struct session *s, uint32_t member, struct node_timing *
 {
     uint32_t target = s->member_target[member];
 
-    if (!ping_target(s, target) && (n->is_late || n->is_slow)) /* no request would connect */
+    if (!ping_target(s, target) &&
+        (n->is_late || n->is_silent || n->is_slow)) /* no request would connect */
         session_start(s, target * s->pool.lanes, now_ms);
     if (n->zone == member)
         reach_zone(s, member, now_ms);

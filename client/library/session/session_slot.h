@@ -23,9 +23,11 @@ struct session_slot {
     bool has_token;
     bool change;       /* it may change the cluster */
     bool wide;         /* has waited too long for a connection: try all nodes */
+    bool dials_second; /* WAIT: attempt_ms is the time for one more connection, not for all */
     bool is_strong;    /* the rules of session_strong_retry.c apply; decided when it is packed */
     bool is_anew;      /* strong write: begun again with a new id */
     bool is_long_poll; /* its node keeps it until there is news, so it does not load the network */
+    bool is_hedged;    /* get: `first` is set */
     /* As in struct session_done. */
     bool is_simplified;
     uint32_t flags, lane;
@@ -53,7 +55,12 @@ struct session_slot {
     struct txn_id_sender sender; /* TXN */
     uint32_t home_advice;        /* TXN: see retry_rule_home_advice */
     struct buf bytes;
-    size_t size;               /* bytes that `wire` points to */
+    size_t size; /* bytes that `wire` points to */
+    /* The attempt that a hedge has left, and whose reply counts unless conn is POOL_NONE. */
+    struct {
+        uint32_t conn, generation;
+        uint64_t sent_ms;
+    } first;
     struct pool_reading named; /* the mark that a leader has named for the next attempt */
     int code; /* positive error number: the last refusal, or the outcome when DONE */
     uint64_t limit, actual;
@@ -226,6 +233,8 @@ void nearest_rank(struct session *s, uint64_t now_ms);
 bool nearest_find_best(const struct session *s, uint32_t partition);
 /* The write has been acknowledged. */
 void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* True if the get in flight is with a node that had just taken a write of its key. */
+bool nearest_follows_write(const struct session *s, const struct session_slot *r);
 /* Sorts the owners by preference, and returns how many are equally best. primary: its slot. */
 uint32_t nearest_order(const struct session *s, const struct session_slot *r, uint32_t primary,
                        struct route_owner *owners, uint32_t n_owners, uint64_t now_ms);
@@ -249,6 +258,26 @@ void late_note_unanswered(struct session *s, struct session_slot *r, uint64_t no
 void late_note_ping(struct session *s, struct node_timing *n, uint64_t now_ms);
 void late_note_pong(struct session *s, struct node_timing *n, uint64_t now_ms, uint32_t us);
 void late_tick(struct session *s, uint64_t now_ms);
+
+/* ---- session_hedge.c: gets at a silent node ---- */
+
+/* A get is sent. The only pending request puts the time off, so that lone gets cause no tick. */
+static inline void hedge_watch(struct session *s, uint64_t now_ms)
+{
+    if (s->n_pending == 1 || s->ranking.hedge_ms > now_ms + TIMING_DELAY_MS)
+        s->ranking.hedge_ms = now_ms + TIMING_DELAY_MS;
+}
+
+/* Call from ranking.hedge_ms on. */
+void hedge_tick(struct session *s, uint64_t now_ms);
+/* Bytes have come from a node with probed_ms. */
+void hedge_note_bytes(struct session *s, struct node_timing *n, uint64_t now_ms);
+/* As late_note_reply. */
+void hedge_note_reply(struct node_timing *n, const struct session_slot *r, uint64_t now_ms);
+/* Sees each reply for a slot with is_hedged first, and may put the slot in flight on its first
+ * connection again. True: it has done so because this is the first attempt's result. */
+bool hedge_takes_reply(struct session *s, uint32_t conn, struct session_slot *r,
+                       const struct wire_response *res);
 
 /* ---- session_copy.c ---- */
 

@@ -1,4 +1,4 @@
-/* Routing by distance and lateness, against three simulated nodes a, b and c that own every key. */
+/* Routing by distance, lateness and silence, against three simulated nodes a, b and c. */
 #include "tests/unit/client/session_story.h"
 
 #include "proto/base/c_string.h"
@@ -11,6 +11,8 @@ struct node {
     uint32_t distance_us;
     uint32_t work_ms;  /* added to the replies to gets and puts */
     bool is_throttled; /* it runs for 10 ms in each 97 */
+    uint64_t thaw_ms;  /* it is stopped until then, but its kernel accepts connections */
+    int refusal;       /* of gets and puts */
     bool is_slow, is_down;
     uint32_t n_requests, n_pings;
     char zone[8]; /* as told last */
@@ -53,6 +55,8 @@ static void transmit(uint32_t conn, struct buf *frame)
     }
     if (n->is_throttled && due_ms % 97 >= 10)
         due_ms += 97 - due_ms % 97;
+    if (req.op != OP_NONE)
+        due_ms = max_u64(due_ms, n->thaw_ms);
     assert_true(n_replies < REPLIES_MAX);
     replies[n_replies++] = (struct reply){req.id, t.now, due_ms, conn, req.op};
     buf_deinit(frame);
@@ -69,6 +73,8 @@ static void act(void)
             assert_int_equal(session_pack(&t.s, t.now, action.slot, &frame), 0);
         else if (action.type == SESSION_PING)
             assert_int_equal(session_ping(&t.s, t.now, action.conn, &frame), 0);
+        else if (action.type == SESSION_PROBE)
+            assert_int_equal(session_probe(&frame), 0);
         else
             assert_int_equal(action.type, SESSION_CONNECT); /* no request fails */
         transmit(action.conn, &frame);
@@ -88,6 +94,8 @@ static void arrive(struct reply r)
                                                  .is_slow = n->is_slow};
     if (r.op == OP_PING)
         res.u.ping.is_slow = n->is_slow;
+    if (op_touches_records(r.op))
+        res.error.code = n->refusal;
     if (n->is_down) {
         session_lost(&t.s, t.now, r.conn, "connection refused");
     } else if (r.op == OP_NONE) {
@@ -120,7 +128,8 @@ static void pass(uint32_t ms)
             replies[i] = replies[--n_replies];
             arrive(r);
         }
-        session_tick(&t.s, t.now);
+        if (t.now >= session_deadline(&t.s))
+            session_tick(&t.s, t.now);
     }
 }
 
@@ -448,6 +457,128 @@ static void no_recent_write_displaces_another(void **state)
     recent_writes_deinit(&w);
 }
 
+/* The time until no request is pending. */
+static uint64_t await_all(void)
+{
+    uint64_t begun_ms = t.now;
+
+    while (t.s.n_pending > 0)
+        pass(1);
+    return t.now - begun_ms;
+}
+
+static void warm_near_a(void)
+{
+    place(100, 1000, 1000);
+    warm_up("xyz", "");
+    a->n_requests = b->n_requests = c->n_requests = 0;
+}
+
+static void gets_leave_a_stopped_node_until_it_goes_on(void **state)
+{
+    for (uint32_t bucket = LWW; bucket <= STRONG; bucket++) {
+        warm_near_a();
+        a->thaw_ms = t.now + 5000;
+        for (uint32_t i = 0; i < 64; i++)
+            assert_int_equal(ask(OP_GET, bucket, i % Q), 'a');
+        assert_in_range(await_all(), 40, 45);
+        assert_string_equal(load(OP_GET, bucket, 4900), "bc");
+        pass(200);
+        assert_string_equal(load(OP_GET, bucket, 200), "a");
+        end(&t);
+    }
+}
+
+static void a_hedge_dials_the_node_that_it_needs(void **state)
+{
+    place(100, 100, 100);
+    open_handle("a", NULL, "");
+    a->thaw_ms = NEVER_MS;
+    assert_int_equal(ask(OP_GET, LWW, 0), 'a');
+    assert_in_range(await_all(), 40, 50);
+    end(&t);
+}
+
+static void a_new_handle_dials_one_more_node_beside_a_stopped_one(void **state)
+{
+    place(100, 100, 100);
+    b->thaw_ms = NEVER_MS;
+    open_handle("abc", NULL, "");
+    assert_in_range(t.now - 1000, SESSION_SECOND_DIAL_MS, SESSION_SECOND_DIAL_MS + 5);
+    assert_int_equal(pool_conn(&t.s.pool, conn_of(&t, 'a'))->state, POOL_IDLE);
+    end(&t);
+}
+
+static void a_node_that_is_only_slow_or_far_keeps_its_gets(void **state)
+{
+    static const struct node cases[] = {{.work_ms = 500}, {.distance_us = 150000}};
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        *a = *b = *c = cases[i];
+        warm_up(NULL, "");
+        await_all();
+        pass(2000);
+        load(OP_GET, LWW, 20);
+        await_all();
+        assert_int_equal(a->n_requests + b->n_requests + c->n_requests, 1);
+        end(&t);
+    }
+}
+
+static void a_far_node_gets_no_hedge_within_its_round_trip(void **state)
+{
+    place(100, 150000, 150000);
+    warm_up("xyz", "");
+    a->thaw_ms = t.now + 140;
+    assert_string_equal(load(OP_GET, LWW, 400), "a");
+    end(&t);
+}
+
+static void hedges_are_few_while_all_nodes_stall_again_and_again(void **state)
+{
+    place(100, 100, 100);
+    warm_up(NULL, "");
+    a->n_requests = b->n_requests = c->n_requests = 0;
+    for (uint32_t i = 0; i < 100; i++) {
+        nodes[i % N_NODES].thaw_ms = t.now + 200;
+        for (uint32_t k = 0; k < 300; k++)
+            ask(OP_GET, LWW, k % Q);
+        pass(1500);
+    }
+    assert_in_range(a->n_requests + b->n_requests + c->n_requests, 30500, 31300);
+    end(&t);
+}
+
+static void the_first_attempt_still_counts_if_the_hedge_is_slow_or_refused(void **state)
+{
+    for (int refuses = 0; refuses < 2; refuses++) {
+        warm_near_a();
+        b->work_ms = c->work_ms = refuses ? 0 : 2000;
+        b->refusal = c->refusal = refuses ? ERR_NO_QUORUM : 0;
+        a->thaw_ms = t.now + 1000;
+        ask(OP_GET, LWW, 0);
+        assert_in_range(await_all(), 1000, 1001);
+        assert_int_equal(a->n_requests + b->n_requests + c->n_requests, 2);
+        end(&t);
+    }
+}
+
+static void a_read_stays_with_the_stopped_node_that_has_its_write(void **state)
+{
+    warm_near_a();
+    assert_int_equal(ask(OP_PUT, LWW, 1), 'a');
+    await_all();
+    a->thaw_ms = t.now + 1000;
+    ask(OP_GET, LWW, 1);
+    ask(OP_GET, LWW, 2);
+    pass(50);
+    assert_int_equal(t.s.n_pending, 1);
+    assert_int_equal(ask(OP_GET, LWW, 1), 'a');
+    await_all();
+    assert_int_equal(b->n_requests + c->n_requests, 1);
+    end(&t);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -469,6 +600,14 @@ int main(void)
         cmocka_unit_test(a_read_follows_its_write_when_the_primary_returns),
         cmocka_unit_test(a_read_follows_a_write_that_preceded_a_change_of_ranks),
         cmocka_unit_test(no_recent_write_displaces_another),
+        cmocka_unit_test(gets_leave_a_stopped_node_until_it_goes_on),
+        cmocka_unit_test(a_hedge_dials_the_node_that_it_needs),
+        cmocka_unit_test(a_new_handle_dials_one_more_node_beside_a_stopped_one),
+        cmocka_unit_test(a_node_that_is_only_slow_or_far_keeps_its_gets),
+        cmocka_unit_test(a_far_node_gets_no_hedge_within_its_round_trip),
+        cmocka_unit_test(hedges_are_few_while_all_nodes_stall_again_and_again),
+        cmocka_unit_test(the_first_attempt_still_counts_if_the_hedge_is_slow_or_refused),
+        cmocka_unit_test(a_read_stays_with_the_stopped_node_that_has_its_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -110,6 +110,25 @@ static void test_never_connected_by_the_deadline_is_unreachable(void **state)
     end(&t);
 }
 
+static void test_a_request_that_fails_fast_gives_its_one_connection_all_its_time(void **state)
+{
+    struct story t;
+
+    for (int answers = 0; answers < 2; answers++) {
+        begin(&t, "a", false, 16);
+        assert_int_equal(submit_for(&t, OP_GET, "k", SESSION_FAIL_FAST, 9000), 0);
+        EXPECT(&t, "connect a");
+        at(&t, t.now + 8999);
+        EXPECT(&t, "");
+        if (answers)
+            up(&t, 'a');
+        else
+            at(&t, t.now + 1);
+        EXPECT(&t, answers ? "send a k" : "close a; k=UNREACHABLE");
+        end(&t);
+    }
+}
+
 static void test_a_machine_that_is_off_costs_a_request_a_third_of_its_timeout(void **state)
 {
     struct story t;
@@ -1961,6 +1980,7 @@ int main(void)
         cmocka_unit_test(test_fail_fast_reports_unreachable_once_every_endpoint_failed),
         cmocka_unit_test(test_without_fail_fast_it_waits_for_the_node_to_come_back),
         cmocka_unit_test(test_never_connected_by_the_deadline_is_unreachable),
+        cmocka_unit_test(test_a_request_that_fails_fast_gives_its_one_connection_all_its_time),
         cmocka_unit_test(test_a_machine_that_is_off_costs_a_request_a_third_of_its_timeout),
         cmocka_unit_test(test_a_read_moves_on_when_its_connection_is_lost),
         cmocka_unit_test(test_a_write_that_was_sent_is_never_sent_again),
