@@ -78,8 +78,14 @@ static uint64_t read_hedge(struct worker *w, struct op *op, read_ask_fn *ask, st
     for (uint32_t i = 0; i < op->entry.n_slots; i++)
         if (op->slots[i].phase == PHASE_ASKED)
             hedge_late(w, op, i);
-    if (!hedge_take(w))
-        return UINT64_MAX; /* until a silent slot is asked again */
+    if (!hedge_take(w)) {
+        uint64_t stopped_ms = read_hedge_ms(w, op) + HEDGE_LATE_MS;
+
+        if (op->kind == OP_GET && w->now_ms < stopped_ms)
+            return stopped_ms;
+        if (op->kind != OP_GET || !hedge_finds_stopped(w, op, (uint32_t)read_pick(w, op)))
+            return UINT64_MAX; /* until a silent slot is asked again */
+    }
     slot = read_ask_one(w, op, ask, out);
     assert(slot >= 0); /* else none would have been due */
     w->stats.n_hedges++;

@@ -21,6 +21,9 @@
  * syncs hang, a node still answers some reads at once; so for a while after a silence, timely
  * replies do not count in its favour.
  *
+ * When a node stops, more reads may be waiting for it than the share allows. They hedge a little
+ * later, if that node has answered nothing meanwhile and the next one has.
+ *
  * Only first tries are timed: a reply after a resend may belong to either try (Karn's rule).
  */
 #include "server/core/request/hedge.h"
@@ -126,6 +129,21 @@ bool hedge_is_due(const struct worker *w, const struct op *op, uint64_t asked_ms
     return w->now_ms >= asked_ms + HEDGE_MIN_MS && w->now_ms >= asked_ms + hedge_delay_ms(w, op);
 }
 
+bool hedge_finds_stopped(const struct worker *w, const struct op *op, uint32_t other)
+{
+    uint64_t other_ms = w->nodes[op->entry.slots[other].node].reads.answered_ms;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        const struct op_slot *s = &op->slots[i];
+
+        if (s->phase == PHASE_ASKED &&
+            (other_ms <= s->asked_ms ||
+             w->nodes[op->entry.slots[i].node].reads.answered_ms > s->asked_ms))
+            return false;
+    }
+    return true;
+}
+
 void hedge_late(struct worker *w, struct op *op, uint32_t slot)
 {
     struct hedge_node *n = &w->nodes[op->entry.slots[slot].node].reads;
@@ -159,6 +177,7 @@ void hedge_answered(struct worker *w, struct op *op, uint32_t slot)
     struct hedge_node *n = &w->nodes[op->entry.slots[slot].node].reads;
     struct op_slot *s = &op->slots[slot];
 
+    n->answered_ms = w->now_ms;
     if (s->tries != 1)
         return;
     latency_add(&n->latency, w->now_ms, w->now_ms - s->asked_ms);

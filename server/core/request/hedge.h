@@ -42,6 +42,9 @@ bool hedge_prefers(struct worker *w, const struct op *op, uint32_t slot, uint32_
 uint32_t hedge_delay_ms(const struct worker *w, const struct op *op);
 /* True if the hedge delay has passed for a request sent at asked_ms. */
 bool hedge_is_due(const struct worker *w, const struct op *op, uint64_t asked_ms);
+/* True if no node that the read waits for has answered any read since, while the node of `other`
+ * has. A hedge to that slot needs no credit. */
+bool hedge_finds_stopped(const struct worker *w, const struct op *op, uint32_t other);
 /* Notes that the slot has not replied within the hedge delay. Counts once per read. */
 void hedge_late(struct worker *w, struct op *op, uint32_t slot);
 /* Notes that the slot stayed silent, and another was asked in its place. */

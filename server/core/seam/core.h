@@ -73,6 +73,7 @@ struct hedge_node {
     uint64_t late_since_ms;   /* when the first of those reads was sent */
     uint64_t slow_until_ms;   /* until then the node is asked after the others */
     uint64_t silent_until_ms; /* until then a timely reply does not reset n_late */
+    uint64_t answered_ms;     /* of its last reply to a read */
     uint64_t lot, lot_ms;     /* random tie-breaker (highest wins), and when it was drawn */
 };
 
@@ -228,6 +229,7 @@ struct worker {
     struct purge *purge;
     uint64_t keeps_expired_ms; /* monotonic: worker_keeps_expired holds until then */
     uint64_t long_script_ms;   /* no long script runs before this time */
+    uint64_t large_edit_ms;    /* nor does an edit of a large value before this one */
     bool refuses_scripts;
     struct fills *fills;
     struct tidy *tidy;

@@ -1363,6 +1363,32 @@ static void test_a_node_that_is_silent_now_and_then_is_asked_last(void **state)
     story_end(s);
 }
 
+static void test_all_reads_leave_a_node_that_has_stopped(void **state)
+{
+    struct story *s = warm();
+    struct state v = story_state(5, "v");
+    struct worker_stats stats;
+    uint32_t stopped = 0;
+
+    teach(s, LATENCY_COUNT_MIN);
+    for (uint32_t i = 0; i < 2 * HEDGE_BURST; i++) {
+        s->n_sent = s->n_gets = 0;
+        stopped = get_at_quorum(s); /* the same within a millisecond */
+        s->lines[0] = '\0';
+    }
+    story_pass(s, HEDGE_MIN_MS);
+    story_answer_get(s, 3 - stopped, 0, &v);
+    worker_stats(s->worker, &stats);
+    assert_int_equal(stats.n_hedges, HEDGE_BURST);
+    s->n_sent = 0;
+    s->lines[0] = '\0';
+    story_pass(s, HEDGE_LATE_MS);
+    worker_stats(s->worker, &stats);
+    assert_int_equal(stats.n_hedges, 2 * HEDGE_BURST);
+    s->lines[0] = '\0';
+    story_end(s);
+}
+
 /* Without credit for a hedge: nobody waits for a silent slot until the deadline. */
 static void test_get_asks_another_in_the_place_of_a_silent_slot(void **state)
 {
@@ -1774,6 +1800,7 @@ int main(void)
         cmocka_unit_test(test_hedges_are_a_small_share_of_the_reads),
         cmocka_unit_test(test_a_node_that_is_late_again_and_again_is_asked_last),
         cmocka_unit_test(test_a_node_that_is_silent_now_and_then_is_asked_last),
+        cmocka_unit_test(test_all_reads_leave_a_node_that_has_stopped),
         cmocka_unit_test(test_get_asks_another_in_the_place_of_a_silent_slot),
         cmocka_unit_test(test_a_silent_own_slot_is_not_asked_first),
         cmocka_unit_test(test_get_asks_another_slot_when_a_record_is_corrupt),
