@@ -51,7 +51,7 @@ edge_lib = static_library('edge', [
   'process/joining_options.c', 'process/joining_run.c', 'process/log.c', 'process/log_json.c',
   'process/machine.c', 'process/file_owner.c', 'process/user_conns.c', 'process/slow_history.c',
   'process/user_cert_expiry.c', 'process/signals.c', 'process/sockaddr.c', 'process/test_env.c',
-  'redis/multi_parts.c', 'redis/select.c',
+  'redis/missing_database.c', 'redis/multi_parts.c', 'redis/select.c',
   'redis/multi_write_only.c', 'redis/connection.c', 'redis/conn_commands.c',
   'redis/info_commands.c', 'redis/memory_limits.c', 'redis/bucket_lookup.c', 'redis/fast_get.c',
   'redis/write_batch.c', 'redis/keyspace.c', 'redis/pipeline.c', 'redis/job.c',

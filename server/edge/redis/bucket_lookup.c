@@ -69,20 +69,29 @@ bool redis_bucket_is_standby(const struct worker_loop *wl)
 }
 
 /* Grants name buckets by id, so only a grant on all buckets covers one that is still missing. */
-static int create_database(struct worker_loop *wl, struct auth *auth, uint32_t database,
-                           struct wire_error *ret)
+int redis_bucket_admit(const struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
+                       uint32_t rights, struct wire_error *ret)
 {
-    const char *base = wl->node->config.redis_bucket;
-    struct database_name name = database_name(base, database);
     const struct key anywhere = {.partition = slice_str("")};
 
-    if (database > 0 && !auth_permits(auth, RIGHT_READ, &anywhere, NULL) &&
-        !auth_permits(auth, RIGHT_WRITE, &anywhere, NULL))
-        return refuse(wl, ret, ERR_DENIED,
-                      "database %u does not exist, and you lack the permission to create it. An "
-                      "operator can run `quoit admin bucket create %s --kind strong "
-                      "--redis-database on`, and grant you that bucket",
-                      database, name.s);
+    for (uint32_t right = RIGHT_READ; right <= rights; right <<= 1)
+        if (rights & right && auth_permits(auth, right, &anywhere, NULL))
+            return 0;
+    return refuse(wl, ret, ERR_DENIED,
+                  "database %u does not exist, and you lack the permission to create it. An "
+                  "operator can run `quoit admin bucket create %s --kind strong "
+                  "--redis-database on`, and grant you that bucket",
+                  bucket->database,
+                  database_name(wl->node->config.redis_bucket, bucket->database).s);
+}
+
+int redis_bucket_create(const struct redis_bucket *bucket, struct worker_loop *wl,
+                        struct wire_error *ret)
+{
+    const char *base = wl->node->config.redis_bucket;
+    uint32_t database = bucket->database;
+    struct database_name name = database_name(base, database);
+
     if (redis_bucket_is_standby(wl)) /* the new bucket would be writable in both clusters */
         return refuse(wl, ret, ERR_STANDBY,
                       "database %u does not exist in this read-only standby. Use it in the primary "
@@ -104,8 +113,17 @@ static int refuse_database(struct worker_loop *wl, uint32_t database, struct wir
                   database, advice);
 }
 
-static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct auth *auth,
-                   struct wire_error *ret)
+static int note_missing(struct redis_bucket *bucket, struct worker_loop *wl, struct wire_error *ret)
+{
+    const struct wire_ring *ring = ring_wire(wl->ring);
+    int at = wire_ring_find_bucket(ring, slice_str(wl->node->config.redis_bucket));
+
+    *bucket = (struct redis_bucket){.database = bucket->database,
+                                    .payer = at < 0 ? 0 : ring->buckets[at]};
+    return refuse(wl, ret, ERR_UNKNOWN_BUCKET, "database %u does not exist", bucket->database);
+}
+
+static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct wire_error *ret)
 {
     const char *base = wl->node->config.redis_bucket, *fault;
     struct database_name name = database_name(base, bucket->database);
@@ -120,7 +138,8 @@ static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct a
                       "nodes; then `quoit admin upgrade %u` raises it",
                       LEVEL_TXN, ring->level, LEVEL_TXN);
     if (state == DATABASE_MISSING)
-        return create_database(wl, auth, bucket->database, ret);
+        return bucket->database ? note_missing(bucket, wl, ret)
+                                : redis_bucket_create(bucket, wl, ret);
     if (state != DATABASE_EXISTS)
         return refuse_database(wl, bucket->database, ret);
     found = wire_ring_bucket(ring, (size_t)wire_ring_find_bucket(ring, slice_str(name.s)));
@@ -133,6 +152,7 @@ static int look_up(struct redis_bucket *bucket, struct worker_loop *wl, struct a
     fence = write_fence_find(ring, found.id, (struct order_span){0});
     *bucket = (struct redis_bucket){.epoch = ring->epoch,
                                     .id = found.id,
+                                    .payer = found.id,
                                     .database = bucket->database,
                                     .ttl_ms = found.ttl_ms,
                                     .is_standby = fence && fence->state &&
@@ -153,7 +173,7 @@ int redis_bucket_find(struct redis_bucket *bucket, struct worker_loop *wl, struc
         return 0;
     rc = auth_admit_user(auth, "a command of Redis"); /* a stranger creates no bucket */
     if (rc == 0)
-        return look_up(bucket, wl, auth, ret);
+        return look_up(bucket, wl, ret);
     *ret = (struct wire_error){
         .code = -rc, .text = slice_str(wl->doorway.why), .retryable = err_retryable(rc)};
     return rc;

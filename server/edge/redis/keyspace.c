@@ -512,6 +512,12 @@ static void begin(struct redis_job *job, uint64_t from)
 
     if (is_flush(job) && !may_flush(job))
         return;
+    if (!job->bucket) { /* the database has none, so it is empty */
+        w->next = w->n_partitions = 1;
+        w->end = POSITION_END;
+        finish(job, w);
+        return;
+    }
     if (!is_flush(job) || ring_wire(loop_of(job)->ring)->level < LEVEL_BULK_HISTORY) {
         start_lanes(job, from);
         return;

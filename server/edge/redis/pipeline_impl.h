@@ -150,6 +150,19 @@ bool select_switches(const struct redis_conn *rc, const struct redis_call *call)
 /* Call for any command that is refused before it runs. */
 void select_note_refused(struct redis_conn *rc, const struct redis_call *call);
 
+/* ---- missing_database.c ---------------------------------------------------------------------- */
+
+#define MISSING_DATABASE_ASK 1
+
+/* For a request whose bucket was not found, with UNKNOWN_BUCKET. 0: it needs none.
+ * MISSING_DATABASE_ASK: it reads, and the next two take its place. Else as redis_bucket_find. */
+int missing_database_judge(struct redis_job *job, const struct wire_request *req, bool writes,
+                           struct wire_error *ret);
+void missing_database_ask(struct redis_conn *rc, const struct wire_request *read);
+/* The response to the read, from that to missing_database_ask. */
+struct wire_response missing_database_answer(const struct wire_request *read,
+                                             const struct wire_response *res);
+
 /* ---- multi_parts.c --------------------------------------------------------------------------- */
 
 #define MULTI_PARTS_ADVICE "With quoitd --redis-split-batches on, more keys run in atomic parts"

@@ -34,6 +34,7 @@ struct redis_request {
     uint32_t n_quick;
     uint64_t named;      /* the mark that TERM has asked for; or 0 */
     size_t unpaid_bytes; /* see retry_bill */
+    bool lacks_bucket;   /* missing_database.c makes this attempt */
     struct wire_request wire;
 };
 
@@ -223,6 +224,7 @@ void retry_answered(struct redis_conn *rc, const struct wire_response *res)
 {
     struct pipeline_requests *all = &rc->pipeline.requests;
     struct list *at = all->sent.prev;
+    struct wire_response empty;
 
     if (at != &all->sent && request_at(at)->wire.id != res->id) /* else it was answered at once */
         for (at = all->sent.next; at != &all->sent && request_at(at)->wire.id != res->id;)
@@ -230,6 +232,10 @@ void retry_answered(struct redis_conn *rc, const struct wire_response *res)
     if (at == &all->sent)
         return;
     list_remove(at);
+    if (request_at(at)->lacks_bucket) {
+        empty = missing_database_answer(&request_at(at)->wire, res);
+        res = &empty;
+    }
     if (res->error.code) {
         struct wire_error error = res->error;
 
@@ -288,13 +294,25 @@ static void mark(struct redis_request *r, struct worker_loop *wl)
 
 static bool pay(struct redis_conn *rc, struct redis_request *r, struct wire_error *ret)
 {
-    int code = auth_pay(&rc->client.auth, rc->pipeline.bucket.id, r->unpaid_bytes);
+    int code = auth_pay(&rc->client.auth, rc->pipeline.bucket.payer, r->unpaid_bytes);
 
     if (code < 0)
         *ret = auth_doorway_error(&rc->client.wl->doorway, -code);
     else
         r->unpaid_bytes = 0;
     return code == 0;
+}
+
+static bool find_bucket(struct redis_conn *rc, struct redis_request *r, struct wire_error *ret)
+{
+    int code = redis_bucket_find(&rc->pipeline.bucket, rc->client.wl, &rc->client.auth, ret);
+
+    if (code == -ERR_UNKNOWN_BUCKET)
+        code = missing_database_judge(r->job, &r->wire, writes(&r->wire), ret);
+    r->lacks_bucket = code == MISSING_DATABASE_ASK;
+    if (r->lacks_bucket) /* admission does not see it */
+        r->unpaid_bytes = r->wire.key.partition.len + 1;
+    return code >= 0;
 }
 
 /* r is in no list. */
@@ -306,12 +324,11 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
 
     if (r->job->has_failed || (r->wire.is_handed && !r->wire.op)) {
         finish(r, NULL);
-    } else if (redis_bucket_find(&rc->pipeline.bucket, wl, &rc->client.auth, &error) < 0 ||
-               (r->unpaid_bytes && !pay(rc, r, &error))) {
+    } else if (!find_bucket(rc, r, &error) || (r->unpaid_bytes && !pay(rc, r, &error))) {
         take_error(r, &error);
     } else if (!r->wire.is_handed && !aim(r, rc->pipeline.bucket.id)) {
         give_up(r, &(struct wire_error){.code = ERR_SWITCHED});
-    } else if (!r->wire.op) {
+    } else if (!r->wire.op && !r->lacks_bucket) {
         finish(r, &(struct wire_response){0});
     } else {
         r->wire.id = ++rc->pipeline.requests.last_id;
@@ -320,7 +337,9 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
             mark(r, wl);
         list_append(&rc->pipeline.requests.sent, &r->link);
         sent = r->wire;
-        if (sent.is_handed) /* for stored scripts */
+        if (r->lacks_bucket)
+            missing_database_ask(rc, &sent);
+        else if (sent.is_handed) /* for stored scripts */
             client_ask_unchecked(&rc->client, &sent);
         else
             client_ask(&rc->client, &sent, (struct slice){0});

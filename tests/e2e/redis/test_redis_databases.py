@@ -6,6 +6,7 @@ refused commands.
 """
 
 import contextlib
+import signal
 import sys
 from pathlib import Path
 
@@ -36,7 +37,7 @@ def marks(c):
 
 def enter(r, database):
     """Creating a bucket may outlast a command, and a worker may get a ring late."""
-    wait_until("the database serves", lambda: say(r, f"SELECT {database};EXISTS -") == ["OK", 0])
+    wait_until("the database serves", lambda: say(r, f"SELECT {database};DEL -") == ["OK", 0])
 
 
 def mset(keys):
@@ -168,6 +169,35 @@ def a_user_of_one_database_neither_creates_nor_flushes_another():
             equal(ann("GET", 149), b"299")
 
 
+def a_read_creates_no_database_and_finds_it_empty():
+    reads = ("SELECT 3;GET k;TTL k;TYPE k;HGETALL k;MGET k j;EXISTS k j;SCAN 0;KEYS *;DBSIZE;"
+             "MULTI;GET k;SCARD j;EXEC;EVAL return(1) 0;EVAL_RO return(redis.call('GET','k')) 1 k")
+    with alone(tls=True) as c, c.resp() as root, RedisServer(c.root) as s, s.resp() as model:
+        enter(root, 0)
+        c.run("admin user add ann --role reader")
+        equal(say(root, reads + ";FLUSHDB;FLUSHALL"), say(model, reads) + ["OK", "OK"])
+        with c.resp(0, "ann") as ann:
+            equal(say(ann, reads), say(model, reads))
+            equal(say(ann, "WATCH k;MULTI;GET k;EXEC;WATCH k")[3], [None])
+            equal([ann("SET", "k", 1).prefix, ann("FLUSHDB").prefix], ["NOPERM"] * 2)
+            equal(marks(c), {"redis": True})
+            equal(root("SET", "k", 1), "OK")
+            equal(say(ann, "MULTI;GET k;EXEC;GET k")[2:], [None, b"1"])
+
+
+def a_node_that_has_not_heard_of_a_database_does_not_call_it_empty():
+    with rig.cluster(3, redis=True) as c, c.resp(0) as r, c.resp(2) as late:
+        enter(r, 0)
+        enter(late, 0)
+        equal(say(late, "SELECT 1;GET k"), ["OK", None])
+        c.processes[2].send_signal(signal.SIGSTOP)
+        enter(r, 1)
+        wait_until("it is written", lambda: r("SET", "k", 1) == "OK")
+        late.send(b"GET k\r\n")
+        c.processes[2].send_signal(signal.SIGCONT)
+        check(late.read() is not None, "an acknowledged write is missing")
+
+
 def a_multi_counts_distinct_keys():
     with alone() as c, c.resp() as r:
         enter(r, 0)
@@ -250,6 +280,8 @@ TESTS = [databases_keep_their_keys_apart,
          an_upgraded_cluster_keeps_database_0_and_its_buckets_until_the_operator_decides,
          a_node_without_a_ring_closes_rather_than_stay_in_database_0,
          a_multi_counts_distinct_keys,
+         a_read_creates_no_database_and_finds_it_empty,
+         a_node_that_has_not_heard_of_a_database_does_not_call_it_empty,
          a_bucket_that_is_named_like_a_database_is_not_marked,
          split_batches_answer_as_redis_does,
          a_split_batch_that_fails_says_whether_it_has_written,
