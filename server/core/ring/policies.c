@@ -140,3 +140,18 @@ const char *policies_shared_cost(const struct bucket *held, const struct wire_bu
         return "a longer --keep that takes more than 1024 partitions";
     return NULL;
 }
+
+bool policies_shortens_grace(const struct bucket *held, const struct wire_bucket_request *order,
+                             uint64_t grace_ms)
+{
+    const struct wire_policy *old = policy_of(held ? held : &(struct bucket){0});
+    struct wire_policy p;
+
+    if (order->order != BUCKET_SET_POLICY)
+        return false;
+    p = policies_of_order(order, old);
+    if (!held)
+        return (order->sets & (POLICY_KEEP | POLICY_IS_MANUAL)) != 0;
+    return p.every && p.keep_ms && !p.is_manual && grace_ms > period_begin_ms(p.every, 1) &&
+           (!old->keep_ms || old->is_manual || p.keep_ms < old->keep_ms);
+}

@@ -29,5 +29,9 @@ uint64_t policies_n_kept(const struct wire_policy *p);
  * for the administrator of the cluster to decide. held: the bucket; NULL: not known. */
 const char *policies_shared_cost(const struct bucket *held,
                                  const struct wire_bucket_request *order);
+/* True if the order has a time bucket drop periods earlier than before, and the trash would keep
+ * them for less than this grace period. held: as above. */
+bool policies_shortens_grace(const struct bucket *held, const struct wire_bucket_request *order,
+                             uint64_t grace_ms);
 
 #endif

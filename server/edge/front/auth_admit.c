@@ -356,15 +356,40 @@ static int check_shown(struct auth *d, const struct wire_request *req, const str
     return auth_refuse(d, ERR_UNKNOWN_BUCKET, INDEXES_HIDDEN);
 }
 
+/* NULL, or how a request about one bucket would get around the trash, which the cluster's
+ * administrator has turned on. Without a ring it may be on. */
+static const char *trash_bypass(const struct ring *ring, const struct wire_request *req,
+                                const struct bucket *held)
+{
+    uint64_t grace_ms = ring ? ring_wire(ring)->trash_ms : UINT64_MAX;
+
+    if (!grace_ms)
+        return NULL;
+    if (req->op == OP_FENCE)
+        return req->u.fence->order == FENCE_ARCHIVE && !req->u.fence->keep_ms
+                   ? "archiving that bypasses the trash"
+                   : NULL;
+    if (req->u.bucket->order == BUCKET_DROP && req->u.bucket->is_now)
+        return "a drop that bypasses the trash";
+    return policies_shortens_grace(held, req->u.bucket, grace_ms)
+               ? "an earlier drop of periods, which then leave the trash before its grace period "
+                 "ends,"
+               : NULL;
+}
+
 /* Whether a setting is for the bucket's administrator depends on what the bucket has now. */
 static struct need need_in(const struct ring *ring, const struct wire_request *req)
 {
     struct need need = permissions_needed(req);
-    const char *cost = NULL;
+    const struct bucket *held;
+    const char *cost;
 
-    if (req->op == OP_BUCKET && need.scope == NEED_BUCKET)
-        cost = policies_shared_cost(ring ? cutover_bucket(ring_wire(ring), need.bucket) : NULL,
-                                    req->u.bucket);
+    if (need.scope != NEED_BUCKET || (req->op != OP_BUCKET && req->op != OP_FENCE))
+        return need;
+    held = ring ? cutover_bucket(ring_wire(ring), need.bucket) : NULL;
+    cost = req->op == OP_BUCKET ? policies_shared_cost(held, req->u.bucket) : NULL;
+    if (!cost)
+        cost = trash_bypass(ring, req, held);
     return cost ? (struct need){.scope = NEED_CLUSTER, .rights = RIGHT_ADMIN, .what = cost} : need;
 }
 

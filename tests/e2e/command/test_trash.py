@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 
 import rig
+from client import QuoitError
 from harness import check, equal, has, main, wait_until
 from terminal import Terminal
 
@@ -227,6 +228,37 @@ def a_role_names_its_bucket_in_the_trash():
             has(c.admin(line), "orders (in the trash)")
 
 
+def only_the_administrator_of_the_cluster_gets_around_it():
+    with Cluster(tls=True) as c:
+        c.admin("bucket create log --by time --every hour --keep 30d")
+        c.admin("role add owner read,write,admin --bucket log")
+        c.admin("user add ann --role owner")
+        c.admin("trash --grace 1d")
+        with c.client(0, "ann") as ann:
+            log = c.told("admin bucket show log")["id"]
+            keys = {"bucket": log, "prefix": b"2020-01-01T00:"}
+            try:
+                ann.call(fence={"order": "FENCE_ARCHIVE", "keys": keys, "generation": 1,
+                                "archive_id": 1})
+                check(False, "it has passed")
+            except QuoitError as error:
+                has(error.text, "bypasses the trash needs the permission `admin` for the")
+
+        def as_ann(line):
+            said = c.quoit(0, "admin", "bucket", *line.split(), "--yes", user="ann")
+            return " ".join(said.stderr.split()) if said.returncode else "done"
+
+        has(as_ann("drop log --now"), "bypasses the trash needs the permission `admin` for the")
+        has(as_ann("set log --keep 2h"), "leave the trash before its grace period ends")
+        equal([as_ann("set log --keep 31d"), as_ann("set log --steward off")], ["done"] * 2)
+        has(as_ann("set log --steward on"), "leave the trash")
+        c.admin("trash --grace 1h")
+        equal([as_ann("set log --keep 2h --steward on"), as_ann("drop log")], ["done"] * 2)
+        c.admin("bucket undrop log")
+        c.admin("trash --grace off")
+        equal([as_ann("drop log --now"), c.trash()], ["done", []])
+
+
 def it_needs_level_6():
     with rig.Cluster(1, programs=(QUOITD_4, QUOIT)) as c:
         has(c.run("admin trash --grace 1h", ok=REFUSED), "level 6")
@@ -239,5 +271,5 @@ if __name__ == "__main__":
           watchers_get_the_drop_and_then_the_keys_again, incremental_backups_follow_an_undrop,
           either_side_of_a_cutover_comes_back, the_trash_counts_for_no_quota,
           the_steward_erases_what_is_due,
-          it_needs_level_6,
+          it_needs_level_6, only_the_administrator_of_the_cluster_gets_around_it,
           a_role_names_its_bucket_in_the_trash], sys.argv[4:])
