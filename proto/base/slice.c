@@ -134,6 +134,26 @@ struct blob *blob_copy(struct slice s)
     return b;
 }
 
+int blob_begin(struct buf *b, size_t len)
+{
+    int r = buf_reserve(b, sizeof(struct blob) + len);
+
+    b->len = r < 0 ? 0 : sizeof(struct blob);
+    return r;
+}
+
+struct blob *blob_finish(struct buf *b)
+{
+    struct blob *blob = b->len < b->cap / 2 ? realloc(b->data, b->len) : NULL;
+
+    if (!blob)
+        blob = (struct blob *)(void *)b->data;
+    atomic_init(&blob->refs, 1);
+    blob->len = b->len - sizeof(*blob);
+    buf_init(b);
+    return blob;
+}
+
 struct blob *blob_ref(struct blob *b)
 {
     /* Relaxed: the caller already holds a reference, so nothing is published here. */

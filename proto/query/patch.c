@@ -93,23 +93,25 @@ bool patch_unpack(struct slice bytes, struct patch *ret)
 
 int patch_apply(struct slice bytes, struct slice document, struct blob **ret)
 {
-    struct buf merged = {0}, incremented = {0};
+    struct buf merged = {0}, made = {0};
     struct patch patch;
     int r = 0;
 
     if (!patch_unpack(bytes, &patch) || patch.merge.len + patch.n_increments == 0)
         return -ERR_BAD_REQUEST;
-    if (patch.merge.len > 0) {
+    if (patch.merge.len > 0 && patch.n_increments > 0) {
         r = json_edit_merge(document, patch.merge, &merged);
         document = buf_slice(&merged);
     }
-    if (r == 0 && patch.n_increments > 0) {
-        r = json_edit_increment(document, patch.increments, patch.n_increments, &incremented);
-        document = buf_slice(&incremented);
-    }
-    if (r == 0 && !(*ret = blob_copy(document)))
-        r = -ERR_NO_MEMORY;
-    buf_deinit(&incremented);
+    if (r == 0)
+        r = blob_begin(&made, document.len + patch_growth_max(bytes));
+    if (r == 0)
+        r = patch.n_increments > 0
+                ? json_edit_increment(document, patch.increments, patch.n_increments, &made)
+                : json_edit_merge(document, patch.merge, &made);
+    if (r == 0)
+        *ret = blob_finish(&made);
+    buf_deinit(&made);
     buf_deinit(&merged);
     return r;
 }

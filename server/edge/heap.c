@@ -1,6 +1,7 @@
 /* heap: see heap.h. */
 #include "server/edge/heap.h"
 
+#include "proto/base/limits.h"
 #include "proto/base/number.h"
 #include "proto/os/file.h"
 #include <fcntl.h>
@@ -15,8 +16,9 @@
 #define KEPT_BYTES_MAX (16u << 20)
 #define KEPT_PART_OF_MEMORY 64u
 /* Blocks larger than this get their own mapping. The blocks of tables and of messages with many
- * records stay below it. */
-#define BLOCK_BYTES (4 << 20)
+ * records stay below it. So does the largest value: an edit copies it three times, and a fresh
+ * mapping's page faults take four times as long as the copy. */
+#define BLOCK_BYTES (LIMIT_VALUE_BYTES + (1 << 20))
 /* Above this part, memory is short: the page cache needs the rest. */
 #define SHORT_PART_OF_MEMORY 2u
 #define LIGHT_LOAD_MS (HEAP_CHECK_MS / 5) /* a fifth of one processor */
