@@ -91,6 +91,8 @@
 #define LEVEL_ARCHIVE_TRASH LEVEL_RECOVERY
 /* And the latest strong stamp in a replica's page, for which a range delete waits. */
 #define LEVEL_SCAN_HIGH LEVEL_RECOVERY
+/* And the length of the stored value in a leader's reply, for byte rates. */
+#define LEVEL_STORED_BYTES LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

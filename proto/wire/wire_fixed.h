@@ -217,7 +217,7 @@ static inline int take_head(const uint8_t **from, struct wire_peer *ret)
  * bytes 2 and 3. 0 or -ERR_BAD_REQUEST. */
 int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned small,
                    struct wire_peer *ret);
-int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags,
+int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned small,
                          struct wire_peer *ret);
 
 #endif

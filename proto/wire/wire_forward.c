@@ -19,6 +19,8 @@
  * With IF_AT_LEAST, that number stands in the place of if_version's hlc. The reply of a step has
  * three more numbers in front of its value: the intent's hlc and actor, and time_ms.
  *
+ * From level 7 on, a reply of either form ends in stored_bytes (u32) if its byte 3 is 1.
+ *
  * From level 6 on, bit 7 of the kind says that a mirror's id (u64) precedes the key.
  *
  * Whether the fields go with the kind is not checked again: the node that took the client's request
@@ -47,6 +49,7 @@
 #define REPLY_RETRYABLE 8u
 #define REPLY_OF_STEP 16u
 #define REPLY_BARRIER 32u
+#define REPLY_HAS_STORED 1u /* in byte 3 */
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
@@ -81,16 +84,30 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     return 0;
 }
 
+/* Writes a reply's frame but for the `len` bytes at *ret. */
+static int frame_reply(const struct wire_peer *msg, unsigned flags, size_t len, struct buf *out,
+                       uint8_t **ret)
+{
+    uint32_t stored_bytes = msg->u.lead_reply.result.stored_bytes;
+    int r = put_frame(out, HEAD_BYTES + len + (stored_bytes ? sizeof(stored_bytes) : 0), ret);
+
+    if (r < 0)
+        return r;
+    *ret = put_head(*ret, msg, FORM_LEAD_REPLY, flags, stored_bytes ? REPLY_HAS_STORED : 0);
+    if (stored_bytes)
+        put_u32(*ret + len, stored_bytes);
+    return 0;
+}
+
 static int pack_failure(const struct wire_peer *msg, struct buf *out)
 {
     const struct wire_error *error = &msg->u.lead_reply.error;
     uint8_t *to;
-    int r = put_frame(out, HEAD_BYTES + FAILURE_BYTES + error->text.len, &to);
+    int r = frame_reply(msg, REPLY_FAILED | (error->retryable ? REPLY_RETRYABLE : 0),
+                        FAILURE_BYTES + error->text.len, out, &to);
 
     if (r < 0)
         return r;
-    to = put_head(to, msg, FORM_LEAD_REPLY, REPLY_FAILED | (error->retryable ? REPLY_RETRYABLE : 0),
-                  0);
     to = put_u32(to, (uint32_t)error->code);
     put_bytes(put_u64(put_u64(to, error->limit), error->actual), error->text);
     return 0;
@@ -105,15 +122,13 @@ int wire_lead_pack_reply(const struct wire_peer *msg, struct buf *out)
 
     if (msg->u.lead_reply.error.code)
         return pack_failure(msg, out);
-    r = put_frame(
-        out, HEAD_BYTES + RESULT_BYTES + (is_of_step ? STEP_BYTES : 0) + result->value.len, &to);
+    r = frame_reply(msg,
+                    (result->done ? REPLY_DONE : 0) | (result->existed ? REPLY_EXISTED : 0) |
+                        (is_of_step ? REPLY_OF_STEP : 0) |
+                        (result->meets_barrier ? REPLY_BARRIER : 0) | type_bits(result->type),
+                    RESULT_BYTES + (is_of_step ? STEP_BYTES : 0) + result->value.len, out, &to);
     if (r < 0)
         return r;
-    to = put_head(to, msg, FORM_LEAD_REPLY,
-                  (result->done ? REPLY_DONE : 0) | (result->existed ? REPLY_EXISTED : 0) |
-                      (is_of_step ? REPLY_OF_STEP : 0) |
-                      (result->meets_barrier ? REPLY_BARRIER : 0) | type_bits(result->type),
-                  0);
     to = put_version(put_u32(to, result->replicas), result->version);
     to = put_u64(put_u64(to, result->expires_ms), result->ttl_ms);
     if (is_of_step)
@@ -207,12 +222,18 @@ static int take_failure(const uint8_t *from, const uint8_t *end, unsigned flags,
     return ret->text.len <= LIMIT_ERROR_TEXT_BYTES ? 0 : -ERR_BAD_REQUEST;
 }
 
-int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags,
+int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned small,
                          struct wire_peer *ret)
 {
     struct wire_update_result *result = &ret->u.lead_reply.result;
 
     ret->type = PEER_LEAD_REPLY;
+    result->stored_bytes = 0;
+    if (small & REPLY_HAS_STORED && (size_t)(end - from) >= sizeof(result->stored_bytes)) {
+        const uint8_t *last = end -= sizeof(result->stored_bytes);
+
+        result->stored_bytes = take_u32(&last);
+    }
     if (flags & REPLY_FAILED)
         return take_failure(from, end, flags, &ret->u.lead_reply.error);
     if ((size_t)(end - from) < RESULT_BYTES + (flags & REPLY_OF_STEP ? STEP_BYTES : 0))

@@ -368,7 +368,7 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
     case FORM_LEAD:
         return wire_lead_take(from, end, flags, body.data[3], ret);
     case FORM_LEAD_REPLY:
-        return wire_lead_take_reply(from, end, flags, ret);
+        return wire_lead_take_reply(from, end, flags, body.data[3], ret);
     default:
         return 0;
     }

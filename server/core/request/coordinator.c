@@ -436,6 +436,7 @@ static bool is_answer_to(const struct op *op, enum wire_peer_type type)
     case STAGE_ROUTE:
     case STAGE_QUEUED:
     case STAGE_TERM:
+    case STAGE_PAUSED:
     case STAGE_HELD:
     case STAGE_TXN:
         return false;

@@ -48,9 +48,10 @@ static const uint32_t moves[] = {
     [STAGE_TXN] = 0,
     [STAGE_ROUTE] = 1u << STAGE_HANDED | 1u << STAGE_QUEUED,
     [STAGE_HANDED] = 1u << STAGE_ROUTE,
-    [STAGE_QUEUED] = 1u << STAGE_ROUTE | 1u << STAGE_TERM | 1u << STAGE_HELD | 1u << STAGE_ELECT |
-                     1u << STAGE_QUESTION | 1u << STAGE_ACCEPT,
+    [STAGE_QUEUED] = 1u << STAGE_ROUTE | 1u << STAGE_TERM | 1u << STAGE_PAUSED | 1u << STAGE_HELD |
+                     1u << STAGE_ELECT | 1u << STAGE_QUESTION | 1u << STAGE_ACCEPT,
     [STAGE_TERM] = 1u << STAGE_QUEUED,
+    [STAGE_PAUSED] = 1u << STAGE_QUEUED,
     [STAGE_HELD] = 1u << STAGE_QUEUED,
     [STAGE_ELECT] = 1u << STAGE_QUEUED,
     [STAGE_QUESTION] = 1u << STAGE_QUEUED,

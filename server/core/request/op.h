@@ -95,6 +95,7 @@ enum op_stage {
     STAGE_HANDED,   /* handed to the leader, on another node or worker */
     STAGE_QUEUED,   /* in the queue of its key, at the leader */
     STAGE_TERM,     /* first in that queue; waits for the leader's term */
+    STAGE_PAUSED,   /* first in that queue; waits for its turn to work on a large value */
     STAGE_HELD,     /* first in that queue; waits for the transaction that holds the key */
     STAGE_ELECT,    /* has asked all slots to promise a term */
     STAGE_QUESTION, /* has asked all slots what they hold */

@@ -66,6 +66,7 @@ static struct op_wait wait_of(const struct worker *w, const struct op *op, uint3
         return (struct op_wait){SLOW_LEADER, op->entry.slots[op->holder].node};
     case STAGE_QUEUED:
     case STAGE_TERM:
+    case STAGE_PAUSED:
     case STAGE_HELD:
         return (struct op_wait){SLOW_LEADER, w->node};
     default:

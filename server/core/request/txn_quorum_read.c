@@ -24,6 +24,7 @@ void txn_read_reply(struct worker *w, struct op *op, const struct state *state, 
                                                    .type = state->type,
                                                    .expires_ms = state->expires_ms,
                                                    .time_ms = state->expires_ms - left_ms};
+    reply.result.stored_bytes = state->intent ? 0 : (uint32_t)state->value.len;
     reply.result.meets_barrier = op->strong.meets_barrier;
     op_tell_internal(w, op, &reply, out);
     op_free(w, op);

@@ -87,6 +87,7 @@ struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_
     res->id = id;
     res->type = type;
     res->error = (struct wire_error){0};
+    res->stored_bytes = 0;
     res->ring_epoch = w->ring ? ring_epoch(w->ring) : 0;
     res->hlc = w->clock.last;
     res->now = clock_told(&w->clock, w->wall_ms);
@@ -98,6 +99,7 @@ struct wire_response *worker_reply(struct worker *w, uint64_t conn, struct wire_
 {
     struct wire_response *reply = worker_emit_reply(w, conn, res->id, res->type, out);
 
+    reply->stored_bytes = res->stored_bytes;
     reply->error = res->error;
     reply->u = res->u;
     return reply;

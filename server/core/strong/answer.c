@@ -5,6 +5,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "proto/level.h"
 #include "server/core/request/scan_reread_keys.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
@@ -37,7 +38,7 @@ static void word_result(const struct op *op, const struct wire_update_result *r,
 static void tell_client(struct worker *w, struct op *op, const struct wire_lead_reply *reply,
                         struct effects *out)
 {
-    struct wire_response res = {.error = reply->error};
+    struct wire_response res = {.error = reply->error, .stored_bytes = reply->result.stored_bytes};
 
     if (!reply->error.code)
         word_result(op, &reply->result, &res);
@@ -56,6 +57,8 @@ static void tell_peer(struct worker *w, struct addr to, uint64_t id,
                             .error = err,
                             .u.lead_reply = *reply};
 
+    if (ring_wire(w->ring)->level < LEVEL_STORED_BYTES)
+        msg.u.lead_reply.result.stored_bytes = 0;
     worker_send(w, to, &msg, NULL, out);
 }
 

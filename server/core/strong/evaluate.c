@@ -54,6 +54,7 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     if (old && strong_is_watch(op)) {
         ret->error = 0;
         ret->ruling = (struct ruling){.result = update_rule_watch(&in)};
+        ret->ruling.result.stored_bytes = (uint32_t)old->value.len;
         return true;
     }
     ret->error = -update_rule_apply(&in, &ret->ruling);
@@ -64,6 +65,9 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     if (has_commands && ret->ruling.result.done)
         ret->error = -commands_run(w, &in, &op->key, ret);
     ret->ruling.writes = ret->ruling.writes && !ret->error;
+    if (ret->ruling.writes || in.present)
+        ret->ruling.result.stored_bytes =
+            (uint32_t)(ret->ruling.writes ? &ret->ruling.next : in.present)->value.len;
     if (!ret->ruling.writes && old && old->deleted && !version_is_none(old->version))
         ret->ruling.result.version = state_shown_version(old);
     return true;
@@ -106,6 +110,25 @@ int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verd
     return 0;
 }
 
+static void answer_refusal(struct worker *w, struct op *op, struct effects *out)
+{
+    const struct op_strong *s = &op->strong;
+    struct wire_lead_reply reply = {.result.stored_bytes = s->result.stored_bytes};
+
+    if (s->error == ERR_FRAME_TOO_LARGE) {
+        reply.error = (struct wire_error){.code = ERR_VALUE_TOO_LARGE,
+                                          .text = slice_str(TEXT_REPLIES_TOO_LARGE)};
+    } else if (update_reads_fields(&s->update)) {
+        reply.error = patch_rule_error(&s->update, s->value, s->error);
+    } else if (strong_is_open(op)) {
+        answer_unknown(w, op, NULL, out);
+        return;
+    } else {
+        reply.error = op_error(w, op, s->error);
+    }
+    answer_with(w, op, &reply, out);
+}
+
 void evaluate_answer(struct worker *w, struct op *op, struct effects *out)
 {
     const struct op_strong *s = &op->strong;
@@ -113,21 +136,8 @@ void evaluate_answer(struct worker *w, struct op *op, struct effects *out)
     /* T8, X11: only a TAKE that has failed is answered from memory. */
     assert(s->is_chosen || s->arrival <= s->key->confirmed ||
            (s->update.kind == UPDATE_TAKE && !s->result.done));
-    if (s->error == ERR_FRAME_TOO_LARGE) {
-        struct wire_lead_reply reply = {
-            .error = {.code = ERR_VALUE_TOO_LARGE, .text = slice_str(TEXT_REPLIES_TOO_LARGE)}};
-
-        answer_with(w, op, &reply, out);
-        return;
-    }
-    if (s->error && update_reads_fields(&s->update)) {
-        struct wire_lead_reply reply = {.error = patch_rule_error(&s->update, s->value, s->error)};
-
-        answer_with(w, op, &reply, out);
-        return;
-    }
     if (s->error) {
-        answer_error(w, op, s->error, out);
+        answer_refusal(w, op, out);
         return;
     }
     w->stats.n_settled += s->update.kind == UPDATE_GET;

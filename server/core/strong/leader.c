@@ -5,6 +5,7 @@
  *   a term               leader_election.c. A retry needs one above its attempts' marks
  *   the chosen record    quorum_read.c, unless it is known in this term or the write is blind
  *   an unlocked key      lock_wait.c, while that record is an intent or the key is reserved
+ *   its turn             if it edits a large value: a pause follows each such edit on a worker
  *   a doubt resolved     the record is the write in doubt, or is older, or nobody can tell
  *   a deletion           if the value has expired: no answer says "absent" until that is chosen
  *   its write            one round, shared with later requests (group_commit.h); or, without one,
@@ -16,6 +17,7 @@
  */
 #include "server/core/strong/strong_impl.h"
 
+#include "proto/base/number.h"
 #include "server/core/record/txn_items.h"
 #include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
@@ -32,6 +34,11 @@
 /* WATCHes of an absent key share a tombstone for this long, so that a crowd of them costs one
  * write. A WATCH ends that much earlier than the purge age. */
 #define WATCH_SHARE_MS 100u
+/* An edit of a value of this length takes about a millisecond, for which other keys wait. */
+#define LARGE_VALUE_BYTES (1u << 20)
+/* Bytes for which the next such edit waits a millisecond. The pause counts from the start of the
+ * edit, so it must outlast the parsing of the densest JSON. */
+#define BYTES_PER_PAUSE_MS (128u << 10)
 
 /* True if `op` is a read that its front has sent again, and the first one still waits here. */
 static bool is_second_copy(const struct worker *w, const struct strong_key *key,
@@ -218,7 +225,9 @@ void leader_abandon(struct worker *w, struct op *op)
 static void note_chosen(struct worker *w, struct op *op)
 {
     struct strong_key *key = op->strong.key;
-    bool is_needed = key->stays || op->strong.restamps || key->queue.prev != &op->strong.in_key;
+    bool is_needed =
+        (key->stays && (op->state.intent || op->state.value.len <= KEY_TABLE_VALUE_BYTES_MAX)) ||
+        op->strong.restamps || key->queue.prev != &op->strong.in_key;
 
     key_table_know(w, key, op->strong.term, is_needed ? key_table_copy_new(&op->state) : NULL);
     key->confirmed = op->strong.covers;
@@ -510,6 +519,26 @@ static bool ends_at_fence(struct worker *w, struct op *op, struct effects *out)
     return true;
 }
 
+/* True if the request waits for the pause after the worker's last edit of a large value. Otherwise
+ * it goes on, and such an edit begins the next pause. Long scripts (../redis/eval.c) have another
+ * one: they are refused during it, so they would never get ahead of an edit that waits. */
+static bool waits_for_pause(struct worker *w, struct op *op, const struct state *known)
+{
+    const struct op_strong *s = &op->strong;
+    bool edits = update_reads_fields(&s->update) || s->update.kind == UPDATE_COMMANDS ||
+                 s->update.kind == UPDATE_EXPIRE || s->update.kind == UPDATE_TAKE;
+
+    if (known->value.len < LARGE_VALUE_BYTES || !edits || s->has_verdict || w->stopping)
+        return false;
+    if (w->now_ms >= w->large_edit_ms) {
+        w->large_edit_ms = w->now_ms + known->value.len / BYTES_PER_PAUSE_MS;
+        return false;
+    }
+    op_move(op, STAGE_PAUSED);
+    op_arm(w, op, min_u64(w->large_edit_ms, op->deadline_ms));
+    return true;
+}
+
 void leader_step(struct worker *w, struct op *op, struct effects *out)
 {
     struct op_strong *s = &op->strong;
@@ -540,6 +569,8 @@ void leader_step(struct worker *w, struct op *op, struct effects *out)
     else if ((s->key->reservation || (known && copy_state(known)->intent)) &&
              lock_wait_stops(w, op, known))
         lock_wait_wait(w, op, known, out);
+    else if (known && waits_for_pause(w, op, copy_state(known)))
+        return;
     else if (known && strong_is_step(op))
         txn_steps_carry_out(w, op, term, known, out);
     else if (known && s->update.kind == UPDATE_SETTLE)

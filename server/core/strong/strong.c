@@ -54,7 +54,7 @@ static void step(struct worker *w, struct op *op, struct effects *out)
         route_choose(w, op, out);
         return;
     }
-    if (op->stage == STAGE_TERM || op->stage == STAGE_HELD)
+    if (op->stage == STAGE_TERM || op->stage == STAGE_PAUSED || op->stage == STAGE_HELD)
         op_move(op, STAGE_QUEUED);
     if (op->strong.is_chosen)
         evaluate_answer(w, op, out);
@@ -118,7 +118,8 @@ void strong_timer(struct worker *w, struct op *op, struct effects *out)
         return;
     }
     op_arm(w, op, op->deadline_ms);
-    if (op->stage == STAGE_ROUTE || op->stage == STAGE_TERM || op->stage == STAGE_HELD)
+    if (op->stage == STAGE_ROUTE || op->stage == STAGE_TERM || op->stage == STAGE_PAUSED ||
+        op->stage == STAGE_HELD)
         strong_wake(w, op);
     else
         strong_review(w, op, out);
@@ -152,7 +153,7 @@ static enum strong_wait wait_of(const struct op *op)
         return STRONG_WAIT_LEADER;
     if (op->stage == STAGE_TERM || op->stage == STAGE_ELECT)
         return STRONG_WAIT_TERM;
-    if (op->stage != STAGE_QUEUED && op->stage != STAGE_HELD)
+    if (op->stage != STAGE_QUEUED && op->stage != STAGE_PAUSED && op->stage != STAGE_HELD)
         return STRONG_WAIT_REPLICAS;
     return op->strong.key->known && copy_state(op->strong.key->known)->intent
                ? STRONG_WAIT_TRANSACTION

@@ -34,6 +34,7 @@ static void show(struct op *op, const struct state *state, uint64_t time_ms)
     result->type = state->type;
     result->expires_ms = state->expires_ms;
     result->time_ms = time_ms;
+    result->stored_bytes = (uint32_t)state->value.len;
     if (op->strong.update.gives_old)
         result->value = state->value;
 }

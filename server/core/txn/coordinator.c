@@ -436,6 +436,8 @@ static void recv_answer(struct worker *w, struct op_internal *asker, const struc
     txn->n_asked--;
     if (txn->op)
         slow_trace_note(w, txn->op, SLOW_TRACE_NO_SLOT);
+    if (txn->stage == TXN_STAGE_TAKE)
+        reply_note_stored(txn, key, reply->result.stored_bytes);
     if (txn->stage == TXN_STAGE_COMMIT)
         recv_commit(w, txn, reply, out);
     else if (txn->stage == TXN_STAGE_APPLY)

@@ -84,6 +84,7 @@ static bool write_amendments(struct worker *w, struct txn *txn, const struct red
         if (keys[i].next.value.len > LIMIT_VALUE_BYTES - STATE_INTENT_BYTES)
             return fail(txn, ERR_VALUE_TOO_LARGE);
         n_bytes += keys[i].next.value.len;
+        reply_note_stored(txn, &txn->keys[i], keys[i].next.value.len);
     }
     if (n_bytes > AMEND_BYTES_MAX)
         return fail(txn, ERR_FRAME_TOO_LARGE);

@@ -43,6 +43,14 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
         txn->error.text = slice_str(TEXT_KEY_TOO_FULL);
 }
 
+void reply_note_stored(struct txn *txn, const struct txn_key *key, size_t bytes)
+{
+    struct wire_txn_item *item =
+        (struct wire_txn_item *)(uintptr_t)&txn->shown.items[key->first_item];
+
+    item->stored_bytes = max_u32(item->stored_bytes, (uint32_t)bytes);
+}
+
 static void keep_refusal(struct txn *txn, const struct txn_items_walk *walk)
 {
     struct wire_error error = txn_items_error(walk);

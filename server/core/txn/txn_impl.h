@@ -128,6 +128,8 @@ struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_
 
 /* Notes an error of the pass. item: 1 + the index of the item that it is about, or 0. */
 void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t item);
+/* The key's value, before or after, has this length. The edge charges it to the byte rates. */
+void reply_note_stored(struct txn *txn, const struct txn_key *key, size_t bytes);
 /* Judges the key's items on the state that its leader has shown, and keeps their results. */
 void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key *key,
                         const struct wire_update_result *shown);

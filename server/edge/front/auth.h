@@ -149,9 +149,11 @@ bool auth_has_rate(struct auth *d, const struct key *key);
 /* Charges the rates of the user and the bucket for work without a key. Returns as auth_admit. */
 int auth_pay(struct auth *d, uint32_t bucket, size_t bytes);
 /* Call with each response while d->n_bills > 0, before it is screened. Pays for the `bytes` of its
- * keys and values, and returns as auth_redact does. */
+ * keys and values, or for the stored values that the request has worked on if they are longer.
+ * txn: as the reply shows it, or NULL. Returns as auth_redact does. */
 const struct wire_response *auth_settle(struct auth *d, const struct wire_response *res,
-                                        size_t bytes, struct wire_response *room);
+                                        const struct wire_txn_request *txn, size_t bytes,
+                                        struct wire_response *room);
 
 /* ---- auth_login.c ---------------------------------------------------------------------------- */
 

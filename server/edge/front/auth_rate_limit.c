@@ -4,6 +4,9 @@
  * covers. If one limit refuses, the others are refunded. The response's bytes are charged when it
  * arrives; until then the connection keeps a *bill* for each limit.
  *
+ * A short request, such as a patch, may read or rewrite a long value. Its response tells that
+ * length, and the request costs at least as much.
+ *
  * Backups and mirrors read on behalf of the operator, so they use no tenant's allowance.
  *
  * The holder of a lock may always renew and release it. Above the rate, such a request does not
@@ -121,6 +124,12 @@ static bool is_operators_copy(const struct auth *d, const struct wire_request *r
            (!d->user || access_has(d->user, RIGHT_READ, 0, (struct slice){0}));
 }
 
+/* True if it usually costs more bytes than it brings, so that few may be under way at once. */
+static bool costs_value(const struct wire_update *u)
+{
+    return u->kind == UPDATE_GET || u->kind == UPDATE_PATCH || u->kind == UPDATE_COMMANDS;
+}
+
 static void find_bills(const struct auth *d, const struct wire_request *req, struct bills *ret)
 {
     const struct limiters *g = d->way->limiters;
@@ -132,9 +141,9 @@ static void find_bills(const struct auth *d, const struct wire_request *req, str
         of_user = tenant_limits_find(ring_wire(g->ring),
                                      &(struct wire_limit){.user = slice_str(d->name)});
     if (req->op != OP_TXN) {
-        cost = (struct rate_cost){.bytes = req->key.partition.len + req->key.sort.len +
-                                           wire_request_value_bytes(req),
-                                  .reads = !op_writes(req->op)};
+        cost = (struct rate_cost){
+            .bytes = req->key.partition.len + req->key.sort.len + wire_request_value_bytes(req),
+            .reads = !op_writes(req->op) || (req->op == OP_UPDATE && costs_value(&req->u.update))};
         if (is_operators_copy(d, req))
             add_bill(ret, g, of_user, cost, 0);
         else
@@ -146,7 +155,7 @@ static void find_bills(const struct auth *d, const struct wire_request *req, str
 
         cost = (struct rate_cost){.bytes = item->key.partition.len + item->key.sort.len +
                                            item->value.len + item->update.if_value.len,
-                                  .reads = item->update.kind == UPDATE_GET};
+                                  .reads = costs_value(&item->update)};
         add_bills(ret, g, of_user, subject_of_key(&item->key), cost, i);
     }
     for (size_t i = 0; i < ret->n; i++) /* commands and replies may concern any of the keys */
@@ -311,20 +320,30 @@ static bool is_empty_page(const struct wire_response *res)
            page->count == 0 && page->cursor.len == 0 && (!page->tally || page->tally->n_read == 0);
 }
 
+static bool covers(const struct auth_bill *bill, size_t item)
+{
+    return bill->items[item / 8] >> item % 8 & 1;
+}
+
 /* After TERM the client sends the request again, and pays then. */
 static void settle(const struct auth *d, const struct auth_bill *bill,
-                   const struct wire_response *res, size_t bytes)
+                   const struct wire_response *res, const struct wire_txn_request *txn,
+                   size_t bytes)
 {
     struct limiter *limiter = limiters_find(d->way->limiters, bill->limit);
+    uint64_t stored_bytes = res->stored_bytes;
 
     if (!limiter)
         return;
     if (!res->error.code && res->type == RESULT_TXN) {
         bytes = res->u.txn.replies.len;
         for (size_t i = 0; i < res->u.txn.n_results; i++)
-            if (bill->items[i / 8] >> i % 8 & 1)
+            if (covers(bill, i))
                 bytes += res->u.txn.results[i].value.len;
     }
+    for (size_t i = 0; txn && i < txn->n_items; i++)
+        stored_bytes += covers(bill, i) ? txn->items[i].stored_bytes : 0;
+    bytes = max_u64(bytes, minus_u64(stored_bytes, bill->cost.bytes));
     pthread_mutex_lock(&limiter->lock);
     limiter->n_over_quota += bill->is_full && res->error.code == ERR_NO_SPACE && res->error.limit;
     if (res->error.code == ERR_TERM ||
@@ -336,7 +355,8 @@ static void settle(const struct auth *d, const struct auth_bill *bill,
 }
 
 const struct wire_response *auth_settle(struct auth *d, const struct wire_response *res,
-                                        size_t bytes, struct wire_response *room)
+                                        const struct wire_txn_request *txn, size_t bytes,
+                                        struct wire_response *room)
 {
     bool hides_value = false;
     size_t first = 0, end;
@@ -345,7 +365,7 @@ const struct wire_response *auth_settle(struct auth *d, const struct wire_respon
         first++;
     for (end = first; end < d->n_bills && d->bills[end].request == res->id; end++) {
         hides_value |= !d->bills[end].limit;
-        settle(d, &d->bills[end], res, bytes);
+        settle(d, &d->bills[end], res, txn, bytes);
     }
     memmove(d->bills + first, d->bills + end, (d->n_bills - end) * sizeof(*d->bills));
     d->n_bills -= end - first;

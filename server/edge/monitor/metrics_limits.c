@@ -22,8 +22,8 @@
     X("quoit_limit_bytes_per_second", GAUGE, "Byte rate limit.", l->byte_rate, l->byte_rate)       \
     X("quoit_limit_requests_total", COUNTER, "Requests that this node admitted under the limit.",  \
       true, here.n_requests)                                                                       \
-    X("quoit_limit_bytes_total", COUNTER, "Bytes of the admitted requests and their responses.",   \
-      true, here.n_bytes)                                                                          \
+    X("quoit_limit_bytes_total", COUNTER, "Bytes that this node charged to the limit.", true,      \
+      here.n_bytes)                                                                                \
     X("quoit_limit_over_rate_total", COUNTER,                                                      \
       "Requests that this node refused because of a rate limit.", l->rate || l->byte_rate,         \
       here.n_refused)                                                                              \

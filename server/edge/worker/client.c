@@ -101,7 +101,9 @@ const struct wire_response *client_screen(struct conn *c, const struct effect *e
     bool is_blind = e->u.reply.tag & CLIENT_TAG_BLIND;
 
     if (auth->n_bills > 0)
-        res = auth_settle(auth, res, bytes, room);
+        res =
+            auth_settle(auth, res, e->u.reply.subject.bucket == SUBJECT_TXN ? e->u.reply.txn : NULL,
+                        bytes, room);
     if (auth->state == AUTH_FREE)
         return res;
     if (is_blind && res->type == RESULT_TXN)

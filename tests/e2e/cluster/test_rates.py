@@ -20,6 +20,7 @@ from harness import check, chosen, equal, has, run_all, wait_until
 from partition_nodes import NOT_FOUND
 
 AUDIT = rig.scratch() / "audit"
+SPENT = "quoit_limit_bytes_total"
 OVERLOADED = 9
 UNFILTERED = 2**64 - 1
 HOURS = b"v" * 20000
@@ -217,6 +218,39 @@ def ctrl_c_does_not_wait_for_all_that_a_rate_holds_back(s):
                 p.kill()
 
 
+def a_short_request_pays_for_the_long_value_that_it_works_on(_):
+    """Through each node, of which two are not the key's leader."""
+    document = json.dumps({"text": HOURS.decode()})
+    with Site(3, redis=True, monitors=True) as s:
+        with s.resp() as r:
+            wait_until("the bucket serves", lambda: r("SET", "doc", document) == "OK")
+            r.pipeline([("SET", "text", HOURS), ("HSET", "hash", "f", HOURS),
+                        ("SADD", "set", HOURS)])
+        s.limit("redis --byte-rate 100MB")
+
+        def costs(n_values, what, call, *args, **options):
+            before = s.total(SPENT)
+            call(*args, **options)
+            equal(round((s.total(SPENT) - before) / len(HOURS)), n_values, what)
+
+        for i in range(3):
+            for n, line in ((1, "patch doc --increment n=1"), (1, "patch doc --increment text=1"),
+                            (1, "expire doc 1h"), (1, "put doc 1 --if-absent"), (0, "add n 1")):
+                costs(n, line, s.quoit, i, "--direct", "-b", "redis", *line.split())
+            for n, lines in ((1, "patch doc --increment n=1"),
+                             (1, "expire doc 1h\ncheck doc --if-absent"),
+                             (1, "check doc --where 'n > 0'")):
+                costs(n, lines, s.quoit, i, "--direct", "-b", "redis", "txn", stdin=lines)
+            with s.resp(i) as r:
+                for n, line in ((1, "APPEND text x"), (1, "SETRANGE text 0 x"), (1, "WATCH text"),
+                                (0, "UNWATCH"), (1, "HSET hash g 1"), (1, "SADD set 1"),
+                                (1, "EVAL return(redis.call('STRLEN',KEYS[1])) 1 text"),
+                                (1, "SETRANGE new 20000 x"), (0, "DEL new"), (0, "EXISTS text set"),
+                                (2, "MULTI;SETRANGE new 20000 x;APPEND text x;EXEC"),
+                                (0, "DEL new")):
+                    costs(n, line, r.pipeline, [words.split() for words in line.split(";")])
+
+
 def nodes_share_a_debt_and_outlive_their_keeper(_):
     with Site(3, tls=True) as s:
         shop = s.bucket("shop")
@@ -248,6 +282,7 @@ TESTS = [each_kind_of_request_is_refused_and_nothing_else,
          a_transaction_pays_all_its_limits_or_none, nodes_share_a_debt_and_outlive_their_keeper,
          a_lock_is_renewed_and_released_but_reads_nothing, most_empty_pages_cost_no_request,
          a_backup_uses_no_allowance_of_a_tenant_who_cannot_pass_for_one,
+         a_short_request_pays_for_the_long_value_that_it_works_on,
          ctrl_c_does_not_wait_for_all_that_a_rate_holds_back]
 
 if __name__ == "__main__":

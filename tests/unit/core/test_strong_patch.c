@@ -221,6 +221,23 @@ static void sizes_are_judged_by_the_documents(void **state)
     assert_lone(s, "patch a", "VALUE_TOO_LARGE");
 }
 
+static void edits_of_a_large_value_wait_for_each_other_and_nothing_else_does(void **state)
+{
+    struct txn_scene *s = stocked(*state);
+    struct wire_request other;
+
+    put_large(s, 2u << 20);
+    use_patch(s, 0, "", "1");
+    txn_do(s, C, "patch a");
+    txn_begin(s, 0, C, "patch a");
+    assert_string_equal(s->clients[0].text, "");
+    other = txn_plain(s, "add a2 1");
+    cluster_request_beside(s->c, A, 1, &other);
+    cluster_settle(s->c);
+    assert_string_equal(s->c->beside[1].value, "1");
+    assert_string_equal(txn_await(s, 0), "done");
+}
+
 /* Queues the items at the leader behind a write. Returns how many join the round of another. */
 static uint64_t count_batched(struct txn_scene *s, const char *const *items, uint32_t n)
 {
@@ -289,6 +306,7 @@ int main(void)
         TXN_TEST(a_retry_after_the_leader_died_gets_the_first_result),
         TXN_TEST(full_disks_take_only_patches_that_shrink),
         TXN_TEST(sizes_are_judged_by_the_documents),
+        TXN_TEST(edits_of_a_large_value_wait_for_each_other_and_nothing_else_does),
         TXN_TEST(a_patch_that_shrinks_takes_others_into_its_round),
         TXN_TEST(failed_conditions_count_towards_the_bytes_of_a_batch),
         TXN_TEST(nothing_commits_if_only_leader_or_coordinator_lacks_memory),

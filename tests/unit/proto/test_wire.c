@@ -73,6 +73,7 @@ static void assert_update_result(const struct wire_update_result *a,
     assert_true(a->expires_ms == b->expires_ms && a->ttl_ms == b->ttl_ms);
     assert_version(a->intent, b->intent);
     assert_true(a->time_ms == b->time_ms && a->type == b->type);
+    assert_int_equal(a->stored_bytes, b->stored_bytes);
 }
 
 static void assert_txn_request(const struct wire_txn_request *a, const struct wire_txn_request *b)

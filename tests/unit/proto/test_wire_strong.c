@@ -607,6 +607,21 @@ static void only_the_reply_of_a_step_is_longer_and_it_must_be_whole(void **state
     assert_int_equal(read_peer(), -ERR_BAD_REQUEST);
 }
 
+static void either_form_of_a_reply_may_end_in_the_stored_length(void **state)
+{
+    for (int fails = 0; fails < 2; fails++) {
+        struct wire_lead_reply reply = {
+            .error = {.code = fails * ERR_NOT_NUMBER, .text = slice_str("why")},
+            .result = {.value = slice_str("sum"), .stored_bytes = LIMIT_VALUE_BYTES}};
+        const struct wire_lead_reply *got = &peer.u.lead_reply;
+
+        assert_int_equal(
+            send_peer((struct wire_peer){.type = PEER_LEAD_REPLY, .u.lead_reply = reply}), 0);
+        assert_int_equal(got->result.stored_bytes, LIMIT_VALUE_BYTES);
+        assert_int_equal(fails ? got->error.text.len : got->result.value.len, 3);
+    }
+}
+
 static void a_failure_of_a_leader_has_a_code_and_a_bounded_text(void **state)
 {
     struct wire_peer reply = {.type = PEER_LEAD_REPLY, .u.lead_reply.error.code = ERR_TERM};
@@ -749,6 +764,7 @@ int main(void)
         cmocka_unit_test(commands_may_be_longer_than_a_value),
         cmocka_unit_test(only_the_reply_of_a_step_is_longer_and_it_must_be_whole),
         cmocka_unit_test(a_failure_of_a_leader_has_a_code_and_a_bounded_text),
+        cmocka_unit_test(either_form_of_a_reply_may_end_in_the_stored_length),
         cmocka_unit_test(the_fullest_pages_of_strong_records_fit_the_budgets_of_their_frames),
         cmocka_unit_test(the_strong_part_of_a_load_is_small_enough_for_older_nodes),
         cmocka_unit_test(so_is_all_that_a_load_has_gained_since_0_2_0),
