@@ -144,10 +144,10 @@ int blob_begin(struct buf *b, size_t len)
 
 struct blob *blob_finish(struct buf *b)
 {
-    struct blob *blob = b->len < b->cap / 2 ? realloc(b->data, b->len) : NULL;
+    struct blob *blob = b->len < b->cap / 2 ? realloc(b->data, b->len) : (void *)b->data;
 
     if (!blob)
-        blob = (struct blob *)(void *)b->data;
+        return NULL;
     atomic_init(&blob->refs, 1);
     blob->len = b->len - sizeof(*blob);
     buf_init(b);

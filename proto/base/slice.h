@@ -105,7 +105,8 @@ struct blob {
 struct blob *blob_new(size_t len);
 struct blob *blob_copy(struct slice s);
 /* A blob that is written in an empty buf: blob_begin leaves room for the header, and reserves `len`
- * bytes; 0 or -ERR_NO_MEMORY. blob_finish takes what was appended, and empties the buf. */
+ * bytes; 0 or -ERR_NO_MEMORY. blob_finish takes what was appended, and empties the buf;
+ * NULL: no memory, and the buf is unchanged. */
 int blob_begin(struct buf *b, size_t len);
 struct blob *blob_finish(struct buf *b);
 struct blob *blob_ref(struct blob *b); /* NULL stays NULL */

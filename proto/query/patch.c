@@ -109,8 +109,8 @@ int patch_apply(struct slice bytes, struct slice document, struct blob **ret)
         r = patch.n_increments > 0
                 ? json_edit_increment(document, patch.increments, patch.n_increments, &made)
                 : json_edit_merge(document, patch.merge, &made);
-    if (r == 0)
-        *ret = blob_finish(&made);
+    if (r == 0 && !(*ret = blob_finish(&made)))
+        r = -ERR_NO_MEMORY;
     buf_deinit(&made);
     buf_deinit(&merged);
     return r;
