@@ -370,7 +370,8 @@ class Cluster(Commands):
             with self.resp(i) as r:
                 if database:
                     check(r("SELECT", database) == "OK", "SELECT is refused")
-                wait_until(f"n{i} has the bucket", lambda: r("EXISTS", "absent") == 0)
+                command = "DEL" if database else "EXISTS"  # only a write creates the others
+                wait_until(f"n{i} has the bucket", lambda: r(command, "absent") == 0)
 
 
 cluster = Cluster  # `with cluster(3) as c:`
