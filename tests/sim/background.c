@@ -112,6 +112,6 @@ void background_after_step(struct world *w, struct node *n, uint32_t worker, boo
     else if (draw_turn_us(w, 2) % 2)
         turns_end(n->workers[worker], 0);
     for (enum work_class work = 0; work < WORK_CLASSES; work++)
-        if (work != WORK_COMPACTION) /* that is the store's */
+        if (work != WORK_COMPACTION && work != WORK_SCRUB) /* those are the store's */
             check_class(w, n, worker, work);
 }
