@@ -96,6 +96,8 @@ static void check_class(struct world *w, struct node *n, uint32_t worker, enum w
     if (core->now_ms > seen->used_ms + s->policy->pause_max_ms &&
         scheduler_next_ms(s, work, core->now_ms) > core->now_ms)
         sim_fail(w, "%s.%u: work of class %d has no share", n->name, worker, work);
+    if (is_due(core, work) && worker_deadline_ms(core) > core->now_ms)
+        sim_fail(w, "%s.%u: a read of class %d is due, but no tick", n->name, worker, work);
     if (list_empty(&core->turns.queues[work]))
         seen->waits_ms = 0;
     else if (!seen->waits_ms)
