@@ -359,7 +359,7 @@ int wire_data_unpack(struct slice body, struct wire_peer *ret)
     case FORM_LEAD:
         return wire_lead_take(from, end, flags, body.data[3], ret);
     case FORM_LEAD_REPLY:
-        return wire_lead_take_reply(from, end, flags, ret);
+        return wire_lead_take_reply(from, end, flags, body.data[3], ret);
     case FORM_BATCH: /* wire_peer_unpack_run has refused it, or it has no place here */
         return -ERR_BAD_REQUEST;
     default:

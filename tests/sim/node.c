@@ -114,11 +114,13 @@ static void carry_out(struct world *w, struct node *n, uint32_t worker)
             net_send(w, n, worker, &e->u.send.to, &e->u.send.msg);
             break;
         case EFFECT_GET:
+            disk_read(w, n, worker, e, NULL);
+            break;
         case EFFECT_SCAN:
         case EFFECT_LEAVES:
         case EFFECT_SUM:
         case EFFECT_INFO:
-            disk_read(w, n, worker, e);
+            background_read(w, n, worker, e);
             break;
         case EFFECT_PURGE:
             disk_purge(w, n, worker, e);
@@ -305,6 +307,7 @@ void node_step_run(struct world *w, struct node *n, uint32_t worker, struct even
     const struct worker_stats *after = worker_counters(n->workers[worker]);
     uint32_t generation = n->generation;
     struct event *in = events;
+    bool is_tick = in->type == EVENT_TICK;
 
     for (size_t i = 0; i < n_events; i++) {
         events[i].now_ms = node_mono_ms(w, n);
@@ -325,7 +328,7 @@ void node_step_run(struct world *w, struct node *n, uint32_t worker, struct even
     w->stats.covers[COVER_HANDED_OVER] += after->n_handed_over - before.n_handed_over;
     if (in->is_in_batch || batch_has_work(n->workers[worker]))
         owe_step(w, n, worker);
-    background_after_step(w, n, worker);
+    background_after_step(w, n, worker, is_tick);
     arm_tick(w, n, worker);
 }
 
@@ -591,7 +594,7 @@ static void free_workers(struct node *n)
         n->reaping[i] = false;
     }
     memset(n->mail_us, 0, sizeof(n->mail_us));
-    memset(n->queue_heads, 0, sizeof(n->queue_heads));
+    memset(n->classes_seen, 0, sizeof(n->classes_seen));
 }
 
 void node_deinit(struct world *w, struct node *n)

@@ -82,6 +82,7 @@ unit_tests = {
     'chunk_summary': storage_pure_dep,
     'purge_rule': storage_pure_dep,
     'record_counts': storage_pure_dep,
+    'scan_page': storage_dep,
     'key_filter': storage_pure_dep,
     'pace': storage_pure_dep,
     'log_group': storage_pure_dep,
@@ -167,6 +168,7 @@ unit_tests = {
     'census': [rigs['own_ring'], storage_dep],
     'feed': rigs['cluster'],
     'scan_query': rigs['cluster'],
+    'turns': rigs['cluster'],
     'indexer': rigs['index'],
     'indexer_outage': rigs['index'],
     'partition_state': rigs['cluster'],
@@ -264,6 +266,7 @@ unit_tests = {
     'edge_accept_queue': edge_dep,
     'edge_ring_shelf': [edge_dep, rigs['wire_sample']],
     'edge_scrub': edge_dep,
+    'edge_stretch': edge_dep,
     'edge_slow_history': edge_dep,
   },
   'client': {

@@ -21,6 +21,9 @@
  * syncs hang, a node still answers some reads at once; so for a while after a silence, timely
  * replies do not count in its favour.
  *
+ * When a node stops, more reads may be waiting for it than the share allows. They hedge a little
+ * later, if that node has answered nothing meanwhile and the next one has.
+ *
  * Only first tries are timed: a reply after a resend may belong to either try (Karn's rule).
  */
 #include "server/core/request/hedge.h"
@@ -141,6 +144,21 @@ bool hedge_is_due(const struct worker *w, const struct op *op, uint64_t asked_ms
     return w->now_ms >= asked_ms + HEDGE_MIN_MS && w->now_ms >= asked_ms + hedge_delay_ms(w, op);
 }
 
+bool hedge_finds_stopped(const struct worker *w, const struct op *op, uint32_t other)
+{
+    uint64_t other_ms = w->nodes[op->entry.slots[other].node].reads.answered_ms;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        const struct op_slot *s = &op->slots[i];
+
+        if (s->phase == PHASE_ASKED &&
+            (other_ms <= s->asked_ms ||
+             w->nodes[op->entry.slots[i].node].reads.answered_ms > s->asked_ms))
+            return false;
+    }
+    return true;
+}
+
 void hedge_late(struct worker *w, struct op *op, uint32_t slot)
 {
     struct hedge_node *n = &w->nodes[op->entry.slots[slot].node].reads;
@@ -173,6 +191,7 @@ void hedge_answered_in_time(struct worker *w, uint32_t node, uint64_t took_ms, u
 {
     struct hedge_node *n = &w->nodes[node].reads;
 
+    n->answered_ms = w->now_ms;
     latency_add_many(&n->latency, w->now_ms, took_ms, n_reads);
     if (n->silent_until_ms <= w->now_ms)
         n->n_late = 0;
@@ -183,6 +202,7 @@ void hedge_answered(struct worker *w, struct op *op, uint32_t slot)
     uint32_t node = op->entry.slots[slot].node;
     struct op_slot *s = &op->slots[slot];
 
+    w->nodes[node].reads.answered_ms = w->now_ms;
     if (s->tries != 1)
         return;
     if (s->late)

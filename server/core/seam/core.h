@@ -24,6 +24,7 @@
 #include "server/core/ring/ring.h"
 #include "server/core/seam/own_slots.h"
 #include "server/core/seam/reply_id.h"
+#include "server/core/seam/turns_state.h"
 #include "server/core/seam/worker.h"
 #include "server/core/value/admission.h"
 #include "server/core/value/clock.h"
@@ -74,6 +75,7 @@ struct hedge_node {
     uint64_t late_since_ms;   /* when the first of those reads was sent */
     uint64_t slow_until_ms;   /* until then the node is asked after the others */
     uint64_t silent_until_ms; /* until then a timely reply does not reset n_late */
+    uint64_t answered_ms;     /* of its last reply to a read */
     uint64_t lot, lot_ms;     /* random tie-breaker (highest wins), and when it was drawn */
 };
 
@@ -200,10 +202,7 @@ struct worker {
     size_t gated_bytes; /* of gated replies; at most inflight_bytes_max, or one reply */
 
     struct scheduler scheduler;
-    enum work_class read_work; /* what worker_charge_reads charges; WORK_CLASSES: nothing */
-    struct list read_queues[WORK_CLASSES]; /* of pendings: ../replica/read_queue.h */
-    bool has_queued_reads;                 /* false: they are all empty */
-    bool was_page_long;                    /* the last page of a query took a turn's time */
+    struct turns turns;
 
     struct self_message self[WORKER_SELF_MAX];
     uint32_t self_n, self_at;
@@ -233,6 +232,7 @@ struct worker {
     struct purge *purge;
     uint64_t keeps_expired_ms; /* monotonic: worker_keeps_expired holds until then */
     uint64_t long_script_ms;   /* no long script runs before this time */
+    uint64_t large_edit_ms;    /* nor does an edit of a large value before this one */
     bool refuses_scripts;
     struct fills *fills;
     struct tidy *tidy;

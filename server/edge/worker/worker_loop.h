@@ -18,6 +18,7 @@
 #include "server/edge/worker/peers.h"
 #include "server/edge/worker/question.h"
 #include "server/edge/worker/slow_report.h"
+#include "server/edge/worker/stretch.h"
 
 /* Rounds of one flush. Submitting and posting can fail and feed new events, hence several. */
 #define FLUSH_ROUNDS_MAX 4u
@@ -99,7 +100,7 @@ struct worker_loop {
     uint64_t quiet_ms;    /* stopping: time of the last request; finishing: its start */
     uint64_t armed_ms;    /* due time of `timer`; UINT64_MAX = not set */
     uint64_t armed_at_ms; /* when it was set */
-    uint64_t reads_ns;    /* when the long reads whose dones are queued began; 0: there are none */
+    uint64_t reads_ns;    /* when the work began that is still to be charged; 0: there is none */
     uint64_t durable;     /* the durable LSN last reported to the core */
     uint64_t given;       /* LSN of the last operation that the store took */
     uint64_t moved_ms;    /* when `durable` last advanced, or fell behind `given` */
@@ -110,6 +111,7 @@ struct worker_loop {
     struct own_question own;
     struct usage_walk *usage;
     struct meters meters;
+    struct stretches stretches;
     struct request_counts tally;
     struct request_counts_tab gone_tab; /* of requests whose client has not waited for the answer */
     struct request_sampler recorder;
@@ -196,7 +198,7 @@ void worker_store_deinit(struct worker_loop *wl);
 /* worker_range_reads.c */
 /* Carries out an EFFECT_SCAN, EFFECT_LEAVES, EFFECT_SUM or EFFECT_INFO, or parks it. */
 void worker_range_read(struct worker_loop *wl, const struct effect *e);
-/* The same for the `owner` of a PARKED_RANGE, whose reference it takes over. */
+/* The same for a read that has waited for its turn or for the disk. Takes over the reference. */
 void worker_range_read_again(struct worker_loop *wl, struct blob *kept);
 
 #endif
