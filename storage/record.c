@@ -32,24 +32,70 @@
 #define CRC_OFFSET 4u
 #define CRC_END 8u
 
+#ifdef __x86_64__
+/* Most bytes for which a call of the library costs more than its parallel streams save. */
+#define CRC_SHORT_BYTES 256u
+
+static inline uint64_t crc_words(uint64_t crc, const uint8_t **at, size_t n)
+{
+#pragma GCC unroll 4
+    for (size_t i = 0; i < n; i++, *at += 8)
+        __asm__("crc32q %1, %0" : "+r"(crc) : "rm"(bytes_get_le(*at, 8)));
+    return crc;
+}
+
+/* Needs SSE 4.2. */
+static inline __attribute__((always_inline)) uint32_t crc_short(uint32_t from, const uint8_t *at,
+                                                                size_t len)
+{
+    uint64_t crc = from;
+
+    for (const uint8_t *end = at + (len & ~(size_t)31); at < end;)
+        crc = crc_words(crc, &at, 4);
+    if (len & 16)
+        crc = crc_words(crc, &at, 2);
+    if (len & 8)
+        crc = crc_words(crc, &at, 1);
+    if (len & 4)
+        __asm__("crc32l %1, %k0" : "+r"(crc) : "rm"((uint32_t)bytes_get_le(at, 4)));
+    if (len & 2)
+        __asm__("crc32w %1, %k0" : "+r"(crc) : "rm"((uint16_t)bytes_get_le(at + (len & 4), 2)));
+    if (len & 1)
+        __asm__("crc32b %1, %k0" : "+r"(crc) : "rm"(at[len & 6]));
+    return (uint32_t)crc;
+}
+#endif
+
 /* Lengths are bounded by the callers far below INT_MAX; the library does not write to its input. */
+static inline __attribute__((always_inline)) uint32_t crc_more(uint32_t crc, const uint8_t *data,
+                                                               size_t len)
+{
+    if (len == 0)
+        return crc;
+#ifdef __x86_64__
+    if (len <= CRC_SHORT_BYTES && __builtin_cpu_supports("sse4.2"))
+        return crc_short(crc, data, len);
+#endif
+    return crc32_iscsi((unsigned char *)(uintptr_t)data, (int)len, crc);
+}
+
 uint32_t record_crc(uint32_t crc, const uint8_t *data, size_t len)
 {
-    return len ? crc32_iscsi((unsigned char *)(uintptr_t)data, (int)len, crc) : crc;
+    return crc_more(crc, data, len);
 }
 
 /* CRC-32C over the name (or key), the header with its checksum field zeroed, and the value. */
-static uint32_t checksum(struct slice name, const uint8_t *header, size_t header_len,
-                         struct slice value)
+static inline __attribute__((always_inline)) uint32_t
+checksum(struct slice name, const uint8_t *header, size_t header_len, struct slice value)
 {
-    uint8_t head[CRC_END] = {0};
+    uint8_t head[CRC_END];
     uint32_t crc = ~0u;
 
-    memcpy(head, header, CRC_OFFSET);
-    crc = record_crc(crc, name.data, name.len);
-    crc = record_crc(crc, head, sizeof(head));
-    crc = record_crc(crc, header + CRC_END, header_len - CRC_END);
-    crc = record_crc(crc, value.data, value.len);
+    bytes_put_le(head, bytes_get_le(header, CRC_OFFSET), sizeof(head));
+    crc = crc_more(crc, name.data, name.len);
+    crc = crc_more(crc, head, sizeof(head));
+    crc = crc_more(crc, header + CRC_END, header_len - CRC_END);
+    crc = crc_more(crc, value.data, value.len);
     return ~crc;
 }
 
@@ -76,7 +122,8 @@ struct store_range store_band_range(uint32_t band, struct store_band_bytes *byte
                                 slice_of(bytes->high, sizeof(bytes->high))};
 }
 
-static size_t own_key_encode(uint64_t token, const struct key *key, uint8_t *out)
+/* Not inlined, which would cost the other keys. */
+__attribute__((noinline)) static size_t own_key_encode(uint64_t token, const struct key *key, uint8_t *out)
 {
     bool is_range = bucket_scheme(key->bucket) == SCHEME_RANGE;
     struct slice first = is_range ? key->partition : order_first_part(key->bucket, key->partition);
@@ -130,18 +177,14 @@ static int own_key_decode(struct slice bytes, uint32_t bucket, uint64_t *ret_tok
 
 size_t store_key_encode(uint64_t token, const struct key *key, uint8_t *out)
 {
-    size_t len = STORE_KEY_HEADER_BYTES;
-
     assert(key->partition.len + key->sort.len <= LIMIT_KEY_BYTES);
     if (bucket_is_own(key->bucket))
         return own_key_encode(token, key, out);
     bytes_put_be(out, token, 8);
     bytes_put_be(out + 8, key->bucket, 4);
     bytes_put_be(out + 12, key->partition.len, 2);
-    slice_put(out + len, key->partition);
-    len += key->partition.len;
-    slice_put(out + len, key->sort);
-    return len + key->sort.len;
+    return (size_t)(slice_put(slice_put(out + STORE_KEY_HEADER_BYTES, key->partition), key->sort) -
+                    out);
 }
 
 int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret)
@@ -167,7 +210,7 @@ int store_key_decode(struct slice bytes, uint64_t *ret_token, struct key *ret)
     return 0;
 }
 
-static uint8_t flags_of(const struct state *state)
+static inline uint8_t flags_of(const struct state *state)
 {
     return (uint8_t)((state->deleted ? RECORD_FLAG_DELETED : 0) |
                      (state->expires_ms ? RECORD_FLAG_MOMENT : 0) |
@@ -266,17 +309,13 @@ static bool is_newer(const uint8_t *h)
            (h[1] > STATE_LWW || (h[0] == RECORD_FORMAT_FIELDS && (h[2] & RECORD_FLAGS_STRONG)));
 }
 
-int record_decode(struct slice store_key, struct slice record, struct state *ret)
+/* Any record whose checksum is valid. */
+__attribute__((noinline)) static int decode_any(struct slice record, struct state *ret)
 {
     const uint8_t *h = record.data;
     struct state state;
     size_t len;
 
-    if (record.len < RECORD_HEADER_BYTES ||
-        record.len > RECORD_ANY_HEADER_BYTES + LIMIT_VALUE_BYTES)
-        return -ERR_CORRUPT;
-    if (bytes_get_le(h + CRC_OFFSET, 4) != checksum(store_key, h, record.len, (struct slice){0}))
-        return -ERR_CORRUPT;
     if (is_newer(h))
         return -ERR_FORMAT;
     if (h[1] == STATE_NONE || h[3] || !record_peek(record, &state))
@@ -288,6 +327,25 @@ int record_decode(struct slice store_key, struct slice record, struct state *ret
         state.value.len > LIMIT_VALUE_BYTES || !state_is_sound(&state))
         return -ERR_CORRUPT;
     *ret = state;
+    return 0;
+}
+
+int record_decode(struct slice store_key, struct slice record, struct state *ret)
+{
+    static const uint8_t plain[CRC_OFFSET] = {RECORD_FORMAT_PLAIN, STATE_LWW, 0, 0};
+    const uint8_t *h = record.data;
+
+    if (record.len < RECORD_HEADER_BYTES ||
+        record.len > RECORD_ANY_HEADER_BYTES + LIMIT_VALUE_BYTES)
+        return -ERR_CORRUPT;
+    if (bytes_get_le(h + CRC_OFFSET, 4) != checksum(store_key, h, record.len, (struct slice){0}))
+        return -ERR_CORRUPT;
+    if (memcmp(h, plain, sizeof(plain)) != 0 || record.len > RECORD_HEADER_BYTES + LIMIT_VALUE_BYTES)
+        return decode_any(record, ret);
+    /* Most records have no flags, and so nothing that could contradict. */
+    *ret = (struct state){.kind = STATE_LWW,
+                          .version = get_version(h + CRC_END),
+                          .value = slice_from(record, RECORD_HEADER_BYTES)};
     return 0;
 }
 

@@ -274,9 +274,6 @@ static inline uint64_t store_earlier_end(uint64_t a_ms, uint64_t b_ms)
 /* Most records that an `estimate` looks up on disk: some tens of microseconds. */
 #define STORE_ESTIMATE_LOOKUPS 32u
 
-/* Keys of one prefetch: about as many loads from memory as a core can have under way. */
-#define STORE_PREFETCH_MAX 16u
-
 /* Keys of one get_many. */
 #define STORE_READS_MAX 32u
 
@@ -604,10 +601,8 @@ struct store_ops {
      * *ret_lsn must be durable before the result is passed on; 0: the result is durable. */
     int (*get)(struct store *s, uint32_t queue, uint64_t token, const struct key *key,
                struct state *ret, uint64_t *ret_lsn);
-    /* A hint that these keys, at most STORE_PREFETCH_MAX, are read next. Their CPU cache misses
-     * then overlap. It changes nothing, and never waits for the disk. May be NULL. */
-    void (*prefetch)(struct store *s, uint32_t queue, const uint64_t *tokens,
-                     const struct key *keys, size_t n);
+    /* A `get` of each key, whose CPU cache misses overlap. May be NULL: call store_get_many. */
+    void (*get_many)(struct store *s, uint32_t queue, struct store_reads *reads);
     /* The records that `what` admits, tombstones included, in key order or its reverse, until
      * page->cap records or bytes_max bytes (at least one record). If it admits none, the page is
      * empty and has no `more`. The slices of `what` may point to page->cursor; one that is longer
@@ -765,14 +760,14 @@ struct store {
     const struct store_ops *ops;
 };
 
+/* get_many, for any engine. */
 static inline void store_get_many(struct store *s, uint32_t queue, struct store_reads *r)
 {
+    if (s->ops->get_many) {
+        s->ops->get_many(s, queue, r);
+        return;
+    }
     for (uint32_t i = 0; i < r->n; i++) {
-        uint32_t n_left = r->n - i;
-
-        if (i % STORE_PREFETCH_MAX == 0 && n_left > 1 && s->ops->prefetch)
-            s->ops->prefetch(s, queue, &r->tokens[i], &r->keys[i],
-                             n_left < STORE_PREFETCH_MAX ? n_left : STORE_PREFETCH_MAX);
         r->found[i].state = (struct state){0};
         r->found[i].error =
             s->ops->get(s, queue, r->tokens[i], &r->keys[i], &r->found[i].state, &r->found[i].lsn);

@@ -19,7 +19,7 @@ static void read_key(void *ctx, uint32_t reader, struct slice store_key)
     if (layers_snapshot_next(&s->layers, queue) != 0)
         return;
     /* The requester meets any error again. */
-    (void)layers_get(&s->layers, queue, store_key, LAYERS_PEEK, &unused);
+    (void)layers_peek(&s->layers, queue, store_key, &unused);
     layers_snapshots_end(&s->layers, queue);
 }
 
@@ -53,7 +53,7 @@ bool part_would_wait(struct store_log *s, uint32_t queue, uint64_t token, struct
     if (!lmdb_gets_are_probed(&s->env, queue) || !part_needs_disk(s, queue, token, store_key))
         return false;
     part_begin(s, queue);
-    return !layers_get_cached(&s->layers, queue, store_key, &cached) && part_look(s, queue) == 0 &&
+    return !layers_get_cached(&s->layers, queue, store_key, store_key_hash(store_key), &cached) && part_look(s, queue) == 0 &&
            layers_get_would_wait(&s->layers, queue, store_key);
 }
 

@@ -41,7 +41,7 @@ static void take_entry(struct estimate *g, struct slice store_key, bool is_froze
 
     if ((is_frozen && table_get(g->s->parts[g->queue].active, store_key)) ||
         store_key_decode(store_key, &token, &key) < 0 ||
-        layers_get(&g->s->layers, g->queue, store_key, LAYERS_PEEK, &old) < 0 ||
+        layers_peek(&g->s->layers, g->queue, store_key, &old) < 0 ||
         part_find(g->s, g->queue, token, store_key, &now, &lsn) < 0)
         return;
     for (uint64_t i = 0; i < g->stride && is_among(&z->info, &key, &old); i++)

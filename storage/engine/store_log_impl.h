@@ -539,7 +539,10 @@ void part_note_put(struct part *p, uint32_t bucket, struct slice store_key,
 int table_put_derived(struct table *t, struct slice store_key, struct slice entry);
 /* The entries of indexes in the range of a key, or NULL. */
 const struct memtable *table_derived(const struct table *t, struct slice store_key);
-bool table_is_empty(const struct table *t);
+static inline bool table_is_empty(const struct table *t)
+{
+    return t->n_bytes == 0 && t->n_wipes == 0;
+}
 size_t table_count(const struct table *t);
 /* Memory to reserve with table_reserve (0 or -ERR_NO_MEMORY): n[i] puts with bytes[i] of keys and
  * values in range i. budget: the memory of the part's tables, which sizes the filter. */
@@ -577,12 +580,20 @@ static inline bool table_is_behind(const struct table *t, uint64_t token)
 /* The newest wipe that covers the key, or NULL. Unless it is `done`, it hides older tables and the
  * data file. */
 const struct table_wipe *table_wiped(const struct table *t, struct slice store_key);
-/* Looks up a key. 1: *ret is its entry. 0: not in this table, look further. 2: wiped, so older
- * tables and the data file do not count. hash: its store_key_hash. */
-int table_find(const struct table *t, struct slice store_key, uint64_t hash,
-               const struct memtable_entry **ret);
 /* The result of table_find for a key whose entry is known already: e, or NULL if it has none. */
 int table_judge(const struct table *t, struct slice store_key, const struct memtable_entry *e);
+/* Looks up a key. 1: *ret is its entry. 0: not in this table, look further. 2: wiped, so older
+ * tables and the data file do not count. hash: its store_key_hash. */
+static inline int table_find(const struct table *t, struct slice store_key, uint64_t hash,
+                             const struct memtable_entry **ret)
+{
+    const struct memtable_entry *e =
+        key_filter_may_have(&t->filter, hash) ? table_get(t, store_key) : NULL;
+    int found = t->n_wipes ? table_judge(t, store_key, e) : e != NULL;
+
+    *ret = found == 1 ? e : NULL;
+    return found;
+}
 /* Reserves memory, so that the next table_wipe of the range cannot fail. 0, -ERR_NO_MEMORY. */
 int table_reserve_wipe(struct table *t, struct store_range range);
 /* Adds a wipe, split by zones. -ERR_NO_MEMORY: nothing was added. */
@@ -650,8 +661,7 @@ int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice 
 bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key);
 int store_log_get(struct store *store, uint32_t queue, uint64_t token, const struct key *key,
                   struct state *ret, uint64_t *ret_lsn);
-void store_log_prefetch(struct store *store, uint32_t queue, const uint64_t *tokens,
-                        const struct key *keys, size_t n);
+void store_log_get_many(struct store *store, uint32_t queue, struct store_reads *reads);
 int store_log_scan(struct store *store, uint32_t queue, const struct store_scan *what,
                    struct store_page *page);
 void store_log_read_end(struct store *store, uint32_t queue);

@@ -160,7 +160,7 @@ static int overlay_entry(struct summing *m, struct slice store_key, struct chunk
 
     m->work += WORK_LOOKUP;
     if (r == 0)
-        r = layers_get(&m->s->layers, m->queue, store_key, LAYERS_PEEK, &old);
+        r = layers_peek(&m->s->layers, m->queue, store_key, &old);
     if (r == 0)
         r = part_find(m->s, m->queue, token, store_key, &now, &lsn);
     if (r != 0)
@@ -482,7 +482,7 @@ static void add_entry(struct summing *m, const struct memtable_entry *e, int64_t
     if (mix_u64(e->lsn) % stride != 0)
         return;
     m->work += WORK_LOOKUP;
-    if (layers_get(&m->s->layers, m->queue, memtable_key(e), LAYERS_PEEK, &state) != 0)
+    if (layers_peek(&m->s->layers, m->queue, memtable_key(e), &state) != 0)
         return;
     m->work += state.value.len / WORK_VALUE_BYTES;
     add_state(l, &key, &state, -(int64_t)stride);

@@ -12,6 +12,7 @@
  * that hides a key.
  */
 #include "proto/base/bytes.h"
+#include "proto/base/number.h"
 #include "proto/os/clocks.h"
 #include "storage/engine/store_log_impl.h"
 
@@ -23,6 +24,10 @@
 #include "storage/record_counts.h"
 #include "storage/scan_page.h"
 #include "storage/scan_span.h"
+
+/* Keys that a get_many prefetches together: about as many loads from memory as a core can have
+ * under way. */
+#define PREFETCH_KEYS 16u
 
 void part_begin(struct store_log *s, uint32_t queue)
 {
@@ -64,23 +69,22 @@ void store_log_read_end(struct store *store, uint32_t queue)
     part_end(log_of(store), queue);
 }
 
-/* Active, then frozen: as table_find. Most keys are in neither, so the lookup in the data file
- * begins to load its memory meanwhile. */
-static int tables_find(const struct store_log *s, uint32_t queue, uint64_t token,
-                       struct slice store_key, const struct memtable_entry **ret)
+/* The key's entry in the active table, else in the frozen one, or NULL. Most keys are in neither,
+ * so the lookup in the data file begins to load its memory meanwhile. */
+static inline const struct memtable_entry *tables_find(const struct store_log *s, uint32_t queue,
+                                                       uint64_t token, struct slice store_key,
+                                                       uint64_t hash)
 {
     const struct part *p = &s->parts[queue];
-    uint64_t hash;
-    int found;
+    const struct memtable_entry *e;
 
     if (!p->frozen && table_is_empty(p->active))
-        return 0;
-    hash = store_key_hash(store_key);
+        return NULL;
     lmdb_env_prefetch(&s->env, queue, hash);
-    found = table_find(p->active, store_key, hash, ret);
-    if (found == 0 && p->frozen && !table_is_behind(p->frozen, token))
-        found = table_find(p->frozen, store_key, hash, ret);
-    return found;
+    if (table_find(p->active, store_key, hash, &e) == 0 && p->frozen &&
+        !table_is_behind(p->frozen, token))
+        table_find(p->frozen, store_key, hash, &e);
+    return e;
 }
 
 /* The wipe in the tables that hides what the disk holds, or NULL. */
@@ -103,46 +107,72 @@ static bool must_look_twice(const struct part *p, uint64_t lsn)
     return p->n_loading > 0 || lsn <= p->loaded_lsn;
 }
 
+static inline int disk_get(struct store_log *s, uint32_t queue, struct slice store_key,
+                           uint64_t hash, enum layers_use use, struct state *ret)
+{
+    int r = lmdb_snapshot_open(&s->env, queue) ? 0 : layers_snapshot_next(&s->layers, queue);
+
+    s->parts[queue].n_disk_reads++;
+    return r == 0 ? layers_get(&s->layers, queue, store_key, hash, use, ret) : r;
+}
+
+/* Replaces a table's state by that on disk, if a load has stored a newer one. */
+__attribute__((noinline)) static int merge_loaded(struct store_log *s, uint32_t queue,
+                                                  struct slice store_key, uint64_t hash,
+                                                  struct state *state, uint64_t *lsn)
+{
+    struct state disk;
+    int r = disk_get(s, queue, store_key, hash, LAYERS_LEND, &disk);
+
+    if (r == 0 && merge_states(state, &disk) == OUTCOME_STORED) {
+        *state = disk;
+        *lsn = 0;
+    }
+    return r;
+}
+
+/* part_find within an open read. hash: the store_key_hash. */
+static inline __attribute__((always_inline)) int find(struct store_log *s, uint32_t queue,
+                                                      uint64_t token, struct slice store_key,
+                                                      uint64_t hash, struct state *ret,
+                                                      uint64_t *ret_lsn)
+{
+    const struct part *p = &s->parts[queue];
+    const struct memtable_entry *e = tables_find(s, queue, token, store_key, hash);
+    const struct table_wipe *hidden_by = disk_hidden_by(p, token, store_key);
+    int r = 0;
+
+    if (e) {
+        *ret = memtable_state(e);
+        *ret_lsn = e->lsn;
+        if (hidden_by || !must_look_twice(p, e->lsn))
+            return 0;
+        return merge_loaded(s, queue, store_key, hash, ret, ret_lsn);
+    }
+    *ret_lsn = hidden_by ? hidden_by->lsn : 0;
+    if (!hidden_by && !layers_get_cached(&s->layers, queue, store_key, hash, ret))
+        r = disk_get(s, queue, store_key, hash, LAYERS_CACHE, ret);
+    if (hidden_by || r < 0)
+        *ret = (struct state){0};
+    return r;
+}
+
 int part_find(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key,
               struct state *ret, uint64_t *ret_lsn)
 {
-    struct part *p = &s->parts[queue];
-    const struct memtable_entry *e = NULL;
-    const struct table_wipe *hidden_by;
-    struct state disk;
-    int found, r;
-
     part_begin(s, queue);
-    found = tables_find(s, queue, token, store_key, &e);
-    hidden_by = disk_hidden_by(p, token, store_key);
-    *ret = found == 1 ? memtable_state(e) : (struct state){0};
-    *ret_lsn = found == 1 ? e->lsn : hidden_by ? hidden_by->lsn : 0;
-    if (hidden_by || (found == 1 && !must_look_twice(p, e->lsn)))
-        return 0;
-    if (found != 1 && layers_get_cached(&s->layers, queue, store_key, ret))
-        return 0;
-    p->n_disk_reads++;
-    r = part_look(s, queue);
-    if (r == 0)
-        r = layers_get(&s->layers, queue, store_key, found == 1 ? LAYERS_LEND : LAYERS_CACHE,
-                       &disk);
-    if (r < 0)
-        return r;
-    if (merge_states(ret, &disk) == OUTCOME_STORED) {
-        *ret = disk;
-        *ret_lsn = 0;
-    }
-    return 0;
+    return find(s, queue, token, store_key, store_key_hash(store_key), ret, ret_lsn);
 }
 
 bool part_needs_disk(struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key)
 {
     const struct part *p = &s->parts[queue];
-    const struct memtable_entry *e = NULL;
+    const struct memtable_entry *e;
 
     if (disk_hidden_by(p, token, store_key))
         return false;
-    return tables_find(s, queue, token, store_key, &e) != 1 || must_look_twice(p, e->lsn);
+    e = tables_find(s, queue, token, store_key, store_key_hash(store_key));
+    return !e || must_look_twice(p, e->lsn);
 }
 
 int store_log_get(struct store *store, uint32_t queue, uint64_t token, const struct key *key,
@@ -158,17 +188,29 @@ int store_log_get(struct store *store, uint32_t queue, uint64_t token, const str
     return r;
 }
 
-void store_log_prefetch(struct store *store, uint32_t queue, const uint64_t *tokens,
-                        const struct key *keys, size_t n)
+void store_log_get_many(struct store *store, uint32_t queue, struct store_reads *reads)
 {
-    uint8_t bytes[STORE_KEY_BYTES_MAX];
-    uint64_t hashes[STORE_PREFETCH_MAX];
+    struct store_log *s = log_of(store);
+    uint8_t bytes[STORE_READS_MAX * STORE_KEY_BYTES_MAX], *at = bytes;
+    struct slice keys[STORE_READS_MAX];
+    uint64_t hashes[STORE_READS_MAX];
+    const size_t n = reads->n;
 
-    assert(n <= STORE_PREFETCH_MAX);
-    for (size_t i = 0; i < n; i++)
-        hashes[i] = store_key_hash(slice_of(bytes, store_key_encode(tokens[i], &keys[i], bytes)));
-    if (n > 0)
-        layers_prefetch_records(&log_of(store)->layers, queue, hashes, n);
+    assert(n <= STORE_READS_MAX);
+    for (size_t i = 0; i < n; i++) {
+        keys[i] = slice_of(at, store_key_encode(reads->tokens[i], &reads->keys[i], at));
+        at += keys[i].len;
+        hashes[i] = store_key_hash(keys[i]);
+    }
+    part_begin(s, queue);
+    for (size_t i = 0; i < n; i++) {
+        struct store_read *got = &reads->found[i];
+
+        if (i % PREFETCH_KEYS == 0 && n - i > 1)
+            layers_prefetch_records(&s->layers, queue, &hashes[i], min_u64(n - i, PREFETCH_KEYS));
+        got->error = find(s, queue, reads->tokens[i], keys[i], hashes[i], &got->state, &got->lsn);
+        got->lsn = store_log_lsn_to_wait_for(s, got->lsn);
+    }
 }
 
 /* ---- the merged walk ----------------------------------------------------------------------- */
@@ -527,7 +569,7 @@ static int zone_overlay(struct store_log *s, uint32_t queue, uint32_t number, st
             now = memtable_state(it.entry);
             lsn = it.entry->lsn;
             if (on_disk >> key.bucket % 64 & 1)
-                r = layers_get(&s->layers, queue, store_key, LAYERS_PEEK, &old);
+                r = layers_peek(&s->layers, queue, store_key, &old);
             if (r < 0)
                 return r;
             if (must_look_twice(p, lsn) && merge_states(&now, &old) == OUTCOME_STORED) {

@@ -276,11 +276,6 @@ void part_note_put(struct part *p, uint32_t bucket, struct slice store_key,
     atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
 }
 
-bool table_is_empty(const struct table *t)
-{
-    return t->n_bytes == 0 && t->n_wipes == 0;
-}
-
 /* ---- wipes --------------------------------------------------------------------------------- */
 
 static bool wipe_reaches(const struct store_range *range, struct slice store_key, uint64_t token)
@@ -338,17 +333,6 @@ int table_judge(const struct table *t, struct slice store_key, const struct memt
     if (e && (!w || e->lsn > w->lsn))
         return 1;
     return w && !w->done ? 2 : 0;
-}
-
-int table_find(const struct table *t, struct slice store_key, uint64_t hash,
-               const struct memtable_entry **ret)
-{
-    const struct memtable_entry *e =
-        key_filter_may_have(&t->filter, hash) ? table_get(t, store_key) : NULL;
-    int found = table_judge(t, store_key, e);
-
-    *ret = found == 1 ? e : NULL;
-    return found;
 }
 
 int table_reserve_wipe(struct table *t, struct store_range range)

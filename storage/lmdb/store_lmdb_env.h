@@ -139,8 +139,10 @@ void lmdb_env_prefetch(const struct lmdb_env *e, uint32_t queue, uint64_t hash);
 /* The same for several. It also starts to load the records whose addresses are cached. */
 void lmdb_env_prefetch_records(const struct lmdb_env *e, uint32_t queue, const uint64_t *hashes,
                                size_t n);
-/* Reads one record. This and the following reads need an open snapshot. */
-int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret);
+/* Reads one record. hash: the store_key_hash. This and the following reads need an open
+ * snapshot. */
+int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, uint64_t hash,
+                 struct state *ret);
 /* 0, 1 when never set, -ERR_x. name as in the meta database. */
 int lmdb_env_fact(struct lmdb_env *e, uint32_t queue, struct slice name, struct slice *ret);
 /* Reads a zone's encoded summary. 0, or 1 if the zone has none yet. */

@@ -52,11 +52,19 @@ static void read_ahead(struct slice bytes)
         lmdb_advise(bytes);
 }
 
-int lmdb_record_decode(struct slice store_key, struct slice record, struct state *ret)
+/* Not inlined, which would cost each small record. */
+__attribute__((noinline)) static int decode_large(struct slice store_key, struct slice record,
+                                                  struct state *ret)
 {
-    if (record.len >= AHEAD_FROM_BYTES && record.len <= RECORD_HEADER_BYTES_MAX + LIMIT_VALUE_BYTES)
+    if (record.len <= RECORD_HEADER_BYTES_MAX + LIMIT_VALUE_BYTES)
         read_ahead(record);
     return record_decode(store_key, record, ret);
+}
+
+int lmdb_record_decode(struct slice store_key, struct slice record, struct state *ret)
+{
+    return record.len >= AHEAD_FROM_BYTES ? decode_large(store_key, record, ret)
+                                          : record_decode(store_key, record, ret);
 }
 
 int lmdb_readers_init(struct lmdb_env *e)
@@ -220,19 +228,17 @@ find_cached(const struct address_cache *index, uint64_t hash)
     return entry;
 }
 
-/* Like search, but asks the queue's index first, and adds what it had to search for. */
-static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_key,
-                        struct slice *ret)
+/* Like search, and adds the record's address to the queue's index. Not inlined, which would cost
+ * each get that finds it there. */
+__attribute__((noinline)) static int search_and_index(struct lmdb_env *e, uint32_t queue,
+                                                      struct slice store_key, uint64_t hash,
+                                                      struct slice *ret)
 {
     struct address_cache *index = &e->readers[queue].index;
-    uint64_t hash = store_key_hash(store_key);
-    const uint8_t *entry = find_cached(index, hash);
+    int rc = search(e, queue, store_key, ret);
+    const uint8_t *entry;
     uint64_t n_records;
-    int rc;
 
-    if (entry && lmdb_entry_value(entry, store_key, ret))
-        return 0;
-    rc = search(e, queue, store_key, ret);
     entry = rc == 0 ? lmdb_entry_of(*ret, store_key.len) : NULL;
     if (!entry || !lmdb_page_number_is_right(e, entry)) /* or LMDB would free another page */
         return rc;
@@ -240,6 +246,17 @@ static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_k
     if (address_cache_add(index, hash, entry, n_records))
         index_neighbours(e, index, entry);
     return 0;
+}
+
+/* Like search, but asks the queue's index first. */
+static int find_indexed(struct lmdb_env *e, uint32_t queue, struct slice store_key, uint64_t hash,
+                        struct slice *ret)
+{
+    const uint8_t *entry = find_cached(&e->readers[queue].index, hash);
+
+    if (entry && lmdb_entry_value(entry, store_key, ret))
+        return 0;
+    return search_and_index(e, queue, store_key, hash, ret);
 }
 
 void lmdb_env_prefetch(const struct lmdb_env *e, uint32_t queue, uint64_t hash)
@@ -256,7 +273,8 @@ void lmdb_env_prefetch_records(const struct lmdb_env *e, uint32_t queue, const u
         (void)find_cached(&e->readers[queue].index, hashes[i]);
 }
 
-int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, struct state *ret)
+int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, uint64_t hash,
+                 struct state *ret)
 {
     struct reader *reader = &e->readers[queue];
     struct slice record;
@@ -267,7 +285,7 @@ int lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice store_key, str
     if (reader->cold.is_trying && !lmdb_try_record(e, queue, store_key))
         return 0;
     fault_guard_enter();
-    rc = reader->uses_index ? find_indexed(e, queue, store_key, &record)
+    rc = reader->uses_index ? find_indexed(e, queue, store_key, hash, &record)
                             : search(e, queue, store_key, &record);
     if (rc == 0)
         r = lmdb_record_decode(store_key, record, ret);

@@ -244,15 +244,13 @@ static int find(struct layers_reader *reader, enum run_space space, struct lmdb_
     return r == RUN_FOUND && ret->kind == BLOCK_MARKER ? RUN_NONE : r;
 }
 
-int layers_get(struct layers *l, uint32_t queue, struct slice store_key, enum layers_use use,
-               struct state *ret)
+int layers_get_of_both(struct layers *l, uint32_t queue, struct slice store_key, uint64_t hash,
+                       enum layers_use use, struct state *ret)
 {
     struct layers_reader *reader = &l->readers[queue];
     struct block_entry entry;
     int r;
 
-    if (!reader->set)
-        return lmdb_env_get(l->env, queue, store_key, ret);
     *ret = (struct state){0};
     fault_guard_enter();
     r = find(reader, RUN_RECORDS, lmdb_try_check(l->env, queue), store_key, &entry);
@@ -261,7 +259,7 @@ int layers_get(struct layers *l, uint32_t queue, struct slice store_key, enum la
     fault_guard_leave();
     if (r != RUN_NONE)
         return r == 0 ? keep(l, queue, store_key, use, ret) : r == -ERR_NOT_YET ? 0 : r;
-    r = lmdb_env_get(l->env, queue, store_key, ret);
+    r = lmdb_env_get(l->env, queue, store_key, hash, ret);
     if (r == 0 && ret->kind == STATE_NONE && run_set_is_in_gap(reader->set, store_key))
         return -ERR_CORRUPT;
     return r;

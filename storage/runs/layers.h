@@ -13,6 +13,7 @@
 #ifndef QUOIT_STORAGE_RUNS_LAYERS_H
 #define QUOIT_STORAGE_RUNS_LAYERS_H
 
+#include "storage/key_filter.h"
 #include "storage/lmdb/store_lmdb_env.h"
 #include "storage/runs/record_cache.h"
 #include "storage/runs/run_merge.h"
@@ -88,17 +89,31 @@ enum layers_use {
     LAYERS_CACHE /* likewise, and it may be cached. No table may hold the key */
 };
 
-/* -ERR_CORRUPT also for an absent key in a gap. */
-int layers_get(struct layers *l, uint32_t queue, struct slice store_key, enum layers_use use,
-               struct state *ret);
+/* layers_get for a snapshot that has runs. */
+int layers_get_of_both(struct layers *l, uint32_t queue, struct slice store_key, uint64_t hash,
+                       enum layers_use use, struct state *ret);
+
+/* hash: the store_key_hash. -ERR_CORRUPT also for an absent key in a gap. */
+static inline int layers_get(struct layers *l, uint32_t queue, struct slice store_key,
+                             uint64_t hash, enum layers_use use, struct state *ret)
+{
+    return l->readers[queue].set ? layers_get_of_both(l, queue, store_key, hash, use, ret)
+                                 : lmdb_env_get(l->env, queue, store_key, hash, ret);
+}
+
+static inline int layers_peek(struct layers *l, uint32_t queue, struct slice store_key,
+                              struct state *ret)
+{
+    return layers_get(l, queue, store_key, store_key_hash(store_key), LAYERS_PEEK, ret);
+}
 
 /* Needs no snapshot. Call layers_snapshots_end all the same. */
 static inline bool layers_get_cached(struct layers *l, uint32_t queue, struct slice store_key,
-                                     struct state *ret)
+                                     uint64_t hash, struct state *ret)
 {
     struct record_cache *cache = &l->readers[queue].cache;
 
-    return cache->ring && record_cache_get(cache, store_key, ret);
+    return cache->ring && record_cache_get(cache, store_key, hash, ret);
 }
 
 /* The owner calls this for each key that it puts into a table. */

@@ -137,9 +137,9 @@ static bool is_old(const struct record_cache *c, const struct copy *copy)
     return (at >= c->front ? at : at + c->bytes) - c->front < c->bytes / OLD_PART;
 }
 
-bool record_cache_get(struct record_cache *c, struct slice store_key, struct state *ret)
+bool record_cache_get(struct record_cache *c, struct slice store_key, uint64_t hash,
+                      struct state *ret)
 {
-    uint64_t hash = store_key_hash(store_key);
     struct copy *copy = find(c, store_key, hash), *fresh;
     size_t len;
 

@@ -41,8 +41,9 @@ struct record_cache {
 
 void record_cache_deinit(struct record_cache *c);
 /* Values stay in place until record_cache_release. False: the key is not cached, or was not
- * added. commit: that of the snapshot in which the record was read. */
-bool record_cache_get(struct record_cache *c, struct slice store_key, struct state *ret);
+ * added. commit: that of the snapshot in which the record was read. hash: the store_key_hash. */
+bool record_cache_get(struct record_cache *c, struct slice store_key, uint64_t hash,
+                      struct state *ret);
 bool record_cache_add(struct record_cache *c, struct slice store_key, struct slice record,
                       uint64_t commit, struct state *ret);
 void record_cache_drop(struct record_cache *c, struct slice store_key);

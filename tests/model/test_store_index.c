@@ -251,9 +251,10 @@ static void a_put_is_seen_before_and_after_its_apply(void **state)
 }
 
 /* Before there is a cache, and while it has a stale address. */
-static void a_prefetch_neither_searches_nor_changes_an_answer(void **state)
+static void a_get_many_searches_once_and_then_knows_the_address(void **state)
 {
     const struct store_op op = k_op(1);
+    struct store_reads reads = {.n = 2, .tokens = {op.token, op.token}, .keys = {op.key, op.key}};
     struct rig rig;
 
     rig_open_with(&rig, RIG_LOG, RIG_MAP_BYTES, TABLES_BYTES);
@@ -261,10 +262,13 @@ static void a_prefetch_neither_searches_nor_changes_an_answer(void **state)
         rig_put(&rig, "k", hlc, "value");
         apply(&rig);
         n_searches = 0;
-        rig.s->ops->prefetch(rig.s, 0, &op.token, &op.key, 1);
-        assert_int_equal(n_searches, 0);
-        assert_false(lmdb_snapshot_open(&log_of(rig.s)->env, 0));
-        assert_int_equal(read_k(&rig), hlc);
+        rig.s->ops->get_many(rig.s, 0, &reads);
+        assert_int_equal(n_searches, 1);
+        for (uint32_t i = 0; i < reads.n; i++) {
+            assert_int_equal(reads.found[i].error, 0);
+            assert_int_equal(reads.found[i].state.version.hlc, hlc);
+        }
+        rig.s->ops->read_end(rig.s, 0);
         assert_known(&rig, hlc);
     }
     rig_close(&rig);
@@ -533,7 +537,7 @@ static unsigned compare_with_searches(struct file *f, uint64_t first, uint64_t s
         struct state got;
 
         n_searches = 0;
-        assert_int_equal(lmdb_env_get(&f->env, 0, key, &got), 0);
+        assert_int_equal(lmdb_env_get(&f->env, 0, key, store_key_hash(key), &got), 0);
         assert_int_equal(got.kind != STATE_NONE, is_there);
         if (is_there)
             assert_ptr_equal(got.value.data, (const uint8_t *)v.mv_data + RECORD_HEADER_BYTES);
@@ -686,7 +690,9 @@ static uint64_t version_at(struct file *f, uint64_t token)
     uint8_t bytes[STORE_KEY_BYTES_MAX];
     struct state got;
 
-    assert_int_equal(lmdb_env_get(&f->env, 0, key_at(token, bytes), &got), 0);
+    struct slice key = key_at(token, bytes);
+
+    assert_int_equal(lmdb_env_get(&f->env, 0, key, store_key_hash(key), &got), 0);
     return got.version.hlc;
 }
 
@@ -784,7 +790,7 @@ int main(void)
         cmocka_unit_test(a_key_has_one_address_even_behind_a_free_way),
         cmocka_unit_test(keys_that_move_ask_for_neighbours_and_take_no_more_memory),
         cmocka_unit_test(a_put_is_seen_before_and_after_its_apply),
-        cmocka_unit_test(a_prefetch_neither_searches_nor_changes_an_answer),
+        cmocka_unit_test(a_get_many_searches_once_and_then_knows_the_address),
         cmocka_unit_test(a_wipe_is_seen_before_and_after_its_apply),
         cmocka_unit_test(a_purge_is_seen),
         cmocka_unit_test(a_load_is_seen_within_a_wake_up),
