@@ -258,20 +258,14 @@ void memtable_free(struct memtable *m)
 
 /* A key shorter than a word is padded with zeros. No key in the table is that short, so with equal
  * words the short key is a prefix and sorts first. */
-static struct probe probe_of(struct slice key)
+static inline struct probe probe_of(struct slice key)
 {
     uint8_t head[WORD_BYTES] = {0};
-    size_t len = key.len < WORD_BYTES ? key.len : WORD_BYTES;
-    struct probe p = {0};
 
-    if (len)
-        memcpy(head, key.data, len);
-    memcpy(&p.word, head, WORD_BYTES);
-    if (__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__)
-        p.word = __builtin_bswap64(p.word);
-    if (key.len > WORD_BYTES)
-        p.rest = slice_of(key.data + WORD_BYTES, key.len - WORD_BYTES);
-    return p;
+    if (key.len >= WORD_BYTES)
+        return (struct probe){bytes_get_be(key.data, WORD_BYTES), slice_from(key, WORD_BYTES)};
+    slice_put(head, key);
+    return (struct probe){.word = bytes_get_be(head, WORD_BYTES)};
 }
 
 /* The word of a key in a node that skips some bytes. rest: the key behind its first word. */
@@ -468,8 +462,8 @@ static void inner_insert_child(struct inner *inner, uint32_t at, struct node *ch
 }
 
 /* Puts child at index `at` > 0. Returns the new node behind it if it had to split, or NULL. */
-static struct node *inner_insert(struct memtable *m, struct inner *inner, uint32_t at,
-                                 struct node *child)
+__attribute__((noinline)) static struct node *inner_insert(struct memtable *m, struct inner *inner,
+                                                           uint32_t at, struct node *child)
 {
     const uint32_t keep = NODE_WIDTH / 2;
     struct inner *right;
@@ -488,7 +482,7 @@ static struct node *inner_insert(struct memtable *m, struct inner *inner, uint32
     return &right->node;
 }
 
-static void grow_root(struct memtable *m, struct node *right)
+__attribute__((noinline)) static void grow_root(struct memtable *m, struct node *right)
 {
     struct inner *root = take(m, sizeof(*root));
 
@@ -520,7 +514,7 @@ static void node_tighten(struct node *x, const struct memtable_entry *low,
 }
 
 /* Lets the nodes on the way to an entry skip as much as they can. */
-static void tighten(struct memtable *m, const struct memtable_entry *e)
+__attribute__((noinline)) static void tighten(struct memtable *m, const struct memtable_entry *e)
 {
     const struct memtable_entry *low = NULL, *high = NULL;
     struct probe p = probe_of(memtable_key(e));
@@ -576,17 +570,18 @@ static struct memtable_entry *entry_new(struct memtable *m, struct slice key,
     struct memtable_entry *e =
         take(m, sizeof(*e) + value_at + (by_reference ? 0 : state->value.len));
 
-    e->version = state->version;
-    e->lsn = lsn;
-    e->value_len = (uint32_t)state->value.len;
-    e->key_len = (uint16_t)key.len;
-    e->kind = state->kind;
-    e->deleted = state->deleted;
-    e->hollow = state->hollow;
-    e->intent = state->intent;
-    e->type = state->type & 3u;
+    *e = (struct memtable_entry){.version = state->version,
+                                 .lsn = lsn,
+                                 .value_len = (uint32_t)state->value.len,
+                                 .key_len = (uint16_t)key.len,
+                                 .kind = state->kind,
+                                 .deleted = state->deleted,
+                                 .hollow = state->hollow,
+                                 .intent = state->intent,
+                                 .type = state->type & 3u};
     memcpy(e->key, key.data, key.len);
-    entry_set_fields(e, state);
+    if (value_at > key.len)
+        entry_set_fields(e, state);
     if (by_reference) {
         e->value = take_reference(m, owner, state->value);
     } else {
@@ -639,9 +634,11 @@ static const struct memtable_entry *put(struct memtable *m, struct slice store_k
     return e;
 }
 
-const struct memtable_entry *memtable_put(struct memtable *m, struct slice store_key,
-                                          const struct state *state, uint64_t lsn,
-                                          struct blob *owner)
+/* All that a put does without a split is inlined. */
+__attribute__((flatten)) const struct memtable_entry *memtable_put(struct memtable *m,
+                                                                   struct slice store_key,
+                                                                   const struct state *state,
+                                                                   uint64_t lsn, struct blob *owner)
 {
     return put(m, store_key, state, lsn, owner, false);
 }

@@ -774,6 +774,12 @@ static inline void store_get_many(struct store *s, uint32_t queue, struct store_
     }
 }
 
+/* is_cold, for any engine. */
+static inline bool store_is_cold(struct store *s, uint32_t queue)
+{
+    return s->ops->is_cold && s->ops->is_cold(s, queue);
+}
+
 /* try_begin and try_end, for any engine. */
 static inline void store_try_begin(struct store *s, uint32_t queue, const struct store_try *t)
 {

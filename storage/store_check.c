@@ -20,7 +20,7 @@ int store_check_record(const struct key *key, const struct state *state)
     return state->value.len > LIMIT_VALUE_BYTES ? -ERR_VALUE_TOO_LARGE : 0;
 }
 
-int store_check_op(const struct store_op *op)
+__attribute__((flatten)) int store_check_op(const struct store_op *op)
 {
     switch (op->type) {
     case STORE_OP_MERGE:

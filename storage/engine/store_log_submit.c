@@ -151,7 +151,7 @@ static bool pace_allows(const struct store_log *s, const struct part *p)
 /* ---- admission ----------------------------------------------------------------------------- */
 
 /* Most log bytes that the operation needs. */
-static size_t op_bytes(const struct store_op *op)
+static inline size_t op_bytes(const struct store_op *op)
 {
     switch (op->type) {
     case STORE_OP_MERGE:
@@ -204,29 +204,59 @@ static bool queue_is_full(const struct part *p, size_t n, size_t bytes)
     return p->n_dones > 0 && (n > STORE_QUEUE_OPS_MAX - p->n_dones || bytes_are_too_many(p, bytes));
 }
 
-/* Reserves table memory and log space for the whole submit. 0, -ERR_FULL, -ERR_NO_MEMORY. */
-static int admit(struct submit *m, const struct store_op *ops, size_t n)
+/* The place of the i-th outcome in the ring of dones, whose size is a power of two. */
+static size_t done_at(const struct part *p, size_t i)
 {
-    size_t bytes = 0, growing = 0;
-    struct table_need need = {0};
-    bool grows, needed = false;
+    return (p->dones_at + i) & (p->cap_dones - 1);
+}
+
+/* What the operations of a submit need together. */
+struct demand {
+    size_t bytes, growing; /* of the log: for all, and for those that add data */
+    bool needed;           /* one of those is marked `needed` */
+    bool has_facts;
+    struct table_need table;
+};
+
+/* Checks and measures the operations. Each one's bytes go where its outcome will be. */
+static int measure(struct part *p, const struct store_op *ops, size_t n, struct demand *d)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct store_op *op = &ops[i];
+        int r = store_check_op(op);
+        size_t bytes;
+
+        if (r < 0)
+            return r;
+        bytes = op_bytes(op);
+        if (op_grows(op)) {
+            d->growing += bytes;
+            d->needed |= op->needed;
+        }
+        if (op->type == STORE_OP_MERGE)
+            table_need_add(&d->table, op->token, entry_bytes(op));
+        else
+            d->has_facts = true;
+        d->bytes += bytes;
+        p->done_bytes[done_at(p, p->n_dones + i)] = bytes;
+    }
+    return 0;
+}
+
+/* Reserves table memory and log space for the whole submit. 0, -ERR_FULL, -ERR_NO_MEMORY. */
+static int admit(struct submit *m, const struct demand *d, size_t n)
+{
+    const size_t bytes = d->bytes, growing = d->growing;
+    const bool grows = growing > 0;
     int r;
 
-    for (size_t i = 0; i < n; i++) {
-        bytes += op_bytes(&ops[i]);
-        if (ops[i].type == STORE_OP_MERGE)
-            table_need_add(&need, ops[i].token, entry_bytes(&ops[i]));
-        growing += op_grows(&ops[i]) ? op_bytes(&ops[i]) : 0;
-        needed = needed || (op_grows(&ops[i]) && ops[i].needed);
-    }
-    grows = growing > 0;
     atomic_store(&m->p->held_up, true);
     /* Without space puts are refused, not paced, so that deletes get through. */
     m->no_space = !store_log_has_room(m->s, growing, false);
-    m->no_needed = m->no_space && !(needed && store_log_has_room(m->s, growing, true));
+    m->no_needed = m->no_space && !(d->needed && store_log_has_room(m->s, growing, true));
     if (queue_is_full(m->p, n, bytes) || (grows && !m->no_needed && !pace_allows(m->s, m->p)))
         return -ERR_FULL;
-    r = table_reserve(m->p->active, &need, atomic_load(&m->s->part_bytes_max));
+    r = table_reserve(m->p->active, &d->table, atomic_load(&m->s->part_bytes_max));
     if (r < 0)
         return r;
     r = log_admit(m->s->log, m->list, bytes, !grows);
@@ -250,11 +280,14 @@ static int admit(struct submit *m, const struct store_op *ops, size_t n)
 
 static int list_state(struct submit *m, struct slice store_key, const struct store_op *op)
 {
-    struct log_pieces pieces;
-    bool refer = op->owner && op->state.value.len >= MEMTABLE_REF_BYTES_MIN;
+    uint8_t *head =
+        log_list_place(m->list, LOG_STATE, log_record_state_bytes(store_key, &op->state),
+                       op->state.value, op->owner);
 
-    log_record_state(store_key, &op->state, &pieces);
-    return log_list_add(m->list, LOG_STATE, pieces.piece, pieces.n, refer ? op->owner : NULL);
+    if (!head)
+        return -ERR_NO_MEMORY;
+    log_record_state_head(store_key, &op->state, head);
+    return 0;
 }
 
 static int refuse(struct submit *m)
@@ -332,7 +365,6 @@ static void submit_merge(struct submit *m, const struct store_op *op, struct sto
     uint64_t lsn;
 
     assert(part_of(m->s, op->token) == m->queue);
-    m->p->made[m->n_made] = NULL;
     if (op->heal) /* a cached copy would hide the damage */
         layers_note_put(&m->s->layers, m->queue, store_key);
     if (!put_is_blind(m->s, op->token, &op->key, op->state.version)) {
@@ -373,13 +405,13 @@ static void submit_fact(struct submit *m, const struct store_op *op, struct fact
 
 /* ---- outcomes ------------------------------------------------------------------------------ */
 
-static struct store_done *done_add(struct part *p, uint64_t cookie, size_t bytes)
+/* Its done_bytes are set already. */
+static struct store_done *done_add(struct part *p, uint64_t cookie)
 {
-    size_t at = (p->dones_at + p->n_dones++) % p->cap_dones;
+    struct store_done *done = &p->dones[done_at(p, p->n_dones++)];
 
-    p->done_bytes[at] = bytes;
-    p->dones[at] = (struct store_done){.cookie = cookie};
-    return &p->dones[at];
+    *done = (struct store_done){.cookie = cookie};
+    return done;
 }
 
 /* Makes room for n more. Grows up to what a queue may have outstanding and one submit. */
@@ -401,8 +433,8 @@ static int dones_reserve(struct part *p, size_t n)
         return -ERR_NO_MEMORY;
     }
     for (size_t i = 0; p->cap_dones && i < p->n_dones; i++) {
-        dones[i] = p->dones[(p->dones_at + i) % p->cap_dones];
-        bytes[i] = p->done_bytes[(p->dones_at + i) % p->cap_dones];
+        dones[i] = p->dones[done_at(p, i)];
+        bytes[i] = p->done_bytes[done_at(p, i)];
     }
     free(p->dones);
     free(p->done_bytes);
@@ -414,41 +446,26 @@ static int dones_reserve(struct part *p, size_t n)
 }
 
 /* Entries and outcomes get the LSNs of their operations. */
-static void number_entries(struct submit *m, const struct store_op *ops, size_t n, uint64_t lsn)
+static void number_entries(struct submit *m, size_t n, uint64_t lsn)
 {
     struct part *p = m->p;
     size_t made = 0;
 
     for (size_t i = 0; i < n; i++) {
-        struct store_done *done = &p->dones[(p->dones_at + p->n_dones - n + i) % p->cap_dones];
+        struct store_done *done = &p->dones[done_at(p, p->n_dones - n + i)];
 
         done->lsn = lsn + i;
-        if (ops[i].type == STORE_OP_MERGE && done->error == 0 && done->outcome == OUTCOME_STORED) {
+        if (done->outcome == OUTCOME_STORED) /* only a merge has an outcome */
             p->made[made++]->lsn = lsn + i;
-            p->active->lsn_last = lsn + i;
-        }
     }
     assert(made == m->n_made);
-    if (made)
-        atomic_store_explicit(&p->active_last, p->active->lsn_last, memory_order_relaxed);
+    if (made == 0)
+        return;
+    p->active->lsn_last = p->made[made - 1]->lsn;
+    atomic_store_explicit(&p->active_last, p->active->lsn_last, memory_order_relaxed);
 }
 
 /* ---- submit -------------------------------------------------------------------------------- */
-
-static int check_all(const struct store_op *ops, size_t n, bool *ret_facts)
-{
-    *ret_facts = false;
-    if (n == 0 || n > STORE_SUBMIT_MAX)
-        return -ERR_BAD_REQUEST;
-    for (size_t i = 0; i < n; i++) {
-        int r = store_check_op(&ops[i]);
-
-        if (r < 0)
-            return r;
-        *ret_facts = *ret_facts || ops[i].type != STORE_OP_MERGE;
-    }
-    return 0;
-}
 
 static void announce(struct submit *m)
 {
@@ -462,7 +479,7 @@ static void submit_all(struct submit *m, const struct store_op *ops, size_t n, u
 
     announce(m);
     for (size_t i = 0; i < n; i++) {
-        struct store_done *done = done_add(m->p, ops[i].cookie, op_bytes(&ops[i]));
+        struct store_done *done = done_add(m->p, ops[i].cookie);
 
         if (m->refuse_all)
             done->error = refuse(m);
@@ -476,7 +493,7 @@ static void submit_all(struct submit *m, const struct store_op *ops, size_t n, u
     }
     lsn = m->facts ? facts_append(m->s, m->list, m->queue, ops, n, m->facts)
                    : log_append(m->s->log, m->list, m->queue, n);
-    number_entries(m, ops, n, lsn);
+    number_entries(m, n, lsn);
     if (table_is_empty(m->p->active))
         atomic_store(&m->p->active_first, LSN_NONE);
     publish_active_bytes(m->p);
@@ -485,22 +502,21 @@ static void submit_all(struct submit *m, const struct store_op *ops, size_t n, u
 }
 
 /* Checks the operations and allocates what is needed before admission. */
-static int submit_begin(struct submit *m, const struct store_op *ops, size_t n)
+static int submit_begin(struct submit *m, const struct store_op *ops, size_t n, struct demand *d)
 {
-    bool facts;
-    int r = check_all(ops, n, &facts);
+    int r = n > 0 && n <= STORE_SUBMIT_MAX ? dones_reserve(m->p, n) : -ERR_BAD_REQUEST;
 
     if (r == 0)
-        r = dones_reserve(m->p, n);
+        r = measure(m->p, ops, n, d);
     if (r == 0 && !m->p->made) {
         m->p->made = malloc((STORE_SUBMIT_MAX + 1) * sizeof(struct memtable_entry *));
         r = m->p->made ? 0 : -ERR_NO_MEMORY;
     }
     if (r < 0)
         return r;
-    m->facts = facts ? calloc(n, sizeof(struct fact_value *)) : NULL;
+    m->facts = d->has_facts ? calloc(n, sizeof(struct fact_value *)) : NULL;
     m->list = log_list_new(m->s->log);
-    return (facts && !m->facts) || !m->list ? -ERR_NO_MEMORY : 0;
+    return (d->has_facts && !m->facts) || !m->list ? -ERR_NO_MEMORY : 0;
 }
 
 int store_log_submit(struct store *store, uint32_t queue, const struct store_op *ops, size_t n,
@@ -508,15 +524,16 @@ int store_log_submit(struct store *store, uint32_t queue, const struct store_op 
 {
     struct store_log *s = log_of(store);
     struct submit m = {.s = s, .p = &s->parts[queue], .queue = queue};
+    struct demand demand = {0};
     bool was_reading = m.p->read;
     int r;
 
     if (atomic_load_explicit(&s->failed, memory_order_relaxed))
         return -ERR_IO;
     part_begin(s, queue);
-    r = submit_begin(&m, ops, n);
+    r = submit_begin(&m, ops, n, &demand);
     if (r == 0)
-        r = admit(&m, ops, n);
+        r = admit(&m, &demand, n);
     if (r == 0)
         submit_all(&m, ops, n, ret_lsn);
     else
@@ -628,7 +645,7 @@ size_t store_log_reap(struct store *store, uint32_t queue, struct store_done *ou
     while (n < max && p->n_dones > 0 && p->dones[p->dones_at].lsn <= durable) {
         out[n++] = p->dones[p->dones_at];
         p->bytes_out -= p->done_bytes[p->dones_at];
-        p->dones_at = (p->dones_at + 1) % p->cap_dones;
+        p->dones_at = done_at(p, 1);
         p->n_dones--;
     }
     n += reap_loads(s, p, out + n, max - n);
@@ -742,8 +759,10 @@ static bool is_loading(const struct store_log *s, const struct part *p, struct s
 /* Appends the list as one operation, whose outcome is ready when the list is durable. */
 static uint64_t append_one(struct submit *m, uint64_t cookie)
 {
-    struct store_done *done = done_add(m->p, cookie, 0);
+    struct store_done *done;
 
+    m->p->done_bytes[done_at(m->p, m->p->n_dones)] = 0;
+    done = done_add(m->p, cookie);
     return done->lsn = log_append(m->s->log, m->list, m->queue, 1);
 }
 

@@ -116,7 +116,7 @@ int table_reserve(struct table *t, const struct table_need *need, uint64_t budge
 }
 
 /* Notes from which floor on a purge has to wait for this table. */
-static void note_purgeable(struct table *t, const struct state *state)
+static inline void note_purgeable(struct table *t, const struct state *state)
 {
     uint64_t stamp = state_stamp(state);
 
@@ -265,15 +265,17 @@ uint64_t table_disk_bytes(size_t key_len, const struct state *state)
     return key_len + 32 + (record + PAGE_HEADER_BYTES + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
 }
 
-void part_note_put(struct part *p, uint32_t bucket, struct slice store_key,
-                   const struct state *state)
+__attribute__((flatten)) void part_note_put(struct part *p, uint32_t bucket, struct slice store_key,
+                                            const struct state *state)
 {
     uint64_t bytes = table_disk_bytes(store_key.len, state);
 
     if (p->indexes)
         bytes += local_index_derive(p, bucket, store_key, state);
     p->active->disk_bytes += bytes;
-    atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
+    /* Only the owner writes it. */
+    atomic_store_explicit(&p->bytes, atomic_load_explicit(&p->bytes, memory_order_relaxed) + bytes,
+                          memory_order_relaxed);
 }
 
 /* ---- wipes --------------------------------------------------------------------------------- */

@@ -129,6 +129,10 @@ void log_list_free(struct log *l, struct log_list *list);
  * list unchanged. */
 int log_list_add(struct log_list *list, uint8_t type, const struct slice *pieces, size_t n_pieces,
                  struct blob *owner);
+/* Like log_list_add, for a record of head_len bytes and then `tail`. Returns the place of the head,
+ * which the caller fills before it appends the list; or NULL. */
+uint8_t *log_list_place(struct log_list *list, uint8_t type, size_t head_len, struct slice tail,
+                        struct blob *owner);
 size_t log_list_bytes(const struct log_list *list);
 
 /* log_admit reserves log space for a list of up to `bytes`: its payloads plus

@@ -60,6 +60,19 @@ static bool reserve_bytes(struct log_list *list, size_t bytes)
     return true;
 }
 
+/* Not inlined: a recycled list has the room. */
+__attribute__((noinline)) static bool make_room(struct log_list *list, size_t bytes)
+{
+    return grow_vectors(list) && reserve_bytes(list, bytes);
+}
+
+static bool has_room(const struct log_list *list, size_t bytes)
+{
+    return list->n_iov + 2 <= list->cap_iov && list->n_owners < list->cap_owners &&
+           list->n_pieces < list->cap_pieces && list->chunks &&
+           bytes <= list->chunks->cap - list->chunks->used;
+}
+
 struct log_list *log_list_make(const struct log_room *room)
 {
     struct log_list *list = calloc(1, sizeof(*list));
@@ -110,9 +123,9 @@ void log_list_destroy(struct log_list *list)
     free(list);
 }
 
-static void push_iov(struct log_list *list, const void *data, size_t len)
+static inline void push_iov(struct log_list *list, struct log_piece *piece, const void *data,
+                            size_t len)
 {
-    struct log_piece *piece = &list->pieces[list->n_pieces - 1];
     struct iovec *last = piece->n_iov ? &list->iov[list->n_iov - 1] : NULL;
 
     if (last && (const uint8_t *)last->iov_base + last->iov_len == data) {
@@ -124,57 +137,63 @@ static void push_iov(struct log_list *list, const void *data, size_t len)
     piece->n_iov++;
 }
 
-static uint8_t *copy_bytes(struct log_list *list, const void *data, size_t len)
+/* Counts a record into the last piece, or into a new one, and returns that piece. */
+static struct log_piece *join_piece(struct log_list *list, size_t bytes)
 {
-    struct log_chunk *c = list->chunks;
-    uint8_t *to = c->data + c->used;
+    struct log_piece *end = list->pieces + list->n_pieces;
 
-    if (len)
-        memcpy(to, data, len);
-    c->used += len;
-    return to;
+    if (list->n_pieces == 0 || end[-1].bytes + bytes > list->piece_bytes_max) {
+        *end++ = (struct log_piece){.iov_first = list->n_iov};
+        list->n_pieces++;
+    }
+    end[-1].bytes += (uint32_t)bytes;
+    end[-1].count++;
+    list->bytes += bytes;
+    return end - 1;
 }
 
-static void begin_piece(struct log_list *list, size_t bytes)
+uint8_t *log_list_place(struct log_list *list, uint8_t type, size_t head_len, struct slice tail,
+                        struct blob *owner)
 {
-    struct log_piece *last = list->n_pieces ? &list->pieces[list->n_pieces - 1] : NULL;
+    bool refers = owner && tail.len >= LOG_REF_BYTES_MIN;
+    size_t len = head_len + tail.len;
+    size_t copied = LOG_RECORD_HEADER_BYTES + (refers ? head_len : len);
+    struct log_piece *piece;
+    uint8_t *at;
 
-    if (last && last->bytes + bytes <= list->piece_bytes_max)
-        return;
-    list->pieces[list->n_pieces++] = (struct log_piece){.iov_first = list->n_iov};
+    assert(len <= LOG_RECORD_BYTES_MAX);
+    assert(LOG_RECORD_HEADER_BYTES + len <= list->record_bytes_max);
+    if (!has_room(list, copied) && !make_room(list, copied))
+        return NULL;
+    piece = join_piece(list, LOG_RECORD_HEADER_BYTES + len);
+    at = list->chunks->data + list->chunks->used;
+    list->chunks->used += copied;
+    push_iov(list, piece, at, copied);
+    log_record_encode(type, (uint32_t)len, at);
+    at += LOG_RECORD_HEADER_BYTES;
+    if (refers) {
+        push_iov(list, piece, tail.data, tail.len);
+        list->owners[list->n_owners++] = blob_ref(owner);
+    } else {
+        slice_put(at + head_len, tail);
+    }
+    return at;
 }
 
 int log_list_add(struct log_list *list, uint8_t type, const struct slice *pieces, size_t n_pieces,
                  struct blob *owner)
 {
-    uint8_t header[LOG_RECORD_HEADER_BYTES];
-    struct slice reference = {0};
-    size_t len = 0, n_copied = n_pieces;
+    struct slice tail = n_pieces ? pieces[--n_pieces] : (struct slice){0};
+    size_t head_len = 0;
     uint8_t *at;
 
     for (size_t i = 0; i < n_pieces; i++)
-        len += pieces[i].len;
-    assert(len <= LOG_RECORD_BYTES_MAX);
-    assert(LOG_RECORD_HEADER_BYTES + len <= list->record_bytes_max);
-    if (owner && n_pieces && pieces[n_pieces - 1].len >= LOG_REF_BYTES_MIN)
-        reference = pieces[--n_copied];
-
-    if (!grow_vectors(list) || !reserve_bytes(list, LOG_RECORD_HEADER_BYTES + len - reference.len))
+        head_len += pieces[i].len;
+    at = log_list_place(list, type, head_len, tail, owner);
+    if (!at)
         return -ERR_NO_MEMORY;
-
-    begin_piece(list, LOG_RECORD_HEADER_BYTES + len);
-    log_record_encode(type, (uint32_t)len, header);
-    at = copy_bytes(list, header, sizeof(header));
-    for (size_t i = 0; i < n_copied; i++)
-        copy_bytes(list, pieces[i].data, pieces[i].len);
-    push_iov(list, at, LOG_RECORD_HEADER_BYTES + len - reference.len);
-    if (reference.len) {
-        push_iov(list, reference.data, reference.len);
-        list->owners[list->n_owners++] = blob_ref(owner);
-    }
-    list->pieces[list->n_pieces - 1].bytes += (uint32_t)(LOG_RECORD_HEADER_BYTES + len);
-    list->pieces[list->n_pieces - 1].count++;
-    list->bytes += LOG_RECORD_HEADER_BYTES + len;
+    for (size_t i = 0; i < n_pieces; i++)
+        at = slice_put(at, pieces[i]);
     return 0;
 }
 

@@ -16,7 +16,6 @@
 #include "proto/base/err.h"
 #include "storage/store_check.h"
 
-#define STATE_LENGTH_BYTES 2u
 #define FACT_LENGTH_BYTES 1u
 #define WIPE_BYTES 24u
 #define WIPE_LENGTH_BYTES 2u
@@ -30,16 +29,18 @@ static void set_pieces(struct log_pieces *p, size_t head_len, struct slice value
         p->piece[p->n++] = value;
 }
 
-void log_record_state(struct slice store_key, const struct state *state, struct log_pieces *ret)
+void log_record_state_head(struct slice store_key, const struct state *state, uint8_t *out)
 {
-    size_t len = STATE_LENGTH_BYTES + store_key.len;
-
     assert(store_key.len > STORE_KEY_HEADER_BYTES && store_key.len <= STORE_KEY_BYTES_MAX);
     assert(state->kind != STATE_NONE && state->value.len <= LIMIT_VALUE_BYTES);
-    bytes_put_le(ret->head, store_key.len, STATE_LENGTH_BYTES);
-    memcpy(ret->head + STATE_LENGTH_BYTES, store_key.data, store_key.len);
-    record_header_encode(store_key, state, ret->head + len);
-    set_pieces(ret, len + record_header_bytes(state), state->value);
+    bytes_put_le(out, store_key.len, LOG_STATE_LENGTH_BYTES);
+    record_header_encode(store_key, state, slice_put(out + LOG_STATE_LENGTH_BYTES, store_key));
+}
+
+void log_record_state(struct slice store_key, const struct state *state, struct log_pieces *ret)
+{
+    log_record_state_head(store_key, state, ret->head);
+    set_pieces(ret, log_record_state_bytes(store_key, state), state->value);
 }
 
 void log_record_fact(struct slice name, struct slice value, struct log_pieces *ret)
@@ -76,10 +77,10 @@ int log_record_state_decode(struct slice payload, struct slice *ret_store_key,
     size_t len;
     int r;
 
-    if (payload.len < STATE_LENGTH_BYTES)
+    if (payload.len < LOG_STATE_LENGTH_BYTES)
         return -ERR_CORRUPT;
-    len = (size_t)bytes_get_le(payload.data, STATE_LENGTH_BYTES);
-    payload = slice_from(payload, STATE_LENGTH_BYTES);
+    len = (size_t)bytes_get_le(payload.data, LOG_STATE_LENGTH_BYTES);
+    payload = slice_from(payload, LOG_STATE_LENGTH_BYTES);
     if (len > payload.len)
         return -ERR_CORRUPT;
     store_key = slice_of(payload.data, len);

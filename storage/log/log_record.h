@@ -30,7 +30,18 @@ struct log_pieces {
     uint8_t head[STORE_KEY_BYTES_MAX + 2 + RECORD_HEADER_BYTES_MAX];
 };
 
-/* Fills *ret in place: do not copy it afterwards. */
+#define LOG_STATE_LENGTH_BYTES 2u
+
+/* Bytes of a STATE before its value. */
+static inline size_t log_record_state_bytes(struct slice store_key, const struct state *state)
+{
+    return LOG_STATE_LENGTH_BYTES + store_key.len + record_header_bytes(state);
+}
+
+/* Writes those bytes, for log_list_place. */
+void log_record_state_head(struct slice store_key, const struct state *state, uint8_t *out);
+
+/* Each fills *ret in place: do not copy it afterwards. */
 void log_record_state(struct slice store_key, const struct state *state, struct log_pieces *ret);
 void log_record_fact(struct slice name, struct slice value, struct log_pieces *ret);
 void log_record_wipe(struct store_range range, uint64_t number, struct log_pieces *ret);

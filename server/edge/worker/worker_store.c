@@ -33,38 +33,34 @@ static bool in_blob(const struct blob *b, struct slice s)
     return s.len == 0 || (s.data >= b->data && s.data + s.len <= b->data + b->len);
 }
 
-static void move_slice(struct slice *s, uint8_t **at)
-{
-    if (s->len == 0)
-        return;
-    memcpy(*at, s->data, s->len);
-    s->data = *at;
-    *at += s->len;
-}
-
-/* Points ret at the operation's slices; returns their number. */
-static size_t op_parts(struct store_op *op, struct slice *ret[3])
-{
-    if (op->type == STORE_OP_META) {
-        ret[0] = &op->name;
-        ret[1] = &op->value;
-        return 2;
-    }
-    ret[0] = &op->key.partition;
-    ret[1] = &op->key.sort;
-    ret[2] = &op->state.value;
-    return op->type == STORE_OP_MERGE ? 3 : 0;
-}
-
 /* Bytes of the operation's own slices, not of the blob that it may share. */
-static size_t op_bytes(struct store_op *op)
+static inline size_t op_bytes(const struct store_op *op)
 {
-    struct slice *parts[3];
-    size_t n = op_parts(op, parts), len = 0;
+    if (op->type == STORE_OP_MERGE)
+        return op->key.partition.len + op->key.sort.len + op->state.value.len;
+    return op->type == STORE_OP_META ? op->name.len + op->value.len : 0;
+}
 
-    for (size_t i = 0; i < n; i++)
-        len += parts[i]->len;
-    return len;
+static bool op_is_in_owner(const struct store_op *op)
+{
+    const struct blob *b = op->owner;
+
+    if (op->type == STORE_OP_MERGE)
+        return in_blob(b, op->key.partition) && in_blob(b, op->key.sort) &&
+               in_blob(b, op->state.value);
+    return op->type != STORE_OP_META || (in_blob(b, op->name) && in_blob(b, op->value));
+}
+
+static void op_move(struct store_op *op, uint8_t *to)
+{
+    if (op->type == STORE_OP_MERGE) {
+        op->key.partition = slice_keep(&to, op->key.partition);
+        op->key.sort = slice_keep(&to, op->key.sort);
+        op->state.value = slice_keep(&to, op->state.value);
+    } else if (op->type == STORE_OP_META) {
+        op->name = slice_keep(&to, op->name);
+        op->value = slice_keep(&to, op->value);
+    }
 }
 
 /* Room for len bytes, and a reference to the blob that has it. NULL: no memory. */
@@ -90,24 +86,24 @@ static uint8_t *batch_bytes(struct store_batch *b, size_t len, struct blob **ret
  * a copy. 0, -ERR_OVERLOADED or -ERR_NO_MEMORY. */
 static int keep_op(struct store_batch *b, struct store_op *op)
 {
-    struct slice *parts[3];
-    size_t n = op_parts(op, parts), len = op_bytes(op);
-    bool owned = op->owner != NULL;
+    size_t len = op_bytes(op);
 
-    for (size_t i = 0; i < n; i++)
-        owned = owned && in_blob(op->owner, *parts[i]);
     if (b->bytes + len > STORE_QUEUE_BYTES_MAX)
         return -ERR_OVERLOADED;
-    uint8_t *at = owned ? blob_ref(op->owner)->data : batch_bytes(b, len, &op->owner);
-    if (!at)
-        return -ERR_NO_MEMORY;
-    for (size_t i = 0; i < n && !owned; i++)
-        move_slice(parts[i], &at);
+    if (op->owner && op_is_in_owner(op)) {
+        blob_ref(op->owner);
+    } else {
+        uint8_t *at = batch_bytes(b, len, &op->owner);
+
+        if (!at)
+            return -ERR_NO_MEMORY;
+        op_move(op, at);
+    }
     b->bytes += len;
     return 0;
 }
 
-static void batch_drop(struct store_batch *b, struct store_op *op)
+static inline void batch_drop(struct store_batch *b, struct store_op *op)
 {
     b->bytes -= op_bytes(op);
     blob_unref(op->owner);
@@ -232,10 +228,8 @@ void worker_store_save(struct worker_loop *wl, const struct effect *e)
 
 /* ---- the store's batch --------------------------------------------------------------------- */
 
-static bool batch_room(struct store_batch *b)
+static bool batch_grow(struct store_batch *b)
 {
-    if (b->n < b->cap)
-        return true;
     uint32_t cap = b->cap ? 2 * b->cap : 256;
     if (cap > STORE_QUEUE_OPS_MAX)
         return false;
@@ -245,6 +239,11 @@ static bool batch_room(struct store_batch *b)
     b->ops = ops;
     b->cap = cap;
     return true;
+}
+
+static inline bool batch_room(struct store_batch *b)
+{
+    return b->n < b->cap || batch_grow(b);
 }
 
 static void batch_add(struct worker_loop *wl, struct store_op *op)
@@ -267,26 +266,32 @@ static void hurry_merges(struct worker_loop *wl)
         batch_add(wl, &op);
 }
 
+/* The operation is built in the batch's next place, and counted if it stays there. */
 void worker_store_write(struct worker_loop *wl, const struct effect *e)
 {
+    struct store *s = wl->node->store;
     struct store_batch *b = &wl->batch;
-    struct store_op op = e->u.store;
 
-    int rc = keep_op(b, &op);
-    if (rc < 0) {
-        store_failed(wl, op.cookie, rc);
+    if (e->u.store.type == STORE_OP_META && !e->u.store.overtakes)
+        hurry_merges(wl);
+    if (!batch_room(b)) {
+        store_failed(wl, e->u.store.cookie, -ERR_NO_MEMORY);
         return;
     }
-    if (op.type == STORE_OP_META && !op.overtakes)
-        hurry_merges(wl);
-    enum store_fetch when =
-        op.type == STORE_OP_MERGE ? park(wl, PARKED_MERGE, &op) : STORE_FETCH_NOW;
-    if (when == STORE_FETCH_NOW)
-        batch_add(wl, &op);
+    struct store_op *op = &b->ops[b->n];
+    *op = e->u.store;
+    int rc = keep_op(b, op);
+    if (rc < 0) {
+        store_failed(wl, op->cookie, rc);
+        return;
+    }
+    bool may_wait = op->type == STORE_OP_MERGE && store_is_cold(s, wl->index);
+    enum store_fetch when = may_wait ? park(wl, PARKED_MERGE, op) : STORE_FETCH_NOW;
+    b->n += when == STORE_FETCH_NOW;
     if (when != STORE_FETCH_FULL)
         return;
-    batch_drop(b, &op);
-    store_failed(wl, op.cookie, -ERR_OVERLOADED);
+    batch_drop(b, op);
+    store_failed(wl, op->cookie, -ERR_OVERLOADED);
 }
 
 /* Whether the operation's deadline has passed. */
