@@ -144,7 +144,7 @@ static void slots_are_sealed_within_the_limit(void **state)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-struct turns {
+struct pace_turns {
     uint32_t n_held;             /* for hold_records */
     uint32_t n_copied, n_sealed; /* questions; slots that were told to be */
     uint32_t n_beside;           /* questions that were asked while a slot was sealed */
@@ -172,7 +172,7 @@ static bool is_hurried(const struct worker *w)
 static enum cluster_fate note_question(struct cluster *c, uint32_t from, uint32_t to,
                                        const struct wire_peer *msg)
 {
-    struct turns *t = c->ctx;
+    struct pace_turns *t = c->ctx;
 
     if (msg->type == PEER_FILL && msg->u.fill.step == FILL_SEAL)
         t->n_sealed++;
@@ -187,7 +187,7 @@ static void nothing_is_copied_while_slots_change_hands(void **state)
 {
     struct cluster *c = rig_new(24, 32u << 10);
     struct event e = {.type = EVENT_PERMIT, .u.permit = {.seal_until_ms = UINT64_MAX}};
-    struct turns turns = {0};
+    struct pace_turns turns = {0};
 
     (void)state;
     c->fate = note_question;
