@@ -141,19 +141,29 @@ static int bounded_scan(struct store *s, uint32_t queue, const struct store_scan
     return 0;
 }
 
-static size_t n_prefetched;
+static size_t n_read_together;
 
-static void bounded_prefetch(struct store *s, uint32_t queue, const uint64_t *tokens,
-                             const struct key *keys, size_t n)
+static void bounded_get_many(struct store *s, uint32_t queue, struct store_reads *reads)
 {
-    for (size_t i = 0; i < n; i++)
-        assert_true(keys[i].bucket == 1 && slice_equal(keys[i].partition, slice_str("key")));
-    n_prefetched += n;
+    for (uint32_t i = 0; i < reads->n; i++) {
+        struct store_read *read = &reads->found[i];
+
+        assert_int_equal(reads->keys[i].bucket, 1);
+        read->error =
+            bounded_get(s, queue, reads->tokens[i], &reads->keys[i], &read->state, &read->lsn);
+    }
+    n_read_together += reads->n;
+}
+
+static bool bounded_is_cold(struct store *s, uint32_t queue)
+{
+    return fetching.says != STORE_FETCH_NOW;
 }
 
 static const struct store_ops bounded_ops = {.submit = bounded_submit,
                                              .get = bounded_get,
-                                             .prefetch = bounded_prefetch,
+                                             .get_many = bounded_get_many,
+                                             .is_cold = bounded_is_cold,
                                              .scan = bounded_scan,
                                              .fetch = bounded_fetch,
                                              .try_end = bounded_try_end,
@@ -345,19 +355,27 @@ static void what_would_wait_for_the_disk_is_parked(void **state)
 
 /* As much of a core as knows the deadlines of scans. */
 static struct pending pendings[100];
-static struct worker core = {.pendings = pendings};
+static const struct scheduler_policy policy;
+static struct worker core = {.pendings = pendings, .scheduler.policy = &policy};
+
+/* The cookie of a client's scan, which waits for no turn. */
+static uint64_t scan_of_client(struct rig *r, unsigned i, uint64_t patience_ms)
+{
+    r->wl.core = &core;
+    pendings[i].kind = PENDING_SCAN;
+    pendings[i].work = WORK_CLASSES;
+    pendings[i].until_ms = loop_now_ms(&r->wl.loop) + patience_ms;
+    return pending_cookie(&core, &pendings[i]);
+}
 
 static void a_scan_that_was_parked_too_long_is_not_tried_again(void **state)
 {
     struct rig *r = rig_new();
     struct done done;
 
-    r->wl.core = &core;
     fetching.says = STORE_FETCH_LATER;
     for (unsigned i = 0; i < 2; i++) {
-        pendings[i].kind = PENDING_SCAN;
-        pendings[i].until_ms = loop_now_ms(&r->wl.loop) + i * 60000u;
-        scan(r, pending_cookie(&core, &pendings[i]));
+        scan(r, scan_of_client(r, i, i * 60000u));
         fetch_is_done(i);
     }
     fetching.says = STORE_FETCH_NOW;
@@ -375,9 +393,8 @@ static void a_scan_that_would_wait_is_parked_and_tried_again(void **state)
 {
     struct rig *r = rig_new();
 
-    r->wl.core = &core;
     fetching.says = STORE_FETCH_LATER;
-    scan(r, 90);
+    scan(r, scan_of_client(r, 90, 60000));
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(r->wl.dones.n, 0);
         fetching.says = i < 2 ? STORE_FETCH_LATER : STORE_FETCH_NOW;
@@ -385,9 +402,9 @@ static void a_scan_that_would_wait_is_parked_and_tried_again(void **state)
         fetching.done[fetching.n_done++] = STORE_COOKIE_NONE;
         assert_int_equal(worker_effects_fetched(&r->wl), 2);
     }
-    assert_scanned(r, 90);
+    assert_scanned(r, pending_cookie(&core, &pendings[90]));
     fetching.says = STORE_FETCH_LATER;
-    scan(r, 91); /* still waits when the worker ends */
+    scan(r, scan_of_client(r, 91, 60000)); /* still waits when the worker ends */
     rig_free(r);
 }
 
@@ -396,12 +413,12 @@ static void a_scan_that_cannot_be_parked_waits_for_the_disk(void **state)
     struct rig *r = rig_new();
 
     fetching.says = STORE_FETCH_FULL;
-    scan(r, 90);
-    assert_scanned(r, 90);
+    scan(r, scan_of_client(r, 90, 60000));
+    assert_scanned(r, pending_cookie(&core, &pendings[90]));
     fetching.says = STORE_FETCH_LATER;
     fail_allocations = 1; /* the copy of the effect */
-    scan(r, 91);
-    assert_scanned(r, 91);
+    scan(r, scan_of_client(r, 91, 60000));
+    assert_scanned(r, pending_cookie(&core, &pendings[91]));
     assert_int_equal(fetching.n_scans, 4);
     fetch_is_done(0);
     assert_int_equal(worker_effects_fetched(&r->wl), 1);
@@ -698,12 +715,13 @@ static void a_stored_write_is_never_called_unwritten(void **state)
     struct rig *r = rig_new();
 
     assert_int_equal(answer_without_memory(r, &write, 0), 0);
-    assert_int_equal(answer_without_memory(r, &write, 1), ERR_UNKNOWN_OUTCOME);
+    assert_int_equal(answer_without_memory(r, &write, 1), 0); /* a small reply is tried twice */
+    assert_int_equal(answer_without_memory(r, &write, 2), ERR_UNKNOWN_OUTCOME);
     assert_int_equal(answer_without_memory(r, &write, 100), -1);
-    assert_int_equal(answer_without_memory(r, &get, 1), ERR_NO_MEMORY);
-    assert_int_equal(answer_without_memory(r, &update, 1), ERR_NO_MEMORY);
+    assert_int_equal(answer_without_memory(r, &get, 2), ERR_NO_MEMORY);
+    assert_int_equal(answer_without_memory(r, &update, 2), ERR_NO_MEMORY);
     update.u.update.done = true;
-    assert_int_equal(answer_without_memory(r, &update, 1), ERR_UNKNOWN_OUTCOME);
+    assert_int_equal(answer_without_memory(r, &update, 2), ERR_UNKNOWN_OUTCOME);
     rig_free(r);
 }
 
@@ -1193,9 +1211,9 @@ static void a_link_reads_the_keys_of_a_run_of_gets_together(void **state)
 
     at = c->handler->on_frames(c, buf_slice(&in));
     assert_int_equal(at, BATCH_ITEMS_MAX * one);
-    assert_int_equal(n_prefetched, BATCH_ITEMS_MAX);
+    assert_int_equal(n_read_together, BATCH_ITEMS_MAX);
     at += c->handler->on_frames(c, slice_from(buf_slice(&in), at));
-    assert_int_equal(n_prefetched, BATCH_ITEMS_MAX + 2);
+    assert_int_equal(n_read_together, BATCH_ITEMS_MAX + 2);
     assert_int_equal(c->handler->on_frames(c, slice_from(buf_slice(&in), at)), 0);
     worker_free(r->wl.core);
     ring_unref(ring);
