@@ -188,7 +188,7 @@ static size_t conn_drain(struct conn *c, struct slice in, size_t *ret_want)
     while (c->state == CONN_OPEN && c->holds == 0 && at < in.len) {
         struct slice body, rest = slice_of(in.data + at, in.len - at);
         size_t used, want;
-        if (c->handler->on_frames && (used = c->handler->on_frames(c, rest))) {
+        if (c->handler->on_frames && ((used = c->handler->on_frames(c, rest)) || c->holds)) {
             if ((at += used) < in.len)
                 conn_turn_check(c);
             continue;

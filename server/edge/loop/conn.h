@@ -112,7 +112,7 @@ struct conn_handler {
      * whenever the frame needs more memory, and must refuse at LIMIT_FRAME_BYTES. */
     bool (*find_end)(struct conn *c, struct slice in, size_t *ret_len);
     /* Optional: handles several whole frames at the front of `in` together, and returns their
-     * bytes. 0: the first goes to on_frame. */
+     * bytes. 0: the first goes to on_frame, unless the connection is on hold now. */
     size_t (*on_frames)(struct conn *c, struct slice in);
     /* One frame; body is borrowed for the call. */
     enum conn_verdict (*on_frame)(struct conn *c, struct slice body);

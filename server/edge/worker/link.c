@@ -19,6 +19,9 @@ _Static_assert(WIRE_BATCH_MAX <= BATCH_ITEMS_MAX &&
                    LIMIT_FRAME_HEADER_BYTES + WIRE_BATCH_BYTES_MAX < CONN_LARGE_BYTES,
                "on_frames takes every batch frame");
 
+/* Gets in one run that want a value. Even the largest replies to those find room in the link. */
+#define LINK_VALUES_MAX (LINK_OUT_BYTES_MAX / LIMIT_VALUE_BYTES)
+
 static bool link_pack(struct link *link, const struct wire_peer *msg)
 {
     struct conn *c = &link->conn;
@@ -168,7 +171,24 @@ static enum conn_verdict on_frame(struct conn *c, struct slice body)
     return CONN_NEXT;
 }
 
-/* Takes the gets, puts and their replies at the front of `in` as one run. */
+/* Makes the events of the first messages, up to LINK_VALUES_MAX gets that want a value. */
+static size_t make_run(const struct link *link, const struct wire_peer *msgs, size_t n_max,
+                       struct event *ret)
+{
+    size_t n = 0, n_values = 0;
+
+    while (n < n_max) {
+        const struct wire_peer *msg = &msgs[n];
+
+        make_event(link, msg, &ret[n++]);
+        if (msg->type == PEER_GET && !msg->u.get.brief && ++n_values == LINK_VALUES_MAX)
+            break;
+    }
+    return n;
+}
+
+/* Takes the gets, puts and their replies at the front of `in`, in as few runs as possible. If their
+ * replies fill the link, all these frames stay unread, and the next call skips what is done. */
 static size_t on_frames(struct conn *c, struct slice in)
 {
     struct link *link = (struct link *)c;
@@ -178,10 +198,16 @@ static size_t on_frames(struct conn *c, struct slice in)
 
     if (n == 0)
         return 0;
-    for (size_t i = 0; i < n; i++)
-        make_event(link, &msgs[i], &events[i]);
     note_standstill(link);
-    worker_loop_feed_run(link->wl, events, n);
+    while (link->n_fed < n) {
+        size_t n_run = make_run(link, &msgs[link->n_fed], n - link->n_fed, events);
+
+        worker_loop_feed_run(link->wl, events, n_run);
+        link->n_fed += n_run;
+        if (link->n_fed < n && c->holds)
+            return 0;
+    }
+    link->n_fed = 0;
     return used;
 }
 

@@ -20,6 +20,7 @@ struct link {
     uint32_t node;
     struct peer_slot *slot; /* the slot that dialled; NULL if given up, or if handed over */
     bool greeted;           /* the hello has been answered */
+    size_t n_fed;           /* messages at the front of the input that the core has had already */
 };
 
 /* Dials for a slot. NULL: the attempt could not be started. */

@@ -12,7 +12,7 @@ import threading
 import time
 from pathlib import Path
 
-import rig  # noqa: F401
+import rig
 from client import QuoitError, frame
 from harness import check, equal, main, timed, wait_until
 from test_daemon import PB, Node
@@ -111,6 +111,26 @@ def a_burst_of_large_local_gets_is_not_refused():
         node.stop()
 
 
+def a_burst_of_large_gets_over_a_link_is_not_refused():
+    """The replica reads them from its link together. The replies are far above the link's limit,
+    and the coordinator would hide a refusal by asking again."""
+    with rig.cluster(3, workers=1) as c:
+        c.create("far --by range --replicas 1")
+        holder = int(c.holders("far", next(iter(c.partitions("far"))))[0][1:])
+        with c.client((holder + 1) % 3) as client:
+            bucket = c.told("admin bucket show far")["id"]
+            for i in range(30):
+                client.put(b"%d" % i, bytes([i]) * (2 * MIB), bucket=bucket)
+            requests = [client.request(get=PB.GetRequest(key=client.key(b"%d" % i, bucket=bucket)),
+                                       deadline_ms=60000) for i in range(30)]
+            client.send_bytes(b"".join(frame(r.SerializeToString()) for r in requests))
+            responses = {r.id: r for r in (client.receive() for _ in requests)}
+        for i, r in enumerate(requests):
+            check(responses[r.id].error.code == OVERLOADED or  # by the client's own connection
+                  responses[r.id].get.value == bytes([i]) * (2 * MIB), f"value {i}")
+        check("some are refused" not in c.log(holder), "the link has refused replies")
+
+
 def many_who_take_nothing_are_bounded():
     """One get of 8 MiB each, unread: together they may cost the loop's bound and no more."""
     patient = {"stall-timeout": "5m"}  # the crowd is to stay, however slow all of this is
@@ -186,7 +206,7 @@ def slow_large_frames_do_not_keep_others_out():
 
 TESTS = [large_hellos_do_not_move, slow_large_frames_do_not_keep_others_out,
          pipelined_large_gets_are_answered, a_burst_of_large_local_gets_is_not_refused,
-         many_who_take_nothing_are_bounded]
+         a_burst_of_large_gets_over_a_link_is_not_refused, many_who_take_nothing_are_bounded]
 
 if __name__ == "__main__":
     main(TESTS, sys.argv[3:])
