@@ -73,14 +73,14 @@ static TAKE_INLINE bool finds_slots(const struct worker *w, const struct event *
     return p->slot->n_up >= p->need;
 }
 
-/* A get that is answered from this worker's store waits for nothing, and so needs no admission. It
- * only reserves the operation that it may become. */
+/* A get that is answered from this worker's store waits for nothing, and so is not charged. But it
+ * reserves the operation that it may become, and too many of those would leave writes no room. */
 static TAKE_INLINE bool has_room(struct worker *w, const struct event *in, enum batch_kind kind)
 {
     if (in->u.request.is_forwarded)
         return w->n_forwarded < w->forwarded_max;
     if (kind == BATCH_LOCAL_GETS)
-        return !op_only_reserve_is_left(w);
+        return w->ops_used - w->n_writes < w->reads.limit && !op_only_reserve_is_left(w);
     return !coordinator_is_overloaded(w, in->u.request.request);
 }
 

@@ -231,6 +231,17 @@ static void the_items_of_a_batch_count_for_admission(void **state)
     assert_int_equal(c->workers[0]->inflight_bytes, 0);
 }
 
+/* They would all become operations if their record were damaged, or not durable yet. */
+static void local_gets_stay_within_the_limit_of_reads(void **state)
+{
+    c->workers[0]->reads.limit = 1;
+    send_request(0, get_of(0, LEVEL_QUORUM));
+    send_request(1, get_of(1, LEVEL_ONE));
+    cluster_settle(c);
+    assert_done(&c->beside[1], ERR_OVERLOADED);
+    assert_done(ask(get_of(1, LEVEL_ONE)), 0);
+}
+
 static void a_pipeline_asks_one_other_node_whatever_its_primaries(void **state)
 {
     for (uint32_t batches = 0; batches < 2; batches++) {
@@ -565,6 +576,7 @@ int main(void)
         TEST(a_quorum_get_asks_one_other_slot_and_reads_its_own_last),
         TEST(a_hot_key_is_coalesced_instead),
         TEST(the_items_of_a_batch_count_for_admission),
+        TEST(local_gets_stay_within_the_limit_of_reads),
         TEST(a_pipeline_asks_one_other_node_whatever_its_primaries),
         TEST(a_put_is_not_sent_while_too_few_slots_have_space),
         TEST(a_put_gets_no_first_version_past_until),
