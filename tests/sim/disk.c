@@ -217,8 +217,10 @@ static bool shadow_merge(struct world *w, struct node *n, const struct store_op 
     }
     check_stored(w, n->index, op,
                  room && version_compare(op->state.version, d->shadow.current[key]) > 0);
-    if (room)
-        shadow_submit(&d->shadow, lsn, (uint32_t)key, op->state.version);
+    if (!room)
+        return true;
+    shadow_submit(&d->shadow, lsn, (uint32_t)key, op->state.version);
+    salvage_note_merge(w, n, (uint32_t)key, op);
     return true;
 }
 

@@ -2,7 +2,9 @@
  * writes that no other has, and come back to their nodes at any time.
  *
  *   kept    no wipe destroys a version of an lww key, unless another disk has it or a newer one, a
- *           closed floor stands for such a deletion, or the node has saved it to its file
+ *           closed floor stands for such a deletion, or the node has saved it to its file. A
+ *           version that only joining slots have had is exempt: they count in no quorum, so it was
+ *           neither acknowledged nor read
  *   ends    when all is healed, no node has anything left to salvage
  *
  * Offers must keep all other rules too, above all that no deleted value returns. Keys rest, and
@@ -69,6 +71,16 @@ void salvage_note_loss(struct world *w, const struct node *n, uint32_t key)
     raise(&w->excused[key], n->disk.shadow.current[key]);
 }
 
+void salvage_note_merge(struct world *w, const struct node *n, uint32_t key,
+                        const struct store_op *op)
+{
+    const struct ring *ring = w->rings[n->ring];
+    uint32_t partition = w->options.salvage ? check_partition_in(w, ring, key) : RING_CLOSED;
+
+    if (partition == RING_CLOSED || ring_home(ring, partition, n->index).stay != STAY_JOINS)
+        raise(&w->counted[key], op->state.version);
+}
+
 /* The file may be full. A crash before the done event only has the records saved again. */
 void salvage_save(struct world *w, struct node *n, uint32_t worker, const struct effect *e)
 {
@@ -98,7 +110,7 @@ void salvage_check_wipe(struct world *w, const struct node *n, uint32_t key)
     struct version v = n->disk.shadow.durable[key];
 
     if (!w->options.salvage || strong_has(w, key) || n->disk.rotten[key] ||
-        version_compare(v, w->excused[key]) <= 0)
+        version_compare(v, w->excused[key]) <= 0 || version_compare(v, w->counted[key]) > 0)
         return;
     for (uint32_t i = 0; i < w->n_nodes; i++)
         if (i != n->index && check_has(w, i, key, v))

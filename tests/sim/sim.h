@@ -618,6 +618,7 @@ struct world {
     struct cutover *cutover;   /* the same */
     struct rests rests;
     struct version excused[SIM_KEYS_MAX]; /* the newest that was saved to a file, or destroyed */
+    struct version counted[SIM_KEYS_MAX]; /* the newest that reached more than a joining slot */
     uint64_t file_full_us;                /* until then nothing can be saved to a file */
     uint32_t salts[SIM_KEYS_MAX];         /* with --skew: they put each key into its partition */
     uint32_t n_strong_keys;               /* the last of n_keys */
@@ -1078,6 +1079,8 @@ void salvage_save(struct world *w, struct node *n, uint32_t worker, const struct
 bool salvage_aim(struct world *w, uint32_t partition, uint32_t *ret_slot);
 /* A fault destroys the node's record of the key; the node is about to wipe it. */
 void salvage_note_loss(struct world *w, const struct node *n, uint32_t key);
+void salvage_note_merge(struct world *w, const struct node *n, uint32_t key,
+                        const struct store_op *op);
 void salvage_check_wipe(struct world *w, const struct node *n, uint32_t key);
 
 /* Draws whether keys rest and disks jam. Without this call they do not. */
