@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/number.h"
 #include "storage/scan_span.h"
 
 #define CRC_BYTES 4u
@@ -32,6 +33,8 @@ static size_t common_bytes(struct slice a, struct slice b)
 {
     size_t n = 0, most = a.len < b.len ? a.len : b.len;
 
+    while (n + WORD_BYTES <= most && memcmp(a.data + n, b.data + n, WORD_BYTES) == 0)
+        n += WORD_BYTES;
     while (n < most && a.data[n] == b.data[n])
         n++;
     return n;
@@ -260,18 +263,41 @@ bool block_read(const struct block *b, size_t i, struct block_scratch *scratch,
     return take_difference(&head, b->base_header, 0, ret->header.len, scratch->header);
 }
 
+/* True if the head's key is below `key`, which has its first n_common bytes in common with the
+ * base. It decodes only as far as the first byte that differs. */
+static bool is_below(const struct block *b, struct slice head, struct slice key, size_t n_common)
+{
+    const uint8_t *from = head.data + TAG_BYTES, *end = head.data + head.len;
+    uint32_t tag = (uint32_t)bytes_get_le(head.data, TAG_BYTES);
+    size_t len = tag >> TAG_KEY_SHIFT & TAG_LENGTH_MASK;
+    size_t shared = tag >> TAG_SHARED_SHIFT & TAG_LENGTH_MASK, most = min_u64(len, key.len);
+    unsigned bits = 0;
+
+    if (shared > n_common)
+        return scan_key_compare(b->base_key, key) < 0;
+    for (size_t at = shared; at < most; at++, bits >>= 1) {
+        uint8_t byte = at < b->base_key.len ? b->base_key.data[at] : 0;
+
+        if ((at - shared) % WORD_BYTES == 0 && from < end)
+            bits = *from++;
+        if (bits & 1 && from < end)
+            byte = *from++;
+        if (byte != key.data[at])
+            return byte < key.data[at];
+    }
+    return len < key.len;
+}
+
 size_t block_count_below(const struct block *b, struct slice key)
 {
-    uint8_t bytes[BLOCK_KEY_BYTES_MAX];
-    size_t low = 0, high = b->n;
+    size_t low = 0, high = b->n, n_common = common_bytes(b->base_key, key);
 
     while (low < high) {
         size_t middle = (low + high) / 2;
-        struct slice head, found;
-        uint32_t tag;
+        struct slice head;
 
-        if (find_part(b, middle, 0, &head) && take_key(b, &head, bytes, &tag, &found) &&
-            scan_key_compare(found, key) < 0)
+        if (find_part(b, middle, 0, &head) && head.len >= TAG_BYTES &&
+            is_below(b, head, key, n_common))
             low = middle + 1;
         else
             high = middle;
