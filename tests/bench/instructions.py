@@ -24,7 +24,7 @@ wake-up, and of sixteen requests each worker gets two.
 and fails if this one takes over BESIDE_GROWTH_MAX more.
 
 With --setups it counts gets and puts at depth 16 in each of SETUPS, or in those named, and prints
-the ratios to OTHER. Each round has keys of its own there, so that none becomes a hot key.
+the ratios to OTHER. There SETUP_CLIENTS clients send at once, as on a busy node.
 
     tests/bench/instructions.py [--build build] [--record]     --record: writes instructions.json
     tests/bench/instructions.py [--build build] --beside ../old/build [--setups [NAME...]]
@@ -86,7 +86,8 @@ SETUPS = {"plain": Setup(), "tenant": Setup(has_tenant=True), "feed": Setup(has_
           "workers": Setup(workers=4), "runs": Setup(has_runs=True),
           "dead-node": Setup(has_dead_node=True),
           "all": Setup(3, 4, True, True, True, True, True, True), "five-nodes": Setup(n=5)}
-SETUP_ROUNDS = 8
+SETUP_ROUNDS = 6
+SETUP_CLIENTS = 24  # each sends 16 requests in a round
 TENANT = "acme"
 METRICS_S = 3  # the workers' figures reach the metrics once a second
 
@@ -158,14 +159,18 @@ def request(c, bucket, operation, name):
     return c.request(put=c.pb.PutRequest(key=key, value=VALUE, level=c.pb.LEVEL_ALL))
 
 
+def frames_of(c: client.Client, requests: list) -> bytes:
+    for made in requests:
+        made.deadline_ms, made.hlc = DEADLINE_MS, c.hlc
+    return b"".join(client.frame(made.SerializeToString()) for made in requests)
+
+
 def send_all(c: client.Client, requests: list, depth: int) -> int:
     """Sends `depth` requests at a time. Returns how many were refused."""
     refused = 0
     for first in range(0, len(requests), depth):
         together = requests[first:][:depth]
-        for made in together:
-            made.deadline_ms, made.hlc = DEADLINE_MS, c.hlc
-        c.send_bytes(b"".join(client.frame(made.SerializeToString()) for made in together))
+        c.send_bytes(frames_of(c, together))
         refused += sum(c.receive().HasField("error") for _ in together)
     return refused
 
@@ -271,20 +276,24 @@ def prepare(nodes: Nodes, setup: Setup) -> int:
 
 
 def setup_keys(c: client.Client, setup: Setup, bucket: int) -> list:
-    """The keys of each round. The first node has a replica of each."""
+    """The keys of each client. The first node has a replica of each."""
     ring = c.ring()
     names = (f"{TENANT}:key-{i}".encode() for i in itertools.count())
     if setup.n > ring.n_slots:
         names = (name for name in names if any(member.name == b"n0" for member in client.owners_of(
             ring, client.partition_of(ring, name, bucket))))
     return [[c.key(name, b"2027-01-31" * setup.has_sort_keys, bucket)
-             for name in itertools.islice(names, REQUESTS)] for _ in range(SETUP_ROUNDS)]
+             for name in itertools.islice(names, 16)] for _ in range(SETUP_CLIENTS)]
 
 
-def load_setup(c: client.Client, setup: Setup, keys: list, operation: str) -> int:
-    level = c.pb.LEVEL_QUORUM if setup.has_dead_node else c.pb.LEVEL_ALL
+def load_setup(clients: list[client.Client], level: str, keys: list, operation: str) -> int:
+    """All clients send at once. Returns how many requests were refused."""
     fields = {"value": VALUE, "level": level} if operation == "put" else {}
-    return send_all(c, [c.request(**{operation: {"key": key, **fields}}) for key in keys], 16)
+    writes = [frames_of(c, [c.request(**{operation: {"key": key, **fields}}) for key in its])
+              for c, its in zip(clients, keys)]
+    for c, frames in zip(clients, writes):
+        c.send_bytes(frames)
+    return sum(c.receive().HasField("error") for c, its in zip(clients, keys) for _ in its)
 
 
 def measure_setup(build: pathlib.Path, setup: Setup) -> dict[str, int]:
@@ -297,25 +306,27 @@ def measure_setup(build: pathlib.Path, setup: Setup) -> dict[str, int]:
         nodes.wait_healthy()
         bucket = prepare(nodes, setup)
         with nodes.client() as c:
-            rounds = setup_keys(c, setup, bucket)
-            wait_until("all keys are stored", lambda: not any(
-                load_setup(c, dataclasses.replace(setup, has_dead_node=False), keys, "put")
-                for keys in rounds))
+            keys = setup_keys(c, setup, bucket)
+            wait_until("all keys are stored",
+                       lambda: not load_setup([c] * SETUP_CLIENTS, "LEVEL_ALL", keys, "put"))
         nodes.restart_under_callgrind()
         if setup.has_dead_node:
             logged = len(nodes.log(0))
             nodes.stop([setup.n - 1], signal.SIGKILL)
             wait_until("the node is down", lambda: "member is down" in nodes.log(0)[logged:])
         clients = [stack.enter_context(nodes.client(i, user)) for i in living]
-        clients[0].hello(worker=1)
+        loaders = [stack.enter_context(nodes.client(0, user)) for _ in keys]
+        for i, c in enumerate(loaders):
+            c.hello(worker=1 + i % setup.workers)
         nodes.counted(clients)
-        found = {}
+        level = "LEVEL_QUORUM" if setup.has_dead_node else "LEVEL_ALL"
+        found, n_round = {}, sum(map(len, keys))
         for operation in "get", "put":
-            counts = [(load_setup(clients[0], setup, keys, operation), nodes.counted(clients))
-                      for keys in rounds]
+            counts = [(load_setup(loaders, level, keys, operation), nodes.counted(clients))
+                      for _ in range(SETUP_ROUNDS)]
             check(not all(refused for refused, _ in counts), "each round had refusals")
-            found[operation] = round(min(n for refused, n in counts if not refused) / REQUESTS)
-        n_sent, batched = 2 * SETUP_ROUNDS * REQUESTS, "quoit_batched_requests_total"
+            found[operation] = round(min(n for refused, n in counts if not refused) / n_round)
+        n_sent, batched = 2 * SETUP_ROUNDS * n_round, "quoit_batched_requests_total"
         if batched in nodes.scrape(0):
             comes_true(lambda: nodes.total(batched, [0]) >= n_sent, METRICS_S)
             n_ended = nodes.total(batched, [0]) - nodes.total("quoit_batch_handovers_total", [0])
