@@ -353,6 +353,7 @@ static uint32_t node_find(const struct node *x, uint32_t first, const struct pro
  * binary search would wait for one after the other. */
 static inline __attribute__((always_inline)) void node_prefetch(const struct node *x)
 {
+#pragma GCC unroll 16
     for (size_t at = 0; at < sizeof(*x); at += CACHE_LINE_BYTES)
         __builtin_prefetch((const uint8_t *)x + at);
 }

@@ -97,18 +97,23 @@ static void recv_op_reply(struct worker *w, uint32_t node, const struct wire_pee
         coordinator_recv_reply(w, op, slot, msg, out);
 }
 
-static void recv_batch_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
-                             struct effects *out)
+static void pass_to_op(struct worker *w, uint32_t node, const struct wire_peer *msg, uint64_t op_id,
+                       struct effects *out)
 {
-    uint64_t op_id = batch_recv_reply(w, node, msg, out);
-    struct wire_peer copy;
+    struct wire_peer copy = *msg;
 
-    if (!op_id)
-        return;
-    copy = *msg;
     copy.id = op_id;
     recv_op_reply(w, node, &copy, out);
     w->batches->owes_step = true;
+}
+
+static inline void recv_batch_reply(struct worker *w, uint32_t node, const struct wire_peer *msg,
+                                    struct effects *out)
+{
+    uint64_t op_id = batch_recv_reply(w, node, msg, out);
+
+    if (op_id)
+        pass_to_op(w, node, msg, op_id, out);
 }
 
 /* Passes a reply to the owner of its id. An owner that reads the body gets only the types that it
@@ -188,7 +193,10 @@ static void drain_self(struct worker *w, struct effects *out)
     while (w->self_at < w->self_n) {
         const struct self_message *m = &w->self[w->self_at++];
 
-        recv_peer(w, self, w->node, &m->msg, 0, m->owner, out);
+        if (m->msg.type == PEER_PUT_REPLY && id_owner(m->msg.id) == OWNER_BATCH)
+            recv_batch_reply(w, w->node, &m->msg, out);
+        else
+            recv_peer(w, self, w->node, &m->msg, 0, m->owner, out);
     }
     w->self_n = w->self_at = 0;
 }
@@ -500,7 +508,7 @@ static void recv_ring(struct worker *w, const struct event *in)
     start_sweep(w);
 }
 
-static void recv_stored(struct worker *w, const struct event *in, struct effects *out)
+static inline void recv_stored(struct worker *w, const struct event *in, struct effects *out)
 {
     switch (id_owner(in->u.stored.cookie)) {
     case OWNER_PENDING:
@@ -735,6 +743,10 @@ static inline void recv_in_run(struct worker *w, const struct event *in, struct 
         worker_adopt_time(w, msg->hlc, out);
     if (is_reply && id_owner(msg->id) == OWNER_BATCH) {
         recv_batch_reply(w, in->u.peer.node, msg, out);
+    } else if (msg->type == PEER_PUT) {
+        replica_recv(w, in->u.peer.from, msg, until_ms_of(w, msg, in->u.peer.waited_ms),
+                     in->u.peer.owner, out);
+        w->batches->owes_step = true;
     } else if (msg->type != PEER_GET || !batch_take_peer_get(w, in)) {
         recv_peer(w, in->u.peer.from, in->u.peer.node, msg, in->u.peer.waited_ms, in->u.peer.owner,
                   out);

@@ -71,9 +71,9 @@ void store_log_read_end(struct store *store, uint32_t queue)
 
 /* The key's entry in the active table, else in the frozen one, or NULL. Most keys are in neither,
  * so the lookup in the data file begins to load its memory meanwhile. */
-static inline const struct memtable_entry *tables_find(const struct store_log *s, uint32_t queue,
-                                                       uint64_t token, struct slice store_key,
-                                                       uint64_t hash)
+static inline __attribute__((always_inline)) const struct memtable_entry *
+tables_find(const struct store_log *s, uint32_t queue, uint64_t token, struct slice store_key,
+            uint64_t hash)
 {
     const struct part *p = &s->parts[queue];
     const struct memtable_entry *e;
@@ -93,6 +93,8 @@ static inline const struct table_wipe *disk_hidden_by(const struct part *p, uint
 {
     const struct table *tables[2] = {p->active, p->frozen};
 
+    if (!p->active->n_wipes && !(p->frozen && p->frozen->n_wipes))
+        return NULL;
     for (int i = 0; i < 2 && tables[i]; i++) {
         const struct table_wipe *w = tables[i]->n_wipes ? table_wiped(tables[i], store_key) : NULL;
 

@@ -59,7 +59,7 @@ uint64_t pending_cookie(const struct worker *w, const struct pending *p)
                    (uint64_t)p->generation << 32 | (uint64_t)(p - w->pendings));
 }
 
-struct pending *pending_of(struct worker *w, uint64_t cookie)
+inline struct pending *pending_of(struct worker *w, uint64_t cookie)
 {
     uint32_t index = (uint32_t)cookie;
     struct pending *p;
@@ -115,7 +115,7 @@ struct pending *pending_new(struct worker *w, enum pending_kind kind, struct add
     return p;
 }
 
-void pending_free(struct worker *w, struct pending *p)
+inline void pending_free(struct worker *w, struct pending *p)
 {
     list_remove(&p->gated);
     w->gated_bytes -= p->gated_bytes;
@@ -245,7 +245,8 @@ static int check_use(const struct worker *w, uint32_t partition, const struct ri
     return floor_serves(w, partition) ? 0 : ERR_NOT_YET;
 }
 
-static int check_by_ring(const struct worker *w, const struct wire_replica *r, enum replica_use use)
+static __attribute__((noinline)) int
+check_by_ring(const struct worker *w, const struct wire_replica *r, enum replica_use use)
 {
     struct ring_entry entry;
 
@@ -268,7 +269,7 @@ static inline bool serves_plainly(const struct worker *w, const struct wire_repl
     return own_slot_is(worker_own_slot(w, r->partition), r) && floor_serves(w, r->partition);
 }
 
-int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use)
+inline int replica_check(const struct worker *w, const struct wire_replica *r, enum replica_use use)
 {
     return serves_plainly(w, r) ? 0 : check_by_ring(w, r, use);
 }

@@ -435,7 +435,23 @@ static inline struct subject *worker_reply_subject(struct wire_response *emitted
     return &list_entry(emitted, struct effect, u.reply.response)->u.reply.subject;
 }
 /* Emits a reply without an error. The caller fills in its result. */
-struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
-                                        enum wire_result type, struct effects *out);
+static inline struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
+                                                      enum wire_result type, struct effects *out)
+{
+    struct effect *e = worker_emit(out, EFFECT_REPLY);
+    struct wire_response *res = &e->u.reply.response;
+
+    e->u.reply.conn = conn;
+    e->u.reply.tag = w->tag;
+    e->u.reply.subject.bucket = 0;
+    res->id = id;
+    res->type = type;
+    res->error = (struct wire_error){0};
+    res->stored_bytes = 0;
+    res->ring_epoch = w->ring_epoch;
+    res->hlc = w->clock.last;
+    res->now = clock_told(&w->clock, w->wall_ms);
+    return res;
+}
 
 #endif

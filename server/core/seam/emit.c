@@ -54,25 +54,6 @@ void worker_send(struct worker *w, struct addr to, const struct wire_peer *msg, 
     *worker_emit_send(w, to, owner, out) = *msg;
 }
 
-struct wire_response *worker_emit_reply(struct worker *w, uint64_t conn, uint64_t id,
-                                        enum wire_result type, struct effects *out)
-{
-    struct effect *e = worker_emit(out, EFFECT_REPLY);
-    struct wire_response *res = &e->u.reply.response;
-
-    e->u.reply.conn = conn;
-    e->u.reply.tag = w->tag;
-    e->u.reply.subject.bucket = 0;
-    res->id = id;
-    res->type = type;
-    res->error = (struct wire_error){0};
-    res->stored_bytes = 0;
-    res->ring_epoch = w->ring_epoch;
-    res->hlc = w->clock.last;
-    res->now = clock_told(&w->clock, w->wall_ms);
-    return res;
-}
-
 struct wire_response *worker_reply(struct worker *w, uint64_t conn, struct wire_response *res,
                                    struct effects *out)
 {
