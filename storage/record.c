@@ -38,7 +38,7 @@
 
 static inline uint64_t crc_words(uint64_t crc, const uint8_t **at, size_t n)
 {
-#pragma GCC unroll 4
+#pragma GCC unroll 8
     for (size_t i = 0; i < n; i++, *at += 8)
         __asm__("crc32q %1, %0" : "+r"(crc) : "rm"(bytes_get_le(*at, 8)));
     return crc;
@@ -50,7 +50,9 @@ static inline __attribute__((always_inline)) uint32_t crc_short(uint32_t from, c
 {
     uint64_t crc = from;
 
-    for (const uint8_t *end = at + (len & ~(size_t)31); at < end;)
+    for (size_t n = len / 64; n > 0; n--)
+        crc = crc_words(crc, &at, 8);
+    if (len & 32)
         crc = crc_words(crc, &at, 4);
     if (len & 16)
         crc = crc_words(crc, &at, 2);
@@ -123,7 +125,8 @@ struct store_range store_band_range(uint32_t band, struct store_band_bytes *byte
 }
 
 /* Not inlined, which would cost the other keys. */
-__attribute__((noinline)) static size_t own_key_encode(uint64_t token, const struct key *key, uint8_t *out)
+__attribute__((noinline)) static size_t own_key_encode(uint64_t token, const struct key *key,
+                                                       uint8_t *out)
 {
     bool is_range = bucket_scheme(key->bucket) == SCHEME_RANGE;
     struct slice first = is_range ? key->partition : order_first_part(key->bucket, key->partition);
@@ -234,7 +237,8 @@ static uint8_t *put_number(uint8_t *at, uint64_t number)
     return at + 8;
 }
 
-void record_header_encode(struct slice store_key, const struct state *state, uint8_t *out)
+/* All but the checksum. Returns the header's length. */
+static inline size_t put_header(const struct state *state, uint8_t *out)
 {
     uint8_t flags = flags_of(state), *at = out + CRC_END;
 
@@ -249,7 +253,19 @@ void record_header_encode(struct slice store_key, const struct state *state, uin
         at = put_number(put_number(at, state->origin.hlc), state->origin.actor);
     if (flags & RECORD_FLAG_REQUEST_ID)
         at = put_number(at, state->request_id);
-    bytes_put_le(out + CRC_OFFSET, checksum(store_key, out, (size_t)(at - out), state->value), 4);
+    return (size_t)(at - out);
+}
+
+void record_header_encode(struct slice store_key, const struct state *state, uint8_t *out)
+{
+    size_t len = put_header(state, out);
+
+    bytes_put_le(out + CRC_OFFSET, checksum(store_key, out, len, state->value), 4);
+}
+
+void record_sized_header_encode(const struct state *state, uint8_t *out)
+{
+    bytes_put_le(out + CRC_OFFSET, put_header(state, out) + state->value.len, 4);
 }
 
 static size_t claimed_header_bytes(uint8_t flags)
@@ -340,13 +356,25 @@ int record_decode(struct slice store_key, struct slice record, struct state *ret
         return -ERR_CORRUPT;
     if (bytes_get_le(h + CRC_OFFSET, 4) != checksum(store_key, h, record.len, (struct slice){0}))
         return -ERR_CORRUPT;
-    if (memcmp(h, plain, sizeof(plain)) != 0 || record.len > RECORD_HEADER_BYTES + LIMIT_VALUE_BYTES)
+    if (memcmp(h, plain, sizeof(plain)) != 0 ||
+        record.len > RECORD_HEADER_BYTES + LIMIT_VALUE_BYTES)
         return decode_any(record, ret);
     /* Most records have no flags, and so nothing that could contradict. */
     *ret = (struct state){.kind = STATE_LWW,
                           .version = get_version(h + CRC_END),
                           .value = slice_from(record, RECORD_HEADER_BYTES)};
     return 0;
+}
+
+int record_sized_take(struct slice *bytes, struct state *ret)
+{
+    struct slice record;
+
+    if (bytes->len < RECORD_HEADER_BYTES ||
+        !slice_take(bytes, (size_t)bytes_get_le(bytes->data + CRC_OFFSET, 4), &record) ||
+        record.len < RECORD_HEADER_BYTES)
+        return -ERR_CORRUPT;
+    return decode_any(record, ret);
 }
 
 void fact_header_encode(struct slice name, struct slice value, uint8_t out[FACT_HEADER_BYTES])

@@ -96,6 +96,11 @@ void record_header_encode(struct slice store_key, const struct state *state, uin
  * borrows from record. */
 int record_decode(struct slice store_key, struct slice record, struct state *ret);
 
+/* A *sized* record has its length in place of the checksum. It is for the log, where the group's
+ * checksum covers it. record_sized_take takes one off the front of *bytes. */
+void record_sized_header_encode(const struct state *state, uint8_t *out);
+int record_sized_take(struct slice *bytes, struct state *ret);
+
 /* Reads what the record's header claims, without checksum and value: a cheap filter for a walk over
  * many records. False: the record is too short. */
 bool record_peek(struct slice record, struct state *ret);

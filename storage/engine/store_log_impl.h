@@ -85,6 +85,8 @@ enum {
 #define BAND_SPOTS 256u
 /* The format of a directory that may hold own records. */
 #define FORMAT_OWN (STORE_FORMAT_RELEASED + LEVEL_PARTITIONS)
+/* Likewise, of one whose log may hold LOG_STATES. */
+#define FORMAT_LOG_BATCHES (STORE_FORMAT_RELEASED + LEVEL_LOG_BATCHES)
 
 /* A wiped range within one zone. It hides the table's entries with a lower LSN. */
 struct table_wipe {

@@ -37,19 +37,16 @@ static void note_entry(struct part *p, uint64_t lsn)
     p->active->lsn_last = lsn;
 }
 
-static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct slice payload)
+static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct slice store_key,
+                        struct state state)
 {
     const struct memtable_entry *e;
-    struct slice store_key = {0};
     struct table_need need = {0};
-    struct state state = {0};
     struct part *p;
     struct key key = {0};
     uint64_t token = 0;
-    int r = log_record_state_decode(payload, &store_key, &state);
+    int r = store_key_decode(store_key, &token, &key);
 
-    if (r == 0)
-        r = store_key_decode(store_key, &token, &key);
     if (r < 0)
         return r;
     p = &s->parts[part_of(s, token)];
@@ -109,12 +106,20 @@ static int on_record(void *ctx, struct log_pos pos, uint64_t lsn, uint8_t type,
                      struct slice payload)
 {
     struct store_log *s = ctx;
-    struct slice name, value;
+    struct slice name, value, store_key;
+    struct state state;
     int r;
 
     switch ((enum log_type)type) {
     case LOG_STATE:
-        return replay_state(s, pos.seq, lsn, payload);
+        r = log_record_state_decode(payload, &store_key, &state);
+        return r < 0 ? r : replay_state(s, pos.seq, lsn, store_key, state);
+    case LOG_STATES:
+        do {
+            r = log_record_states_take(&payload, &store_key, &state);
+            r = r < 0 ? r : replay_state(s, pos.seq, lsn, store_key, state);
+        } while (r == 0 && payload.len > 0);
+        return r;
     case LOG_FACT:
         r = log_record_fact_decode(payload, &name, &value);
         return r < 0 ? r : facts_replay(s, name, value, lsn);

@@ -280,13 +280,19 @@ static int admit(struct submit *m, const struct demand *d, size_t n)
 
 static int list_state(struct submit *m, struct slice store_key, const struct store_op *op)
 {
-    uint8_t *head =
-        log_list_place(m->list, LOG_STATE, log_record_state_bytes(store_key, &op->state),
-                       op->state.value, op->owner);
+    bool is_batched =
+        atomic_load_explicit(&m->s->format, memory_order_relaxed) >= FORMAT_LOG_BATCHES;
+    size_t len = log_record_state_bytes(store_key, &op->state);
+    uint8_t *head = is_batched
+                        ? log_list_extend(m->list, LOG_STATES, len, op->state.value, op->owner)
+                        : log_list_place(m->list, LOG_STATE, len, op->state.value, op->owner);
 
     if (!head)
         return -ERR_NO_MEMORY;
-    log_record_state_head(store_key, &op->state, head);
+    if (is_batched)
+        log_record_states_head(store_key, &op->state, head);
+    else
+        log_record_state_head(store_key, &op->state, head);
     return 0;
 }
 

@@ -133,6 +133,10 @@ int log_list_add(struct log_list *list, uint8_t type, const struct slice *pieces
  * which the caller fills before it appends the list; or NULL. */
 uint8_t *log_list_place(struct log_list *list, uint8_t type, size_t head_len, struct slice tail,
                         struct blob *owner);
+/* Like log_list_place, but lengthens the last record instead, if that has the same type and was
+ * copied, and the list has room behind it. */
+uint8_t *log_list_extend(struct log_list *list, uint8_t type, size_t head_len, struct slice tail,
+                         struct blob *owner);
 size_t log_list_bytes(const struct log_list *list);
 
 /* log_admit reserves log space for a list of up to `bytes`: its payloads plus

@@ -26,6 +26,7 @@
 
 #include <sys/uio.h>
 
+#include "proto/base/bytes.h"
 #include "storage/log/log.h"
 
 #define LOG_GROUP_FORMAT 1u
@@ -59,6 +60,10 @@ static inline uint64_t log_group_linger_ns(const struct log_group *g, uint64_t s
 void log_group_encode(const struct log_group *g, const struct iovec *records, size_t n_records,
                       uint8_t out[LOG_GROUP_HEADER_BYTES]);
 void log_record_encode(uint8_t type, uint32_t len, uint8_t out[LOG_RECORD_HEADER_BYTES]);
+static inline void log_record_resize(uint8_t header[LOG_RECORD_HEADER_BYTES], uint32_t len)
+{
+    bytes_put_le(header, len, 4);
+}
 
 /* True, with *ret set, if `bytes` begins with a complete group of this log (log_id 0: of any log)
  * with a valid checksum, in any format. Lengths are checked against `bytes` before use. */

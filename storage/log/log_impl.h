@@ -43,6 +43,8 @@ struct log_list {
     struct log_piece *pieces;
     size_t n_pieces, cap_pieces;
     size_t bytes;
+    uint8_t *last; /* the last record, if all of it was copied */
+    uint8_t last_type;
     size_t admitted; /* bytes reserved by log_admit */
     /* set by log_append */
     uint32_t queue;

@@ -108,6 +108,7 @@ void log_list_clear(struct log_list *list)
         list->cap_iov = 0;
     }
     list->next = NULL;
+    list->last = NULL;
     list->n_iov = list->n_owners = list->n_pieces = list->bytes = list->n_placed = 0;
 }
 
@@ -163,6 +164,7 @@ uint8_t *log_list_place(struct log_list *list, uint8_t type, size_t head_len, st
 
     assert(len <= LOG_RECORD_BYTES_MAX);
     assert(LOG_RECORD_HEADER_BYTES + len <= list->record_bytes_max);
+    list->last = NULL; /* make_room may begin a chunk */
     if (!has_room(list, copied) && !make_room(list, copied))
         return NULL;
     piece = join_piece(list, LOG_RECORD_HEADER_BYTES + len);
@@ -170,6 +172,8 @@ uint8_t *log_list_place(struct log_list *list, uint8_t type, size_t head_len, st
     list->chunks->used += copied;
     push_iov(list, piece, at, copied);
     log_record_encode(type, (uint32_t)len, at);
+    list->last = refers ? NULL : at;
+    list->last_type = type;
     at += LOG_RECORD_HEADER_BYTES;
     if (refers) {
         push_iov(list, piece, tail.data, tail.len);
@@ -177,6 +181,27 @@ uint8_t *log_list_place(struct log_list *list, uint8_t type, size_t head_len, st
     } else {
         slice_put(at + head_len, tail);
     }
+    return at;
+}
+
+uint8_t *log_list_extend(struct log_list *list, uint8_t type, size_t head_len, struct slice tail,
+                         struct blob *owner)
+{
+    size_t len = head_len + tail.len;
+    struct log_chunk *chunk = list->chunks;
+    struct log_piece *piece = list->last ? &list->pieces[list->n_pieces - 1] : NULL;
+    uint8_t *at;
+
+    if (!piece || list->last_type != type || tail.len >= LOG_REF_BYTES_MIN ||
+        len > chunk->cap - chunk->used || piece->bytes + len > list->piece_bytes_max)
+        return log_list_place(list, type, head_len, tail, owner);
+    at = chunk->data + chunk->used;
+    log_record_resize(list->last, (uint32_t)(at + len - list->last) - LOG_RECORD_HEADER_BYTES);
+    chunk->used += len;
+    list->iov[list->n_iov - 1].iov_len += len;
+    piece->bytes += (uint32_t)len;
+    list->bytes += len;
+    slice_put(at + head_len, tail);
     return at;
 }
 

@@ -68,26 +68,39 @@ void log_record_wipe(struct store_range range, uint64_t number, struct log_piece
     ret->piece[ret->n++] = range.high;
 }
 
+static int take_store_key(struct slice *payload, struct slice *ret)
+{
+    struct slice length;
+    struct key key;
+    uint64_t token;
+
+    if (!slice_take(payload, LOG_STATE_LENGTH_BYTES, &length) ||
+        !slice_take(payload, (size_t)bytes_get_le(length.data, LOG_STATE_LENGTH_BYTES), ret))
+        return -ERR_CORRUPT;
+    return store_key_decode(*ret, &token, &key);
+}
+
 int log_record_state_decode(struct slice payload, struct slice *ret_store_key,
                             struct state *ret_state)
 {
     struct slice store_key;
-    struct key key;
-    uint64_t token;
-    size_t len;
-    int r;
+    int r = take_store_key(&payload, &store_key);
 
-    if (payload.len < LOG_STATE_LENGTH_BYTES)
-        return -ERR_CORRUPT;
-    len = (size_t)bytes_get_le(payload.data, LOG_STATE_LENGTH_BYTES);
-    payload = slice_from(payload, LOG_STATE_LENGTH_BYTES);
-    if (len > payload.len)
-        return -ERR_CORRUPT;
-    store_key = slice_of(payload.data, len);
-    r = store_key_decode(store_key, &token, &key);
-    if (r != 0)
-        return r;
-    r = record_decode(store_key, slice_from(payload, len), ret_state);
+    if (r == 0)
+        r = record_decode(store_key, payload, ret_state);
+    if (r == 0)
+        *ret_store_key = store_key;
+    return r;
+}
+
+int log_record_states_take(struct slice *payload, struct slice *ret_store_key,
+                           struct state *ret_state)
+{
+    struct slice store_key;
+    int r = take_store_key(payload, &store_key);
+
+    if (r == 0)
+        r = record_sized_take(payload, ret_state);
     if (r == 0)
         *ret_store_key = store_key;
     return r;

@@ -1,6 +1,7 @@
 /* log_record: the payloads of the log's records, as bytes. Pure.
  *
  *   STATE   u16 length of the store key | store key | record (header, value: record.h)
+ *   STATES  one or more of: u16 length of the store key | store key | sized record (record.h)
  *   FACT    u8 length of the name | name | fact (header of 8 bytes, value: record.h)
  *   WIPE    u64 number | u64 first token | u64 last token
  *           of an interval also: | u16 length of the low bound | low bound | high bound
@@ -11,6 +12,7 @@
 #ifndef QUOIT_STORAGE_LOG_RECORD_H
 #define QUOIT_STORAGE_LOG_RECORD_H
 
+#include "proto/base/bytes.h"
 #include "storage/record.h"
 #include "storage/store.h"
 
@@ -20,7 +22,8 @@
 enum log_type {
     LOG_STATE = 1,
     LOG_FACT = 2,
-    LOG_WIPE = 3
+    LOG_WIPE = 3,
+    LOG_STATES = 4 /* in place of STATE, from LEVEL_LOG_BATCHES on */
 };
 
 /* The pieces of a record, for log_list_add. They point into `head` and into the caller's bytes. */
@@ -32,14 +35,20 @@ struct log_pieces {
 
 #define LOG_STATE_LENGTH_BYTES 2u
 
-/* Bytes of a STATE before its value. */
+/* Bytes of a STATE, or of an entry of STATES, before its value. */
 static inline size_t log_record_state_bytes(struct slice store_key, const struct state *state)
 {
     return LOG_STATE_LENGTH_BYTES + store_key.len + record_header_bytes(state);
 }
 
-/* Writes those bytes, for log_list_place. */
+/* Each writes those bytes, for log_list_place and for log_list_extend. */
 void log_record_state_head(struct slice store_key, const struct state *state, uint8_t *out);
+static inline void log_record_states_head(struct slice store_key, const struct state *state,
+                                          uint8_t *out)
+{
+    bytes_put_le(out, store_key.len, LOG_STATE_LENGTH_BYTES);
+    record_sized_header_encode(state, slice_put(out + LOG_STATE_LENGTH_BYTES, store_key));
+}
 
 /* Each fills *ret in place: do not copy it afterwards. */
 void log_record_state(struct slice store_key, const struct state *state, struct log_pieces *ret);
@@ -49,6 +58,9 @@ void log_record_wipe(struct store_range range, uint64_t number, struct log_piece
 /* 0, -ERR_CORRUPT, -ERR_FORMAT. Slices borrow from payload. */
 int log_record_state_decode(struct slice payload, struct slice *ret_store_key,
                             struct state *ret_state);
+/* Takes the first entry off the payload of STATES. */
+int log_record_states_take(struct slice *payload, struct slice *ret_store_key,
+                           struct state *ret_state);
 int log_record_fact_decode(struct slice payload, struct slice *ret_name, struct slice *ret_value);
 int log_record_wipe_decode(struct slice payload, struct store_range *ret, uint64_t *ret_number);
 

@@ -114,6 +114,8 @@ static void write_log_own(void)
 
         log_record_state(slice_of(store_key, len), &state, &p);
         write_log_record(2 + scheme, LOG_STATE, &p);
+        log_record_states_head(slice_of(store_key, len), &state, p.head);
+        write_log_record(12 + scheme, LOG_STATES, &p);
     }
 }
 

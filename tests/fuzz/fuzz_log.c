@@ -45,6 +45,22 @@ static void look_at_state(struct slice payload)
         FUZZ_CHECK(slice_equal(store_key, slice_of(again, store_key_encode(token, &key, again))));
 }
 
+static void look_at_states(struct slice payload)
+{
+    uint8_t again[STORE_KEY_BYTES_MAX + LOG_STATE_LENGTH_BYTES + RECORD_HEADER_BYTES_MAX];
+    struct slice store_key;
+    struct state state;
+
+    for (struct slice at = payload; log_record_states_take(&payload, &store_key, &state) == 0;
+         at = payload) {
+        size_t len = log_record_state_bytes(store_key, &state);
+
+        log_record_states_head(store_key, &state, again);
+        FUZZ_CHECK(at.len - payload.len == len + state.value.len);
+        FUZZ_CHECK(memcmp(again, at.data, len) == 0);
+    }
+}
+
 static void walk_records(struct slice records)
 {
     size_t at = 0, before = 0;
@@ -66,6 +82,8 @@ static void walk_records(struct slice records)
             look_at_wipe(payload);
         else if (type == LOG_STATE)
             look_at_state(payload);
+        else if (type == LOG_STATES)
+            look_at_states(payload);
     }
     FUZZ_CHECK((r == 0 && at == records.len) || (r == -ERR_CORRUPT && at == before));
     FUZZ_CHECK(sum != UINT64_MAX);

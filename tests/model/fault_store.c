@@ -56,7 +56,7 @@ static int open_with_log(const struct store_config *config, struct store_lmdb_op
     if (r == 0 && fault_guarded)
         store_log_guard_faults(*ret);
     if (r == 0 && fault_engine.has_own)
-        r = (*ret)->ops->mark(*ret, STORE_FORMAT_RELEASED + LEVEL_PARTITIONS, why);
+        r = (*ret)->ops->mark(*ret, store_format_max(), why);
     return r == 0 && rig_has_runs() ? rig_begin_runs(*ret, why) : r;
 }
 

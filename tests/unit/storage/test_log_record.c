@@ -160,6 +160,43 @@ static void damaged_states_are_corrupt(void **state)
     free(out);
 }
 
+/* No prefix is read beyond its end, and only those that end with an entry are whole. */
+static void states_of_a_batch_come_back_one_by_one(void **state)
+{
+    uint8_t *out = buffer(), *at = out, key_bytes[STORE_KEY_BYTES_MAX];
+    struct state want[] = {make_state(slice_str("value"), false),
+                           make_state((struct slice){0}, true),
+                           make_state(slice_str("soon gone"), false)};
+    struct slice key = make_key(5, key_bytes);
+    size_t n_whole = 0;
+
+    want[2].expires_ms = 77;
+    for (size_t i = 0; i < ARRAY_LEN(want); i++) {
+        log_record_states_head(key, &want[i], at);
+        at = slice_put(at + log_record_state_bytes(key, &want[i]), want[i].value);
+    }
+    for (size_t len = 1; len <= (size_t)(at - out); len++) {
+        uint8_t *copy = memcpy(malloc(len), out, len);
+        struct slice payload = slice_of(copy, len), got_key;
+        struct state got;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && payload.len > 0; i++) {
+            if ((r = log_record_states_take(&payload, &got_key, &got)) < 0)
+                break;
+            assert_true(slice_equal(got_key, key) && slice_equal(got.value, want[i].value));
+            assert_int_equal(version_compare(got.version, want[i].version), 0);
+            assert_int_equal(got.deleted, want[i].deleted);
+            assert_int_equal(got.expires_ms, want[i].expires_ms);
+        }
+        assert_true(r == 0 || r == -ERR_CORRUPT);
+        n_whole += r == 0;
+        free(copy);
+    }
+    assert_int_equal(n_whole, ARRAY_LEN(want));
+    free(out);
+}
+
 /* A state under a key of any bytes, with the right checksum. */
 static struct slice state_of_any_key(struct slice key, struct slice value, uint8_t *out)
 {
@@ -443,6 +480,7 @@ int main(void)
         cmocka_unit_test(a_state_has_this_layout),
         cmocka_unit_test(states_of_all_sizes_come_back),
         cmocka_unit_test(damaged_states_are_corrupt),
+        cmocka_unit_test(states_of_a_batch_come_back_one_by_one),
         cmocka_unit_test(states_beyond_the_limits_are_corrupt_although_their_checksum_is_right),
         cmocka_unit_test(a_fact_has_this_layout),
         cmocka_unit_test(facts_come_back_and_damaged_ones_are_corrupt),
