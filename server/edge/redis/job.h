@@ -22,6 +22,19 @@ enum redis_job_stage {
     REDIS_JOB_DONE /* its reply waits for earlier ones */
 };
 
+/* A get that fast_get.c has sent for a job. */
+struct redis_fast_get {
+    struct list link; /* in pipeline.fast_gets until its response */
+    uint64_t id, sent_ms;
+    bool is_early;    /* the read of its key before it was unanswered at sent_ms */
+    bool has_earlier; /* that read has now found `earlier` */
+    struct {
+        bool found;
+        uint64_t expires_ms;
+        struct version version;
+    } earlier;
+};
+
 struct redis_job {
     struct redis_conn *rc;
     struct redis_call call; /* its words live as long as the job */
@@ -54,6 +67,7 @@ struct redis_job {
     size_t counted_bytes;       /* what it adds to the bytes of the queue */
     size_t owed_bytes;          /* the expected size of its reply */
     struct list link;
+    struct redis_fast_get get;
     struct slice words[];
 };
 

@@ -247,8 +247,9 @@ static void begin_batch(struct redis_job *job)
 
 /* ---- one key ------------------------------------------------------------------------------- */
 
-int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
-                    const struct wire_get_result *got, struct buf *out)
+/* Not inlined, so that a GET does not pay for its stack frame. */
+static __attribute__((noinline)) int run_read(const struct redis_call *call, uint8_t resp_version,
+                                              const struct wire_get_result *got, struct buf *out)
 {
     struct state state = state_of(got->value, got->type, got->expires_ms);
     struct redis_key key;
@@ -256,6 +257,20 @@ int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
 
     add_key(&in, call->args[1], got->found ? &state : NULL, got->ttl_ms);
     return redis_run_call(call, resp_version, &in, out);
+}
+
+int keys_reply_read(const struct redis_call *call, uint8_t resp_version,
+                    const struct wire_get_result *got, struct buf *out)
+{
+    struct resp reply = {.buf = out, .version = resp_version};
+    size_t len = out->len;
+
+    if (call->command->id != REDIS_GET || !got->found || got->type != TYPE_STRING)
+        return run_read(call, resp_version, got, out);
+    resp_bulk(&reply, got->value);
+    if (reply.error)
+        out->len = len;
+    return reply.error;
 }
 
 static void on_plain(struct redis_job *job, size_t op, const struct wire_response *res)

@@ -47,6 +47,12 @@ bool memory_limits_has_room(const struct redis_job *job, size_t reply_bytes)
             (reply_bytes <= CONN_ANSWER_SMALL_BYTES || !memory_limits_is_memory_short(job->rc)));
 }
 
+bool memory_limits_takes_small_read(const struct pipeline *pipeline)
+{
+    return pipeline->read_bytes <= CONN_ANSWER_SMALL_BYTES &&
+           pipeline->bytes + pipeline->owed_bytes + pipeline->read_bytes <= MEMORY_LIMITS_BYTES_MAX;
+}
+
 static bool holds(const struct redis_conn *rc, uint32_t n_jobs)
 {
     const struct pipeline *pipeline = &rc->pipeline;

@@ -4,7 +4,7 @@
  *                 its turn                no request is left          all before it have left
  *     WAITING -------------> RUNNING -------------------------> DONE -------------------------> out
  *        ^                      |
- *        '----------------------' a read whose reply finds no room
+ *        '----------------------' a read whose reply finds no room, or came early (fast_get.c)
  *
  * Commands on different keys run concurrently, so that the writes of a pipeline share syncs. A
  * command waits for the previous one on the same key, or is batched with it (write_batch.c). A read
@@ -87,6 +87,13 @@ void pipeline_job_called(struct redis_job *job)
         job->begin = 0;
     }
     job_count(job);
+}
+
+void pipeline_job_waits(struct redis_job *job)
+{
+    job->rc->pipeline.owed_bytes -= job->owed_bytes;
+    job->rc->pipeline.n_waiting++;
+    job->stage = REDIS_JOB_WAITING;
 }
 
 void pipeline_job_joined(struct redis_job *job)
@@ -306,17 +313,8 @@ static void follow_key(struct redis_job *job)
     }
 }
 
-static void enqueue(struct redis_conn *rc, struct redis_job *job)
+static inline void append(struct pipeline *pipeline, struct redis_job *job)
 {
-    struct pipeline *pipeline = &rc->pipeline;
-    struct conn *c = &rc->client.conn;
-
-    if (!job || job->out.error) {
-        if (job)
-            job_free(job);
-        conn_close(c, -ERR_NO_MEMORY);
-        return;
-    }
     if (pipeline->n_jobs == 1) {
         pipeline->has_only_reads = true;
         memset(pipeline->seen_keys, 0, sizeof(pipeline->seen_keys));
@@ -327,14 +325,34 @@ static void enqueue(struct redis_conn *rc, struct redis_job *job)
     list_append(&pipeline->jobs, &job->link);
     pipeline->n_jobs++;
     job_count(job);
+}
+
+static inline void note_growth(struct redis_conn *rc)
+{
+    struct conn *c = &rc->client.conn;
+
+    if (rc->pipeline.n_jobs > 0 && !c->is_busy)
+        redis_conn_busy(rc, true);
+    if (memory_limits_is_full(rc))
+        conn_hold(c, HOLD_QUEUE);
+}
+
+static void enqueue(struct redis_conn *rc, struct redis_job *job)
+{
+    struct pipeline *pipeline = &rc->pipeline;
+
+    if (!job || job->out.error) {
+        if (job)
+            job_free(job);
+        conn_close(&rc->client.conn, -ERR_NO_MEMORY);
+        return;
+    }
+    append(pipeline, job);
     if (++pipeline->n_waiting > 1)
         client_wake(&rc->client, 0); /* one look serves all that arrive together */
     else if (job_is_first(job) || !job_at(pipeline->jobs.next)->is_barrier)
         run(rc, job_is_read(job) && !pipeline->has_only_reads ? pipeline->jobs.next : &job->link);
-    if (pipeline->n_jobs > 0 && !c->is_busy)
-        redis_conn_busy(rc, true);
-    if (memory_limits_is_full(rc))
-        conn_hold(c, HOLD_QUEUE);
+    note_growth(rc);
 }
 
 struct redis_job *pipeline_job_running(struct redis_conn *rc, const struct redis_call *call)
@@ -346,10 +364,8 @@ struct redis_job *pipeline_job_running(struct redis_conn *rc, const struct redis
     job->stage = REDIS_JOB_RUNNING;
     job->owed_bytes = memory_limits_expected_bytes(job);
     rc->pipeline.owed_bytes += job->owed_bytes;
-    list_append(&rc->pipeline.jobs, &job->link);
-    rc->pipeline.n_jobs++;
-    job_count(job);
-    redis_conn_busy(rc, true);
+    append(&rc->pipeline, job);
+    note_growth(rc);
     return job;
 }
 
@@ -424,9 +440,10 @@ void pipeline_response(struct redis_conn *rc, const struct wire_response *res)
 {
     struct pipeline *pipeline = &rc->pipeline;
 
-    if (pipeline->fast_get && fast_get_answered(rc, res))
+    if (pipeline->lone_get && fast_get_answered_lone(rc, res))
         return;
-    retry_answered(rc, res);
+    if (list_empty(&pipeline->fast_gets) || !fast_get_answered(rc, res))
+        retry_answered(rc, res);
     if (!pipeline->is_running)
         deliver(rc);
     pipeline->has_news |= pipeline->n_waiting > 0 || !list_empty(&pipeline->requests.unsent);
@@ -454,6 +471,7 @@ void pipeline_init(struct redis_conn *rc)
     struct pipeline *pipeline = &rc->pipeline;
 
     list_init(&pipeline->jobs);
+    list_init(&pipeline->fast_gets);
     list_init(&pipeline->requests.unsent);
     list_init(&pipeline->requests.sent);
     list_init(&pipeline->multi.jobs);

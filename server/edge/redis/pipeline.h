@@ -63,7 +63,8 @@ struct pipeline {
      * also covers jobs that have left since it had only one. */
     bool has_only_reads;
     uint64_t seen_keys[PIPELINE_SEEN_WORDS]; /* a bit for the hash of each key */
-    const struct redis_call *fast_get; /* the read whose get is being sent without a job; or NULL */
+    const struct redis_call *lone_get; /* the read whose get is being sent without a job; or NULL */
+    struct list fast_gets;             /* the unanswered gets of fast_get.c, the oldest first */
     struct redis_bucket bucket;
     struct pipeline_requests requests;
     struct pipeline_multi multi;

@@ -20,6 +20,8 @@ void pipeline_job_joined(struct redis_job *job);
 void pipeline_job_replies(struct redis_job *job);
 /* The job of a read that has begun, at the end of the queue. NULL: no memory. */
 struct redis_job *pipeline_job_running(struct redis_conn *rc, const struct redis_call *call);
+/* Drops the attempt of a running read that has no request left. It will begin again. */
+void pipeline_job_waits(struct redis_job *job);
 
 static inline void pipeline_note_read(struct pipeline *pipeline, size_t reply_bytes)
 {
@@ -37,6 +39,8 @@ bool memory_limits_has_drained(const struct redis_conn *rc);
 bool memory_limits_answers_with_value(const struct redis_call *call);
 size_t memory_limits_expected_bytes(const struct redis_job *job);
 bool memory_limits_has_room(const struct redis_job *job, size_t reply_bytes);
+/* True if a read is expected to have a small reply, and the queue has room for that. */
+bool memory_limits_takes_small_read(const struct pipeline *pipeline);
 /* Replaces a large reply, whole or in the making, by an error if the worker is full. That of a
  * read which can be made again stays. */
 void memory_limits_check_reply(struct redis_job *job);
@@ -52,9 +56,11 @@ static inline bool memory_limits_is_memory_short(const struct redis_conn *rc)
 /* ---- fast_get.c
  * -------------------------------------------------------------------------------- */
 
-/* False: the command needs a job from the start. */
+/* False: the command takes the ordinary path. */
 bool fast_get_takes(struct redis_conn *rc, const struct redis_call *call);
-/* For a response while pipeline.fast_get is set. False: it is for the job that the read has now. */
+/* For a response while pipeline.lone_get is set. False: it is for the job that the read has now. */
+bool fast_get_answered_lone(struct redis_conn *rc, const struct wire_response *res);
+/* False: the response is for retry_answered. */
 bool fast_get_answered(struct redis_conn *rc, const struct wire_response *res);
 
 /* ---- job.c ----------------------------------------------------------------------------------- */
@@ -84,14 +90,23 @@ static inline bool job_is_read(const struct redis_job *job)
     return !job->is_barrier && !job->is_refused && job->call.command->flags & REDIS_READS;
 }
 
+/* For a queue that is not empty. True if it has only reads, and all have begun. */
+static inline bool pipeline_only_reads(const struct pipeline *pipeline)
+{
+    return pipeline->n_waiting == 0 &&
+           (pipeline->n_jobs > 1
+                ? pipeline->has_only_reads
+                : job_is_read(list_entry(pipeline->jobs.next, struct redis_job, link)));
+}
+
 /* ---- retry.c --------------------------------------------------------------------------------- */
 
 /* Sends the requests that are due. *turn_ns: 0 at the first call of a wake-up. False: the
  * connection's turn is over, and a later wake-up goes on. Not from inside a step of the core. */
 bool retry_send(struct redis_conn *rc, uint64_t *turn_ns);
 void retry_answered(struct redis_conn *rc, const struct wire_response *res);
-/* The job's one request has been sent for it, with the last id. */
-void retry_note_sent(struct redis_job *job);
+/* The job's one request has been sent for it, to job->bucket. */
+void retry_note_sent(struct redis_job *job, uint64_t id, uint64_t sent_ms);
 /* Delays the request that was made last. */
 void retry_delay(struct redis_conn *rc, uint64_t until_ms);
 /* Makes the job's latest request, which admission does not see, pay the rate limits first. */

@@ -348,13 +348,15 @@ static void send_attempt(struct redis_conn *rc, struct redis_request *r, uint64_
     rc->pipeline.has_news = true;
 }
 
-void retry_note_sent(struct redis_job *job)
+void retry_note_sent(struct redis_job *job, uint64_t id, uint64_t sent_ms)
 {
     struct pipeline *pipeline = &job->rc->pipeline;
     struct redis_request *r = request_at(pipeline->requests.unsent.prev);
 
-    r->wire.id = pipeline->requests.last_id;
-    r->wire.key.bucket = job->bucket = pipeline->bucket.id;
+    r->wire.id = id;
+    r->wire.key.bucket = job->bucket;
+    r->begun_ms = sent_ms;
+    r->deadline_ms = sent_ms + RETRY_MS;
     list_remove(&r->link);
     list_append(&pipeline->requests.sent, &r->link);
 }

@@ -85,6 +85,35 @@ def a_read_waits_for_the_writes_before_it(c):
             check(1 in seen, f"in round {n} they saw {seen}")
 
 
+def reads_that_are_sent_together_see_no_later_write_and_are_one_request_each(c):
+    keys = [f"together{k}" for k in range(3)]
+    reads = [("GET", key) for key in keys] * 8
+    with c.resp() as r:
+        for n in range(40):  # the first reads of a connection expect large values
+            equal(r.pipeline(reads + [("INCR", key) for key in keys]),
+                  [b"%d" % n if n else None] * len(reads) + [n + 1] * len(keys))
+        equal(with_requests(c, r, reads), ([b"40"] * len(reads), len(reads)))
+
+
+def pipelined_reads_of_one_key_never_go_back(c):
+    done = threading.Event()
+
+    def count_up():
+        with c.resp(1) as writer:
+            while not done.is_set():
+                writer("INCR", "rising")
+
+    with c.resp() as r, ThreadPoolExecutor(1) as thread:
+        r("INCR", "rising")
+        counting = thread.submit(count_up)
+        try:
+            seen = [int(n) for _ in range(100) for n in r.pipeline([("GET", "rising")] * 100)]
+        finally:
+            done.set()
+        counting.result()
+    check(seen == sorted(seen), "a read has returned an older value than the one before it")
+
+
 def writes_on_one_key_share_requests_and_each_gets_its_own_reply(c):
     wrong = "WRONGTYPE Operation against a key holding the wrong kind of value"
     story = [(("INCR", "j"), n) for n in range(1, 251)] + [
@@ -416,6 +445,7 @@ def a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands(c):
 PARTS = {
     "1/2": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
                 a_read_waits_for_the_writes_before_it,
+                reads_that_are_sent_together_see_no_later_write_and_are_one_request_each,
                 writes_on_one_key_share_requests_and_each_gets_its_own_reply,
                 what_has_arrived_is_carried_out_after_the_client_has_gone,
                 quit_answers_what_came_before_and_runs_nothing_behind_it,
@@ -429,6 +459,7 @@ PARTS = {
                 a_watch_is_broken_by_a_bucket_that_was_made_anew,
                 a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands]),
     "2/2": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
+                pipelined_reads_of_one_key_never_go_back,
                 a_rate_slows_a_pipeline_down_and_fails_nothing,
                 under_a_rate_each_command_is_a_request,
                 a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,
