@@ -183,6 +183,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       e2e_tests += {
         'bucket_copy': [4, [quoitd, quoit_exe, python_folder, proto_dir]],
         'nearest': [1, [quoitd, quoit_exe, python_folder]],
+        'batched': [1, [quoitd, quoit_exe, python_folder]],
         'python': [1, [quoitd, quoit_exe, python_folder]],
         'patch': [1, [quoitd, quoit_exe, python_folder, programs['library_patch'], quoitd_4[0]]],
         'python_barrier': [1, [quoitd, quoit_exe, python_folder]],
@@ -215,7 +216,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # What scripts/test leaves out; a name means all its parts. The gate runs both kinds, and
   # under ASan the medium ones and those of "nodes".
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
-    'python_barrier',
+    'python_barrier', 'batched',
     'gateway_streams', 'gateway_shares',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',
