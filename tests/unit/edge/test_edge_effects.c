@@ -343,21 +343,28 @@ static void what_would_wait_for_the_disk_is_parked(void **state)
     rig_free(r);
 }
 
-/* As much of a core as knows the deadlines of scans. */
-static struct pending pendings[100];
+/* As much of a core as knows the deadlines of scans, and that they are no background work. */
+static struct pending pendings[2];
 static struct worker core = {.pendings = pendings};
+
+/* Returns the scan's cookie. */
+static uint64_t client_scan(struct rig *r, unsigned i, uint64_t deadline_ms)
+{
+    r->wl.core = &core;
+    pendings[i] =
+        (struct pending){.kind = PENDING_SCAN, .work = WORK_CLASSES, .until_ms = deadline_ms};
+    scan(r, pending_cookie(&core, &pendings[i]));
+    return pending_cookie(&core, &pendings[i]);
+}
 
 static void a_scan_that_was_parked_too_long_is_not_tried_again(void **state)
 {
     struct rig *r = rig_new();
     struct done done;
 
-    r->wl.core = &core;
     fetching.says = STORE_FETCH_LATER;
     for (unsigned i = 0; i < 2; i++) {
-        pendings[i].kind = PENDING_SCAN;
-        pendings[i].until_ms = loop_now_ms(&r->wl.loop) + i * 60000u;
-        scan(r, pending_cookie(&core, &pendings[i]));
+        client_scan(r, i, loop_now_ms(&r->wl.loop) + i * 60000u);
         fetch_is_done(i);
     }
     fetching.says = STORE_FETCH_NOW;
@@ -375,9 +382,8 @@ static void a_scan_that_would_wait_is_parked_and_tried_again(void **state)
 {
     struct rig *r = rig_new();
 
-    r->wl.core = &core;
     fetching.says = STORE_FETCH_LATER;
-    scan(r, 90);
+    uint64_t cookie = client_scan(r, 0, UINT64_MAX);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(r->wl.dones.n, 0);
         fetching.says = i < 2 ? STORE_FETCH_LATER : STORE_FETCH_NOW;
@@ -385,9 +391,9 @@ static void a_scan_that_would_wait_is_parked_and_tried_again(void **state)
         fetching.done[fetching.n_done++] = STORE_COOKIE_NONE;
         assert_int_equal(worker_effects_fetched(&r->wl), 2);
     }
-    assert_scanned(r, 90);
+    assert_scanned(r, cookie);
     fetching.says = STORE_FETCH_LATER;
-    scan(r, 91); /* still waits when the worker ends */
+    client_scan(r, 1, UINT64_MAX); /* still waits when the worker ends */
     rig_free(r);
 }
 
@@ -396,12 +402,10 @@ static void a_scan_that_cannot_be_parked_waits_for_the_disk(void **state)
     struct rig *r = rig_new();
 
     fetching.says = STORE_FETCH_FULL;
-    scan(r, 90);
-    assert_scanned(r, 90);
+    assert_scanned(r, client_scan(r, 0, UINT64_MAX));
     fetching.says = STORE_FETCH_LATER;
     fail_allocations = 1; /* the copy of the effect */
-    scan(r, 91);
-    assert_scanned(r, 91);
+    assert_scanned(r, client_scan(r, 1, UINT64_MAX));
     assert_int_equal(fetching.n_scans, 4);
     fetch_is_done(0);
     assert_int_equal(worker_effects_fetched(&r->wl), 1);

@@ -586,7 +586,7 @@ static void unread_requests_are_recalled_unless_they_must_stay_in_order(void **s
 
 static void a_hot_key_can_use_the_limits_of_both_workers(void **state)
 {
-    const uint32_t n = ADMISSION_FIRST - 1;
+    const uint32_t n = (uint32_t)admission_share(ADMISSION_FIRST);
     struct rig *r = *state;
     int far_fd = r->fd;
     uint64_t far_id, near_id;
