@@ -123,9 +123,9 @@ static void check_choice(struct binder *b, struct site at, struct expr *e)
 /* The arguments that a constant format prints as numbers. A `*` takes one too. */
 static void check_format(struct binder *b, const struct site *at, const struct expr *format)
 {
-    struct expr *x = format->next;
+    struct expr *x = format ? format->next : NULL;
 
-    if (format->kind != EXPR_LITERAL || format->value.type != DATUM_STRING)
+    if (!x || format->kind != EXPR_LITERAL || format->value.type != DATUM_STRING)
         return;
     for (size_t i = 0, n_open = 0; x && i < format->value.bytes.len; i++) {
         char c = (char)format->value.bytes.data[i];
@@ -215,7 +215,7 @@ static void check_expr(struct binder *b, const struct site *at, struct expr *e)
         checks_add(b, at, CHECK_KEY, e->last->query->arms->items->expr, NULL)->is_per_record =
             false;
         checks_probe_items(b, e->last->query, 0, PROBE_SUBJECT);
-    } else if (strcmp(e->first->before, "CASE ") == 0 && e->kind == EXPR_OTHER) {
+    } else if (e->kind == EXPR_OTHER && e->first && strcmp(e->first->before, "CASE ") == 0) {
         check_choice(b, *at, e);
     } else if (e->kind >= EXPR_COMPARE ? e->kind != EXPR_IS_NULL
                                        : e->kind == EXPR_OTHER && coercions_compares(e, e->first)) {

@@ -314,6 +314,7 @@ static uint64_t probe(struct strong_scene *s)
     s->c->on_reply = note_now;
     strong_do(s, s->z, r);
     s->c->on_reply = NULL;
+    s->ctx = NULL;
     return now - 1;
 }
 
