@@ -345,7 +345,8 @@ static void what_would_wait_for_the_disk_is_parked(void **state)
 
 /* As much of a core as knows the deadlines of scans, and that they are no background work. */
 static struct pending pendings[2];
-static struct worker core = {.pendings = pendings};
+static const struct scheduler_policy policy;
+static struct worker core = {.pendings = pendings, .scheduler.policy = &policy};
 
 /* Returns the scan's cookie. */
 static uint64_t client_scan(struct rig *r, unsigned i, uint64_t deadline_ms)
