@@ -15,6 +15,7 @@ its disk; ratios are what to quote. The table of goals comes last, as Markdown.
     tests/bench/compare.py                      every case: 13 minutes; with --rounds 4, 7 minutes
     tests/bench/compare.py get-deep set-64      these cases
     tests/bench/compare.py --only mix           gets beside puts: under 3 minutes
+    tests/bench/compare.py get-deep --beside ../old/build     with its nodes too, as other1
     tests/bench/compare.py -o json >run.json
     tests/bench/compare.py --from run.json --svg speed.svg
 """
@@ -88,6 +89,9 @@ def arms_of(args, case):
     arms["quoit"] = Quoit(1)
     if name != "get-large":
         arms["quoit x3"] = Quoit(3)
+    for i, other in enumerate(args.beside, 1):
+        arms |= {f"other{i}": Quoit(1, other_build=other),
+                 f"other{i} x3": Quoit(3, other_build=other)}
     if name == "set-64":  # strong.py measures the other loads of a strong bucket
         arms["strong x3"] = Quoit(3, strong=True)
     if case["durable"] and case["depth"] == 1 and args.nodes != 1 and servers.find_etcd(args.build):
@@ -227,6 +231,8 @@ def parse_args():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("cases", nargs="*", metavar="CASE", help=f"{', '.join(names)} [all]")
     parser.add_argument("--build", default="build", type=os.path.abspath)
+    parser.add_argument("--beside", type=os.path.abspath, action="append", default=[],
+                        metavar="BUILD", help="also run the nodes of this build; repeatable")
     parser.add_argument("--rounds", type=int, default=9, help="turns of each store in a case [9]")
     parser.add_argument("--seconds", type=float, default=0.8, help="of a turn [0.8]")
     parser.add_argument("--only", choices=["get", "set", "mix", "add"], help="only these cases")

@@ -156,8 +156,10 @@ class Resp(Arm):
 
 
 class Quoit(Arm):
-    def __init__(self, nodes, strong=False, keys=None, level=None):
+    def __init__(self, nodes, strong=False, keys=None, level=None, other_build=None):
+        """other_build: has the nodes' program. The load always comes from this build."""
         super().__init__(keys)
+        self.other_build = other_build
         self.nodes = nodes
         self.strong = strong
         self.level = level
@@ -165,7 +167,8 @@ class Quoit(Arm):
 
     def start(self, build, case, directory):
         self.build = build
-        self.server, self.endpoints = servers.start_quoit(directory, build, self.nodes)
+        self.server, self.endpoints = servers.start_quoit(directory, self.other_build or build,
+                                                          self.nodes)
         quoit = [os.path.join(build, "client/quoit"), "--endpoints", self.endpoints]
         keys, value = self.data(case)
         self.bench = quoit + ["bench", "--keys", str(keys), "--value-size", str(value),

@@ -1,7 +1,7 @@
 /* forward: forwards a client's get, put, delete or update to the worker that owns its key.
  *
  *     the connection's worker                        the owner
- *     decode, admit  ------------ request --------->  core: fast path, or an operation
+ *     decode, admit  ------------ request --------->  core: a batch, or an operation
  *     count, redact, encode  <---- reply ------------  EFFECT_REPLY, EFFECT_SLOW
  *
  * The owner coordinates the request as if it came from its own client, so its replica costs no
