@@ -95,6 +95,11 @@ uint64_t batch_reader(const struct worker *w, uint32_t at)
     return b && b->kind == BATCH_LOCAL_GETS ? b->items[at].conn : 0;
 }
 
+uint64_t batch_reader_tag(const struct worker *w, uint32_t at)
+{
+    return w->batches->reading->items[at].tag;
+}
+
 void batch_give_back(struct worker *w, uint32_t at, struct event *ret, struct wire_request *ret_req)
 {
     struct batch *b = w->batches->reading;

@@ -42,6 +42,7 @@ bool batch_has_work(const struct worker *w);
 struct store_reads *batch_wants_reads(struct worker *w);
 /* The connection whose get wants the key `at` of those reads; 0 unless it needs only this store. */
 uint64_t batch_reader(const struct worker *w, uint32_t at);
+uint64_t batch_reader_tag(const struct worker *w, uint32_t at); /* of that get */
 /* Takes that get out of its batch, as if batch_take had not taken it. The event points to the
  * request, whose key is valid until the next call of another function. */
 void batch_give_back(struct worker *w, uint32_t at, struct event *ret,

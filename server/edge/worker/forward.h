@@ -62,5 +62,7 @@ void forward_keep_route(struct client *cl);
 /* forward_owner.c: an EFFECT_REPLY and an EFFECT_SLOW whose connection is another worker's. */
 void forward_reply(struct worker_loop *wl, const struct effect *e);
 void forward_slow(struct worker_loop *wl, const struct slow *slow);
+/* Tells the senders of a batch's gets which of those have to wait for the disk. */
+void forward_tell_waiting(struct worker_loop *wl, const struct store_reads *reads);
 
 #endif

@@ -118,3 +118,17 @@ void forward_slow(struct worker_loop *wl, const struct slow *slow)
     if (wl->forward.last_reply) /* of the effect before this one */
         wl->forward.last_reply->is_reported = true;
 }
+
+void forward_tell_waiting(struct worker_loop *wl, const struct store_reads *reads)
+{
+    for (uint32_t at = 0; at < reads->n; at++) {
+        const struct store_read *read = &reads->found[at];
+        uint64_t conn = read->error || read->lsn > wl->durable ? batch_reader(wl->core, at) : 0;
+        struct forward_waits *waits;
+
+        if (conn && loop_of_conn(conn) != wl->index &&
+            (waits =
+                 forward_entry_add(wl, loop_of_conn(conn), ENTRY_WAITS, sizeof(*waits), 0, NULL)))
+            waits->index = (uint32_t)batch_reader_tag(wl->core, at);
+    }
+}

@@ -141,6 +141,8 @@ static void read_batches(struct worker_loop *wl)
         if (!must_wait)
             store_get_many(wl->node->store, wl->index, reads);
         wl->read = true;
+        if (wl->forward.requests)
+            forward_tell_waiting(wl, reads);
         if (has_large_value(reads)) {
             wl->has_read_large = true;
             client_postpone_gets(wl, reads);
