@@ -1,44 +1,44 @@
 /* forwarding: see seam/forwarding.h. */
 #include "server/core/seam/forwarding.h"
 #include "proto/base/number.h"
+#include "server/core/batch/batch.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/op.h"
 
-static bool is_here(const struct worker *w, const struct ring_slot *slot)
+/* As forwarding_target, but whatever the load. Not inlined: most requests need only a table. */
+static __attribute__((noinline)) uint32_t target_in(const struct worker *w, const struct ring *ring,
+                                                    const struct wire_request *req,
+                                                    uint32_t partition)
 {
-    return slot->state == SLOT_READY && slot->node == w->node;
-}
+    struct ring_entry entry;
 
-static bool has_replica(const struct worker *w, const struct ring_entry *entry)
-{
-    for (uint32_t s = 0; s < entry->n_slots; s++)
-        if (is_here(w, &entry->slots[s]))
-            return true;
-    return false;
+    /* Admission has judged the bucket by this ring. In the owner's it may be a hidden one. */
+    if (!ring_has_bucket(ring, req->key.bucket))
+        return w->index;
+    ring_lookup(ring, partition, &entry);
+    /* A strong write needs only its leader, which is the primary unless that is down. */
+    if (op_writes(req->op) && ring_bucket_is_strong(ring, req->key.bucket) &&
+        !own_slots_is_here(w, &entry.slots[entry.primary]))
+        return w->index;
+    return own_slots_coordinator(w, ring, partition);
 }
 
 uint32_t forwarding_target(struct worker *w, const struct ring *ring,
                            const struct wire_request *req, struct forwarding_place *ret_place)
 {
     struct ring_place place = ring_locate(ring, &req->key);
-    struct ring_entry entry;
-    uint32_t owner;
-    bool is_useful;
+    uint32_t to;
 
-    *ret_place = (struct forwarding_place){.in_ring = place, .ring_epoch = ring_epoch(ring)};
+    *ret_place = (struct forwarding_place){
+        .in_ring = place, .ring_epoch = ring == w->ring ? w->ring_epoch : ring_epoch(ring)};
     if (place.partition == RING_CLOSED)
         return w->index;
-    owner = ring_owner(ring, place.partition, w->n_workers);
-    /* Admission has judged the bucket by this ring. In the owner's it may be a hidden one. */
-    if (owner == w->index || !ring_has_bucket(ring, req->key.bucket))
-        return w->index;
-    ring_lookup(ring, place.partition, &entry);
-    /* A strong write needs only its leader, which is the primary unless that is down. */
-    if (op_writes(req->op) && ring_bucket_is_strong(ring, req->key.bucket))
-        is_useful = is_here(w, &entry.slots[entry.primary]);
+    if (ring == w->ring && batch_knows_bucket(w, req->key.bucket) &&
+        (req->op == OP_GET || !w->batches->bucket.is_strong))
+        to = w->coordinators[place.partition];
     else
-        is_useful = has_replica(w, &entry);
-    return is_useful && !coordinator_is_overloaded(w, req) ? owner : w->index;
+        to = target_in(w, ring, req, place.partition);
+    return to == w->index || coordinator_is_overloaded(w, req) ? w->index : to;
 }
 
 void forwarding_charge(struct worker *w, const struct wire_request *req, uint64_t now_ms,

@@ -265,6 +265,7 @@ struct worker {
     uint32_t n_served[LIMIT_PARTITIONS_MAX];
     uint32_t n_own_slots;
     struct own_slot own_slots[LIMIT_PARTITIONS_MAX];
+    uint8_t coordinators[LIMIT_PARTITIONS_MAX]; /* own_slots_coordinator of each */
 };
 
 /* ---- emit.c ------------------------------------------------------------------------------ */

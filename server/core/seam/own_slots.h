@@ -24,6 +24,10 @@ struct worker;
 
 /* Call when worker.ring or worker_node_up has changed. */
 void own_slots_update(struct worker *w);
+/* True for a READY slot of this node. */
+bool own_slots_is_here(const struct worker *w, const struct ring_slot *slot);
+/* The partition's owner among the workers if this node has such a slot of it; otherwise w. */
+uint32_t own_slots_coordinator(const struct worker *w, const struct ring *ring, uint32_t partition);
 
 static inline struct wire_replica own_slot_replica(const struct own_slot *s, uint32_t partition,
                                                    uint32_t slot)

@@ -113,12 +113,12 @@ static struct forward_request *add_any(struct worker_loop *wl, uint32_t to,
     return r;
 }
 
-/* For a get, a delete or a small put. */
-static inline __attribute__((always_inline)) struct forward_request *
-add_plain(struct worker_loop *wl, uint32_t to, const struct wire_request *req)
+/* For a get, a delete or a small put. value: that of req. */
+static FORWARD_INLINE struct forward_request *
+add_plain(struct worker_loop *wl, uint32_t to, const struct wire_request *req, struct slice value)
 {
     size_t head = offsetof(struct forward_request, request) + REQUEST_BYTES;
-    size_t bytes = head + req->key.partition.len + req->key.sort.len + req->value.len;
+    size_t bytes = head + req->key.partition.len + req->key.sort.len + value.len;
     struct forward_request *r = forward_entry_add(wl, to, ENTRY_REQUEST, bytes, 0, NULL);
     uint8_t *at;
 
@@ -129,20 +129,20 @@ add_plain(struct worker_loop *wl, uint32_t to, const struct wire_request *req)
     r->request.key.partition = slice_keep(&at, req->key.partition);
     if (req->key.sort.len)
         r->request.key.sort = slice_keep(&at, req->key.sort);
-    if (req->value.len)
-        r->request.value = slice_keep(&at, req->value);
+    if (value.len)
+        r->request.value = slice_keep(&at, value);
     return r;
 }
 
 /* Adds an entry, and fills in its `request`. NULL: there is no room for it. */
-static struct forward_request *add_request(struct client *cl, uint32_t to,
-                                           const struct wire_request *req, size_t payload_max)
+static struct forward_request *add_write(struct client *cl, uint32_t to,
+                                         const struct wire_request *req, size_t payload_max)
 {
     size_t values = req->value.len + (req->op == OP_UPDATE ? req->u.update.if_value.len : 0);
 
     if (!forward_payload_of(values))
         return req->op == OP_UPDATE ? add_any(cl->wl, to, req, 0, NULL)
-                                    : add_plain(cl->wl, to, req);
+                                    : add_plain(cl->wl, to, req, req->value);
     if (forward_is_crowded(cl->wl, to, payload_max))
         return NULL;
     return add_any(cl->wl, to, req, values, cl->conn.large);
@@ -150,7 +150,8 @@ static struct forward_request *add_request(struct client *cl, uint32_t to,
 
 bool forward_return(struct worker_loop *wl, const struct forward_request *r)
 {
-    struct forward_request *back = add_plain(wl, loop_of_conn(r->conn), &r->request);
+    struct forward_request *back =
+        add_plain(wl, loop_of_conn(r->conn), &r->request, (struct slice){0});
 
     if (back)
         memcpy(&back->index, &r->index,
@@ -170,40 +171,52 @@ static bool await(struct client *cl, const struct event *event)
     return true;
 }
 
-/* False: there is no room for it. */
-static bool send_request(struct client *cl, uint32_t to, const struct event *event, uint64_t now_ms,
-                         size_t payload_max)
+static bool is_full(const struct worker_loop *wl)
+{
+    return wl->forward.first_free == FORWARD_REQUESTS_MAX;
+}
+
+/* Fills in the rest of an entry, and remembers its request. The caller sets the link. */
+static FORWARD_INLINE struct forwarded *keep(struct client *cl, struct forward_request *r,
+                                             const struct event *event, uint64_t now_ms,
+                                             bool is_awaited)
 {
     const struct wire_request *req = event->u.request.request;
     struct worker_loop *wl = cl->wl;
     struct forward *f = &wl->forward;
     uint64_t left_ms = minus_u64(worker_patience_ms(req), event->u.request.waited_ms);
-    struct forward_request *r;
-    struct forwarded *kept;
+    struct forwarded *kept = &f->requests[f->first_free];
 
-    if (f->first_free == FORWARD_REQUESTS_MAX || !(r = add_request(cl, to, req, payload_max)))
-        return false;
     r->index = f->first_free;
-    kept = &f->requests[r->index];
     f->first_free = r->index < f->n_used ? kept->next_free : ++f->n_used;
-    kept->is_awaited = r->is_awaited = await(cl, event);
+    kept->is_awaited = r->is_awaited = is_awaited;
     kept->conn = r->conn = cl->conn.id;
     kept->queued_ms = r->queued_ms = minus_u64(now_ms, event->u.request.queued_ms);
     r->arrived_ms = now_ms - event->u.request.waited_ms;
     r->place = *event->u.request.place;
     kept->id = req->id;
     kept->tag = event->u.request.tag;
-    kept->token = r->place.in_ring.token;
     kept->due_ms = now_ms + left_ms + FORWARD_GRACE_MS;
     kept->trace_id = req->trace_id;
-    if (req->op == OP_GET)
-        list_init(&kept->link);
-    else
-        list_append(&cl->route.writes, &kept->link);
     f->n_owed++;
     meter_add(&wl->meters.forwarded, 1);
-    forwarding_charge(wl->core, req, now_ms, left_ms, &kept->charge);
     arm(wl, kept->due_ms, now_ms);
+    forwarding_charge(wl->core, req, now_ms, left_ms, &kept->charge);
+    return kept;
+}
+
+/* False: there is no room for it. */
+static bool send_write(struct client *cl, uint32_t to, const struct event *event, uint64_t now_ms,
+                       size_t payload_max)
+{
+    struct forward_request *r;
+    struct forwarded *kept;
+
+    if (is_full(cl->wl) || !(r = add_write(cl, to, event->u.request.request, payload_max)))
+        return false;
+    kept = keep(cl, r, event, now_ms, false);
+    kept->token = r->place.in_ring.token;
+    list_append(&cl->route.writes, &kept->link);
     return true;
 }
 
@@ -217,7 +230,7 @@ static bool send_in_order(struct client *cl, uint32_t to, const struct event *ev
         wl->forward.has_kept_writes = true;
         return false;
     }
-    if (send_request(cl, to, event, now_ms, FORWARD_ORDERED_PAYLOAD_MAX(wl->node->n_workers)))
+    if (send_write(cl, to, event, now_ms, FORWARD_ORDERED_PAYLOAD_MAX(wl->node->n_workers)))
         return true;
     log_warn(&wl->node->log, "refusing writes: too many for one key wait for another worker",
              "worker=%u", wl->index);
@@ -246,33 +259,62 @@ void forward_keep_route(struct client *cl)
         cl->route.ring = ring_ref(cl->wl->ring);
 }
 
-bool forward_request(struct client *cl, struct event *event, struct forwarding_place *place)
+static FORWARD_INLINE uint32_t find_target(struct client *cl, struct event *event,
+                                           struct forwarding_place *place)
 {
-    const struct wire_request *req = event->u.request.request;
+    event->u.request.place = place;
+    return forwarding_target(cl->wl->core, cl->route.ring ? cl->route.ring : cl->wl->ring,
+                             event->u.request.request, place);
+}
+
+static bool is_stalled(const struct worker_loop *wl, uint32_t worker, uint64_t now_ms)
+{
+    return forward_batch_is_stalled(&wl->node->workers[worker]->forward.batches, now_ms);
+}
+
+static __attribute__((noinline)) bool forward_write(struct client *cl, struct event *event,
+                                                    struct forwarding_place *place)
+{
     struct worker_loop *wl = cl->wl;
     struct forward *f = &wl->forward;
-    bool is_get = req->op == OP_GET, is_kept;
-    uint64_t now_ms;
-    uint32_t to;
+    uint32_t to = find_target(cl, event, place);
+    uint64_t now_ms = loop_now_ms(&wl->loop);
 
-    if (!(is_get || req->op == OP_PUT || req->op == OP_DELETE || req->op == OP_UPDATE) ||
-        !wl->ring || wl->stopping)
-        return false;
-    if (n_owed(cl) == 1)
-        reset_route(cl);
-    if (is_get && cl->conn.answer_size >= CONN_ZERO_COPY_BYTES)
-        return false;
-    to = forwarding_target(wl->core, cl->route.ring ? cl->route.ring : wl->ring, req, place);
-    event->u.request.place = place;
     if (to == wl->index)
         return false;
     f->has_kept_writes = f->has_kept_writes && forwarding_has_unstamped(wl->core);
-    now_ms = loop_now_ms(&wl->loop);
-    is_kept = forward_batch_is_stalled(&wl->node->workers[to]->forward.batches, now_ms) ||
-              (!is_get && f->has_kept_writes);
-    if (!is_kept && send_request(cl, to, event, now_ms, MAILBOX_PAYLOAD_MAX))
-        return true;
-    return !is_get && send_in_order(cl, to, event, now_ms);
+    return (!is_stalled(wl, to, now_ms) && !f->has_kept_writes &&
+            send_write(cl, to, event, now_ms, MAILBOX_PAYLOAD_MAX)) ||
+           send_in_order(cl, to, event, now_ms);
+}
+
+static __attribute__((noinline)) bool forward_get(struct client *cl, struct event *event,
+                                                  struct forwarding_place *place)
+{
+    struct worker_loop *wl = cl->wl;
+    uint32_t to = find_target(cl, event, place);
+    uint64_t now_ms = loop_now_ms(&wl->loop);
+    struct forward_request *r;
+
+    if (to == wl->index || is_stalled(wl, to, now_ms) || is_full(wl) ||
+        !(r = add_plain(wl, to, event->u.request.request, (struct slice){0})))
+        return false;
+    list_init(&keep(cl, r, event, now_ms, await(cl, event))->link);
+    return true;
+}
+
+bool forward_request(struct client *cl, struct event *event, struct forwarding_place *place)
+{
+    enum wire_op op = event->u.request.request->op;
+
+    if (!(op == OP_GET || op == OP_PUT || op == OP_DELETE || op == OP_UPDATE) || !cl->wl->ring ||
+        cl->wl->stopping)
+        return false;
+    if (cl->route.ring && n_owed(cl) == 1)
+        reset_route(cl);
+    if (op != OP_GET)
+        return forward_write(cl, event, place);
+    return cl->conn.answer_size < CONN_ZERO_COPY_BYTES && forward_get(cl, event, place);
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */

@@ -8,11 +8,14 @@
 #include "server/edge/worker/client_base.h"
 
 #define NEVER_MS UINT64_MAX
+/* For the steps of a usual request that a rare one takes too. */
+#define FORWARD_INLINE inline __attribute__((always_inline))
 
 /* A request, as its connection's worker remembers it until the owner has replied. */
 struct forwarded {
     struct list link; /* in its connection's route.writes, or in no list */
-    uint64_t conn, id, tag, token;
+    uint64_t conn, id, tag;
+    uint64_t token;     /* of a write */
     uint64_t due_ms;    /* when it is answered here; NEVER_MS: it is free, or has been answered */
     uint64_t queued_ms; /* since when it is on this node */
     struct wire_id trace_id;
@@ -53,7 +56,7 @@ struct forward_waits {
 struct forward_reply {
     struct forward_entry entry;
     bool is_reported;     /* an ENTRY_SLOW follows */
-    struct effect effect; /* cut off behind the response's u.update */
+    struct effect effect; /* cut off behind the response's result */
 };
 
 struct forward_slow {
@@ -64,8 +67,9 @@ struct forward_slow {
 /* What an entry holds of the request of an update, and of any other. */
 #define UPDATE_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_update))
 #define REQUEST_BYTES (offsetof(struct wire_request, u) + sizeof(struct wire_life))
-#define REPLY_BYTES                                                                                \
-    (offsetof(struct effect, u.reply.response.u) + sizeof(struct wire_update_result))
+/* What an entry holds of the effect of a reply with this member of `u`. */
+#define REPLY_BYTES(result)                                                                        \
+    (offsetof(struct effect, u.reply.response.u) + sizeof(((struct wire_response *)0)->u.result))
 _Static_assert(sizeof(struct wire_get_result) <= sizeof(struct wire_update_result) &&
                    sizeof(struct wire_write_result) <= sizeof(struct wire_update_result) &&
                    sizeof(struct wire_life) <= sizeof(struct wire_update),
@@ -133,8 +137,7 @@ void forward_recall(struct worker_loop *wl, uint32_t owner);
 
 /* forward_owner.c */
 void forward_recv_request(struct worker_loop *wl, const struct forward_request *r);
-/* Gives the request to this worker's core, which admits it anew if it is its own. */
-/* True: it has joined a batch. */
-bool forward_feed(struct worker_loop *wl, const struct forward_request *r, uint64_t tag);
+/* Gives a request of this worker to its own core, which admits it anew. */
+void forward_feed_own(struct worker_loop *wl, const struct forward_request *r, uint64_t tag);
 
 #endif

@@ -76,7 +76,7 @@ static void take_back(struct worker_loop *wl, const struct forward_request *requ
                       const struct forwarded *r)
 {
     wl->forward.has_kept_writes |= request->request.op != OP_GET;
-    forward_feed(wl, request, r->tag);
+    forward_feed_own(wl, request, r->tag);
 }
 
 static void recv_returned(struct worker_loop *wl, const struct forward_request *request)
