@@ -6,14 +6,16 @@ Three nodes run side by side, and get each load in turns, in random order. The c
     lanes     50 connections, spread evenly over the workers: `quoit bench` as it runs by default
     one       10 handles with one connection each
     default   10 handles with default settings, which connect to each worker where that pays
-    all       10 handles that always use a connection for each worker; only with --clients all
     redis     50 connections of redis-benchmark to the Redis port
 
 Ratios are relative to one worker under the same clients. The goals are for gets with two workers.
 Eight workers are only reported, since they may have fewer cores.
 
+--instructions counts instructions per get instead, at depth 16 with one and with eight workers,
+under callgrind. The clients are 1 and 10 default handles.
+
     tests/bench/workers.py                                        under three minutes
-    tests/bench/workers.py --only get --depth 4 --depth 128 --clients one --clients all
+    tests/bench/workers.py --only get --depth 4 --depth 128 --clients one --clients default
 """
 import argparse
 import json
@@ -23,7 +25,9 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
+import instructions
 import servers
 from stores import PREFIX, Resp
 
@@ -33,6 +37,7 @@ OPENING_S = 0.15  # more for each worker, while default handles open their conne
 GOAL_WORKERS = 2
 # By protocol and depth.
 GOALS = {("quoit", 1): 1.2, ("quoit", 16): 1.5, ("redis", 16): 1.8}
+INSTRUCTIONS_GOAL = 1.5
 DEFAULT_CLIENTS = ["lanes", "one", "default", "redis"]
 
 
@@ -62,7 +67,7 @@ class Node:
         self.command = [*self.bench, "--no-load", "--reads", "100" if op == "get" else "0",
                         "--depth", str(depth)]
         if clients != "lanes":
-            connections = {"one": 1, "default": "auto", "all": self.workers}[clients]
+            connections = {"one": 1, "default": "auto"}[clients]
             self.command += ["--connections", str(connections), "--clients", str(HANDLES),
                              "--threads", str(HANDLES)]
 
@@ -96,7 +101,7 @@ def compare(args, nodes, op, depth, clients):
     line = f"{op} depth {depth:<4} {clients:8}" + "".join(
         f"{us:>10.2f} us {us / cpu_us[1]:4.2f} x" for us in cpu_us.values())
     goal = op == "get" and GOALS.get(("redis" if clients == "redis" else "quoit", depth))
-    if goal and clients != "all" and GOAL_WORKERS in cpu_us:
+    if goal and GOAL_WORKERS in cpu_us:
         is_met = cpu_us[GOAL_WORKERS] / cpu_us[1] <= goal
         line += f"   goal {goal} x: {'met' if is_met else 'NOT met'}"
     print(line, flush=True)
@@ -114,6 +119,32 @@ def run(args, directory):
                     compare(args, nodes, op, depth, clients)
 
 
+def instructions_per_get(build: Path, workers: int) -> dict[int, float]:
+    """By the number of handles."""
+    bench = "bench -o json --keys 2000 --reads 100 --depth 16 --warmup 0s --timeout 60s"
+    found = {}
+    with instructions.Nodes(build, 1, 64, workers) as node:
+        node.wait_healthy()
+        node.run(f"{bench} --duration 10ms")
+        node.restart_under_callgrind()
+        with node.client() as c:
+            for handles in 1, HANDLES:
+                node.counted([c])
+                done = node.quoit(0, *f"{bench} --no-load --duration 8s --connections auto "
+                                      f"--clients {handles} --threads {handles}".split())
+                found[handles] = node.counted([c]) / json.loads(done.stdout)["ops"]
+    return found
+
+
+def compare_instructions(build: Path) -> None:
+    one, eight = (instructions_per_get(build, workers) for workers in (1, 8))
+    for handles in one:
+        ratio = eight[handles] / one[handles]
+        print(f"handles {handles:<3} 1 worker {one[handles]:,.0f}   8 workers {eight[handles]:,.0f}"
+              f"   {ratio:.2f} x, goal {INSTRUCTIONS_GOAL} x: "
+              f"{'met' if ratio <= INSTRUCTIONS_GOAL else 'NOT met'}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -125,9 +156,13 @@ def main():
     parser.add_argument("--depth", type=int, action="append", help="repeatable [1 and 16]")
     parser.add_argument("--workers", type=int, action="append",
                         help="beside one worker; repeatable [2 and 8]")
-    parser.add_argument("--clients", choices=[*DEFAULT_CLIENTS, "all"], action="append",
+    parser.add_argument("--clients", choices=DEFAULT_CLIENTS, action="append",
                         help="repeatable")
+    parser.add_argument("--instructions", action="store_true", help="count them, not the CPU time")
     args = parser.parse_args()
+    if args.instructions:
+        compare_instructions(Path(args.build))
+        return
     args.clients = args.clients or DEFAULT_CLIENTS
     if "redis" in args.clients and not servers.RESP_PROGRAMS["redis"]:
         sys.exit("bench: Redis is not installed: run `scripts/setup bench`")
