@@ -95,23 +95,18 @@ def reads_that_are_sent_together_see_no_later_write_and_are_one_request_each(c):
         equal(with_requests(c, r, reads), ([b"40"] * len(reads), len(reads)))
 
 
-def pipelined_reads_of_one_key_never_go_back(c):
-    done = threading.Event()
-
-    def count_up():
-        with c.resp(1) as writer:
-            while not done.is_set():
-                writer("INCR", "rising")
-
-    with c.resp() as r, ThreadPoolExecutor(1) as thread:
-        r("INCR", "rising")
-        counting = thread.submit(count_up)
-        try:
-            seen = [int(n) for _ in range(100) for n in r.pipeline([("GET", "rising")] * 100)]
-        finally:
-            done.set()
-        counting.result()
-    check(seen == sorted(seen), "a read has returned an older value than the one before it")
+def a_read_is_not_older_than_the_repeated_read_before_it(c):
+    """The replies before the GET leave it no room, so it reads again, after the second SET."""
+    with c.resp() as r, c.resp() as other:
+        equal([other("SET", key, b"x" * 8 * MIB) for key in ("filler", "shrinks")], ["OK"] * 2)
+        for _ in range(40):  # now the connection expects small values
+            r("GET", "none")
+        r.send(encode("GET", "filler") * 24 + encode("GET", "shrinks") +
+               encode("STRLEN", "shrinks"))
+        equal(len(r.read()), 8 * MIB)
+        equal(other("SET", "shrinks", "x"), "OK")
+        equal([len(r.read()) for _ in range(24)] + [r.read()], [8 * MIB] * 23 + [1, 1])
+        equal(other("DEL", "filler"), 1)
 
 
 def writes_on_one_key_share_requests_and_each_gets_its_own_reply(c):
@@ -445,6 +440,7 @@ def a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands(c):
 PARTS = {
     "1/2": (1, [a_pipeline_is_answered_in_order_and_each_key_sees_its_commands_in_order,
                 a_read_waits_for_the_writes_before_it,
+                a_read_is_not_older_than_the_repeated_read_before_it,
                 reads_that_are_sent_together_see_no_later_write_and_are_one_request_each,
                 writes_on_one_key_share_requests_and_each_gets_its_own_reply,
                 what_has_arrived_is_carried_out_after_the_client_has_gone,
@@ -459,7 +455,6 @@ PARTS = {
                 a_watch_is_broken_by_a_bucket_that_was_made_anew,
                 a_node_that_stops_ends_a_connection_rather_than_refuse_its_next_commands]),
     "2/2": (3, [incr_with_expire_on_one_key_from_64_clients_always_ends,
-                pipelined_reads_of_one_key_never_go_back,
                 a_rate_slows_a_pipeline_down_and_fails_nothing,
                 under_a_rate_each_command_is_a_request,
                 a_full_quota_refuses_writes_with_oom_and_lets_deletes_pass,
