@@ -53,8 +53,8 @@ bool part_would_wait(struct store_log *s, uint32_t queue, uint64_t token, struct
     if (!lmdb_gets_are_probed(&s->env, queue) || !part_needs_disk(s, queue, token, store_key))
         return false;
     part_begin(s, queue);
-    return !layers_get_cached(&s->layers, queue, store_key, store_key_hash(store_key), &cached) && part_look(s, queue) == 0 &&
-           layers_get_would_wait(&s->layers, queue, store_key);
+    return !layers_get_cached(&s->layers, queue, store_key, store_key_hash(store_key), &cached) &&
+           part_look(s, queue) == 0 && layers_get_would_wait(&s->layers, queue, store_key);
 }
 
 bool store_log_is_cold(struct store *store, uint32_t queue)

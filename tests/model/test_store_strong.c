@@ -23,10 +23,13 @@ static uint8_t values[5000];
 /* Reads of the data file, by any thread. */
 static atomic_uint n_lookups;
 
-int __real_lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice key, uint64_t hash, struct state *ret);
-int __wrap_lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice key, uint64_t hash, struct state *ret);
+int __real_lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice key, uint64_t hash,
+                        struct state *ret);
+int __wrap_lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice key, uint64_t hash,
+                        struct state *ret);
 
-int __wrap_lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice key, uint64_t hash, struct state *ret)
+int __wrap_lmdb_env_get(struct lmdb_env *e, uint32_t queue, struct slice key, uint64_t hash,
+                        struct state *ret)
 {
     n_lookups++;
     return __real_lmdb_env_get(e, queue, key, hash, ret);
