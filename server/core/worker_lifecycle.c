@@ -47,9 +47,9 @@ static uint64_t actor_of(const struct worker_config *config, bool forced)
 
 static int init_tables(struct worker *w)
 {
-    w->ops = malloc((w->ops_max + w->forwarded_max) * sizeof *w->ops);
     w->pendings = calloc(WORKER_PENDING_MAX, sizeof *w->pendings);
-    if (!w->ops || !w->pendings)
+    w->ops = w->pendings ? malloc((w->ops_max + w->forwarded_max) * sizeof *w->ops) : NULL;
+    if (!w->ops)
         return -ERR_NO_MEMORY;
     /* Free lists grow on demand (ops_high, pendings_high): an idle worker touches nothing. */
     w->ops_free = OP_NONE_INDEX;
@@ -210,9 +210,12 @@ uint64_t worker_clean_epoch(struct worker *w)
 {
     if (!w->ring || tidy_has_work(w) || w->floors->purging)
         return 0;
-    for (uint32_t p = 0; w->floors->n_dropped > 0 && p < w->floors->n_shared; p++)
-        if (floor_of(w, p) && floor_of(w, p)->purge)
+    for (uint32_t p = 0; w->floors->n_dropped > 0 && p < w->floors->n_shared; p++) {
+        const struct floor *f = floor_of(w, p);
+
+        if (f && f->purge)
             return 0;
+    }
     return ring_epoch(w->ring);
 }
 

@@ -24,6 +24,7 @@
 #include "server/core/upkeep/heal.h"
 #include "server/core/upkeep/purge.h"
 #include "storage/merge.h"
+#include <assert.h>
 
 /* The request and its progress, kept in pending.bytes. */
 struct purge_ask {
@@ -213,6 +214,7 @@ static void answer_frozen(struct worker *w, struct pending *p, const struct wire
     struct floor *f = floor_of(w, msg->replica.partition);
     struct wire_peer reply;
 
+    assert(f);
     replica_reply_init(w, &reply, PEER_PURGE_REPLY, p->id, &p->replica, 0);
     reply.u.purge_reply.entered = f->entered;
     timeline_report(f, &msg->u.purge, &reply.u.purge_reply);
@@ -226,6 +228,7 @@ static void take_step(struct worker *w, struct pending *p, const struct wire_pee
     struct purge_ask *ask = ask_of(p);
     struct store_range interval;
 
+    assert(f);
     p->work = WORK_CLEANUP;
     p->overdue_ms = w->now_ms + TURNS_PATIENCE_MS;
     ask->entered = f->entered;

@@ -414,7 +414,7 @@ static void note(struct worker *w, struct fill *f, struct effects *out)
 void fill_recv_stored(struct worker *w, const struct event *in)
 {
     uint32_t partition = (uint32_t)in->u.stored.cookie;
-    const struct floor *floor = floor_of(w, partition);
+    struct floor *floor = floor_of(w, partition);
     struct fill *f = fill_of(w, partition);
     int error = in->u.stored.error;
 
@@ -436,7 +436,7 @@ void fill_recv_stored(struct worker *w, const struct event *in)
         fill_enter(w, f, FILL_STAGE_FLOORS);
         break;
     case FILL_STAGE_NOTE:
-        floor_of(w, partition)->noted = true;
+        floor->noted = true;
         fill_enter(w, f, f->sealed_ms ? FILL_STAGE_SEAL : FILL_STAGE_COPY);
         break;
     case FILL_STAGE_TAKE:

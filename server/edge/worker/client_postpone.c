@@ -82,9 +82,11 @@ void client_postpone_gets(struct worker_loop *wl, const struct store_reads *read
 
 bool client_postponed_wake(struct client *cl)
 {
-    while (!list_empty(&cl->postponed) && !(cl->conn.holds & HOLD_OUT)) {
-        struct postponed *p = list_entry(cl->postponed.next, struct postponed, link);
+    for (struct list *at = cl->postponed.next;
+         at != &cl->postponed && !(cl->conn.holds & HOLD_OUT);) {
+        struct postponed *p = list_entry(at, struct postponed, link);
 
+        at = at->next;
         list_remove(&p->link);
         p->event.u.request.waited_ms = loop_now_ms(&cl->wl->loop) - p->since_ms;
         p->event.u.request.queued_ms += p->event.u.request.waited_ms;
