@@ -148,7 +148,7 @@
     X(OPT_DISTRIBUTION, 0, "distribution", "uniform|zipf|latest", NULL,                            \
       "key distribution [uniform, or the mix's]")                                                  \
     X(OPT_RATE, 0, "rate", "OPS", NULL, "open loop: target operations per second")                 \
-    X(OPT_SKIP_LATE, 0, "skip-late", NULL, NULL, "with --rate: skip what cannot start on time")    \
+    X(OPT_SKIP_LATE, 0, "skip-late", NULL, NULL, "with --rate: skip late starts")                  \
     X(OPT_DURATION, 0, "duration", "5s", NULL, "how long to measure [5s]")                         \
     X(OPT_WARMUP, 0, "warmup", "1s", NULL, "how long to run before measuring [1s]")                \
     X(OPT_THREADS, 0, "threads", "N", NULL, "threads to spread the clients over [1]")              \
