@@ -236,6 +236,7 @@ def a_stopped_node_is_named_and_so_is_the_request_that_waited_for_it(c):
     with c.client(0) as client:
         c.processes[2].send_signal(signal.SIGSTOP)
         try:
+            os.waitid(os.P_PID, c.processes[2].pid, os.WSTOPPED)  # until then it may still answer
             request = client.request(put={"key": {"partition_key": HOSTILE}, "level": "LEVEL_ALL"})
             request.trace_id = bytes.fromhex(TRACE)
             client.send(request)
