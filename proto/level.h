@@ -95,6 +95,8 @@
 #define LEVEL_STORED_BYTES LEVEL_RECOVERY
 /* And frames with several gets, puts or replies between nodes. */
 #define LEVEL_BATCH_FRAMES LEVEL_RECOVERY
+/* And IF_INTEGER, with which INCR is an add. */
+#define LEVEL_INTEGER_ADDS LEVEL_RECOVERY
 /* And one record in the store's log for several puts. */
 #define LEVEL_LOG_BATCHES LEVEL_RECOVERY
 

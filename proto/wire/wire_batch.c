@@ -2,26 +2,28 @@
  *
  * A message is *plain* if it has no error and no term, and is
  *
- *   - a get that does not validate,
- *   - a first-hand put of a string or tombstone in a bucket that is not strong,
- *   - a reply to a get that has found nothing, or such a record and omits its value, or
+ *   - a get,
+ *   - a first-hand put of a string or tombstone in a bucket that is not strong, or a leader's put,
+ *   - a reply to a get that meets no barrier, and has found nothing or omits the value, or
  *   - a reply to a put that meets no barrier.
  *
  * The form cannot express anything else, so little is left to check. Numbers are little-endian.
  *
  *     0  u8   0, FORM_BATCH, the form of the messages, their number: 2 to WIRE_BATCH_MAX
- *     4  u64  hlc, ring_epoch
+ *     4  u64  hlc of the last message, which is the latest; ring_epoch
  *    20       the messages, up to the end of the frame:
  *
  *     0  u32  partition, slot
  *     8  u64  incarnation, id
  *    24  u32  fence, deadline_ms
- *    32  u8   GET: brief; PUT: deleted; GET_REPLY: deleted, or ABSENT; PUT_REPLY: outcome
+ *    32  u8   GET: 1 brief, 2 validates. PUT_REPLY: outcome. Else 1 deleted, 2 absent, 4 strong;
+ *             with that also 8 needed, 16 intent, and in bits 6 and 7 the type
  *    33       GET        key, as in wire_replica.c
  *             PUT        header; u32 length of the value; key; value
- *             GET_REPLY  header. If ABSENT: u64 hlc, moment of the purge watermark
+ *             GET_REPLY  header; the head of an intent. If absent: u64 hlc, moment of the
+ *                        purge watermark
  *             PUT_REPLY  u64 hlc, actor
- *    header   u64 hlc, actor, moment
+ *    header   u64 hlc, actor, moment. If strong: u64 origin's hlc, origin's actor, request_id
  */
 #include "proto/wire/wire_batch.h"
 
@@ -33,17 +35,28 @@
 #define LENGTH_BYTES 4u
 #define FLOOR_BYTES 16u
 #define VERSION_BYTES 16u
+#define STRONG_BYTES 24u
 
+#define BRIEF 1u
+#define VALIDATES 2u
+#define DELETED 1u
 #define ABSENT 2u
+#define STRONG 4u
+#define NEEDED 8u
+#define INTENT 16u
+#define UNUSED 32u
 
 /* The loops below are compiled once for each form, which is then a constant. */
 #define PER_FORM inline __attribute__((always_inline))
 
 /* ---- packing ------------------------------------------------------------------------------- */
 
-static inline bool state_is_plain(const struct state *state)
+/* 0: the state is not plain. */
+static inline size_t header_bytes(const struct state *state)
 {
-    return state->kind == STATE_LWW && !state->hollow && !state->intent && !state->type;
+    if (state->kind == STATE_LWW && !state->hollow && !state->intent && !state->type)
+        return HEADER_BYTES;
+    return state->kind == STATE_STRONG && !state->hollow ? HEADER_BYTES + STRONG_BYTES : 0;
 }
 
 /* The bytes that follow the message's head. 0: it is not plain. */
@@ -54,16 +67,18 @@ static PER_FORM size_t plain_bytes(const struct wire_peer *msg, enum form form)
 
     switch (form) {
     case FORM_GET:
-        return msg->u.get.validates ? 0 : key_bytes(&msg->u.get.key);
+        return key_bytes(&msg->u.get.key);
     case FORM_PUT:
-        if (!put->first_hand || put->source || put->needed || !state_is_plain(&put->state))
+        if (put->source || !header_bytes(&put->state) ||
+            (put->state.kind == STATE_STRONG ? put->first_hand : !put->first_hand || put->needed))
             return 0;
-        return HEADER_BYTES + LENGTH_BYTES + key_bytes(&put->key) + put->state.value.len;
+        return header_bytes(&put->state) + LENGTH_BYTES + key_bytes(&put->key) +
+               put->state.value.len;
     case FORM_GET_REPLY:
         if (got->meets_barrier)
             return 0;
-        if (got->found == FOUND_BRIEF && !got->floor.hlc && state_is_plain(&got->state))
-            return HEADER_BYTES;
+        if (got->found == FOUND_BRIEF && !got->floor.hlc && header_bytes(&got->state))
+            return header_bytes(&got->state) + state_brief_value(&got->state).len;
         return got->found == FOUND_ABSENT ? FLOOR_BYTES : 0;
     default:
         return msg->u.put_reply.meets_barrier || msg->u.put_reply.missing_bytes ? 0 : VERSION_BYTES;
@@ -71,10 +86,17 @@ static PER_FORM size_t plain_bytes(const struct wire_peer *msg, enum form form)
 }
 
 /* With the last byte of the head. */
-static inline uint8_t *put_header(uint8_t *to, const struct state *state)
+static inline uint8_t *put_header(uint8_t *to, const struct state *state, bool needed)
 {
-    *to++ = state->deleted;
-    return put_u64(put_version(to, state->version), state->expires_ms);
+    uint8_t *flags = to++;
+
+    *flags = state->deleted;
+    to = put_u64(put_version(to, state->version), state->expires_ms);
+    if (state->kind != STATE_STRONG)
+        return to;
+    *flags |= (uint8_t)(STRONG | (needed ? NEEDED : 0) | (state->intent ? INTENT : 0) |
+                        type_bits(state->type));
+    return put_u64(put_version(to, state->origin), state->request_id);
 }
 
 static PER_FORM uint8_t *put_item(uint8_t *restrict to, const struct wire_peer *msg, enum form form)
@@ -87,14 +109,14 @@ static PER_FORM uint8_t *put_item(uint8_t *restrict to, const struct wire_peer *
     to = put_u32(put_u32(to, msg->replica.fence), msg->deadline_ms);
     switch (form) {
     case FORM_GET:
-        *to++ = msg->u.get.brief;
+        *to++ = (uint8_t)(msg->u.get.brief | (msg->u.get.validates ? VALIDATES : 0));
         return put_key(to, &msg->u.get.key);
     case FORM_PUT:
-        to = put_u32(put_header(to, &put->state), (uint32_t)put->state.value.len);
+        to = put_u32(put_header(to, &put->state, put->needed), (uint32_t)put->state.value.len);
         return put_bytes(put_key(to, &put->key), put->state.value);
     case FORM_GET_REPLY:
         if (got->found != FOUND_ABSENT)
-            return put_header(to, &got->state);
+            return put_bytes(put_header(to, &got->state, false), state_brief_value(&got->state));
         *to++ = ABSENT;
         return put_u64(put_u64(to, got->floor.hlc), got->floor.expiry_ms);
     default:
@@ -103,10 +125,10 @@ static PER_FORM uint8_t *put_item(uint8_t *restrict to, const struct wire_peer *
     }
 }
 
-static inline bool may_join(const struct wire_peer *msg, const struct wire_peer *first)
+static inline bool may_join(const struct wire_peer *msg, const struct wire_peer *before)
 {
-    return msg->type == first->type && msg->hlc == first->hlc &&
-           msg->ring_epoch == first->ring_epoch && !msg->error && !msg->term;
+    return msg->type == before->type && msg->hlc >= before->hlc &&
+           msg->ring_epoch == before->ring_epoch && !msg->error && !msg->term;
 }
 
 static PER_FORM size_t pack_as(enum form form, const struct wire_peer *const *msgs, size_t n_max,
@@ -115,7 +137,7 @@ static PER_FORM size_t pack_as(enum form form, const struct wire_peer *const *ms
     size_t n = 0, len = BATCH_HEAD_BYTES;
     uint8_t *to;
 
-    for (; n < n_max && may_join(msgs[n], msgs[0]); n++) {
+    for (; n < n_max && may_join(msgs[n], msgs[n - (n > 0)]); n++) {
         size_t more = plain_bytes(msgs[n], form);
 
         if (more == 0 || len + ITEM_HEAD_BYTES + more > WIRE_BATCH_BYTES_MAX)
@@ -128,7 +150,7 @@ static PER_FORM size_t pack_as(enum form form, const struct wire_peer *const *ms
     *to++ = FORM_BATCH;
     *to++ = (uint8_t)form;
     *to++ = (uint8_t)n;
-    to = put_u64(put_u64(to, msgs[0]->hlc), msgs[0]->ring_epoch);
+    to = put_u64(put_u64(to, msgs[n - 1]->hlc), msgs[0]->ring_epoch);
     for (size_t i = 0; i < n; i++)
         to = put_item(to, msgs[i], form);
     assert(to == out->data + out->len);
@@ -159,51 +181,70 @@ static inline bool has(const uint8_t *from, const uint8_t *end, size_t len)
     return (size_t)(end - from) >= len;
 }
 
-static inline void take_header(const uint8_t **from, bool deleted, struct state *ret)
+static inline bool take_header(const uint8_t **from, const uint8_t *end, unsigned flags,
+                               struct state *ret)
 {
-    *ret = (struct state){.kind = STATE_LWW, .deleted = deleted, .version = take_version(from)};
+    if (!has(*from, end, HEADER_BYTES))
+        return false;
+    *ret = (struct state){
+        .kind = STATE_LWW, .deleted = flags & DELETED, .version = take_version(from)};
     ret->expires_ms = take_u64(from);
+    if (flags <= DELETED)
+        return true;
+    if ((flags & (STRONG | ABSENT | UNUSED)) != STRONG || !has(*from, end, STRONG_BYTES))
+        return false;
+    ret->kind = STATE_STRONG;
+    ret->intent = flags & INTENT;
+    ret->type = type_of_bits(flags);
+    ret->origin = take_version(from);
+    ret->request_id = take_u64(from);
+    return state_kind_is_sound(ret);
 }
 
-static inline bool take_get(const uint8_t **from, const uint8_t *end, unsigned brief,
+static inline bool take_value(const uint8_t **from, const uint8_t *end, size_t len,
+                              struct state *ret)
+{
+    if (!has(*from, end, len))
+        return false;
+    ret->value = slice_of(len ? *from : NULL, len);
+    *from += len;
+    return state_is_sound(ret);
+}
+
+static inline bool take_get(const uint8_t **from, const uint8_t *end, unsigned flags,
                             struct wire_peer_get *ret)
 {
-    ret->brief = brief & 1;
-    ret->validates = false;
-    return brief <= 1 && take_key(from, end, &ret->key) == 0;
+    ret->brief = flags & BRIEF;
+    ret->validates = flags & VALIDATES;
+    return flags <= (BRIEF | VALIDATES) && take_key(from, end, &ret->key) == 0;
 }
 
-static inline bool take_put(const uint8_t **from, const uint8_t *end, unsigned deleted,
+static inline bool take_put(const uint8_t **from, const uint8_t *end, unsigned flags,
                             struct wire_peer_put *ret)
 {
     size_t len;
 
-    if (deleted > 1 || !has(*from, end, HEADER_BYTES + LENGTH_BYTES))
+    if (!take_header(from, end, flags, &ret->state) || !has(*from, end, LENGTH_BYTES))
         return false;
-    take_header(from, deleted, &ret->state);
     len = take_u32(from);
-    if (take_key(from, end, &ret->key) < 0 || !has(*from, end, len))
-        return false;
-    ret->state.value = slice_of(len ? *from : NULL, len);
-    ret->first_hand = true;
+    ret->first_hand = !(flags & STRONG);
     ret->source = 0;
-    ret->needed = false;
-    *from += len;
-    return state_is_sound(&ret->state);
+    ret->needed = flags & NEEDED;
+    return take_key(from, end, &ret->key) == 0 && take_value(from, end, len, &ret->state);
 }
 
-static inline bool take_get_reply(const uint8_t **from, const uint8_t *end, unsigned what,
+static inline bool take_get_reply(const uint8_t **from, const uint8_t *end, unsigned flags,
                                   struct wire_peer_get_reply *ret)
 {
-    if (what > ABSENT || !has(*from, end, what == ABSENT ? FLOOR_BYTES : HEADER_BYTES))
-        return false;
     ret->meets_barrier = false;
-    if (what != ABSENT) {
+    if (flags != ABSENT) {
         ret->found = FOUND_BRIEF;
         ret->floor = (struct purge_floor){0};
-        take_header(from, what, &ret->state);
-        return state_is_sound(&ret->state);
+        return !(flags & NEEDED) && take_header(from, end, flags, &ret->state) &&
+               take_value(from, end, flags & INTENT ? STATE_INTENT_BYTES : 0, &ret->state);
     }
+    if (!has(*from, end, FLOOR_BYTES))
+        return false;
     ret->found = FOUND_ABSENT;
     ret->state = (struct state){0};
     ret->floor.hlc = take_u64(from);

@@ -1,5 +1,6 @@
 /* wire_batch: several gets, puts or replies to those in one frame, from LEVEL_BATCH_FRAMES on.
- * wire_peer_unpack_run unpacks it into the messages that their own frames would have given. */
+ * wire_peer_unpack_run unpacks it into the messages that their own frames would have given, but
+ * all with the sender's latest time. */
 #ifndef QUOIT_PROTO_WIRE_BATCH_H
 #define QUOIT_PROTO_WIRE_BATCH_H
 

@@ -1,8 +1,11 @@
-/* decimal: reads a signed integer from text. Pure. */
+/* decimal: converts between a signed integer and text. Pure. */
 #ifndef QUOIT_BASE_DECIMAL_H
 #define QUOIT_BASE_DECIMAL_H
 
 #include "proto/base/slice.h"
+
+/* The longest text of 64 bits with a sign. */
+#define DECIMAL_BYTES 20u
 
 /* Takes an optional minus sign and digits, and nothing before or after. False, with *ret untouched,
  * for any other text or on overflow. */
@@ -22,6 +25,27 @@ static inline bool decimal_read(struct slice text, int64_t *ret)
     }
     *ret = n;
     return true;
+}
+
+/* The same for only the text that decimal_write makes: no leading zero, and no "-0". */
+static inline bool decimal_read_shortest(struct slice text, int64_t *ret)
+{
+    return !(text.len > 1 && text.data[text.data[0] == '-'] == '0') && decimal_read(text, ret);
+}
+
+/* The text lies at the end of `room`. */
+static inline struct slice decimal_write(int64_t number, uint8_t room[DECIMAL_BYTES])
+{
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    size_t at = DECIMAL_BYTES;
+
+    do {
+        room[--at] = (uint8_t)('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    if (number < 0)
+        room[--at] = '-';
+    return slice_of(room + at, DECIMAL_BYTES - at);
 }
 
 #endif

@@ -1,9 +1,13 @@
 /* forwarding: see seam/forwarding.h. */
 #include "server/core/seam/forwarding.h"
 #include "proto/base/number.h"
+#include "proto/decision_list.h"
 #include "server/core/batch/batch.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/op.h"
+
+/* Each try costs a hash. Forwarding the three steps of a decision costs as much as a hundred. */
+#define PLACE_TRIES 64u
 
 /* As forwarding_target, but whatever the load. Not inlined: most requests need only a table. */
 static __attribute__((noinline)) uint32_t target_in(const struct worker *w, const struct ring *ring,
@@ -71,6 +75,21 @@ void forwarding_release(struct worker *w, const struct forwarding_charge *charge
 bool forwarding_has_unstamped(const struct worker *w)
 {
     return !list_empty(&w->stamping);
+}
+
+void forwarding_place_decision(const struct worker *w, struct wire_id *id)
+{
+    uint8_t bytes[DECISION_LIST_BYTES];
+
+    for (uint32_t n = 0; w->ring && n < PLACE_TRIES; n++) {
+        uint32_t list = decision_list_of(id);
+        struct key key = {.bucket = BUCKET_DECISIONS, .partition = decision_list(list, bytes)};
+        const struct own_slot *slot = worker_own_slot(w, ring_locate(w->ring, &key).partition);
+
+        if (slot && slot->is_first)
+            return;
+        decision_list_set(id, list + 1);
+    }
 }
 
 struct forwarding_clock forwarding_clock_of(const struct worker *w)

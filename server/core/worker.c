@@ -114,6 +114,8 @@ static inline void recv_batch_reply(struct worker *w, uint32_t node, const struc
 
     if (op_id)
         pass_to_op(w, node, msg, op_id, out);
+    else if (msg->error == ERR_TERM)
+        strong_recv_refusal(w, msg);
 }
 
 /* Passes a reply to the owner of its id. An owner that reads the body gets only the types that it
@@ -205,6 +207,10 @@ static void send_batch(struct worker *w, enum batch_kind kind, struct effects *o
 {
     batch_send(w, kind, out);
     drain_self(w, out);
+    if (kind == BATCH_WRITES && w->has_strong) {
+        strong_note_write(w);
+        w->batches->owes_step |= !list_empty(&w->runnable);
+    }
 }
 
 /* ---- what becomes runnable ----------------------------------------------------------------- */

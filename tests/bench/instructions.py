@@ -118,11 +118,12 @@ class Nodes(rig.Cluster):
         """Instructions of all nodes since the last call."""
         for c in clients:
             c.ping()
-        totals = []
-        for path in self.counts.glob("*.*"):
+        totals, pids = [], set()
+        for path in self.counts.glob("*.*"):  # the library's pings make further ones
             totals += re.findall(r"^totals: (\d+)", path.read_text(encoding="utf-8"), re.MULTILINE)
+            pids.add(path.stem)
             path.unlink()
-        check(len(totals) == len(clients), f"{len(totals)} of {len(clients)} nodes were counted")
+        check(len(pids) == len(clients), f"{len(pids)} of {len(clients)} nodes were counted")
         return sum(int(total) for total in totals)
 
 

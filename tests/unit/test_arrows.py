@@ -79,7 +79,8 @@ ROOMS = {
     "server/core/feed": ("server/core/request", "server/core/replica", "server/core/upkeep",
                          "server/core/seam", *VALUES, "storage/merge.h"),
     "server/core/batch": ("server/core/request", "server/core/replica", "server/core/upkeep",
-                          "server/core/report", "server/core/seam", *VALUES),
+                          "server/core/strong/batched_write.h", "server/core/report",
+                          "server/core/seam", *VALUES),
     # worker.c
     "server/core/index": ("server/core/request", "server/core/upkeep", "server/core/seam", *VALUES,
                           "storage/merge.h"),

@@ -5,9 +5,14 @@
 
 #include <stdlib.h>
 
+#include "proto/base/number.h"
+#include "proto/decision_list.h"
+#include "proto/order_key.h"
+
 struct route {
     struct arena arena;
     struct wire_ring ring;
+    uint16_t *lists; /* by partition: 1 + a decision list in it, or 0. Made at the first use */
 };
 
 static bool counts_valid(const struct wire_ring *ring)
@@ -64,6 +69,7 @@ void route_free(struct route *route)
     if (!route)
         return;
     arena_deinit(&route->arena);
+    free(route->lists);
     free(route);
 }
 
@@ -123,4 +129,37 @@ uint32_t route_owners(const struct route *route, uint32_t partition,
                 (struct route_owner){.member = ring->slot_member[first + slot], .slot = slot};
     }
     return n;
+}
+
+static bool has_lists(struct route *route)
+{
+    uint8_t bytes[DECISION_LIST_BYTES];
+
+    if (route->lists || !(route->lists = calloc(route->ring.n_partitions, sizeof(*route->lists))))
+        return route->lists != NULL;
+    for (uint32_t list = 0; list < DECISION_LISTS; list++) {
+        struct key key = {.bucket = BUCKET_DECISIONS, .partition = decision_list(list, bytes)};
+
+        route->lists[route_partition(route, route_token(route, &key))] = (uint16_t)(list + 1);
+    }
+    return true;
+}
+
+/* The partitions of a band follow each other, and belong to one worker on every node. */
+void route_place_decision(struct route *route, uint64_t token, const struct wire_id *leader,
+                          struct wire_id *id)
+{
+    uint32_t own = route_partition(route, token);
+    uint32_t n = max_u32(route->ring.n_partitions / ORDER_BANDS, 1);
+
+    for (uint32_t i = 0; i < n && has_lists(route); i++) {
+        uint32_t partition = own - own % n + (own + i) % n;
+        uint32_t primary = route_primary(route, partition);
+
+        if (route->lists[partition] && primary != UINT32_MAX &&
+            wire_id_equal(&route->ring.members[primary].id, leader)) {
+            decision_list_set(id, route->lists[partition] - 1u);
+            return;
+        }
+    }
 }

@@ -146,8 +146,12 @@ static void prepare_txn(struct session *s, struct session_slot *r)
     if (r->home_advice)
         s->last_home = r->home_advice - 1;
     retry_rule_set_home(&r->wire, r->named.hlc, guess_home(s, txn), &r->home_advice);
-    if (retry_rule_needs_txn_id(&r->wire.attempt, r->named.hlc))
-        txn->id = txn_id_in_home(next_txn_id(s), txn->home);
+    if (!retry_rule_needs_txn_id(&r->wire.attempt, r->named.hlc))
+        return;
+    txn->id = txn_id_in_home(next_txn_id(s), txn->home);
+    if (!txn->home && s->route && r->has_token)
+        route_place_decision(s->route, r->token, &pool_target_of(&s->pool, r->conn)->node_id,
+                             &txn->id);
 }
 
 /* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */

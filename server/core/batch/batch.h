@@ -14,9 +14,10 @@
 
 #include "server/core/request/op.h"
 #include "server/core/seam/batch_step.h"
+#include "server/core/strong/batched_write.h"
 
 /* Batches of one worker: one for each wake-up during a round trip between continents. Further
- * requests are ordinary operations. Each takes up to 26 KiB. */
+ * requests are ordinary operations. Each takes up to 35 KiB. */
 #define BATCHES_MAX 1024u
 /* Key and value of one item. For larger ones, the copying costs more than an operation. */
 #define BATCH_ITEM_BYTES 4096u
@@ -55,6 +56,12 @@ struct batch_item {
     uint64_t op_id; /* once handed over: op_message_id of slot 0 in the first round */
 };
 
+/* What a write of a strong key has besides its item. */
+struct batch_strong_item {
+    struct batched_write write;
+    struct batch *batch;
+};
+
 /* A worker that has slots of some items. The masks have a bit for each item. */
 struct batch_peer {
     struct addr to;
@@ -69,6 +76,7 @@ struct batch {
     enum batch_kind kind;
     uint32_t n_items, n_peers, n_messages;
     uint32_t live, handed;           /* items that have not ended; those that were handed over */
+    uint32_t strong;                 /* writes of strong keys */
     uint32_t to_read;                /* live gets that lack only this worker's slot */
     uint32_t preferred, passed_over; /* get: the two nodes that were compared last */
     bool is_sent, has_replied;
@@ -77,6 +85,7 @@ struct batch {
     size_t n_bytes;
     struct batch_peer peers[BATCH_PEERS_MAX];
     struct batch_item items[BATCH_ITEMS_MAX];
+    struct batch_strong_item strong_items[BATCH_ITEMS_MAX];
 };
 
 /* The bucket of the last request, as the ring has it. */
@@ -122,6 +131,8 @@ void batch_tell_slow(const struct worker *w, const struct batch *b, const struct
                      size_t n_bytes, struct effects *out);
 /* Makes operations of these live items. They go on in the next step that is not in a batch. */
 void batch_hand_over(struct worker *w, struct batch *b, uint32_t mask);
+/* The same for a strong write, whose key another request needs. */
+void batch_hand_over_write(struct worker *w, struct batched_write *write);
 /* Call before the ring or a node's state changes. */
 void batch_hand_over_all(struct worker *w);
 /* Hands over the batches whose timers have fired. */

@@ -38,9 +38,9 @@ fill_message(const struct worker *w, const struct batch *b, const struct batch_p
         msg->type = PEER_PUT;
         msg->u.put.key = item->key;
         msg->u.put.state = item->state;
-        msg->u.put.first_hand = true;
+        msg->u.put.first_hand = !(b->strong >> i & 1);
         msg->u.put.source = 0;
-        msg->u.put.needed = false;
+        msg->u.put.needed = b->strong >> i & 1 && b->strong_items[i].write.is_needed;
     } else {
         msg->type = PEER_GET;
         msg->u.get.key = item->key;
@@ -65,17 +65,18 @@ static void send_to(struct worker *w, const struct batch *b, uint32_t peer, stru
             continue;
         }
         fill_message(w, b, p, id, batch_first(left), &msg);
-        replica_store(w, p->to, &msg, item->token, item->deadline_ms, b->bytes, out);
+        if (item->state.kind != STATE_STRONG || replica_takes_accept(w, p->to, &msg, out))
+            replica_store(w, p->to, &msg, item->token, item->deadline_ms, b->bytes, out);
     }
 }
 
 /* The other items stay: as operations they would be sent later, and a newer write of their key
  * could overtake them. */
-static void leave_out(struct worker *w, struct batch *b, uint32_t overdue)
+static void leave_out(struct worker *w, struct batch *b, uint32_t stale)
 {
-    batch_hand_over(w, b, overdue);
+    batch_hand_over(w, b, stale);
     for (struct batch_peer *p = b->peers; p < b->peers + b->n_peers; p++)
-        p->asked &= ~overdue;
+        p->asked &= b->live;
     batch_settle(w, b);
 }
 
@@ -83,19 +84,25 @@ void batch_send(struct worker *w, enum batch_kind kind, struct effects *out)
 {
     struct batch *b = w->batches->open[kind];
     uint64_t deadline_ms = UINT64_MAX;
-    uint32_t overdue = 0;
+    uint32_t stale = 0;
 
     w->batches->open[kind] = NULL;
     for (uint32_t i = 0; i < b->n_items; i++) {
         if (b->items[i].deadline_ms > w->now_ms)
             deadline_ms = min_u64(deadline_ms, b->items[i].deadline_ms);
         else
-            overdue |= 1u << i;
+            stale |= 1u << i;
+    }
+    for (uint32_t left = b->strong & b->live; left; left &= left - 1) {
+        const struct batch_item *item = &b->items[batch_first(left)];
+
+        if (!batched_write_has_term(w, item->partition, &item->state))
+            stale |= 1u << batch_first(left);
     }
     if (kind == BATCH_WRITES)
         put_renew_clock(w, out);
-    if (overdue)
-        leave_out(w, b, overdue);
+    if (stale || b->handed)
+        leave_out(w, b, stale & b->live);
     if (!b->live)
         return;
     b->is_sent = true;
@@ -149,13 +156,18 @@ static void note_latency(struct worker *w, const struct batch *b, const struct b
 static void reply_write(struct worker *w, struct batch *b, uint32_t i, struct effects *out)
 {
     const struct batch_item *item = &b->items[i];
+    struct wire_response *res = batch_reply(w, b, i, true, out);
 
-    batch_reply(w, b, i, true, out)->u.write =
-        (struct wire_write_result){.version = item->state.version,
-                                   .replicas = item->need,
-                                   .expires_ms = item->state.expires_ms};
+    if (b->strong >> i & 1) {
+        batched_write_end(w, &b->strong_items[i].write, &item->state, item->need, res);
+        worker_reply_subject(res)->n_written = (uint32_t)b->strong_items[i].write.value.len;
+    } else {
+        res->u.write = (struct wire_write_result){.version = item->state.version,
+                                                  .replicas = item->need,
+                                                  .expires_ms = item->state.expires_ms};
+    }
     if (batch_is_slow(w, b, item))
-        batch_tell_slow(w, b, item, item->state.value.len, out);
+        batch_tell_slow(w, b, item, worker_reply_subject(res)->n_written, out);
 }
 
 static void count_reply(struct worker *w, struct batch *b, struct batch_peer *p, uint32_t i,

@@ -49,7 +49,7 @@ struct batch *batch_open(struct worker *w, enum batch_kind kind)
     if (list_empty(&all->free) && !add_free(all))
         return NULL;
     b = list_entry(all->free.prev, struct batch, link); /* the one that was used last */
-    b->n_items = b->n_peers = b->n_messages = b->live = b->handed = b->to_read = 0;
+    b->n_items = b->n_peers = b->n_messages = b->live = b->handed = b->strong = b->to_read = 0;
     if (!b->bytes || atomic_load(&b->bytes->refs) > 1) {
         blob_unref(b->bytes);
         if (!(b->bytes = blob_new(BATCH_BYTES)))
@@ -112,6 +112,8 @@ void batch_note_first_reply(struct worker *w, struct batch *b)
 
 static enum wire_op op_of(const struct batch *b, const struct batch_item *item)
 {
+    if (b->strong >> (item - b->items) & 1)
+        return b->strong_items[item - b->items].write.op;
     return b->kind != BATCH_WRITES ? OP_GET : item->state.deleted ? OP_DELETE : OP_PUT;
 }
 
@@ -207,7 +209,10 @@ static void hand_over(struct worker *w, struct batch *b, uint32_t i)
     }
     if (ring_bucket_is_strong(w->ring, item->key.bucket))
         op_make_strong(op);
-    op_move(op, b->kind == BATCH_WRITES ? STAGE_WRITE : STAGE_READ);
+    if (b->strong >> i & 1)
+        batched_write_to_op(w, &b->strong_items[i].write, op);
+    else
+        op_move(op, b->kind == BATCH_WRITES ? STAGE_WRITE : STAGE_READ);
     for (const struct batch_peer *p = b->peers; b->is_sent && p < b->peers + b->n_peers; p++)
         if (p->asked >> i & 1)
             take_slot(b, p, i, op);
@@ -227,6 +232,15 @@ void batch_hand_over(struct worker *w, struct batch *b, uint32_t mask)
     if (!b->to_read)
         list_remove(&b->readable);
     w->batches->owes_step |= mask != 0;
+}
+
+void batch_hand_over_write(struct worker *w, struct batched_write *write)
+{
+    struct batch_strong_item *item = list_entry(write, struct batch_strong_item, write);
+    struct batch *b = item->batch;
+
+    batch_hand_over(w, b, 1u << (item - b->strong_items));
+    batch_settle(w, b);
 }
 
 /* A batch that operations still need looks again later whether they have ended. */

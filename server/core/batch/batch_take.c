@@ -165,7 +165,7 @@ static TAKE_INLINE bool is_full(const struct batch *b)
 {
     return b->n_items == BATCH_ITEMS_MAX || b->n_bytes > BATCH_BYTES - BATCH_ITEM_BYTES ||
            b->n_peers > BATCH_PEERS_MAX - LIMIT_SLOTS_MAX ||
-           b->n_messages > BATCH_MESSAGES_MAX - LIMIT_SLOTS_MAX;
+           b->n_messages >= BATCH_MESSAGES_MAX - LIMIT_SLOTS_MAX;
 }
 
 /* ---- gets ---------------------------------------------------------------------------------- */
@@ -248,9 +248,9 @@ static bool has_full_slot(const struct worker *w, const struct own_slot *slot)
     return false;
 }
 
-static bool may_write(struct worker *w, const struct wire_request *req)
+static TAKE_INLINE bool may_write(struct worker *w, const struct wire_request *req)
 {
-    return !w->batches->bucket.is_strong && !(req->op == OP_DELETE && req->u.stamp) &&
+    return !(req->op == OP_DELETE && req->u.stamp) &&
            req->key.partition.len + req->key.sort.len + req->value.len <= BATCH_ITEM_BYTES &&
            list_empty(&w->stamping) && !worker_lacks_level(w->ring, req) &&
            !(w->has_fence && fence_check_is_fenced(w, &req->key, 0));
@@ -276,6 +276,45 @@ static bool makes_state(struct worker *w, const struct wire_request *req, const 
            clock_stamp(&w->clock, w->wall_ms, &ret->version) == CLOCK_OK;
 }
 
+/* For the last item. */
+static TAKE_INLINE enum batch_taken ask_all(struct worker *w, struct batch *b, const struct plan *p,
+                                            uint64_t until)
+{
+    b->items[b->n_items - 1].until = until;
+    b->items[b->n_items - 1].doubted = p->slot->down;
+    b->n_messages += p->slot->n_up;
+    for (uint32_t left = p->slot->up; left; left &= left - 1)
+        add_slot(w, b, p, batch_first(left));
+    for (uint32_t left = p->slot->down; left; left &= left - 1)
+        w->nodes[p->slot->slots[batch_first(left)].node].missed = true;
+    return is_full(b) ? BATCH_FULL : BATCH_TAKEN;
+}
+
+/* Its values follow its key in the batch's bytes. */
+static __attribute__((noinline)) enum batch_taken
+take_strong(struct worker *w, struct batch *b, const struct event *in, struct plan *p)
+{
+    const struct wire_request *req = in->u.request.request;
+    struct batch_strong_item *strong = &b->strong_items[b->n_items];
+    uint8_t *first = b->bytes->data + b->n_bytes;
+    struct batched_write_room room = {first + req->key.partition.len + req->key.sort.len,
+                                      first + BATCH_ITEM_BYTES};
+
+    p->need = quorum_need(op_strong_level(req), p->slot->n_counted);
+    if (p->slot->n_up < p->need ||
+        !batched_write_begin(w, req, p->place, &room, &strong->write, &b->items[b->n_items].state)) {
+        batch_settle(w, b);
+        return BATCH_NOT_TAKEN;
+    }
+    strong->batch = b;
+    strong->write.hand_over = batch_hand_over_write;
+    b->strong |= 1u << b->n_items;
+    add_item(w, b, in, p, BATCH_WRITES)->level = (uint8_t)op_strong_level(req);
+    b->n_bytes = (size_t)(room.at - b->bytes->data);
+    b->n_messages++; /* our slot may have to write its promise too */
+    return ask_all(w, b, p, req->until);
+}
+
 static enum batch_taken take_write(struct worker *w, const struct event *in)
 {
     const struct wire_request *req = in->u.request.request;
@@ -288,22 +327,17 @@ static enum batch_taken take_write(struct worker *w, const struct event *in)
         (p.slot->down && has_full_slot(w, p.slot)) || !has_room(w, in, BATCH_WRITES) ||
         !(b = open_batch(w, BATCH_WRITES)))
         return BATCH_NOT_TAKEN;
-    if (!makes_state(w, req, &p, &b->items[b->n_items].state)) {
+    if (w->batches->bucket.is_strong)
+        return take_strong(w, b, in, &p);
+    if (req->op == OP_UPDATE || !makes_state(w, req, &p, &b->items[b->n_items].state)) {
         batch_settle(w, b);
         return BATCH_NOT_TAKEN;
     }
     item = add_item(w, b, in, &p, BATCH_WRITES);
-    item->until = req->until;
-    item->doubted = p.slot->down;
     at = b->bytes->data + b->n_bytes;
     item->state.value = slice_keep(&at, req->value);
     b->n_bytes += req->value.len;
-    b->n_messages += p.slot->n_up;
-    for (uint32_t left = p.slot->up; left; left &= left - 1)
-        add_slot(w, b, &p, batch_first(left));
-    for (uint32_t left = p.slot->down; left; left &= left - 1)
-        w->nodes[p.slot->slots[batch_first(left)].node].missed = true;
-    return is_full(b) ? BATCH_FULL : BATCH_TAKEN;
+    return ask_all(w, b, &p, req->until);
 }
 
 enum batch_taken batch_take(struct worker *w, const struct event *in)
@@ -313,5 +347,5 @@ enum batch_taken batch_take(struct worker *w, const struct event *in)
     worker_take_times(w, in);
     if (op == OP_GET)
         return take_get(w, in);
-    return op == OP_PUT || op == OP_DELETE ? take_write(w, in) : BATCH_NOT_TAKEN;
+    return op == OP_PUT || op == OP_DELETE || op == OP_UPDATE ? take_write(w, in) : BATCH_NOT_TAKEN;
 }

@@ -104,6 +104,6 @@ struct state intent_outcome(const struct state *record, bool is_committed)
 
 bool intent_lacks_home(const struct state *record, const struct ring *ring)
 {
-    return record->intent && record->value.len >= STATE_INTENT_BYTES &&
-           intent_read(record).home > txn_homes_last(ring_wire(ring));
+    return record->intent && record->value.len >= STATE_INTENT_BYTES && record->value.data[75] &&
+           record->value.data[75] > txn_homes_last(ring_wire(ring));
 }

@@ -9,15 +9,9 @@
 
 _Static_assert(LIMIT_TXN_ITEMS <= UINT8_MAX, "a place fits its byte");
 
-struct slice decision_list(uint32_t number, uint8_t bytes[DECISION_LIST_BYTES])
-{
-    bytes_put_be(bytes, number, DECISION_LIST_BYTES);
-    return slice_of(bytes, DECISION_LIST_BYTES);
-}
-
 struct key decision_key(const struct wire_id *id, uint32_t home, uint8_t bytes[DECISION_KEY_BYTES])
 {
-    uint32_t list = (uint32_t)bytes_get_be(id->b, DECISION_LIST_BYTES) % DECISION_LISTS;
+    uint32_t list = decision_list_of(id);
 
     memcpy(bytes + DECISION_LIST_BYTES, id->b, WIRE_ID_BYTES);
     if (home) /* a key of a range bucket has no zero byte */

@@ -19,11 +19,8 @@
 #ifndef QUOIT_CORE_TXN_DECISION_H
 #define QUOIT_CORE_TXN_DECISION_H
 
-#include "proto/wire/wire.h"
+#include "proto/decision_list.h"
 
-/* Partition keys of BUCKET_DECISIONS: enough to reach nearly all partitions of a default ring. */
-#define DECISION_LISTS 4096u
-#define DECISION_LIST_BYTES 2u
 #define DECISION_KEY_BYTES (DECISION_LIST_BYTES + WIRE_ID_BYTES)
 /* The longest value without its intents. */
 #define DECISION_HEAD_BYTES 17u
@@ -49,8 +46,6 @@ struct decision_intent {
     struct slice first, second; /* the key, or with bucket_is_own the bounds: low and high */
 };
 
-/* The partition key with this number, below DECISION_LISTS. */
-struct slice decision_list(uint32_t number, uint8_t bytes[DECISION_LIST_BYTES]);
 struct key decision_key(const struct wire_id *id, uint32_t home, uint8_t bytes[DECISION_KEY_BYTES]);
 
 /* The kind is NONE if the value is no decision. */

@@ -6,9 +6,6 @@
 #include "server/base/decimal.h"
 #include "server/core/record/patch_rule.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 /* False for Redis commands, whose write is not made here. */
 static bool may_write(const struct wire_update *update)
 {
@@ -96,20 +93,22 @@ static bool holds(const struct update_rule_input *in)
         return is_unchanged(in, update->if_version);
     case IF_MATCHES:
         return patch_rule_matches(in);
+    case IF_INTEGER:
+        return !present || decimal_read_shortest(present->value, &n);
     }
     return false;
 }
 
 static int add(const struct update_rule_input *in, struct ruling *ret)
 {
+    uint8_t digits[DECIMAL_BYTES], *to = (uint8_t *)ret->sum;
     int64_t n;
 
     if (!number_of(in->present, &n))
         return -ERR_NOT_NUMBER;
     if (__builtin_add_overflow(n, in->update->amount, &n))
         return -ERR_OVERFLOW;
-    ret->next.value =
-        slice_of(ret->sum, (size_t)snprintf(ret->sum, sizeof ret->sum, "%" PRId64, n));
+    ret->next.value = slice_keep(&to, decimal_write(n, digits));
     ret->result.value = ret->next.value;
     return 0;
 }

@@ -221,7 +221,6 @@ static void take_put(const struct worker *w, struct op *op, const struct wire_re
         wire_life_is_set(life) ? life->ttl_ms : ring_bucket_ttl_ms(w->ring, op->key.bucket);
 }
 
-/* Words a request for a strong key as an update. A write at `one` waits for a majority too. */
 static void take_update(struct op *op, const struct wire_request *req)
 {
     struct wire_update *update = &op->strong.update;
@@ -232,15 +231,8 @@ static void take_update(struct op *op, const struct wire_request *req)
     if (req->op == OP_TXN || !op_writes(req->op))
         return;
     op->strong.attempt = req->attempt;
-    op->level = req->level == LEVEL_ALL ? LEVEL_ALL : LEVEL_QUORUM;
-    if (req->op == OP_UPDATE)
-        *update = req->u.update;
-    else if (req->op == OP_PUT)
-        *update = (struct wire_update){.kind = UPDATE_PUT, .type = req->type, .life = req->u.life};
-    else
-        *update = (struct wire_update){.kind = UPDATE_DELETE,
-                                       .condition = req->u.stamp ? IF_NOT_AFTER : IF_ANY,
-                                       .if_version.hlc = req->u.stamp};
+    op->level = (uint8_t)op_strong_level(req);
+    *update = op_update_of(req);
 }
 
 /* 0, or why a request for a key of a bucket with its own partitions is refused. */

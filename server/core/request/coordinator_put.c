@@ -72,17 +72,6 @@ static void put_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
     op_ask(w, op, slot, &msg, out);
 }
 
-/* When the write is sent to an ASKED slot again, or an earlier time: within COORDINATOR_RESEND_MS
- * none is, which spares most writes the computation. */
-static inline uint64_t put_due_ms(const struct worker *w, const struct op *op, uint32_t slot)
-{
-    uint64_t asked_ms = op->slots[slot].asked_ms;
-
-    if (w->now_ms < asked_ms + COORDINATOR_RESEND_MS)
-        return asked_ms + COORDINATOR_RESEND_MS;
-    return asked_ms + op_resend_ms(w, op, slot);
-}
-
 /* Sends the write to every slot that has not replied and is due. Returns when the next is due. */
 static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out)
 {
@@ -106,12 +95,12 @@ static uint64_t put_ask_due(struct worker *w, struct op *op, struct effects *out
         if (s->phase == PHASE_RETRY) {
             due = op_retry_ms(op, s);
         } else if (s->phase == PHASE_ASKED) {
-            due = put_due_ms(w, op, i);
+            due = op_resend_due_ms(w, op, i);
         }
         if (due <= w->now_ms) {
             s->lost = s->lost || s->phase == PHASE_ASKED;
             put_ask(w, op, i, out);
-            due = put_due_ms(w, op, i);
+            due = op_resend_due_ms(w, op, i);
         }
         next = due < next ? due : next;
     }

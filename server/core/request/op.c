@@ -359,14 +359,19 @@ void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *ms
             struct effects *out)
 {
     op_address(w, op, slot, msg);
-    op_ask_addressed(w, op, slot, msg, out);
-}
-
-void op_ask_addressed(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
-                      struct effects *out)
-{
     op_note_asked(w, op, slot, msg);
     op_send(w, op, slot, msg, out);
+}
+
+struct wire_peer *op_ask_in_place(struct worker *w, struct op *op, uint32_t slot,
+                                  struct effects *out)
+{
+    struct addr to = worker_owner_addr(w, op->entry.slots[slot].node, op->partition);
+    struct wire_peer *msg = worker_emit_send(w, to, op->bytes, out);
+
+    op_address(w, op, slot, msg);
+    op_note_asked(w, op, slot, msg);
+    return msg;
 }
 
 void op_note_asked(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg)

@@ -95,7 +95,7 @@ enum op_stage {
     STAGE_HANDED,   /* handed to the leader, on another node or worker */
     STAGE_QUEUED,   /* in the queue of its key, at the leader */
     STAGE_TERM,     /* first in that queue; waits for the leader's term */
-    STAGE_PAUSED,   /* first in that queue; waits for its turn to work on a large value */
+    STAGE_PAUSED,   /* first in that queue; waits for its turn with a large value, or lingers */
     STAGE_HELD,     /* first in that queue; waits for the transaction that holds the key */
     STAGE_ELECT,    /* has asked all slots to promise a term */
     STAGE_QUESTION, /* has asked all slots what they hold */
@@ -166,7 +166,7 @@ struct strong_key;
 /* What an operation on a strong key has besides the rest. A "copy" is a blob that holds a state and
  * its value (../strong/key_table.h). */
 struct op_strong {
-    struct list link;       /* in worker.runnable, or among those that wait for a term */
+    struct list link;       /* in worker.runnable, or among those that wait for a term or linger */
     struct list in_key;     /* in the queue of `key` */
     struct strong_key *key; /* NULL: it is not queued here */
     struct wire_update update;
@@ -186,6 +186,7 @@ struct op_strong {
     bool confirms;                /* QUESTION: the key is known, only the term is in question */
     bool wants_values;            /* QUESTION: of all slots, not only of our own */
     bool has_doubted;             /* QUESTION: a value lay below a floor; it was repeated */
+    bool has_lingered;            /* it has waited for another write to share a sync with */
     bool has_asked;               /* a majority has answered its own question */
     bool meets_barrier;           /* a reply has said so: ../barrier/README.md */
     uint64_t epoch;               /* of the ring that op.entry is from */
@@ -324,6 +325,24 @@ static inline size_t op_cost_bytes(const struct wire_request *req)
     return op_request_bytes(req) + sizeof(struct op) / 4;
 }
 
+/* Words a write of a strong key as an update. */
+static inline struct wire_update op_update_of(const struct wire_request *req)
+{
+    if (req->op == OP_UPDATE)
+        return req->u.update;
+    if (req->op == OP_PUT)
+        return (struct wire_update){.kind = UPDATE_PUT, .type = req->type, .life = req->u.life};
+    return (struct wire_update){.kind = UPDATE_DELETE,
+                                .condition = req->u.stamp ? IF_NOT_AFTER : IF_ANY,
+                                .if_version.hlc = req->u.stamp};
+}
+
+/* Such a write at `one` waits for a majority too. */
+static inline enum wire_level op_strong_level(const struct wire_request *req)
+{
+    return req->level == LEVEL_ALL ? LEVEL_ALL : LEVEL_QUORUM;
+}
+
 struct op *op_new(struct worker *w);
 /* For a request that another worker has admitted. */
 struct op *op_new_forwarded(struct worker *w);
@@ -366,9 +385,9 @@ void op_note_asked(struct worker *w, struct op *op, uint32_t slot, struct wire_p
 /* Sends a request of this round to a slot, and marks the slot ASKED. */
 void op_ask(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
             struct effects *out);
-/* The same for a message that op_address has prepared. */
-void op_ask_addressed(struct worker *w, struct op *op, uint32_t slot, struct wire_peer *msg,
-                      struct effects *out);
+/* The same for a request whose type and body the caller fills in afterwards. */
+struct wire_peer *op_ask_in_place(struct worker *w, struct op *op, uint32_t slot,
+                                  struct effects *out);
 
 /* Numbers of READY slots by phase. */
 struct op_tally {
@@ -399,6 +418,18 @@ uint64_t op_retry_ms(const struct op *op, const struct op_slot *slot);
 uint64_t op_patience_ms(const struct worker *w, const struct op *op, uint32_t slot);
 /* Time after which the slot's unanswered request is sent again. */
 uint64_t op_resend_ms(const struct worker *w, const struct op *op, uint32_t slot);
+
+/* When that is, or an earlier time that has not come yet: nothing is sent again within
+ * COORDINATOR_RESEND_MS, which spares most requests the computation. */
+static inline uint64_t op_resend_due_ms(const struct worker *w, const struct op *op, uint32_t slot)
+{
+    uint64_t asked_ms = op->slots[slot].asked_ms;
+
+    if (w->now_ms < asked_ms + COORDINATOR_RESEND_MS)
+        return asked_ms + COORDINATOR_RESEND_MS;
+    return asked_ms + op_resend_ms(w, op, slot);
+}
+
 /* Writes "n2, n3" to text[OP_NAMES_BYTES]. slots: a bit for each slot whose node is named. */
 void op_name_nodes(const struct worker *w, const struct op *op, uint32_t slots, char *text);
 /* The error with its text, which lasts until the next step. */

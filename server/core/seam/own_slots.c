@@ -30,7 +30,7 @@ static struct own_slot own_slot_of(const struct worker *w, uint32_t partition)
         if (e.slots[s].state != SLOT_READY || e.slots[s].node >= WORKER_NODES_MAX)
             return found;
         if (e.slots[s].node == w->node)
-            found.own = (uint8_t)s;
+            found.own = s & 0x7f;
         if (worker_node_up(w, e.slots[s].node)) {
             found.up |= (uint8_t)(1u << s);
             found.n_up++;
@@ -38,6 +38,9 @@ static struct own_slot own_slot_of(const struct worker *w, uint32_t partition)
             found.down |= (uint8_t)(1u << s);
         }
     }
+    while (found.up && !(found.up >> e.primary & 1))
+        e.primary = (e.primary + 1) % e.n_slots;
+    found.is_first = e.primary == found.own;
     found.fence = e.fence;
     found.n_counted = e.n_counted & 0xf;
     found.slots = found.own < LIMIT_SLOTS_MAX ? ring_slots(w->ring, partition) : NULL;

@@ -13,8 +13,9 @@
 struct own_slot {
     const struct ring_slot *slots; /* all of the partition, in worker.ring; NULL: it is not plain */
     uint32_t fence;
-    uint8_t own;      /* index of this worker's */
-    uint8_t up, down; /* a bit for each READY slot that is reachable, and that is not */
+    uint8_t own : 7;   /* index of this worker's */
+    bool is_first : 1; /* from the primary on, no slot before it is reachable */
+    uint8_t up, down;  /* a bit for each READY slot that is reachable, and that is not */
     uint8_t n_up : 4, n_counted : 4;
 };
 

@@ -12,13 +12,13 @@
 
 #include <assert.h>
 
-static void word_result(const struct op *op, const struct wire_update_result *r,
+void answer_word_result(enum wire_op kind, const struct wire_update_result *r,
                         struct wire_response *res)
 {
-    res->type = op_table[op->kind].result;
-    if (op->kind == OP_UPDATE) {
+    res->type = op_table[kind].result;
+    if (kind == OP_UPDATE) {
         res->u.update = *r;
-    } else if (op->kind == OP_GET) {
+    } else if (kind == OP_GET) {
         res->u.get = (struct wire_get_result){.found = r->existed,
                                               .value = r->value,
                                               .version = r->version,
@@ -28,7 +28,7 @@ static void word_result(const struct op *op, const struct wire_update_result *r,
                                               .type = r->type};
     } else {
         res->u.write = (struct wire_write_result){.version = r->version, .replicas = r->replicas};
-        if (op->kind == OP_PUT)
+        if (kind == OP_PUT)
             res->u.write.expires_ms = r->expires_ms;
         else
             res->u.write.existed = r->existed ? EXISTED_YES : EXISTED_NO;
@@ -41,7 +41,7 @@ static void tell_client(struct worker *w, struct op *op, const struct wire_lead_
     struct wire_response res = {.error = reply->error, .stored_bytes = reply->result.stored_bytes};
 
     if (!reply->error.code)
-        word_result(op, &reply->result, &res);
+        answer_word_result((enum wire_op)op->kind, &reply->result, &res);
     op_reply(w, op, &res, out);
 }
 

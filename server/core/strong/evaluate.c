@@ -13,11 +13,11 @@
 #define TEXT_REPLIES_TOO_LARGE                                                                     \
     "the replies have more than 8 MiB together; nothing was written. Send fewer commands at once"
 
-bool evaluate_has_expired(const struct worker *w, const struct op *op, const struct state *state,
+bool evaluate_has_expired(const struct worker *w, uint32_t partition, const struct state *state,
                           uint64_t time_ms)
 {
     return state->expires_ms && (state->hollow || state->expires_ms <= time_ms ||
-                                 state->expires_ms <= floor_of(w, op->partition)->opened.expiry_ms);
+                                 state->expires_ms <= floor_of(w, partition)->opened.expiry_ms);
 }
 
 static bool has_full_slot(const struct worker *w, const struct op *op)
@@ -28,30 +28,30 @@ static bool has_full_slot(const struct worker *w, const struct op *op)
     return false;
 }
 
-bool evaluate_find(struct worker *w, const struct op *op, const struct blob *before,
-                   struct evaluation *ret)
+bool evaluate_request(struct worker *w, const struct evaluate_input *request,
+                      const struct blob *before, struct evaluation *ret)
 {
-    const struct op_strong *s = &op->strong;
-    const struct state *old = before && update_rule_looks(&s->update) ? copy_state(before) : NULL;
-    struct update_rule_input in = {.update = &s->update,
-                                   .value = s->value,
+    const struct wire_update *update = request->update;
+    const struct state *old = before && update_rule_looks(update) ? copy_state(before) : NULL;
+    struct update_rule_input in = {.update = update,
+                                   .value = request->value,
                                    .record = old,
-                                   .key = &op->key,
-                                   .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, op->key.bucket)};
-    bool has_commands = s->update.kind == UPDATE_COMMANDS, needs_time;
+                                   .key = request->key,
+                                   .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, request->key->bucket)};
+    bool has_commands = update->kind == UPDATE_COMMANDS, needs_time;
 
-    assert(s->update.kind != UPDATE_GET || !old || !old->intent); /* X2 */
+    assert(update->kind != UPDATE_GET || !old || !old->intent); /* X2 */
     ret->made = NULL;
     ret->has_script = false;
-    ret->adds_data = update_rule_adds_data(&s->update);
+    ret->adds_data = update_rule_adds_data(update);
     needs_time = has_commands ? commands_survey(&in, ret)
-                              : update_rule_needs_time(&s->update, in.bucket_ttl_ms);
+                              : update_rule_needs_time(update, in.bucket_ttl_ms);
     if (((old && old->expires_ms) || needs_time) &&
-        !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &in.time_ms))
+        !clock_expiry_ms(&w->clock, w->now_ms, request->is_alone, &in.time_ms))
         return false;
-    ret->has_expired = old && evaluate_has_expired(w, op, old, in.time_ms);
+    ret->has_expired = old && evaluate_has_expired(w, request->partition, old, in.time_ms);
     in.present = old && !old->deleted && !ret->has_expired ? old : NULL;
-    if (old && strong_is_watch(op)) {
+    if (old && strong_update_is_watch(update)) {
         ret->error = 0;
         ret->ruling = (struct ruling){.result = update_rule_watch(&in)};
         ret->ruling.result.stored_bytes = (uint32_t)old->value.len;
@@ -59,11 +59,8 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     }
     ret->error = -update_rule_apply(&in, &ret->ruling);
     ret->made = ret->ruling.made;
-    /* Only where it matters, since a write that adds no data takes few others into its batch. */
-    if (ret->ruling.shrinks)
-        ret->adds_data = !has_full_slot(w, op);
     if (has_commands && ret->ruling.result.done)
-        ret->error = -commands_run(w, &in, &op->key, ret);
+        ret->error = -commands_run(w, &in, request->key, ret);
     ret->ruling.writes = ret->ruling.writes && !ret->error;
     if (ret->ruling.writes || in.present)
         ret->ruling.result.stored_bytes =
@@ -73,13 +70,40 @@ bool evaluate_find(struct worker *w, const struct op *op, const struct blob *bef
     return true;
 }
 
+bool evaluate_find(struct worker *w, const struct op *op, const struct blob *before,
+                   struct evaluation *ret)
+{
+    struct evaluate_input request = {&op->strong.update, op->strong.value, &op->key, op->partition,
+                                     strong_majority(op) == 1};
+
+    if (!evaluate_request(w, &request, before, ret))
+        return false;
+    /* Only where it matters, since a write that adds no data takes few others into its batch. */
+    if (ret->ruling.shrinks)
+        ret->adds_data = !has_full_slot(w, op);
+    return true;
+}
+
+struct version evaluate_stamp(struct worker *w, uint32_t partition,
+                              const struct wire_attempt *attempt, const struct blob *before,
+                              struct state *record)
+{
+    uint64_t above = before ? copy_state(before)->version.actor : 0;
+
+    record->version = election_stamp(w, partition, max_u64(above, attempt->mark));
+    assert(record->version.hlc > attempt->doubt_last);              /* T11 */
+    assert(!attempt->mark || record->version.hlc <= attempt->mark); /* T11 */
+    record->origin = record->version;
+    record->request_id = attempt->id;
+    return state_shown_version(record);
+}
+
 int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verdict,
                   struct blob *before)
 {
     const struct ruling *ruling = &verdict->ruling;
     struct op_strong *s = &op->strong;
     bool is_sum = ruling->writes && s->update.kind == UPDATE_ADD;
-    uint64_t above = before ? copy_state(before)->version.actor : 0;
 
     assert(!strong_is_carried(op));                  /* T7 */
     assert(ruling->writes || !verdict->has_expired); /* T12 */
@@ -101,12 +125,7 @@ int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verd
     op->state = ruling->next;
     if (is_sum)
         op->state.value = s->result.value = blob_slice(s->shown);
-    op->state.version = election_stamp(w, op->partition, max_u64(above, s->attempt.mark));
-    assert(op->state.version.hlc > s->attempt.doubt_last);                /* T11 */
-    assert(!s->attempt.mark || op->state.version.hlc <= s->attempt.mark); /* T11 */
-    op->state.origin = op->state.version;
-    op->state.request_id = s->attempt.id;
-    s->result.version = state_shown_version(&op->state);
+    s->result.version = evaluate_stamp(w, op->partition, &s->attempt, before, &op->state);
     return 0;
 }
 

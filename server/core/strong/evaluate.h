@@ -20,14 +20,30 @@ struct evaluation {
     struct blob *made;
 };
 
+/* A request, without an operation. */
+struct evaluate_input {
+    const struct wire_update *update;
+    struct slice value;
+    const struct key *key;
+    uint32_t partition;
+    bool is_alone; /* one slot is a majority */
+};
+
 /* True if the value has expired by the clock, or by our slot's opened purge floor. No slot removes
  * a value before all slots have opened such a floor. */
-bool evaluate_has_expired(const struct worker *w, const struct op *op, const struct state *state,
+bool evaluate_has_expired(const struct worker *w, uint32_t partition, const struct state *state,
                           uint64_t time_ms);
 /* before: a copy of the record; NULL only for a request that does not look at it. The verdict
  * borrows from it. False: the request needs the time, and our clock is not to be trusted. */
 bool evaluate_find(struct worker *w, const struct op *op, const struct blob *before,
                    struct evaluation *ret);
+/* The same for a partition without a full slot. */
+bool evaluate_request(struct worker *w, const struct evaluate_input *request,
+                      const struct blob *before, struct evaluation *ret);
+/* Gives a record its version, origin and request id. Returns the version that clients see. */
+struct version evaluate_stamp(struct worker *w, uint32_t partition,
+                              const struct wire_attempt *attempt, const struct blob *before,
+                              struct state *record);
 /* Keeps the answer in the operation and, for a write, the stamped record in op.state. Buries
  * nothing, so one unit of work may keep many. 0, or why there is no room for a write. */
 int evaluate_keep(struct worker *w, struct op *op, const struct evaluation *verdict,

@@ -2,6 +2,7 @@
  * chains. */
 #include "server/core/strong/key_table.h"
 
+#include "proto/base/number.h"
 #include "storage/merge.h"
 
 #include <stdlib.h>
@@ -9,22 +10,34 @@
 #define KEY_TABLE_CHAINS_FIRST 1024u
 /* Bytes counted for an entry besides what it holds: its chain, and the heap's own use. */
 #define KEY_TABLE_OVERHEAD_BYTES 48u
+/* Entries for keys up to this length have one size, and are reused: each blind put needs one. */
+#define KEY_TABLE_SHORT_BYTES 40u
 
 _Static_assert(offsetof(struct blob, data) % _Alignof(struct state) == 0,
                "the bytes of a blob are aligned for a state");
 
-struct blob *key_table_copy_new(const struct state *state)
+static void fill_copy(struct blob *copy, const struct state *state)
 {
-    struct blob *copy = blob_new(sizeof *state + state->value.len);
-    struct state *to;
+    struct state *to = (struct state *)(void *)copy->data;
 
-    if (!copy)
-        return NULL;
-    to = (struct state *)(void *)copy->data;
     *to = *state;
     to->value.data = copy->data + sizeof *state;
     slice_put(copy->data + sizeof *state, state->value);
+}
+
+struct blob *key_table_copy_new(const struct state *state)
+{
+    struct blob *copy = blob_new(sizeof *state + state->value.len);
+
+    if (copy)
+        fill_copy(copy, state);
     return copy;
+}
+
+/* A key that has moved to another area has another token, and so another entry. */
+static uint64_t hash_of(uint64_t token, const struct key *key)
+{
+    return token + (key->sort.len ? merge_key_hash(key) : key->bucket);
 }
 
 static struct strong_key **chain_of(const struct key_table *keys, uint64_t hash)
@@ -34,8 +47,8 @@ static struct strong_key **chain_of(const struct key_table *keys, uint64_t hash)
 
 static size_t size_of(const struct strong_key *k)
 {
-    return sizeof *k + k->partition_len + k->sort_len + blob_slice(k->known).len +
-           KEY_TABLE_OVERHEAD_BYTES;
+    return sizeof *k + max_u64((size_t)k->partition_len + k->sort_len, KEY_TABLE_SHORT_BYTES) +
+           blob_slice(k->known).len + KEY_TABLE_OVERHEAD_BYTES;
 }
 
 static bool is_entry_of(const struct strong_key *k, uint64_t hash, const struct key *key)
@@ -69,7 +82,10 @@ static void grow(struct key_table *keys)
 
 static struct strong_key *add(struct key_table *keys, uint64_t hash, const struct key *key)
 {
-    struct strong_key *k = malloc(sizeof *k + key->partition.len + key->sort.len);
+    size_t len = key->partition.len + key->sort.len;
+    struct strong_key *k = len <= KEY_TABLE_SHORT_BYTES
+                               ? spares_take(&keys->spares, sizeof *k + KEY_TABLE_SHORT_BYTES)
+                               : malloc(sizeof *k + len);
 
     if (!k)
         return NULL;
@@ -94,21 +110,27 @@ static void stop_resting(struct key_table *keys, struct strong_key *k)
     list_remove(&k->resting);
 }
 
-/* A key that has moved to another area has another token, and so another entry. */
-struct strong_key *key_table_open(struct key_table *keys, uint64_t token, const struct key *key)
+struct strong_key *key_table_find(const struct key_table *keys, uint64_t token,
+                                  const struct key *key)
 {
-    uint64_t hash = token + (key->sort.len ? merge_key_hash(key) : key->bucket);
+    uint64_t hash = hash_of(token, key);
+    struct strong_key *k = keys->n_chains > 0 ? *chain_of(keys, hash) : NULL;
 
+    while (k && !is_entry_of(k, hash, key))
+        k = k->next;
+    return k;
+}
+
+struct strong_key *key_table_enter(struct key_table *keys, struct strong_key *found, uint64_t token,
+                                   const struct key *key)
+{
+    if (found) {
+        stop_resting(keys, found);
+        return found;
+    }
     if (keys->n >= keys->n_chains)
         grow(keys);
-    if (keys->n_chains == 0)
-        return NULL;
-    for (struct strong_key *k = *chain_of(keys, hash); k; k = k->next)
-        if (is_entry_of(k, hash, key)) {
-            stop_resting(keys, k);
-            return k;
-        }
-    return add(keys, hash, key);
+    return keys->n_chains > 0 ? add(keys, hash_of(token, key), key) : NULL;
 }
 
 /* Frees the entry, and returns its copy. */
@@ -122,7 +144,10 @@ static struct blob *drop(struct key_table *keys, struct strong_key *k)
         at = &(*at)->next;
     *at = k->next;
     keys->n--;
-    free(k);
+    if ((size_t)k->partition_len + k->sort_len <= KEY_TABLE_SHORT_BYTES)
+        spares_give(&keys->spares, k);
+    else
+        free(k);
     return known;
 }
 
@@ -157,6 +182,21 @@ void key_table_know(struct worker *w, struct strong_key *key, uint64_t term, str
     key->term = term;
 }
 
+/* Whoever borrows from a copy holds a reference to it. */
+void key_table_learn(struct worker *w, struct strong_key *key, uint64_t term,
+                     const struct state *record)
+{
+    struct blob *old = key->known;
+
+    if (record && old && copy_state(old)->value.len == record->value.len &&
+        atomic_load(&old->refs) == 1) {
+        fill_copy(old, record);
+        key->term = term;
+    } else {
+        key_table_know(w, key, term, record ? key_table_copy_new(record) : NULL);
+    }
+}
+
 void key_table_init(struct key_table *keys, size_t resting_bytes_max)
 {
     *keys = (struct key_table){.resting_bytes_max = resting_bytes_max};
@@ -173,5 +213,6 @@ void key_table_deinit(struct key_table *keys)
             blob_unref(k->known);
             free(k);
         }
+    spares_deinit(&keys->spares);
     free(keys->chains);
 }

@@ -8,15 +8,20 @@
 #ifndef QUOIT_CORE_KEY_TABLE_H
 #define QUOIT_CORE_KEY_TABLE_H
 
+#include "server/base/spares.h"
 #include "server/core/seam/core.h"
 
 /* Largest copy that a resting entry keeps. To read a larger one costs less than to write it. */
 #define KEY_TABLE_VALUE_BYTES_MAX (64u << 10)
 
+struct batched_write;
+
 struct strong_key {
     struct strong_key *next; /* in its chain of the table */
     struct list queue;       /* of operations; only the first is worked on */
-    struct list resting;     /* in keys.resting while the queue is empty */
+    /* Stands in for the first operation, until a second request arrives; or NULL. */
+    struct batched_write *batched;
+    struct list resting; /* in keys.resting while there is neither */
     uint64_t hash;
     struct blob *known; /* a copy of the chosen record, or NULL */
     uint64_t term;      /* `known` and `confirmed` hold only in this term */
@@ -40,16 +45,25 @@ struct key_table {
     size_t n_chains, n;
     struct list resting; /* entries without requests, the oldest first */
     size_t resting_bytes, resting_bytes_max;
+    struct spares spares; /* entries for short keys */
 };
 
 void key_table_init(struct key_table *keys, size_t resting_bytes_max);
 void key_table_deinit(struct key_table *keys);
-/* Finds or makes the key's entry; the caller then queues an operation there. NULL: no memory. */
-struct strong_key *key_table_open(struct key_table *keys, uint64_t token, const struct key *key);
+/* The key's entry, or NULL. */
+struct strong_key *key_table_find(const struct key_table *keys, uint64_t token,
+                                  const struct key *key);
+/* Ends the rest of the entry that was found, or makes one; the caller then queues a request there.
+ * NULL: no memory. */
+struct strong_key *key_table_enter(struct key_table *keys, struct strong_key *found, uint64_t token,
+                                   const struct key *key);
 /* Call when the entry's queue has become empty. The entry may be freed. */
 void key_table_rest(struct worker *w, struct key_table *keys, struct strong_key *key);
 /* Sets the chosen record of an entry that does not rest. Takes over `copy`; NULL: not known. */
 void key_table_know(struct worker *w, struct strong_key *key, uint64_t term, struct blob *copy);
+/* The same for a record, which it copies. */
+void key_table_learn(struct worker *w, struct strong_key *key, uint64_t term,
+                     const struct state *record);
 
 /* A copy of a record: a blob that holds the state and its value. NULL: no memory. */
 struct blob *key_table_copy_new(const struct state *state);

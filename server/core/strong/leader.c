@@ -21,6 +21,7 @@
 #include "server/core/record/txn_items.h"
 #include "server/core/request/fence_check.h"
 #include "server/core/request/partition_state.h"
+#include "server/core/strong/batched_write.h"
 #include "server/core/strong/group_commit.h"
 #include "server/core/strong/redis_commands.h"
 
@@ -79,15 +80,36 @@ static bool skips_queue(struct worker *w, struct strong_key *key, const struct o
     return is_queue_full(w, key, step) || !lock_wait_count_reservation(w);
 }
 
+void leader_join_queue(struct worker *w, struct strong_key *key, struct op *op)
+{
+    key->n_queued++;
+    op_move(op, STAGE_QUEUED);
+    op->strong.key = key;
+    op->strong.arrival = ++w->strong->n_arrived;
+    key->stays |= strong_writes(op) && update_rule_looks(&op->strong.update);
+    list_append(&key->queue, &op->strong.in_key);
+}
+
+/* The entry of the operation's key, in whose queue all earlier requests are. NULL: no memory. */
+static struct strong_key *open_key(struct worker *w, const struct op *op)
+{
+    struct key_table *keys = &w->strong->keys;
+    struct strong_key *key = key_table_find(keys, op->token, &op->key);
+
+    if (!election_prepare(w, op->partition))
+        return NULL;
+    if (key && key->batched)
+        key->batched->hand_over(w, key->batched);
+    return key_table_enter(keys, key, op->token, &op->key);
+}
+
 void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
 {
-    struct strong *all = w->strong;
-    struct strong_key *key =
-        election_prepare(w, op->partition) ? key_table_open(&all->keys, op->token, &op->key) : NULL;
+    struct strong_key *key = open_key(w, op);
 
     if (key && strong_is_step(op) && skips_queue(w, key, op)) {
         if (list_empty(&key->queue))
-            key_table_rest(w, &all->keys, key);
+            key_table_rest(w, &w->strong->keys, key);
         answer_result(w, op, &(struct wire_update_result){0}, out);
         return;
     }
@@ -99,12 +121,7 @@ void leader_enqueue(struct worker *w, struct op *op, struct effects *out)
         answer_error(w, op, key ? ERR_OVERLOADED : ERR_NO_MEMORY, out);
         return;
     }
-    key->n_queued++;
-    op_move(op, STAGE_QUEUED);
-    op->strong.key = key;
-    op->strong.arrival = ++all->n_arrived;
-    key->stays |= strong_writes(op) && update_rule_looks(&op->strong.update);
-    list_append(&key->queue, &op->strong.in_key);
+    leader_join_queue(w, key, op);
     if (key->queue.next == &op->strong.in_key)
         leader_step(w, op, out);
     else
@@ -129,6 +146,7 @@ static void write_state(struct worker *w, struct op *op, struct blob *holder, ui
 {
     worker_bury(w, op->value);
     op->value = blob_ref(holder);
+    strong_note_write(w);
     round_begin(w, op, STAGE_ACCEPT, op->state.version.hlc, need);
     leader_review(w, op, out);
 }
@@ -229,7 +247,7 @@ static void note_chosen(struct worker *w, struct op *op)
         (key->stays && (op->state.intent || op->state.value.len <= KEY_TABLE_VALUE_BYTES_MAX)) ||
         op->strong.restamps || key->queue.prev != &op->strong.in_key;
 
-    key_table_know(w, key, op->strong.term, is_needed ? key_table_copy_new(&op->state) : NULL);
+    key_table_learn(w, key, op->strong.term, is_needed ? &op->state : NULL);
     key->confirmed = op->strong.covers;
 }
 

@@ -168,6 +168,8 @@ void lock_wait_enqueued(struct worker *w, struct op *op)
     const struct strong_key *key = op->strong.key;
     bool is_held = first_of(key)->stage == STAGE_HELD;
 
+    if (first_of(key)->stage == STAGE_PAUSED && first_of(key)->strong.has_lingered)
+        strong_wake(w, first_of(key));
     /* The first may take the key over, or the lease has ended and its timer is yet to fire. */
     if (is_held &&
         (op->strong.update.kind == UPDATE_APPLY || !lock_wait_stops(w, first_of(key), key->known)))

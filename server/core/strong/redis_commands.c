@@ -14,6 +14,13 @@ bool commands_survey(const struct update_rule_input *in, struct evaluation *ret)
     return needs.time || (needs.space && in->bucket_ttl_ms);
 }
 
+bool commands_have_script(struct slice commands)
+{
+    struct redis_needs needs;
+
+    return redis_run_survey(commands, &needs) && needs.script;
+}
+
 /* The new value may borrow from the record before it, so both go into a blob of their own. */
 static int keep_run(const struct redis_key *key, struct slice replies, struct evaluation *ret)
 {

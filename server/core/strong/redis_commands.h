@@ -18,5 +18,6 @@ int commands_run(struct worker *w, const struct update_rule_input *in, const str
                  struct evaluation *ret);
 /* The replies of commands that have written this record; NULL: they are lost. */
 struct blob *commands_recall(struct slice commands, const struct state *written);
+bool commands_have_script(struct slice commands);
 
 #endif

@@ -36,32 +36,30 @@ void round_end(struct worker *w, struct op *op)
 static void ask(struct worker *w, struct op *op, uint32_t slot, struct effects *out)
 {
     const struct op_strong *s = &op->strong;
-    struct wire_peer msg;
+    struct wire_peer *msg = op_ask_in_place(w, op, slot, out);
 
-    op_address(w, op, slot, &msg);
     if (op->stage == STAGE_ACCEPT) {
         const struct term *t = &w->strong->terms[op->partition];
 
         assert(op->state.version.hlc == t->number && op->entry.fence == t->fence); /* T5, T6, T16 */
-        msg.type = PEER_PUT;
-        msg.u.put.key = op->key;
-        msg.u.put.state = op->state;
-        msg.u.put.first_hand = false;
-        msg.u.put.source = 0;
-        msg.u.put.needed = s->restamps || (s->is_spared && s->update.kind != UPDATE_DELETE);
+        msg->type = PEER_PUT;
+        msg->u.put.key = op->key;
+        msg->u.put.state = op->state;
+        msg->u.put.first_hand = false;
+        msg->u.put.source = 0;
+        msg->u.put.needed = s->restamps || strong_needs_reserve(&s->update, s->is_spared);
         op->slots[slot].maybe = true;
     } else if (op->stage == STAGE_QUESTION) {
-        msg.type = PEER_GET;
-        msg.term = s->term;
-        msg.u.get.key = op->key;
-        msg.u.get.validates = op_validates(op);
-        msg.u.get.brief =
+        msg->type = PEER_GET;
+        msg->term = s->term;
+        msg->u.get.key = op->key;
+        msg->u.get.validates = op_validates(op);
+        msg->u.get.brief =
             s->confirms || (!s->wants_values && op->entry.slots[slot].node != w->node);
     } else {
-        msg.type = PEER_PROMISE;
-        msg.term = s->term;
+        msg->type = PEER_PROMISE;
+        msg->term = s->term;
     }
-    op_ask_addressed(w, op, slot, &msg, out);
 }
 
 static bool has_term(const struct worker *w, const struct op *op)
@@ -76,8 +74,8 @@ static void refuse(struct op_slot *s, int err)
     s->phase = op_refusal_passes(err) ? PHASE_RETRY : PHASE_REFUSED;
 }
 
-/* When the slot is to be asked, or asked again. A promise is asked for once: a slot that has given
- * it refuses a second request. */
+/* When the slot is to be asked, or asked again; or an earlier time that has not come yet. A promise
+ * is asked for once: a slot that has given it refuses a second request. */
 static uint64_t due_ms_of(const struct worker *w, const struct op *op, uint32_t slot)
 {
     const struct op_slot *s = &op->slots[slot];
@@ -86,7 +84,7 @@ static uint64_t due_ms_of(const struct worker *w, const struct op *op, uint32_t 
         return op_retry_ms(op, s);
     if (s->phase != PHASE_ASKED)
         return w->now_ms;
-    return op->stage == STAGE_ELECT ? UINT64_MAX : s->asked_ms + op_resend_ms(w, op, slot);
+    return op->stage == STAGE_ELECT ? UINT64_MAX : op_resend_due_ms(w, op, slot);
 }
 
 /* Asks the slot if that is due. Returns when it is due next. */
@@ -139,6 +137,17 @@ static bool may_become_certain(const struct op *op, const struct op_tally *t)
         if (op->slots[i].maybe && (op->slots[i].phase != PHASE_ASKED || op->slots[i].lost))
             return false;
     return t->maybe;
+}
+
+bool round_only_waits(const struct op *op, uint32_t slot)
+{
+    uint32_t n_done = 0, n_asked = 0;
+
+    for (uint32_t i = 0; i < op->entry.n_slots; i++) {
+        n_done += op->slots[i].phase == PHASE_DONE;
+        n_asked += op->slots[i].phase == PHASE_ASKED;
+    }
+    return op->slots[slot].phase == PHASE_DONE && n_done < op->need && n_done + n_asked >= op->need;
 }
 
 enum round_state round_go_on(struct worker *w, struct op *op, uint64_t latest_ms,

@@ -23,6 +23,11 @@ void strong_wake(struct worker *w, struct op *op)
     list_append(&w->runnable, &op->strong.link);
 }
 
+void strong_note_write(struct worker *w)
+{
+    list_splice(&w->runnable, &w->strong->lingering);
+}
+
 void strong_leave_key(struct worker *w, struct op *op)
 {
     struct strong_key *key = op->strong.key;
@@ -136,7 +141,7 @@ void strong_recv_reply(struct worker *w, struct op *op, uint32_t slot, const str
     if (op->stage == STAGE_QUESTION && op->slots[slot].phase == PHASE_DONE &&
         !quorum_read_keep(w, op, slot, msg))
         answer_error(w, op, ERR_OVERLOADED, out);
-    else
+    else if (!round_only_waits(op, slot))
         strong_review(w, op, out);
 }
 
@@ -228,7 +233,7 @@ void strong_key_invariant(const struct worker *w, const struct strong_key *key)
     uint64_t batch_stamp = 0;
     uint32_t n = 0;
 
-    assert(list_empty(&key->queue) != list_empty(&key->resting));
+    assert(!key->batched && list_empty(&key->queue) != list_empty(&key->resting));
     assert(!known || (known->version.hlc <= key->term && !key->hides_intent));
     assert(key->confirmed <= w->strong->n_arrived);
     for (const struct list *at = key->queue.next; at != &key->queue; at = at->next, n++) {
@@ -261,6 +266,7 @@ int strong_init(struct worker *w, size_t known_bytes)
     w->strong = calloc(1, sizeof *w->strong);
     if (!w->strong)
         return -ERR_NO_MEMORY;
+    list_init(&w->strong->lingering);
     key_table_init(&w->strong->keys, known_bytes ? known_bytes : WORKER_KNOWN_BYTES);
     return 0;
 }

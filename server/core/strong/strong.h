@@ -18,6 +18,9 @@ void strong_recv_ring(struct worker *w, const struct ring *held);
 /* Notes a slot's reply with ERR_TERM, whether an operation still waits for it or not. */
 void strong_recv_refusal(struct worker *w, const struct wire_peer *msg);
 
+/* The worker sends a write. The steps that have waited to share its sync become runnable. */
+void strong_note_write(struct worker *w);
+
 /* The next three are for operations that have passed here (op_is_led). */
 void strong_recv_reply(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg,
                        struct effects *out);

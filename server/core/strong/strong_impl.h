@@ -31,6 +31,7 @@ struct term {
 struct strong {
     struct term *terms; /* [LIMIT_PARTITIONS_MAX], made at the first use */
     struct key_table keys;
+    struct list lingering;   /* steps that wait for another write: txn_steps.c */
     uint64_t n_arrived;      /* requests that were queued here */
     uint32_t n_reservations; /* in a key's queue here, or handed to another leader */
 };
@@ -70,9 +71,14 @@ static inline bool strong_writes(const struct op *op)
     return update_kind_writes(op->strong.update.kind);
 }
 
+static inline bool strong_update_is_watch(const struct wire_update *update)
+{
+    return update->kind == UPDATE_GET && update->condition == IF_UNCHANGED;
+}
+
 static inline bool strong_is_watch(const struct op *op)
 {
-    return op->strong.update.kind == UPDATE_GET && op->strong.update.condition == IF_UNCHANGED;
+    return strong_update_is_watch(&op->strong.update);
 }
 
 static inline bool strong_writes_to_all(const struct op *op)
@@ -91,6 +97,12 @@ static inline bool strong_is_carried(const struct op *op)
 static inline bool strong_is_open(const struct op *op)
 {
     return strong_is_carried(op) && op->strong.changes;
+}
+
+/* True if the write must ask a full slot for its reserve. A deletion gets that anyway. */
+static inline bool strong_needs_reserve(const struct wire_update *update, bool is_spared)
+{
+    return is_spared && update->kind != UPDATE_DELETE;
 }
 
 /* The deletion of a value that has expired. It has no version. */
@@ -112,8 +124,12 @@ void strong_leave_key(struct worker *w, struct op *op);
  * it walks the queue, and a malformed message can break T10. */
 void strong_key_invariant(const struct worker *w, const struct strong_key *key);
 
-/* ---- answer.c: each ends the operation ---- */
+/* ---- answer.c ---- */
 
+/* Words a result as the response to a request of this kind. */
+void answer_word_result(enum wire_op kind, const struct wire_update_result *r,
+                        struct wire_response *res);
+/* Each of these ends the operation. */
 void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *reply,
                  struct effects *out);
 void answer_result(struct worker *w, struct op *op, const struct wire_update_result *result,
@@ -185,6 +201,8 @@ enum round_state {
 void round_begin(struct worker *w, struct op *op, enum op_stage stage, uint64_t term,
                  uint32_t need);
 void round_recv(struct worker *w, struct op *op, uint32_t slot, const struct wire_peer *msg);
+/* True if the slot has agreed, and the round goes on as before: it needs no round_go_on. */
+bool round_only_waits(const struct op *op, uint32_t slot);
 /* Follows the ring, sends what is due, and arms the timer, for `latest_ms` at the latest. */
 enum round_state round_go_on(struct worker *w, struct op *op, uint64_t latest_ms,
                              struct effects *out);
@@ -242,6 +260,8 @@ bool txn_steps_take_over(struct worker *w, struct op *op, struct blob *known, st
 /* ---- leader.c ---- */
 
 void leader_enqueue(struct worker *w, struct op *op, struct effects *out);
+/* Only appends the operation to the key's queue. */
+void leader_join_queue(struct worker *w, struct strong_key *key, struct op *op);
 /* Takes the first operation of a key's queue one step further. */
 void leader_step(struct worker *w, struct op *op, struct effects *out);
 /* Writes the record of the copy anew in `term`; with `expires`, as a tombstone. */

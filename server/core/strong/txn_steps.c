@@ -15,6 +15,9 @@
 
 #include <assert.h>
 
+/* The longest wait of an APPLY or a CLOSE for another write, whose messages and syncs it shares. */
+#define LINGER_MS 2u
+
 /* The answer is kept in the operation. */
 struct step_verdict {
     struct blob *holder; /* of next.value, with a reference; NULL: the step writes nothing */
@@ -155,7 +158,7 @@ static int judge_key(struct worker *w, struct op *op, const struct state *record
     if ((record->expires_ms || needs.time) &&
         !clock_expiry_ms(&w->clock, w->now_ms, strong_majority(op) == 1, &time_ms))
         return ERR_CLOCK;
-    ret->has_expired = evaluate_has_expired(w, op, record, time_ms);
+    ret->has_expired = evaluate_has_expired(w, op->partition, record, time_ms);
     if (ret->has_expired)
         before = strong_tombstone(record);
     show(op, &before, time_ms);
@@ -312,6 +315,17 @@ static bool is_conflict(const struct op_strong *s)
     return s->update.kind == UPDATE_TAKE && !s->result.done && !version_is_none(s->result.intent);
 }
 
+/* No client waits for these steps, unless its request is queued behind them (lock_wait_enqueued).
+ * On a quiet worker no write would come, and a reader of the key would only wait longer. */
+static bool lingers(const struct worker *w, const struct op *op)
+{
+    const struct op_strong *s = &op->strong;
+
+    if (s->has_lingered || s->key->n_queued > 1 || w->stopping)
+        return false;
+    return s->update.kind == UPDATE_CLOSE || (s->update.kind == UPDATE_APPLY && w->n_writes > 0);
+}
+
 void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,
                          struct effects *out)
 {
@@ -321,6 +335,13 @@ void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct 
     assert(s->key->term == term); /* T6 */
     if (is_too_far_ahead(w, op)) {
         answer_error(w, op, ERR_CLOCK, out);
+        return;
+    }
+    if (lingers(w, op)) {
+        s->has_lingered = true;
+        op_move(op, STAGE_PAUSED);
+        op_arm(w, op, w->now_ms + LINGER_MS);
+        list_append(&w->strong->lingering, &s->link);
         return;
     }
     if (s->update.kind == UPDATE_LOOK && strong_reservation(op)) {

@@ -101,11 +101,11 @@ static bool needs_care(const struct worker *w, const struct txn *txn)
            (w->now_ms - begun_ms) * TXN_READ_PARTS > txn->deadline_ms - begun_ms;
 }
 
-/* Lets the decision's leader read it now. COMMIT would have to while all keys are locked. */
+/* Lets the decision's leader read it now. COMMIT would need a round of its own for that, while all
+ * keys are locked. */
 static void prefetch_decision(struct worker *w, const struct txn *txn)
 {
-    if (txn->is_careful && txn->writes)
-        tell(w, txn, &txn->decision_key, UPDATE_BAR);
+    tell(w, txn, &txn->decision_key, UPDATE_BAR);
 }
 
 static void begin_pass(struct worker *w, struct txn *txn)
@@ -121,7 +121,8 @@ static void begin_pass(struct worker *w, struct txn *txn)
     do
         take_next(w, txn);
     while (!txn->is_careful && txn->n_begun < txn->n_keys);
-    prefetch_decision(w, txn);
+    if (txn->is_careful && txn->writes)
+        prefetch_decision(w, txn);
 }
 
 static void begin_check(struct worker *w, struct txn *txn)
@@ -148,6 +149,8 @@ static void begin_check(struct worker *w, struct txn *txn)
                      txn->deadline_ms);
         blob_unref(amendments[i]);
     }
+    if (txn->commits && !txn->is_careful && !txn->trouble)
+        prefetch_decision(w, txn);
 }
 
 /* False if the key's partition has been dropped, and its intent with it. */

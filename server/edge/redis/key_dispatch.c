@@ -6,9 +6,12 @@
  *   write one key         at the key's leader     an update of kind UPDATE_COMMANDS
  *   write several keys    in the coordinator      a transaction with commands
  *
- * A blind write is sent as a plain put or delete, which needs no read permission. On a standby,
+ * A blind write is sent as a plain put or delete, which needs no read permission. INCR and its
+ * relatives are tried as an add, which costs less. On a standby,
  * scripts count as reading, and only their writes fail.
  */
+#include "proto/level.h"
+#include "server/base/decimal.h"
 #include "server/core/seam/script_pause.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdlib.h>
@@ -300,6 +303,41 @@ bool keys_is_blind(const struct redis_call *call)
            (call->command->id == REDIS_MSET && call->n_args % 2 == 1);
 }
 
+/* An add that is refused because of the value has written nothing. The command words the error. */
+static void on_add(struct redis_job *job, size_t tag, const struct wire_response *res)
+{
+    int code = res->error.code;
+    int64_t sum;
+
+    if (code == ERR_WRONG_TYPE || code == ERR_OVERFLOW || (!code && !res->u.update.done)) {
+        begin_batch(job);
+        return;
+    }
+    pipeline_job_replies(job);
+    if (code)
+        redis_job_fail(job, &res->error, NULL);
+    else if (decimal_read(res->u.update.value, &sum))
+        resp_integer(&job->out, sum);
+    else
+        job_lose_reply(job);
+}
+
+static bool is_add(const struct redis_job *job, struct wire_update *ret)
+{
+    const struct redis_call *call = &job->call;
+    const struct ring *ring = job->rc->client.wl->ring;
+    bool is_down = call->command->id == REDIS_DECR || call->command->id == REDIS_DECRBY;
+    int64_t amount = 1;
+
+    if ((!is_down && call->command->id != REDIS_INCR && call->command->id != REDIS_INCRBY) ||
+        !ring || ring_wire(ring)->level < LEVEL_INTEGER_ADDS ||
+        (call->n_args > 2 && !decimal_read_shortest(call->args[2], &amount)) || amount == INT64_MIN)
+        return false;
+    *ret = (struct wire_update){
+        .kind = UPDATE_ADD, .condition = IF_INTEGER, .amount = is_down ? -amount : amount};
+    return true;
+}
+
 static void begin_one(struct redis_job *job)
 {
     const struct redis_command *command = job->call.command;
@@ -312,12 +350,15 @@ static void begin_one(struct redis_job *job)
         req.op = OP_DELETE;
     } else if (redis_set_is_put(&job->call, &req.value, &req.u.life)) {
         req.op = OP_PUT;
+    } else if (job->follower && write_batch_begins(job)) {
+        return;
+    } else if (is_add(job, &req.u.update)) {
+        req.op = OP_UPDATE;
     } else {
-        if (!job->follower || !write_batch_begins(job))
-            begin_batch(job);
+        begin_batch(job);
         return;
     }
-    redis_job_ask(job, &req, on_plain, req.op);
+    redis_job_ask(job, &req, req.op == OP_UPDATE ? on_add : on_plain, req.op);
 }
 
 /* ---- dispatch ------------------------------------------------------------------------------ */

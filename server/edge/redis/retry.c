@@ -8,6 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/c_string.h"
 #include "proto/wire/write_retry_rule.h"
+#include "server/core/seam/forwarding.h"
 #include "server/edge/loop/backoff.h"
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdio.h>
@@ -46,6 +47,11 @@ static struct redis_request *request_at(struct list *link)
 static bool writes(const struct wire_request *req)
 {
     return req->op == OP_TXN ? wire_txn_writes(&req->u.txn) : op_writes(req->op);
+}
+
+static bool is_add(const struct wire_request *req)
+{
+    return req->op == OP_UPDATE && req->u.update.kind == UPDATE_ADD;
 }
 
 static bool is_in_doubt(const struct redis_request *r)
@@ -141,7 +147,7 @@ static bool may_pass(const struct redis_request *r, const struct wire_error *e)
     case ERR_SWITCHED:
         return true; /* the next ring has the bucket's name */
     case ERR_OVERFLOW:
-        return true; /* with a larger allowance */
+        return !is_add(&r->wire); /* with a larger allowance */
     case ERR_NO_SPACE:
         return is_in_doubt(r);
     case ERR_NO_QUORUM:
@@ -200,7 +206,7 @@ static void take_error(struct redis_request *r, const struct wire_error *e)
         retry_rule_answered(&r->wire.attempt, r->wire.op, writes(&r->wire), e);
 
     r->job->was_overloaded |= e->code == ERR_OVERLOADED;
-    if (e->code == ERR_OVERFLOW)
+    if (e->code == ERR_OVERFLOW && !is_add(&r->wire))
         raise_allowances(&r->wire);
     if (verdict == ATTEMPT_NEW_MARK)
         r->named = e->limit;
@@ -286,6 +292,7 @@ static void mark(struct redis_request *r, struct worker_loop *wl)
     if (req->op == OP_TXN && retry_rule_needs_txn_id(&req->attempt, r->named)) {
         bytes_put_le(req->u.txn.id.b, prng_next(&wl->loop.prng), 8);
         bytes_put_le(req->u.txn.id.b + 8, prng_next(&wl->loop.prng), 8);
+        forwarding_place_decision(wl->core, &req->u.txn.id);
     }
     req->attempt.mark = r->named ? r->named : now;
     req->until = max_u64(now, r->named) + version_hlc_from_ms(req->deadline_ms);

@@ -218,51 +218,62 @@ static inline struct link *find_link(struct worker_loop *wl, const struct addr *
     return peers_pick(&wl->peers, to->node, to->worker);
 }
 
+static void send_on_link(struct worker_loop *wl, struct link *link, const struct wire_peer *msg)
+{
+    if (link_send(link, msg) || !peer_asks_slot(msg->type))
+        return;
+    struct addr from = {.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
+    dones_refuse(&wl->dones, &from, link->node, msg);
+}
+
 static void run_send(struct worker_loop *wl, const struct effect *e)
 {
     struct link *link;
 
-    if (e->u.send.to.kind == ADDR_WORKER) {
+    if (e->u.send.to.kind == ADDR_WORKER)
         send_sibling(wl, e);
-        return;
-    }
-    link = find_link(wl, &e->u.send.to);
-    if (!link || link_send(link, &e->u.send.msg) || !peer_asks_slot(e->u.send.msg.type))
-        return;
-    struct addr from = {.kind = ADDR_LINK, .node = link->node, .link = link->conn.id};
-    dones_refuse(&wl->dones, &from, link->node, &e->u.send.msg);
+    else if ((link = find_link(wl, &e->u.send.to)))
+        send_on_link(wl, link, &e->u.send.msg);
 }
 
-/* True if e sends a get, a put or a reply to those to this address. */
-static inline bool sends_data_to(const struct effect *e, const struct addr *to)
+static inline bool sends_to(const struct effect *e, const struct addr *to)
 {
     const struct addr *its = &e->u.send.to;
 
     return e->type == EFFECT_SEND && its->kind == to->kind && its->node == to->node &&
-           its->worker == to->worker && its->link == to->link &&
-           batch_runs_message(e->u.send.msg.type);
+           its->worker == to->worker && its->link == to->link;
 }
 
-/* Sends e together with those that follow it to the same link. Returns their number. */
-static __attribute__((noinline)) size_t run_sends(struct worker_loop *wl, const struct effect *e,
-                                                  const struct effect *end)
+/* Sends a get, a put or a reply to those, together with the next such messages to its link. A batch
+ * has them in a row, and operations one for each node in turn. Those further on are marked as sent,
+ * by the address ADDR_SELF. Returns the last effect that needs no further look. */
+static __attribute__((noinline)) struct effect *run_sends(struct worker_loop *wl, struct effect *e,
+                                                          const struct effect *end)
 {
     const struct wire_peer *msgs[BATCH_ITEMS_MAX];
     const struct addr to = e->u.send.to;
+    struct effect *last = e;
     struct link *link;
-    size_t n = 0;
+    size_t n = 1;
 
-    end = end - e > BATCH_ITEMS_MAX ? e + BATCH_ITEMS_MAX : end;
-    for (const struct effect *at = e; at < end && sends_data_to(at, &to); at++)
+    msgs[0] = &e->u.send.msg;
+    for (struct effect *at = e + 1; at < end && n < BATCH_ITEMS_MAX; at++) {
+        bool is_same = sends_to(at, &to);
+
+        if (is_same ? !batch_runs_message(at->u.send.msg.type) : last > e && at == last + 1)
+            break;
+        if (!is_same)
+            continue;
         msgs[n++] = &at->u.send.msg;
-    if (n < 2) {
-        run_send(wl, e);
-        return 1;
+        if (at == last + 1)
+            last = at;
+        else
+            at->u.send.to.kind = ADDR_SELF;
     }
     link = find_link(wl, &to);
-    for (size_t i = link ? link_send_many(link, msgs, n) : n; i < n; i++)
-        run_send(wl, &e[i]);
-    return n;
+    for (size_t i = link && n > 1 ? link_send_many(link, msgs, n) : 0; link && i < n; i++)
+        send_on_link(wl, link, msgs[i]);
+    return last;
 }
 
 /* ---- letters to the control thread ---------------------------------------------------------- */
@@ -345,20 +356,22 @@ static void run_close_gap(struct worker_loop *wl, const struct effect *e)
     wl->node->store->ops->close_gap(wl->node->store, e->u.close_gap.serial, e->u.close_gap.below);
 }
 
-void worker_effects_run(struct worker_loop *wl, const struct effects *effects)
+void worker_effects_run(struct worker_loop *wl, struct effects *effects)
 {
-    for (const struct effect *e = effects->list, *end = e + effects->n; e < end; e++) {
+    for (struct effect *e = effects->list, *end = e + effects->n; e < end; e++) {
         switch (e->type) {
         case EFFECT_REPLY:
             if (loop_of_conn(e->u.reply.conn) == wl->index)
-                e = run_replies(wl, e, end);
+                e += run_replies(wl, e, end) - e;
             else
                 forward_reply(wl, e);
             break;
         case EFFECT_SEND:
+            if (e->u.send.to.kind == ADDR_SELF)
+                break;
             if (e + 1 < end && e->u.send.to.kind != ADDR_WORKER &&
-                sends_data_to(e + 1, &e->u.send.to))
-                e += run_sends(wl, e, end) - 1;
+                batch_runs_message(e->u.send.msg.type))
+                e = run_sends(wl, e, end);
             else
                 run_send(wl, e);
             break;

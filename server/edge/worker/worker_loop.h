@@ -174,7 +174,7 @@ static inline uint64_t workers_sum(const struct node *node, size_t offset)
 }
 
 /* worker_effects.c */
-void worker_effects_run(struct worker_loop *wl, const struct effects *effects);
+void worker_effects_run(struct worker_loop *wl, struct effects *effects);
 /* Carries out an EFFECT_REPLY for a connection of this worker. */
 void worker_effects_reply(struct worker_loop *wl, const struct effect *e);
 int worker_effects_init(struct worker_loop *wl);

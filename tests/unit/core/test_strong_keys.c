@@ -40,11 +40,12 @@ static struct strong_key *open_key(struct table *t, uint32_t number)
 {
     char partition[16];
     struct key key = {.bucket = 2 + number % 2, .sort = slice_str(number & 2 ? "s" : "")};
+    uint64_t token = number / 16 - number % 2;
     struct strong_key *k;
 
     snprintf(partition, sizeof(partition), "%05u%s", number / 4, number & 2 ? "" : "s");
     key.partition = slice_str(partition);
-    k = key_table_open(&t->keys, number / 16 - number % 2, &key);
+    k = key_table_enter(&t->keys, key_table_find(&t->keys, token, &key), token, &key);
     assert_non_null(k);
     return k;
 }

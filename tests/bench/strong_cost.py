@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+"""strong_cost: the CPU time that strong writes and transactions take, beside another build.
+
+Each build has one node for the Redis commands, and three for the rest. The builds take turns in
+random order, and a ratio is the median of the rounds. CPU is that of all nodes and threads. The
+load generators are those of this build.
+
+    tests/bench/strong_cost.py [--build build] --beside ../old/build [--only LOAD...] [--secure]
+    tests/bench/strong_cost.py [--build build] [--beside ../old/build] --instructions
+
+--secure adds TLS, a user with rights for one bucket, and a change feed. --instructions counts those
+under callgrind instead, as instructions.py does.
+"""
+import argparse
+import contextlib
+import dataclasses
+import json
+import pathlib
+import random
+import statistics
+
+import instructions
+import servers
+
+USER = "acme"
+CLIENTS = 64
+DEPTH = 16
+KEYS = 100_000
+FEW_KEYS = 2_000  # under callgrind, where the first write of each takes long
+FEWER = 50        # times as many requests fit a turn without callgrind
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    n_nodes: int
+    n_requests: int  # of a turn
+    how: str         # a Redis command; else "put", or where txn_bench has its keys
+    n_keys: int = 1  # of a request
+    goal: float = 0  # CPU against the other build
+
+
+LOADS = {"set": Load(1, 400_000, "SET", goal=0.55), "incr": Load(1, 400_000, "INCR", goal=0.55),
+         "put": Load(3, 200_000, "put", goal=0.6), "across": Load(3, 20_000, "across", 2, 0.6),
+         "within": Load(3, 20_000, "within", 2, 0.4), "ten": Load(3, 8_000, "within", 10)}
+TEN_GOAL = 2.5  # against two keys
+
+
+class Arm:
+    """The nodes of one build."""
+
+    def __init__(self, stack: contextlib.ExitStack, options: argparse.Namespace,
+                 build: pathlib.Path, n: int) -> None:
+        self.options, self.bucket = options, "redis" if n == 1 else "bank"
+        self.nodes = stack.enter_context(instructions.Nodes(
+            build, n, 64 if options.instructions else None, 1, redis=n == 1, tls=options.secure,
+            on_disk=not options.instructions))
+        self.nodes.wait_healthy()
+        self.create_bucket()
+        self.counters = []
+        if options.instructions:
+            self.nodes.restart_under_callgrind()
+            self.counters = [stack.enter_context(self.nodes.client(i)) for i in range(n)]
+
+    def create_bucket(self) -> None:
+        if self.nodes.has_redis:
+            self.nodes.wait_bucket()
+        else:
+            self.nodes.run("admin bucket create", self.bucket, "--kind", "strong")
+        if self.options.secure:
+            self.nodes.run("admin bucket set", self.bucket, "--feed", "1h")
+            self.nodes.run(f"admin role add {USER} read,write --bucket", self.bucket)
+            self.nodes.add_user(USER, roles=[USER])
+
+    def command(self, load: Load, n_requests: int) -> list[object]:
+        nodes, build = self.nodes, self.options.build
+        folder = nodes.folder_of(USER) if self.options.secure else None
+        n_keys = FEW_KEYS if self.options.instructions else KEYS
+        if nodes.has_redis:
+            tls = ["--tls", "--cacert", f"{folder}/ca.crt", "--cert", f"{folder}/tls.crt", "--key",
+                   f"{folder}/tls.key"] if folder else []
+            return ["redis-benchmark", "-p", nodes.redis[0], *tls, "-t", load.how, "-n", n_requests,
+                    "-c", CLIENTS // 4, "-P", DEPTH, "-r", n_keys, "-d", servers.VALUE, "-q"]
+        if load.how == "put":
+            return [build / "client/quoit", "-e", nodes.endpoints, "bench", "-b", self.bucket,
+                    *(["--tls", folder] if folder else []), "--reads", 0, "--keys", n_keys,
+                    "--distribution", "uniform", "--value-size", servers.VALUE, "--no-load",
+                    "--clients", CLIENTS // 4, "--depth", DEPTH, "--warmup", "0s", "-t", "60s",
+                    "--duration", "1s", "-o", "json"]
+        return [build / "tests/bench/txn_bench", nodes.endpoints, self.bucket, load.how,
+                load.n_keys, CLIENTS, n_requests, *([folder] if folder else [])]
+
+    def spent(self) -> float:
+        """Instructions since the last call, or microseconds since the start."""
+        if self.counters:
+            return float(self.nodes.counted(self.counters))
+        return float(servers.cpu_seconds([p.pid for p in self.nodes.processes])) * 1e6
+
+    def turn(self, load: Load) -> float:
+        """The cost of one request."""
+        n_requests = load.n_requests // (FEWER if self.counters else 1)
+        before = self.spent()
+        told = servers.run([str(word) for word in self.command(load, n_requests)])
+        cost = self.spent() - (0 if self.counters else before)
+        return cost / (n_requests if self.nodes.has_redis else int(json.loads(told)["ops"]))
+
+
+def compare(name: str, arms: list[Arm], rounds: int) -> float:
+    """Returns this build's cost."""
+    load = LOADS[name]
+    costs: dict[Arm, list[float]] = {arm: [] for arm in arms}
+    for arm in arms:  # so that the leaders have their terms, and know the keys
+        arm.turn(load)
+    for _ in range(rounds):
+        for arm in random.sample(arms, len(arms)):
+            costs[arm].append(arm.turn(load))
+    medians = [statistics.median(costs[arm]) for arm in arms]
+    line = f"{name:8}" + "".join(
+        f"{n:>10,.0f}" if arms[0].counters else f"{n:>8.1f} us" for n in medians)
+    if len(arms) > 1:
+        ratios = [ours / theirs for ours, theirs in zip(*costs.values())]
+        ratio = statistics.median(ratios)
+        line += f"   {ratio:.2f} x ({min(ratios):.2f} to {max(ratios):.2f})"
+        if load.goal:
+            line += f", goal {load.goal}: {'met' if ratio <= load.goal else 'NOT met'}"
+    print(line, flush=True)
+    return medians[0]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--build", type=lambda text: pathlib.Path(text).resolve(), default="build")
+    parser.add_argument("--beside", type=pathlib.Path, metavar="OTHER")
+    parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS), metavar="LOAD",
+                        help=", ".join(LOADS))
+    parser.add_argument("--rounds", type=int, default=5, help="[5]")
+    parser.add_argument("--secure", action="store_true")
+    parser.add_argument("--instructions", action="store_true")
+    options = parser.parse_args()
+    builds = [options.build, *([options.beside] if options.beside else [])]
+    costs = {}
+    for n in sorted({LOADS[name].n_nodes for name in options.only}):
+        with contextlib.ExitStack() as stack:
+            arms = [Arm(stack, options, build, n) for build in builds]
+            costs |= {name: compare(name, arms, options.rounds) for name in options.only
+                      if LOADS[name].n_nodes == n}
+    if {"ten", "within"} <= costs.keys():
+        ratio = costs["ten"] / costs["within"]
+        print(f"ten keys cost {ratio:.2f} times as much as two, goal {TEN_GOAL}: "
+              f"{'met' if ratio <= TEN_GOAL else 'NOT met'}")
+
+
+if __name__ == "__main__":
+    main()
