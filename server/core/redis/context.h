@@ -38,6 +38,8 @@ struct redis_context {
     size_t n_found;        /* context_find searches from here */
     uint64_t script_work;  /* what counts as spent of the budget of this run's scripts */
     bool has_short_budget; /* see eval.c */
+    /* What commands on hashes and sets have done, for which a script is charged. */
+    size_t n_entries_read, name_bytes_read, bytes_copied;
 };
 
 /* Runs a call that has passed redis_command_check. */
@@ -92,8 +94,8 @@ redis_run_fn strings_getex, strings_set;
 redis_run_fn hashes_count, hashes_get, hashes_incr, hashes_incrbyfloat, hashes_list, hashes_pop,
     hashes_put, hashes_remove, hashes_scan;
 
-/* False: the text has no such field or member. */
-bool hashes_find(struct slice text, bool has_values, struct slice name, struct slice *ret_value);
+/* False: the text of the hash has no such field. */
+bool hashes_find(struct slice text, struct slice name, struct slice *ret_value);
 
 struct strings_set_facts {
     bool names_time, gives_old;

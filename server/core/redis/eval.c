@@ -22,10 +22,11 @@
 /* The work of commands, in the interpreter's units. */
 #define WORK_PER_WORD 200u /* to sort it among the fields of a hash */
 #define WORK_PER_KEY_COMPARED 10u
-#define WORK_PER_COLLECTION_BYTE 3u
+#define WORK_PER_ENTRY_READ 20u /* of a hash or set */
 #define WORK_PER_GLOB_STEP 3u
 #define WORK_PER_FLOAT_DIGIT 100u
 #define BYTES_COPIED_PER_WORK 2u
+#define BYTES_COMPARED_PER_WORK 8u
 
 /* An error repeats this many bytes of a key. */
 #define SHOWN_BYTES 128u
@@ -33,6 +34,7 @@
 struct script {
     struct redis_context *run;
     struct redis_input in; /* the copies */
+    struct context_marks marks;
 };
 
 /* ---- the commands of a script -------------------------------------------------------------- */
@@ -66,21 +68,18 @@ static void run_without_keys(const struct script *s, const struct redis_call *ca
 /* Charges what is known beforehand. False, and the reply is written: the command does not run. */
 static bool admit(struct redis_context *t, const struct redis_call *call, uint64_t *work)
 {
-    *work += call->n_args * WORK_PER_WORD;
+    for (size_t i = 0; i < call->n_args; i++)
+        *work += WORK_PER_WORD + call->args[i].len / BYTES_COMPARED_PER_WORK;
     for (size_t i = 0, n = redis_command_count_keys(call); i < n && *work <= INTERPRETER_WORK_MAX;
          i++) {
         struct slice name = redis_command_key_at(call, i);
-        const struct redis_key *key = context_find(t, name);
 
         *work += t->in->n_keys * WORK_PER_KEY_COMPARED;
-        if (!key) {
+        if (!context_find(t, name)) {
             resp_error(&t->out, "ERR the script uses the key '%.*s', which is not among its KEYS",
                        RESP_SHOWN(name, SHOWN_BYTES));
             return false;
         }
-        /* The names of the commands that walk a hash or set begin with these letters. */
-        if (key->next.type != TYPE_STRING && strchr("hs", call->command->name[0]))
-            *work += key->next.value.len * WORK_PER_COLLECTION_BYTE;
     }
     return *work <= INTERPRETER_WORK_MAX || context_refuse(t, "the script has run too long");
 }
@@ -91,13 +90,15 @@ static void own_values(struct redis_context *t, const struct redis_call *call, u
     for (size_t i = 0, n = redis_command_count_keys(call); i < n && !t->out.error; i++) {
         struct redis_key *key = context_find(t, redis_command_key_at(call, i));
 
-        if (!key->changed || !context_exists(key))
+        /* A command that has made a hash or set has counted its bytes. */
+        if (!key->changed || !context_exists(key) || (key->owned && key->next.type != TYPE_STRING))
             continue;
         *work += key->next.value.len / BYTES_COPIED_PER_WORK;
         if (key->owned)
             continue;
         key->owned = blob_copy(key->next.value);
         key->next.value = blob_slice(key->owned);
+        t->marks->text = 0; /* the copy may have the address of a freed value */
         if (!key->owned)
             t->out.error = -ERR_NO_MEMORY;
     }
@@ -114,7 +115,7 @@ static size_t float_digits(const struct redis_context *t, size_t old_len)
 
 static void run_on_keys(struct script *s, const struct redis_call *call, struct resp *out)
 {
-    struct redis_context t = {.in = &s->in, .out = *out, .seed = s->run->seed};
+    struct redis_context t = {.in = &s->in, .out = *out, .seed = s->run->seed, .marks = &s->marks};
     uint64_t *work = &s->run->script_work;
 
     if (admit(&t, call, work)) {
@@ -124,7 +125,10 @@ static void run_on_keys(struct script *s, const struct redis_call *call, struct 
         t.glob_steps = glob_steps;
         context_run(&t, call);
         *work += (glob_steps - t.glob_steps) * WORK_PER_GLOB_STEP +
-                 float_digits(&t, old_len) * WORK_PER_FLOAT_DIGIT;
+                 float_digits(&t, old_len) * WORK_PER_FLOAT_DIGIT +
+                 t.n_entries_read * WORK_PER_ENTRY_READ +
+                 t.name_bytes_read / BYTES_COMPARED_PER_WORK +
+                 t.bytes_copied / BYTES_COPIED_PER_WORK;
         if (call->command->flags & REDIS_GROWS)
             own_values(&t, call, work);
     }

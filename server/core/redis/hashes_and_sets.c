@@ -27,13 +27,23 @@ static uint8_t type_of(const struct redis_context *t)
     return is_hash(t) ? TYPE_HASH : TYPE_SET;
 }
 
-static size_t count_entries(const struct redis_context *t)
+/* As collection_next, for the type of the command. */
+static bool next_entry(struct redis_context *t, struct slice *rest, struct collection_entry *ret)
+{
+    if (!collection_next(rest, is_hash(t), ret))
+        return false;
+    t->n_entries_read++;
+    t->name_bytes_read += ret->name.len;
+    return true;
+}
+
+static size_t count_entries(struct redis_context *t)
 {
     struct slice rest = t->key->next.value;
     struct collection_entry entry;
     size_t n = 0;
 
-    for (bool has_values = is_hash(t); collection_next(&rest, has_values, &entry);)
+    while (next_entry(t, &rest, &entry))
         n++;
     return n;
 }
@@ -50,12 +60,12 @@ static struct collection_entry *new_entries(struct redis_context *t, size_t n)
 
 /* Moves *rest to the first entry that is not below the name. True if that has the name; then
  * *ret_value is set, and *ret_behind is the text behind it. */
-static bool seek(struct slice *rest, bool has_values, struct slice name, struct slice *ret_value,
-                 struct slice *ret_behind)
+static bool seek(struct redis_context *t, struct slice *rest, struct slice name,
+                 struct slice *ret_value, struct slice *ret_behind)
 {
     struct collection_entry entry;
 
-    for (struct slice behind = *rest; collection_next(&behind, has_values, &entry);) {
+    for (struct slice behind = *rest; next_entry(t, &behind, &entry);) {
         int order = slice_compare(entry.name, name);
 
         if (order == 0) {
@@ -69,15 +79,16 @@ static bool seek(struct slice *rest, bool has_values, struct slice name, struct 
     return false;
 }
 
-bool hashes_find(struct slice text, bool has_values, struct slice name, struct slice *ret_value)
+bool hashes_find(struct slice text, struct slice name, struct slice *ret_value)
 {
+    struct redis_context t = {.id = REDIS_HGET};
     struct slice behind;
 
-    return seek(&text, has_values, name, ret_value, &behind);
+    return seek(&t, &text, name, ret_value, &behind);
 }
 
 /* The marks of the first key's text. Laying them takes a walk, so a first search has none. */
-static struct context_marks marks_of(const struct redis_context *t)
+static struct context_marks marks_of(struct redis_context *t)
 {
     struct slice text = t->key->next.value, rest = text;
     struct context_marks *marks = t->marks;
@@ -86,8 +97,7 @@ static struct context_marks marks_of(const struct redis_context *t)
     if (marks->text != (uintptr_t)text.data) {
         *marks = (struct context_marks){.text = (uintptr_t)text.data};
     } else if (!marks->are_laid && text.len > MARK_BYTES) {
-        for (bool has_values = is_hash(t);
-             marks->n < CONTEXT_MARKS && collection_next(&rest, has_values, &entry);)
+        while (marks->n < CONTEXT_MARKS && next_entry(t, &rest, &entry))
             if (text.len - rest.len >= (marks->n + 1) * MARK_BYTES)
                 marks->at[marks->n++] = (uint32_t)(text.len - rest.len);
         marks->are_laid = true;
@@ -97,8 +107,8 @@ static struct context_marks marks_of(const struct redis_context *t)
 
 /* Takes the marks from `first` on whose entries are not above the name, and moves *rest, which is
  * an end of the first key's text, to the last of them. Returns the next mark. */
-static uint32_t leap(const struct redis_context *t, const struct context_marks *marks,
-                     uint32_t first, struct slice name, struct slice *rest)
+static uint32_t leap(struct redis_context *t, const struct context_marks *marks, uint32_t first,
+                     struct slice name, struct slice *rest)
 {
     struct slice text = t->key->next.value;
     struct collection_entry entry;
@@ -106,7 +116,7 @@ static uint32_t leap(const struct redis_context *t, const struct context_marks *
     for (; first < marks->n && marks->at[first] < text.len; first++) {
         struct slice marked = slice_from(text, marks->at[first]), behind = marked;
 
-        if (!collection_next(&behind, is_hash(t), &entry) || slice_compare(entry.name, name) > 0)
+        if (!next_entry(t, &behind, &entry) || slice_compare(entry.name, name) > 0)
             break;
         if (marked.len < rest->len)
             *rest = marked;
@@ -115,21 +125,21 @@ static uint32_t leap(const struct redis_context *t, const struct context_marks *
 }
 
 /* As hashes_find, in the first key. */
-static bool find(const struct redis_context *t, struct slice name, struct slice *ret_value)
+static bool find(struct redis_context *t, struct slice name, struct slice *ret_value)
 {
-    struct slice rest = t->key->next.value;
+    struct slice rest = t->key->next.value, behind;
 
     if (t->marks) {
         struct context_marks marks = marks_of(t);
 
         leap(t, &marks, 0, name, &rest);
     }
-    return hashes_find(rest, is_hash(t), name, ret_value);
+    return seek(t, &rest, name, ret_value, &behind);
 }
 
 /* Merges n sorted entries into the first key's text, or takes them out, and makes the marks those
  * of the new text. Returns how many of the entries were there. */
-static size_t merge(const struct redis_context *t, const struct collection_entry *entries, size_t n,
+static size_t merge(struct redis_context *t, const struct collection_entry *entries, size_t n,
                     bool removes, struct context_marks *marks, struct blob *into)
 {
     struct slice text = t->key->next.value, rest = text;
@@ -140,7 +150,7 @@ static size_t merge(const struct redis_context *t, const struct collection_entry
     for (size_t i = 0; i < n; i++) {
         struct slice from = rest, value, behind;
         uint32_t n_passed = leap(t, marks, n_moved, entries[i].name, &rest);
-        bool is_found = seek(&rest, is_hash(t), entries[i].name, &value, &behind);
+        bool is_found = seek(t, &rest, entries[i].name, &value, &behind);
 
         while (n_moved < n_passed)
             marks->at[n_moved++] += shift;
@@ -179,6 +189,7 @@ static int64_t change(struct redis_context *t, struct collection_entry *entries,
     if (t->marks)
         marks = marks_of(t);
     n_found = merge(t, entries, n, removes, &marks, text);
+    t->bytes_copied += text->len;
     n_changed = removes ? n_found : n - n_found;
     if (text->len > LIMIT_COLLECTION_BYTES) {
         resp_error(&t->out,
@@ -303,7 +314,7 @@ static void get_many(struct redis_context *t)
     if (!entries)
         return;
     for (size_t i = 0; i < n; i++)
-        collection_next(&rest, is_hash(t), &entries[i]);
+        next_entry(t, &rest, &entries[i]);
     resp_array(&t->out, t->n_args - 2);
     for (size_t i = 2; i < t->n_args; i++) {
         const struct collection_entry *entry =
@@ -353,7 +364,7 @@ void hashes_list(struct redis_context *t)
         resp_set(&t->out, count_entries(t));
     else
         resp_array(&t->out, count_entries(t));
-    while (collection_next(&rest, is_hash(t), &entry))
+    while (next_entry(t, &rest, &entry))
         write_entry(t, &entry);
 }
 
@@ -373,7 +384,7 @@ void hashes_scan(struct redis_context *t)
     entries = new_entries(t, count_entries(t));
     if (!entries)
         return;
-    while (collection_next(&rest, is_hash(t), &entry))
+    while (next_entry(t, &rest, &entry))
         if (glob_matches_within(words.pattern, entry.name, &t->glob_steps))
             entries[n++] = entry;
     if (t->glob_steps == 0) {
@@ -399,7 +410,7 @@ static void pop(struct redis_context *t, size_t n, size_t n_members)
     if (!entries)
         return;
     prng_init(&prng, t->seed++);
-    for (size_t i = 0; i < n && collection_next(&rest, false, &entries[i]); n_members--)
+    for (size_t i = 0; i < n && next_entry(t, &rest, &entries[i]); n_members--)
         if (prng_below(&prng, n_members) < n - i)
             write_entry(t, &entries[i++]);
     change(t, entries, n, true);

@@ -274,7 +274,7 @@ static bool recall_from_value(const struct redis_call *call, struct slice value,
     int64_t n;
 
     if ((run == hashes_incr || run == hashes_incrbyfloat) &&
-        !hashes_find(value, true, call->args[2], &value))
+        !hashes_find(value, call->args[2], &value))
         return false;
     if (run == strings_append || run == strings_setrange)
         resp_integer(out, (int64_t)value.len);

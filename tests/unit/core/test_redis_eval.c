@@ -42,6 +42,36 @@ static void commands_are_charged_for_the_bytes_that_they_touch(void **state)
     assert_string_equal(scene.changed, "");
 }
 
+/* Gives a the fields f1 to f2000, which take 60 KB. */
+static void fill_hash(void)
+{
+    char text[160];
+
+    for (unsigned i = 0; i < 2000; i += 20) {
+        snprintf(
+            text, sizeof text,
+            "EVAL for\ti=%u,%u\tdo\tredis.call('hset','a','f'..i,'12345678901234567890')end 1 a",
+            i + 1, i + 20);
+        expect(text, "$-1", "a");
+    }
+}
+
+static void a_search_in_a_hash_is_charged_only_for_what_it_reads(void **state)
+{
+    fill_hash();
+    expect("EVAL local\tn=0\tfor\ti=5,2000,5\tdo\tn=n+#redis.call('hget','a','f'..i)end\treturn(n) "
+           "1 a",
+           ":8000", "");
+}
+
+static void walks_and_copies_of_a_hash_are_charged(void **state)
+{
+    fill_hash();
+    assert_non_null(strstr(run("EVAL for\ti=1,400\tdo\tredis.call('hlen','a')end 1 a"), "limit"));
+    assert_non_null(
+        strstr(run("EVAL for\ti=1,400\tdo\tredis.call('hdel','a','')end 1 a"), "limit"));
+}
+
 static void only_long_scripts_wait_for_the_pause_after_a_long_one(void **state)
 {
     uint64_t pause_end_ms = 0;
@@ -65,6 +95,8 @@ int main(void)
         SCENE_TEST(writes_before_an_error_stay),
         SCENE_TEST(the_scripts_of_a_run_share_one_budget),
         SCENE_TEST(commands_are_charged_for_the_bytes_that_they_touch),
+        SCENE_TEST(a_search_in_a_hash_is_charged_only_for_what_it_reads),
+        SCENE_TEST(walks_and_copies_of_a_hash_are_charged),
         SCENE_TEST(only_long_scripts_wait_for_the_pause_after_a_long_one),
     };
 
