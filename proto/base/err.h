@@ -20,10 +20,10 @@
     X(INTERNAL, 1, false, "internal error: please report it with the node's log")                  \
     X(BAD_REQUEST, 2, false, "the request is malformed")                                           \
     X(UNSUPPORTED, 3, false, "this node does not know the request, or speaks another version")     \
-    X(KEY_TOO_LARGE, 4, false, "the key is larger than the limit")                                 \
+    X(KEY_TOO_LARGE, 4, false, "the key is larger than the limit of 400 bytes")                    \
     X(KEY_EMPTY, 5, false, "the partition key is empty")                                           \
-    X(VALUE_TOO_LARGE, 6, false, "the value is larger than the limit")                             \
-    X(FRAME_TOO_LARGE, 7, false, "the message is larger than the limit")                           \
+    X(VALUE_TOO_LARGE, 6, false, "the value is larger than the limit of 8 MiB")                    \
+    X(FRAME_TOO_LARGE, 7, false, "the message is larger than the limit of 9 MiB")                  \
     X(UNKNOWN_BUCKET, 8, false, "there is no such bucket")                                         \
     X(OVERLOADED, 9, true,                                                                         \
       "the node has reached its limit of requests in flight, or a tenant its rate limit")          \

@@ -36,6 +36,9 @@ PyObject *native_sentence(const struct native_handle *h, const struct quoit_resu
 
     if (r->code == -QUOIT_ERR_UNREACHABLE)
         return PyUnicode_FromFormat("cannot reach %U: %s", h->endpoints, r->text);
+    if (is_size && r->actual > r->limit && strcmp(r->text, quoit_error_text(r->code)) == 0)
+        return PyUnicode_FromFormat("%s: it has %llu bytes", r->text,
+                                    (unsigned long long)r->actual);
     if (is_size && r->actual > r->limit && r->limit > 0)
         return PyUnicode_FromFormat("%s: %llu bytes, and the limit is %llu", r->text,
                                     (unsigned long long)r->actual, (unsigned long long)r->limit);

@@ -62,8 +62,8 @@ def wrong_arguments_are_refused_in_a_sentence(c, db, k):
         raises(TypeError, "a key must be str or bytes-like", db.get, wrong)
         raises(TypeError, "without a codec such as 'json', a value", db.put, k, wrong)
     raises(quoit.Invalid, "the key is empty", db.get, "")
-    raises(quoit.Invalid, "401 bytes, and the limit is 400", db.put, "k" * 400, "v", sort="s")
-    raises(quoit.Invalid, "the limit is 8388608", db.put, k, bytes((8 << 20) + 1))
+    raises(quoit.Invalid, "limit of 400 bytes: it has 401", db.put, "k" * 400, "v", sort="s")
+    raises(quoit.Invalid, "limit of 8 MiB: it has 8388609", db.put, k, bytes((8 << 20) + 1))
     raises(quoit.Invalid, "'most'", db.get, k, consistency="most")
     for wrong in (0, -1, 61, float("nan"), float("inf")):
         raises(quoit.Invalid, "timeout must be above 0", db.get, k, timeout=wrong)

@@ -107,7 +107,7 @@ def mistakes_and_a_lock_that_is_not_free_are_told(c):
             raises(quoit.LockTimeout, f"pid {os.getpid()} ", hold, "busy", wait=0)
             raises(quoit.Invalid, "at least 3 seconds", hold, "x", ttl=2.9)
             raises(quoit.Invalid, "wait must be", hold, "x", wait=-1)
-            raises(quoit.Invalid, "limit is 400", hold, "x" * 401)
+            raises(quoit.Invalid, "limit of 400 bytes", hold, "x" * 401)
             raises(TypeError, "name of a lock", hold, 7)
         raises(RuntimeError, "one `with`", enter, lease)
         check(lease.is_held, "held")
