@@ -93,6 +93,10 @@
 #define LEVEL_SCAN_HIGH LEVEL_RECOVERY
 /* And the length of the stored value in a leader's reply, for byte rates. */
 #define LEVEL_STORED_BYTES LEVEL_RECOVERY
+/* And change feeds that do not report synthetic tombstones. */
+#define LEVEL_SYNTHETIC_TOMBSTONES LEVEL_RECOVERY
+/* And the mark of a result that hides whether its key existed. */
+#define LEVEL_HIDDEN_RESULTS LEVEL_RECOVERY
 /* And frames with several gets, puts or replies between nodes. */
 #define LEVEL_BATCH_FRAMES LEVEL_RECOVERY
 /* And one record in the store's log for several puts. */

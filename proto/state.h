@@ -72,6 +72,21 @@ static inline struct version state_shown_version(const struct state *state)
     return (struct version){.hlc = state->origin.actor, .actor = state->origin.hlc};
 }
 
+/* True for the origin, stored or shown, of a *synthetic* tombstone, which a leader writes for a key
+ * without any record, such as when it undoes an intent. Both halves are the purge floor, whereas
+ * a client's write has a timestamp above its term. No version at all counts too. */
+static inline bool version_is_synthetic(struct version origin)
+{
+    return origin.hlc == origin.actor;
+}
+
+/* True for an intent and a synthetic tombstone. Neither shows that the key was ever written. */
+static inline bool state_is_provisional(const struct state *state)
+{
+    return state->kind == STATE_STRONG &&
+           (state->intent || (state->deleted && version_is_synthetic(state->origin)));
+}
+
 /* True for a tombstone and a hollow record: no reader ever gets a value from it, whatever its clock
  * says, and a full disk takes it. */
 static inline bool state_is_gone(const struct state *state)

@@ -223,7 +223,8 @@ static void check_copy(struct world *w, const struct node *n, uint32_t worker,
     x = check_written(w, op->state.version, key);
     partition = check_partition_in(w, ring, key);
     if (partition == RING_CLOSED || ring_home(ring, partition, n->index).stay != STAY_READY ||
-        op->state.version.hlc == op->state.version.actor) /* a heal's tombstone for an absent key */
+        op->state.version.hlc == op->state.version.actor ||
+        (op->heal && op->state.deleted && !x)) /* both: a heal's tombstone for an absent key */
         return;
     w->stats.covers[COVER_STRONG_REPAIRED]++;
     if (!x || (uint32_t)__builtin_popcount(x->nodes) < strong_least_majority(w))

@@ -40,7 +40,7 @@ void timelines_init(struct world *w)
 
     if (!w->options.timelines)
         return;
-    ring.level = LEVEL_TIMELINES;
+    ring.level = w->options.txn && w->options.feed ? LEVEL_SYNTHETIC_TOMBSTONES : LEVEL_TIMELINES;
     if (ring_new(&ring, members_intern, w, &w->rings[0]) < 0)
         abort();
     ring_unref(first);

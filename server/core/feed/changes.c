@@ -182,6 +182,12 @@ static struct wire_record record_of(const struct changes *c, uint32_t entry, uin
     return r;
 }
 
+/* True if the key was only locked, and has never been written (README.md, F7). */
+static bool is_unwritten(const struct wire_noted *noted, const struct state *found)
+{
+    return noted->is_provisional && found->deleted && version_is_synthetic(found->version);
+}
+
 /* A floor counts only if all keys of its span before it are answered (README.md, F1). */
 static void reply_found(struct worker *w, struct changes *c, struct effects *out)
 {
@@ -212,7 +218,8 @@ static void reply_found(struct worker *w, struct changes *c, struct effects *out
         const struct wire_noted *noted = &c->told.noted[i];
 
         if (noted->key.partition.len > 0 && !c->found[i].has_failed) {
-            records[result.n_records++] = record_of(c, i, &at);
+            if (!is_unwritten(noted, &c->found[i].state))
+                records[result.n_records++] = record_of(c, i, &at);
         } else if (is_among(lost, result.n_lost, noted->span)) {
             continue;
         } else if (noted->timeline.watermark) {

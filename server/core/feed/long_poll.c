@@ -182,13 +182,18 @@ static bool gather_key(const struct journal *j, struct gathering *g, const struc
     struct key key = journal_key(j, e);
     uint16_t *cell = seen_cell(g, &key);
 
-    if (*cell)
+    if (*cell) {
+        g->noted[*cell - 1].is_provisional &= e->is_provisional;
         return true;
+    }
     if (g->n_keys == LIMIT_JOURNAL_KEYS ||
         (g->n_keys > 0 && g->bytes + e->value_len > LIMIT_SCAN_PAGE_BYTES))
         return false;
-    g->noted[g->n++] = (struct wire_noted){
-        .at = e->at, .span = span, .key = key, .incarnation = j->slots[e->partition].incarnation};
+    g->noted[g->n++] = (struct wire_noted){.at = e->at,
+                                           .span = span,
+                                           .key = key,
+                                           .incarnation = j->slots[e->partition].incarnation,
+                                           .is_provisional = e->is_provisional};
     *cell = (uint16_t)g->n;
     g->n_keys++;
     g->bytes += e->value_len;

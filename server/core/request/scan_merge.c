@@ -2,6 +2,7 @@
  * round takes the head that comes first in the scan's direction, and the equal ones of other pages.
  */
 #include "server/core/request/scan_merge.h"
+#include "proto/level.h"
 #include "server/core/record/intent.h"
 #include "server/core/record/records.h"
 #include "server/core/request/expiry.h"
@@ -190,6 +191,17 @@ static const struct wire_record *choose_oldest(struct merger *m, const struct sc
     return old;
 }
 
+/* True in a catch-up if no slot shows that the key was ever written (../feed/README.md, F7). */
+static bool are_provisional(const struct merger *m, const struct scan_copies *copies)
+{
+    if (!m->op->scan.catch_up || ring_wire(m->w->ring)->level < LEVEL_SYNTHETIC_TOMBSTONES)
+        return false;
+    for (uint32_t i = 0; i < copies->n; i++)
+        if (!state_is_provisional(&copies->records[i]->state))
+            return false;
+    return true;
+}
+
 /* A key without a value, as a catch-up gives it; NULL if its reader does not need it. */
 static const struct wire_record *deletion_of(struct merger *m, const struct wire_record *r)
 {
@@ -223,10 +235,13 @@ static const struct wire_record *choose_chosen(struct merger *m, const struct sc
     if (is_chosen && first->state.expires_ms)
         is_chosen = !is_hollow && expiry_left_ms(m->w, m->op, first->state.expires_ms, &left_ms) &&
                     left_ms > 0;
+    if (is_chosen && are_provisional(m, copies))
+        return NULL;
     if (is_chosen)
         return first->state.deleted ? deletion_of(m, first) : first;
     m->page->n_places++;
     m->place.key = first->key;
+    m->place.state.intent = are_provisional(m, copies);
     return &m->place;
 }
 

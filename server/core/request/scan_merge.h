@@ -15,7 +15,8 @@
  * other key gets a placeholder (a *place*, of kind STATE_NONE) for the leader to fill in
  * (scan_reread_keys.h). The same applies to a catch-up in either kind of bucket, which also returns
  * deletions (feed_catch_up.h), and to a query (scan_query.h). In an index lookup every entry gets a
- * placeholder (scan_global_index.h).
+ * placeholder (scan_global_index.h). A catch-up's place has `intent` set if all pages had only
+ * provisional records of its key (state_is_provisional).
  */
 #ifndef QUOIT_CORE_SCAN_MERGE_H
 #define QUOIT_CORE_SCAN_MERGE_H

@@ -229,6 +229,15 @@ static bool is_given(struct worker *w, const struct op *op, const struct patch_p
     return found->existed && scan_query_takes(op, &place->key, found->value);
 }
 
+/* True if the page gets a deletion for a key without a value (../feed/README.md, F7). */
+static bool is_deletion(const struct op *op, const struct patch_place *place,
+                        const struct wire_update_result *found)
+{
+    return op->scan.catch_up && op->scan.catch_up->since.deletes &&
+           !(patch_of(op)->records[place->record].state.intent &&
+             version_is_synthetic(found->version));
+}
+
 void scan_resolve_recv(struct worker *w, uint64_t cookie, const struct wire_lead_reply *reply,
                        struct effects *out)
 {
@@ -243,7 +252,7 @@ void scan_resolve_recv(struct worker *w, uint64_t cookie, const struct wire_lead
     place->error = reply->error.code;
     if (!place->error && is_given(w, op, place, &reply->result))
         place->error = fill_place(w, op, place, &reply->result);
-    else if (!place->error && op->scan.catch_up && op->scan.catch_up->since.deletes)
+    else if (!place->error && is_deletion(op, place, &reply->result))
         patch_of(op)->records[place->record].state =
             (struct state){.kind = STATE_LWW, .deleted = true, .version = reply->result.version};
     if (--patch_of(op)->n_asked == 0)

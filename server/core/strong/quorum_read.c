@@ -114,9 +114,10 @@ static bool is_below_floor(const struct finding *f)
 
 /* A copy that stands for an absent key. Its last write, if any, was stamped up to the closed floor.
  * A row's slots have none after a split or a merge, but their opened floor covers all that the
- * ended slots have removed. A write in a dropped row was stamped up to born_hlc. */
+ * ended slots have removed. A write in a dropped row was stamped up to born_hlc. It is
+ * synthetic only if a majority lacks the key (../feed/README.md, F7). */
 static struct blob *absence_new(const struct worker *w, const struct op *op,
-                                struct purge_floor closed)
+                                struct purge_floor closed, bool is_chosen)
 {
     uint64_t hlc = max_u64(closed.hlc, 1);
 
@@ -124,8 +125,8 @@ static struct blob *absence_new(const struct worker *w, const struct op *op,
         hlc = max_u64(hlc, floor_of(w, op->partition)->opened.hlc);
         hlc = max_u64(hlc, ring_born_hlc(w->ring, op->partition));
     }
-    return key_table_copy_new(
-        &(struct state){.kind = STATE_STRONG, .deleted = true, .origin = {hlc, hlc}});
+    return key_table_copy_new(&(struct state){
+        .kind = STATE_STRONG, .deleted = true, .origin = {is_chosen ? hlc : hlc - 1, hlc}});
 }
 
 static bool waits_for_more(struct worker *w, struct op *op)
@@ -174,7 +175,7 @@ static void decide(struct worker *w, struct op *op, struct effects *out)
         round_end(w, op);
         return;
     }
-    copy = is_absent ? absence_new(w, op, f.floor) : blob_ref(copy);
+    copy = is_absent ? absence_new(w, op, f.floor, f.is_chosen) : blob_ref(copy);
     if (!copy) {
         answer_error(w, op, ERR_NO_MEMORY, out);
     } else if (f.is_chosen) {

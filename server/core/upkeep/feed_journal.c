@@ -99,6 +99,8 @@ void journal_note(struct worker *w, uint32_t partition, uint64_t token, const st
     e->value_len = (uint32_t)state->value.len;
     e->key_len = (uint16_t)key->partition.len;
     e->sort_len = (uint16_t)key->sort.len;
+    e->is_provisional =
+        state_is_provisional(state) && ring_wire(w->ring)->level >= LEVEL_SYNTHETIC_TOMBSTONES;
     slice_put(slice_put(w->journal->keys + e->key_at, key->partition), key->sort);
 }
 

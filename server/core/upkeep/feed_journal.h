@@ -29,6 +29,7 @@ struct journal_entry {
     uint32_t key_at; /* where its key and sort key, or its timeline's id, lie in journal.keys */
     uint32_t value_len;
     uint16_t partition, key_len, sort_len;
+    bool is_provisional; /* state_is_provisional of the stored record */
 };
 
 struct journal_slot {

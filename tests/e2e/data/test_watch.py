@@ -124,6 +124,27 @@ def each_kind_of_bucket_tells_its_changes_and_nothing_older(c):
             equal(sorted(watch.lines()), sorted(wanted), name)
 
 
+def a_transaction_that_only_locks_an_absent_key_is_no_event(c):
+    for name, how in {"shop": "", "mall": "--by hash --parts 2"}.items():
+        c.feed(f"{name} --kind strong {how}")
+        c.fill(name, "old", 2)
+        resume = f"watch -b {name} --state {state_path()} --once"
+        c.run(resume)
+        with Watch(c, f"-b {name}") as watch:
+            c.run(f"del -b {name} old0")
+            for key in "old0", "new0", "new1", "new2":
+                refused = subprocess.run([*c.line(), "txn", "-b", name], env=CLEAN, text=True,
+                                         input=f"put {key} v\nput old1 v --if-absent\n",
+                                         capture_output=True)
+                equal(refused.returncode, CONFLICT, refused.stderr)
+            c.fill(name, "last", 8)
+            wanted = sorted([*puts("last", 8), "del\told0"])
+            watch.shows(*wanted)
+            equal(sorted(watch.lines()), wanted, f"{name}, live")
+        equal(sorted(line for line in c.run(resume).splitlines() if "old1" not in line), wanted,
+              f"{name}, in a catch-up")
+
+
 def a_key_a_prefix_and_bounds_choose_the_records(c):
     for name, how in ("some", ""), ("some-ranged", "--by range --at b,c"):
         c.feed(f"{name} {how}")
@@ -394,6 +415,7 @@ TESTS = [an_old_token_is_refused_with_the_time,
          what_is_wrong_is_said, a_switch_ends_a_watch_and_its_token,
          a_copy_stays_equal_through_split_merge_drop_and_open,
          a_terminal_gets_the_end_of_a_dropped_tenant_in_words,
+         a_transaction_that_only_locks_an_absent_key_is_no_event,
          a_user_sees_no_key_or_bound_beyond_its_prefix,
          a_direct_watch_works_through_a_node_that_holds_nothing,
          ctrl_c_in_the_shell_ends_only_the_watch,

@@ -4,6 +4,7 @@
  * value 1, and b is deleted. Then come "lost", "risen" or the name of an error. The reader follows
  * the node `followed`; `other` and `third` have the other slots.
  */
+#include "proto/level.h"
 #include "server/core/feed/feed.h"
 #include "server/core/upkeep/feed_journal.h"
 #include "server/core/upkeep/floor.h"
@@ -376,9 +377,63 @@ static void a_strong_record_that_was_stored_again_counts_by_its_stamp(void **sta
     assert_string_equal(catch_up(s, s->other), "a=1");
 }
 
+static void raise_level(struct scene *s, uint32_t level)
+{
+    cluster_set_level(s->c, level);
+    cluster_publish_all(s->c);
+    cluster_settle(s->c);
+}
+
+/* Stores a strong tombstone, which is newer if its number is higher, and notes it. */
+static void bury(struct scene *s, uint32_t node, const char *sort, uint64_t number, bool is_real)
+{
+    uint64_t term = version_hlc_from_ms(s->c->wall_ms - OLD_MS);
+    struct state tombstone = {.kind = STATE_STRONG,
+                              .deleted = true,
+                              .version = {term, term + number},
+                              .origin = {term, term + is_real}};
+    struct key key = key_of(s, sort);
+
+    cluster_write_state(s->c, node, key, tombstone);
+    if (node == s->followed)
+        journal_note(s->c->workers[node], s->source.partition, ring_token(s->c->ring, &key), &key,
+                     &tombstone);
+}
+
+static void a_synthetic_tombstone_is_no_event_unless_it_replaces_a_delete(void **state)
+{
+    struct scene *s = *state;
+
+    raise_level(s, LEVEL_SYNTHETIC_TOMBSTONES);
+    bury(s, s->followed, "purged", 1, true);
+    bury(s, s->followed, "lagging", 1, true);
+    bury(s, s->followed, "minority", 1, false);
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++) {
+        bury(s, node, "never", 2, false);
+        bury(s, node, "purged", 2, false);
+        bury(s, node, "real", 2, true);
+        if (node != s->followed)
+            bury(s, node, "lagging", 2, false);
+    }
+    assert_string_equal(catch_up(s, s->other), "lagging- real-");
+    assert_string_equal(changes(s, s->other), "purged- lagging- real-");
+}
+
 static struct floor *floor_on(const struct scene *s, uint32_t node)
 {
     return floor_of(s->c->workers[node], s->source.partition);
+}
+
+static void a_delete_that_only_one_slot_has_purged_is_still_an_event(void **state)
+{
+    struct scene *s = *state;
+
+    raise_level(s, LEVEL_SYNTHETIC_TOMBSTONES);
+    bury(s, s->followed, "a", 1, true);
+    floor_on(s, s->other)->closed.hlc = version_hlc_from_ms(s->c->wall_ms - OLD_MS / 2);
+    s->c->cut[s->third] = true;
+    assert_string_equal(catch_up(s, s->other), "a-");
+    assert_string_equal(catch_up(s, s->other), "a-"); /* the leader has rewritten it */
 }
 
 static void a_later_page_checks_the_kept_floor_of_each_slot(void **state)
@@ -799,6 +854,8 @@ int main(void)
         TEST(a_probe_gets_past_a_partition_without_a_quorum, own),
         TEST(a_feed_that_was_turned_off_since_is_too_old, shared),
         TEST(a_strong_record_that_was_stored_again_counts_by_its_stamp, strong),
+        TEST(a_synthetic_tombstone_is_no_event_unless_it_replaces_a_delete, strong),
+        TEST(a_delete_that_only_one_slot_has_purged_is_still_an_event, strong),
         TEST(a_later_page_checks_the_kept_floor_of_each_slot, shared),
         TEST(a_page_has_the_position_from_before_its_read_and_the_kept_floor_from_after, shared),
         TEST(each_key_comes_once_in_its_present_state, shared),
