@@ -274,7 +274,9 @@ static bool keep_results(struct quoit *q, const struct wire_response *res, struc
             .version = {.hlc = from->version.hlc, .actor = from->version.actor},
             .expires_ms = from->expires_ms,
             .ttl_ms = from->ttl_ms,
-            .existed = from->existed ? QUOIT_EXISTED_YES : QUOIT_EXISTED_NO};
+            .existed = from->existed  ? QUOIT_EXISTED_YES
+                       : from->hidden ? QUOIT_EXISTED_NOT_KNOWN
+                                      : QUOIT_EXISTED_NO};
         if (!from->existed && answer->outcome == TXN_DONE && q->session.is_blind[i])
             list[i].existed = QUOIT_EXISTED_NOT_KNOWN;
     }

@@ -42,7 +42,8 @@ struct quoit_item_result {
     struct quoit_version version;
     uint64_t expires_ms, ttl_ms; /* as in struct quoit_expiry */
     /* The key had a value before this item; of a get: it was found. A PUT that does not look at its
-     * key may not know it. A DEL by a user who may not read the key tells QUOIT_EXISTED_NO. */
+     * key may not know it. A DEL by a user who may not read the key gets
+     * QUOIT_EXISTED_NOT_KNOWN, or QUOIT_EXISTED_NO from a cluster below level 7. */
     enum quoit_existed existed;
 };
 

@@ -137,7 +137,7 @@ const struct wire_response *auth_redact(struct auth *d, const struct wire_respon
 /* The same for the result of a transaction that has passed as AUTH_BLIND. */
 const struct wire_response *auth_redact_txn(struct auth *d, const struct wire_response *res,
                                             const struct wire_txn_request *txn,
-                                            struct wire_response *room);
+                                            const struct ring *ring, struct wire_response *room);
 
 /* ---- auth_rate_limit.c
  * --------------------------------------------------------------------------- */

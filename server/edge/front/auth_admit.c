@@ -7,6 +7,7 @@
  */
 #include "server/edge/front/auth_impl.h"
 
+#include "proto/level.h"
 #include "proto/scan_cursor.h"
 #include "proto/tls/crypto.h"
 #include "proto/unfiltered.h"
@@ -518,7 +519,7 @@ static void hide_existence(struct wire_response *res)
 /* Only a del tells of a key without the right to read it: a plain put does not look at its key. */
 const struct wire_response *auth_redact_txn(struct auth *d, const struct wire_response *res,
                                             const struct wire_txn_request *txn,
-                                            struct wire_response *room)
+                                            const struct ring *ring, struct wire_response *room)
 {
     struct wire_update_result *results = d->way->results;
 
@@ -528,7 +529,8 @@ const struct wire_response *auth_redact_txn(struct auth *d, const struct wire_re
     for (size_t i = 0; i < txn->n_items; i++) {
         results[i] = res->u.txn.results[i];
         if (txn->items[i].update.kind == UPDATE_DELETE && !may_read(d, &txn->items[i].key))
-            results[i] = (struct wire_update_result){.done = true};
+            results[i] = (struct wire_update_result){
+                .done = true, .hidden = ring_wire(ring)->level >= LEVEL_HIDDEN_RESULTS};
     }
     *room = *res;
     room->u.txn.results = results;

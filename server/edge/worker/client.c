@@ -107,7 +107,7 @@ const struct wire_response *client_screen(struct client *cl, const struct effect
     if (auth->state == AUTH_FREE)
         return res;
     if (is_blind && res->type == RESULT_TXN)
-        return auth_redact_txn(auth, res, e->u.reply.txn, room);
+        return auth_redact_txn(auth, res, e->u.reply.txn, cl->wl->ring, room);
     return auth_redact(auth, res, is_blind, room);
 }
 

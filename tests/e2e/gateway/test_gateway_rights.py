@@ -159,6 +159,16 @@ def a_prefix_grant_hides_the_other_keys():
         g.get(key_path("strong", "out/key"), expect=200)
 
 
+def a_delete_does_not_say_whether_an_unreadable_key_existed():
+    with served() as (c, root, g):
+        c.add_user("blind", grant(WRITE, STRONG), password=PASSWORD)
+        deletes = items(item("delete"), item("delete", "in/none"))
+        for auth, wanted in (("blind", PASSWORD), [None, None]), (ANN, [True, False]):
+            fill(root)
+            told = g.post("/v1/transactions", **deletes, auth=auth, expect=200).json
+            equal([one.get("existed") for one in told["items"]], wanted, auth[0])
+
+
 def idempotency_markers_belong_to_their_user():
     with served() as (c, root, g):
         def increment(auth, status):
@@ -221,6 +231,7 @@ def a_rate_limit_throttles_only_its_user():
 
 if __name__ == "__main__":
     main([every_route_follows_the_table, a_prefix_grant_hides_the_other_keys,
+          a_delete_does_not_say_whether_an_unreadable_key_existed,
           idempotency_markers_belong_to_their_user, cached_logins_and_watches_lose_what_is_revoked,
           wrong_passwords_block_only_their_caller, a_rate_limit_throttles_only_its_user],
          sys.argv[3:])

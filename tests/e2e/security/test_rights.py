@@ -210,6 +210,7 @@ def check_results_are_screened(root, ann):
     for there, absent in told[0:2], told[2:4]:
         equal(*([f.name for f, _ in result.ListFields()] for result in (there, absent)),
               "fields of the results with and without a value before")
+    equal([told[i].hidden for i in (2, 3, 5)], [True, True, False], "the deletes are hidden")
     check(told[0].version.hlc, "a put tells its version")
     equal((told[4].value, told[5].existed), (b"there", True), "what she may read")
 

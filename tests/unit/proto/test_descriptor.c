@@ -519,7 +519,8 @@ static void field_numbers_of_strong_buckets_never_change(void **state)
                    {"ttl_ms", 4}, {"expires_ms", 5}, {"forever", 6}, {"type", 7});
     ASSERT_NUMBERS(quoit__get_request__descriptor, {"key", 1}, {"level", 2}, {"any_type", 3});
     ASSERT_NUMBERS(quoit__update_result__descriptor, {"done", 1}, {"existed", 2}, {"version", 3},
-                   {"value", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"replicas", 7}, {"type", 8});
+                   {"value", 4}, {"expires_ms", 5}, {"ttl_ms", 6}, {"replicas", 7}, {"type", 8},
+                   {"hidden", 9});
     ASSERT_NUMBERS(quoit__attempt__descriptor, {"id", 1}, {"mark", 2}, {"doubt_first", 3},
                    {"doubt_last", 4});
     ASSERT_NUMBERS(quoit__strong_load__descriptor, {"n_led", 1}, {"n_terms", 2}, {"n_settled", 3},
@@ -616,7 +617,7 @@ static void numbers_of_feeds_never_change(void **state)
                    {"settled", 4}, {"kept", 5}, {"timeline", 6});
     ASSERT_NUMBERS(quoit__peer__journal__descriptor, {"changes", 1}, {"only", 2});
     ASSERT_NUMBERS(quoit__peer__noted__descriptor, {"at", 1}, {"span", 2}, {"key", 3},
-                   {"incarnation", 4}, {"settled", 5}, {"timeline", 6});
+                   {"incarnation", 4}, {"settled", 5}, {"timeline", 6}, {"is_provisional", 7});
     ASSERT_NUMBERS(quoit__peer__journal_reply__descriptor, {"noted", 1}, {"position", 2},
                    {"lost", 3}, {"at_end", 4});
 }
