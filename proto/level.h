@@ -6,6 +6,8 @@
 #ifndef QUOIT_PROTO_LEVEL_H
 #define QUOIT_PROTO_LEVEL_H
 
+#include "proto/base/limits.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -91,6 +93,8 @@
 #define LEVEL_ARCHIVE_TRASH LEVEL_RECOVERY
 /* And the latest strong stamp in a replica's page, for which a range delete waits. */
 #define LEVEL_SCAN_HIGH LEVEL_RECOVERY
+/* And transactions of more than LIMIT_TXN_SMALL_ITEMS, whose places need more than a byte. */
+#define LEVEL_LARGE_TXN LEVEL_RECOVERY
 /* And the length of the stored value in a leader's reply, for byte rates. */
 #define LEVEL_STORED_BYTES LEVEL_RECOVERY
 /* And frames with several gets, puts or replies between nodes. */
@@ -100,6 +104,12 @@
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);
+
+/* The most items of a transaction in a cluster of this level. */
+static inline uint32_t level_txn_items(uint32_t cluster)
+{
+    return cluster >= LEVEL_LARGE_TXN ? LIMIT_TXN_ITEMS : LIMIT_TXN_SMALL_ITEMS;
+}
 
 /* True if a request to raise a cluster to `wanted` succeeds without a change. A script that asks
  * for level 5 must keep working when new clusters start higher. Asking a higher cluster for less

@@ -17,7 +17,7 @@
 #include "proto/base/slice.h"
 
 #define SPREAD_KEYS_MIN 2u
-#define SPREAD_KEYS_MAX LIMIT_TXN_ITEMS /* a sum is one transaction */
+#define SPREAD_KEYS_MAX LIMIT_TXN_SMALL_ITEMS /* a sum is one transaction */
 /* Partitions that advice proposes for derived keys that share one: they reach most nodes. */
 #define SPREAD_SPLIT_PARTS 8u
 

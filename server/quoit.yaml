@@ -42,8 +42,9 @@ data: /var/lib/quoit
 # Whether Redis clients may run Lua scripts. Use the same value on all nodes.
 #redis-scripts: on
 
-# Run an MSET, or a MULTI without WATCH, of more than 100 keys in atomic parts of 100 keys, instead
-# of refusing it. Other clients can then see a batch half applied, and a failure can leave it so.
+# Run an MSET, or a MULTI without WATCH, of more than 1,000 keys (100 below cluster level 7) in
+# atomic parts of 100 keys, instead of refusing it. Other clients can then see a batch half applied,
+# and a failure can leave it so.
 #redis-split-batches: off
 
 # Address advertised to clients; defaults to listen. Required when listen is 0.0.0.0 or [::].

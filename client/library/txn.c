@@ -11,10 +11,15 @@
 #include "proto/wire/write_retry_rule.h"
 
 /* equal by value, which is the point: NOLINTBEGIN(misc-redundant-expression) */
-static_assert(QUOIT_TXN_ITEMS_MAX == LIMIT_TXN_ITEMS && QUOIT_TXN_BYTES_MAX == LIMIT_TXN_BYTES &&
+static_assert(QUOIT_TXN_ITEMS_MAX == LIMIT_TXN_SMALL_ITEMS &&
+                  QUOIT_TXN_LARGE_ITEMS_MAX == LIMIT_TXN_ITEMS &&
+                  QUOIT_TXN_BYTES_MAX == LIMIT_TXN_BYTES &&
                   QUOIT_TICKET_MS == LIMIT_TXN_OUTCOME_MS && QUOIT_TICKET_BYTES > TXN_ID_CHARS,
               "limits");
 /* NOLINTEND(misc-redundant-expression) */
+
+/* Items that are converted without an allocation. */
+#define FEW_ITEMS 16u
 
 static const struct quoit_txn nothing_told = {.item = QUOIT_NO_ITEM, .text = ""};
 
@@ -71,7 +76,7 @@ int txn_check_count(struct quoit *q, size_t n)
     if (n == 0)
         return refuse(q, -ERR_BAD_REQUEST, "the transaction is empty: give it an item at least");
     if (n > LIMIT_TXN_ITEMS)
-        return refuse_size(q, -ERR_BAD_REQUEST, "a transaction has at most 100 items: split it",
+        return refuse_size(q, -ERR_BAD_REQUEST, "a transaction has at most 1,000 items: split it",
                            LIMIT_TXN_ITEMS, n);
     return 0;
 }
@@ -164,9 +169,9 @@ int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, si
                              const struct quoit_options *options, quoit_callback callback,
                              void *ctx)
 {
-    struct wire_txn_item ours[LIMIT_TXN_ITEMS];
+    struct wire_txn_item few[FEW_ITEMS], *ours = few;
     struct wire_txn_request txn = {
-        .items = ours, .n_items = n_items, .reservation = reservation, .reserve_ms = lease_ms};
+        .n_items = n_items, .reservation = reservation, .reserve_ms = lease_ms};
     struct quoit_txn refused = {.item = QUOIT_NO_ITEM, .text = q->refusal.text};
     struct arena arena;
     int r = txn_begin(q, told, options);
@@ -174,7 +179,10 @@ int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, si
     arena_init(&arena, SIZE_MAX);
     if (r == 0)
         r = txn_check_count(q, items ? n_items : 0);
-    for (size_t i = 0; r == 0 && items && i < n_items; i++) {
+    if (r == 0 && n_items > FEW_ITEMS && !(ours = arena_alloc(&arena, n_items * sizeof(*ours))))
+        r = refuse(q, -ERR_NO_MEMORY, err_text(ERR_NO_MEMORY));
+    txn.items = ours;
+    for (size_t i = 0; r == 0 && items && ours && i < n_items; i++) {
         r = txn_read_item(q, &items[i], options ? options->bucket : 0, &arena, &ours[i]);
         if (r < 0) {
             refused.item = i;

@@ -18,6 +18,7 @@
 #include "client/library/spread.h"
 #include "client/library/txn.h"
 #include "client/library/update_convert.h"
+#include "proto/base/array.h"
 #include "proto/base/backoff.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -53,8 +54,8 @@ struct ending {
 
 /* The items that a run commits. Updates have the same indexes as in quoit_tx.items. */
 struct commit {
-    struct wire_txn_item items[2 * LIMIT_TXN_ITEMS];
-    size_t origins[2 * LIMIT_TXN_ITEMS]; /* of each item's condition, in quoit_tx.items */
+    struct wire_txn_item *items; /* both lie in the run's arena */
+    size_t *origins;             /* of each item's condition, in quoit_tx.items */
     size_t first, n;
 };
 
@@ -62,7 +63,7 @@ struct reservation {
     uint64_t id; /* 0: the present run has none */
     uint32_t lease_ms;
     struct arena arena; /* holds the keys */
-    struct wire_txn_item keys[LIMIT_TXN_ITEMS];
+    struct wire_txn_item *keys;
     size_t n_keys;
 };
 
@@ -75,9 +76,9 @@ struct quoit_tx {
     /* Of the present run: */
     struct reservation reservation;
     struct arena arena;
-    struct wire_txn_item items[2 * LIMIT_TXN_ITEMS]; /* n_reads checks, then n_updates updates */
-    struct read reads[LIMIT_TXN_ITEMS];
-    size_t n_reads, n_updates;
+    struct wire_txn_item *items; /* n_reads checks, then n_updates updates */
+    struct read *reads;
+    size_t n_reads, n_updates, items_cap, reads_cap;
     struct commit commit;
     struct ending end; /* while the body runs: the first failure of its calls, or code 0 */
 };
@@ -156,6 +157,17 @@ static int read_item(struct quoit_tx *tx, struct quoit_item item, const struct q
     return r < 0 ? end_refused(tx, r) : 0;
 }
 
+static bool grow(struct quoit_tx *tx)
+{
+    struct wire_txn_item *items =
+        array_grow(tx->items, &tx->items_cap, tx->n_reads + tx->n_updates + 1, sizeof(*items));
+    struct read *reads = array_grow(tx->reads, &tx->reads_cap, tx->n_reads + 1, sizeof(*reads));
+
+    tx->items = items ? items : tx->items;
+    tx->reads = reads ? reads : tx->reads;
+    return items && reads;
+}
+
 /* Makes sure that there is room for one more read or update, and gives it bytes of its own. */
 static int admit(struct quoit_tx *tx, size_t n_before, struct wire_txn_item *item)
 {
@@ -163,8 +175,9 @@ static int admit(struct quoit_tx *tx, size_t n_before, struct wire_txn_item *ite
 
     if (r < 0)
         return end_refused(tx, r);
-    if (!keep(&tx->arena, &item->key.partition) || !keep(&tx->arena, &item->key.sort) ||
-        !keep(&tx->arena, &item->value) || !keep(&tx->arena, &item->update.if_value))
+    if (!grow(tx) || !keep(&tx->arena, &item->key.partition) ||
+        !keep(&tx->arena, &item->key.sort) || !keep(&tx->arena, &item->value) ||
+        !keep(&tx->arena, &item->update.if_value))
         return end_with_code(tx, -ERR_NO_MEMORY, NULL);
     return 0;
 }
@@ -326,6 +339,12 @@ static void plan_commit(struct quoit_tx *tx)
     size_t end = tx->n_reads + tx->n_updates;
     int r;
 
+    c->items = arena_alloc(&tx->arena, end * sizeof(*c->items));
+    c->origins = arena_alloc(&tx->arena, end * sizeof(*c->origins));
+    if (!c->items || !c->origins) {
+        end_with_code(tx, -ERR_NO_MEMORY, NULL);
+        return;
+    }
     c->first = tx->n_reads;
     for (size_t i = c->first; i < end; i++) {
         c->items[i] = tx->items[i];
@@ -457,6 +476,9 @@ static bool list_keys(struct quoit_tx *tx)
 
     arena_reset(&r->arena, SIZE_MAX);
     r->n_keys = 0;
+    r->keys = arena_alloc(&r->arena, (tx->n_reads + tx->n_updates) * sizeof(*r->keys));
+    if (!r->keys)
+        return false;
     for (size_t i = 0; i < tx->n_reads + tx->n_updates && r->n_keys < LIMIT_TXN_ITEMS; i++) {
         struct key key = tx->items[i].key;
         size_t at = 0;
@@ -564,6 +586,8 @@ int quoit_transact(struct quoit *q, quoit_tx_body body, void *ctx, struct quoit_
         *ret = result;
     arena_deinit(&tx->arena);
     arena_deinit(&tx->reservation.arena);
+    free(tx->items);
+    free(tx->reads);
     free(tx);
     return result.code;
 }

@@ -18,7 +18,10 @@
 
 /* Items of one transaction. After a conflict its keys are taken one after the other, each with a
  * sync, and that must fit a time-out. */
-#define LIMIT_TXN_ITEMS 100u
+#define LIMIT_TXN_ITEMS 1000u
+/* Items of a transaction below level 7. It is also the most that one works on at once, so that a
+ * large one takes no more of a worker than a small one. */
+#define LIMIT_TXN_SMALL_ITEMS 100u
 /* Bytes of values that a transaction sends, and again of those that it reads. A key that it holds
  * keeps its old and its new value in one record. */
 #define LIMIT_TXN_BYTES (4u << 20)

@@ -447,12 +447,12 @@ void pb_rules_attempt(struct pb_reader *r, struct wire_request *ret)
     pb_need(r, a->doubt_first <= a->doubt_last, WIRE_MALFORMED "doubt_first is above doubt_last");
 }
 
-_Static_assert(LIMIT_TXN_ITEMS == 100, "read_txn's sentence names the limit");
+_Static_assert(LIMIT_TXN_ITEMS == 1000, "read_txn's sentence names the limit");
 
 static void read_txn(const Quoit__Request *pb, struct pb_reader *r, struct wire_request *ret)
 {
     pb_need(r, pb->txn->n_items <= LIMIT_TXN_ITEMS,
-            "a transaction has at most 100 items: split it into several");
+            "a transaction has at most 1,000 items: split it into several");
     pb_read_request(pb, r, ret);
     pb_need(r, pb->attempt != NULL, WIRE_MALFORMED "a transaction needs an attempt");
     if (r->error)

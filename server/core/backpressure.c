@@ -10,7 +10,7 @@
 static uint32_t room_of(const struct worker *w, bool is_write)
 {
     uint32_t n_own = is_write ? w->n_writes : w->ops_used - w->n_writes;
-    uint64_t n_both_max = minus_u64(admission_share(w->ops_max), LIMIT_TXN_ITEMS);
+    uint64_t n_both_max = minus_u64(admission_share(w->ops_max), LIMIT_TXN_SMALL_ITEMS);
     uint64_t n_max = max_u64(n_both_max / 2, minus_u64(n_both_max, w->ops_used - n_own));
 
     n_max = min_u64(n_max, admission_share(is_write ? w->writes.limit : w->reads.limit));

@@ -9,7 +9,7 @@ const open = (port, namespace) =>
   createKeyv(`redis://127.0.0.1:${port}`, {namespace}).on('error', assert.ifError);
 const [cache, same] = ports.map((port) => open(port, 'cache'));
 const users = open(ports[0], 'users');
-const keys = numbered('k', 100); // its calls on many keys are one MULTI
+const keys = numbered('k', 1000); // its calls on many keys are one MULTI
 
 run([
   async function valuesKeepTheirTypes() {

@@ -166,11 +166,11 @@ def django_sets_and_deletes_many_keys(c):
     equal((cache.delete_pattern("item:*"), other.keys("*")), (500, ["page"]))
 
 
-def django_sets_100_keys_without_split_batches(_):
+def django_sets_500_keys_without_split_batches(_):
     with rig.cluster(3, redis=True) as c:
         cache, other = django_caches(c)
-        cache.set_many(items(100), DAY_S)
-        equal(dict(other.get_many(items(100))), items(100))
+        cache.set_many(items(500), DAY_S)
+        equal(dict(other.get_many(items(500))), items(500))
 
 
 def flask_limiter_refuses_the_sixth_request(c):
@@ -209,7 +209,7 @@ TESTS = [redis_pys_lock_changes_hands, redis_py_reloads_a_flushed_script,
          django_counts_through_failovers,
          django_counts_beyond_64_bits,
          django_clears_only_its_database, django_sets_and_deletes_many_keys,
-         django_sets_100_keys_without_split_batches,
+         django_sets_500_keys_without_split_batches,
          flask_limiter_refuses_the_sixth_request, laravel_caches_locks_and_limits,
          phps_sessions_are_locked_and_unlocked, rails_caches, locks_and_limiters_of_npm_work]
 

@@ -172,7 +172,7 @@ static void on_result(struct quoit *q, const struct quoit_result *r, void *ctx)
 
 static int send_txn(struct call *c)
 {
-    struct quoit_item items[QUOIT_TXN_ITEMS_MAX] = {0};
+    struct quoit_item items[QUOIT_TXN_LARGE_ITEMS_MAX];
     int r;
 
     for (size_t i = 0; i < n_items(c); i++) {

@@ -53,7 +53,7 @@ struct operation *idempotency_marker(struct args *query, const struct operation 
                                      "Idempotency-Key needs a gateway with --idempotency-bucket");
     if (!*header)
         args_refuse(query, "Idempotency-Key is empty");
-    if (n == QUOIT_TXN_ITEMS_MAX)
+    if (n == QUOIT_TXN_LARGE_ITEMS_MAX)
         args_refuse(query, "a transaction with an Idempotency-Key has at most %zu items", n - 1);
     m = query->problem->status ? NULL : args_alloc(query, sizeof(*m));
     if (!m)

@@ -280,7 +280,8 @@ struct operation *operations_of_request(struct args *query, bool is_transaction,
     if (!is_transaction)
         refuse_header(query, "Idempotency-Key");
     args_of_json(&a, query->x, query->x->body, query->problem);
-    items = args_array(&a, "items", is_transaction ? QUOIT_TXN_ITEMS_MAX : BATCH_ITEMS_MAX, &n);
+    items =
+        args_array(&a, "items", is_transaction ? QUOIT_TXN_LARGE_ITEMS_MAX : BATCH_ITEMS_MAX, &n);
     if (!args_end(&a) || !items) {
         args_refuse(&a, "the body needs an array `items`");
         return NULL;

@@ -22,7 +22,7 @@ static int ask_outcome(struct cli *cli)
 
 static int send_items(struct cli *cli, const struct script *s)
 {
-    struct quoit_item items[QUOIT_TXN_ITEMS_MAX];
+    struct quoit_item items[QUOIT_TXN_LARGE_ITEMS_MAX];
     struct quoit_txn told = {.size = sizeof(told)};
     struct quoit_result r;
 
@@ -120,8 +120,8 @@ const struct verb verb_txn = {
     .about = "Each line of FILE or standard input is a get, check, put, del, add, patch,\n"
              "expire or persist, written as in the shell, with its own options and -b. `check`\n"
              "only tests a condition; a get can have one too. If every condition holds, all\n"
-             "lines take effect atomically; otherwise none does. The limit is 100 keys and\n"
-             "4 MiB.\n\n"
+             "lines take effect atomically; otherwise none does. The limit is 1,000 keys\n"
+             "(100 below cluster level 7) and 4 MiB.\n\n"
              "Nothing is sent until all lines have been parsed. If the first line is `txn`,\n"
              "the last must be `commit`, which guards against truncated input. In the shell,\n"
              "`txn` collects the following lines until `commit` or `discard`.\n\n"

@@ -78,11 +78,11 @@ static int add_item(struct script *s, struct script_line *l, const char *key)
     struct script_item *item = &s->items[s->n_items];
     size_t key_bytes;
 
-    if (s->n_items == QUOIT_TXN_ITEMS_MAX)
+    if (s->n_items == QUOIT_TXN_LARGE_ITEMS_MAX)
         return report_usage(&l->cli,
                             "a transaction has at most %u items, one for each key of a line. Split "
                             "it, or keep what changes together in one value",
-                            QUOIT_TXN_ITEMS_MAX);
+                            QUOIT_TXN_LARGE_ITEMS_MAX);
     s->n_items++;
     item->line = l;
     if (cli_key(&l->cli, key, &item->key) != CLI_OK)
@@ -257,7 +257,7 @@ void script_free(struct script *s)
 {
     if (!s)
         return;
-    for (size_t i = 0; i <= QUOIT_TXN_ITEMS_MAX; i++) {
+    for (size_t i = 0; i <= s->n_lines && i <= QUOIT_TXN_LARGE_ITEMS_MAX; i++) {
         parsed_update_deinit(&s->lines[i].update);
         line_deinit(&s->lines[i].parsed);
         words_deinit(&s->lines[i].words);

@@ -23,8 +23,9 @@ struct script_item {
 };
 
 struct script {
-    struct script_line lines[QUOIT_TXN_ITEMS_MAX + 1]; /* one more, to parse and then refuse */
-    struct script_item items[QUOIT_TXN_ITEMS_MAX];
+    struct script_line
+        lines[QUOIT_TXN_LARGE_ITEMS_MAX + 1]; /* one more, to parse and then refuse */
+    struct script_item items[QUOIT_TXN_LARGE_ITEMS_MAX];
     size_t n_lines, n_items;
     size_t value_bytes; /* of values and --if-values */
     bool writes;

@@ -8,7 +8,7 @@
 #include "client/command/shared/cli/progress.h"
 #include "client/command/shared/formats/text_file.h"
 
-/* Bytes of text: more than QUOIT_TXN_ITEMS_MAX lines of the greatest length. */
+/* Bytes of text: twice the values of a transaction. */
 #define SCRIPT_BYTES_MAX (8u << 20)
 
 int script_file_read(const struct cli *cli, const char *path, struct buf *out)
@@ -16,7 +16,7 @@ int script_file_read(const struct cli *cli, const char *path, struct buf *out)
     int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO, code;
     struct text why_max = text_format("and a transaction at most %u items. `quoit import` stores "
                                       "many records.",
-                                      QUOIT_TXN_ITEMS_MAX);
+                                      QUOIT_TXN_LARGE_ITEMS_MAX);
 
     if (fd < 0)
         return report_usage(cli,

@@ -64,8 +64,8 @@ class Cache(_cache.BaseCache[Out]):
 
 class Transaction(_txn.BaseTransaction[Out, In]):
     """Items that take effect at one instant, or not at all. Bucket.transaction gives one. Its
-    methods only collect the items, up to 100 with 4 MiB of values; `commit` sends them. The items
-    of one key apply in order.
+    methods only collect the items, up to 1,000 (100 below cluster level 7) with 4 MiB of values;
+    `commit` sends them. The items of one key apply in order.
 
     If adding an item raises, as for an argument of the wrong type, the transaction is spoiled:
     its commit raises Invalid and writes nothing. The same holds for a Tx.
@@ -469,7 +469,7 @@ class Bucket(BaseBucket[Out, In]):
 
         The reads of one run may be inconsistent with each other; such a run is discarded, however
         it ends. So an exception of the body is raised only after the reads were checked. It writes
-        nothing. Keys read and writes together are at most 100. A key that is read and written
+        nothing. Keys read and writes together are at most 1,000. A key that is read and written
         counts once, unless its first item is an expire or a patch, or has a condition.
 
         timeout: for each request, and no run begins after it: Unavailable is raised instead.

@@ -32,7 +32,7 @@ _KINDS = {"get": _native.UPDATE_GET, "check": _native.UPDATE_CHECK, "put": _nati
           "delete": _native.UPDATE_DEL, "add": _native.UPDATE_ADD, "expire": _native.UPDATE_EXPIRE,
           "patch": _native.UPDATE_PATCH}
 _ABSENT: "_native.Condition" = _native.IF_ABSENT, 0, 0, b"", 0
-_ITEMS_MAX = 100
+_ITEMS_MAX = 1000
 
 # An item, its update, and what makes its result of its answer.
 Entry: TypeAlias = "tuple[Item, _native.Update, Callable[[_native.Answer], Any]]"

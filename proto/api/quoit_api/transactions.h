@@ -18,10 +18,11 @@
  * writes of others never hide its outcome. Its `ticket` is the transaction id: 64 letters and
  * digits. */
 
-#define QUOIT_TXN_ITEMS_MAX 100u
-#define QUOIT_TXN_BYTES_MAX (4u << 20) /* values and if_values sent; and again the values read */
-#define QUOIT_TICKET_BYTES 80u         /* room for a ticket and its final 0 */
-#define QUOIT_TICKET_MS 600000u        /* time for which a ticket can be asked about */
+#define QUOIT_TXN_ITEMS_MAX 100u        /* at any cluster level */
+#define QUOIT_TXN_LARGE_ITEMS_MAX 1000u /* from cluster level 7 on. Since 0.5.0 */
+#define QUOIT_TXN_BYTES_MAX (4u << 20)  /* values and if_values sent; and again the values read */
+#define QUOIT_TICKET_BYTES 80u          /* room for a ticket and its final 0 */
+#define QUOIT_TICKET_MS 600000u         /* time for which a ticket can be asked about */
 #define QUOIT_NO_ITEM SIZE_MAX
 
 /* Passed in arrays and without a size field, so its size and layout are fixed. New options of an
@@ -75,7 +76,8 @@ struct quoit_txn {
  * -QUOIT_ERR_OVERLOADED: other transactions held its keys until the timeout.
  * -QUOIT_ERR_LEVEL_LOW, -QUOIT_ERR_UNSUPPORTED: the cluster or the node is too old; see the text.
  * -QUOIT_ERR_VALUE_TOO_LARGE: more than QUOIT_TXN_BYTES_MAX.
- * -QUOIT_ERR_BAD_REQUEST: no items, more than QUOIT_TXN_ITEMS_MAX, or a wrong update or size. */
+ * -QUOIT_ERR_BAD_REQUEST: no items, more than QUOIT_TXN_LARGE_ITEMS_MAX, or a wrong update or size.
+ * A node of 0.4.0 or earlier also gives it for more than QUOIT_TXN_ITEMS_MAX. */
 QUOIT_API int quoit_txn_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
                               struct quoit_txn *told, const struct quoit_options *options,
                               quoit_callback callback, void *ctx);
@@ -132,9 +134,9 @@ typedef int (*quoit_tx_body)(struct quoit_tx *tx, void *ctx);
  * unchanged. If one has changed, it pauses and runs `body` again. The reads of a body that writes
  * nothing, or that aborts, are checked in the same way. The timeout is for all runs together, but a
  * commit that begins late still gets a second. Keys read and updates together are at most
- * QUOIT_TXN_ITEMS_MAX; a key that is read and written counts once, unless its first update is an
- * EXPIRE or PATCH or has a condition. Blocks. `told` gets no results; its `item` counts the updates
- * of the last run.
+ * QUOIT_TXN_LARGE_ITEMS_MAX; a key that is read and written counts once, unless its first update is
+ * an EXPIRE or PATCH or has a condition. Blocks. `told` gets no results; its `item` counts the
+ * updates of the last run.
  *
  * 0: the last run has taken effect, at one instant.
  * What the body has returned: it has aborted, on reads that fit together. Nothing was written.

@@ -1,6 +1,7 @@
 /* request_counts: see request_counts.h. */
 #include "server/core/activity/request_counts.h"
 #include "proto/base/err.h"
+#include "proto/base/hash_index.h"
 #include "proto/base/number.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -178,11 +179,12 @@ static struct subject subject_of_item(const struct ring *ring, const struct wire
                             .is_write = update_kind_writes(item->update.kind)};
 }
 
-static bool share_row(enum sheet_list list, const struct subject *a, const struct subject *b)
+static uint64_t row_of(enum sheet_list list, const struct subject *s)
 {
-    return list == SHEET_KEYS         ? a->token == b->token
-           : list == SHEET_PARTITIONS ? a->partition == b->partition
-                                      : list == SHEET_USERS || a->bucket == b->bucket;
+    return list == SHEET_KEYS         ? s->token
+           : list == SHEET_PARTITIONS ? s->partition
+           : list == SHEET_BUCKETS    ? s->bucket
+                                      : 0;
 }
 
 static struct usage *usage_in(struct request_counts *t, enum sheet_list list,
@@ -200,25 +202,44 @@ static struct usage *usage_in(struct request_counts *t, enum sheet_list list,
     return key ? &key->usage : &t->nowhere;
 }
 
-/* Counts the item `at` together with all later ones of the same row, and returns that row's usage.
- * Returns t->nowhere if an earlier item has done so. */
-static struct usage *count_row(struct request_counts *t, enum sheet_list list,
-                               const struct subject *items, size_t n, size_t at, struct slice user)
+/* Counts the items of one row together. Of the first n_timed items, each that is the first of its
+ * row gets the row's usage in t->timed, and the others t->nowhere. */
+static void count_rows(struct request_counts *t, enum sheet_list list, const struct subject *items,
+                       size_t n, struct slice user, size_t n_timed)
 {
-    struct subject sum = items[at];
-    struct usage *usage;
+    struct {
+        uint32_t n_written;
+        bool is_first, is_write;
+    } sums[LIMIT_TXN_ITEMS];
+    uint16_t slots[HASH_INDEX_SLOTS(LIMIT_TXN_ITEMS)], *slot;
+    struct hash_index index = hash_index_empty(slots, n);
 
+    memset(sums, 0, n * sizeof(*sums));
     for (size_t i = 0; i < n; i++) {
-        if (i == at || !share_row(list, &items[i], &items[at]))
-            continue;
-        if (i < at)
-            return &t->nowhere;
-        sum.n_written += items[i].n_written;
-        sum.is_write |= items[i].is_write;
+        uint64_t row = row_of(list, &items[i]), hash = mix_u64(row);
+
+        while (*(slot = hash_index_probe(&index, &hash)) && row_of(list, &items[*slot - 1]) != row)
+            ;
+        sums[i].is_first = *slot == 0;
+        if (sums[i].is_first)
+            *slot = (uint16_t)(i + 1);
+        sums[*slot - 1].n_written += items[i].n_written;
+        sums[*slot - 1].is_write |= items[i].is_write;
     }
-    usage = usage_in(t, list, &sum, user);
-    usage_count(usage, sum.is_write ? USAGE_WRITES : USAGE_READS, sum.n_written);
-    return usage;
+    for (size_t i = 0; i < n; i++) {
+        struct usage *usage = &t->nowhere;
+
+        if (sums[i].is_first) {
+            struct subject sum = items[i];
+
+            sum.n_written = sums[i].n_written;
+            sum.is_write = sums[i].is_write;
+            usage = usage_in(t, list, &sum, user);
+            usage_count(usage, sum.is_write ? USAGE_WRITES : USAGE_READS, sum.n_written);
+        }
+        if (i < n_timed)
+            t->timed[t->n_timed + i].of[list] = usage;
+    }
 }
 
 void request_counts_count_txn(struct request_counts *t, const struct ring *ring,
@@ -235,13 +256,8 @@ void request_counts_count_txn(struct request_counts *t, const struct ring *ring,
         items[i] =
             subject_of_item(ring, &txn->items[i], has_values ? res->u.txn.results[i].value.len : 0);
     items[0].n_written += (uint32_t)(txn->commands.len + (has_values ? res->u.txn.replies.len : 0));
-    for (size_t i = 0; i < txn->n_items; i++)
-        for (enum sheet_list list = 0; list < SHEET_LISTS; list++) {
-            struct usage *usage = count_row(t, list, items, txn->n_items, i, user);
-
-            if (i < n_timed)
-                timed[i].of[list] = usage;
-        }
+    for (enum sheet_list list = 0; list < SHEET_LISTS; list++)
+        count_rows(t, list, items, txn->n_items, user, n_timed);
     if (--t->until_timed > 0)
         return;
     for (uint32_t i = 0, every = draw_timed(t); i < n_timed; i++, t->n_timed++) {

@@ -35,7 +35,8 @@ void intent_write(const struct intent *intent, uint8_t *to)
 
     memcpy(to, intent->id.b, WIRE_ID_BYTES);
     bytes_put_le(to + 16, intent->mark, 8);
-    bytes_put_le(to + 24, intent->time_ms, 8);
+    bytes_put_le(to + 24, intent->time_ms, 7);
+    to[31] = (uint8_t)(intent->place >> 8);
     bytes_put_le(to + 32, before->origin.hlc, 8);
     bytes_put_le(to + 40, before->origin.actor, 8);
     bytes_put_le(to + 48, before->request_id, 8);
@@ -76,8 +77,8 @@ struct intent intent_read(const struct state *record)
     old = slice_of(values.data, (size_t)min_u64(bytes_get_le(head + 72, 3), values.len));
     intent = (struct intent){
         .mark = bytes_get_le(head + 16, 8),
-        .time_ms = bytes_get_le(head + 24, 8),
-        .place = head[76],
+        .time_ms = bytes_get_le(head + 24, 7),
+        .place = (uint32_t)head[31] << 8 | head[76],
         .home = head[75],
         .changes = head[77] & CHANGES,
         .before = state_of(head[77] & HAD_VALUE, head[77] >> TYPE_BEFORE_SHIFT, old, head + 56),

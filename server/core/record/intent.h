@@ -6,8 +6,8 @@
  *
  *      0  16   the transaction id            56  u64  expiry time before
  *     16  u64  the attempt's mark            64  u64  expiry time after
- *     24  u64  time_ms                       72  u24  length of the value before; u8 home
- *     32  u64  origin before: hlc, actor     76  u8   place
+ *     24  u56  time_ms; u8 place / 256       72  u24  length of the value before; u8 home
+ *     32  u64  origin before: hlc, actor     76  u8   place % 256
  *     48  u64  request id before             77  u8   1 had a value, 2 changes, 4 deletes,
  *     78       value before; value after              8 keeps the value, which is stored once;
  *                                                   bits 4, 5 the type before, 6, 7 after

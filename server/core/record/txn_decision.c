@@ -6,8 +6,9 @@
 
 #define COMMITTED_HEAD_BYTES 9u
 #define INTENT_HEAD_BYTES 25u
+#define LENGTH_BITS 14u
 
-_Static_assert(LIMIT_TXN_ITEMS <= UINT8_MAX, "a place fits its byte");
+_Static_assert(LIMIT_TXN_ITEMS <= DECISION_PLACES, "a place fits its ten bits");
 
 struct slice decision_list(uint32_t number, uint8_t bytes[DECISION_LIST_BYTES])
 {
@@ -48,13 +49,15 @@ struct decision decision_read(struct slice value)
 bool decision_next(struct slice *intents, struct decision_intent *ret)
 {
     struct slice head;
+    uint32_t first;
 
     if (!slice_take(intents, INTENT_HEAD_BYTES, &head))
         return false;
-    ret->place = head.data[0];
+    first = (uint32_t)bytes_get_le(head.data + 21, 2);
+    ret->place = first >> LENGTH_BITS << 8 | head.data[0];
     ret->bucket = (uint32_t)bytes_get_le(head.data + 1, 4);
     ret->origin = (struct version){bytes_get_le(head.data + 5, 8), bytes_get_le(head.data + 13, 8)};
-    return slice_take(intents, (size_t)bytes_get_le(head.data + 21, 2), &ret->first) &&
+    return slice_take(intents, first % (1u << LENGTH_BITS), &ret->first) &&
            slice_take(intents, (size_t)bytes_get_le(head.data + 23, 2), &ret->second);
 }
 
@@ -96,7 +99,7 @@ uint8_t *decision_write_intent(const struct decision_intent *intent, uint8_t *to
     bytes_put_le(to + 1, intent->bucket, 4);
     bytes_put_le(to + 5, intent->origin.hlc, 8);
     bytes_put_le(to + 13, intent->origin.actor, 8);
-    bytes_put_le(to + 21, intent->first.len, 2);
+    bytes_put_le(to + 21, intent->place >> 8 << LENGTH_BITS | intent->first.len, 2);
     bytes_put_le(to + 23, intent->second.len, 2);
     return slice_put(slice_put(to + INTENT_HEAD_BYTES, intent->first), intent->second);
 }

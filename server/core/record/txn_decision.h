@@ -8,7 +8,8 @@
  *
  *     BARRED      u8 1, u64 bar, u64 forgotten
  *     COMMITTED   u8 2, u64 epoch, and for each intent:
- *                 u8 place, u32 bucket, u64 origin's hlc and actor, u16 two lengths, two strings
+ *                 u8 place % 256, u32 bucket, u64 origin's hlc and actor, u16 two lengths, two
+ *                 strings. The two highest bits of the first length are place / 256
  *     CLOSED      u8 3
  *
  * The strings are the partition key and the sort key. A key in a bucket with its own partitions may
@@ -27,6 +28,8 @@
 #define DECISION_KEY_BYTES (DECISION_LIST_BYTES + WIRE_ID_BYTES)
 /* The longest value without its intents. */
 #define DECISION_HEAD_BYTES 17u
+/* Any place that is read is below this. */
+#define DECISION_PLACES 1024u
 
 enum decision_kind {
     DECISION_NONE,

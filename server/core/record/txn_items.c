@@ -12,20 +12,24 @@
 #define FOREVER 4u
 #define ANY_TYPE 8u
 #define TYPE_SHIFT 4u
+#define TYPE_MASK 3u
+#define INDEX_SHIFT 6u
 
 #define TEXT_TOO_MUCH_JSON                                                                         \
     "a transaction's patches and conditions may read 16 MiB for each key; nothing was written. "   \
     "Combine the patches of a large document"
 
 _Static_assert(TXN_ITEMS_JSON_BYTES == 16777216, "the sentence names the limit");
-_Static_assert(LIMIT_TTL_MS < 1ull << 56, "a time to live has seven bytes");
+_Static_assert(LIMIT_TTL_MS < 1ull << 48, "a time to live has six bytes");
+_Static_assert(LIMIT_TXN_ITEMS <= 1024, "an index has ten bits");
 
 /* ---- bytes --------------------------------------------------------------------------------- */
 
 uint8_t *txn_items_write_head(const struct txn_items_head *head, uint8_t *to)
 {
     memcpy(to, head->id.b, WIRE_ID_BYTES);
-    bytes_put_le(to + 16, head->bucket_ttl_ms, 7);
+    bytes_put_le(to + 16, head->bucket_ttl_ms, 6);
+    to[22] = (uint8_t)(head->place >> 8);
     to[23] = (uint8_t)head->home;
     to[24] = (uint8_t)head->place;
     return to + TXN_ITEMS_HEAD_BYTES;
@@ -33,9 +37,9 @@ uint8_t *txn_items_write_head(const struct txn_items_head *head, uint8_t *to)
 
 static struct txn_items_head read_head(struct slice items)
 {
-    struct txn_items_head head = {.bucket_ttl_ms = bytes_get_le(items.data + 16, 7),
+    struct txn_items_head head = {.bucket_ttl_ms = bytes_get_le(items.data + 16, 6),
                                   .home = items.data[23],
-                                  .place = items.data[24]};
+                                  .place = (uint32_t)items.data[22] << 8 | items.data[24]};
 
     memcpy(head.id.b, items.data, WIRE_ID_BYTES);
     return head;
@@ -60,7 +64,7 @@ uint8_t *txn_items_write(const struct wire_txn_item *item, uint32_t index, uint8
     to[2] = u->condition;
     to[3] = (uint8_t)((u->gives_old ? GIVES_OLD : 0) | (u->keeps_life ? KEEPS_LIFE : 0) |
                       (u->life.forever ? FOREVER : 0) | (u->any_type ? ANY_TYPE : 0) |
-                      (unsigned)u->type << TYPE_SHIFT);
+                      (unsigned)u->type << TYPE_SHIFT | index >> 8 << INDEX_SHIFT);
     bytes_put_le(to + 4, (uint64_t)u->amount, 8);
     bytes_put_le(to + 12, (uint64_t)u->at_least, 8);
     bytes_put_le(to + 20, u->if_version.hlc, 8);
@@ -81,13 +85,13 @@ static bool take_item(struct slice *rest, struct wire_txn_item *ret, uint32_t *r
     if (!slice_take(rest, ITEM_BYTES, &fixed))
         return false;
     at = fixed.data;
-    *ret_index = at[0];
+    *ret_index = (uint32_t)at[3] >> INDEX_SHIFT << 8 | at[0];
     ret->update = (struct wire_update){
         .kind = at[1],
         .condition = at[2],
         .gives_old = at[3] & GIVES_OLD,
         .keeps_life = at[3] & KEEPS_LIFE,
-        .type = at[3] >> TYPE_SHIFT,
+        .type = at[3] >> TYPE_SHIFT & TYPE_MASK,
         .any_type = at[3] & ANY_TYPE,
         .amount = (int64_t)bytes_get_le(at + 4, 8),
         .at_least = (int64_t)bytes_get_le(at + 12, 8),

@@ -4,10 +4,10 @@
  * evaluates the same bytes from the same state and time, and so gets each item's result without
  * another message.
  *
- *     head   id (16), u56 the bucket's time to live, u8 home, u8 place
- *     item   u8 index, kind, condition, flags; u64 amount, at_least, if_version's hlc and actor,
- *            ttl_ms, expires_ms; u32 lengths of if_value and value; if_value; value
- *     flags  1 gives_old, 2 keeps_life, 4 forever, 8 any_type; bits 4 and up the type
+ *     head   id (16), u48 the bucket's time to live, u8 place / 256, u8 home, u8 place % 256
+ *     item   u8 index % 256, kind, condition, flags; u64 amount, at_least, if_version's hlc and
+ *            actor, ttl_ms, expires_ms; u32 lengths of if_value and value; if_value; value
+ *     flags  1 gives_old, 2 keeps_life, 4 forever, 8 any_type; bits 4, 5 the type; 6, 7 index / 256
  */
 #ifndef QUOIT_CORE_TXN_ITEMS_H
 #define QUOIT_CORE_TXN_ITEMS_H

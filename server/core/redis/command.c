@@ -94,7 +94,7 @@ static bool check_keys(const struct redis_call *call, struct resp *out)
     size_t n = redis_command_count_keys(call);
 
     if (n > LIMIT_TXN_ITEMS && redis_is_script(call->command)) {
-        resp_error(out, "ERR a script takes up to %u keys, as one transaction", LIMIT_TXN_ITEMS);
+        resp_error(out, "ERR a script takes up to 1,000 keys, as one transaction");
         return false;
     }
     for (size_t i = 0; i < n; i++) {

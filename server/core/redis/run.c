@@ -11,8 +11,8 @@
 
 /* A command with up to this many words is decoded without an allocation. */
 #define FEW_ARGS 16u
-/* Bytes of the values that the commands after the first LIMIT_TXN_ITEMS work on, since each may
- * copy its value. A long run then holds up its worker little longer than a short one can. */
+/* Bytes of the values that the commands after the first LIMIT_TXN_SMALL_ITEMS work on, since each
+ * may copy its value. A long run then holds up its worker little longer than a short one can. */
 #define TOUCHED_BYTES_MAX (32u << 20)
 /* Steps for all patterns of one run, some tens of milliseconds: many times what a plain pattern
  * takes on the largest collection. */
@@ -218,7 +218,7 @@ int redis_run(struct slice commands, const struct redis_input *in, struct buf *r
             t.out.error = -ERR_BAD_REQUEST;
         else
             run_next(&t, &commands);
-        if (n >= LIMIT_TXN_ITEMS && t.key)
+        if (n >= LIMIT_TXN_SMALL_ITEMS && t.key)
             touched_bytes += t.key->next.value.len;
         if (!t.out.error &&
             (owned_bytes(in) > REDIS_OWNED_BYTES_MAX || touched_bytes > TOUCHED_BYTES_MAX))

@@ -21,7 +21,7 @@
 /* Length of the values that a run has made, together: 100 SETRANGEs could make 800 MiB. */
 #define REDIS_OWNED_BYTES_MAX (2u * LIMIT_VALUE_BYTES)
 
-/* Commands in a run: ten for each key of a transaction. Below level 6, LIMIT_TXN_ITEMS. */
+/* Commands in a run: one for each key of a transaction. Below level 6, LIMIT_TXN_SMALL_ITEMS. */
 #define REDIS_COMMANDS_MAX 1000u
 
 /* Each returns the end of what it has written.

@@ -1,6 +1,7 @@
 /* admit: validates a transaction before anything starts, and sets up its state. */
 #include "server/core/txn/txn_impl.h"
 
+#include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/order_key.h"
 #include "server/core/request/coordinator.h"
@@ -14,6 +15,8 @@
 #define TEXT_NO_RESERVATIONS "reservations need cluster level 6: run `quoit admin upgrade 6`"
 #define TEXT_NO_PATCHES                                                                            \
     "patches and conditions on fields need cluster level 6: run `quoit admin upgrade 6`"
+#define TEXT_NO_LARGE                                                                              \
+    "a transaction of more than 100 items needs cluster level 7: run `quoit admin upgrade 7`"
 #define TEXT_NO_HOME "this node does not know yet where the transaction is recorded: try again"
 #define TEXT_TOO_LARGE                                                                             \
     "the values of a transaction have more than 4 MiB together: store large ones under keys of "   \
@@ -102,6 +105,23 @@ static bool has_reservations(const struct worker *w)
     return ring_wire(w->ring)->level >= LEVEL_RESERVATIONS;
 }
 
+/* True if it may hold more keys than a wave has steps. */
+static bool is_large(const struct wire_txn_request *asked)
+{
+    return asked->n_items > TXN_WAVE_STEPS && (asked->reservation || wire_txn_writes(asked));
+}
+
+/* Each step needs an operation. The heartbeats and the release of keys do not come in waves, so the
+ * keys of large transactions are bounded too. Its own do not count: the largest would starve. */
+static bool has_room(const struct worker *w, const struct wire_txn_request *asked)
+{
+    uint64_t n_steps = min_u64(asked->n_items, TXN_WAVE_STEPS);
+
+    if (w->n_large_txn_keys >= w->ops_max / 2 && is_large(asked))
+        return false;
+    return w->ops_used + n_steps <= admission_share(w->ops_max) || w->ops_used == 0;
+}
+
 static struct wire_error check(const struct worker *w, const struct wire_request *req,
                                const struct key *decision)
 {
@@ -114,6 +134,8 @@ static struct wire_error check(const struct worker *w, const struct wire_request
         return op_error_of(ERR_BAD_REQUEST, TEXT_NO_ITEMS);
     if (wire_txn_reserves(asked) && !has_reservations(w))
         return op_error_of(ERR_LEVEL_LOW, TEXT_NO_RESERVATIONS);
+    if (asked->n_items > level_txn_items(ring_wire(w->ring)->level))
+        return op_error_of(ERR_LEVEL_LOW, TEXT_NO_LARGE);
     if (wire_txn_bytes(asked) > LIMIT_TXN_BYTES) {
         error = op_error_of(ERR_VALUE_TOO_LARGE, TEXT_TOO_LARGE);
         error.limit = LIMIT_TXN_BYTES;
@@ -129,9 +151,7 @@ static struct wire_error check(const struct worker *w, const struct wire_request
         return error;
     if (wire_txn_writes(asked) && !reaches_decision(w, decision))
         return op_error_of(ERR_NO_QUORUM, TEXT_NO_DECISION);
-    if (w->ops_used + asked->n_items > admission_share(w->ops_max) && w->ops_used > 0)
-        return op_error_of(ERR_OVERLOADED, NULL); /* each of its steps needs an operation */
-    return error;
+    return has_room(w, asked) ? error : op_error_of(ERR_OVERLOADED, NULL);
 }
 
 /* ---- laying out ---------------------------------------------------------------------------- */
@@ -147,15 +167,21 @@ static int key_order(const struct key *a, const struct key *b)
 }
 
 /* The items' indices in the order of their keys; those of one key in their own order. */
-static void sort_items(const struct wire_txn_request *asked, uint8_t order[LIMIT_TXN_ITEMS])
+static void sort_items(const struct wire_txn_request *asked, uint16_t order[LIMIT_TXN_ITEMS])
 {
     for (uint32_t i = 0; i < asked->n_items; i++) {
-        uint32_t at = i;
+        uint32_t at = 0, end = i;
 
-        for (; at > 0 && key_order(&asked->items[order[at - 1]].key, &asked->items[i].key) > 0;
-             at--)
-            order[at] = order[at - 1];
-        order[at] = (uint8_t)i;
+        while (at < end) {
+            uint32_t mid = (at + end) / 2;
+
+            if (key_order(&asked->items[order[mid]].key, &asked->items[i].key) > 0)
+                end = mid;
+            else
+                at = mid + 1;
+        }
+        memmove(&order[at + 1], &order[at], (i - at) * sizeof(*order));
+        order[at] = (uint16_t)i;
     }
 }
 
@@ -212,8 +238,9 @@ static const struct wire_txn_item *as_taken(const struct wire_txn_request *asked
 
 static void lay_out(const struct worker *w, struct txn *txn, const struct wire_txn_request *asked)
 {
-    uint8_t order[LIMIT_TXN_ITEMS], *to;
+    uint16_t order[LIMIT_TXN_ITEMS];
     struct wire_txn_item *shown;
+    uint8_t *to;
 
     txn->results = (struct wire_update_result *)(void *)&txn->keys[asked->n_items];
     shown = (struct wire_txn_item *)(void *)&txn->results[asked->n_items];
@@ -266,7 +293,11 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     txn->asker.items = &txn->shown;
     txn->asker.home = op->value;
     op->strong.internal = &txn->asker;
-    return asked->commands.len > 0 && txn->n_keys != txn->n_items ? ERR_BAD_REQUEST : 0;
+    if (asked->commands.len > 0 && txn->n_keys != txn->n_items)
+        return ERR_BAD_REQUEST;
+    txn->n_large_keys = is_large(asked) ? txn->n_keys : 0;
+    w->n_large_txn_keys += txn->n_large_keys;
+    return 0;
 }
 
 /* The operation is admitted as a write of the first key, or of the decision. */

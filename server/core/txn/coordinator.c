@@ -93,6 +93,13 @@ static void take_next(struct worker *w, struct txn *txn)
     ask(w, txn, &step, txn->n_begun++, txn->deadline_ms);
 }
 
+static void take_wave(struct worker *w, struct txn *txn)
+{
+    do
+        take_next(w, txn);
+    while (!txn->is_careful && txn->n_begun < txn->n_keys && txn->n_begun % TXN_WAVE_STEPS);
+}
+
 static bool needs_care(const struct worker *w, const struct txn *txn)
 {
     uint64_t begun_ms = txn->op->begun_ms;
@@ -118,35 +125,31 @@ static void begin_pass(struct worker *w, struct txn *txn)
     txn->n_begun = 0;
     txn->n_value_bytes = 0;
     w->stats.n_txn_careful += txn->is_careful;
-    do
-        take_next(w, txn);
-    while (!txn->is_careful && txn->n_begun < txn->n_keys);
+    take_wave(w, txn);
     prefetch_decision(w, txn);
 }
 
 static void begin_check(struct worker *w, struct txn *txn)
 {
-    struct blob *amendments[LIMIT_TXN_ITEMS] = {0};
-
     assert(txn->n_begun == txn->n_keys && txn->n_asked == 0 && !txn->trouble); /* X1 */
     txn->stage = TXN_STAGE_CHECK;
-    txn->commits = txn->writes && txn->shown.commands.len == 0;
-    if (txn->shown.commands.len > 0)
-        read_modify_write_prepare(w, txn, amendments);
-    for (uint32_t i = 0; i < txn->n_keys; i++)
-        txn->commits |= amendments[i] != NULL;
-    for (uint32_t i = 0; i < txn->n_keys; i++) {
-        struct wire_lead step = {.key = txn->keys[i].key, .update.kind = UPDATE_LOOK};
+    txn->n_checked = 0;
+    txn->commits = txn->shown.commands.len > 0 ? read_modify_write_prepare(w, txn) : txn->writes;
+}
+
+static void check_wave(struct worker *w, struct txn *txn)
+{
+    while (txn->n_checked < txn->n_keys && txn->n_asked < TXN_WAVE_STEPS && !txn->trouble) {
+        const struct txn_key *key = &txn->keys[txn->n_checked];
+        struct wire_lead step = {.key = key->key, .update.kind = UPDATE_LOOK};
+        struct blob *bytes = txn->asker.home;
 
         step.update.is_vouched = txn->commits;
-        if (amendments[i]) {
-            step = read_modify_write_step(txn, &txn->keys[i], amendments[i]);
-            txn->keys[i].sight.was_amended = true;
+        if (key->sight.amendment.len > 0) {
+            step = read_modify_write_step(txn, key);
+            bytes = txn->op->strong.found[TXN_FOUND_AMENDMENTS];
         }
-        if (!txn->trouble)
-            ask_from(w, txn, &step, amendments[i] ? amendments[i] : txn->asker.home, i,
-                     txn->deadline_ms);
-        blob_unref(amendments[i]);
+        ask_from(w, txn, &step, bytes, txn->n_checked++, txn->deadline_ms);
     }
 }
 
@@ -182,6 +185,7 @@ static void begin_commit(struct worker *w, struct txn *txn)
     uint8_t *end = decision_write(&decision, txn->decision);
 
     assert(txn->stage == TXN_STAGE_CHECK && txn->n_asked == 0 && !txn->trouble); /* X1 */
+    assert(txn->n_checked == txn->n_keys);
     for (uint32_t i = 0; i < txn->n_keys; i++) {
         struct decision_intent listed = {.place = i, .origin = txn->keys[i].sight.intent};
 
@@ -270,6 +274,9 @@ static void go_on(struct worker *w, struct txn *txn, struct effects *out)
         } else if (txn->stage == TXN_STAGE_UNDO) {
             reply_unknown(w, txn, false, out);
             txn->stage = TXN_STAGE_OVER;
+        } else if (txn->stage == TXN_STAGE_CHECK && txn->n_checked < txn->n_keys && !txn->trouble &&
+                   txn->op) {
+            check_wave(w, txn);
         } else if (txn->trouble || !txn->op || (txn->stage == TXN_STAGE_CHECK && !txn->commits)) {
             end_pass(w, txn, out);
             if (txn->stage == TXN_STAGE_PAUSE)
@@ -277,7 +284,7 @@ static void go_on(struct worker *w, struct txn *txn, struct effects *out)
         } else if (txn->stage == TXN_STAGE_BAR || txn->stage == TXN_STAGE_PAUSE) {
             begin_pass(w, txn);
         } else if (txn->n_begun < txn->n_keys) {
-            take_next(w, txn);
+            take_wave(w, txn);
         } else if (txn->stage == TXN_STAGE_TAKE) {
             begin_check(w, txn);
         } else {
@@ -454,7 +461,7 @@ static void recv_answer(struct worker *w, struct op_internal *asker, const struc
         note_barrier(w, txn, (uint32_t)step->id);
     else if (txn->stage == TXN_STAGE_PAUSE)
         txn->n_passes--; /* the pass that has met the barrier is made again */
-    else if (key->sight.was_amended)
+    else if (key->sight.amendment.len > 0)
         recv_amended(txn, &key->sight, step->token, &reply->result);
     else if (txn->stage == TXN_STAGE_TAKE)
         recv_taken(w, txn, key, step->token, &reply->result);

@@ -9,6 +9,8 @@
 #include "server/core/record/intent.h"
 #include "server/core/redis/run.h"
 
+#include <stdlib.h>
+
 /* The new values of all keys: what the transaction may read, and what it may send. */
 #define AMEND_BYTES_MAX (2u * LIMIT_TXN_BYTES)
 
@@ -28,18 +30,19 @@ static bool fail(struct txn *txn, int err)
     return false;
 }
 
-/* Only a leader says that a value has expired (T12), so the time stays below all moments. */
+/* Only a leader says that a value has expired (T12), so the time stays below all moments. A run's
+ * keys are in the order of the items, in which the commands look them up fastest. */
 static void read_keys(struct txn *txn, struct state *states, struct redis_input *in)
 {
     reply_place_values(txn);
     for (uint32_t i = 0; i < txn->n_keys; i++) {
-        struct wire_update_result *shown = &txn->results[txn->keys[i].first_item];
+        struct wire_update_result *shown = &txn->results[i];
 
         states[i] = (struct state){.kind = STATE_STRONG,
                                    .type = shown->type,
                                    .expires_ms = shown->expires_ms,
                                    .value = shown->value};
-        in->keys[i] = (struct redis_key){.name = txn->keys[i].key.partition,
+        in->keys[i] = (struct redis_key){.name = txn->shown.items[i].key.partition,
                                          .present = shown->existed ? &states[i] : NULL};
         if (shown->existed && shown->expires_ms)
             in->time_ms = min_u64(in->time_ms, shown->expires_ms - 1);
@@ -59,40 +62,51 @@ static bool keep_replies(struct worker *w, struct txn *txn, struct slice replies
     return *kept || fail(txn, ERR_NO_MEMORY);
 }
 
-/* The key and the value of an AMEND must lie in one blob. NULL: no memory. */
-static struct blob *write_amendment(const struct txn_key *key, const struct state *next)
+/* The key and the value of an AMEND must lie in one blob. Returns the end of their bytes. */
+static uint8_t *write_amendment(struct txn_key *key, const struct state *next, uint8_t *to)
 {
     struct intent wanted = {.changes = true, .before.deleted = true, .after = *next};
-    struct blob *bytes =
-        blob_new(key->key.partition.len + key->key.sort.len + intent_bytes(&wanted));
+    uint8_t *value = slice_put(slice_put(to, key->key.partition), key->key.sort);
 
-    if (bytes)
-        intent_write(&wanted, slice_put(slice_put(bytes->data, key->key.partition), key->key.sort));
-    return bytes;
+    intent_write(&wanted, value);
+    key->sight.amendment = slice_of(to, (size_t)(value - to) + intent_bytes(&wanted));
+    return to + key->sight.amendment.len;
 }
 
-static bool write_amendments(struct worker *w, struct txn *txn, const struct redis_key *keys,
-                             struct blob **ret)
+/* False: no key changes, or an error is noted. */
+static bool write_amendments(struct worker *w, struct txn *txn, const struct redis_key *keys)
 {
-    size_t n_bytes = 0;
+    struct blob **kept = &txn->op->strong.found[TXN_FOUND_AMENDMENTS];
+    size_t n_bytes = 0, n_other_bytes = 0;
+    uint8_t *to;
 
-    for (uint32_t i = 0; i < txn->n_keys; i++) {
-        if (!keys[i].changed)
+    for (const struct txn_key *key = txn->keys; key < txn->keys + txn->n_keys; key++) {
+        size_t len = keys[key->first_item].next.value.len;
+
+        if (!keys[key->first_item].changed)
             continue;
-        if (!txn->keys[i].needs.write)
+        if (!key->needs.write)
             return fail(txn, ERR_BAD_REQUEST);
-        if (keys[i].next.value.len > LIMIT_VALUE_BYTES - STATE_INTENT_BYTES)
+        if (len > LIMIT_VALUE_BYTES - STATE_INTENT_BYTES)
             return fail(txn, ERR_VALUE_TOO_LARGE);
-        n_bytes += keys[i].next.value.len;
-        reply_note_stored(txn, &txn->keys[i], keys[i].next.value.len);
+        n_bytes += len;
+        n_other_bytes += key->key.partition.len + key->key.sort.len + STATE_INTENT_BYTES;
+        reply_note_stored(txn, key, len);
     }
+    if (n_other_bytes == 0)
+        return false;
     if (n_bytes > AMEND_BYTES_MAX)
         return fail(txn, ERR_FRAME_TOO_LARGE);
     if (!op_charge(w, txn->op, n_bytes))
         return fail(txn, ERR_OVERLOADED);
-    for (uint32_t i = 0; i < txn->n_keys; i++)
-        if (keys[i].changed && !(ret[i] = write_amendment(&txn->keys[i], &keys[i].next)))
-            return fail(txn, ERR_NO_MEMORY);
+    blob_unref(*kept);
+    *kept = blob_new(n_bytes + n_other_bytes);
+    if (!*kept)
+        return fail(txn, ERR_NO_MEMORY);
+    to = (*kept)->data;
+    for (struct txn_key *key = txn->keys; key < txn->keys + txn->n_keys; key++)
+        if (keys[key->first_item].changed)
+            to = write_amendment(key, &keys[key->first_item].next, to);
     return true;
 }
 
@@ -102,7 +116,7 @@ static bool exceeds_allowance(const struct txn *txn, const struct redis_key *key
     uint64_t shared = 0;
 
     for (uint32_t i = 0; i < txn->n_keys; i++) {
-        int64_t allowance = txn->shown.items[txn->keys[i].first_item].update.amount;
+        int64_t allowance = txn->shown.items[i].update.amount;
         uint64_t growth = redis_run_key_growth(&keys[i]);
 
         shared += allowance > 0 ? growth : 0;
@@ -113,43 +127,43 @@ static bool exceeds_allowance(const struct txn *txn, const struct redis_key *key
     return false;
 }
 
-void read_modify_write_prepare(struct worker *w, struct txn *txn, struct blob *ret[LIMIT_TXN_ITEMS])
+bool read_modify_write_prepare(struct worker *w, struct txn *txn)
 {
-    struct redis_key keys[LIMIT_TXN_ITEMS];
-    struct state states[LIMIT_TXN_ITEMS];
     struct redis_input in = {
-        .keys = keys,
         .n_keys = txn->n_keys,
         .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, txn->keys[0].key.bucket),
         .scripting = {w->refuses_scripts, w->now_ms, &w->long_script_ms, false}};
     struct redis_needs needs = {0};
     struct buf replies = {0};
+    bool changes = false;
     int rc;
 
     (void)redis_run_survey(txn->shown.commands, &needs);
     if ((needs.time || (needs.space && in.bucket_ttl_ms)) &&
-        !clock_expiry_ms(&w->clock, w->now_ms, ring_wire(w->ring)->n_slots == 1, &in.time_ms)) {
-        fail(txn, ERR_CLOCK);
-        return;
-    }
-    read_keys(txn, states, &in);
+        !clock_expiry_ms(&w->clock, w->now_ms, ring_wire(w->ring)->n_slots == 1, &in.time_ms))
+        return fail(txn, ERR_CLOCK);
+    in.keys = malloc(txn->n_keys * (sizeof(*in.keys) + sizeof(struct state)));
+    if (!in.keys)
+        return fail(txn, ERR_NO_MEMORY);
+    read_keys(txn, (struct state *)(void *)&in.keys[txn->n_keys], &in);
     rc = redis_run(txn->shown.commands, &in, &replies);
     if (rc < 0)
         fail(txn, -rc);
-    else if (exceeds_allowance(txn, keys))
+    else if (exceeds_allowance(txn, in.keys))
         fail(txn, ERR_OVERFLOW);
     else if (keep_replies(w, txn, slice_of(replies.data, replies.len)))
-        write_amendments(w, txn, keys, ret);
+        changes = write_amendments(w, txn, in.keys);
     for (uint32_t i = 0; i < txn->n_keys; i++)
-        blob_unref(keys[i].owned);
+        blob_unref(in.keys[i].owned);
+    free(in.keys);
     buf_deinit(&replies);
+    return changes;
 }
 
-struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_key *key,
-                                        const struct blob *amendment)
+struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_key *key)
 {
     struct wire_lead step = {.key.bucket = key->key.bucket,
-                             .value = blob_slice(amendment),
+                             .value = key->sight.amendment,
                              .update = {.kind = UPDATE_AMEND, .if_version = key->sight.intent},
                              .attempt.id = txn->pass_id};
 

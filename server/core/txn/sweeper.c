@@ -42,8 +42,9 @@ struct sweeper_list {
 struct held {
     uint32_t bucket;
     uint8_t key[DECISION_KEY_BYTES];
-    bool is_stuck;                /* one of its intents may be left */
-    bool is_tried[UINT8_MAX + 1]; /* by place: the intent's APPLY or SCAN has ended */
+    bool is_stuck;                  /* one of its intents may be left */
+    bool is_tried[DECISION_PLACES]; /* by place: the intent's APPLY or SCAN has ended */
+    size_t tried_bytes;             /* of the first intents, which have all been tried */
     size_t len;
     uint8_t value[];
 };
@@ -210,11 +211,11 @@ static void ask_page(struct worker *w, struct effects *out)
     coordinator_begin(w, op, out);
 }
 
-static bool find_untried(const struct held *held, struct decision_intent *ret)
+static bool find_untried(struct held *held, struct decision_intent *ret)
 {
-    struct slice intents = intents_of(held);
+    struct slice intents = slice_from(intents_of(held), held->tried_bytes);
 
-    while (decision_next(&intents, ret))
+    for (; decision_next(&intents, ret); held->tried_bytes += decision_intent_bytes(ret))
         if (!held->is_tried[ret->place])
             return true;
     return false;
@@ -224,7 +225,7 @@ static void finish_next(struct worker *w, struct effects *out)
 {
     struct sweeper *s = w->sweeper;
     struct blob *blob = s->held[s->n_held - 1];
-    const struct held *held = held_of(blob);
+    struct held *held = held_of(blob);
 
     if (!find_untried(held, &s->intent)) {
         s->n_held--;

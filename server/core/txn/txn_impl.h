@@ -13,6 +13,8 @@
 
 /* Time between two signs of life to the leaders of the keys that are held. One may be lost. */
 #define TXN_RENEW_MS (TXN_PATIENCE_MS * 2u / 5u)
+/* Steps that a round has in flight. It sends the next wave when all are answered. */
+#define TXN_WAVE_STEPS LIMIT_TXN_SMALL_ITEMS
 
 /*   [BAR] --> TAKE --> CHECK --> COMMIT --> APPLY or UNDO --> OVER
  *              ^---------'   after a conflict or PAUSE   any stage may lead here */
@@ -39,15 +41,16 @@ enum txn_trouble {
 
 /* What the client's operation holds in op.strong.found. */
 enum {
-    TXN_FOUND_ERROR,  /* the text of txn.error */
-    TXN_FOUND_REPLIES /* of its commands */
+    TXN_FOUND_ERROR,     /* the text of txn.error */
+    TXN_FOUND_REPLIES,   /* of its commands */
+    TXN_FOUND_AMENDMENTS /* the bytes of the present pass's AMENDs */
 };
 
 /* What the present pass has found at a key. */
 struct txn_sight {
-    bool was_taken;        /* a TAKE was sent, whatever has come of it */
-    bool was_amended;      /* likewise an AMEND */
-    struct version intent; /* none: the key was only looked at */
+    bool was_taken;         /* a TAKE was sent, whatever has come of it */
+    struct slice amendment; /* key and value of its AMEND; empty: it has none */
+    struct version intent;  /* none: the key was only looked at */
     bool existed;
     struct version version;
     uint64_t token; /* tells the area */
@@ -78,8 +81,9 @@ struct txn {
     uint32_t n_passes;
     uint64_t pass_id; /* random: names the intents of the present pass, and of no other */
     bool is_careful;
-    bool commits;     /* from round 2 on: the pass changes a key */
-    uint32_t n_begun; /* keys that round 1 has asked for */
+    bool commits;       /* from round 2 on: the pass changes a key */
+    uint32_t n_begun;   /* keys that round 1 has asked for */
+    uint32_t n_checked; /* and round 2 */
     enum txn_trouble trouble;
     uint32_t paused_key;     /* 1 + the place of the last key that has met a barrier; 0: none */
     struct wire_error error; /* its text is static, or lies in op.strong.found */
@@ -91,7 +95,8 @@ struct txn {
     size_t n_value_bytes;
     struct key decision_key;
     uint8_t decision_key_bytes[DECISION_KEY_BYTES];
-    uint8_t *decision; /* room for the value of COMMITTED; written once */
+    uint8_t *decision;     /* room for the value of COMMITTED; written once */
+    uint32_t n_large_keys; /* its share of worker.n_large_txn_keys, until the reply */
     uint32_t n_keys;
     struct txn_key keys[]; /* ascending; the index is the key's place */
 };
@@ -117,12 +122,10 @@ void reservation_renew(struct worker *w, const struct txn *txn, uint32_t lease_m
 /* ---- read_modify_write.c ---- */
 
 /* Runs txn.shown.commands on what round 1 has shown, and keeps their replies, or notes an error.
- * ret[i], which is NULL before, gets the bytes of an AMEND if key i changes: the caller's. */
-void read_modify_write_prepare(struct worker *w, struct txn *txn,
-                               struct blob *ret[LIMIT_TXN_ITEMS]);
-/* The step borrows from `amendment`. */
-struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_key *key,
-                                        const struct blob *amendment);
+ * True if a key changes: each such key gets its sight.amendment. */
+bool read_modify_write_prepare(struct worker *w, struct txn *txn);
+/* The step borrows from the blob TXN_FOUND_AMENDMENTS. */
+struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_key *key);
 
 /* ---- reply.c ---- */
 

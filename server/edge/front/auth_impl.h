@@ -30,7 +30,8 @@ static inline bool auth_is_behind(const struct wire_request *req, const struct r
 /* ---- auth_rate_limit.c */
 
 /* The user, and the bucket and first part (or Redis database 0) of each item of a transaction. */
-#define BILLS_OF_REQUEST_MAX (1 + 2 * LIMIT_TXN_ITEMS)
+#define BILLS_OF_ITEMS(n) (1 + 2 * (n))
+#define BILLS_FEW BILLS_OF_ITEMS(8)
 
 struct auth_bill {
     uint64_t request; /* its id */
@@ -43,7 +44,7 @@ struct auth_bill {
 
 struct bills {
     size_t n;
-    struct auth_bill list[BILLS_OF_REQUEST_MAX];
+    struct auth_bill *list; /* has room for all bills of the request */
 };
 
 /* Needs way->limiters. 0: the request is within its limits, and has paid. Else as auth_enter. */

@@ -164,7 +164,8 @@ static void find_bills(const struct auth *d, const struct wire_request *req, str
 
 bool auth_has_rate(struct auth *d, const struct key *key)
 {
-    struct bills b;
+    struct auth_bill few[BILLS_FEW];
+    struct bills b = {.list = few};
 
     if (!d->way->limiters)
         return false;
@@ -248,46 +249,60 @@ static bool keeps_lock(const struct wire_request *req)
            u->condition == IF_VALUE && !u->gives_old && lock_holder_is_valid(u->if_value);
 }
 
-int auth_limit(struct auth *d, struct wire_request *req)
+static int charge(struct auth *d, struct wire_request *req, struct bills *b)
 {
     bool is_lock = keeps_lock(req);
     struct rate_refusal refusal = {0};
     const struct auth_bill *refused;
     struct auth_bill *kept;
+    int rc;
+
+    d->way->item = 0;
+    rc = op_writes(req->op) ? auth_check_quotas(d, req, b) : 0;
+    if (rc < 0)
+        return rc;
+    for (size_t i = 0; i < b->n; i++) {
+        b->list[i].request = req->id;
+        b->list[i].cost.is_repeat = op_writes(req->op) && req->attempt.doubt_last;
+        b->list[i].cost.waited_ms = waited_ms(d, req);
+    }
+    kept = array_grow(d->bills, &d->bills_cap, d->n_bills + b->n, sizeof(*kept));
+    if (!kept)
+        return auth_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
+    d->bills = kept;
+    refused = pay_bills(d, b, is_lock ? NULL : &refusal);
+    if (refused && !is_lock)
+        return refuse_rate(d, refused, refusal);
+    d->refused_ms = 0;
+    if (op_writes(req->op))
+        auth_charge_quotas(d, req, b);
+    if (refused) {
+        kept[d->n_bills++] = (struct auth_bill){.request = req->id};
+    } else if (req->attempt.id || (req->op != OP_PUT && req->op != OP_DELETE)) {
+        memcpy(kept + d->n_bills, b->list, b->n * sizeof(*kept));
+        d->n_bills += b->n;
+    }
+    return 0;
+}
+
+int auth_limit(struct auth *d, struct wire_request *req)
+{
+    size_t n_max = min_u64(BILLS_OF_ITEMS(req->op == OP_TXN ? req->u.txn.n_items : 1),
+                           ring_wire(d->way->limiters->ring)->n_limits);
+    struct auth_bill few[BILLS_FEW];
     struct bills b;
     int rc;
 
     if (!op_touches_records(req->op) || (req->mirror && op_writes(req->op) && req->op != OP_TXN))
         return 0; /* a mirror's writes have passed the limits of its source */
-    find_bills(d, req, &b);
-    if (b.n == 0)
-        return 0;
-    d->way->item = 0;
-    rc = op_writes(req->op) ? auth_check_quotas(d, req, &b) : 0;
-    if (rc < 0)
-        return rc;
-    for (size_t i = 0; i < b.n; i++) {
-        b.list[i].request = req->id;
-        b.list[i].cost.is_repeat = op_writes(req->op) && req->attempt.doubt_last;
-        b.list[i].cost.waited_ms = waited_ms(d, req);
-    }
-    kept = array_grow(d->bills, &d->bills_cap, d->n_bills + b.n, sizeof(*kept));
-    if (!kept)
+    b.list = n_max <= BILLS_FEW ? few : malloc(n_max * sizeof(*b.list));
+    if (!b.list)
         return auth_refuse(d, ERR_NO_MEMORY, "%s", err_text(ERR_NO_MEMORY));
-    d->bills = kept;
-    refused = pay_bills(d, &b, is_lock ? NULL : &refusal);
-    if (refused && !is_lock)
-        return refuse_rate(d, refused, refusal);
-    d->refused_ms = 0;
-    if (op_writes(req->op))
-        auth_charge_quotas(d, req, &b);
-    if (refused) {
-        kept[d->n_bills++] = (struct auth_bill){.request = req->id};
-    } else if (req->attempt.id || (req->op != OP_PUT && req->op != OP_DELETE)) {
-        memcpy(kept + d->n_bills, b.list, b.n * sizeof(*kept));
-        d->n_bills += b.n;
-    }
-    return 0;
+    find_bills(d, req, &b);
+    rc = b.n > 0 ? charge(d, req, &b) : 0;
+    if (b.list != few)
+        free(b.list);
+    return rc;
 }
 
 int auth_pay(struct auth *d, uint32_t bucket, size_t bytes)
@@ -296,7 +311,8 @@ int auth_pay(struct auth *d, uint32_t bucket, size_t bytes)
                                      .key = {.bucket = bucket, .partition = slice_str("")}};
     struct rate_refusal refusal = {0};
     const struct auth_bill *refused;
-    struct bills b;
+    struct auth_bill few[BILLS_FEW];
+    struct bills b = {.list = few};
 
     if (!d->way->limiters)
         return 0;

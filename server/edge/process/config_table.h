@@ -60,7 +60,7 @@
     OPTION("redis-scripts", flag, redis_scripts, "on|off",                                         \
            "Whether Redis clients may run Lua scripts", .preset = "on")                            \
     OPTION("redis-split-batches", flag, redis_split_batches, "on|off",                             \
-           "Accept an MSET, or a MULTI without WATCH, of more than 100 keys by splitting it "      \
+           "Accept an MSET, or a MULTI without WATCH, of more than 1,000 keys by splitting it "    \
            "into parts of 100 keys. Only each part is atomic",                                     \
            .preset = "off")                                                                        \
     OPTION("advertise", address, advertise, "HOST:PORT",                                           \

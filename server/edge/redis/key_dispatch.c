@@ -57,32 +57,38 @@ static void take_replies(struct redis_job *job, const struct slice *replies)
 struct redis_batch *keys_batch_new(struct redis_job *job, size_t n_keys, size_t call_bytes)
 {
     struct redis_batch *batch =
-        malloc(sizeof(*batch) + n_keys * sizeof(batch->items[0]) + REDIS_HEAD_BYTES + call_bytes);
+        malloc(sizeof(*batch) + n_keys * sizeof(batch->items[0]) +
+               HASH_INDEX_SLOTS(n_keys) * sizeof(uint16_t) + REDIS_HEAD_BYTES + call_bytes);
+    struct hash_index index;
     uint8_t *commands;
 
     if (!batch) {
         job_fail_with(job, ERR_NO_MEMORY);
         return NULL;
     }
-    commands = (uint8_t *)&batch->items[n_keys];
+    index = hash_index_empty((uint16_t *)(void *)&batch->items[n_keys], n_keys);
+    commands = (uint8_t *)&index.slots[index.n_slots];
     redis_run_write_head(job->out.version, prng_next(&job->rc->client.wl->loop.prng), commands);
     *batch = (struct redis_batch){.rc = job->rc,
                                   .on_replies = take_replies,
-                                  .commands = slice_of(commands, REDIS_HEAD_BYTES)};
+                                  .commands = slice_of(commands, REDIS_HEAD_BYTES),
+                                  .index = index};
     job->state = batch;
     return batch;
 }
 
 struct wire_txn_item *keys_batch_item(struct redis_batch *batch, struct slice key)
 {
-    struct wire_txn_item *item = batch->items;
+    uint64_t hash = hash_index_hash(&batch->index, key);
+    uint16_t *slot;
 
-    while (item < batch->items + batch->n_items && !slice_equal(item->key.partition, key))
-        item++;
-    if (item == batch->items + batch->n_items)
-        batch->items[batch->n_items++] = (struct wire_txn_item){
-            .key.partition = key, .update = {.kind = UPDATE_CHECK, .any_type = true}};
-    return item;
+    while (*(slot = hash_index_probe(&batch->index, &hash)))
+        if (slice_equal(batch->items[*slot - 1].key.partition, key))
+            return &batch->items[*slot - 1];
+    batch->items[batch->n_items++] = (struct wire_txn_item){
+        .key.partition = key, .update = {.kind = UPDATE_CHECK, .any_type = true}};
+    *slot = (uint16_t)batch->n_items;
+    return &batch->items[*slot - 1];
 }
 
 void keys_batch_add(struct redis_batch *batch, const struct redis_call *call)
@@ -139,8 +145,8 @@ static void postpone(struct redis_job *job)
 static void run_batch(struct redis_job *job, const struct wire_response *res)
 {
     struct redis_batch *batch = job->state;
-    struct state states[LIMIT_TXN_ITEMS];
-    struct redis_key keys[LIMIT_TXN_ITEMS];
+    struct redis_key *keys = malloc((batch->n_items + 1) * (sizeof(*keys) + sizeof(struct state)));
+    struct state *states;
     struct worker_loop *wl = job->rc->client.wl;
     struct redis_input in = {.keys = keys,
                              .scripting = {.now_ms = loop_now_ms(&wl->loop),
@@ -149,6 +155,11 @@ static void run_batch(struct redis_job *job, const struct wire_response *res)
     struct buf replies = {0};
     int rc;
 
+    if (!keys) {
+        job_fail_with(job, ERR_NO_MEMORY);
+        return;
+    }
+    states = (struct state *)(void *)&keys[batch->n_items];
     if (res->type == RESULT_GET) {
         const struct wire_get_result *got = &res->u.get;
 
@@ -164,6 +175,7 @@ static void run_batch(struct redis_job *job, const struct wire_response *res)
     if (!in.time_ms)
         in.time_ms = loop_wall_ms(&wl->loop);
     rc = batch->commands.len > REDIS_HEAD_BYTES ? redis_run(batch->commands, &in, &replies) : 0;
+    free(keys);
     if (rc == -ERR_OVERLOADED)
         postpone(job);
     else if (rc < 0)
@@ -336,14 +348,14 @@ static bool check_pairs(struct redis_job *job)
         return false;
     }
     if (bytes <= LIMIT_TXN_BYTES &&
-        (n_pairs <= LIMIT_TXN_ITEMS ||
+        (n_pairs <= multi_parts_keys_max(job->rc) ||
          (is_mset && job->rc->client.wl->node->config.redis_split_batches)))
         return true;
     redis_conn_count_refusal(job->rc, REDIS_REFUSED_BATCH);
     resp_error(&job->out,
-               "ERR '%s' takes up to %u keys and 4 MiB, as one transaction; nothing was "
-               "written. Send several, or a pipeline of SET%s",
-               call->command->name, LIMIT_TXN_ITEMS,
+               "ERR '%s' takes up to " MULTI_KEYS_MAX_TEXT " and 4 MiB, as one "
+               "transaction; nothing was written. Send several, or a pipeline of SET%s",
+               call->command->name,
                is_mset && bytes <= LIMIT_TXN_BYTES ? ". " MULTI_PARTS_ADVICE : "");
     return false;
 }

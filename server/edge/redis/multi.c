@@ -5,8 +5,8 @@
  * their replies are interleaved with the others.
  *
  * A client may leave its MULTI open until the connection is closed as idle. So a command is queued
- * only if its user may run it, and all open MULTIs together get only a share of the worker's
- * memory.
+ * only if its user may run it, and all open MULTIs and watches together get only a share of the
+ * worker's memory.
  *
  * WATCH reads a version for each key, which EXEC passes to the batch as a condition. So a watch
  * holds nothing on any other node, and ending it sends nothing. Watching an absent key costs a
@@ -19,19 +19,19 @@
     "Send fewer commands at a time, or send them without MULTI: in Python, "                       \
     "pipeline(transaction=False)"
 #define MULTI_TOO_LARGE                                                                            \
-    "a MULTI takes up to 100 keys and 4 MiB, and names keys up to 1,000 times (100 below cluster " \
-    "level 6); nothing was written. " MULTI_ADVICE ". " MULTI_PARTS_ADVICE                         \
+    "a MULTI takes up to " MULTI_KEYS_MAX_TEXT " and 4 MiB, and names keys up to 1,000 times "     \
+    "(100 below cluster level 6); nothing was written. " MULTI_ADVICE ". " MULTI_PARTS_ADVICE      \
     ", without WATCH and up to 32 MiB"
 #define MULTI_ABORTED "EXECABORT Transaction discarded because of"
 #define MULTI_ERRORS MULTI_ABORTED " previous errors."
 #define MULTI_WRITE_ONLY                                                                           \
     MULTI_ABORTED                                                                                  \
-    ": without the read permission, a MULTI names keys up to 100 times; nothing was "              \
-    "written. " MULTI_ADVICE
+    ": without the read permission, a MULTI takes up to " MULTI_KEYS_MAX_TEXT                      \
+    ", counting repeats; nothing was written. " MULTI_ADVICE
 #define MULTI_NO_MEMORY                                                                            \
     MULTI_ABORTED ": the node was short of memory, and this MULTI was the largest; nothing was "   \
                   "written. Send it again"
-_Static_assert(LIMIT_TXN_ITEMS == 100 && LIMIT_TXN_BYTES == 4 << 20, "the sentences name both");
+_Static_assert(LIMIT_TXN_ITEMS == 1000 && LIMIT_TXN_BYTES == 4 << 20, "the sentences name both");
 
 /* Share of the worker's memory for commands and replies that open MULTIs may hold. The rest is 16
  * MiB at least, which takes any other command. */
@@ -47,6 +47,15 @@ struct redis_watch {
 static struct redis_job *job_at(const struct list *link)
 {
     return list_entry(link, struct redis_job, link);
+}
+
+static void make_room(const struct redis_conn *rc);
+
+static void hold(struct redis_conn *rc, size_t bytes)
+{
+    rc->client.wl->multi_bytes +=
+        bytes - rc->pipeline.multi.held_bytes; /* it wraps if they are fewer */
+    rc->pipeline.multi.held_bytes = bytes;
 }
 
 /* ---- watches ------------------------------------------------------------------------------- */
@@ -93,6 +102,8 @@ static void end_watch(void *state)
         resp_status(&job->out, "OK");
     }
     m->bucket = m->n_watches > 0 ? job->bucket : 0;
+    hold(job->rc, m->n_watches * sizeof(*m->watches));
+    make_room(job->rc);
 }
 
 static void on_watched(struct redis_job *job, size_t index, const struct wire_response *res)
@@ -126,9 +137,10 @@ static void ask_token(struct redis_job *job, struct slice key, uint32_t index)
 static void watch(struct redis_job *job)
 {
     struct pipeline_multi *m = &job->rc->pipeline.multi;
-    size_t n_max = min_u64(m->n_watches + job->call.n_args - 1, LIMIT_TXN_ITEMS);
+    size_t n_max = min_u64(m->n_watches + job->call.n_args - 1, multi_parts_keys_max(job->rc));
     struct redis_watch *watches = realloc(m->watches, n_max * sizeof(*watches));
 
+    hold(job->rc, 0); /* its requests borrow from the watches, so nobody may end them now */
     job->state = job;
     job->release = end_watch;
     job->bucket = m->bucket;
@@ -143,7 +155,8 @@ static void watch(struct redis_job *job)
         if (is_watched(m, key))
             continue;
         if (m->n_watches == n_max) {
-            redis_job_refuse(job, "ERR a connection watches up to 100 keys: watch fewer");
+            redis_job_refuse(job,
+                             "ERR a connection watches up to " MULTI_KEYS_MAX_TEXT ": watch fewer");
             return;
         }
         m->watches[m->n_watches] = (struct redis_watch){.key_len = key.len};
@@ -153,13 +166,6 @@ static void watch(struct redis_job *job)
 }
 
 /* ---- gathering ----------------------------------------------------------------------------- */
-
-static void hold(struct redis_conn *rc, size_t bytes)
-{
-    rc->client.wl->multi_bytes +=
-        bytes - rc->pipeline.multi.held_bytes; /* it wraps if they are fewer */
-    rc->pipeline.multi.held_bytes = bytes;
-}
 
 static void drop_jobs(struct redis_conn *rc)
 {
@@ -208,6 +214,8 @@ static void make_room(const struct redis_conn *rc)
                  largest->pipeline.multi.held_bytes);
         abort_multi(&largest->pipeline.multi, MULTI_NO_MEMORY);
         drop_jobs(largest);
+        unwatch(&largest->pipeline.multi);
+        largest->pipeline.multi.is_broken = true;
     }
 }
 
@@ -313,13 +321,6 @@ static void gather(struct redis_job *job)
 
 /* ---- EXEC ---------------------------------------------------------------------------------- */
 
-void multi_refuse_size(struct redis_job *job)
-{
-    refuse_batch(job, "ERR the values of a MULTI's keys may have 4 MiB together, or less with "
-                      "over 100 commands, and its scripts share one work limit; nothing was "
-                      "written. " MULTI_ADVICE);
-}
-
 static redis_then run_part;
 
 static void begin_reply(struct redis_job *job)
@@ -393,7 +394,7 @@ static void run_exec(struct redis_job *job, struct pipeline_multi *m)
     for (struct list *at = m->jobs.next; at != &m->jobs; at = at->next)
         if (job_at(at)->call.command->by == REDIS_BY_RUN)
             (is_blind ? multi_write_only_add : keys_batch_add)(batch, &job_at(at)->call);
-    if (batch->n_items > LIMIT_TXN_ITEMS)
+    if (batch->n_items > multi_parts_keys_max(job->rc))
         refuse_batch(job, m->n_watches ? MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE
                                        : MULTI_WRITE_ONLY);
     else if (batch->n_items == 0 && batch->commands.len == REDIS_HEAD_BYTES)
@@ -420,6 +421,19 @@ static void run_split(struct redis_job *job)
     begin_reply(job);
     multi_parts_begin(job);
     run_part(job, 0, &(struct wire_response){0});
+}
+
+void multi_refuse_size(struct redis_job *job)
+{
+    if (multi_parts_fall_back(job->rc)) {
+        begin_reply(job);
+        multi_parts_begin(job);
+        redis_job_ask(job, &(struct wire_request){0}, run_part, 0); /* as in reply_exec */
+        return;
+    }
+    refuse_batch(job, "ERR the values of a MULTI's keys may have 4 MiB together, or less with "
+                      "over 100 commands, and its scripts share one work limit; nothing was "
+                      "written. " MULTI_ADVICE);
 }
 
 static void exec(struct redis_job *job)
@@ -470,8 +484,10 @@ static void take_outside(struct redis_job *job, enum redis_id id)
     } else if (id == REDIS_WATCH) {
         watch(job);
     } else {
-        if (id == REDIS_UNWATCH)
+        if (id == REDIS_UNWATCH) {
             unwatch(m);
+            hold(job->rc, 0);
+        }
         m->is_open = id == REDIS_MULTI;
         resp_status(&job->out, "OK");
     }

@@ -1,16 +1,18 @@
 /* multi_key: MGET, EXISTS, DEL and UNLINK with several keys, and MSET.
  *
- * The keys are sent in groups of 100, one group after another, each as a plain transaction. Items
- * on the same key apply in order, so a key that is named twice counts as it does in Redis. A group
- * whose values are too large for a transaction is sent key by key. So are deletes on a node that
- * has no disk space for a transaction's intents, because a plain delete needs none.
+ * The keys are sent as one plain transaction if they and their values fit. Otherwise they go in
+ * groups of 100, one after another. Items on the same key apply in order, so a key that is named
+ * twice counts as it does in Redis. A group whose values are too large for a transaction is sent
+ * key by key. So are deletes on a node that has no disk space for a transaction's intents, because
+ * a plain delete needs none.
  */
 #include "server/edge/redis/pipeline_impl.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 struct multi_key {
-    size_t n_done;     /* keys */
+    size_t n_done; /* keys */
+    size_t group_keys;
     size_t singly_end; /* keys before this one go alone */
     int64_t n_found;
     bool has_lost_count; /* a part was deleted by an attempt whose answer did not come */
@@ -19,12 +21,16 @@ struct multi_key {
 
 static struct multi_key *multi_key_new(struct redis_job *job)
 {
-    size_t n_items = min_u64(redis_command_count_keys(&job->call), LIMIT_TXN_ITEMS);
+    size_t n_keys = redis_command_count_keys(&job->call);
+    size_t n_items = n_keys <= multi_parts_keys_max(job->rc) ? n_keys : MULTI_PART_KEYS;
+    struct multi_key *m = calloc(1, sizeof(*m) + n_items * sizeof(m->items[0]));
 
-    job->state = calloc(1, sizeof(struct multi_key) + n_items * sizeof(struct wire_txn_item));
-    if (!job->state)
+    if (m)
+        m->group_keys = n_items;
+    else
         job_fail_with(job, ERR_NO_MEMORY);
-    return job->state;
+    job->state = m;
+    return m;
 }
 
 /* ---- any number of keys -------------------------------------------------------------------- */
@@ -66,7 +72,9 @@ static void on_part(struct redis_job *job, size_t n_keys, const struct wire_resp
     bool may_go_singly =
         res->error.code == ERR_VALUE_TOO_LARGE || (res->error.code == ERR_NO_SPACE && deletes(job));
 
-    if (may_go_singly && m->n_done >= m->singly_end) {
+    if (may_go_singly && m->group_keys > MULTI_PART_KEYS) {
+        m->group_keys = MULTI_PART_KEYS;
+    } else if (may_go_singly && m->n_done >= m->singly_end) {
         m->singly_end = m->n_done + n_keys;
     } else if (res->error.code) {
         fail(job, &res->error);
@@ -94,7 +102,7 @@ static void on_part(struct redis_job *job, size_t n_keys, const struct wire_resp
 static void ask_part(struct redis_job *job)
 {
     struct multi_key *m = job->state;
-    size_t n = min_u64(redis_command_count_keys(&job->call) - m->n_done, LIMIT_TXN_ITEMS);
+    size_t n = min_u64(redis_command_count_keys(&job->call) - m->n_done, m->group_keys);
     struct wire_request req = {.op = OP_TXN, .u.txn = {.items = m->items, .n_items = n}};
     struct wire_update update = {.kind = UPDATE_DELETE};
 
@@ -128,8 +136,8 @@ void multi_key_begin(struct redis_job *job)
 static void continue_mset(struct redis_job *job, size_t n_done, const struct wire_response *res)
 {
     const struct slice *pairs = job->call.args + 1 + 2 * n_done;
-    size_t n = min_u64(redis_command_count_keys(&job->call) - n_done, LIMIT_TXN_ITEMS);
     struct multi_key *m = job->state;
+    size_t n = min_u64(redis_command_count_keys(&job->call) - n_done, m->group_keys);
     struct wire_request req = {.op = OP_TXN, .u.txn = {.items = m->items, .n_items = n}};
 
     if (res->error.code) {

@@ -14,9 +14,12 @@
 /* Bytes of a part with several commands: the values that they replace need room too. */
 #define PART_BYTES (LIMIT_TXN_BYTES / 2)
 
+/* Only parts and old levels count distinct keys. */
+_Static_assert(REDIS_COMMANDS_MAX <= LIMIT_TXN_ITEMS, "a MULTI has no more keys than it names");
+
 struct key_set {
     size_t n;
-    struct slice keys[LIMIT_TXN_ITEMS]; /* borrowed from the jobs */
+    struct slice keys[MULTI_PART_KEYS]; /* borrowed from the jobs */
 };
 
 static struct redis_job *first_of(const struct list *jobs)
@@ -33,7 +36,7 @@ static bool add_keys(struct key_set *set, const struct redis_call *call)
 
         while (at < set->n && !slice_equal(set->keys[at], key))
             at++;
-        if (at == LIMIT_TXN_ITEMS)
+        if (at == MULTI_PART_KEYS)
             return false;
         set->keys[at] = key;
         set->n += at == set->n;
@@ -41,12 +44,20 @@ static bool add_keys(struct key_set *set, const struct redis_call *call)
     return true;
 }
 
+static uint32_t level_of(const struct redis_conn *rc)
+{
+    return rc->client.wl->ring ? ring_wire(rc->client.wl->ring)->level : LEVEL_FIRST;
+}
+
+size_t multi_parts_keys_max(const struct redis_conn *rc)
+{
+    return level_txn_items(level_of(rc));
+}
+
 /* Leaders of older versions run no more commands than a transaction has keys. */
 static size_t items_max(const struct redis_conn *rc)
 {
-    const struct ring *ring = rc->client.wl->ring;
-
-    return ring && ring_wire(ring)->level >= LEVEL_DATABASES ? REDIS_COMMANDS_MAX : LIMIT_TXN_ITEMS;
+    return level_of(rc) >= LEVEL_DATABASES ? REDIS_COMMANDS_MAX : LIMIT_TXN_SMALL_ITEMS;
 }
 
 static void count(struct pipeline_multi *m, const struct redis_call *call)
@@ -65,14 +76,19 @@ static bool is_divisible(const struct redis_call *call)
            (id == REDIS_MSET && call->n_args % 2 == 1);
 }
 
+static bool splits_batches(const struct redis_conn *rc)
+{
+    return rc->client.wl->node->config.redis_split_batches && rc->pipeline.multi.n_watches == 0;
+}
+
 static bool may_split(const struct redis_job *job)
 {
     const struct pipeline_multi *m = &job->rc->pipeline.multi;
 
-    return job->rc->client.wl->node->config.redis_split_batches && m->n_watches == 0 &&
-           m->held_bytes + job->own_bytes <= SPLIT_HELD_BYTES_MAX &&
+    return splits_batches(job->rc) && m->held_bytes + job->own_bytes <= SPLIT_HELD_BYTES_MAX &&
            REDIS_HEAD_BYTES + redis_run_call_bytes(&job->call) <= LIMIT_TXN_BYTES &&
-           (redis_command_count_keys(&job->call) <= LIMIT_TXN_ITEMS || is_divisible(&job->call));
+           (redis_command_count_keys(&job->call) <= multi_parts_keys_max(job->rc) ||
+            is_divisible(&job->call));
 }
 
 int multi_parts_admit(struct redis_job *job)
@@ -87,17 +103,32 @@ int multi_parts_admit(struct redis_job *job)
     }
     count(m, &job->call);
     m->is_split = m->is_split || m->n_items > items_max(job->rc) ||
-                  REDIS_HEAD_BYTES + m->bytes > LIMIT_TXN_BYTES || !add_keys(m->keys, &job->call);
+                  REDIS_HEAD_BYTES + m->bytes > LIMIT_TXN_BYTES ||
+                  (level_of(job->rc) < LEVEL_LARGE_TXN && !add_keys(m->keys, &job->call));
     return m->is_split && !may_split(job) ? -ERR_FRAME_TOO_LARGE : 0;
 }
 
 /* ---- parts --------------------------------------------------------------------------------- */
 
+bool multi_parts_fall_back(struct redis_conn *rc)
+{
+    struct pipeline_multi *m = &rc->pipeline.multi;
+    bool fits_part = true;
+
+    if (m->is_split || !m->keys || !splits_batches(rc))
+        return false;
+    m->keys->n = 0;
+    for (const struct list *at = m->jobs.next; at != &m->jobs && fits_part; at = at->next)
+        fits_part = add_keys(m->keys, &list_entry(at, struct redis_job, link)->call);
+    m->is_split = !fits_part;
+    return m->is_split;
+}
+
 void multi_parts_begin(struct redis_job *exec)
 {
     struct pipeline_multi *m = &exec->rc->pipeline.multi;
 
-    m->part_items_max = multi_write_only_suits(exec->rc) ? LIMIT_TXN_ITEMS : items_max(exec->rc);
+    m->part_items_max = multi_write_only_suits(exec->rc) ? MULTI_PART_KEYS : items_max(exec->rc);
     list_splice(&m->later, &m->jobs);
 }
 
@@ -105,7 +136,7 @@ void multi_parts_begin(struct redis_job *exec)
 static struct redis_job *cut_piece(struct redis_job *whole)
 {
     struct redis_call *rest = &whole->call;
-    size_t n_words = (size_t)LIMIT_TXN_ITEMS * (rest->command->keys == REDIS_KEYS_PAIRS ? 2 : 1);
+    size_t n_words = (size_t)MULTI_PART_KEYS * (rest->command->keys == REDIS_KEYS_PAIRS ? 2 : 1);
     struct redis_job *piece =
         job_new(whole->rc, &(struct redis_call){rest->command, rest->args, 1 + n_words});
 
@@ -124,7 +155,7 @@ static void add_to_part(struct pipeline_multi *m, struct redis_job *job)
 
 static bool needs_cut(const struct redis_call *call)
 {
-    return redis_command_count_keys(call) > LIMIT_TXN_ITEMS && is_divisible(call);
+    return redis_command_count_keys(call) > MULTI_PART_KEYS && is_divisible(call);
 }
 
 static bool joins_part(struct pipeline_multi *m, const struct redis_call *call)

@@ -3,6 +3,7 @@
 #define QUOIT_EDGE_REDIS_PIPELINE_IMPL_H
 
 #include "proto/base/err.h"
+#include "proto/base/hash_index.h"
 #include "server/core/redis/run.h"
 #include "server/edge/redis/connection.h"
 #include "server/edge/redis/job.h"
@@ -123,11 +124,12 @@ struct redis_batch {
     struct redis_conn *rc;
     /* Takes the replies, or NULL if a condition has failed. */
     void (*on_replies)(struct redis_job *job, const struct slice *replies);
-    struct slice commands; /* encoded (run.h) */
-    bool has_plain_write;  /* a command other than a script may write */
-    bool is_on_standby;    /* so its scripts may only read */
+    struct slice commands;   /* encoded (run.h) */
+    bool has_plain_write;    /* a command other than a script may write */
+    bool is_on_standby;      /* so its scripts may only read */
+    struct hash_index index; /* of the items' keys */
     size_t n_items;
-    struct wire_txn_item items[]; /* one for each key; the commands follow them */
+    struct wire_txn_item items[]; /* one for each key; the index and the commands follow them */
 };
 
 /* Begins a command of REDIS_BY_RUN. */
@@ -180,11 +182,19 @@ struct wire_response missing_database_answer(const struct wire_request *read,
 
 /* ---- multi_parts.c --------------------------------------------------------------------------- */
 
+/* Keys in each part of what is too large for one transaction. Larger parts would not make it atomic
+ * either, and would hold their keys for longer. */
+#define MULTI_PART_KEYS LIMIT_TXN_SMALL_ITEMS
 #define MULTI_PARTS_ADVICE "With quoitd --redis-split-batches on, more keys run in atomic parts"
+#define MULTI_KEYS_MAX_TEXT "1,000 keys (100 before `quoit admin upgrade 7`)"
 
+/* The most keys of one transaction, at the cluster's level. */
+size_t multi_parts_keys_max(const struct redis_conn *rc);
 /* Counts a command that a MULTI is to keep, and sets is_split if that is needed. 0,
  * -ERR_FRAME_TOO_LARGE or -ERR_NO_MEMORY. */
 int multi_parts_admit(struct redis_job *job);
+/* For a MULTI whose values were too large for one transaction. True if it is now split. */
+bool multi_parts_fall_back(struct redis_conn *rc);
 /* For the EXEC of a split MULTI: leaves all its jobs for later. */
 void multi_parts_begin(struct redis_job *exec);
 /* Moves the next part to the empty `jobs`. False: no memory. */

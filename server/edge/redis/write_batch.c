@@ -70,7 +70,7 @@ bool write_batch_begins(struct redis_job *first)
     struct redis_batch *batch;
     size_t n_jobs = 0, bytes = 0;
 
-    for (; job && n_jobs < LIMIT_TXN_ITEMS && may_join(first, job); job = job->follower) {
+    for (; job && n_jobs < LIMIT_TXN_SMALL_ITEMS && may_join(first, job); job = job->follower) {
         if (bytes + redis_run_call_bytes(&job->call) > WRITE_BATCH_BYTES_MAX)
             break;
         bytes += redis_run_call_bytes(&job->call);

@@ -134,13 +134,13 @@ def a_mistake_names_its_line_before_anything_is_sent(c):
                            ("put k @large", "at most 4 MiB"), ("txn", "not with 'txn'"),
                            ("get k -c one", "always runs at quorum"),
                            ("put k #fff", "# began a comment"),
-                           ("get" + " k" * 100, "at most 100 items")]:
+                           ("get" + " k" * 1000, "at most 1000 items")]:
         err = txn(c, f"put first @large\n{line}", code=USAGE, port=nobody)[1]
         has(err, "quoit: txn: line 2: ")
         has(err, sentence)
     has(txn(c, "put k @none", code=ERROR, port=nobody)[1], "txn: line 1: none: No such file")
-    has(txn(c, "get k\n" * 101, code=USAGE, port=nobody)[1], "line 101: ")
-    equal(txn(c, "get k\n" * 100)[0], b"k\n" * 100)
+    has(txn(c, "get k\n" * 1001, code=USAGE, port=nobody)[1], "line 1001: ")
+    equal(txn(c, "get k\n" * 1000)[0], b"k\n" * 1000)
 
 
 def a_wrong_command_line_or_no_line_is_refused(c):

@@ -23,7 +23,7 @@ PB = rig.schemas()
 BAD_REQUEST, UNSUPPORTED, KEY_TOO_LARGE, KEY_EMPTY, VALUE_TOO_LARGE = 2, 3, 4, 5, 6
 UNKNOWN_BUCKET, UNKNOWN_OUTCOME, REFUSED, NOT_STRONG, NOT_NUMBER, OVERFLOW = 8, 12, 34, 38, 39, 40
 LWW, BANK, DECISIONS = 1, 2, 2**31 - 1  # ids of buckets
-ITEMS_MAX, BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX = 100, 4 << 20, 400, 8 << 20
+ITEMS_MAX, BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX = 1000, 4 << 20, 400, 8 << 20
 DEADLINE_MS = 60_000  # for a busy machine
 
 
@@ -224,7 +224,7 @@ def a_transaction_needs_an_id_and_an_attempt(c):
 def the_number_of_items_and_the_size_of_a_key_are_limited(c):
     items = [put(b"many", sort_key=b"%d" % n) for n in range(ITEMS_MAX + 1)]
     c.done(*items[:-1])
-    has(c.fails(*items).text, f"at most {ITEMS_MAX} items: split it")
+    has(c.fails(*items).text, f"at most {ITEMS_MAX:,} items: split it")
     c.done(put(b"k" * KEY_BYTES_MAX))
     error = c.fails(put(b"k"), put(b"k" * KEY_BYTES_MAX, sort_key=b"s"))
     equal((error.code, error.item, error.limit, error.actual),

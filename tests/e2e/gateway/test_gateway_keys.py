@@ -153,7 +153,7 @@ def mistakes_write_nothing(_, g):
         g.post(at + "/increment", json=body, expect=400)
     g.post(at + "/expire", json={}, expect=400)
     delete = item("delete", "safe")
-    for route, n_max in ("/v1/batch", 1000), ("/v1/transactions", 100):
+    for route, n_max in ("/v1/batch", 1000), ("/v1/transactions", 1000):
         for wrong in (item("put", "safe"), item("get", "\ud800"), item("drop", "safe"), 7,
                       *(delete | more for more in (
                           {"if_versoin": 1}, {"if_version": None}, {"key_b64": "YQ=="},
@@ -161,7 +161,7 @@ def mistakes_write_nothing(_, g):
             r = g.post(route, json={"items": [delete, wrong]}, expect=400)
             equal(r.json["item"], 1, "item")
         g.post(route, json={"items": [delete] * (n_max + 1)}, expect=400)
-        g.post(route, json={"items": [delete] * 100}, headers=once("many"), expect=400)
+        g.post(route, json={"items": [delete] * 1000}, headers=once("many"), expect=400)
         g.post(route, json={"items": [delete]}, headers={"If-Match": OTHER}, expect=400)
         g.post(route, json={}, expect=400)
     g.post("/v1/batch", json={"items": [delete | {"if_absent": True}]}, expect=400)

@@ -105,20 +105,21 @@ static void items(void)
 /* The most items, bytes and key bytes that the library lets through, in both directions. */
 static void limits(void)
 {
-    static char value[QUOIT_TXN_BYTES_MAX / QUOIT_TXN_ITEMS_MAX];
-    static char keys[QUOIT_TXN_ITEMS_MAX][QUOIT_KEY_BYTES_MAX];
+    static char value[QUOIT_TXN_BYTES_MAX / QUOIT_TXN_LARGE_ITEMS_MAX];
+    static char keys[QUOIT_TXN_LARGE_ITEMS_MAX][QUOIT_KEY_BYTES_MAX];
     const struct quoit_update *put = UPDATE(.value = value, .value_len = sizeof(value));
-    struct quoit_item list[QUOIT_TXN_ITEMS_MAX];
+    struct quoit_item list[QUOIT_TXN_LARGE_ITEMS_MAX];
 
-    for (size_t i = 0; i < QUOIT_TXN_ITEMS_MAX; i++) {
+    for (size_t i = 0; i < QUOIT_TXN_LARGE_ITEMS_MAX; i++) {
         keys[i][0] = (char)i;
+        keys[i][1] = (char)(i >> 8);
         list[i] = (struct quoit_item){.key = keys[i], .key_len = sizeof(keys[i]), .update = put};
     }
-    CHECK(quoit_txn(q, list, QUOIT_TXN_ITEMS_MAX, &told, &bank, &r) == 0);
-    for (size_t i = 0; i < QUOIT_TXN_ITEMS_MAX; i++)
+    CHECK(quoit_txn(q, list, QUOIT_TXN_LARGE_ITEMS_MAX, &told, &bank, &r) == 0);
+    for (size_t i = 0; i < QUOIT_TXN_LARGE_ITEMS_MAX; i++)
         list[i].update = NULL;
-    CHECK(quoit_txn(q, list, QUOIT_TXN_ITEMS_MAX, &told, &bank, &r) == 0);
-    for (size_t i = 0; i < QUOIT_TXN_ITEMS_MAX; i++)
+    CHECK(quoit_txn(q, list, QUOIT_TXN_LARGE_ITEMS_MAX, &told, &bank, &r) == 0);
+    for (size_t i = 0; i < QUOIT_TXN_LARGE_ITEMS_MAX; i++)
         CHECK(told.results[i].value_len == sizeof(value));
 }
 

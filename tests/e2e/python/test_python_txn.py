@@ -149,14 +149,14 @@ def mistakes_are_told(db, bank, other):
     raises(quoit.Invalid, "empty", bank.transaction().commit)
     raises(quoit.Invalid, "needs a condition", txn.commit)
     raises(quoit.Invalid, "has ended", txn.get, "k")
-    error = raises(quoit.Invalid, "100 items", commit, bank, *[("add", "n")] * 101)
+    error = raises(quoit.Invalid, "1,000 items", commit, bank, *[("add", "n")] * 1001)
     check("bytes" not in str(error), str(error))
     raises(quoit.Invalid, "4 MiB", commit, bank, *[("put", "k", "v" * 2**20)] * 5)
     raises(quoit.Invalid, "'default' is of the kind lww", commit, db, ("put", "k", "v"))
     for ticket, part in ("abc", "not a transaction id"), ("a\0", "damaged"):
         raises(quoit.Invalid, part, db.was_done, ticket)
     raises(TypeError, "must be str", db.was_done, None)
-    equal(commit(bank, *[("add", "n")] * 100), list(range(1, 101)))
+    equal(commit(bank, *[("add", "n")] * 1000), list(range(1, 1001)))
 
 
 @in_both_clients
@@ -269,9 +269,9 @@ def a_key_that_is_read_and_written_counts_once(db, bank, other):
     async def refused(tx):
         runs.append(await tx.get(key))
         write(tx)
-    keys = [f"k{i}" for i in range(100)]
+    keys = [f"k{i}" for i in range(1000)]
     transact(bank, body)
-    equal(other.get_many(keys), ["1"] * 100)
+    equal(other.get_many(keys), ["1"] * 1000)
     for key, write in [("k0", lambda tx: tx.add(key, if_at_least=2)),
                        ("none", lambda tx: tx.expire(key, 60))]:
         runs = []

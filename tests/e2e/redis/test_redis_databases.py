@@ -81,6 +81,10 @@ def an_upgraded_cluster_keeps_database_0_and_its_buckets_until_the_operator_deci
             enter(r, 0)
             equal(multi(r, *[("INCR", "k")] * 101).prefix, "EXECABORT")  # old leaders cannot
             c.run("admin upgrade 6 --yes")
+            for reply in (r(*mset(range(101))), multi(r, *set_many(range(101))),
+                          r("WATCH", *range(101)), r("EVAL", "return 1", 101, *range(101))):
+                has(reply, "quoit admin upgrade 7")
+            equal([r(*mset(range(100))), r("DEL", *range(250))], ["OK", 100])
             has(r("SELECT", 1), "only database 0")
             equal(say(r, "SET k old;CONFIG GET databases"), ["OK", [b"databases", b"1"]])
             c.run(c.problem("redis_databases", "database 0")["advice"].split("quoit ")[1])
@@ -198,31 +202,35 @@ def a_node_that_has_not_heard_of_a_database_does_not_call_it_empty():
         check(late.read() is not None, "an acknowledged write is missing")
 
 
-def a_multi_counts_distinct_keys():
+def a_multi_or_mset_takes_1000_keys():
     with alone() as c, c.resp() as r:
         enter(r, 0)
-        equal(multi(r, *set_many(range(100))), ["OK"] + [1] * 100)
+        equal(multi(r, *set_many(range(500))), ["OK"] + [1] * 500)
+        equal([r(*mset(range(1000))), r("WATCH", *range(1000))], ["OK", "OK"])
+        equal(multi(r, *[("SET", i, -i) for i in range(1000)]), ["OK"] * 1000)
+        equal(r("MGET", *range(1000)), [b"%d" % -i for i in range(1000)])
         equal(multi(r, *[("INCR", "n")] * 1000), list(range(1, 1001)))
-        for reply in (multi(r, *[("INCR", "n")] * 1001), multi(r, *set_many(range(101))),
-                      r(*mset(range(101)))):
+        for reply in (multi(r, *[("INCR", "n")] * 1001), multi(r, *set_many(range(501))),
+                      r(*mset(range(1001)))):
             has(reply, "--redis-split-batches")
         r("SET", "large", "v" * 2**20)
         has(multi(r, *[("APPEND", "large", "v")] * 200), "nothing was written")
-        equal(say(r, "GET n;GET 100;STRLEN large"), [b"1000", None, 2**20])
+        equal(say(r, "GET n;GET 1000;STRLEN large"), [b"1000", None, 2**20])
 
 
 def split_batches_answer_as_redis_does():
     mixed = [("PING",), ("MGET", *range(50, 351)), ("EXISTS", *range(200)), ("HGET", 1, "f"),
              ("DEL", *range(150), *range(100, 201)), ("EXISTS", *[220] * 150), ("ECHO", "end")]
-    batches = [set_many(range(250)), mixed, [("INCR", "n")] * 2100, [("PING",)] * 1100,
-               [("SET", i, "v" * 2**20) for i in "abcde"], [("DEL", i) for i in range(5, 1200)]]
+    batches = [set_many(range(550)), mixed, [("INCR", "n")] * 2100, [("PING",)] * 1100,
+               [("SET", i, "v" * 2**20) for i in "abcde"], [("DEL", i) for i in range(5, 1200)],
+               [("SET", i, "v" * 2**15) for i in range(150)], [("GET", i) for i in range(150)]]
     with alone(redis_split_batches="on") as c, RedisServer(c.root) as s:
         for version in 2, 3:
             with c.resp(version=version) as r, s.resp(version=version) as model:
                 enter(r, 0)
                 for i, batch in enumerate(batches):
                     equal(multi(r, *batch), multi(model, *batch), f"batch {i}")
-                for words in mset(range(301)), ("MGET", *range(302)):
+                for words in ("MGET", *range(150)), mset(range(1101)), ("MGET", *range(1102)):
                     equal(r(*words), model(*words))
 
 
@@ -230,14 +238,14 @@ def a_split_batch_that_fails_says_whether_it_has_written():
     with alone(tls=True, redis_split_batches="on") as c, c.resp() as r:
         enter(r, 0)
         r("WATCH", "w")
-        equal(multi(r, *set_many(range(101))).prefix, "EXECABORT")
-        msetnx = "MSETNX", *mset(range(101))[1:]
+        equal(multi(r, *set_many(range(501))).prefix, "EXECABORT")
+        msetnx = "MSETNX", *mset(range(1001))[1:]
         equal([r(*msetnx).prefix, multi(r, msetnx).prefix], ["ERR", "EXECABORT"])
         large = "a", "b"  # no MULTI can read both, and ann may not write them
         r.pipeline([("SET", key, "v" * 3 * 2**20) for key in large])
         c.run("admin role add own write --bucket redis --prefix k")
         c.run("admin user add ann --role own")
-        own = [f"k{i}" for i in range(250)]
+        own = [f"k{i}" for i in range(1050)]
         with c.resp(0, "ann") as ann:
             for prefix, send in (("NOPERM", lambda keys: ann(*mset(keys))),
                                  ("ERR", lambda keys: multi(r, mset(keys)))):
@@ -252,7 +260,8 @@ def status_on_any_node_names_refused_commands_but_no_probe_or_secret():
         say(r, ";".join(["hunter2;CLIENT MAINT_NOTIFICATIONS on;CLUSTER SLOTS;SENTINEL MASTERS;"
                          "CONFIG SET a b;READONLY;COMMAND DOCS;GET"] * 3))
         say(r, f"LPush q 1;lpush q 2;GET {'k' * 401};MULTI;DBSIZE;DISCARD")
-        r(*mset(range(101)))
+        r(*mset(range(1001)))
+        has(c.problem("redis_refused", "large_batch")["advice"], "--redis-split-batches")
         equal(c.problem("redis_refused", "large_batch")["text"],
               "Redis commands were refused in the last hour: large_batch, multi, long_key, lpush")
         c.wait_healthy()
@@ -279,7 +288,7 @@ TESTS = [databases_keep_their_keys_apart,
          the_mark_stays_with_the_name_through_import_copy_trash_and_restore,
          an_upgraded_cluster_keeps_database_0_and_its_buckets_until_the_operator_decides,
          a_node_without_a_ring_closes_rather_than_stay_in_database_0,
-         a_multi_counts_distinct_keys,
+         a_multi_or_mset_takes_1000_keys,
          a_read_creates_no_database_and_finds_it_empty,
          a_node_that_has_not_heard_of_a_database_does_not_call_it_empty,
          a_bucket_that_is_named_like_a_database_is_not_marked,

@@ -311,13 +311,13 @@ def the_watch_of_a_reader_writes_nothing_and_misses_nothing(_, c):
 
 def a_long_del_that_fails_half_way_tells_how_far_it_came(_, c):
     c.add_user("del", grant(READ), grant(WRITE, prefix=b"mine"))
-    keys = [f"mine{k}" if k != 150 else "other" for k in range(250)]
+    keys = [f"mine{k}" if k != 150 else "other" for k in range(1050)]
     with c.resp() as root, c.resp(0, "del") as r:
-        for at in range(0, 250, 50):
-            equal(root("MSET", *[w for key in keys[at:at + 50] for w in (key, 1)]), "OK")
-        has(r("DEL", *keys), "NOPERM only the first 100 of 250 keys are known to be deleted: ")
-        equal(r("MGET", *keys), [None] * 100 + [b"1"] * 150)
-        equal(root("DEL", *keys), 150)
+        for at in range(0, 1050, 350):
+            equal(root("MSET", *[w for key in keys[at:at + 350] for w in (key, 1)]), "OK")
+        has(r("DEL", *keys), "NOPERM only the first 100 of 1050 keys are known to be deleted: ")
+        equal(r("MGET", *keys), [None] * 100 + [b"1"] * 950)
+        equal(root("DEL", *keys), 950)
 
 
 def a_user_has_its_limit_of_connections(_, c):

@@ -157,7 +157,7 @@ def quit_answers_what_came_before_and_runs_nothing_behind_it(c):
 def commands_on_many_keys_take_any_number_and_count_twins_as_redis_does(c):
     keys = [f"many{k}" for k in range(130)]
     with c.resp() as r:
-        refused(r("MSET", *[w for key in keys for w in (key, key)]), "ERR", "up to 100 keys")
+        refused(r("MSET", *range(2002)), "ERR", "up to 1,000 keys")
         equal(r("MSET", *[w for key in keys[40:] for w in (key, key)], "many129", "last"), "OK")
         equal(r("HSET", "many0", "f", "v"), 1)
         equal(r("MGET", *keys), [None] * 40 + [k.encode() for k in keys[40:-1]] + [b"last"])
@@ -225,7 +225,7 @@ def a_watch_breaks_every_kind_of_exec_and_ends_with_it(c):
 def an_exec_that_was_sent_behind_a_failed_watch_does_not_run(c):
     rest = [("MULTI",), ("INCR", "unguarded"), ("EXEC",), ("GETDEL", "unguarded")]
     with c.resp() as r:
-        for keys, why in ((range(101), "up to 100 keys"), (("a", "k" * 401), "401 bytes")):
+        for keys, why in ((range(1001), "up to 1,000 keys"), (("a", "k" * 401), "401 bytes")):
             watch = ("WATCH", *keys)
             for before in ([], [("SET", "slow", 1)]):  # it fails at once, or when its turn comes
                 refused(r.pipeline([*before, watch])[-1], "ERR", why)
@@ -236,7 +236,7 @@ def an_exec_that_was_sent_behind_a_failed_watch_does_not_run(c):
 
 def a_multi_beyond_the_limits_tells_python_what_to_do(c):
     with redis.Redis(c.host, c.redis[0]) as client:
-        for n, value in ((101, "v"), (2, "v" * 2 * MIB)):
+        for n, value in ((1001, "v"), (2, "v" * 2 * MIB)):
             pipeline = client.pipeline()
             for i in range(n):
                 pipeline.set(f"py{i}", value)
@@ -247,9 +247,9 @@ def a_multi_beyond_the_limits_tells_python_what_to_do(c):
         equal(client.exists("py0"), 0)
     with c.resp() as r:
         equal(multi(r, *[("INCR", "hundred")] * 100), list(range(1, 101)))
-        refused(r.pipeline([("MULTI",), ("MGET", *range(101)), ("EXEC",)])[2], "EXECABORT", ADVICE)
+        refused(r.pipeline([("MULTI",), ("MGET", *range(1001)), ("EXEC",)])[2], "EXECABORT", ADVICE)
         equal(r("WATCH", "one more"), "OK")
-        refused(multi(r, ("MGET", *range(100))), "EXECABORT", ADVICE)
+        refused(multi(r, ("MGET", *range(1000))), "EXECABORT", ADVICE)
 
 
 def a_watch_is_broken_by_a_bucket_that_was_made_anew(c):

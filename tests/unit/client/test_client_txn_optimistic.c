@@ -224,14 +224,14 @@ static void is_refused(const struct quoit_item *items, size_t n, int code, const
 
 static void a_wrong_transaction_is_refused_with_its_cure_and_not_sent(void **state)
 {
-    static struct quoit_item items[QUOIT_TXN_ITEMS_MAX + 1];
+    static struct quoit_item items[QUOIT_TXN_LARGE_ITEMS_MAX + 1];
 
     SCRIPT(DONE);
     for (size_t i = 0; i < ARRAY_LEN(items); i++)
         items[i] = (struct quoit_item){.key = "k", .key_len = 1};
     is_refused(items, 0, -QUOIT_ERR_BAD_REQUEST, "is empty");
     is_refused(NULL, 1, -QUOIT_ERR_BAD_REQUEST, "is empty");
-    is_refused(items, ARRAY_LEN(items), -QUOIT_ERR_BAD_REQUEST, "at most 100 items");
+    is_refused(items, ARRAY_LEN(items), -QUOIT_ERR_BAD_REQUEST, "at most 1,000 items");
     items[2].key_len = 0;
     is_refused(items, 3, -QUOIT_ERR_KEY_EMPTY, "item 3: ");
     assert_int_equal(told.item, 2);
@@ -384,9 +384,9 @@ static void a_refused_update_counts_only_after_the_reads_were_checked(void **sta
 
 static void a_key_that_is_read_and_written_counts_once(void **state)
 {
-    char text[2 * QUOIT_TXN_ITEMS_MAX + 5] = "?a";
+    char text[2 * QUOIT_TXN_LARGE_ITEMS_MAX + 5] = "?a";
 
-    for (size_t i = 0; i < QUOIT_TXN_ITEMS_MAX; i++)
+    for (size_t i = 0; i < QUOIT_TXN_LARGE_ITEMS_MAX; i++)
         c_string_append(text, sizeof(text), "+a");
     SCRIPT(DONE);
     transact(text, 0, NULL);
@@ -400,15 +400,15 @@ static void a_key_that_is_read_and_written_counts_once(void **state)
 
 static void a_failure_that_the_body_ignores_prevents_the_commit(void **state)
 {
-    char text[2 * QUOIT_TXN_ITEMS_MAX + 3] = "";
+    char text[2 * QUOIT_TXN_LARGE_ITEMS_MAX + 3] = "";
 
     SCRIPT(DONE);
     transact("+a?x?b", -QUOIT_ERR_CORRUPT, "get bad ");
     SCRIPT(DONE);
-    for (size_t i = 0; i <= QUOIT_TXN_ITEMS_MAX; i++)
+    for (size_t i = 0; i <= QUOIT_TXN_LARGE_ITEMS_MAX; i++)
         c_string_append(text, sizeof(text), "+a");
     transact(text, -QUOIT_ERR_BAD_REQUEST, "");
-    assert_non_null(strstr(r.text, "at most 100 items"));
+    assert_non_null(strstr(r.text, "at most 1,000 items"));
 }
 
 static void an_unknown_outcome_ends_it_with_the_ticket(void **state)

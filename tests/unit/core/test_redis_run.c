@@ -78,7 +78,7 @@ static void many_appends_copy_a_large_string_only_twice(void **state)
     struct slice commands;
 
     expect("SETRANGE a 8000000 x", ":8000001", "a");
-    for (size_t i = 0; i < LIMIT_TXN_ITEMS; i++)
+    for (size_t i = 0; i < LIMIT_TXN_SMALL_ITEMS; i++)
         test_note(text, sizeof text, "APPEND a y;");
     commands = encode(text);
     assert_int_equal(buf_reserve(&scene.replies, sizeof text), 0);
@@ -173,7 +173,7 @@ static void commands_on_a_large_collection_do_together_what_they_do_alone(void *
         if (round == 15)
             expect("DEL a b", ":2", "ab");
         together.len = replies.len = 0;
-        for (size_t i = 0; i < LIMIT_TXN_ITEMS; i++) {
+        for (size_t i = 0; i < LIMIT_TXN_SMALL_ITEMS; i++) {
             const char *form = forms[round / 15][prng_below(&prng, 6)];
             uint64_t seed = prng_next(&prng);
 

@@ -1,4 +1,5 @@
 /* test_txn_items: what a transaction does and costs when nothing is in its way. */
+#include "proto/level.h"
 #include "tests/unit/core/txn_scene.h"
 
 #define TRANSFER "add a -30 >=30; add b 30"
@@ -191,16 +192,51 @@ static void a_closed_interval_refuses_a_write(void **state)
 
 /* ---- limits -------------------------------------------------------------------------------- */
 
+static void allow_large(struct txn_scene *s)
+{
+    cluster_set_level(s->c, LEVEL_LARGE_TXN);
+    txn_publish(s);
+}
+
 static void the_most_items_are_done_and_read(void **state)
 {
     struct txn_scene *s = *state;
 
-    for (uint32_t node = A; node <= C; node++) {
-        assert_string_equal(txn_ask(s, node, many("put", "1", LIMIT_TXN_ITEMS)), "done");
-        assert_string_equal(txn_decision(s, 0), "closed");
-        assert_memory_equal(txn_ask(s, node, many("get", "=1", LIMIT_TXN_ITEMS)), "done 1 1", 8);
-        assert_int_equal(s->clients[0].n_results, LIMIT_TXN_ITEMS);
-    }
+    assert_string_equal(txn_ask(s, C, many("put", "1", LIMIT_TXN_SMALL_ITEMS)), "done");
+    assert_string_equal(txn_ask(s, C, many("put", "1", LIMIT_TXN_SMALL_ITEMS + 1)), "LEVEL_LOW");
+    allow_large(s);
+    assert_string_equal(txn_ask(s, C, many("put", "1", LIMIT_TXN_ITEMS)), "done");
+    assert_string_equal(txn_decision(s, 0), "closed");
+    assert_string_equal(txn_ask(s, A, many("check", "=1", LIMIT_TXN_ITEMS)), "done");
+    assert_int_equal(s->clients[0].n_results, LIMIT_TXN_ITEMS);
+    txn_do(s, A, "put d999 2");
+    assert_string_equal(txn_ask(s, B, many("del", "=1", LIMIT_TXN_ITEMS)), "refused 1000");
+    assert_held(s, "a0", "1");
+}
+
+static void a_round_needs_no_more_operations_than_a_wave_has_steps(void **state)
+{
+    struct txn_scene *s = txn_scene_new(&(struct cluster_options){.ops_max = 256});
+
+    allow_large(s);
+    assert_string_equal(txn_ask(s, C, many("check", "absent", LIMIT_TXN_ITEMS)), "done");
+    assert_int_equal(strong_stats_of(s->strong, C).n_txn_careful, 0);
+    txn_scene_free(s);
+}
+
+static void large_transactions_that_hold_many_keys_keep_out_only_their_like(void **state)
+{
+    struct txn_scene *s = txn_scene_new(&(struct cluster_options){.ops_max = 512});
+
+    allow_large(s);
+    txn_stop_at(s, UPDATE_COMMIT, NULL, many("put", "1", 256));
+    txn_begin(s, 1, C, many("put", "2", 101));
+    assert_string_equal(s->clients[1].text, "OVERLOADED");
+    txn_begin(s, 1, C, "put ax 2; put bx 2");
+    assert_string_equal(txn_await(s, 1), "done");
+    assert_string_equal(txn_go_on(s), "done");
+    assert_string_equal(txn_ask(s, C, many("put", "2", 101)), "done");
+    txn_scene_free(s);
 }
 
 static void the_most_bytes_are_written_and_read_but_no_more(void **state)
@@ -397,6 +433,8 @@ int main(void)
         TXN_TEST(a_key_that_cannot_be_taken_is_refused_before_any_step),
         TXN_TEST(a_closed_interval_refuses_a_write),
         TXN_TEST(the_most_items_are_done_and_read),
+        cmocka_unit_test(a_round_needs_no_more_operations_than_a_wave_has_steps),
+        cmocka_unit_test(large_transactions_that_hold_many_keys_keep_out_only_their_like),
         TXN_TEST(the_most_bytes_are_written_and_read_but_no_more),
         TXN_TEST(the_largest_value_can_be_checked_but_not_held),
         TXN_TEST(two_written_keys_cost_six_writes),

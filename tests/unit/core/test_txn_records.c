@@ -23,7 +23,7 @@ static struct intent intent_of(const char *before, const char *after)
     struct intent intent = {.id.b = {1, [WIRE_ID_BYTES - 1] = 2},
                             .mark = 3,
                             .time_ms = 4,
-                            .place = LIMIT_TXN_ITEMS - 1,
+                            .place = LIMIT_TXN_SMALL_ITEMS - 1,
                             .changes = true,
                             .before = state_of(before, 8),
                             .after = state_of(after, 9)};
@@ -70,6 +70,17 @@ static void an_intent_has_the_bytes_that_its_header_draws(void **state)
                                  "\5\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0"
                                  "\10\0\0\0\0\0\0\0\11\0\0\0\0\0\0\0"
                                  "\3\0\0\0\143\3oldnew!")));
+}
+
+static void a_place_above_255_takes_the_last_byte_of_an_intents_time(void **state)
+{
+    struct intent intent = intent_of("old", "new!");
+    struct state record;
+
+    intent.place = 0x3e7;
+    record = record_of(&intent);
+    assert_true(record.value.data[31] == 3 && record.value.data[76] == 0xe7);
+    assert_true(intent_read(&record).place == 0x3e7 && intent_read(&record).time_ms == 4);
 }
 
 static void an_intent_gives_way_to_the_old_state_or_the_new(void **state)
@@ -172,6 +183,19 @@ static void decisions_have_the_bytes_that_their_header_draws(void **state)
                                  "\5\6\0\0\0\7\0\0\0\0\0\0\0\10\0\0\0\0\0\0\0\1\0\0\0k")));
 }
 
+static void a_place_above_255_takes_two_bits_of_the_first_length(void **state)
+{
+    struct decision_intent intent = {0x3e7, 2, {3, 4}, TEXT("key"), TEXT("s")};
+    uint8_t bytes[64];
+    struct slice rest = slice_of(bytes, (size_t)(decision_write_intent(&intent, bytes) - bytes));
+
+    assert_true(
+        slice_equal(rest, TEXT("\347\2\0\0\0\3\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0\3\300\1\0keys")));
+    intent = (struct decision_intent){0};
+    assert_true(decision_next(&rest, &intent) && intent.place == 0x3e7);
+    assert_true(slice_equal(intent.first, TEXT("key")) && slice_equal(intent.second, TEXT("s")));
+}
+
 static void a_decision_is_read_as_it_was_written(void **state)
 {
     struct decision read = decision_read(value_of(barred));
@@ -236,6 +260,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_intent_has_the_bytes_that_its_header_draws),
+        cmocka_unit_test(a_place_above_255_takes_the_last_byte_of_an_intents_time),
+        cmocka_unit_test(a_place_above_255_takes_two_bits_of_the_first_length),
         cmocka_unit_test(an_intent_gives_way_to_the_old_state_or_the_new),
         cmocka_unit_test(a_key_that_is_only_held_keeps_its_state_also_after_a_commit),
         cmocka_unit_test(a_value_that_stays_is_stored_once),

@@ -113,6 +113,24 @@ static void intents_of_the_shared_ring_are_applied_without_a_scan(void **state)
     assert_int_equal(s->c->n_sent[PEER_SCAN], 0);
 }
 
+static void places_above_255_are_finished_by_readers_and_by_the_sweeper(void **state)
+{
+    struct txn_scene *s = *state;
+    char items[16 * 300] = "";
+
+    cluster_set_level(s->c, LEVEL_LARGE_TXN);
+    txn_publish(s);
+    for (uint32_t i = 0; i < 300; i++)
+        test_note(items, sizeof items, "%sput a%03u %u", i ? ";" : "", i, i);
+    abandon(s, items);
+    assert_held(s, "a298", "->298");
+    assert_string_equal(txn_read(s, A, "a299"), "299");
+    assert_int_equal(n_swept(s), 0);
+    assert_gets_closed(s);
+    assert_held(s, "a042", "42");
+    assert_held(s, "a298", "298");
+}
+
 static void intents_of_own_partitions_are_finished_by_scans(void **state)
 {
     struct txn_scene *s = *state;
@@ -386,6 +404,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SWEEPER_TEST(intents_of_the_shared_ring_are_applied_without_a_scan),
+        SWEEPER_TEST(places_above_255_are_finished_by_readers_and_by_the_sweeper),
         SWEEPER_TEST(intents_of_own_partitions_are_finished_by_scans),
         SWEEPER_TEST(a_scan_goes_on_over_pages_and_a_split),
         SWEEPER_TEST(a_merge_hides_no_intent),

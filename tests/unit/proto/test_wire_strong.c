@@ -288,7 +288,7 @@ static void a_transaction_has_an_id_an_attempt_and_100_items_at_most(void **stat
     for (size_t i = 0; i < ARRAY_LEN(items); i++)
         items[i].key = KEY;
     assert_int_equal(send_request(req), 0);
-    assert_wrong_without_item(txn_of(items, ARRAY_LEN(items)), "at most 100 items: split it");
+    assert_wrong_without_item(txn_of(items, ARRAY_LEN(items)), "at most 1,000 items: split it");
     req.attempt.mark = 0;
     assert_wrong_without_item(req, "mark is 0");
     req.attempt.id = 0;
