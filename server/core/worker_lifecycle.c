@@ -90,6 +90,7 @@ struct worker *worker_new(const struct worker_config *config)
     w->forced_actor = actor_of(config, true);
     wheel_init(&w->wheel, 0);
     list_init(&w->expired);
+    list_init(&w->large_txns);
     list_init(&w->stamping);
     list_init(&w->gathered);
     list_init(&w->epoch_read.waiting);

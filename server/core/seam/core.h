@@ -183,6 +183,7 @@ struct worker {
     uint32_t ops_used, ops_max; /* admitted here, even if another worker coordinates them */
     uint32_t n_forwarded, forwarded_max; /* operations that other workers have admitted */
     uint32_t n_large_txn_keys; /* that unanswered large transactions may hold (txn/admit.c) */
+    struct list large_txns;    /* operations of those that wait for their turn */
     size_t inflight_bytes, inflight_bytes_max;
     struct wheel wheel;
     struct list expired;

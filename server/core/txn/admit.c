@@ -111,13 +111,19 @@ static bool is_large(const struct wire_txn_request *asked)
     return asked->n_items > TXN_WAVE_STEPS && (asked->reservation || wire_txn_writes(asked));
 }
 
-/* Each step needs an operation. The heartbeats and the release of keys do not come in waves, so the
- * keys of large transactions are bounded too. Its own do not count: the largest would starve. */
+/* Heartbeats and the release of keys do not come in waves, so large transactions take turns. */
+static bool has_turn(const struct worker *w)
+{
+    return w->n_large_txn_keys < w->ops_max / 2;
+}
+
+/* Each step needs an operation. Transactions that wait must leave room for plain writes. */
 static bool has_room(const struct worker *w, const struct wire_txn_request *asked)
 {
     uint64_t n_steps = min_u64(asked->n_items, TXN_WAVE_STEPS);
 
-    if (w->n_large_txn_keys >= w->ops_max / 2 && is_large(asked))
+    if (!has_turn(w) && is_large(asked) &&
+        (w->n_writes > w->writes.limit / 2 || w->write_bytes > w->inflight_bytes_max / 2))
         return false;
     return w->ops_used + n_steps <= admission_share(w->ops_max) || w->ops_used == 0;
 }
@@ -293,11 +299,39 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     txn->asker.items = &txn->shown;
     txn->asker.home = op->value;
     op->strong.internal = &txn->asker;
-    if (asked->commands.len > 0 && txn->n_keys != txn->n_items)
-        return ERR_BAD_REQUEST;
-    txn->n_large_keys = is_large(asked) ? txn->n_keys : 0;
-    w->n_large_txn_keys += txn->n_large_keys;
-    return 0;
+    return asked->commands.len > 0 && txn->n_keys != txn->n_items ? ERR_BAD_REQUEST : 0;
+}
+
+/* ---- starting ------------------------------------------------------------------------------ */
+
+void admit_start(struct worker *w, struct txn *txn, struct effects *out)
+{
+    txn->stage = TXN_STAGE_BAR;
+    if (txn->reservation && txn->n_items > 0 && !txn->writes)
+        reservation_start(w, txn, out);
+    else
+        txn_start(w, txn, out);
+}
+
+void admit_queued(struct worker *w)
+{
+    while (!list_empty(&w->large_txns) && has_turn(w)) {
+        struct op *op = list_entry(w->large_txns.next, struct op, strong.link);
+        struct txn *txn = txn_of(op->strong.internal);
+
+        list_remove(&op->strong.link);
+        txn->n_large_keys = txn->n_keys;
+        w->n_large_txn_keys += txn->n_keys;
+        op_arm(w, op, w->now_ms);
+    }
+}
+
+static void enqueue(struct worker *w, struct op *op)
+{
+    txn_of(op->strong.internal)->stage = TXN_STAGE_QUEUED;
+    op_arm(w, op, op->deadline_ms);
+    list_append(&w->large_txns, &op->strong.link);
+    admit_queued(w);
 }
 
 /* The operation is admitted as a write of the first key, or of the decision. */
@@ -329,8 +363,8 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
     err = make_txn(w, op, req);
     if (err)
         op_reply_error(w, op, err, out);
-    else if (wire_txn_reserves(&req->u.txn))
-        reservation_start(w, txn_of(op->strong.internal), out);
+    else if (is_large(&req->u.txn))
+        enqueue(w, op);
     else
-        txn_start(w, txn_of(op->strong.internal), out);
+        admit_start(w, txn_of(op->strong.internal), out);
 }

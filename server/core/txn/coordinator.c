@@ -505,7 +505,9 @@ void txn_timer(struct worker *w, struct op *op, struct effects *out)
 {
     struct txn *txn = txn_of(op->strong.internal);
 
-    if (w->now_ms < op->deadline_ms) {
+    if (w->now_ms < op->deadline_ms && txn->stage == TXN_STAGE_QUEUED) {
+        admit_start(w, txn, out);
+    } else if (w->now_ms < op->deadline_ms) {
         if (txn->stage == TXN_STAGE_RESERVE)
             reservation_renew(w, txn, TXN_PATIENCE_MS);
         else
@@ -531,7 +533,7 @@ void txn_invariant(const struct txn *txn)
     assert(!txn->op || (txn->op->used && txn->op->stage == STAGE_TXN));
     assert(!txn->op || (txn->stage != TXN_STAGE_APPLY && txn->stage != TXN_STAGE_OVER));
     if (txn->stage == TXN_STAGE_RESERVE || txn->stage == TXN_STAGE_PAUSE ||
-        txn->stage == TXN_STAGE_OVER)
+        txn->stage == TXN_STAGE_QUEUED || txn->stage == TXN_STAGE_OVER)
         return;
     assert(txn->n_asked > 0);
     if (txn->stage < TXN_STAGE_COMMIT)

@@ -165,6 +165,7 @@ static void reply(struct worker *w, struct txn *txn, struct wire_response *res, 
     w->n_large_txn_keys -= txn->n_large_keys;
     op_reply(w, op, res, out);
     show_items(txn, first, &out->list[out->n]);
+    admit_queued(w);
 }
 
 void reply_place_values(struct txn *txn)

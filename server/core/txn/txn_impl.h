@@ -20,6 +20,7 @@
  *              ^---------'   after a conflict or PAUSE   any stage may lead here */
 enum txn_stage {
     TXN_STAGE_BAR,     /* rules out the earlier attempts */
+    TXN_STAGE_QUEUED,  /* a large transaction waits for its turn, before any other stage */
     TXN_STAGE_RESERVE, /* the only stage of a request that reserves keys */
     TXN_STAGE_TAKE,    /* round 1 */
     TXN_STAGE_CHECK,   /* round 2 */
@@ -105,6 +106,12 @@ static inline struct txn *txn_of(struct op_internal *asker)
 {
     return list_entry(asker, struct txn, asker);
 }
+
+/* ---- admit.c ---- */
+
+void admit_start(struct worker *w, struct txn *txn, struct effects *out);
+/* Sets the timers of the queued transactions that may start now. */
+void admit_queued(struct worker *w);
 
 /* ---- coordinator.c ---- */
 

@@ -160,6 +160,7 @@ def mistakes_write_nothing(_, g):
                           {"value": 1}, {"if_absent": True, "if_present": True}))):
             r = g.post(route, json={"items": [delete, wrong]}, expect=400)
             equal(r.json["item"], 1, "item")
+        g.post(route, json={"items": [item("delete", f"none{i}") for i in range(n_max)]})
         g.post(route, json={"items": [delete] * (n_max + 1)}, expect=400)
         g.post(route, json={"items": [delete] * 1000}, headers=once("many"), expect=400)
         g.post(route, json={"items": [delete]}, headers={"If-Match": OTHER}, expect=400)

@@ -210,7 +210,7 @@ static void the_most_items_are_done_and_read(void **state)
     assert_string_equal(txn_ask(s, A, many("check", "=1", LIMIT_TXN_ITEMS)), "done");
     assert_int_equal(s->clients[0].n_results, LIMIT_TXN_ITEMS);
     txn_do(s, A, "put d999 2");
-    assert_string_equal(txn_ask(s, B, many("del", "=1", LIMIT_TXN_ITEMS)), "refused 1000");
+    assert_string_equal(txn_ask(s, B, many("del", "=1", LIMIT_TXN_ITEMS)), "refused 999");
     assert_held(s, "a0", "1");
 }
 
@@ -224,18 +224,25 @@ static void a_round_needs_no_more_operations_than_a_wave_has_steps(void **state)
     txn_scene_free(s);
 }
 
-static void large_transactions_that_hold_many_keys_keep_out_only_their_like(void **state)
+static void large_transactions_that_hold_many_keys_delay_only_their_like(void **state)
 {
     struct txn_scene *s = txn_scene_new(&(struct cluster_options){.ops_max = 512});
+    char items[16 * LIMIT_TXN_SMALL_ITEMS] = "";
 
     allow_large(s);
-    txn_stop_at(s, UPDATE_COMMIT, NULL, many("put", "1", 256));
-    txn_begin(s, 1, C, many("put", "2", 101));
-    assert_string_equal(s->clients[1].text, "OVERLOADED");
-    txn_begin(s, 1, C, "put ax 2; put bx 2");
-    assert_string_equal(txn_await(s, 1), "done");
+    txn_hold(s, PEER_LEAD, UPDATE_COMMIT, NULL);
+    txn_begin(s, 0, C, many("put", "1", 256));
+    cluster_pass(s->c, 100);
+    txn_mend(s);
+    for (uint32_t i = 0; i <= LIMIT_TXN_SMALL_ITEMS; i++)
+        test_note(items, sizeof items, "%sput ay%u 2", i ? ";" : "", i);
+    txn_begin(s, 1, C, items);
+    txn_begin(s, 2, C, "put ax 2; put bx 2");
+    assert_string_equal(txn_await(s, 2), "done");
+    cluster_pass(s->c, 100);
+    assert_held(s, "ay0", "-");
     assert_string_equal(txn_go_on(s), "done");
-    assert_string_equal(txn_ask(s, C, many("put", "2", 101)), "done");
+    assert_string_equal(txn_await(s, 1), "done");
     txn_scene_free(s);
 }
 
@@ -434,7 +441,7 @@ int main(void)
         TXN_TEST(a_closed_interval_refuses_a_write),
         TXN_TEST(the_most_items_are_done_and_read),
         cmocka_unit_test(a_round_needs_no_more_operations_than_a_wave_has_steps),
-        cmocka_unit_test(large_transactions_that_hold_many_keys_keep_out_only_their_like),
+        cmocka_unit_test(large_transactions_that_hold_many_keys_delay_only_their_like),
         TXN_TEST(the_most_bytes_are_written_and_read_but_no_more),
         TXN_TEST(the_largest_value_can_be_checked_but_not_held),
         TXN_TEST(two_written_keys_cost_six_writes),
