@@ -212,6 +212,19 @@ def open_multis_leave_memory_for_the_other_commands(*_):
         equal([other("EXISTS", "large"), large[-1]("EXEC")], [0, ["OK"]])
 
 
+def watches_share_the_memory_of_open_multis(*_):
+    with rig.cluster(1, redis=True, more=["--workers", "1", "--memory", "256MiB"]) as c, \
+            ExitStack() as stack:
+        c.wait_bucket()
+        small, *large = [stack.enter_context(c.resp()) for _ in range(100)]
+        equal(small("WATCH", "w"), "OK")
+        for r in large:
+            equal(r("WATCH", *range(1000)), "OK")
+        replies = [r.pipeline([("MULTI",), ("PING",), ("EXEC",)])[-1] for r in large]
+        check(replies[-1] == ["PONG"] and 0 < replies.count(None) < 50, replies)
+        equal(small.pipeline([("MULTI",), ("INCR", "w"), ("EXEC",)])[-1], [1])
+
+
 # ---- with TLS ---------------------------------------------------------------------------------
 
 def plain_text_is_told_to_use_tls(_, c):
@@ -349,6 +362,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          a_client_names_itself_and_its_protocol, the_node_describes_itself,
          a_taken_port_is_a_sentence, both_ports_share_the_limits_of_connections,
          open_multis_leave_memory_for_the_other_commands,
+         watches_share_the_memory_of_open_multis,
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          a_select_before_the_login_bars_only_the_flush_of_another_database,
          passwords_and_certificates_give_the_rights_of_their_users,
