@@ -37,7 +37,8 @@
     X(DISCARD, "discard", 1, NONE, 0, MULTI, NULL, "")                                             \
     X(ECHO, "echo", 2, NONE, 0, CONNECTION, NULL, "")                                              \
     X(EVAL, "eval", -3, COUNTED, REDIS_WRITES | REDIS_CLOCK, RUN, eval_run,                        \
-      "A script can access only the keys that are passed in KEYS, and at most 1,000 of them.")       \
+      "A script can access only the keys that are passed in KEYS, and at most 1,000 of them. "     \
+      "Its work limit suffices for one command on each of 500 keys.")                              \
     X(EVAL_RO, "eval_ro", -3, COUNTED, REDIS_READS | REDIS_CLOCK, RUN, eval_run, "As EVAL.")       \
     X(EVALSHA, "evalsha", -3, COUNTED, REDIS_WRITES | REDIS_CLOCK, RUN, eval_run, "As EVAL.")      \
     X(EVALSHA_RO, "evalsha_ro", -3, COUNTED, REDIS_READS | REDIS_CLOCK, RUN, eval_run, "As EVAL.") \
@@ -81,16 +82,16 @@
     X(KEYS, "keys", 2, NONE, REDIS_READS | REDIS_NO_MULTI, WALK, NULL,                             \
       "Returns up to 16 MiB, and is not a snapshot.")                                              \
     X(MGET, "mget", -2, ALL, REDIS_READS, RUN, strings_mget,                                       \
-      "Takes any number of keys, but reads them atomically only up to 1,000 keys and 4 MiB.")        \
+      "Takes any number of keys, but reads them atomically only up to 1,000 keys and 4 MiB.")      \
     X(MSET, "mset", -3, PAIRS, REDIS_STORES, RUN, strings_mset,                                    \
-      "Takes up to 1,000 keys and 4 MiB. The old and the new value of a key must fit into 8 MiB "    \
+      "Takes up to 1,000 keys and 4 MiB. The old and the new value of a key must fit into 8 MiB "  \
       "together. With `quoitd --redis-split-batches on`, more keys are set in atomic parts of "    \
       "100.")                                                                                      \
     X(MSETNX, "msetnx", -3, PAIRS, REDIS_STORES, RUN, strings_mset,                                \
-      "Takes up to 1,000 keys and 4 MiB. If some of the keys exist and their stored values "         \
+      "Takes up to 1,000 keys and 4 MiB. If some of the keys exist and their stored values "       \
       "exceed 4 MiB together, it returns an error instead of 0.")                                  \
     X(MULTI, "multi", 1, NONE, 0, MULTI, NULL,                                                     \
-      "Takes up to 1,000 distinct keys and 4 MiB. Its commands may name keys 1,000 times in all, "   \
+      "Takes up to 1,000 keys and 4 MiB. Its commands may name keys 1,000 times in all, "          \
       "counting repeats. With `quoitd --redis-split-batches on`, a larger MULTI without WATCH "    \
       "runs in parts, each of which is atomic.")                                                   \
     X(PERSIST, "persist", 2, ONE, REDIS_WRITES, RUN, keys_persist, "")                             \
@@ -134,7 +135,7 @@
     X(WAIT, "wait", 3, NONE, 0, CONNECTION, NULL,                                                  \
       "Returns at once: a majority of replicas already has every acknowledged write.")             \
     X(WATCH, "watch", -2, ALL, 0, MULTI, NULL,                                                     \
-      "Takes up to 1,000 keys. Watching a key that does not exist costs a write, and lasts 10 "      \
+      "Takes up to 1,000 keys. Watching a key that does not exist costs a write, and lasts 10 "    \
       "minutes by default (`quoitd --purge-age`); a later EXEC returns nil.")
 
 #define REDIS_IN_PARTS "Takes any number of keys, but is atomic only for up to 1,000 keys."
