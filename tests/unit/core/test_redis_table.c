@@ -188,6 +188,7 @@ static void make_page(void)
         "<!-- Made from server/core/redis/table.h by tests/unit/core/test_redis_table.c. -->\n\n"
         "## For all commands\n\n"
         "- A key has 1 to %u bytes, and a string up to %u MiB.\n"
+        "- Below cluster level 7, each limit of 1,000 keys on this page is 100.\n"
         "- A hash or set has up to %u MiB. Each field, value or member counts towards that with "
         "its length plus 3 to 9 bytes of\n  overhead.\n"
         "- Fields and members are returned in byte order.\n"
