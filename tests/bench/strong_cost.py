@@ -26,8 +26,9 @@ USER = "acme"
 CLIENTS = 64
 DEPTH = 16
 KEYS = 100_000
-FEW_KEYS = 2_000  # under callgrind, where the first write of each takes long
-FEWER = 50        # times as many requests fit a turn without callgrind
+# Under callgrind the first write of each key takes long. As few keys are in flight as without it.
+FEW_KEYS, FEW_CLIENTS = 2_000, 2
+FEWER = 50  # times as many requests fit a turn without callgrind
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,17 +75,17 @@ class Arm:
     def command(self, load: Load, n_requests: int) -> list[object]:
         nodes, build = self.nodes, self.options.build
         folder = nodes.folder_of(USER) if self.options.secure else None
-        n_keys = FEW_KEYS if self.options.instructions else KEYS
+        n_keys, n_clients = (FEW_KEYS, FEW_CLIENTS) if self.counters else (KEYS, CLIENTS)
         if nodes.has_redis:
             tls = ["--tls", "--cacert", f"{folder}/ca.crt", "--cert", f"{folder}/tls.crt", "--key",
                    f"{folder}/tls.key"] if folder else []
             return ["redis-benchmark", "-p", nodes.redis[0], *tls, "-t", load.how, "-n", n_requests,
-                    "-c", CLIENTS // 4, "-P", DEPTH, "-r", n_keys, "-d", servers.VALUE, "-q"]
+                    "-c", n_clients, "-P", DEPTH, "-r", n_keys, "-d", servers.VALUE, "-q"]
         if load.how == "put":
             return [build / "client/quoit", "-e", nodes.endpoints, "bench", "-b", self.bucket,
                     *(["--tls", folder] if folder else []), "--reads", 0, "--keys", n_keys,
                     "--distribution", "uniform", "--value-size", servers.VALUE, "--no-load",
-                    "--clients", CLIENTS // 4, "--depth", DEPTH, "--warmup", "0s", "-t", "60s",
+                    "--clients", n_clients, "--depth", DEPTH, "--warmup", "0s", "-t", "60s",
                     "--duration", "1s", "-o", "json"]
         return [build / "tests/bench/txn_bench", nodes.endpoints, self.bucket, load.how,
                 load.n_keys, CLIENTS, n_requests, *([folder] if folder else [])]

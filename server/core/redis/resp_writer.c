@@ -154,24 +154,3 @@ bool resp_is_word(struct slice arg, const char *word)
             return false;
     return !word[arg.len];
 }
-
-bool resp_read_integer(struct slice text, int64_t *ret)
-{
-    bool has_leading_zero = text.len > 1 && text.data[text.data[0] == '-'] == '0';
-
-    return !has_leading_zero && decimal_read(text, ret);
-}
-
-struct slice resp_decimal(int64_t number, uint8_t room[RESP_NUMBER_BYTES])
-{
-    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
-    size_t at = RESP_NUMBER_BYTES;
-
-    do {
-        room[--at] = (uint8_t)('0' + rest % 10);
-        rest /= 10;
-    } while (rest > 0);
-    if (number < 0)
-        room[--at] = '-';
-    return slice_of(room + at, RESP_NUMBER_BYTES - at);
-}

@@ -212,6 +212,19 @@ def open_multis_leave_memory_for_the_other_commands(*_):
         equal([other("EXISTS", "large"), large[-1]("EXEC")], [0, ["OK"]])
 
 
+def watches_share_the_memory_of_open_multis(*_):
+    with rig.cluster(1, redis=True, more=["--workers", "1", "--memory", "256MiB"]) as c, \
+            ExitStack() as stack:
+        c.wait_bucket()
+        small, *large = [stack.enter_context(c.resp()) for _ in range(100)]
+        equal(small("WATCH", "w"), "OK")
+        for r in large:
+            equal(r("WATCH", *range(1000)), "OK")
+        replies = [r.pipeline([("MULTI",), ("PING",), ("EXEC",)])[-1] for r in large]
+        check(replies[-1] == ["PONG"] and 0 < replies.count(None) < 50, replies)
+        equal(small.pipeline([("MULTI",), ("INCR", "w"), ("EXEC",)])[-1], [1])
+
+
 # ---- with TLS ---------------------------------------------------------------------------------
 
 def plain_text_is_told_to_use_tls(_, c):
@@ -311,13 +324,13 @@ def the_watch_of_a_reader_writes_nothing_and_misses_nothing(_, c):
 
 def a_long_del_that_fails_half_way_tells_how_far_it_came(_, c):
     c.add_user("del", grant(READ), grant(WRITE, prefix=b"mine"))
-    keys = [f"mine{k}" if k != 150 else "other" for k in range(250)]
+    keys = [f"mine{k}" if k != 150 else "other" for k in range(1050)]
     with c.resp() as root, c.resp(0, "del") as r:
-        for at in range(0, 250, 50):
-            equal(root("MSET", *[w for key in keys[at:at + 50] for w in (key, 1)]), "OK")
-        has(r("DEL", *keys), "NOPERM only the first 100 of 250 keys are known to be deleted: ")
-        equal(r("MGET", *keys), [None] * 100 + [b"1"] * 150)
-        equal(root("DEL", *keys), 150)
+        for at in range(0, 1050, 350):
+            equal(root("MSET", *[w for key in keys[at:at + 350] for w in (key, 1)]), "OK")
+        has(r("DEL", *keys), "NOPERM only the first 100 of 1050 keys are known to be deleted: ")
+        equal(r("MGET", *keys), [None] * 100 + [b"1"] * 950)
+        equal(root("DEL", *keys), 950)
 
 
 def a_user_has_its_limit_of_connections(_, c):
@@ -349,6 +362,7 @@ TESTS = [commands_come_as_arrays_or_lines_in_any_pieces, a_client_that_half_clos
          a_client_names_itself_and_its_protocol, the_node_describes_itself,
          a_taken_port_is_a_sentence, both_ports_share_the_limits_of_connections,
          open_multis_leave_memory_for_the_other_commands,
+         watches_share_the_memory_of_open_multis,
          plain_text_is_told_to_use_tls, a_stranger_may_only_log_in,
          a_select_before_the_login_bars_only_the_flush_of_another_database,
          passwords_and_certificates_give_the_rights_of_their_users,
