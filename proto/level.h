@@ -105,6 +105,8 @@
 #define LEVEL_BATCH_FRAMES LEVEL_RECOVERY
 /* And IF_INTEGER, with which INCR is an add. */
 #define LEVEL_INTEGER_ADDS LEVEL_RECOVERY
+/* And UPDATE_TXN: transactions that are forwarded whole. */
+#define LEVEL_FORWARDED_TXN LEVEL_RECOVERY
 /* And one record in the store's log for several puts. */
 #define LEVEL_LOG_BATCHES LEVEL_RECOVERY
 

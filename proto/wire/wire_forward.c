@@ -149,7 +149,7 @@ static bool lead_is_sound(const struct wire_lead *lead)
     const struct wire_update *u = &lead->update;
     bool is_long = u->kind == UPDATE_COMMANDS || u->kind == UPDATE_AMEND;
 
-    return u->kind <= UPDATE_PATCH && u->kind != UPDATE_CHECK && u->condition <= IF_INTEGER &&
+    return u->kind <= UPDATE_TXN && u->kind != UPDATE_CHECK && u->condition <= IF_INTEGER &&
            u->type <= TYPE_SET && u->life.ttl_ms <= LIMIT_TTL_MS &&
            u->life.expires_ms <= LIMIT_EXPIRES_MS &&
            u->if_value.len + lead->value.len <=

@@ -27,7 +27,7 @@ static inline bool decimal_read(struct slice text, int64_t *ret)
     return true;
 }
 
-/* The same for only the text that decimal_write makes: no leading zero, and no "-0". */
+/* The same for only the text that decimal_write makes, as in Redis: no leading zero, no "-0". */
 static inline bool decimal_read_shortest(struct slice text, int64_t *ret)
 {
     return !(text.len > 1 && text.data[text.data[0] == '-'] == '0') && decimal_read(text, ret);

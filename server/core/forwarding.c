@@ -5,6 +5,7 @@
 #include "server/core/batch/batch.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/op.h"
+#include "server/core/ring/txn_homes.h"
 
 /* Each try costs a hash. Forwarding the three steps of a decision costs as much as a hundred. */
 #define PLACE_TRIES 64u
@@ -77,18 +78,30 @@ bool forwarding_has_unstamped(const struct worker *w)
     return !list_empty(&w->stamping);
 }
 
-void forwarding_place_decision(const struct worker *w, struct wire_id *id)
+static struct addr primary_of(const struct worker *w, uint32_t partition)
 {
+    struct ring_entry entry;
+
+    ring_lookup(w->ring, partition, &entry);
+    return worker_owner_addr(w, entry.slots[entry.primary].node, partition);
+}
+
+void forwarding_place_decision(const struct worker *w, struct wire_txn_request *txn)
+{
+    uint32_t only = w->ring ? txn_homes_partition(w->ring, txn) : RING_CLOSED;
+    struct addr wanted = {.node = w->node, .worker = w->index};
     uint8_t bytes[DECISION_LIST_BYTES];
 
+    if (only != RING_CLOSED && txn->n_items > 1)
+        wanted = primary_of(w, only);
     for (uint32_t n = 0; w->ring && n < PLACE_TRIES; n++) {
-        uint32_t list = decision_list_of(id);
+        uint32_t list = decision_list_of(&txn->id);
         struct key key = {.bucket = BUCKET_DECISIONS, .partition = decision_list(list, bytes)};
-        const struct own_slot *slot = worker_own_slot(w, ring_locate(w->ring, &key).partition);
+        struct addr its = primary_of(w, ring_locate(w->ring, &key).partition);
 
-        if (slot && slot->is_first)
+        if (its.node == wanted.node && its.worker == wanted.worker)
             return;
-        decision_list_set(id, list + 1);
+        decision_list_set(&txn->id, list + 1);
     }
 }
 

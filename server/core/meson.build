@@ -87,7 +87,7 @@ core_lib = static_library('core', [
   'seam/emit.c', 'seam/kept_read.c', 'seam/own_slots.c', 'seam/strong_repair_queue.c',
   'strong/answer.c', 'strong/group_commit.c', 'strong/redis_commands.c', 'strong/key_table.c',
   'strong/leader.c', 'strong/quorum_read.c', 'strong/round.c', 'strong/route.c', 'strong/strong.c',
-  'strong/batched_write.c',
+  'strong/batched_write.c', 'txn/forward.c',
   'strong/leader_election.c', 'strong/evaluate.c', 'strong/lock_wait.c', 'strong/txn_steps.c',
   'request/epoch_read.c', 'request/txn_quorum_read.c', 'record/txn_items.c',
   'txn/admit.c', 'txn/read_modify_write.c', 'txn/coordinator.c', 'txn/reply.c',

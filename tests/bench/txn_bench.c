@@ -88,8 +88,9 @@ int main(int argc, char **argv)
     double began_s;
 
     if (argc > 8 || n_keys < 1 || n_keys > (long)QUOIT_TXN_ITEMS_MAX) {
-        fputs("usage: txn_bench ENDPOINTS BUCKET across|within KEYS CLIENTS TRANSACTIONS [TLS_DIR]\n",
-              stderr);
+        fputs(
+            "usage: txn_bench ENDPOINTS BUCKET across|within KEYS CLIENTS TRANSACTIONS [TLS_DIR]\n",
+            stderr);
         return 2;
     }
     n_clients = strtol(argv[5], NULL, 10);

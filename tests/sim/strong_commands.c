@@ -17,13 +17,13 @@ void strong_word_command(const struct world *w, uint64_t id, struct wire_request
 {
     static uint8_t bytes[128]; /* until the step ends */
     uint32_t task = w->history.calls[id].task;
-    uint8_t number[RESP_NUMBER_BYTES], *end;
+    uint8_t number[DECIMAL_BYTES], *end;
     struct slice args[] = {slice_str("incrby"), req->key.partition, {0}};
     struct redis_call call = {&redis_commands[REDIS_INCRBY], args, 3};
 
     if (!task || !is_command(w, &w->strong->tasks[task - 1]))
         return;
-    args[2] = resp_decimal(req->u.update.amount, number);
+    args[2] = decimal_write(req->u.update.amount, number);
     end = redis_run_write_call(&call, redis_run_write_head(2, 0, bytes));
     req->value = slice_of(bytes, (size_t)(end - bytes));
     req->u.update = (struct wire_update){.kind = UPDATE_COMMANDS};

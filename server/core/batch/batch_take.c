@@ -301,8 +301,8 @@ take_strong(struct worker *w, struct batch *b, const struct event *in, struct pl
                                       first + BATCH_ITEM_BYTES};
 
     p->need = quorum_need(op_strong_level(req), p->slot->n_counted);
-    if (p->slot->n_up < p->need ||
-        !batched_write_begin(w, req, p->place, &room, &strong->write, &b->items[b->n_items].state)) {
+    if (p->slot->n_up < p->need || !batched_write_begin(w, req, p->place, &room, &strong->write,
+                                                        &b->items[b->n_items].state)) {
         batch_settle(w, b);
         return BATCH_NOT_TAKEN;
     }

@@ -76,8 +76,7 @@ uint8_t *txn_items_write(const struct wire_txn_item *item, uint32_t index, uint8
     return slice_put(slice_put(to + ITEM_BYTES, u->if_value), item->value);
 }
 
-/* Takes one item, without its key, off the front. False: it is cut short. */
-static bool take_item(struct slice *rest, struct wire_txn_item *ret, uint32_t *ret_index)
+bool txn_items_take(struct slice *rest, struct wire_txn_item *ret, uint32_t *ret_index)
 {
     struct slice fixed;
     const uint8_t *at;
@@ -97,7 +96,9 @@ static bool take_item(struct slice *rest, struct wire_txn_item *ret, uint32_t *r
         .at_least = (int64_t)bytes_get_le(at + 12, 8),
         .if_version = {bytes_get_le(at + 20, 8), bytes_get_le(at + 28, 8)},
         .life = {bytes_get_le(at + 36, 8), bytes_get_le(at + 44, 8), at[3] & FOREVER}};
-    return slice_take(rest, (size_t)bytes_get_le(at + 52, 4), &ret->update.if_value) &&
+    return ret->update.life.ttl_ms <= LIMIT_TTL_MS &&
+           ret->update.life.expires_ms <= LIMIT_EXPIRES_MS && ret->update.type <= TYPE_SET &&
+           slice_take(rest, (size_t)bytes_get_le(at + 52, 4), &ret->update.if_value) &&
            slice_take(rest, (size_t)bytes_get_le(at + 56, 4), &ret->value);
 }
 
@@ -123,8 +124,7 @@ bool txn_items_survey(struct slice items, struct txn_items_needs *ret)
         return false;
     bucket_ttl_ms = read_head(items).bucket_ttl_ms;
     for (items = slice_from(items, TXN_ITEMS_HEAD_BYTES); items.len > 0;) {
-        if (!take_item(&items, &item, &index) || u->life.ttl_ms > LIMIT_TTL_MS ||
-            u->life.expires_ms > LIMIT_EXPIRES_MS || u->type > TYPE_SET)
+        if (!txn_items_take(&items, &item, &index))
             return false;
         ret->value |= gives_value(&item) || update_reads_fields(u) || u->condition == IF_VALUE ||
                       u->condition == IF_AT_LEAST;
@@ -182,7 +182,7 @@ bool txn_items_next(struct txn_items_walk *walk)
 
     if (walk->ruling.writes)
         adopt(walk);
-    if (!take_item(&walk->rest, item, &walk->index))
+    if (!txn_items_take(&walk->rest, item, &walk->index))
         return false;
     in.value = item->value;
     in.record = walk->changes ? NULL : &walk->state;

@@ -29,6 +29,8 @@ struct txn_items_head {
 uint8_t *txn_items_write_head(const struct txn_items_head *head, uint8_t *to);
 size_t txn_items_bytes(const struct wire_txn_item *item);
 uint8_t *txn_items_write(const struct wire_txn_item *item, uint32_t index, uint8_t *to);
+/* Takes one item, without its key, off the front. False: it is malformed. */
+bool txn_items_take(struct slice *rest, struct wire_txn_item *ret, uint32_t *ret_index);
 
 /* The place in the head; 0 if there is no whole head. */
 uint32_t txn_items_place(struct slice items);

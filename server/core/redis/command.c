@@ -141,7 +141,8 @@ static __attribute__((noinline)) size_t count_declared(const struct redis_call *
 {
     int64_t n;
 
-    return resp_read_integer(call->args[2], &n) && (uint64_t)n <= call->n_args - REDIS_SCRIPT_WORDS
+    return decimal_read_shortest(call->args[2], &n) &&
+                   (uint64_t)n <= call->n_args - REDIS_SCRIPT_WORDS
                ? (size_t)n
                : 0;
 }

@@ -97,7 +97,7 @@ bool context_has_pairs(struct redis_context *t, size_t first)
 
 bool context_integer(struct redis_context *t, struct slice text, int64_t *ret)
 {
-    return resp_read_integer(text, ret) ||
+    return decimal_read_shortest(text, ret) ||
            context_refuse(t, "value is not an integer or out of range");
 }
 

@@ -20,7 +20,7 @@ static bool is_suffix(struct slice text)
 {
     int64_t n = 0;
 
-    return resp_read_integer(text, &n) && n < 0 && n > -(int64_t)BUCKET_REDIS_DATABASES;
+    return decimal_read_shortest(text, &n) && n < 0 && n > -(int64_t)BUCKET_REDIS_DATABASES;
 }
 
 /* With the mark, "cache-1" would become a database of other nodes, which serve "cache". */

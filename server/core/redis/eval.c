@@ -41,11 +41,11 @@ struct script {
 
 static void reply_time(uint64_t time_ms, struct resp *out)
 {
-    uint8_t room[RESP_NUMBER_BYTES];
+    uint8_t room[DECIMAL_BYTES];
 
     resp_array(out, 2);
-    resp_bulk(out, resp_decimal((int64_t)(time_ms / 1000), room));
-    resp_bulk(out, resp_decimal((int64_t)(time_ms % 1000 * 1000), room));
+    resp_bulk(out, decimal_write((int64_t)(time_ms / 1000), room));
+    resp_bulk(out, decimal_write((int64_t)(time_ms % 1000 * 1000), room));
 }
 
 static void run_without_keys(const struct script *s, const struct redis_call *call,

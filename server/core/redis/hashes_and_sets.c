@@ -254,18 +254,18 @@ void hashes_remove(struct redis_context *t)
 void hashes_incr(struct redis_context *t)
 {
     struct collection_entry entry = {.name = t->args[2]};
-    uint8_t room[RESP_NUMBER_BYTES];
+    uint8_t room[DECIMAL_BYTES];
     int64_t amount, n = 0;
 
     if (!context_integer(t, t->args[3], &amount) || !context_has_type(t, TYPE_HASH))
         return;
-    if (find(t, entry.name, &entry.value) && !resp_read_integer(entry.value, &n)) {
+    if (find(t, entry.name, &entry.value) && !decimal_read_shortest(entry.value, &n)) {
         context_refuse(t, "hash value is not an integer");
         return;
     }
     if (!context_add(t, n, amount, &n))
         return;
-    entry.value = resp_decimal(n, room);
+    entry.value = decimal_write(n, room);
     if (change(t, &entry, 1, false) >= 0)
         resp_integer(&t->out, n);
 }
@@ -423,7 +423,7 @@ void hashes_pop(struct redis_context *t)
 
     if (t->n_args > 3) {
         context_refuse(t, CONTEXT_SYNTAX);
-    } else if (t->n_args == 3 && (!resp_read_integer(t->args[2], &count) || count < 0)) {
+    } else if (t->n_args == 3 && (!decimal_read_shortest(t->args[2], &count) || count < 0)) {
         context_refuse(t, "value is out of range, must be positive");
     } else if (context_has_type(t, TYPE_SET)) {
         size_t n_members = count_entries(t), n = min_u64((uint64_t)count, n_members);

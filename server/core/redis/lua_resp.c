@@ -63,7 +63,7 @@ void lua_resp_read(lua_State *L, struct slice *replies)
     if (type == '+' || type == '-') {
         sandbox_push(L, line);
         lua_resp_wrap(L, type == '+' ? "ok" : "err");
-    } else if (!resp_read_integer(line, &n)) {
+    } else if (!decimal_read_shortest(line, &n)) {
         lua_pushnil(L);
     } else if (type == ':') {
         lua_pushnumber(L, (lua_Number)n);

@@ -41,9 +41,9 @@ static inline void write_line(struct resp *out, const char *head, struct slice t
 
 static inline void write_number(struct resp *out, const char *head, int64_t number)
 {
-    uint8_t room[RESP_NUMBER_BYTES];
+    uint8_t room[DECIMAL_BYTES];
 
-    write_line(out, head, resp_decimal(number, room));
+    write_line(out, head, decimal_write(number, room));
 }
 
 void resp_status(struct resp *out, const char *text)
@@ -128,7 +128,7 @@ static bool skip_element(struct slice *rest, size_t *n_due)
     if (type == '+' || type == '-' || type == ':' || type == '_' || type == ',' || type == '#' ||
         type == '(')
         return true;
-    if (!resp_read_integer(slice_from(line, 1), &n) || n < -1 || n > (int64_t)rest->len)
+    if (!decimal_read_shortest(slice_from(line, 1), &n) || n < -1 || n > (int64_t)rest->len)
         return false;
     if (type == '$' || type == '=')
         return n < 0 || (slice_take(rest, (size_t)n, &bytes) && slice_take_text(rest, "\r\n"));

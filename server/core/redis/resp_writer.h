@@ -9,9 +9,8 @@
 
 #include "proto/base/number.h"
 #include "proto/base/slice.h"
+#include "server/base/decimal.h"
 
-/* Length of the longest decimal number of 64 bits, with its sign. */
-#define RESP_NUMBER_BYTES 20u
 /* The arguments for a "%.*s" that shows at most `max` bytes of a slice. */
 #define RESP_SHOWN(s, max) (int)min_u64((s).len, max), (s).len ? (const char *)(s).data : ""
 
@@ -52,9 +51,5 @@ static inline uint8_t resp_lower(uint8_t c)
 
 /* True if the argument is this word in any case. The word is given in lower case. */
 bool resp_is_word(struct slice arg, const char *word);
-/* An integer as Redis takes it: no plus sign, no space, no leading zero, no "-0". */
-bool resp_read_integer(struct slice text, int64_t *ret);
-/* The decimal text of a number. It lies at the end of `room`. */
-struct slice resp_decimal(int64_t number, uint8_t room[RESP_NUMBER_BYTES]);
 
 #endif

@@ -92,7 +92,7 @@ static void add_needs(const struct redis_call *call, struct redis_needs *needs)
     struct strings_set_facts facts = {.names_time = flags & REDIS_CLOCK};
     int64_t offset;
 
-    if (call->command->id == REDIS_SETRANGE && resp_read_integer(call->args[2], &offset) &&
+    if (call->command->id == REDIS_SETRANGE && decimal_read_shortest(call->args[2], &offset) &&
         offset > 0 && offset <= LIMIT_VALUE_BYTES)
         needs->gap_bytes += (uint64_t)offset;
     if ((call->command->id == REDIS_INCRBYFLOAT || call->command->id == REDIS_HINCRBYFLOAT) &&
@@ -278,7 +278,7 @@ static bool recall_from_value(const struct redis_call *call, struct slice value,
         return false;
     if (run == strings_append || run == strings_setrange)
         resp_integer(out, (int64_t)value.len);
-    else if ((run == strings_incr || run == hashes_incr) && resp_read_integer(value, &n))
+    else if ((run == strings_incr || run == hashes_incr) && decimal_read_shortest(value, &n))
         resp_integer(out, n);
     else if (run == strings_incrbyfloat || run == hashes_incrbyfloat || run == strings_getex)
         resp_bulk(out, value);

@@ -47,7 +47,7 @@ bool scan_args_options(const struct slice *words, size_t n, bool has_type, struc
     for (size_t i = 0; i < n; i += 2) {
         bool has_value = i + 1 < n, is_count = has_value && resp_is_word(words[i], "count");
 
-        if (is_count && !resp_read_integer(words[i + 1], &ret->count))
+        if (is_count && !decimal_read_shortest(words[i + 1], &ret->count))
             return refuse(out, "value is not an integer or out of range");
         if (has_value && resp_is_word(words[i], "match"))
             ret->pattern = words[i + 1];

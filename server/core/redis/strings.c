@@ -163,7 +163,7 @@ void strings_setrange(struct redis_context *t)
 void strings_incr(struct redis_context *t)
 {
     bool is_down = t->id == REDIS_DECR || t->id == REDIS_DECRBY;
-    uint8_t room[RESP_NUMBER_BYTES];
+    uint8_t room[DECIMAL_BYTES];
     int64_t amount = 1, n = 0;
 
     if (t->n_args > 2 && !context_integer(t, t->args[2], &amount))
@@ -175,7 +175,7 @@ void strings_incr(struct redis_context *t)
     if (context_has_type(t, TYPE_STRING) &&
         (!context_exists(t->key) || context_integer(t, t->key->next.value, &n)) &&
         context_add(t, n, is_down ? -amount : amount, &n) &&
-        context_store_blob(t, TYPE_STRING, blob_copy(resp_decimal(n, room))))
+        context_store_blob(t, TYPE_STRING, blob_copy(decimal_write(n, room))))
         resp_integer(&t->out, n);
 }
 

@@ -180,7 +180,7 @@ bool redis_set_is_put(const struct redis_call *call, struct slice *ret_value,
         s.life == LIFE_KEEP)
         return false;
     if (s.life) {
-        if (!resp_read_integer(s.amount, &amount) || !moment_of(s.life, amount, 0, &ms) ||
+        if (!decimal_read_shortest(s.amount, &amount) || !moment_of(s.life, amount, 0, &ms) ||
             (uint64_t)ms > (is_from_now(s.life) ? LIMIT_TTL_MS : LIMIT_EXPIRES_MS))
             return false;
         *(is_from_now(s.life) ? &life.ttl_ms : &life.expires_ms) = (uint64_t)ms;

@@ -6,6 +6,7 @@
  */
 #include "server/core/request/op.h"
 #include "proto/base/c_string.h"
+#include "proto/level.h"
 #include "server/core/request/hedge.h"
 #include "server/core/request/scan_query.h"
 #include "server/core/request/scan_reread_keys.h"
@@ -564,6 +565,23 @@ void op_tell_internal(struct worker *w, const struct op *op, const struct wire_l
 {
     if (op->strong.internal)
         op->strong.internal->recv(w, op->strong.internal, op, reply, out);
+}
+
+void op_tell_front(struct worker *w, struct addr to, uint64_t id,
+                   const struct wire_replica *replica, int err, const struct wire_lead_reply *reply,
+                   struct effects *out)
+{
+    struct wire_peer msg = {.type = PEER_LEAD_REPLY,
+                            .id = id,
+                            .hlc = w->clock.last,
+                            .ring_epoch = ring_epoch(w->ring),
+                            .replica = *replica,
+                            .error = err,
+                            .u.lead_reply = *reply};
+
+    if (ring_wire(w->ring)->level < LEVEL_STORED_BYTES)
+        msg.u.lead_reply.result.stored_bytes = 0;
+    worker_send(w, to, &msg, NULL, out);
 }
 
 void op_end(struct worker *w, struct op *op)

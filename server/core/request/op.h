@@ -449,6 +449,10 @@ void op_reply(struct worker *w, struct op *op, struct wire_response *res, struct
 /* Gives the answer of an operation with ASKER_TXN to whoever waits for it. Does not end it. */
 void op_tell_internal(struct worker *w, const struct op *op, const struct wire_lead_reply *reply,
                       struct effects *out);
+/* Answers the worker that has handed a request here. err: why it was not begun; or 0. */
+void op_tell_front(struct worker *w, struct addr to, uint64_t id,
+                   const struct wire_replica *replica, int err, const struct wire_lead_reply *reply,
+                   struct effects *out);
 /* Ends an operation whose reply goes to no client of this worker. */
 void op_end(struct worker *w, struct op *op);
 /* "out of space: ... Missing: 12.3 MiB on n2", or NULL. err: NO_SPACE, or UNKNOWN_OUTCOME if other

@@ -101,3 +101,19 @@ uint32_t txn_homes_choose(const struct ring *ring, const struct wire_txn_request
     }
     return txn_homes_find(ring_wire(ring), first);
 }
+
+uint32_t txn_homes_partition(const struct ring *ring, const struct wire_txn_request *txn)
+{
+    uint32_t partition = RING_CLOSED;
+
+    for (size_t i = 0; i < txn->n_items; i++) {
+        const struct key *key = &txn->items[i].key;
+        uint32_t its =
+            ring_has_bucket(ring, key->bucket) ? ring_locate(ring, key).partition : RING_CLOSED;
+
+        if (its == RING_CLOSED || (i > 0 && its != partition))
+            return RING_CLOSED;
+        partition = its;
+    }
+    return partition;
+}

@@ -46,5 +46,7 @@ bool txn_homes_have(const struct wire_ring *ring, uint32_t partition);
 uint32_t txn_homes_find(const struct wire_ring *ring, const struct wire_row *row);
 /* The home that the written keys share, or all keys if none is written; else 0. */
 uint32_t txn_homes_choose(const struct ring *ring, const struct wire_txn_request *txn);
+/* The partition that has all keys; else RING_CLOSED. */
+uint32_t txn_homes_partition(const struct ring *ring, const struct wire_txn_request *txn);
 
 #endif

@@ -57,8 +57,9 @@ static inline bool forwarding_is_immediate(const struct ring *ring, const struct
     return req->op == OP_GET && (req->level == LEVEL_ONE || ring_wire(ring)->n_slots == 1);
 }
 
-/* Changes a new transaction id so that this worker leads its decision, if it soon finds a way. */
-void forwarding_place_decision(const struct worker *w, struct wire_id *id);
+/* Changes a new transaction id so that the coordinator is the primary of its decision, if it soon
+ * finds a way. That is this worker, or the leader of the partition that has all keys. */
+void forwarding_place_decision(const struct worker *w, struct wire_txn_request *txn);
 
 struct forwarding_clock forwarding_clock_of(const struct worker *w);
 /* Takes the clock of another worker of this node. Not inside a step. */

@@ -106,6 +106,8 @@
       "Read-only transactions answered by this node.")                                             \
     X(n_txn_refused, counter, "quoit_txn_refused_total",                                           \
       "Transactions refused by one of their items, such as a failed condition.")                   \
+    X(n_txn_forwarded, counter, "quoit_txn_forwarded_total",                                       \
+      "Transactions within one partition that were sent whole to its leader.")                     \
     X(n_txn_reservations, counter, "quoit_txn_reservations_total",                                 \
       "Requests of transact to reserve its keys after repeated conflicts.")                        \
     X(n_txn_careful, counter, "quoit_txn_careful_passes_total",                                    \

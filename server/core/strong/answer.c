@@ -5,7 +5,6 @@
  */
 #include "server/core/strong/strong_impl.h"
 
-#include "proto/level.h"
 #include "server/core/request/scan_reread_keys.h"
 #include "server/core/seam/strong_repair_queue.h"
 #include "server/core/upkeep/antientropy.h"
@@ -45,27 +44,10 @@ static void tell_client(struct worker *w, struct op *op, const struct wire_lead_
     op_reply(w, op, &res, out);
 }
 
-static void tell_peer(struct worker *w, struct addr to, uint64_t id,
-                      const struct wire_replica *replica, int err,
-                      const struct wire_lead_reply *reply, struct effects *out)
-{
-    struct wire_peer msg = {.type = PEER_LEAD_REPLY,
-                            .id = id,
-                            .hlc = w->clock.last,
-                            .ring_epoch = ring_epoch(w->ring),
-                            .replica = *replica,
-                            .error = err,
-                            .u.lead_reply = *reply};
-
-    if (ring_wire(w->ring)->level < LEVEL_STORED_BYTES)
-        msg.u.lead_reply.result.stored_bytes = 0;
-    worker_send(w, to, &msg, NULL, out);
-}
-
 void answer_not_begun(struct worker *w, struct addr to, uint64_t id,
                       const struct wire_replica *replica, int err, struct effects *out)
 {
-    tell_peer(w, to, id, replica, err, &(struct wire_lead_reply){0}, out);
+    op_tell_front(w, to, id, replica, err, &(struct wire_lead_reply){0}, out);
 }
 
 void answer_inside(struct worker *w, uint64_t cookie, const struct wire_lead_reply *reply,
@@ -96,12 +78,13 @@ void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *
         return;
     }
     if (op->strong.asker == ASKER_PEER && op->is_stale && strong_writes(op))
-        tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0,
-                  &(struct wire_lead_reply){.error = op_error(w, op, ERR_UNKNOWN_OUTCOME)}, out);
+        op_tell_front(w, op->strong.from, op->id, &op->strong.replica, 0,
+                      &(struct wire_lead_reply){.error = op_error(w, op, ERR_UNKNOWN_OUTCOME)},
+                      out);
     else if (op->strong.asker == ASKER_PEER && op->is_stale)
         answer_not_begun(w, op->strong.from, op->id, &op->strong.replica, ERR_NOT_YET, out);
     else if (op->strong.asker == ASKER_PEER)
-        tell_peer(w, op->strong.from, op->id, &op->strong.replica, 0, reply, out);
+        op_tell_front(w, op->strong.from, op->id, &op->strong.replica, 0, reply, out);
     else if (op->strong.asker == ASKER_TXN)
         op_tell_internal(w, op, reply, out);
     else

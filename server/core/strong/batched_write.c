@@ -84,8 +84,9 @@ bool batched_write_begin(struct worker *w, const struct wire_request *req, struc
     ret->update = op_update_of(req);
     ret->value = req->value;
     looks = update_rule_looks(&ret->update);
-    if (!update_kind_writes(ret->update.kind) || (looks && !(known && is_cheap(ret, known, room))) ||
-        !keep(room, &ret->value) || !keep(room, &ret->update.if_value))
+    if (!update_kind_writes(ret->update.kind) ||
+        (looks && !(known && is_cheap(ret, known, room))) || !keep(room, &ret->value) ||
+        !keep(room, &ret->update.if_value))
         return false;
     if (!evaluate_request(w,
                           &(struct evaluate_input){&ret->update, ret->value, &req->key,

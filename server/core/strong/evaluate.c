@@ -37,15 +37,16 @@ bool evaluate_request(struct worker *w, const struct evaluate_input *request,
                                    .value = request->value,
                                    .record = old,
                                    .key = request->key,
-                                   .bucket_ttl_ms = ring_bucket_ttl_ms(w->ring, request->key->bucket)};
+                                   .bucket_ttl_ms =
+                                       ring_bucket_ttl_ms(w->ring, request->key->bucket)};
     bool has_commands = update->kind == UPDATE_COMMANDS, needs_time;
 
     assert(update->kind != UPDATE_GET || !old || !old->intent); /* X2 */
     ret->made = NULL;
     ret->has_script = false;
     ret->adds_data = update_rule_adds_data(update);
-    needs_time = has_commands ? commands_survey(&in, ret)
-                              : update_rule_needs_time(update, in.bucket_ttl_ms);
+    needs_time =
+        has_commands ? commands_survey(&in, ret) : update_rule_needs_time(update, in.bucket_ttl_ms);
     if (((old && old->expires_ms) || needs_time) &&
         !clock_expiry_ms(&w->clock, w->now_ms, request->is_alone, &in.time_ms))
         return false;

@@ -27,6 +27,7 @@
 #include "server/core/ring/lead.h"
 #include "server/core/ring/txn_homes.h"
 #include "server/core/seam/strong_repair_queue.h"
+#include "server/core/txn/txn.h"
 
 #include <assert.h>
 
@@ -178,7 +179,10 @@ void route_choose(struct worker *w, struct op *op, struct effects *out)
     op->holder = (uint32_t)slot;
     if (op->entry.slots[slot].node == w->node &&
         ring_owner(w->ring, op->partition, w->n_workers) == w->index) {
-        leader_enqueue(w, op, out);
+        if (op->strong.update.kind == UPDATE_TXN) /* so its front coordinates it */
+            answer_error(w, op, ERR_NOT_OWNER, out);
+        else
+            leader_enqueue(w, op, out);
         return;
     }
     if (strong_reserves(op) && !lock_wait_count_reservation(w)) {
@@ -353,8 +357,13 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
     bool may_be_lifted = (w->has_fence || (req.mirror && w->ring)) &&
                          msg->ring_epoch > ring_epoch(w->ring) &&
                          fence_check_is_fenced(w, &req.key, req.mirror);
-    int err = may_be_lifted ? ERR_NOT_YET : coordinator_admit(w, &req, 0, &op, out);
+    int err;
 
+    if (req.u.update.kind == UPDATE_TXN) {
+        txn_recv_forwarded(w, from, &msg->replica, &req, out);
+        return;
+    }
+    err = may_be_lifted ? ERR_NOT_YET : coordinator_admit(w, &req, 0, &op, out);
     if (op && (!op->is_strong || op->partition != msg->replica.partition)) {
         op_free(w, op);
         op = NULL;

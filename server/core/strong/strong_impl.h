@@ -68,7 +68,7 @@ static inline bool strong_reserves(const struct op *op)
 /* False for a step: it may be sent again and judged anew, like a read. */
 static inline bool strong_writes(const struct op *op)
 {
-    return update_kind_writes(op->strong.update.kind);
+    return update_kind_writes(op->strong.update.kind) || op->strong.update.kind == UPDATE_TXN;
 }
 
 static inline bool strong_update_is_watch(const struct wire_update *update)

@@ -1,5 +1,5 @@
 /* admit: validates a transaction before anything starts, and sets up its state. */
-#include "server/core/txn/txn_impl.h"
+#include "server/core/txn/forward.h"
 
 #include "proto/base/number.h"
 #include "proto/level.h"
@@ -9,6 +9,7 @@
 #include "server/core/ring/txn_homes.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #define TEXT_NO_ATTEMPT WIRE_MALFORMED "a transaction needs an attempt"
 #define TEXT_NO_ITEMS WIRE_MALFORMED "a transaction needs items, or attempts in doubt"
@@ -334,26 +335,37 @@ static void enqueue(struct worker *w, struct op *op)
     admit_queued(w);
 }
 
-/* The operation is admitted as a write of the first key, or of the decision. */
+/* *ret_head is what the operation is admitted as: a write of the first key, or of the decision. */
+static struct wire_error check_request(const struct worker *w, const struct wire_request *req,
+                                       uint8_t bytes[DECISION_KEY_BYTES],
+                                       struct wire_request *ret_head)
+{
+    struct wire_error error;
+    int err;
+
+    *ret_head = *req;
+    ret_head->key = decision_key(&req->u.txn.id, req->u.txn.home, bytes);
+    ret_head->is_handed = true;
+    err = coordinator_refusal(w, ret_head);
+    error = err ? op_error_of(err, NULL) : check(w, req, &ret_head->key);
+    if (req->u.txn.n_items > 0)
+        ret_head->key = req->u.txn.items[0].key;
+    return error;
+}
+
 void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request *req,
                       uint64_t waited_ms, struct effects *out)
 {
-    struct wire_request head = *req;
-    struct wire_response res = {.id = req->id};
     uint8_t bytes[DECISION_KEY_BYTES];
+    struct wire_request head;
+    struct wire_response res = {.id = req->id, .error = check_request(w, req, bytes, &head)};
     struct op *op;
     int err;
 
-    head.key = decision_key(&req->u.txn.id, req->u.txn.home, bytes);
-    head.is_handed = true;
-    err = coordinator_refusal(w, &head);
-    res.error = err ? op_error_of(err, NULL) : check(w, req, &head.key);
     if (res.error.code) {
         worker_reply(w, conn, &res, out);
         return;
     }
-    if (req->u.txn.n_items > 0)
-        head.key = req->u.txn.items[0].key;
     op = coordinator_take(w, conn, &head, waited_ms, out);
     if (!op)
         return;
@@ -365,6 +377,48 @@ void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request
         op_reply_error(w, op, err, out);
     else if (is_large(&req->u.txn))
         enqueue(w, op);
+    else if (!forward_begins(w, txn_of(op->strong.internal), req))
+        admit_start(w, txn_of(op->strong.internal), out);
+}
+
+/* 0, or why the transaction has not begun. */
+static int start_forwarded(struct worker *w, struct addr from, const struct wire_replica *replica,
+                           const struct wire_request *req, struct effects *out)
+{
+    uint8_t bytes[DECISION_KEY_BYTES];
+    struct wire_request head;
+    struct op *op;
+    int err = check_request(w, req, bytes, &head).code;
+
+    if (err || (err = coordinator_admit(w, &head, 0, &op, out)))
+        return err;
+    op->strong.asker = ASKER_PEER;
+    op->strong.from = from;
+    op->strong.replica = *replica;
+    op_move(op, STAGE_TXN);
+    err = make_txn(w, op, req);
+    if (err)
+        op_free(w, op);
     else
         admit_start(w, txn_of(op->strong.internal), out);
+    return err;
+}
+
+/* After a refusal the front coordinates, and so words it for the client if it still holds. */
+void txn_recv_forwarded(struct worker *w, struct addr from, const struct wire_replica *replica,
+                        const struct wire_request *lead, struct effects *out)
+{
+    struct wire_request req = {.op = OP_TXN,
+                               .id = lead->id,
+                               .level = LEVEL_QUORUM,
+                               .deadline_ms = lead->deadline_ms,
+                               .ring_epoch = lead->ring_epoch,
+                               .attempt = {.id = lead->attempt.id, .mark = lead->attempt.mark}};
+    struct wire_txn_item *items = forward_read_request(lead->value, &req.u.txn);
+    int err = items ? start_forwarded(w, from, replica, &req, out) : ERR_BAD_REQUEST;
+
+    if (err)
+        op_tell_front(w, from, req.id, replica, 0, &(struct wire_lead_reply){.error.code = err},
+                      out);
+    free(items);
 }

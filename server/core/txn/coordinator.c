@@ -536,7 +536,7 @@ void txn_invariant(const struct txn *txn)
     assert(!txn->op || (txn->op->used && txn->op->stage == STAGE_TXN));
     assert(!txn->op || (txn->stage != TXN_STAGE_APPLY && txn->stage != TXN_STAGE_OVER));
     if (txn->stage == TXN_STAGE_RESERVE || txn->stage == TXN_STAGE_PAUSE ||
-        txn->stage == TXN_STAGE_QUEUED || txn->stage == TXN_STAGE_OVER)
+        txn->stage == TXN_STAGE_QUEUED || txn->stage >= TXN_STAGE_FORWARDED)
         return;
     assert(txn->n_asked > 0);
     if (txn->stage < TXN_STAGE_COMMIT)

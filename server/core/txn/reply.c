@@ -1,5 +1,5 @@
 /* reply: collects a transaction's results, and answers the client exactly once. */
-#include "server/core/txn/txn_impl.h"
+#include "server/core/txn/forward.h"
 
 #include "proto/base/number.h"
 
@@ -45,8 +45,7 @@ void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t 
 
 void reply_note_stored(struct txn *txn, const struct txn_key *key, size_t bytes)
 {
-    struct wire_txn_item *item =
-        (struct wire_txn_item *)(uintptr_t)&txn->shown.items[key->first_item];
+    struct wire_txn_item *item = reply_item(txn, key->first_item);
 
     item->stored_bytes = max_u32(item->stored_bytes, (uint32_t)bytes);
 }
@@ -154,7 +153,7 @@ static void show_items(const struct txn *txn, struct effect *reply, const struct
         slow->u.slow.n_bytes = wire_txn_bytes(&txn->shown) + txn->n_value_bytes;
 }
 
-static void reply(struct worker *w, struct txn *txn, struct wire_response *res, struct effects *out)
+void reply_with(struct worker *w, struct txn *txn, struct wire_response *res, struct effects *out)
 {
     struct effect *first = &out->list[out->n];
     struct op *op = txn->op;
@@ -163,8 +162,13 @@ static void reply(struct worker *w, struct txn *txn, struct wire_response *res, 
         return;
     txn->op = NULL;
     w->n_large_txn_keys -= txn->n_large_keys;
-    op_reply(w, op, res, out);
-    show_items(txn, first, &out->list[out->n]);
+    if (op->strong.asker == ASKER_PEER) {
+        forward_answer(w, txn, op, res, out);
+        op_end(w, op);
+    } else {
+        op_reply(w, op, res, out);
+        show_items(txn, first, &out->list[out->n]);
+    }
     admit_queued(w);
 }
 
@@ -195,7 +199,7 @@ void reply_outcome(struct worker *w, struct txn *txn, enum wire_txn_outcome outc
         res.u.txn.n_results = 1;
         res.u.txn.refused = txn->refused;
     }
-    reply(w, txn, &res, out);
+    reply_with(w, txn, &res, out);
 }
 
 void reply_trouble(struct worker *w, struct txn *txn, struct effects *out)
@@ -212,7 +216,7 @@ void reply_trouble(struct worker *w, struct txn *txn, struct effects *out)
             .code = ERR_OVERLOADED, .text = slice_str(TEXT_CONFLICT), .retryable = true};
     }
     if (res.error.code)
-        reply(w, txn, &res, out);
+        reply_with(w, txn, &res, out);
     else
         reply_outcome(w, txn, TXN_REFUSED, out);
 }
@@ -224,7 +228,7 @@ void reply_unknown(struct worker *w, struct txn *txn, bool may_repeat, struct ef
                   .text = slice_str(may_repeat ? TEXT_NO_ANSWER : TEXT_FORGOTTEN),
                   .retryable = may_repeat}};
 
-    reply(w, txn, &res, out);
+    reply_with(w, txn, &res, out);
 }
 
 void reply_mark(struct worker *w, struct txn *txn, uint64_t least, struct effects *out)
@@ -235,5 +239,5 @@ void reply_mark(struct worker *w, struct txn *txn, uint64_t least, struct effect
                   .retryable = true,
                   .limit = max_u64(least, clock_told(&w->clock, w->wall_ms))}};
 
-    reply(w, txn, &res, out);
+    reply_with(w, txn, &res, out);
 }

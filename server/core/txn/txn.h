@@ -13,6 +13,10 @@
 /* waited_ms: time that the request has spent on this node before this step. */
 void txn_recv_request(struct worker *w, uint64_t conn, const struct wire_request *req,
                       uint64_t waited_ms, struct effects *out);
+/* Takes a transaction that another worker has forwarded (forward.h). lead: its step, as a request.
+ * replica: as that was addressed. */
+void txn_recv_forwarded(struct worker *w, struct addr from, const struct wire_replica *replica,
+                        const struct wire_request *lead, struct effects *out);
 /* For an operation in STAGE_TXN. */
 void txn_timer(struct worker *w, struct op *op, struct effects *out);
 /* Bars the transaction that holds the key unless it is committed, and finishes the intent by the

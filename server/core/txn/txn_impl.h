@@ -27,7 +27,8 @@ enum txn_stage {
     TXN_STAGE_PAUSE,   /* it holds no key, and waits for the end of a commit barrier */
     TXN_STAGE_COMMIT,
     TXN_STAGE_APPLY,
-    TXN_STAGE_UNDO, /* barred, but an earlier copy of the commit may have been forgotten */
+    TXN_STAGE_UNDO,      /* barred, but an earlier copy of the commit may have been forgotten */
+    TXN_STAGE_FORWARDED, /* another worker goes through these stages: forward.h */
     TXN_STAGE_OVER
 };
 
@@ -136,6 +137,11 @@ struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_
 
 /* ---- reply.c ---- */
 
+static inline struct wire_txn_item *reply_item(struct txn *txn, uint32_t index)
+{
+    return (struct wire_txn_item *)(uintptr_t)&txn->shown.items[index];
+}
+
 /* Notes an error of the pass. item: 1 + the index of the item that it is about, or 0. */
 void reply_keep_error(struct txn *txn, const struct wire_error *error, uint32_t item);
 /* The key's value, before or after, has this length. The edge charges it to the byte rates. */
@@ -146,6 +152,7 @@ void reply_keep_results(struct worker *w, struct txn *txn, const struct txn_key 
 /* Lets the results point to their values. After round 1, and once for each value. */
 void reply_place_values(struct txn *txn);
 /* The rest answer the client, unless that has been done. */
+void reply_with(struct worker *w, struct txn *txn, struct wire_response *res, struct effects *out);
 void reply_outcome(struct worker *w, struct txn *txn, enum wire_txn_outcome outcome,
                    struct effects *out);
 void reply_trouble(struct worker *w, struct txn *txn, struct effects *out);

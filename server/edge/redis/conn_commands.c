@@ -190,7 +190,7 @@ static enum greeted run_hello(struct redis_conn *rc, const struct redis_call *ca
     int64_t version = rc->resp;
     size_t auth = 0, name = 0;
 
-    if (call->n_args > 1 && !resp_read_integer(call->args[1], &version)) {
+    if (call->n_args > 1 && !decimal_read_shortest(call->args[1], &version)) {
         resp_error(out, "ERR Protocol version is not an integer or out of range");
     } else if (version != 2 && version != 3) {
         resp_error(out, "NOPROTO unsupported protocol version");

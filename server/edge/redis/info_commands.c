@@ -162,7 +162,7 @@ static void config_get(struct redis_conn *rc, const struct redis_call *call, str
                     {"proto-max-bulk-len", NULL, LIMIT_VALUE_BYTES},
                     {"save", ""},
                     {"timeout", NULL, (node->config.idle_ms + 999ll) / 1000}};
-    uint8_t digits[RESP_NUMBER_BYTES];
+    uint8_t digits[DECIMAL_BYTES];
     bool is_asked[N_OF(settings)];
     size_t n = 0;
 
@@ -176,7 +176,7 @@ static void config_get(struct redis_conn *rc, const struct redis_call *call, str
             continue;
         resp_bulk(out, slice_str(settings[i].name));
         resp_bulk(out, settings[i].text ? slice_str(settings[i].text)
-                                        : resp_decimal(settings[i].number, digits));
+                                        : decimal_write(settings[i].number, digits));
     }
 }
 
@@ -218,11 +218,11 @@ static void run_info(const struct worker_loop *wl, const struct redis_call *call
 static void run_time(struct resp *out)
 {
     uint64_t now_us = clock_read_ns(CLOCK_REALTIME) / 1000;
-    uint8_t digits[RESP_NUMBER_BYTES];
+    uint8_t digits[DECIMAL_BYTES];
 
     resp_array(out, 2);
-    resp_bulk(out, resp_decimal((int64_t)(now_us / 1000000), digits));
-    resp_bulk(out, resp_decimal((int64_t)(now_us % 1000000), digits));
+    resp_bulk(out, decimal_write((int64_t)(now_us / 1000000), digits));
+    resp_bulk(out, decimal_write((int64_t)(now_us % 1000000), digits));
 }
 
 /* Copies beside the first that every answered write has: a majority, less one. */
@@ -243,9 +243,9 @@ static void run_wait(struct redis_conn *rc, const struct redis_call *call, struc
 {
     int64_t n, timeout_ms;
 
-    if (!resp_read_integer(call->args[1], &n))
+    if (!decimal_read_shortest(call->args[1], &n))
         resp_error(out, CONN_COMMANDS_NO_INTEGER);
-    else if (!resp_read_integer(call->args[2], &timeout_ms))
+    else if (!decimal_read_shortest(call->args[2], &timeout_ms))
         resp_error(out, "ERR timeout is not an integer or out of range");
     else if (timeout_ms < 0)
         resp_error(out, "ERR timeout is negative");

@@ -216,14 +216,14 @@ static void write_keys(struct redis_job *job, const struct walk *w)
 
 static void finish(struct redis_job *job, struct walk *w)
 {
-    uint8_t room[RESP_NUMBER_BYTES];
+    uint8_t room[DECIMAL_BYTES];
 
     w->end = min_u64(w->end, position_of_partition(w, w->next));
     if (w->count) {
         uint64_t cursor = w->end == POSITION_END ? 0 : w->end << MARK_BITS | mark_of(job);
 
         resp_array(&job->out, 2);
-        resp_bulk(&job->out, resp_decimal((int64_t)cursor, room));
+        resp_bulk(&job->out, decimal_write((int64_t)cursor, room));
     }
     if (job->call.command->id == REDIS_DBSIZE)
         resp_integer(&job->out, (int64_t)w->n_seen);

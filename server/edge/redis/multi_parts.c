@@ -204,7 +204,7 @@ void multi_parts_reply(struct redis_job *exec, struct slice reply)
     if (reply.data[0] == '*')
         resp_raw(&exec->out, slice_of(reply.data + line_bytes, reply.len - line_bytes));
     else if (reply.data[0] == ':' &&
-             resp_read_integer(slice_of(reply.data + 1, minus_u64(line_bytes, 3)), &n))
+             decimal_read_shortest(slice_of(reply.data + 1, minus_u64(line_bytes, 3)), &n))
         m->piece_sum += n;
     else if (reply.data[0] != '+')
         job_lose_reply(exec);

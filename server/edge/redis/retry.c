@@ -292,7 +292,8 @@ static void mark(struct redis_request *r, struct worker_loop *wl)
     if (req->op == OP_TXN && retry_rule_needs_txn_id(&req->attempt, r->named)) {
         bytes_put_le(req->u.txn.id.b, prng_next(&wl->loop.prng), 8);
         bytes_put_le(req->u.txn.id.b + 8, prng_next(&wl->loop.prng), 8);
-        forwarding_place_decision(wl->core, &req->u.txn.id);
+        if (writes(req))
+            forwarding_place_decision(wl->core, &req->u.txn);
     }
     req->attempt.mark = r->named ? r->named : now;
     req->until = max_u64(now, r->named) + version_hlc_from_ms(req->deadline_ms);

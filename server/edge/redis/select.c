@@ -23,7 +23,7 @@ bool select_switches(const struct redis_conn *rc, const struct redis_call *call)
 {
     int64_t database = 0;
 
-    return call->command->id == REDIS_SELECT && resp_read_integer(call->args[1], &database) &&
+    return call->command->id == REDIS_SELECT && decimal_read_shortest(call->args[1], &database) &&
            database != rc->pipeline.bucket.database && select_is_enabled(rc, database);
 }
 
@@ -33,7 +33,7 @@ void select_note_refused(struct redis_conn *rc, const struct redis_call *call)
 
     if (call->command && call->command->id == REDIS_SELECT)
         rc->has_failed_select |= call->n_args != 2 ||
-                                 !resp_read_integer(call->args[1], &database) ||
+                                 !decimal_read_shortest(call->args[1], &database) ||
                                  database != rc->pipeline.bucket.database;
 }
 
@@ -54,7 +54,7 @@ void select_run(struct redis_conn *rc, const struct redis_call *call, struct res
     int64_t database = 0;
 
     rc->has_failed_select = true;
-    if (!resp_read_integer(call->args[1], &database)) {
+    if (!decimal_read_shortest(call->args[1], &database)) {
         resp_error(out, CONN_COMMANDS_NO_INTEGER);
     } else if (database < 0 || database >= BUCKET_REDIS_DATABASES) {
         resp_error(out, OUT_OF_RANGE);

@@ -123,11 +123,11 @@ static void many_words_on_a_large_set_end_soon(void **state)
     };
     static const char *const names[] = {"SADD", "SMISMEMBER", "SREM"};
     static struct slice args[2 + N];
-    static uint8_t rooms[N][RESP_NUMBER_BYTES];
+    static uint8_t rooms[N][DECIMAL_BYTES];
 
     args[1] = slice_str("a");
     for (size_t i = 0; i < N; i++)
-        args[2 + i] = resp_decimal((int64_t)i, rooms[i]);
+        args[2 + i] = decimal_write((int64_t)i, rooms[i]);
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         args[0] = slice_str(names[i]);
         encode("");

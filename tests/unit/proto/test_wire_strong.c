@@ -504,7 +504,7 @@ static void a_leader_names_its_term(void **state)
 static void a_request_for_a_leader_is_checked(void **state)
 {
     assert_int_equal(send_lead(.update.kind = UPDATE_CHECK), -ERR_BAD_REQUEST);
-    assert_int_equal(send_lead(.update.kind = UPDATE_PATCH + 1), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.update.kind = UPDATE_TXN + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.condition = IF_INTEGER + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.level = (enum wire_level)(LEVEL_ALL + 1)), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.update.life.ttl_ms = LIMIT_TTL_MS + 1), -ERR_BAD_REQUEST);
