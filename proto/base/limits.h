@@ -15,6 +15,8 @@
 /* Redis commands on their way to a key's leader, and again their replies: the largest value, with
  * room for keys, options and further commands. They fit a frame. */
 #define LIMIT_COMMANDS_BYTES (LIMIT_VALUE_BYTES + (512u << 10))
+/* A leader's reply: those of commands, and the results of a forwarded transaction's items. */
+#define LIMIT_LEAD_REPLY_BYTES (LIMIT_COMMANDS_BYTES + (8u << 10))
 
 /* Items of one transaction. After a conflict its keys are taken one after the other, each with a
  * sync, and that must fit a time-out. */

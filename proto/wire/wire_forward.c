@@ -251,6 +251,7 @@ int wire_lead_take_reply(const uint8_t *from, const uint8_t *end, unsigned flags
         result->time_ms = take_u64(&from);
     }
     result->value = bytes_between(from, end);
-    return result->value.len <= LIMIT_COMMANDS_BYTES && result->type <= TYPE_SET ? 0
-                                                                                 : -ERR_BAD_REQUEST;
+    return result->value.len <= LIMIT_LEAD_REPLY_BYTES && result->type <= TYPE_SET
+               ? 0
+               : -ERR_BAD_REQUEST;
 }

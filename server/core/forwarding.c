@@ -1,14 +1,11 @@
 /* forwarding: see seam/forwarding.h. */
 #include "server/core/seam/forwarding.h"
 #include "proto/base/number.h"
-#include "proto/decision_list.h"
+#include "proto/wire/decision_list.h"
 #include "server/core/batch/batch.h"
 #include "server/core/request/coordinator.h"
 #include "server/core/request/op.h"
 #include "server/core/ring/txn_homes.h"
-
-/* Each try costs a hash. Forwarding the three steps of a decision costs as much as a hundred. */
-#define PLACE_TRIES 64u
 
 /* As forwarding_target, but whatever the load. Not inlined: most requests need only a table. */
 static __attribute__((noinline)) uint32_t target_in(const struct worker *w, const struct ring *ring,
@@ -94,7 +91,7 @@ void forwarding_place_decision(const struct worker *w, struct wire_txn_request *
 
     if (only != RING_CLOSED && txn->n_items > 1)
         wanted = primary_of(w, only);
-    for (uint32_t n = 0; w->ring && n < PLACE_TRIES; n++) {
+    for (uint32_t n = 0; w->ring && n < DECISION_LIST_TRIES; n++) {
         uint32_t list = decision_list_of(&txn->id);
         struct key key = {.bucket = BUCKET_DECISIONS, .partition = decision_list(list, bytes)};
         struct addr its = primary_of(w, ring_locate(w->ring, &key).partition);

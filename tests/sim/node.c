@@ -12,6 +12,7 @@
 
 #include "server/core/batch/batch.h"
 #include "server/core/ring/store_indexes.h"
+#include "server/core/strong/strong_impl.h"
 
 /* Slots are filled by comparing, so somebody has to; but all else is left to requests. */
 #define HARDLY_EVER_MS 3600000u
@@ -243,6 +244,8 @@ static bool step_batches(struct world *w, struct node *n, uint32_t worker, const
             reads->found[sim_below(w, reads->n)].error = -ERR_NOT_YET;
         w->stats.covers[reads ? COVER_BATCH_READ : COVER_BATCH_SENT]++;
         w->stats.covers[COVER_BATCH_WIDE] += !reads && is_next_batch_wide(core);
+        w->stats.covers[COVER_STRONG_ITEMS] += !reads && core->batches->open[BATCH_WRITES] &&
+                                               core->batches->open[BATCH_WRITES]->strong;
         batch_step(core, &more, &w->effects);
         if (!end_step(w, n, worker, &more, 1))
             return false;
@@ -326,6 +329,8 @@ void node_step_run(struct world *w, struct node *n, uint32_t worker, struct even
     w->stats.covers[COVER_SHARED] += after->n_shared - before.n_shared;
     w->stats.covers[COVER_SALVAGE_OFFERED] += after->n_offered - before.n_offered;
     w->stats.covers[COVER_HANDED_OVER] += after->n_handed_over - before.n_handed_over;
+    w->stats.covers[COVER_TXN_FORWARDED] += after->n_txn_forwarded - before.n_txn_forwarded;
+    w->stats.covers[COVER_TXN_LINGERED] += !list_empty(&n->workers[worker]->strong->lingering);
     if (in->is_in_batch || batch_has_work(n->workers[worker]))
         owe_step(w, n, worker);
     background_after_step(w, n, worker, is_tick);

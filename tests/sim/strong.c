@@ -147,6 +147,8 @@ void strong_add_bucket(struct world *w, struct wire_ring *first, struct arena *a
     first->level = w->txn ? LEVEL_TXN : LEVEL_STRONG;
     if (w->parts)
         return;
+    if (w->txn && w->options.seed % 2)
+        first->level = LEVEL_FORWARDED_TXN;
     if (buckets_change(first, &order, arena, &id) < 0 || id != SIM_BUCKET_STRONG)
         abort();
 }

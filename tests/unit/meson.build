@@ -151,6 +151,8 @@ unit_tests = {
     'txn_items': rigs['txn'],
     'txn_commands': rigs['txn'],
     'txn_barrier': rigs['txn'],
+    'txn_forward': rigs['txn'],
+    'batch_strong': rigs['strong'],
     'value_types': rigs['txn'],
     'txn_conflicts': rigs['txn'],
     'txn_contention': rigs['txn'],

@@ -5,14 +5,11 @@
 
 #include <stdlib.h>
 
-#include "proto/base/number.h"
-#include "proto/decision_list.h"
-#include "proto/order_key.h"
+#include "proto/wire/decision_list.h"
 
 struct route {
     struct arena arena;
     struct wire_ring ring;
-    uint16_t *lists; /* by partition: 1 + a decision list in it, or 0. Made at the first use */
 };
 
 static bool counts_valid(const struct wire_ring *ring)
@@ -69,7 +66,6 @@ void route_free(struct route *route)
     if (!route)
         return;
     arena_deinit(&route->arena);
-    free(route->lists);
     free(route);
 }
 
@@ -131,35 +127,20 @@ uint32_t route_owners(const struct route *route, uint32_t partition,
     return n;
 }
 
-static bool has_lists(struct route *route)
+void route_place_decision(const struct route *route, const struct wire_id *node, uint32_t n_workers,
+                          uint64_t token, struct wire_id *id)
 {
     uint8_t bytes[DECISION_LIST_BYTES];
 
-    if (route->lists || !(route->lists = calloc(route->ring.n_partitions, sizeof(*route->lists))))
-        return route->lists != NULL;
-    for (uint32_t list = 0; list < DECISION_LISTS; list++) {
+    for (uint32_t n = 0; n < DECISION_LIST_TRIES; n++) {
+        uint32_t list = decision_list_of(id);
         struct key key = {.bucket = BUCKET_DECISIONS, .partition = decision_list(list, bytes)};
+        uint64_t its = route_token(route, &key);
+        uint32_t primary = route_primary(route, route_partition(route, its));
 
-        route->lists[route_partition(route, route_token(route, &key))] = (uint16_t)(list + 1);
-    }
-    return true;
-}
-
-/* The partitions of a band follow each other, and belong to one worker on every node. */
-void route_place_decision(struct route *route, uint64_t token, const struct wire_id *leader,
-                          struct wire_id *id)
-{
-    uint32_t own = route_partition(route, token);
-    uint32_t n = max_u32(route->ring.n_partitions / ORDER_BANDS, 1);
-
-    for (uint32_t i = 0; i < n && has_lists(route); i++) {
-        uint32_t partition = own - own % n + (own + i) % n;
-        uint32_t primary = route_primary(route, partition);
-
-        if (route->lists[partition] && primary != UINT32_MAX &&
-            wire_id_equal(&route->ring.members[primary].id, leader)) {
-            decision_list_set(id, route->lists[partition] - 1u);
+        if (primary != UINT32_MAX && wire_id_equal(&route->ring.members[primary].id, node) &&
+            (n_workers == 0 || token_worker(its, n_workers) == token_worker(token, n_workers)))
             return;
-        }
+        decision_list_set(id, list + 1);
     }
 }

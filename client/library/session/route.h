@@ -35,9 +35,9 @@ struct route_owner {
 uint32_t route_owners(const struct route *route, uint32_t partition,
                       struct route_owner ret[LIMIT_SLOTS_MAX]);
 
-/* Changes a new transaction id so that its decision has this node as its primary, and the worker
- * of this token. The token's own partition is preferred. If none fits, the id stays. */
-void route_place_decision(struct route *route, uint64_t token, const struct wire_id *leader,
-                          struct wire_id *id);
+/* Changes a new transaction id so that its decision has this node as its primary, and there the
+ * worker of this token, if it soon finds a way. n_workers: of the node; 0: not known. */
+void route_place_decision(const struct route *route, const struct wire_id *node, uint32_t n_workers,
+                          uint64_t token, struct wire_id *id);
 
 #endif

@@ -141,6 +141,7 @@ static uint32_t guess_home(const struct session *s, const struct wire_txn_reques
 
 static void prepare_txn(struct session *s, struct session_slot *r)
 {
+    const struct pool_target *to = pool_target_of(&s->pool, r->conn);
     struct wire_txn_request *txn = &r->wire.u.txn;
 
     if (r->home_advice)
@@ -150,8 +151,7 @@ static void prepare_txn(struct session *s, struct session_slot *r)
         return;
     txn->id = txn_id_in_home(next_txn_id(s), txn->home);
     if (!txn->home && s->route && r->has_token)
-        route_place_decision(s->route, r->token, &pool_target_of(&s->pool, r->conn)->node_id,
-                             &txn->id);
+        route_place_decision(s->route, &to->node_id, to->n_workers, r->token, &txn->id);
 }
 
 /* Sets is_strong if the bucket is. Returns whether the next attempt gets an id and a mark. */

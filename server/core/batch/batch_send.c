@@ -99,7 +99,7 @@ void batch_send(struct worker *w, enum batch_kind kind, struct effects *out)
         if (!batched_write_has_term(w, item->partition, &item->state))
             stale |= 1u << batch_first(left);
     }
-    if (kind == BATCH_WRITES)
+    if (kind == BATCH_WRITES && (uint32_t)__builtin_popcount(b->strong) < b->n_items)
         put_renew_clock(w, out);
     if (stale || b->handed)
         leave_out(w, b, stale & b->live);

@@ -20,7 +20,7 @@
 #ifndef QUOIT_CORE_TXN_DECISION_H
 #define QUOIT_CORE_TXN_DECISION_H
 
-#include "proto/decision_list.h"
+#include "proto/wire/decision_list.h"
 
 #define DECISION_KEY_BYTES (DECISION_LIST_BYTES + WIRE_ID_BYTES)
 /* The longest value without its intents. */

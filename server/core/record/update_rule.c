@@ -157,7 +157,8 @@ static void leave(const struct update_rule_input *in, bool done, struct wire_upd
     if (!in->present)
         return;
     result->version = state_shown_version(in->present);
-    if (in->update->condition != IF_NOT_AFTER && in->update->kind != UPDATE_COMMANDS)
+    if (in->update->condition != IF_NOT_AFTER && in->update->condition != IF_INTEGER &&
+        in->update->kind != UPDATE_COMMANDS)
         show(in, result);
     tell_moment(in->present->expires_ms, in->time_ms, result);
 }

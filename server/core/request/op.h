@@ -325,7 +325,7 @@ static inline size_t op_cost_bytes(const struct wire_request *req)
     return op_request_bytes(req) + sizeof(struct op) / 4;
 }
 
-/* Words a write of a strong key as an update. */
+/* Converts a write of a strong key to an update. */
 static inline struct wire_update op_update_of(const struct wire_request *req)
 {
     if (req->op == OP_UPDATE)

@@ -361,6 +361,12 @@ static inline const struct own_slot *worker_own_slot(const struct worker *w, uin
                                                                        : NULL;
 }
 
+/* True if the partition is a plain one that this worker leads, unless its node is unwell. */
+static inline bool worker_is_first_slot(const struct worker *w, uint32_t partition)
+{
+    return worker_own_slot(w, partition) && w->own_slots[partition].is_first;
+}
+
 /* The round trip to a node, rounded down; 0 if it is not known. It only chooses whom to ask and how
  * long to wait, and never counts in a quorum. */
 static inline uint32_t worker_distance_ms(const struct worker *w, uint32_t node)

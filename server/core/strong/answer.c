@@ -11,8 +11,8 @@
 
 #include <assert.h>
 
-void answer_word_result(enum wire_op kind, const struct wire_update_result *r,
-                        struct wire_response *res)
+void answer_fill_response(enum wire_op kind, const struct wire_update_result *r,
+                          struct wire_response *res)
 {
     res->type = op_table[kind].result;
     if (kind == OP_UPDATE) {
@@ -40,7 +40,7 @@ static void tell_client(struct worker *w, struct op *op, const struct wire_lead_
     struct wire_response res = {.error = reply->error, .stored_bytes = reply->result.stored_bytes};
 
     if (!reply->error.code)
-        answer_word_result((enum wire_op)op->kind, &reply->result, &res);
+        answer_fill_response((enum wire_op)op->kind, &reply->result, &res);
     op_reply(w, op, &res, out);
 }
 

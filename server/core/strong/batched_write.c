@@ -9,7 +9,7 @@
 /* ---- beginning ----------------------------------------------------------------------------- */
 
 /* True if routing leads here, and no slot is known to refuse a write. */
-static bool leads(const struct worker *w, const struct own_slot *slot)
+static bool is_ready_leader(const struct worker *w, const struct own_slot *slot)
 {
     const struct node_state *self = &w->nodes[w->node];
 
@@ -28,20 +28,20 @@ static uint64_t term_for(const struct worker *w, const struct wire_request *req,
     const struct own_slot *slot = &w->own_slots[partition];
     uint64_t term;
 
-    if (!w->strong->terms || !leads(w, slot) || req->attempt.doubt_last ||
+    if (!w->strong->terms || !is_ready_leader(w, slot) || req->attempt.doubt_last ||
         (req->until && req->until < election_now(w)))
         return 0;
     term = election_term_held(w, partition, slot->fence);
     return election_fits_mark(w, term, req->attempt.mark) ? term : 0;
 }
 
-static bool is_free(const struct strong_key *key, const struct blob *known)
+static bool is_key_free(const struct strong_key *key, const struct blob *known)
 {
     return list_empty(&key->queue) && !key->batched && !key->reservation && !key->hides_intent &&
            !(known && copy_state(known)->intent);
 }
 
-static bool keep(struct batched_write_room *room, struct slice *bytes)
+static bool keep_bytes(struct batched_write_room *room, struct slice *bytes)
 {
     if (bytes->len > (size_t)(room->end - room->at))
         return false;
@@ -65,8 +65,8 @@ static bool keep_verdict(const struct evaluation *verdict, struct batched_write_
     write->result = verdict->ruling.result;
     write->is_spared = !verdict->adds_data;
     write->is_needed = strong_needs_reserve(&write->update, write->is_spared);
-    return (ret_record->value.data == write->value.data || keep(room, &ret_record->value)) &&
-           keep(room, &write->result.value);
+    return (ret_record->value.data == write->value.data || keep_bytes(room, &ret_record->value)) &&
+           keep_bytes(room, &write->result.value);
 }
 
 bool batched_write_begin(struct worker *w, const struct wire_request *req, struct ring_place place,
@@ -79,14 +79,14 @@ bool batched_write_begin(struct worker *w, const struct wire_request *req, struc
     struct evaluation verdict;
     bool looks, writes;
 
-    if (!term || (key && !is_free(key, known)))
+    if (!term || (key && !is_key_free(key, known)))
         return false;
     ret->update = op_update_of(req);
     ret->value = req->value;
     looks = update_rule_looks(&ret->update);
     if (!update_kind_writes(ret->update.kind) ||
-        (looks && !(known && is_cheap(ret, known, room))) || !keep(room, &ret->value) ||
-        !keep(room, &ret->update.if_value))
+        (looks && !(known && is_cheap(ret, known, room))) || !keep_bytes(room, &ret->value) ||
+        !keep_bytes(room, &ret->update.if_value))
         return false;
     if (!evaluate_request(w,
                           &(struct evaluate_input){&ret->update, ret->value, &req->key,
@@ -124,7 +124,7 @@ void batched_write_end(struct worker *w, struct batched_write *write, const stru
     w->stats.n_patches += write->update.kind == UPDATE_PATCH;
     write->result.replicas = n_replicas;
     ret->stored_bytes = write->result.stored_bytes;
-    answer_word_result(write->op, &write->result, ret);
+    answer_fill_response(write->op, &write->result, ret);
 }
 
 void batched_write_to_op(struct worker *w, const struct batched_write *write, struct op *op)

@@ -163,7 +163,8 @@ void evaluate_answer(struct worker *w, struct op *op, struct effects *out)
     w->stats.n_settled += s->update.kind == UPDATE_GET;
     if (s->update.kind == UPDATE_PATCH)
         w->stats.n_patches += s->result.done;
-    w->stats.n_conflicts +=
-        !s->result.done && s->update.condition != IF_ANY && s->update.condition != IF_NOT_AFTER;
+    w->stats.n_conflicts += !s->result.done && s->update.condition != IF_ANY &&
+                            s->update.condition != IF_NOT_AFTER &&
+                            s->update.condition != IF_INTEGER;
     answer_result(w, op, &s->result, out);
 }

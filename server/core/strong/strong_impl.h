@@ -126,9 +126,9 @@ void strong_key_invariant(const struct worker *w, const struct strong_key *key);
 
 /* ---- answer.c ---- */
 
-/* Words a result as the response to a request of this kind. */
-void answer_word_result(enum wire_op kind, const struct wire_update_result *r,
-                        struct wire_response *res);
+/* Converts a result to the response to a request of this kind. */
+void answer_fill_response(enum wire_op kind, const struct wire_update_result *r,
+                          struct wire_response *res);
 /* Each of these ends the operation. */
 void answer_with(struct worker *w, struct op *op, const struct wire_lead_reply *reply,
                  struct effects *out);

@@ -321,9 +321,8 @@ static bool lingers(const struct worker *w, const struct op *op)
 {
     const struct op_strong *s = &op->strong;
 
-    if (s->has_lingered || s->key->n_queued > 1 || w->stopping)
-        return false;
-    return s->update.kind == UPDATE_CLOSE || (s->update.kind == UPDATE_APPLY && w->n_writes > 0);
+    return (s->update.kind == UPDATE_APPLY || s->update.kind == UPDATE_CLOSE) && w->n_writes > 0 &&
+           !s->has_lingered && s->key->n_queued == 1 && !w->stopping;
 }
 
 void txn_steps_carry_out(struct worker *w, struct op *op, uint64_t term, struct blob *known,

@@ -404,7 +404,7 @@ static int start_forwarded(struct worker *w, struct addr from, const struct wire
     return err;
 }
 
-/* After a refusal the front coordinates, and so words it for the client if it still holds. */
+/* After a refusal the front coordinates, and so reports it to the client if it still holds. */
 void txn_recv_forwarded(struct worker *w, struct addr from, const struct wire_replica *replica,
                         const struct wire_request *lead, struct effects *out)
 {

@@ -109,7 +109,7 @@ static bool needs_care(const struct worker *w, const struct txn *txn)
 }
 
 /* Lets the decision's leader read it now. COMMIT would need a round of its own for that, while all
- * keys are locked. */
+ * keys are locked. An optimistic pass does so with round 2, if that needs no further message. */
 static void prefetch_decision(struct worker *w, const struct txn *txn)
 {
     tell(w, txn, &txn->decision_key, UPDATE_BAR);
@@ -152,7 +152,8 @@ static void check_wave(struct worker *w, struct txn *txn)
         }
         ask_from(w, txn, &step, bytes, txn->n_checked++, txn->deadline_ms);
     }
-    if (txn->n_checked == txn->n_keys && txn->commits && !txn->is_careful && !txn->trouble)
+    if (txn->n_checked == txn->n_keys && txn->commits && !txn->is_careful && !txn->trouble &&
+        worker_is_first_slot(w, ring_locate(w->ring, &txn->decision_key).partition))
         prefetch_decision(w, txn);
 }
 

@@ -26,6 +26,10 @@
 #define RESULT_BYTES 39u
 
 _Static_assert(TXN_WAVE_STEPS <= UINT8_MAX, "the number of items fits its byte");
+_Static_assert(LIMIT_COMMANDS_BYTES + RESPONSE_BYTES +
+                       TXN_WAVE_STEPS * (STORED_BYTES + RESULT_BYTES) <=
+                   LIMIT_LEAD_REPLY_BYTES,
+               "the longest replies of commands fit a response");
 
 /* ---- bytes --------------------------------------------------------------------------------- */
 
@@ -227,11 +231,13 @@ static void recv_response(struct worker *w, struct op_internal *asker, const str
 {
     struct txn *txn = txn_of(asker);
     struct wire_response res = {0};
+    bool has_begun = !reply->error.code || reply->error.code == ERR_UNKNOWN_OUTCOME;
 
     txn->stage = TXN_STAGE_OVER;
+    w->stats.n_txn_forwarded += has_begun;
     if (!txn->op)
         return;
-    if (reply->error.code && reply->error.code != ERR_UNKNOWN_OUTCOME)
+    if (!has_begun)
         admit_start(w, txn, out);
     else if (!reply->error.code && read_response(reply->result.value, txn, &res))
         reply_with(w, txn, &res, out);
@@ -240,23 +246,23 @@ static void recv_response(struct worker *w, struct op_internal *asker, const str
 }
 
 /* One key takes too few steps. A retry in doubt often follows the leader's failure. */
-static bool pays(const struct worker *w, const struct txn *txn, const struct wire_request *req)
+static bool is_worth_forwarding(const struct worker *w, const struct txn *txn,
+                                const struct wire_request *req)
 {
     uint32_t partition;
-    const struct own_slot *slot;
 
     if (!txn->writes || txn->n_keys < 2 || req->attempt.doubt_last || req->mirror ||
         ring_wire(w->ring)->level < LEVEL_FORWARDED_TXN)
         return false;
     partition = txn_homes_partition(w->ring, &req->u.txn);
-    slot = worker_own_slot(w, partition);
-    return partition != RING_CLOSED && !(slot && slot->is_first);
+    return partition != RING_CLOSED && !worker_is_first_slot(w, partition);
 }
 
 bool forward_begins(struct worker *w, struct txn *txn, const struct wire_request *req)
 {
     struct wire_lead step = {.update.kind = UPDATE_TXN, .attempt = req->attempt};
-    struct blob *bytes = pays(w, txn, req) ? write_request(&req->u.txn, &step.key) : NULL;
+    struct blob *bytes =
+        is_worth_forwarding(w, txn, req) ? write_request(&req->u.txn, &step.key) : NULL;
     bool has_begun;
 
     step.value = blob_slice(bytes);
@@ -267,6 +273,5 @@ bool forward_begins(struct worker *w, struct txn *txn, const struct wire_request
     txn->stage = TXN_STAGE_FORWARDED;
     txn->asker.recv = recv_response;
     op_arm(w, txn->op, txn->deadline_ms);
-    w->stats.n_txn_forwarded++;
     return true;
 }

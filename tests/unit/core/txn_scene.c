@@ -97,7 +97,7 @@ static const char *const verbs[] = {
     [UPDATE_CHECK] = "check",   [UPDATE_LOOK] = "look",   [UPDATE_TAKE] = "take",
     [UPDATE_APPLY] = "apply",   [UPDATE_UNDO] = "undo",   [UPDATE_COMMIT] = "commit",
     [UPDATE_BAR] = "bar",       [UPDATE_CLOSE] = "close", [UPDATE_COMMANDS] = "run",
-    [UPDATE_AMEND] = "amend",   [UPDATE_PATCH] = "patch"};
+    [UPDATE_AMEND] = "amend",   [UPDATE_PATCH] = "patch", [UPDATE_TXN] = "txn"};
 
 static const char *next_word(char **rest)
 {

@@ -57,6 +57,53 @@ static void plain_messages_arrive_unchanged(void **state)
     }
 }
 
+static void make_strong(struct state *state, uint32_t i)
+{
+    static const uint8_t head[STATE_INTENT_BYTES] = {1, 2, 3};
+
+    state->kind = STATE_STRONG;
+    state->version.actor = state->version.hlc + i;
+    state->origin = (struct version){state->version.hlc - i, state->version.actor};
+    state->request_id = 0x0a0b0c0d0e0f1000 + i;
+    state->intent = i % 4 == 3;
+    state->type = i % 4 == 0 ? TYPE_SET : TYPE_STRING;
+    if (state->intent)
+        state->value = slice_of(head, sizeof(head));
+}
+
+static void the_messages_of_leaders_and_transactions_are_plain_too(void **state)
+{
+    for (size_t t = 0; t < ARRAY_LEN(sample_plain_types); t++) {
+        fill(sample_plain_types[t]);
+        for (uint32_t i = 0; i < N; i++) {
+            struct wire_peer *msg = &sent[i];
+
+            if (msg->type == PEER_GET)
+                msg->u.get.validates = i % 3;
+            if (msg->type == PEER_GET_REPLY && msg->u.get_reply.found != FOUND_ABSENT && i % 5)
+                make_strong(&msg->u.get_reply.state, i);
+            if (msg->type != PEER_PUT || i % 5 == 0)
+                continue;
+            make_strong(&msg->u.put.state, i);
+            msg->u.put.first_hand = false;
+            msg->u.put.needed = i % 3;
+        }
+        assert_int_equal(pack(N), WIRE_BATCH_MAX);
+        assert_arrive(WIRE_BATCH_MAX);
+        for (size_t len = 0; len < body().len; len++)
+            assert_int_equal(wire_batch_unpack(slice_of(body().data, len), got, N), 0);
+    }
+}
+
+static void all_arrive_with_the_time_of_the_last(void **state)
+{
+    fill(PEER_PUT);
+    sent[2].hlc++;
+    assert_int_equal(pack(3), 3);
+    sent[0].hlc = sent[1].hlc = sent[2].hlc;
+    assert_arrive(3);
+}
+
 #define ASSERT_ENDS_BATCH(type, change)                                                            \
     do {                                                                                           \
         fill(type);                                                                                \
@@ -68,13 +115,12 @@ static void plain_messages_arrive_unchanged(void **state)
 static void an_unusual_message_ends_the_batch(void **state)
 {
     for (size_t t = 0; t < ARRAY_LEN(sample_plain_types); t++) {
-        ASSERT_ENDS_BATCH(sample_plain_types[t], hlc++);
+        ASSERT_ENDS_BATCH(sample_plain_types[t], hlc--);
         ASSERT_ENDS_BATCH(sample_plain_types[t], ring_epoch++);
         ASSERT_ENDS_BATCH(sample_plain_types[t], term = 1);
         ASSERT_ENDS_BATCH(sample_plain_types[t], error = ERR_OVERLOADED);
         ASSERT_ENDS_BATCH(sample_plain_types[t], type = PEER_LEAD);
     }
-    ASSERT_ENDS_BATCH(PEER_GET, u.get.validates = true);
     ASSERT_ENDS_BATCH(PEER_PUT, u.put.first_hand = false);
     ASSERT_ENDS_BATCH(PEER_PUT, u.put.source = 1);
     ASSERT_ENDS_BATCH(PEER_PUT, u.put.needed = true);
@@ -168,6 +214,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(plain_messages_arrive_unchanged),
+        cmocka_unit_test(the_messages_of_leaders_and_transactions_are_plain_too),
+        cmocka_unit_test(all_arrive_with_the_time_of_the_last),
         cmocka_unit_test(an_unusual_message_ends_the_batch),
         cmocka_unit_test(a_batch_fills_its_frame_and_no_more),
         cmocka_unit_test(a_run_takes_a_batch_whole_or_leaves_it),

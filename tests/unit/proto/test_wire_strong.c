@@ -14,7 +14,7 @@
 #define AT_FLAGS 2u
 #define AT_BODY 56u
 
-static const uint8_t zeros[LIMIT_COMMANDS_BYTES + 1];
+static const uint8_t zeros[LIMIT_LEAD_REPLY_BYTES + 1];
 static struct buf out;
 static struct arena arena;
 static struct wire_request request;
@@ -370,7 +370,7 @@ static void a_result_holds_one_value_at_most(void **state)
         assert_int_equal(
             send_response((struct wire_response){.type = RESULT_UPDATE, .u.update = result}),
             expect);
-        result.value.len = LIMIT_COMMANDS_BYTES + more; /* it may hold the replies of commands */
+        result.value.len = LIMIT_LEAD_REPLY_BYTES + more;
         assert_int_equal(
             send_peer((struct wire_peer){.type = PEER_LEAD_REPLY, .u.lead_reply.result = result}),
             expect);

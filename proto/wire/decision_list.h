@@ -3,8 +3,8 @@
  * It is 12 bits of the transaction id. Whoever draws the id thereby chooses the decision's
  * partition, and any choice is safe. One whose leader is the coordinator saves messages.
  */
-#ifndef QUOIT_PROTO_DECISION_LIST_H
-#define QUOIT_PROTO_DECISION_LIST_H
+#ifndef QUOIT_PROTO_WIRE_DECISION_LIST_H
+#define QUOIT_PROTO_WIRE_DECISION_LIST_H
 
 #include "proto/base/bytes.h"
 #include "proto/wire/wire.h"
@@ -12,6 +12,9 @@
 /* Partition keys of BUCKET_DECISIONS: enough to reach nearly all partitions of a default ring. */
 #define DECISION_LISTS 4096u
 #define DECISION_LIST_BYTES 2u
+/* Lists that a search tries, from a random one on, so that decisions stay spread over many leaves
+ * of the hash tree. Each try costs a hash, and forwarding a decision's steps a hundred times that. */
+#define DECISION_LIST_TRIES 64u
 
 /* The partition key with this number. */
 static inline struct slice decision_list(uint32_t number, uint8_t bytes[DECISION_LIST_BYTES])
