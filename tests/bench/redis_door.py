@@ -25,8 +25,8 @@ from rig import resp  # noqa: E402
 
 CLIENTS = 64
 # The load, the depth, and the goal: quoit's CPU per request divided by that of Redis.
-CASES = [("get", 1, 1.0), ("get", 16, 1.2), ("set", 1, 1.15), ("incr", 1, 1.15),
-         ("limiter", 1, 3.0)]
+CASES = [("get", 1, 1.0), ("get", 16, 1.2), ("set", 1, 1.15), ("set", 16, 1.15),
+         ("incr", 1, 1.15), ("incr", 16, 1.15), ("limiter", 1, 3.0)]
 SCAN_COUNTS, SCAN_GOAL = (10, 100, 1000), 2.0
 DELAY_GOAL_MS, DELAY_SAMPLES = 10, 100
 # A fixed window, as rate limiters count it.

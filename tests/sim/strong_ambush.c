@@ -60,7 +60,7 @@ bool strong_refuses_fact(struct world *w, const struct store_op *op)
 bool strong_is_single(const struct wire_peer *msg)
 {
     return (msg->type == PEER_LEAD &&
-            (msg->u.lead.update.kind < UPDATE_LOOK || msg->u.lead.update.kind == UPDATE_PATCH)) ||
+            (msg->u.lead.update.kind < UPDATE_LOOK || msg->u.lead.update.kind >= UPDATE_PATCH)) ||
            (msg->type == PEER_PUT && is_of_leader(msg));
 }
 

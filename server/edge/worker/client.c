@@ -239,7 +239,7 @@ bool client_ask(struct client *cl, struct wire_request *req, struct slice body)
     const struct ring *ring = cl->wl->ring;
     int rc = auth_admit(&cl->auth, req, ring);
 
-    if (rc < 0 || (req->op != OP_GET && req->op != OP_PUT) || !ring ||
+    if (rc < 0 || (req->op != OP_GET && req->op != OP_PUT && req->op != OP_UPDATE) || !ring ||
         worker_lacks_level(ring, req))
         return ask_any(cl, req, body, rc);
     ask_core(cl, req, owe_answer(cl, req->op), rc);

@@ -94,12 +94,12 @@ static void a_late_request_cannot_commit_after_its_retry(void **state)
 static void the_front_coordinates_when_it_is_the_next_leader(void **state)
 {
     struct txn_scene *s = *state;
-    struct event suspect = {.type = EVENT_NODE_SEEN, .u.node_seen = {A, MEMBER_SUSPECT}};
     uint64_t n_committed = strong_stats_of(s->strong, A).n_txn_committed;
 
     s->decider = C;
     for (uint32_t node = B; node <= C; node++)
-        cluster_step(s->c, node, &suspect);
+        cluster_step(s->c, node,
+                     &(struct event){.type = EVENT_NODE_SEEN, .u.node_seen = {A, MEMBER_SUSPECT}});
     assert_string_equal(txn_ask(s, B, "add a 1; add a2 1"), "done 11 21");
     assert_string_equal(txn_ask(s, C, "add a 1; add a2 1"), "done 12 22");
     assert_int_equal(strong_stats_of(s->strong, A).n_txn_committed, n_committed);
