@@ -121,7 +121,7 @@ def compare(name: str, arms: list[Arm], rounds: int) -> float:
         ratios = [ours / theirs for ours, theirs in zip(*costs.values())]
         ratio = statistics.median(ratios)
         line += f"   {ratio:.2f} x ({min(ratios):.2f} to {max(ratios):.2f})"
-        if load.goal:
+        if load.goal and not arms[0].counters:
             line += f", goal {load.goal}: {'met' if ratio <= load.goal else 'NOT met'}"
     print(line, flush=True)
     return medians[0]

@@ -28,7 +28,7 @@ enum stage {
 
 /* ---- the end ------------------------------------------------------------------------------- */
 
-static inline void end_number(struct request_reader *r)
+static void end_number(struct request_reader *r)
 {
     if (r->n_left == 0) {
         r->n_left = r->n_words = r->is_negative ? 0 : r->number;
@@ -83,8 +83,7 @@ static bool take_short_number(struct request_reader *r, struct slice in)
     return true;
 }
 
-static inline __attribute__((always_inline)) bool scan_array(struct request_reader *r,
-                                                             struct slice in)
+static bool find_end_of_array(struct request_reader *r, struct slice in)
 {
     while (r->at < in.len && (r->stage != STRING || r->n_left > 0)) {
         if (take_short_number(r, in))
@@ -102,16 +101,6 @@ static inline __attribute__((always_inline)) bool scan_array(struct request_read
         }
     }
     return r->stage == STRING && r->n_left == 0 && r->at <= in.len;
-}
-
-/* On a copy, which the compiler keeps in registers: the bytes might overlap the reader itself. */
-static bool find_end_of_array(struct request_reader *r, struct slice in)
-{
-    struct request_reader copy = *r;
-    bool is_whole = scan_array(&copy, in);
-
-    *r = copy;
-    return is_whole;
 }
 
 static bool find_end_of_line(struct request_reader *r, struct slice in)
