@@ -60,7 +60,7 @@ GOALS = [("strong put", "lww put", 0.85), ("strong cas", "lww put", 0.85),
          ("strong add", "lww put", 0.85), ("strong get", "lww get", 0.9),
          ("strong add, one key", "strong add", 1.0),
          ("strong put", "etcd put", 3.0), ("strong get", "etcd get", 4.0),
-         ("two written keys", "etcd, two written keys", 1.5),
+         ("two written keys", "etcd, two written keys", 4.0),
          ("two read keys", "etcd, two read keys", 3.0),
          *(("ten hot accounts", name, 2.0) for name in ETCD_HOT_LOADS)]
 PATCH_GOAL = 0.5

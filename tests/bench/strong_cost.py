@@ -3,7 +3,7 @@
 
 Each build has one node for the Redis commands, and three for the rest. The builds take turns in
 random order, and a ratio is the median of the rounds. CPU is that of all nodes and threads. The
-load generators are those of this build.
+load generators are those of this build. For `lone`, one client's transfers, it prints the latency.
 
     tests/bench/strong_cost.py [--build build] --beside ../old/build [--only LOAD...] [--secure]
     tests/bench/strong_cost.py [--build build] [--beside ../old/build] --instructions
@@ -38,12 +38,17 @@ class Load:
     how: str         # a Redis command; else "put", or where txn_bench has its keys
     n_keys: int = 1  # of a request
     goal: float = 0  # CPU against the other build
+    n_clients: int = CLIENTS  # of transactions
 
 
 LOADS = {"set": Load(1, 400_000, "SET", goal=0.55), "incr": Load(1, 400_000, "INCR", goal=0.55),
          "put": Load(3, 200_000, "put", goal=0.6), "across": Load(3, 20_000, "across", 2, 0.6),
-         "within": Load(3, 20_000, "within", 2, 0.4), "ten": Load(3, 8_000, "within", 10)}
-TEN_GOAL = 2.5  # against two keys
+         "within": Load(3, 20_000, "within", 2, 0.4), "ten": Load(3, 8_000, "within", 10),
+         "lone": Load(3, 2_000, "within", 2, n_clients=1),
+         "hundred": Load(3, 1_000, "across", 100, n_clients=4),
+         "thousand": Load(3, 100, "across", 1_000, n_clients=4)}
+ONLY_OURS = {"hundred", "thousand"}
+SIZE_GOALS = [("ten", "within", 2.5), ("thousand", "hundred", 12)]  # the first against the second
 
 
 class Arm:
@@ -88,7 +93,7 @@ class Arm:
                     "--clients", n_clients, "--depth", DEPTH, "--warmup", "0s", "-t", "60s",
                     "--duration", "1s", "-o", "json"]
         return [build / "tests/bench/txn_bench", nodes.endpoints, self.bucket, load.how,
-                load.n_keys, CLIENTS, n_requests, *([folder] if folder else [])]
+                load.n_keys, load.n_clients, n_requests, *([folder] if folder else [])]
 
     def spent(self) -> float:
         """Instructions since the last call, or microseconds since the start."""
@@ -97,11 +102,13 @@ class Arm:
         return float(servers.cpu_seconds([p.pid for p in self.nodes.processes])) * 1e6
 
     def turn(self, load: Load) -> float:
-        """The cost of one request."""
+        """The cost of one request; for a lone client its latency."""
         n_requests = load.n_requests // (FEWER if self.counters else 1)
         before = self.spent()
         told = servers.run([str(word) for word in self.command(load, n_requests)])
         cost = self.spent() - (0 if self.counters else before)
+        if load.n_clients == 1 and not self.counters:
+            return 1e6 / float(json.loads(told)["ops_per_s"])
         return cost / (n_requests if self.nodes.has_redis else int(json.loads(told)["ops"]))
 
 
@@ -143,12 +150,13 @@ def main() -> None:
     for n in sorted({LOADS[name].n_nodes for name in options.only}):
         with contextlib.ExitStack() as stack:
             arms = [Arm(stack, options, build, n) for build in builds]
-            costs |= {name: compare(name, arms, options.rounds) for name in options.only
-                      if LOADS[name].n_nodes == n}
-    if {"ten", "within"} <= costs.keys():
-        ratio = costs["ten"] / costs["within"]
-        print(f"ten keys cost {ratio:.2f} times as much as two, goal {TEN_GOAL}: "
-              f"{'met' if ratio <= TEN_GOAL else 'NOT met'}")
+            costs |= {name: compare(name, arms[:1] if name in ONLY_OURS else arms, options.rounds)
+                      for name in options.only if LOADS[name].n_nodes == n}
+    for large, small, goal in SIZE_GOALS:
+        if large in costs and small in costs:
+            ratio = costs[large] / costs[small]
+            print(f"{LOADS[large].n_keys:,} keys cost {ratio:.2f} times as much as "
+                  f"{LOADS[small].n_keys}, goal {goal}: {'met' if ratio <= goal else 'NOT met'}")
 
 
 if __name__ == "__main__":

@@ -51,8 +51,8 @@ static void send_next(struct quoit *q, const struct quoit_result *result, void *
     static const struct quoit_update adds[] = {
         {.size = sizeof(adds[0]), .kind = QUOIT_UPDATE_ADD, .amount = 1},
         {.size = sizeof(adds[0]), .kind = QUOIT_UPDATE_ADD, .amount = -1}};
-    char names[QUOIT_TXN_ITEMS_MAX][NAME_BYTES];
-    struct quoit_item items[QUOIT_TXN_ITEMS_MAX];
+    static char names[QUOIT_TXN_LARGE_ITEMS_MAX][NAME_BYTES];
+    static struct quoit_item items[QUOIT_TXN_LARGE_ITEMS_MAX];
     struct client *c = ctx;
     struct run *run = c->run;
 
@@ -87,7 +87,7 @@ int main(int argc, char **argv)
     struct quoit *q;
     double began_s;
 
-    if (argc > 8 || n_keys < 1 || n_keys > (long)QUOIT_TXN_ITEMS_MAX) {
+    if (argc > 8 || n_keys < 1 || n_keys > (long)QUOIT_TXN_LARGE_ITEMS_MAX) {
         fputs(
             "usage: txn_bench ENDPOINTS BUCKET across|within KEYS CLIENTS TRANSACTIONS [TLS_DIR]\n",
             stderr);

@@ -358,12 +358,12 @@ static void begin_one(struct redis_job *job)
     if (command->flags & REDIS_READS) {
         req.op = OP_GET;
         req.any_type = true;
+    } else if (job->follower && write_batch_begins(job)) {
+        return;
     } else if (deletes(command)) {
         req.op = OP_DELETE;
     } else if (redis_set_is_put(&job->call, &req.value, &req.u.life)) {
         req.op = OP_PUT;
-    } else if (job->follower && write_batch_begins(job)) {
-        return;
     } else if (is_add(job, &req.u.update)) {
         req.op = OP_UPDATE;
     } else {

@@ -5,7 +5,7 @@
  * HDEL but not the HSET next to it. An unknown outcome or a lost response applies to the whole
  * batch.
  *
- * A blind write is never batched, because a batch needs the read permission. Nothing is batched
+ * A batch needs the read permission, so without that a blind write goes alone. Nothing is batched
  * under a rate limit, which would be charged once for a hundred commands.
  */
 #include "server/edge/redis/pipeline_impl.h"
@@ -16,7 +16,8 @@
 static bool may_join(const struct redis_job *first, const struct redis_job *job)
 {
     return !job->goes_alone && job->call.command->flags & REDIS_WRITES &&
-           !memory_limits_answers_with_value(&job->call) && !keys_is_blind(&job->call) &&
+           !memory_limits_answers_with_value(&job->call) &&
+           (!keys_is_blind(&job->call) || keys_permits(job->rc, RIGHT_READ, job->call.args[1])) &&
            slice_equal(job->call.args[1], first->call.args[1]);
 }
 

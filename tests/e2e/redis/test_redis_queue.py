@@ -122,6 +122,9 @@ def writes_on_one_key_share_requests_and_each_gets_its_own_reply(c):
         replies, n_requests = with_requests(c, r, [command for command, _ in story])
         equal(replies, [reply for _, reply in story])
         check(3 < n_requests < len(story) / 2, f"{n_requests} requests")
+        replies, n_requests = with_requests(c, r, [("SET", "j", 1), ("DEL", "j"), ("DEL", "j")] * 50)
+        equal(replies, ["OK", 1, 0] * 50)
+        check(n_requests < 75, f"{n_requests} requests for blind writes")
 
 
 def under_a_rate_each_command_is_a_request(c):
