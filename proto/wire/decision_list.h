@@ -13,7 +13,7 @@
 #define DECISION_LISTS 4096u
 #define DECISION_LIST_BYTES 2u
 /* Lists that a search tries, from a random one on, so that decisions stay spread over many leaves
- * of the hash tree. Each try costs a hash, and forwarding a decision's steps a hundred times that. */
+ * of the hash tree. Each try costs a hash, and forwarding a decision's steps far more. */
 #define DECISION_LIST_TRIES 64u
 
 /* The partition key with this number. */

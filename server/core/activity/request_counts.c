@@ -208,6 +208,7 @@ static void count_rows(struct request_counts *t, enum sheet_list list, const str
                        size_t n, struct slice user, size_t n_timed)
 {
     struct {
+        uint64_t row;
         uint32_t n_written;
         bool is_first, is_write;
     } sums[LIMIT_TXN_ITEMS];
@@ -218,8 +219,9 @@ static void count_rows(struct request_counts *t, enum sheet_list list, const str
     for (size_t i = 0; i < n; i++) {
         uint64_t row = row_of(list, &items[i]), hash = mix_u64(row);
 
-        while (*(slot = hash_index_probe(&index, &hash)) && row_of(list, &items[*slot - 1]) != row)
+        while (*(slot = hash_index_probe(&index, &hash)) && sums[*slot - 1].row != row)
             ;
+        sums[i].row = row;
         sums[i].is_first = *slot == 0;
         if (sums[i].is_first)
             *slot = (uint16_t)(i + 1);

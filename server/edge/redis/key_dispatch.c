@@ -315,7 +315,7 @@ bool keys_is_blind(const struct redis_call *call)
            (call->command->id == REDIS_MSET && call->n_args % 2 == 1);
 }
 
-/* An add that is refused because of the value has written nothing. The command then gives the error. */
+/* An add that is refused for the value has written nothing. The command then gives the error. */
 static void on_add(struct redis_job *job, size_t tag, const struct wire_response *res)
 {
     int code = res->error.code;

@@ -122,7 +122,8 @@ def writes_on_one_key_share_requests_and_each_gets_its_own_reply(c):
         replies, n_requests = with_requests(c, r, [command for command, _ in story])
         equal(replies, [reply for _, reply in story])
         check(3 < n_requests < len(story) / 2, f"{n_requests} requests")
-        replies, n_requests = with_requests(c, r, [("SET", "j", 1), ("DEL", "j"), ("DEL", "j")] * 50)
+        blind = [("SET", "j", 1), ("DEL", "j"), ("DEL", "j")] * 50
+        replies, n_requests = with_requests(c, r, blind)
         equal(replies, ["OK", 1, 0] * 50)
         check(n_requests < 75, f"{n_requests} requests for blind writes")
 
