@@ -251,15 +251,15 @@ void request_counts_count_txn(struct request_counts *t, const struct ring *ring,
     bool has_values = !res->error.code && res->u.txn.outcome == TXN_DONE;
     struct subject items[LIMIT_TXN_ITEMS];
     struct request_counts_timed *timed = &t->timed[t->n_timed];
-    size_t n_timed = min_u64(txn->n_items, REQUEST_COUNTS_TIMED_MAX - t->n_timed);
+    size_t n = txn->n_items, n_timed = min_u64(n, REQUEST_COUNTS_TIMED_MAX - t->n_timed);
 
-    assert(txn->n_items > 0 && txn->n_items <= LIMIT_TXN_ITEMS);
-    for (size_t i = 0; i < txn->n_items; i++)
+    assert(n > 0 && n <= LIMIT_TXN_ITEMS);
+    for (size_t i = 0; i < n; i++)
         items[i] =
             subject_of_item(ring, &txn->items[i], has_values ? res->u.txn.results[i].value.len : 0);
     items[0].n_written += (uint32_t)(txn->commands.len + (has_values ? res->u.txn.replies.len : 0));
     for (enum sheet_list list = 0; list < SHEET_LISTS; list++)
-        count_rows(t, list, items, txn->n_items, user, n_timed);
+        count_rows(t, list, items, n, user, n_timed);
     if (--t->until_timed > 0)
         return;
     for (uint32_t i = 0, every = draw_timed(t); i < n_timed; i++, t->n_timed++) {
