@@ -254,7 +254,7 @@ void request_counts_count_txn(struct request_counts *t, const struct ring *ring,
     size_t n = txn->n_items, n_timed = min_u64(n, REQUEST_COUNTS_TIMED_MAX - t->n_timed);
 
     assert(n > 0 && n <= LIMIT_TXN_ITEMS);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = n; i-- > 0;) /* upwards, gcc's analyzer takes some for unset */
         items[i] =
             subject_of_item(ring, &txn->items[i], has_values ? res->u.txn.results[i].value.len : 0);
     items[0].n_written += (uint32_t)(txn->commands.len + (has_values ? res->u.txn.replies.len : 0));
