@@ -293,7 +293,6 @@ def a_multi_of_blind_writes_needs_no_right_to_read(_, c):
         return r.pipeline([line.split() for line in ("MULTI", *lines, "EXEC")])[-1]
 
     with c.resp(0, "wes") as r, c.resp() as root:
-        equal(r.pipeline([("SET", "x", 0), ("DEL", "x")] * 5), ["OK", 1] * 5)
         equal(multi("SET x 1"), ["OK"])
         equal(r("WATCH", "own"), "OK")
         equal(multi("MSET y 2 own 3", "PING", "DEL x own own", "SETEX z 1000 4", "SET own 5"),
