@@ -75,12 +75,14 @@ bool forwarding_has_unstamped(const struct worker *w)
     return !list_empty(&w->stamping);
 }
 
+/* As if that node had as many workers as this one: it may not have told their number yet. */
 static struct addr primary_of(const struct worker *w, uint32_t partition)
 {
     struct ring_entry entry;
 
     ring_lookup(w->ring, partition, &entry);
-    return worker_owner_addr(w, entry.slots[entry.primary].node, partition);
+    return (struct addr){.node = entry.slots[entry.primary].node,
+                         .worker = ring_owner(w->ring, partition, w->n_workers)};
 }
 
 void forwarding_place_decision(const struct worker *w, struct wire_txn_request *txn)

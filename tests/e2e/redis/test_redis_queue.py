@@ -7,6 +7,7 @@ with which they end.
 The first part has one node. The second has three, moves much data, and ends nodes.
 """
 
+import itertools
 import json
 import os
 import signal
@@ -20,6 +21,7 @@ from contextlib import suppress
 import redis
 
 import rig
+from client import partition_of
 from harness import START_S, check, chosen, equal, has, run_all, sanitizer_of, skip_if, wait_until
 from rig.resp import Error, encode
 
@@ -393,6 +395,38 @@ def a_switch_of_the_bucket_under_load_loses_and_doubles_no_write(c):
     admin(c, "bucket drop former --yes")
 
 
+def keys_of_one_partition(c, n):
+    with c.client() as native:
+        ring, bucket = native.ring(), native.bucket("LIST")[b"redis"]
+    names = (b"near%d" % i for i in itertools.count())
+    return list(itertools.islice((k for k in names if partition_of(ring, k, bucket) == 0), n))
+
+
+def a_multi_within_one_partition_is_the_same_through_any_node(c):
+    """Two of the nodes forward it to the leader."""
+    a, b, h, absent = keys_of_one_partition(c, 4)
+    for node in range(3):
+        with c.resp(node) as r, c.resp((node + 1) % 3) as other:
+            r("DEL", a, b, h)
+            replies = multi(r, ("INCR", a), ("HSET", h, "f", 1), ("INCR", h), ("GET", a))
+            refused(replies.pop(2), "WRONGTYPE", "wrong kind")
+            equal(replies, [1, 1, b"1"])
+            equal([r("WATCH", a), other("INCR", a), multi(r, ("INCR", a), ("INCR", b))],
+                  ["OK", 2, None])
+            equal([r("WATCH", a, absent), multi(r, ("INCR", a), ("INCR", b))], ["OK", [3, 1]])
+
+
+def a_node_that_has_met_no_other_refuses_a_transaction(c):
+    keys = keys_of_one_partition(c, 2)
+    c.stop()
+    c.start([0])
+    c.wait_node(0, "serves", lambda: c.epoch(0))
+    with c.resp() as r:
+        refused(r("MSET", keys[0], 1, keys[1], 2), "ERR", "nothing was written")
+    c.start([1, 2])
+    c.wait_healthy()
+
+
 def without_a_majority_errors_say_what_is_known_and_are_true(c):
     keys = [f"lost{k}" for k in range(20)]
     with c.resp() as r:
@@ -465,6 +499,8 @@ PARTS = {
                 a_switch_of_the_bucket_under_load_loses_and_doubles_no_write,
                 large_values_pass_in_pipelines_and_in_commands_on_many_keys,
                 a_client_that_reads_nothing_gets_no_more_run_than_its_replies_have_room,
+                a_multi_within_one_partition_is_the_same_through_any_node,
+                a_node_that_has_met_no_other_refuses_a_transaction,
                 without_a_majority_errors_say_what_is_known_and_are_true,
                 a_node_that_stops_tells_the_truth_about_each_command_that_it_answers])}
 
