@@ -49,8 +49,13 @@ def python_closes_an_account(reader):
     equal(reader.python("close.py"), program.rpartition("# ")[2].strip())
 
 
+def a_cart_keeps_its_records_under_one_key(reader):
+    reader.follow(PAGE, "Keep transactions cheap")
+
+
 if __name__ == "__main__":
     main([the_cluster_of_the_tour_starts, a_bank_moves_money_whole_or_not_at_all,
           a_name_is_given_once, an_outbox_is_filled_and_emptied, a_step_of_a_saga_runs_once,
-          python_closes_an_account, no_example_was_left_out],
+          python_closes_an_account, a_cart_keeps_its_records_under_one_key,
+          no_example_was_left_out],
          needing_python=[python_closes_an_account])
