@@ -162,10 +162,17 @@ def facts(node: Any, file: dict[str, Any], path: str = "") -> Iterator[str]:
                 yield from facts(value, file, f"{path} {name}")
 
 
+def takes_more_items(fact: str, now: set[str]) -> bool:
+    """True if the fact limits an array in a request, and that limit has risen."""
+    path, _, limit = fact.rpartition(" ")
+    return " requestBody " in path and path.endswith(" maxItems") and any(
+        int(later.rpartition(" ")[2]) > int(limit) for later in now if later.startswith(path + " "))
+
+
 def lost_in_openapi(old: dict[str, Any], new: dict[str, Any]) -> Iterator[str]:
     before, now = (set(facts(file["paths"], file)) for file in (old, new))
     check(len(before) > 1000, "the file was not understood")
-    yield from sorted(before - now)
+    yield from sorted(fact for fact in before - now if not takes_more_items(fact, now))
     # Generated clients name their classes after these.
     yield from sorted({*old["components"]["schemas"]} - {*new["components"]["schemas"]})
     for fact in sorted(now - before):
