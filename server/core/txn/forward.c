@@ -107,7 +107,8 @@ static bool take_item(struct reader *r, struct wire_txn_item *ret)
     ret->key.bucket = (uint32_t)take_number(r, 4);
     ret->key.partition = take_string(r, 2);
     ret->key.sort = take_string(r, 2);
-    return key_check(&ret->key) == 0 && txn_items_take(&r->rest, ret, &(uint32_t){0});
+    return !r->is_short && key_check(&ret->key) == 0 &&
+           txn_items_take(&r->rest, ret, &(uint32_t){0});
 }
 
 struct wire_txn_item *forward_read_request(struct slice bytes, struct wire_txn_request *ret)

@@ -118,6 +118,8 @@ static void a_request_that_is_cut_short_is_malformed(void **state)
         assert_int_equal(items != NULL, n == len);
         free(items);
     }
+    bytes[WIRE_ID_BYTES + 21] = UINT8_MAX; /* a sort key that is longer than the request */
+    assert_null(forward_read_request(slice_of(bytes, len), &(struct wire_txn_request){0}));
 }
 
 /* ---- steps that linger --------------------------------------------------------------------- */
