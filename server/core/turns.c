@@ -20,9 +20,9 @@
  * each microsecond of a turn. Below the least, the fixed cost of a page would be nearly all. */
 #define PARTS_WHOLE 256u
 #define PARTS_LEAST 32u
-/* The least time for which the reads of a sealed slot go on between two polls. That slot serves
- * nobody meanwhile, and on a saturated worker each poll adds to its pause. */
-#define SEALED_US 128u
+/* The least time for which pressing reads go on between two polls. A sealed slot serves nobody
+ * meanwhile, and on a saturated worker each poll adds to its pause. */
+#define PRESSING_US 128u
 
 static struct kept_read *first_of(const struct worker *w, enum work_class work)
 {
@@ -61,14 +61,14 @@ void turns_deinit(struct worker *w)
 struct purpose {
     enum work_class work; /* WORK_CLASSES: a client's, or nobody's any more */
     uint64_t overdue_ms;  /* from then on it does not wait for its share */
-    bool is_sealed;       /* it is for a slot that serves nobody meanwhile, and gets longer turns */
+    bool is_pressing;     /* it gets longer turns: its slot is sealed, or its move lags */
 };
 
 static struct purpose purpose_of_pending(const struct worker *w, const struct pending *p)
 {
     struct purpose purpose = {p->work, p->overdue_ms, false};
 
-    if (p->fills && fill_is_sealed(w, p->replica.partition))
+    if (p->lags || (p->fills && fill_is_sealed(w, p->replica.partition)))
         return (struct purpose){p->work, 0, true};
     if ((p->fills && fill_is_hurried(w)) ||
         (p->kind == PENDING_PURGE && purge_is_pressed(w, p->replica.partition)))
@@ -90,7 +90,8 @@ static struct purpose purpose_of(struct worker *w, uint64_t cookie, bool is_scan
     case OWNER_COMPARISON:
         s = comparison_of_cookie(w, cookie, &number);
         return (struct purpose){is_scan || (s && s->filling) ? WORK_STREAMING : WORK_REPAIR,
-                                s && comparison_is_hurried(w, s) ? 0 : overdue_ms, s && s->sealed};
+                                s && comparison_is_hurried(w, s) ? 0 : overdue_ms,
+                                s && (s->sealed || (s->filling && fill_lags(w, s->partition)))};
     case OWNER_HEAL:
         return (struct purpose){.work = WORK_REPAIR};
     default:
@@ -155,7 +156,7 @@ static void set_limit(struct worker *w, struct effect *e, struct purpose purpose
 {
     uint64_t turn_us = scheduler_turn_us(&w->scheduler, w->now_ms);
 
-    if (purpose.work == WORK_CLASSES || purpose.is_sealed || turn_us == SCHEDULER_TURN_MAX_US)
+    if (purpose.work == WORK_CLASSES || purpose.is_pressing || turn_us == SCHEDULER_TURN_MAX_US)
         return;
     if (e->type == EFFECT_SUM)
         e->u.sum.budget = max_u64(turn_us, DIGEST_SUMS_TURN_MIN);
@@ -182,8 +183,8 @@ static bool must_wait(const struct worker *w, struct purpose purpose, uint64_t r
 {
     if (purpose.work == WORK_CLASSES)
         return false;
-    if (purpose.is_sealed)
-        return !has_time(w, running_us) && w->turns.all_spent_us + running_us >= SEALED_US;
+    if (purpose.is_pressing)
+        return !has_time(w, running_us) && w->turns.all_spent_us + running_us >= PRESSING_US;
     return !has_time(w, running_us) || due_ms(w, purpose.work, purpose.overdue_ms) > w->now_ms ||
            turns_deadline_ms(w) <= w->now_ms;
 }

@@ -96,7 +96,7 @@ take_pending(struct worker *w, enum pending_kind kind, struct addr from,
     p->pull = NULL;
     p->token = 0;
     p->source = 0;
-    p->fills = false;
+    p->fills = p->lags = false;
     p->gated_bytes = 0;
     list_init(&p->gated);
     w->pendings_used++;

@@ -47,6 +47,7 @@ struct pending {
     uint32_t bucket;       /* GET, BRIEF, PUT, SCAN */
     bool counts;           /* PUT: the slot was not joining when it came */
     bool fills;            /* COMPARE, PULL, FILL: on behalf of a fill */
+    bool lags;             /* and that move does not catch up (FILL_LAGGING) */
     bool meets_barrier;    /* GET, BRIEF, PUT: as in its reply */
     uint32_t source;       /* PUT, write-back: 1 + a slot that holds the record; else 0 */
     struct pull_job *pull; /* PULL: its progress */

@@ -257,7 +257,8 @@ void replica_pull(struct worker *w, struct addr from, const struct wire_peer *ms
     if (p->pull) {
         p->work = WORK_STREAMING;
         p->overdue_ms = p->fills || msg->u.pull.quiet_ms ? w->now_ms + TURNS_PATIENCE_MS : 0;
-        p->pull->is_small = scheduler_is_busy(&w->scheduler, w->now_ms);
+        p->lags = p->fills && msg->u.pull.lags;
+        p->pull->is_small = !p->lags && scheduler_is_busy(&w->scheduler, w->now_ms);
         p->pull->partition = msg->replica.partition;
         p->pull->closed = floor_closed(w, msg->replica.partition);
         next_run(w, p, out);

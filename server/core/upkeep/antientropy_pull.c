@@ -231,7 +231,7 @@ static void settle(struct worker *w, struct comparison *s, uint64_t bytes)
 
 bool comparison_is_hurried(const struct worker *w, const struct comparison *s)
 {
-    return s->filling ? s->sealed || fill_is_hurried(w) : s->urgent;
+    return s->filling ? s->sealed || fill_lags(w, s->partition) || fill_is_hurried(w) : s->urgent;
 }
 
 /* Under load, requests go out one at a time, in the order in which they have come here. So their
@@ -364,6 +364,7 @@ void pull_ask(struct worker *w, struct comparison *s, struct effects *out)
     msg.u.pull.known = p->known;
     msg.u.pull.n_known = p->n_known;
     msg.u.pull.filling = s->filling;
+    msg.u.pull.lags = s->filling && fill_lags(w, s->partition);
     msg.u.pull.bytes_max = p->bytes_max;
     msg.u.pull.deletions = !s->filling && antientropy_is_full(w);
     if (msg.u.pull.deletions) {

@@ -11,6 +11,7 @@
 #include "server/core/upkeep/fill.h"
 
 #include "proto/base/array.h"
+#include "proto/base/number.h"
 #include "server/core/upkeep/antientropy.h"
 #include "server/core/upkeep/floor.h"
 #include "server/core/upkeep/heal.h"
@@ -539,6 +540,8 @@ static bool has_caught_up(const struct worker *w, const struct fill *f, const st
 
     if (s->row && s->reads) /* the first sums of a row are slow: not in the pause */
         return false;
+    if (fill_lags(w, f->partition) && !fill_is_limited(w)) /* a sealed fetch ignores the limit */
+        quick_ms = max_u64(quick_ms, FILL_LAGGING_MS);
     return s->n_pulled <= FILL_FEW_RECORDS || w->now_ms - s->begun_ms <= quick_ms ||
            (s->row && f->n_whole[s->slot] >= FILL_WHOLE);
 }

@@ -75,6 +75,11 @@ struct comparison;
  * comparison overlooks a difference with a chance of at most 2^-15 (tree.h), so this many
  * practically never do. One comparison that ends in equality is enough too. */
 #define FILL_WHOLE 4u
+/* A MOVE that has not caught up after this many complete comparisons lags: clients write faster
+ * than its share of the time lets it copy. */
+#define FILL_LAGGING 2u
+/* It has caught up if a comparison takes at most this long: on saturated workers none is quick. */
+#define FILL_LAGGING_MS (FILL_FINAL_MS / 4)
 /* Sources that one worker has sealed at a time: as many as it can compare at once. Further slots
  * would wait while nobody serves them, so they wait unsealed instead. */
 #define FILL_FINALS_MAX ANTIENTROPY_FINALS
@@ -230,6 +235,9 @@ void fill_heard_clients(struct worker *w, uint32_t p95_ms);
 uint64_t fill_bytes_per_s(struct worker *w);
 /* True if an operator has raised the least rate, which a share of time must then not undercut. */
 bool fill_is_hurried(const struct worker *w);
+/* True for the first MOVE that lags (FILL_LAGGING). It and its source get as much time for it as
+ * for a sealed slot. */
+bool fill_lags(const struct worker *w, uint32_t partition);
 /* True if an operator has limited the rate. */
 bool fill_is_limited(const struct worker *w);
 

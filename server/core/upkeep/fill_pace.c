@@ -53,6 +53,18 @@ bool fill_is_hurried(const struct worker *w)
     return w->fills->permit.least_per_s > usual_least_per_s(w);
 }
 
+/* One at a time: together they would share the rate, and none would catch up. */
+bool fill_lags(const struct worker *w, uint32_t partition)
+{
+    for (uint32_t i = 0; i < w->fills->n; i++) {
+        const struct fill *f = &w->fills->list[i];
+
+        if (f->moves && f->stage == FILL_STAGE_COPY && f->n_whole[f->slot] >= FILL_LAGGING)
+            return f->partition == partition;
+    }
+    return false;
+}
+
 static uint64_t least_per_s(const struct worker *w)
 {
     uint64_t wanted = w->fills->permit.least_per_s;

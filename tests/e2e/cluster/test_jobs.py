@@ -404,6 +404,8 @@ def whoever_leaves_ends_what_it_was_asked_for():
             wait_until("the last key is there and others are written",
                        lambda: c.ask(1, "get", b"bench:%012d" % 19999).found, START_S)
             c.commit(1, ("add", "n3"), ("drain", "n0"))
+            # Under TSan, a tenth of a saturated worker's time needs two minutes for this job.
+            equal(c.quoit(1, "admin", "job", "least", "100").returncode, 0)
             equal(c.processes[0].wait(START_S), 0, "it stops by itself")
         finally:
             bench.send_signal(signal.SIGINT)

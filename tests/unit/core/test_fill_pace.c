@@ -208,6 +208,68 @@ static void nothing_is_copied_while_slots_change_hands(void **state)
     cluster_free(c);
 }
 
+/* ---- lagging ------------------------------------------------------------------------------- */
+
+struct pace_pulls {
+    bool is_comparing; /* no pull has followed the last held request */
+    uint32_t n_usual, n_lagging;
+};
+
+/* Holds the first request of each comparison. */
+static enum cluster_fate count_pulls(struct cluster *c, uint32_t from, uint32_t to,
+                                     const struct wire_peer *msg)
+{
+    struct pace_pulls *pulls = c->ctx;
+
+    if (msg->type == PEER_PULL && msg->u.pull.filling) {
+        pulls->n_usual += !msg->u.pull.lags;
+        pulls->n_lagging += msg->u.pull.lags;
+        pulls->is_comparing = false;
+    }
+    if (msg->type != PEER_COMPARE || !msg->u.compare.filling || pulls->is_comparing)
+        return CLUSTER_CARRY;
+    pulls->is_comparing = true;
+    return CLUSTER_HOLD;
+}
+
+/* Each comparison takes took_ms, and meanwhile clients overwrite every key. */
+static enum wire_fill_phase outrun(uint32_t took_ms, struct pace_pulls *pulls)
+{
+    struct scene s = scene_new();
+    struct cluster *c = s.c;
+    enum wire_fill_phase phase;
+
+    begin_step(c, STEP_MOVE, s.slot, s.to, MOVED);
+    c->fate = count_pulls;
+    c->ctx = pulls;
+    cluster_publish_all(c);
+    for (uint32_t n = 0; n < 10 && c->filling[s.to].phase != FILL_CAUGHT_UP; n++) {
+        cluster_pass(c, took_ms);
+        for (uint32_t i = 0; i < N_KEYS; i++)
+            cluster_write_record(c, s.from, key_of(c, i), 0, slice_of(value, 8), false);
+        cluster_release(c);
+    }
+    phase = c->filling[s.to].phase;
+    cluster_free(c);
+    return phase;
+}
+
+static void a_move_that_clients_outrun_ends(void **state)
+{
+    struct pace_pulls pulls = {0};
+
+    assert_int_equal(outrun(FILL_LAGGING_MS / 2, &pulls), FILL_CAUGHT_UP);
+    assert_true(pulls.n_usual >= FILL_LAGGING);
+}
+
+static void a_slow_move_gets_more_time_but_no_long_pause(void **state)
+{
+    struct pace_pulls pulls = {0};
+
+    assert_int_not_equal(outrun(FILL_LAGGING_MS * 3 / 2, &pulls), FILL_CAUGHT_UP);
+    assert_true(pulls.n_lagging > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +279,8 @@ int main(void)
         cmocka_unit_test(a_lower_limit_holds_at_once),
         cmocka_unit_test(slots_are_sealed_within_the_limit),
         cmocka_unit_test(nothing_is_copied_while_slots_change_hands),
+        cmocka_unit_test(a_move_that_clients_outrun_ends),
+        cmocka_unit_test(a_slow_move_gets_more_time_but_no_long_pause),
     };
 
     return cmocka_run_group_tests_name("fill_pace", tests, NULL, NULL);

@@ -342,7 +342,7 @@ static void field_numbers_never_change(void **state)
                    {"high", 7}, {"sums", 8}, {"settled", 9}, {"kept", 10}, {"next_kept", 11});
     ASSERT_NUMBERS(quoit__peer__pull__descriptor, {"slot", 1}, {"quiet_ms", 2}, {"leaves", 3},
                    {"after", 4}, {"until", 5}, {"known", 6}, {"filling", 7}, {"bytes_max", 8},
-                   {"deletions", 9}, {"low", 10}, {"high", 11});
+                   {"deletions", 9}, {"low", 10}, {"high", 11}, {"lags", 12});
     ASSERT_NUMBERS(quoit__peer__pull_reply__descriptor, {"records", 1}, {"cursor", 2}, {"young", 3},
                    {"client_ms", 4}, {"damaged", 5}, {"kept", 6});
     ASSERT_NUMBERS(quoit__peer__replica__descriptor, {"partition", 1}, {"slot", 2},

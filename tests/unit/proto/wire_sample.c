@@ -599,6 +599,7 @@ static void sample_compares(struct wire_peer *out)
     out[3].u.pull.filling = 1ull << 42;
     out[3].u.pull.bytes_max = 1u << 17;
     out[3].u.pull.deletions = true;
+    out[3].u.pull.lags = true;
     out[4].type = PEER_PULL_REPLY;
     out[4].u.pull_reply.records = sample_records_deleted();
     out[4].u.pull_reply.n_records = 2;
