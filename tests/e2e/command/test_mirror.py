@@ -294,7 +294,7 @@ def it_may_start_before_its_source_has_formed():
         with Mirror(a, b, "-t", "2s") as m:
             m.says("warning")
             a.start([1, 2])
-            a.all_have(1)
+            a.all_reach(1)  # the mirror may turn on the feed first
             a.run("put k v")
             m.says("Caught up")
             wait_equal(a, b, "default")
