@@ -5,6 +5,7 @@ binder_sources = files(
   'sql/binder/grouping.c', 'sql/binder/hints.c', 'sql/binder/names.c', 'sql/binder/native.c',
   'sql/binder/parse_expr.c', 'sql/binder/parse_operand.c', 'sql/binder/parse_query.c',
   'sql/binder/parse_token.c', 'sql/binder/predicates.c', 'sql/binder/push_filters.c',
+  'sql/binder/push_order.c',
   'sql/binder/push_groups.c', 'sql/binder/resolve.c', 'sql/binder/binder_support.c',
   'sql/binder/times.c', 'sql/binder/check_digits.c',
   'sql/binder/coercions.c', 'sql/binder/assigned.c', 'sql/binder/place_checks.c',
@@ -52,6 +53,7 @@ libquoit_sources = binder_sources + files(
   'select/explain_and_progress.c', 'select/offset_token.c', 'select/pushdown.c',
   'select/join.c', 'select/key_set.c', 'select/lexer.c', 'select/operands.c', 'select/prepare.c',
   'select/execute.c', 'select/select.c', 'select/select_plan.c', 'select/statement.c',
+  'select/listing.c', 'select/plan_index.c', 'select/plan_order.c',
   'select/key_ranges.c', 'select/text_check.c', 'select/unsupported.c')
 libquoit_sources += files('library/local_reads.c')
 libquoit_sources += files('sql/engine/coroutine.c', 'sql/engine/dispatch.c', 'sql/engine/read.c',

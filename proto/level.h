@@ -109,6 +109,8 @@
 #define LEVEL_FORWARDED_TXN LEVEL_RECOVERY
 /* And one record in the store's log for several puts. */
 #define LEVEL_LOG_BATCHES LEVEL_RECOVERY
+/* And global indexes with several fields or an order. */
+#define LEVEL_COMPOSITE_INDEXES LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

@@ -42,6 +42,12 @@ bool scan_prefixes_next(struct slice *list, struct slice *ret);
 /* True if the key begins with one of the prefixes. */
 bool scan_prefixes_have(struct slice list, struct slice key);
 
+/* The bytes with which all its keys begin. */
+static inline struct slice scan_range_scope(const struct range *range)
+{
+    return range->key.len > 0 ? range->key : range->prefix;
+}
+
 /* Bytes that scan_range_copy writes. */
 static inline size_t scan_range_bytes(const struct range *range)
 {

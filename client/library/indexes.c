@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "client/library/handle.h"
-#include "proto/query/field_path.h"
+#include "proto/query/index_fields.h"
 #include "proto/results/builder.h"
 #include "proto/results/sized.h"
 
@@ -19,10 +19,14 @@ static_assert((int)QUOIT_INDEX_READY == INDEX_READY && (int)QUOIT_INDEX_PAUSED =
 
 static struct quoit_index index_of(struct builder *b, const struct wire_index_status *from)
 {
-    char path[PATH_TEXT_BYTES] = "";
+    char path[PATH_TEXT_BYTES] = "", order[PATH_TEXT_BYTES] = "";
+    struct index_fields fields;
 
-    if (path_is_sound(from->index.path))
-        path_print(from->index.path, true, path);
+    if (index_fields_read(from->index.path, &fields)) {
+        index_fields_print(&fields, path);
+        if (fields.order.len > 0)
+            path_print(fields.order, true, order);
+    }
     return (struct quoit_index){.size = sizeof(struct quoit_index),
                                 .bucket = from->bucket,
                                 .name = builder_text(b, from->index.name),
@@ -37,7 +41,8 @@ static struct quoit_index index_of(struct builder *b, const struct wire_index_st
                                 .lag_ms = from->lag_ms,
                                 .n_entries = from->n_entries,
                                 .n_bytes = from->n_bytes,
-                                .why = builder_text(b, from->why)};
+                                .why = builder_text(b, from->why),
+                                .order_by = builder_text(b, slice_str(order))};
 }
 
 int indexes_fill(const struct wire_index_result *from, struct arena *arena,
@@ -68,17 +73,33 @@ static int submit(struct quoit *q, const struct wire_index_request *asked,
     return handle_submit_admin(q, &req, told, 0, options, callback, ctx);
 }
 
-static int read_path(struct quoit *q, const char *typed, struct path *ret)
+/* As index_fields_parse. */
+static const char *read_local(struct slice path, struct slice order, struct path *ret,
+                              struct slice *ret_rest)
 {
-    struct slice text = slice_str(typed ? typed : "");
     size_t at;
-    const char *why = path_parse(text, ret, &at);
+    const char *why = path_parse(path, ret, &at);
 
-    if (!why && at == text.len)
+    *ret_rest = order.len > 0 ? order : slice_from(path, at);
+    if (order.len > 0)
+        return "only a global index has an order";
+    return why || at == path.len ? why
+                                 : "an index has one field unless it is global, and a name with "
+                                   "such a character needs \"quotes\"";
+}
+
+static int read_fields(struct quoit *q, const struct quoit_index *index, struct path *ret)
+{
+    struct slice paths = slice_str(index->path ? index->path : ""), rest;
+    struct slice order = slice_str(index->order_by ? index->order_by : "");
+    const char *why = index->is_global ? index_fields_parse(paths, order, ret, &rest)
+                                       : read_local(paths, order, ret, &rest);
+    bool is_order = order.len > 0 && rest.data + rest.len == order.data + order.len;
+
+    if (!why)
         return 0;
-    snprintf(q->refusal.text, sizeof(q->refusal.text), "the path is wrong at byte %zu: %s", at + 1,
-             why ? why
-                 : "an index has one field, and a name with such a character needs \"quotes\"");
+    snprintf(q->refusal.text, sizeof(q->refusal.text), "the %s is wrong at byte %zu: %s",
+             is_order ? "order" : "path", (is_order ? order : paths).len - rest.len + 1, why);
     return handle_wrong(q, q->refusal.text);
 }
 
@@ -97,9 +118,10 @@ static int change(struct quoit *q, enum wire_index_order order, const struct quo
     asked.bucket = index.bucket ? bucket_plain_id(index.bucket) : BUCKET_DEFAULT;
     asked.name = slice_str(index.name ? index.name : "");
     if (order == INDEX_CREATE) {
-        if (read_path(q, index.path, &path) < 0)
+        if (read_fields(q, &index, &path) < 0)
             return -ERR_BAD_REQUEST;
         asked.path = path_slice(&path);
+        asked.composites = index_fields_are_composite(asked.path); /* older nodes: UNSUPPORTED */
         asked.is_global = index.is_global;
         asked.on = slice_str(index.tag ? index.tag : "");
     } else {
@@ -112,7 +134,8 @@ int quoit_index_list_async(struct quoit *q, uint32_t bucket, bool details,
                            struct quoit_indexes *told, const struct quoit_options *options,
                            quoit_callback callback, void *ctx)
 {
-    struct wire_index_request asked = {.bucket = bucket_plain_id(bucket), .details = details};
+    struct wire_index_request asked = {
+        .bucket = bucket_plain_id(bucket), .details = details, .composites = true};
 
     return submit(q, &asked, told, options, callback, ctx);
 }

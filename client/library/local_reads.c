@@ -10,7 +10,10 @@ void local_source_attach(struct quoit *q, const struct local_source *source)
 
 int local_reads_submit(struct quoit *q, const struct session_request *req, bool is_early)
 {
-    const struct local_source *source = q->local_source;
+    const struct local_source *source =
+        req->wire.op == OP_SCAN && req->wire.u.scan.question && req->wire.u.scan.question->entries
+            ? NULL /* it has no indexes */
+            : q->local_source;
     enum local_state state = source ? source->state(source->ctx, &req->wire) : LOCAL_NONE;
     struct session_done *done = &q->session.local;
 

@@ -56,6 +56,8 @@ void select_interrupt(struct quoit_select *s, int code, const char *text)
         select_fail(s, code, "%s", text);
         return;
     }
+    if (s->listing)
+        listing_put_back(s->listing);
     walk_abandon(&s->reader->walk, code, slice_str(text));
     s->code = s->join.code = code;
     if (text != s->join.text)
@@ -159,6 +161,8 @@ static void take_page(void *ctx, const struct wire_scan_result *page)
 
     s->has_page = true;
     diagnostics_add(&s->diagnostics, page);
+    if (s->listing)
+        listing_note_page(s->listing, page);
     if (s->fold && page->folded.len > 0)
         check_folded(s, partial_result_merge(s->fold, page->folded));
 }
@@ -191,6 +195,7 @@ static void end_reading(struct quoit_select *s)
     s->phase = s->fold && (s->has_page || code == 0) ? SELECT_GIVING : SELECT_ENDED;
     if (s->fold)
         tally_note_mixed_groups(&s->diagnostics.tally, partial_result_mixed_paths(s->fold));
+    s->diagnostics.is_cut_short = s->listing && listing_is_cut_short(s->listing);
     diagnostics_warn(&s->diagnostics, &s->statement);
     if (s->phase == SELECT_GIVING)
         check_folded(s, partial_result_finish(s->fold, &s->n_folded_rows));
@@ -202,7 +207,7 @@ static void begin_reading(struct quoit_select *s)
     struct walk_config config;
     uint32_t n_all, n_needed;
 
-    if (s->supplied.list && !program_folds(p)) {
+    if (s->supplied.list && !program_folds(&s->statement.program)) {
         s->phase = SELECT_GIVING;
         return;
     }
@@ -227,7 +232,8 @@ static void begin_reading(struct quoit_select *s)
         config.on_kept = take_page;
         config.ctx = s->reader->ctx = s;
         s->reader->on_page = note_simplified;
-        check_folded(s, scan_executor_start(s->reader, &config));
+        check_folded(s, s->listing ? listing_start(s->listing, &config)
+                                   : scan_executor_start(s->reader, &config));
     }
 }
 
@@ -275,6 +281,8 @@ static int use_record(struct quoit_select *s, const struct key *key, struct slic
         return e;
     if (s->fold)
         return select_fail(s, -ERR_INTERNAL, SELECT_UNREADABLE);
+    if (p->sorted_paths && s->plan.pushdown.output == PUSHDOWN_RESULT)
+        tally_note_sorted_keys(&s->diagnostics.tally, p, key);
     if (s->n_to_skip > 0) {
         s->n_to_skip--;
         return QUOIT_END;
@@ -289,11 +297,26 @@ static int use_record(struct quoit_select *s, const struct key *key, struct slic
     return make_row(s, own);
 }
 
+/* The same, but gives no row of a record that has come before. Then it sets *ret_is_repeat. */
+static int use_once(struct quoit_select *s, const struct key *key, struct slice value,
+                    bool *ret_is_repeat)
+{
+    uint8_t room[2 + 2 * LIMIT_KEY_BYTES];
+    int e;
+
+    *ret_is_repeat = s->plan.may_repeat && key_set_find(&s->seen, name_of(key, room));
+    if (*ret_is_repeat)
+        return QUOIT_END;
+    e = use_record(s, key, value);
+    if (e >= 0 && e != SELECT_WAIT && s->plan.may_repeat && s->seen.bytes < SELECT_SEEN_BYTES_MAX)
+        key_set_add(&s->seen, name_of(key, room));
+    return e;
+}
+
 /* The walk has a record. It is taken only once it has been used. */
 static int take_record(struct quoit_select *s)
 {
     struct walk *w = &s->reader->walk;
-    uint8_t room[2 + 2 * LIMIT_KEY_BYTES];
     struct quoit_record record = {0};
     struct key key;
     bool is_repeat;
@@ -302,8 +325,7 @@ static int take_record(struct quoit_select *s)
     walk_look_ahead(w, see_first, &record);
     key = (struct key){.partition = slice_of(record.key, record.key_len),
                        .sort = slice_of(record.sort_key, record.sort_key_len)};
-    is_repeat = s->plan.may_repeat && key_set_find(&s->seen, name_of(&key, room));
-    e = is_repeat ? QUOIT_END : use_record(s, &key, slice_of(record.value, record.value_len));
+    e = use_once(s, &key, slice_of(record.value, record.value_len), &is_repeat);
     if (e < 0 || e == SELECT_WAIT)
         return e;
     walk_take(w, &record);
@@ -311,8 +333,6 @@ static int take_record(struct quoit_select *s)
         w->config.limit = w->n_records;
     if (is_repeat)
         walk_discount(w);
-    else if (s->plan.may_repeat && s->seen.bytes < SELECT_SEEN_BYTES_MAX)
-        key_set_add(&s->seen, name_of(&key, room));
     return e;
 }
 
@@ -327,10 +347,44 @@ static bool is_to_poll(const struct quoit_select *s)
             head->partition % POINTS_PER_POLL == 0);
 }
 
+static int read_listing(struct quoit_select *s)
+{
+    uint64_t limit = s->statement.limit;
+    uint64_t n_wanted = limit == PROGRAM_NO_LIMIT ? limit : limit - s->n_rows + s->n_to_skip;
+    struct listing_record record;
+    int e = listing_next(s->listing, n_wanted, limit != PROGRAM_NO_LIMIT && !s->is_strict, &record);
+    bool is_repeat;
+
+    if (e == LISTING_WAIT)
+        return SELECT_WAIT;
+    if (e == -ERR_FULL)
+        return select_fail(s, -ERR_REFUSED,
+                           "the rows whose order values begin with the same %u bytes take more "
+                           "than %u MiB: add a smaller LIMIT, or leave out USE INDEX",
+                           INDEX_STRING_BYTES, LISTING_BYTES_MAX >> 20);
+    if (e < 0)
+        return select_fail(s, e, "%s", err_text(e));
+    if (e == LISTING_END) {
+        end_reading(s);
+        return QUOIT_END;
+    }
+    e = use_once(s, &record.key, record.value, &is_repeat);
+    if (e >= 0 && e != SELECT_WAIT)
+        listing_take(s->listing);
+    return e;
+}
+
 static int read_on(struct quoit_select *s)
 {
     enum walk_step step = scan_executor_advance(s->reader);
+    struct walk *w = &s->reader->walk;
 
+    /* Rows behind a gap would come before those of the next page, which fills it. */
+    if (s->plan.order.source && s->statement.limit != PROGRAM_NO_LIMIT && w->gaps.n > 0 &&
+        step != WALK_END) {
+        walk_abandon(w, w->gaps.list[0].code, slice_str(w->gaps.list[0].text));
+        return QUOIT_END;
+    }
     if (step == WALK_WAIT || (step == WALK_END && select_seek_witnesses(s) == SELECT_WAIT))
         return SELECT_WAIT;
     if (step == WALK_END) {
@@ -392,7 +446,7 @@ int select_next_row(struct quoit_select *s)
             continue;
         }
         if (e == 0)
-            e = s->phase == SELECT_READING ? read_on(s)
+            e = s->phase == SELECT_READING ? (s->listing ? read_listing(s) : read_on(s))
                 : s->fold                  ? give_folded(s)
                                            : give_supplied(s);
         s->n_rows += e == 0;

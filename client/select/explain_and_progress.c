@@ -52,21 +52,31 @@ static bool has_given_all(const struct quoit_select *s)
            (s->n_rows < s->statement.limit || has_one_row);
 }
 
+static int write_token(struct quoit_select *s, struct quoit_progress *ret)
+{
+    int e =
+        s->listing ? listing_token(s->listing, &ret->page) : scan_executor_token(s->reader, ret);
+
+    return e < 0 ? e : offset_token_write(&ret->page, s->n_to_skip, &s->token);
+}
+
 int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
 {
     struct quoit_progress walked = {.page = s->page};
     bool has_walked = s->reader && s->phase != SELECT_PREPARING && !s->has_failed;
+    bool has_tokens = select_plan_has_tokens(&s->plan);
     struct quoit_select_progress ours;
 
     if (has_walked) {
         scan_executor_progress(s->reader, &walked);
         if (s->phase == SELECT_READING && walked.n_gaps > 0)
             select_describe_gaps(s);
-        if (!s->fold && (scan_executor_token(s->reader, &walked) < 0 ||
-                         offset_token_write(&walked.page, s->n_to_skip, &s->token) < 0))
+        if (has_tokens && write_token(s, &walked) < 0)
             return -ERR_NO_MEMORY;
     }
     diagnostics_summarize(&s->diagnostics, &s->statement, s->plan.index);
+    if (s->diagnostics.tally.n_read > s->statement.limit)
+        diagnostics_advise(&s->diagnostics, s->plan.advice);
     ours = (struct quoit_select_progress){.n_rows = s->n_rows,
                                           .n_partitions = walked.n_partitions,
                                           .n_done = walked.n_done,
@@ -79,7 +89,7 @@ int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
                                           .summary = s->diagnostics.summary,
                                           .remarks = s->diagnostics.remarks,
                                           .n_remarks = s->diagnostics.n_remarks};
-    ours.is_truncated = !walked.page && (s->fold || !has_walked) && !has_given_all(s);
+    ours.is_truncated = !walked.page && (!has_tokens || !has_walked) && !has_given_all(s);
     sized_write(ret, &ours, sizeof(ours));
     return 0;
 }
@@ -121,7 +131,7 @@ static const char *folding_verb(const struct program *p)
 
 static void say_work(struct quoit_select *s)
 {
-    const struct program *p = &s->statement.program;
+    const struct program *p = &s->plan.program;
     const char *verb = folding_verb(p);
 
     if (s->plan.pushdown.filters)
@@ -131,9 +141,14 @@ static void say_work(struct quoit_select *s)
         SAY(s, " Nodes filter, and the client %ss.", verb);
     else
         SAY(s, " Nodes %s%s.", p->n_instructions > 0 ? "filter and " : "",
-            verb             ? verb
-            : p->n_items > 0 ? "send the fields"
-                             : "send the records");
+            verb                            ? verb
+            : p->n_items > 0 && !s->listing ? "send the fields"
+                                            : "send the records");
+    if (s->plan.order.source && s->statement.program.n_orders > 0)
+        SAY(s, " The %s the order%s.", s->listing ? "index has" : "keys have",
+            s->statement.limit == PROGRAM_NO_LIMIT ? "" : ", so reading stops at the LIMIT");
+    if (s->plan.advice[0])
+        SAY(s, " %s.", s->plan.advice);
     if (s->statement.joined.n_items > 0)
         SAY(s, " The client gets the joined records of %s in batches.", s->statement.other);
 }
@@ -149,7 +164,7 @@ void select_explain(struct quoit_select *s)
                                        .index = s->plan.index,
                                        .is_global = s->plan.match.question.entries != 0,
                                        .why_no_index = s->plan.why,
-                                       .streams = !program_folds(&s->statement.program),
+                                       .streams = select_plan_has_tokens(&s->plan),
                                        .limit = s->statement.limit,
                                        .joined = s->statement.other};
     select_reach(s, &told->n_partitions, &told->n_needed);

@@ -17,6 +17,7 @@ void select_forget_plan(struct quoit_select *s)
     session_withdraw(&s->q->session, s);
     select_end_search(s);
     s->n_searches = 0;
+    listing_free(s->listing);
     scan_executor_free(s->reader);
     select_plan_deinit(&s->plan);
     partial_result_free(s->fold);
@@ -27,6 +28,7 @@ void select_forget_plan(struct quoit_select *s)
     buf_deinit(&s->token);
     s->join = (struct select_join){0};
     s->reader = NULL;
+    s->listing = NULL;
     s->fold = NULL;
     s->plan.match.n_points = 0;
     s->diagnostics.tally = (struct wire_tally){0};
@@ -49,30 +51,38 @@ static int make_reader(struct quoit_select *s, const char **ret_why)
 {
     struct quoit_options options = s->options;
     struct quoit_query query = s->plan.query;
+    bool is_listing = s->plan.order.source == SELECT_PLAN_BY_INDEX;
     struct scan_executor *reader;
+    const char *token;
     int e;
 
+    *ret_why = program_folds(&s->plan.program) ? SELECT_SORT_HAS_NO_PAGES
+                                               : "with IN, an ordered index takes no page token";
+    if (s->page && !select_plan_has_tokens(&s->plan))
+        return -ERR_BAD_REQUEST;
     *ret_why = QUERY_OTHER_SELECT;
     if (s->plan.is_empty) /* a select that no record can meet gives no token */
         return s->page && s->statement.limit > 0 ? -ERR_BAD_REQUEST : 0;
     options.bucket = s->bucket;
-    query.page = offset_token_read(s->page, s->statement.offset, &s->n_to_skip);
+    token = offset_token_read(s->page, s->statement.offset, &s->n_to_skip);
+    query.page = is_listing ? NULL : token;
     query.limit += query.limit ? s->n_to_skip : 0;
     e = scan_executor_new_match(s->q, &query, &s->plan.match, &options, &reader, ret_why);
     if (e < 0)
         return e;
     reader->trace_id = s->trace_id;
     s->reader = reader;
-    return 0;
+    return is_listing ? listing_new(&s->plan, reader, token, &s->listing, ret_why) : 0;
 }
 
-static int make_plan(struct quoit_select *s, const struct bucket *bucket, bool is_served,
+static int make_plan(struct quoit_select *s, const struct bucket *bucket, bool is_denied,
                      const char **ret_why)
 {
+    struct select_plan_setting setting = {s->level, is_denied, s->q->local_source != NULL};
     int e;
 
     select_forget_plan(s);
-    e = select_plan_make(&s->plan, &s->statement, bucket, is_served, s->level);
+    e = select_plan_make(&s->plan, &s->statement, bucket, setting);
     *ret_why = e == -ERR_REFUSED ? s->plan.why : err_text(-ERR_NO_MEMORY);
     return e < 0 ? e : make_reader(s, ret_why);
 }
@@ -83,16 +93,16 @@ static int plan_by(struct quoit_select *s, const struct bucket *list, size_t n, 
     const struct statement *st = &s->statement;
     const struct bucket *bucket = find_bucket(list, n, st->bucket);
     const struct bucket *other = st->other[0] ? find_bucket(list, n, st->other) : bucket;
-    const char *why;
+    const char *why, *unused;
     int e;
 
     if (!bucket || !other)
         return bucket ? SELECT_ASKS_OTHER : SELECT_ASKS_BUCKET;
     s->epoch = epoch;
     s->bucket = status_request_id(bucket->id, bucket_successor(list, n, bucket->id));
-    e = make_plan(s, bucket, !s->is_denied, &why);
+    e = make_plan(s, bucket, s->is_denied, &why);
     if (e == -ERR_BAD_REQUEST && s->plan.match.question.entries) /* a token of a denied user? */
-        e = make_plan(s, bucket, false, &why);
+        e = make_plan(s, bucket, true, &unused);
     if (e == -ERR_REFUSED && !(s->asked & SELECT_ASKS_RING))
         return SELECT_ASKS_RING;
     if (e < 0)
@@ -142,8 +152,12 @@ static void take_answer(const struct session_done *done)
 static int ask(struct quoit_select *s, unsigned question)
 {
     struct session_request req = {.wire.op = OP_RING, .take = take_answer};
-    const struct wire_index_request indexes = {.order = INDEX_LIST,
-                                               .bucket = bucket_plain_id(s->bucket)};
+    const struct wire_index_request indexes = {
+        .order = INDEX_LIST,
+        .bucket = bucket_plain_id(s->bucket),
+        .composites = true,
+        .scope = s->reader && s->plan.fields.scope ? scan_range_scope(&s->reader->query.range)
+                                                   : (struct slice){0}};
     struct wire_bucket_request find = {.order = BUCKET_FIND};
     int e;
 

@@ -119,6 +119,12 @@ void diagnostics_summarize(struct diagnostics *f, const struct statement *s, con
     }
 }
 
+void diagnostics_advise(struct diagnostics *f, const char *advice)
+{
+    if (advice && *advice)
+        c_string_append(f->summary, sizeof(f->summary), ". %s", advice);
+}
+
 /* ---- warnings ------------------------------------------------------------------------------ */
 
 /* Returns the remark, or NULL without memory. */
@@ -373,6 +379,9 @@ void diagnostics_warn(struct diagnostics *f, const struct statement *s)
     }
     if (s->other[0])
         warn_about_join(f, s);
+    if (f->is_cut_short)
+        add_warning(f, "the page has ended before its LIMIT, among stale index entries. More rows "
+                       "may follow: continue with the page token");
     if (f->misses_sort_keys)
         add_warning(f, DIAGNOSTICS_SORT_KEYS, s->other);
     if (s->has_inexact_integer)

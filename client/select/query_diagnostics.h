@@ -9,7 +9,7 @@
 #include "client/select/statement.h"
 #include "proto/query/tally_notes.h"
 
-#define DIAGNOSTICS_SUMMARY_BYTES 512u
+#define DIAGNOSTICS_SUMMARY_BYTES 1024u
 #define DIAGNOSTICS_COUNT_BYTES sizeof("18,446,744,073,709,551,615")
 /* Takes the name of the joined bucket. */
 #define DIAGNOSTICS_SORT_KEYS                                                                      \
@@ -28,7 +28,7 @@
 #define DIAGNOSTICS_ROUNDED                                                                        \
     "%s has more digits than a double keeps, and is rounded. Store such numbers as strings"
 /* For a path: three about skips, five about notes, and one about the joined bucket's. */
-#define DIAGNOSTICS_REMARKS_MAX (9 * LIMIT_PROGRAM_PATHS + 4)
+#define DIAGNOSTICS_REMARKS_MAX (9 * LIMIT_PROGRAM_PATHS + 5)
 
 /* Zeroed at first. The owner deinits the arena. */
 struct diagnostics {
@@ -36,6 +36,7 @@ struct diagnostics {
     uint64_t n_matches;
     uint64_t n_typed;           /* rows that are made of a hash or set */
     bool has_old_page;          /* records were judged by the rules of 0.3 */
+    bool is_cut_short;          /* a listing has ended among stale entries, before its LIMIT */
     bool misses_sort_keys;      /* the join has met a key that has only records with sort keys */
     uint32_t type_tested_paths; /* bits: the statement minds their types itself */
     uint32_t key_paths;         /* bits: a join seeks them both as strings and as integers */
@@ -57,6 +58,8 @@ void diagnostics_merge(struct diagnostics *f, const struct program *p,
                        const struct diagnostics *more, const struct program *its);
 /* Writes `summary`. index: the name of the one in use, or "". */
 void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index);
+/* Appends a plan's advice to `summary`. It may be NULL or "". */
+void diagnostics_advise(struct diagnostics *f, const char *advice);
 /* Sets `remarks`, after the last page. Without memory, one is left out. */
 void diagnostics_warn(struct diagnostics *f, const struct statement *s);
 

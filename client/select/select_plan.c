@@ -2,6 +2,8 @@
 #include "client/select/select_plan.h"
 
 #include "client/select/key_ranges.h"
+#include "client/select/plan_index.h"
+#include "client/select/plan_order.h"
 #include "proto/base/c_string.h"
 #include "proto/base/fnv.h"
 #include "proto/query/program_terms.h"
@@ -16,6 +18,33 @@ struct bounds {
     struct slice prefix;
     bool is_empty;
 };
+
+/* ---- points -------------------------------------------------------------------------------- */
+
+struct slice *select_plan_begin_points(struct select_plan *plan,
+                                       const struct program_instruction *term)
+{
+    size_t n = term ? term->n_constants : 1;
+    struct slice *points = arena_alloc(&plan->arena, n * sizeof(*points));
+
+    plan->constants = arena_alloc(&plan->arena, n * sizeof(*plan->constants));
+    plan->named_by = term;
+    plan->match.points = points;
+    return plan->constants ? points : NULL;
+}
+
+void select_plan_add_point(struct select_plan *plan, struct slice *points, struct slice point,
+                           uint16_t constant)
+{
+    uint32_t n = plan->match.n_points;
+
+    /* Numbers that round to one double may have one hash. They are neighbours. */
+    if (point.len == 0 || (n > 0 && slice_equal(point, points[n - 1])))
+        return;
+    points[n] = point;
+    plan->constants[n] = constant;
+    plan->match.n_points++;
+}
 
 /* ---- pruning ------------------------------------------------------------------------------- */
 
@@ -78,27 +107,11 @@ static struct bounds bounds_of(const struct program *p, enum path_root root,
     return b;
 }
 
-/* The = or IN of a path that has the fewest constants, or NULL. */
-static const struct program_instruction *find_list(const struct program *p, struct slice path)
-{
-    const struct program_instruction *term, *best = NULL;
-
-    for (size_t at = 0; (term = program_next_term(p, path, &at));) {
-        if ((term->op == PROGRAM_EQ || term->op == PROGRAM_IN) &&
-            (!best || term->n_constants < best->n_constants))
-            best = term;
-    }
-    return best;
-}
-
-/* The point of a constant; empty if no record has that value. `room` is for a hash. */
-static struct slice point_of(const struct select_plan *plan, uint32_t bucket, const struct datum *d,
-                             uint8_t *room)
+/* Empty if no record has this key. */
+static struct slice key_of(uint32_t bucket, const struct datum *d)
 {
     struct key key = {.bucket = bucket};
 
-    if (plan->match.question.entries)
-        return slice_of(room, index_hash_of_datum(d, room));
     if (d->type == DATUM_STRING)
         key.partition = d->bytes;
     if (key_check(&key) < 0 || (bucket_is_own(bucket) && order_key_fault(&key)))
@@ -106,28 +119,19 @@ static struct slice point_of(const struct select_plan *plan, uint32_t bucket, co
     return key.partition;
 }
 
-static int name_points(struct select_plan *plan, const struct program *p, uint32_t bucket,
-                       const struct program_instruction *term)
+static int name_keys(struct select_plan *plan, const struct program *p, uint32_t bucket,
+                     const struct program_instruction *term)
 {
-    struct slice *points = arena_alloc(&plan->arena, term->n_constants * sizeof(*points));
-    uint8_t *hashes = arena_alloc(&plan->arena, term->n_constants * INDEX_HASH_BYTES);
-    uint32_t n = 0;
+    struct slice *points = select_plan_begin_points(plan, term);
 
-    plan->constants = arena_alloc(&plan->arena, term->n_constants * sizeof(*plan->constants));
-    if (!points || !hashes || !plan->constants)
+    if (!points)
         return -ERR_NO_MEMORY;
-    for (uint16_t i = 0; i < term->n_constants; i++) {
+    for (uint16_t n = 0; n < term->n_constants; n++) {
+        uint16_t i = plan->order.descends ? (uint16_t)(term->n_constants - 1 - n) : n;
         struct datum d = program_constant(p, term, i);
 
-        points[n] = point_of(plan, bucket, &d, hashes + n * INDEX_HASH_BYTES);
-        /* Numbers that round to one double may have one hash. They are neighbours. */
-        if (points[n].len > 0 && (n == 0 || !slice_equal(points[n], points[n - 1])))
-            plan->constants[n++] = i;
+        select_plan_add_point(plan, points, key_of(bucket, &d), i);
     }
-    plan->named_by = term;
-    plan->match.points = points;
-    plan->match.n_points = n;
-    plan->is_empty |= n == 0;
     return 0;
 }
 
@@ -163,12 +167,12 @@ static bool find_ranges(struct select_plan *plan)
 
 static int prune(struct select_plan *plan, const struct program *p, uint32_t bucket)
 {
-    const struct program_instruction *list = find_list(p, path_of_root(PATH_KEY));
+    const struct program_instruction *list = plan_index_list(p, path_of_root(PATH_KEY));
     struct bounds b = bounds_of(p, PATH_KEY, &plan->keys);
     enum scheme scheme = bucket_scheme(bucket);
 
     plan->is_empty |= b.is_empty;
-    if (list && name_points(plan, p, bucket, list) < 0)
+    if (list && name_keys(plan, p, bucket, list) < 0)
         return -ERR_NO_MEMORY;
     if (!list) {
         plan->query.prefix = b.prefix.data;
@@ -187,122 +191,27 @@ static int prune(struct select_plan *plan, const struct program *p, uint32_t buc
     return 0;
 }
 
-/* ---- indexes ------------------------------------------------------------------------------- */
+/* ---- the plan ------------------------------------------------------------------------------ */
 
-enum fit {
-    FIT_NONE,
-    FIT_RANGE,
-    FIT_EQUALITY
-};
-
-static enum fit fit_of(const struct program *p, const struct bucket_index *index)
+static bool begins_with(struct slice path, const char *name)
 {
-    struct index_bound low, high;
-    bool is_equality;
-
-    if (!path_is_sound(index->path))
-        return FIT_NONE;
-    if (index->entries)
-        return find_list(p, index->path) ? FIT_EQUALITY : FIT_NONE;
-    if (!program_range(p, index->path, &low, &high, &is_equality))
-        return FIT_NONE;
-    return is_equality ? FIT_EQUALITY : FIT_RANGE;
-}
-
-/* The bits of the condition's paths that are this one, or this one with the bucket's name. */
-static uint32_t tests_of(const struct program *p, struct slice path)
-{
-    uint32_t found = 0;
-    struct path room;
-
-    for (size_t i = 0; i < p->n_paths; i++) {
-        struct slice own =
-            p->qualified_paths >> i & 1 ? path_unqualified(p->paths[i], &room) : p->paths[i];
-
-        found |= (uint32_t)slice_equal(own, path) << i;
-    }
-    return found & p->tested_paths;
-}
-
-static void say_misfit(struct select_plan *plan, const struct bucket_index *index)
-{
-    char path[PATH_TEXT_BYTES] = "its field";
-
-    if (path_is_sound(index->path))
-        path_print(index->path, false, path);
-    if (tests_of(&plan->program, index->path) & plan->program.qualified_paths) {
-        SAY(plan, "the index %.*s needs %.200s without the bucket's name, or with an alias of it",
-            (int)index->name.len, (const char *)index->name.data, path);
-        return;
-    }
-    SAY(plan, "the %s index %.*s needs %s with a value on %.200s, outside of OR and NOT",
-        index->entries ? "global" : "local", (int)index->name.len, (const char *)index->name.data,
-        index->entries ? "= or IN" : "=, <, <=, >, >=, BETWEEN, IN or LIKE", path);
-}
-
-/* NULL with `why`: the statement cannot run. */
-static const struct bucket_index *find_named(struct select_plan *plan, const struct statement *s,
-                                             const struct bucket *bucket)
-{
-    for (size_t i = 0; i < bucket->n_indexes; i++) {
-        const struct bucket_index *index = &bucket->indexes[i];
-
-        if (!slice_equal(index->name, slice_str(s->index)))
-            continue;
-        if (fit_of(&plan->program, index) != FIT_NONE)
-            return index;
-        say_misfit(plan, index);
-        SAY(plan, "; change the condition, or leave out USE INDEX");
-        return NULL;
-    }
-    SAY(plan, "the bucket %s has no index %s; `quoit admin index list` shows the indexes",
-        s->bucket, s->index);
-    return NULL;
-}
-
-/* The bucket has an index. NULL with `why`: none is worth using. */
-static const struct bucket_index *choose(struct select_plan *plan, const struct program *p,
-                                         const struct bucket *bucket)
-{
-    const struct bucket_index *best = NULL, *global = NULL, *tested = NULL;
-    enum fit best_fit = FIT_NONE;
-
-    if (find_list(p, path_of_root(PATH_KEY))) {
-        SAY(plan, "the condition names the keys");
-        return NULL;
-    }
-    for (size_t i = 0; i < bucket->n_indexes; i++) {
-        const struct bucket_index *index = &bucket->indexes[i];
-        enum fit fit = fit_of(p, index);
-
-        if (index->entries && fit != FIT_NONE) {
-            global = global ? global : index;
-        } else if (fit > best_fit) {
-            best = index;
-            best_fit = fit;
-        }
-        if (!tested && tests_of(p, index->path))
-            tested = index;
-    }
-    if (!best && global)
-        SAY(plan, "a global index may lack recent writes, so it serves only with USE INDEX (%.*s)",
-            (int)global->name.len, (const char *)global->name.data);
-    else if (!best && tested)
-        say_misfit(plan, tested);
-    else if (!best)
-        SAY(plan, "the condition tests no field that has an index");
-    return best;
+    return slice_equal(path_first_name(path), slice_str(name));
 }
 
 static bool indexes_own_name(const struct bucket *bucket, const char *name)
 {
-    for (size_t i = 0; i < bucket->n_indexes; i++) {
-        struct slice path = bucket->indexes[i].path;
+    bool has = false;
 
-        if (path_is_sound(path) && slice_equal(path_first_name(path), slice_str(name)))
-            return true;
+    for (size_t i = 0; i < bucket->n_indexes; i++) {
+        struct index_fields fields;
+
+        if (!index_fields_read(bucket->indexes[i].path, &fields))
+            continue;
+        has |= begins_with(fields.order, name);
+        for (size_t k = 0; k < fields.n_paths; k++)
+            has |= begins_with(fields.paths[k], name);
     }
-    return false;
+    return has;
 }
 
 /* Of the long lists and OFFSET; 0 without them, as in released page tokens. */
@@ -332,26 +241,85 @@ static int push_down(struct select_plan *plan, const struct statement *s,
 {
     struct wire_question *question = &plan->match.question;
     struct pushdown *d = &plan->pushdown;
-    bool rounds = s->rounded_program.len > 0;
+    bool rounds = s->rounded_program.len > 0,
+         is_listing = plan->order.source != SELECT_PLAN_UNORDERED;
     int e;
 
+    if (is_listing) {
+        plan->program.n_orders = 0;
+        plan->program.limit = PROGRAM_NO_LIMIT;
+    }
     *d = pushdown_choose(&plan->program, keys, plan->may_repeat, level);
+    if (plan->order.source == SELECT_PLAN_BY_INDEX) /* listing.c reads their order values */
+        d->output = PUSHDOWN_RECORDS;
     /* With a small limit, a client that filters would ask for a few records at a time. */
-    if (!program_folds(&s->program) && s->limit != PROGRAM_NO_LIMIT && !d->filters)
+    if (!program_folds(&plan->program) && s->limit != PROGRAM_NO_LIMIT && !d->filters)
         plan->query.limit = s->limit;
     question->qualified = plan->program.qualified_paths;
     question->program = plan->match.identity = rounds ? s->rounded_program : s->program.bytes;
     if (rounds)
         question->exact = s->program.bytes;
     plan->match.identity_hash = hash_beyond_bytes(s);
-    if (d->output == PUSHDOWN_RESULT && !d->keys && !s->program.lists)
+    if (is_listing) /* the limit ends a program, and may change from page to page */
+        plan->match.identity.len -= sizeof(uint64_t);
+    if (d->output == PUSHDOWN_RESULT && !d->keys && !s->program.lists && !is_listing)
         return 0;
     e = pushdown_write(d, rounds, &plan->arena, &question->program);
     return e == 0 && rounds ? pushdown_write(d, false, &plan->arena, &question->exact) : e;
 }
 
+/* The store reads no local index in reverse. One that the statement does not name gives way, so
+ * that creating it takes no page tokens away. */
+static void list_by_keys(struct select_plan *plan, const struct statement *s, uint32_t bucket,
+                         bool may_reverse, const struct bucket_index **index)
+{
+    struct select_plan_order order;
+
+    if (!plan_order_by_keys(&plan->program, bucket, &order) ||
+        (order.descends && (!may_reverse || (*index && s->index[0]))))
+        return;
+    if (order.descends && *index) {
+        SAY(plan, "a descending listing uses a local index only with USE INDEX, and then sorts");
+        *index = NULL;
+    }
+    plan->order = order;
+    plan->query.reverse = order.descends;
+}
+
+static int plan_scan(struct select_plan *plan, const struct statement *s, uint32_t bucket,
+                     const struct bucket_index *index, struct select_plan_setting setting)
+{
+    const struct program_instruction *keys =
+        plan_index_list(&plan->program, path_of_root(PATH_KEY));
+    int e;
+
+    list_by_keys(plan, s, bucket, !setting.reads_archive, &index);
+    if (index)
+        c_string_copy(plan->index, sizeof(plan->index), index->name);
+    plan->match.question.index = index ? index->id : 0;
+    e = push_down(plan, s, keys, setting.level);
+    e = e < 0 ? e : prune(plan, &plan->program, bucket);
+    plan->is_empty |= keys && plan->match.n_points == 0;
+    return e;
+}
+
+static int plan_lookup(struct select_plan *plan, const struct statement *s,
+                       const struct bucket_index *index, uint32_t level)
+{
+    int e = plan_index_look_up(plan, index);
+
+    if (e < 0)
+        return e;
+    c_string_copy(plan->index, sizeof(plan->index), index->name);
+    plan->is_empty |= plan->match.n_points == 0;
+    plan->may_repeat = plan->match.n_points > 1 || plan->fields.order.len > 0;
+    if (plan->match.n_points <= 1)
+        plan_order_by_index(&plan->program, plan->fields.order, &plan->order);
+    return push_down(plan, s, NULL, level);
+}
+
 int select_plan_make(struct select_plan *plan, const struct statement *s,
-                     const struct bucket *bucket, bool is_served, uint32_t level)
+                     const struct bucket *bucket, struct select_plan_setting setting)
 {
     const struct program *p = &plan->program;
     const struct bucket_index *index = NULL;
@@ -362,27 +330,19 @@ int select_plan_make(struct select_plan *plan, const struct statement *s,
     arena_init(&plan->arena, SIZE_MAX);
     if (indexes_own_name(bucket, s->bucket))
         plan->program.qualified_paths = 0;
-    if (s->index[0] && !(index = find_named(plan, s, bucket)))
-        return -ERR_REFUSED;
-    if (!index && bucket->n_indexes > 0 && s->names_index)
-        SAY(plan, "the query has USE INDEX ()");
-    else if (!index && bucket->n_indexes > 0)
-        index = choose(plan, p, bucket);
-    if (index && !is_served) {
-        SAY(plan, "indexes serve only users who may read the whole bucket");
+    e = plan_index_choose(plan, s, bucket, &index);
+    if (e < 0)
+        return e;
+    if (index && setting.is_denied) {
+        SAY(plan, "indexes serve only users who may read the whole bucket%s",
+            index_fields_are_composite(index->path) ? ", or the index's whole key or tenant" : "");
         index = NULL;
     }
-    if (index)
-        c_string_copy(plan->index, sizeof(plan->index), index->name);
-    if (!index || !index->entries) {
-        plan->match.question.index = index ? index->id : 0;
-        e = push_down(plan, s, find_list(p, path_of_root(PATH_KEY)), level);
-        return e < 0 ? e : prune(plan, p, bucket->id);
-    }
-    plan->match.question.entries = index->entries;
-    e = name_points(plan, p, bucket->id, find_list(p, index->path));
-    plan->may_repeat = plan->match.n_points > 1;
-    return e < 0 ? e : push_down(plan, s, NULL, level);
+    e = index && index->entries ? plan_lookup(plan, s, index, setting.level)
+                                : plan_scan(plan, s, bucket->id, index, setting);
+    if (p->n_orders > 0 && !p->is_grouped && s->limit != PROGRAM_NO_LIMIT)
+        plan_order_advise(plan, bucket);
+    return e;
 }
 
 void select_plan_deinit(struct select_plan *plan)

@@ -13,6 +13,7 @@
 
 #include "client/library/scan_executor.h"
 #include "client/select/key_set.h"
+#include "client/select/listing.h"
 #include "client/select/query_diagnostics.h"
 #include "client/select/select_plan.h"
 #include "proto/query/decimal_text.h"
@@ -22,8 +23,11 @@
 #define SELECT_CACHE_BYTES_MAX ((size_t)16 << 20) /* of the columns of joined records */
 /* Of the keys that lookups have given. Later keys are not noted, so they may come twice. */
 #define SELECT_SEEN_BYTES_MAX ((size_t)64 << 20)
-#define SELECT_EXPLANATION_BYTES 1280u
+#define SELECT_EXPLANATION_BYTES 1792u
 #define SELECT_UNREADABLE "a node's answer is no answer to this query"
+#define SELECT_SORT_HAS_NO_PAGES                                                                   \
+    "a query with aggregates, groups or ORDER BY takes no page token, unless the keys or an "      \
+    "index have its order"
 
 /* What a step returns beside 0, which means that it has done its work. */
 #define SELECT_WAIT QUOIT_NOT_FOUND
@@ -95,6 +99,7 @@ struct quoit_select {
     uint32_t bucket, n_replans;
     struct select_plan plan;
     struct scan_executor *reader; /* NULL: there is no plan, or an empty one */
+    struct listing *listing;      /* takes the reader's records if the plan is BY_INDEX; or NULL */
 
     bool has_page; /* some page has been read */
     struct diagnostics diagnostics;

@@ -207,7 +207,8 @@ int select_seek_witnesses(struct quoit_select *s)
 {
     const struct program *p = &s->plan.program;
 
-    if (s->is_search || !(s->plan.match.question.entries || p->timed_paths & ~p->value_paths))
+    if (s->is_search || s->plan.fields.is_composite ||
+        !(s->plan.match.question.entries || p->timed_paths & ~p->value_paths))
         return 0;
     while (s->code == 0 && scan_executor_outcome(s->reader) == 0 &&
            client_uv_clock() < s->deadline_ms && (s->witnesses || begin_search(s))) {

@@ -110,6 +110,8 @@
 #define LIMIT_PROGRAM_BYTES (12u << 10)
 /* The encoded value that a lookup in a global index names. */
 #define LIMIT_SOUGHT_BYTES 80u
+/* A place in an ordered global index: its longest order value, and keys of three UUIDs. */
+#define LIMIT_POSITION_BYTES 192u
 
 /* Limits for tenants: a user and three first parts for each of a thousand. Every ring carries them,
  * in 40 to 110 bytes each. */

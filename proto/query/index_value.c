@@ -63,7 +63,7 @@ static size_t encode_number(double real, uint8_t *ret)
     return encode_word(KIND_NUMBER, bits & SIGN_BIT ? ~bits : bits | SIGN_BIT, ret);
 }
 
-static size_t encode_string(const struct datum *d, uint8_t *ret)
+size_t index_value_of_text(const struct datum *d, uint8_t ret[INDEX_VALUE_BYTES_MAX])
 {
     struct datum_pieces pieces = datum_pieces(d);
     struct slice piece;
@@ -89,7 +89,7 @@ size_t index_value_of_datum(const struct datum *d, uint8_t ret[INDEX_VALUE_BYTES
     case KIND_NUMBER:
         return encode_number(datum_double(d), ret);
     case KIND_STRING:
-        return encode_string(d, ret);
+        return index_value_of_text(d, ret);
     default:
         return 0;
     }
@@ -179,19 +179,19 @@ size_t index_hash_of_datum(const struct datum *d, uint8_t ret[INDEX_HASH_BYTES])
     return INDEX_HASH_BYTES;
 }
 
-size_t index_hash_of(struct slice value, struct slice path, uint8_t ret[INDEX_HASH_BYTES])
-{
-    struct datum d = field_of(value, path);
-
-    return index_hash_of_datum(&d, ret);
-}
-
-void index_entry_key(struct slice hashed, const struct token_space *space,
+/* The length binds the scope: a user must not reach another one by a longer `hashed`. */
+void index_entry_key(struct slice hashed, struct slice scope, const struct token_space *space,
                      uint8_t ret[INDEX_ENTRY_KEY_BYTES])
 {
+    uint8_t len[2];
     struct siphash h;
 
     siphash_init(&h, space->secret);
     siphash_add(&h, hashed);
+    if (scope.len > 0) {
+        bytes_put_be(len, scope.len, sizeof(len));
+        siphash_add(&h, scope);
+        siphash_add(&h, slice_of(len, sizeof(len)));
+    }
     siphash_finish(&h, ret, INDEX_ENTRY_KEY_BYTES);
 }

@@ -35,6 +35,8 @@ static inline struct slice index_bound_slice(const struct index_bound *bound)
 /* Of a record's value, at a packed path. The paths of keys have no entries. */
 size_t index_value_of(struct slice value, struct slice path, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
 size_t index_value_of_datum(const struct datum *d, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
+/* Encodes the text of a string, an array or an object as a string. */
+size_t index_value_of_text(const struct datum *d, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
 /* Exact, and always of 9 bytes. */
 size_t index_value_of_stamp(uint64_t stamp, uint8_t ret[INDEX_VALUE_BYTES_MAX]);
 /* The length of the encoded value with which bytes begin; 0: there is none. */
@@ -51,10 +53,10 @@ void index_prefix_bounds(const struct datum *prefix, struct index_bound *ret_low
 struct slice index_value_text(struct slice value);
 
 /* The hashed value, which is what a lookup seeks. */
-size_t index_hash_of(struct slice value, struct slice path, uint8_t ret[INDEX_HASH_BYTES]);
 size_t index_hash_of_datum(const struct datum *d, uint8_t ret[INDEX_HASH_BYTES]);
-/* The partition key of the entries of a hashed value. It depends on the cluster's secret. */
-void index_entry_key(struct slice hashed, const struct token_space *space,
+/* The partition key of the entries of a hashed value within a scope (index_fields.h), which may be
+ * empty. It depends on the cluster's secret. */
+void index_entry_key(struct slice hashed, struct slice scope, const struct token_space *space,
                      uint8_t ret[INDEX_ENTRY_KEY_BYTES]);
 
 #endif

@@ -79,8 +79,6 @@ bool program_range(const struct program *p, struct slice path, struct index_boun
     struct index_bound low, high;
     bool has_range = false;
 
-    if (path_root(path) != PATH_VALUE)
-        return false;
     for (size_t at = 0; (term = program_next_term(p, path, &at));) {
         if (!bounds_of(p, term, &low, &high))
             continue;

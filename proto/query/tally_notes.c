@@ -100,6 +100,16 @@ void tally_note_match(struct wire_tally *t, const struct program *p, const struc
     note_truncated(t, p, data);
 }
 
+void tally_note_sorted_keys(struct wire_tally *t, const struct program *p, const struct key *key)
+{
+    uint32_t keys = p->sorted_paths & ~p->value_paths;
+    struct datum data[LIMIT_PROGRAM_PATHS];
+
+    program_find(p, keys, key, (struct slice){0}, data);
+    for (; keys; keys &= keys - 1)
+        note_compared(t, (size_t)__builtin_ctz(keys), &data[__builtin_ctz(keys)]);
+}
+
 void tally_note_mixed_groups(struct wire_tally *t, uint32_t paths)
 {
     for (; paths; paths &= paths - 1)

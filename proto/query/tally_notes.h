@@ -38,6 +38,8 @@ static inline uint64_t tally_noted(const struct wire_tally *t, size_t path, enum
 void tally_note(struct wire_tally *t, size_t path, enum tally_note note, uint64_t n);
 /* Counts what the items, groups and orders of a program make of a match. */
 void tally_note_match(struct wire_tally *t, const struct program *p, const struct datum *data);
+/* Counts the keys by which a match is sorted, for nodes whose program has no orders. */
+void tally_note_sorted_keys(struct wire_tally *t, const struct program *p, const struct key *key);
 void tally_note_mixed_groups(struct wire_tally *t, uint32_t paths);
 /* True if the times that ORDER BY, min or max compare at a path differ in their spelling. */
 bool tally_has_spellings(const struct wire_tally *t, size_t path);

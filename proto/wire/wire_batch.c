@@ -16,8 +16,8 @@
  *     0  u32  partition, slot
  *     8  u64  incarnation, id
  *    24  u32  fence, deadline_ms
- *    32  u8   GET: 1 brief, 2 validates. PUT_REPLY: outcome. Else 1 deleted, 2 absent, 4 strong;
- *             with that also 8 needed, 16 intent, and in bits 6 and 7 the type
+ *    32  u8   GET: 1 brief, 2 validates, 4 cleans. PUT_REPLY: outcome. Else 1 deleted, 2 absent,
+ *             4 strong; with that also 8 needed, 16 intent, and in bits 6 and 7 the type
  *    33       GET        key, as in wire_replica.c
  *             PUT        header; u32 length of the value; key; value
  *             GET_REPLY  header; the head of an intent. If absent: u64 hlc, moment of the
@@ -37,8 +37,6 @@
 #define VERSION_BYTES 16u
 #define STRONG_BYTES 24u
 
-#define BRIEF 1u
-#define VALIDATES 2u
 #define DELETED 1u
 #define ABSENT 2u
 #define STRONG 4u
@@ -109,7 +107,7 @@ static PER_FORM uint8_t *put_item(uint8_t *restrict to, const struct wire_peer *
     to = put_u32(put_u32(to, msg->replica.fence), msg->deadline_ms);
     switch (form) {
     case FORM_GET:
-        *to++ = (uint8_t)(msg->u.get.brief | (msg->u.get.validates ? VALIDATES : 0));
+        *to++ = (uint8_t)get_flags(&msg->u.get);
         return put_key(to, &msg->u.get.key);
     case FORM_PUT:
         to = put_u32(put_header(to, &put->state, put->needed), (uint32_t)put->state.value.len);
@@ -214,9 +212,8 @@ static inline bool take_value(const uint8_t **from, const uint8_t *end, size_t l
 static inline bool take_get(const uint8_t **from, const uint8_t *end, unsigned flags,
                             struct wire_peer_get *ret)
 {
-    ret->brief = flags & BRIEF;
-    ret->validates = flags & VALIDATES;
-    return flags <= (BRIEF | VALIDATES) && take_key(from, end, &ret->key) == 0;
+    take_get_flags(flags, ret);
+    return flags <= (GET_BRIEF | GET_VALIDATES | GET_CLEANS) && take_key(from, end, &ret->key) == 0;
 }
 
 static inline bool take_put(const uint8_t **from, const uint8_t *end, unsigned flags,

@@ -232,6 +232,23 @@ static inline int take_head(const uint8_t **from, struct wire_peer *ret)
     return error > INT_MAX ? -ERR_BAD_REQUEST : 0;
 }
 
+#define GET_BRIEF 1u
+#define GET_VALIDATES 2u
+#define GET_CLEANS 4u
+
+static inline unsigned get_flags(const struct wire_peer_get *get)
+{
+    return (get->brief ? GET_BRIEF : 0) | (get->validates ? GET_VALIDATES : 0) |
+           (get->cleans ? GET_CLEANS : 0);
+}
+
+static inline void take_get_flags(unsigned flags, struct wire_peer_get *ret)
+{
+    ret->brief = flags & GET_BRIEF;
+    ret->validates = flags & GET_VALIDATES;
+    ret->cleans = flags & GET_CLEANS;
+}
+
 /* wire_forward.c: what follows the head, from `from` to `end`. `flags` and `small` are the head's
  * bytes 2 and 3. 0 or -ERR_BAD_REQUEST. */
 int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsigned small,

@@ -21,7 +21,8 @@
  *
  * From level 7 on, a reply of either form ends in stored_bytes (u32) if its byte 3 is 1.
  *
- * From level 6 on, bit 7 of the kind says that a mirror's id (u64) precedes the key.
+ * From level 6 on, bit 7 of the kind says that a mirror's id (u64) precedes the key. From level 7
+ * on, bit 6 is `cleans`.
  *
  * Whether the fields go with the kind is not checked again: the node that took the client's request
  * has done that.
@@ -41,6 +42,7 @@
 #define LEAD_WAITS 8u
 #define LEAD_VOUCHED 16u
 #define LEAD_ANY_TYPE 32u
+#define KIND_CLEANS 64u
 #define KIND_OF_MIRROR 128u
 
 #define REPLY_DONE 1u
@@ -69,7 +71,8 @@ int wire_lead_pack(const struct wire_peer *msg, struct buf *out)
     if (r < 0)
         return r;
     to = put_head(to, msg, FORM_LEAD, flags, lead->level);
-    *to++ = (uint8_t)(u->kind | (lead->mirror ? KIND_OF_MIRROR : 0));
+    *to++ =
+        (uint8_t)(u->kind | (lead->mirror ? KIND_OF_MIRROR : 0) | (lead->cleans ? KIND_CLEANS : 0));
     *to++ = u->condition;
     to = put_u32(to, (uint32_t)u->if_value.len);
     to = put_u64(to, (uint64_t)u->amount);
@@ -191,6 +194,8 @@ int wire_lead_take(const uint8_t *from, const uint8_t *end, unsigned flags, unsi
     lead->attempt.mark = take_u64(&from);
     lead->attempt.doubt_first = take_u64(&from);
     lead->attempt.doubt_last = take_u64(&from);
+    lead->cleans = u->kind & KIND_CLEANS;
+    u->kind &= (uint8_t)~KIND_CLEANS;
     lead->mirror = 0;
     if (u->kind & KIND_OF_MIRROR && (size_t)(end - from) >= sizeof(lead->mirror))
         lead->mirror = take_u64(&from);

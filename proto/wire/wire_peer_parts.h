@@ -24,6 +24,7 @@ struct wire_peer_get {
     struct key key;
     bool brief;     /* answer without the value */
     bool validates; /* it is round 2 of a transaction that is about to commit */
+    bool cleans;    /* it checks an entry of an ordered index, and is no client's request */
 };
 
 struct wire_peer_get_reply {
@@ -57,6 +58,7 @@ struct wire_lead {
     uint64_t until;  /* as in wire_request */
     uint64_t mirror; /* the same */
     enum wire_level level;
+    bool cleans; /* as in wire_peer_get */
 };
 
 /* The leader's answer for the client. An error in the envelope means instead that the node has not

@@ -7,7 +7,8 @@
  *     0  u8   0: no protobuf message begins so
  *     1  u8   which of them: enum form
  *     2  u8   GET: brief; else: deleted, first_hand, needed, hollow; bits 4 to 6 the kind of
- *             state; 128 intent. From level 6 on, 2 in a GET: validates; in a reply: meets_barrier
+ *             state; 128 intent. From level 6 on, 2 in a GET: validates; in a reply: meets_barrier.
+ *             From level 7 on, 4 in a GET: cleans
  *     3  u8   GET_REPLY: found; PUT: source; PUT_REPLY: outcome. Bits 6 and 7: the state's type
  *     4  u32  partition, slot, fence
  *    16  u64  incarnation, id, hlc, ring_epoch
@@ -45,8 +46,6 @@
 #define PUT_REPLY_BYTES 24u
 
 #define KIND_BITS 4u
-#define GET_BRIEF 1u
-#define GET_VALIDATES 2u
 #define REPLY_BARRIER 2u
 #define STATE_DELETED 1u
 #define PUT_FIRST_HAND 2u
@@ -125,9 +124,7 @@ static uint8_t *put_prefix(uint8_t *to, const struct wire_peer *msg, const struc
 
 static void put_get(uint8_t *to, const struct wire_peer *msg)
 {
-    to = put_head(to, msg, msg->term ? FORM_STRONG_GET : FORM_GET,
-                  (msg->u.get.brief ? GET_BRIEF : 0) | (msg->u.get.validates ? GET_VALIDATES : 0),
-                  0);
+    to = put_head(to, msg, msg->term ? FORM_STRONG_GET : FORM_GET, get_flags(&msg->u.get), 0);
     put_key(msg->term ? put_u64(to, msg->term) : to, &msg->u.get.key);
 }
 
@@ -234,8 +231,7 @@ static int take_get(const uint8_t *from, const uint8_t *end, unsigned flags, str
     int r = take_key(&from, end, &ret->u.get.key);
 
     ret->type = PEER_GET;
-    ret->u.get.brief = flags & GET_BRIEF;
-    ret->u.get.validates = flags & GET_VALIDATES;
+    take_get_flags(flags, &ret->u.get);
     return r < 0 || from != end ? -ERR_BAD_REQUEST : 0;
 }
 

@@ -202,8 +202,12 @@ void pb_read_match_request(const Quoit__MatchRequest *pb, struct pb_reader *r,
     pb_need(r,
             !scan->question->entries ||
                 (!scan->select && !scan->n_partitions && !scan->partition &&
-                 scan_range_bytes(&scan->range) == 0 && !scan->range.reverse),
+                 scan->range.from.len + scan->range.to.len == 0 && !scan->range.reverse),
             WIRE_MALFORMED "a lookup in a global index names no partition and no keys");
+    pb_need(r,
+            scan->question->entries || (scan->question->low.len + scan->question->high.len == 0 &&
+                                        !scan->question->reverse),
+            WIRE_MALFORMED "the low, high and reverse of a question need a global index");
 }
 
 /* ---- feeds --------------------------------------------------------------------------------- */

@@ -16,7 +16,8 @@ static void check_plan(const struct statement *s, enum scheme scheme)
     struct program sent;
     struct query query;
     const char *why;
-    int e = select_plan_make(&plan, s, &bucket, true, LEVEL_QUERIES);
+    int e =
+        select_plan_make(&plan, s, &bucket, (struct select_plan_setting){.level = LEVEL_QUERIES});
 
     FUZZ_CHECK(e == 0 || (e == -ERR_REFUSED && plan.why[0]));
     if (e == 0 && !plan.is_empty) {

@@ -14,6 +14,7 @@
  *   --partitions                  with any of these: most buckets have partitions of their own
  *   --feed                        with any of these too: readers keep copies of buckets
  *   --queries                     with any of these too: queries, and indexes
+ *   --ordered                     with --queries: global indexes have an order
  *   --timelines                   with --feed or --queries: they advance while nodes are down
  *   --balance                     with any of these too: balances change primaries and move slots
  *   --regions                     with any of these too: delays between three regions
@@ -484,8 +485,8 @@ static int usage(void)
     fputs("usage: sim --seed N | --seeds A..B | --file PATH | --minutes M\n"
           "           [--nodes N] [--trace] [--twice] [--quiet] [--first] [--purge] [--moves]\n"
           "           [--expiry] [--scans | --strong | --copies | --txn] [--partitions] [--feed]\n"
-          "           [--queries] [--timelines] [--balance] [--skew] [--cutover] [--healing]\n"
-          "           [--barrier] [--trash] [--salvage]\n"
+          "           [--queries [--ordered]] [--timelines] [--balance] [--skew] [--cutover]\n"
+          "           [--healing] [--barrier] [--trash] [--salvage]\n"
           "           [--majority] [--week] [--busy] [--regions] [--homes] [--patches]\n",
           stderr);
     return 2;
@@ -518,6 +519,8 @@ static int setting(struct report *r, char **argv, int left)
         return r->options.feed = true;
     if (strcmp(argv[0], "--queries") == 0)
         return r->options.queries = true;
+    if (strcmp(argv[0], "--ordered") == 0)
+        return r->options.ordered = true;
     if (strcmp(argv[0], "--regions") == 0)
         return r->options.regions = true;
     if (strcmp(argv[0], "--busy") == 0)
@@ -625,6 +628,7 @@ int main(int argc, char **argv)
     if (!option || (r.options.scans && r.options.strong) || is_story_mixed(&r) ||
         (r.options.salvage && r.options.partitions && !r.options.majority) ||
         (r.options.timelines && !r.options.feed && !r.options.queries) ||
+        (r.options.ordered && !r.options.queries) ||
         (r.options.cutover && (r.options.feed || r.options.queries)))
         return usage();
     result = run_choice(&r, option, value);

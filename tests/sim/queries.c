@@ -71,11 +71,17 @@ void queries_init(struct world *w)
            !differ(all->palette[0], all->palette[1], FIELD_S))
         for (uint32_t i = 0; i < all->n_palette; i++)
             all->palette[i] = (uint32_t)sim_below(w, VALUES_KINDS);
+    if (w->options.ordered) { /* so that writes often change only the order of an entry */
+        all->n_palette = (uint32_t)max_u64(all->n_palette, 4);
+        for (uint32_t i = 0; i < 2; i++)
+            all->palette[2 + i] = all->palette[i] - all->palette[i] % VALUES_CHOICES +
+                                  all->palette[!i] % VALUES_CHOICES;
+    }
     all->pause_us = (sim_chance(w, 500) ? 1 : 4) * SECOND;
     all->late = !w->is_calm && sim_chance(w, 500) ? 200 : 0;
     if (!w->feed)
         rests_init(w);
-    ring.level = LEVEL_QUERIES;
+    ring.level = w->options.ordered ? LEVEL_COMPOSITE_INDEXES : LEVEL_QUERIES;
     if (ring_new(&ring, members_intern, w, &w->rings[0]) < 0)
         abort();
     ring_unref(first);
@@ -310,7 +316,7 @@ const struct querier *queries_ask(struct world *w, uint32_t node, uint64_t us)
 
 static void take_page(struct world *w, struct querier *q, struct wire_scan_result page)
 {
-    bool goes_after = page.n_records > 0 && sim_chance(w, 150);
+    bool goes_after = page.n_records > 0 && !q->inquiry.is_ordered && sim_chance(w, 150);
 
     if (goes_after)
         page.n_records = 1 + sim_below(w, page.n_records);

@@ -1,5 +1,6 @@
 /* queries: `sim --queries`, which goes with every other mode. Values are JSON, queriers ask for
- * match pages as the library plans them, and an operator creates, drops and rebuilds indexes.
+ * match pages as the library plans them, and an operator creates, drops and rebuilds indexes. With
+ * --ordered, each global index has the other field as its order.
  *
  *   queries         the queriers, page by page        queries_check  what must hold of answers
  *   queries_values  documents, and their kinds        queries_index  the operator; entries on disks
@@ -10,6 +11,7 @@
 #define QUOIT_SIM_QUERIES_H
 
 #include "proto/query/partial_result.h"
+#include "server/core/request/global_index_entry.h"
 #include "tests/sim/queries_values.h"
 
 /* One more, the last, asks only what queries_end.c gives it. */
@@ -37,6 +39,8 @@ struct inquiry {
     uint32_t n_top;
     bool is_lookup;  /* it names a global index */
     bool seeks_many; /* with IN. The library then folds by itself, so it has plain rows here */
+    bool is_ordered, descends; /* of a lookup: its index has an order; it asks for the reverse */
+    enum field_name order;
     char text[4096];
     size_t text_len;
     struct parameter {
@@ -73,6 +77,7 @@ struct querier {
     /* A bit for each key: it was dropped or opened meanwhile; was given; was given by this part. */
     uint64_t void_keys, given, given_in_part;
     struct version versions[SIM_KEYS_MAX]; /* with which they were */
+    struct field last; /* of an ordered lookup: the order value of its part's latest row */
     uint64_t n_matches, n_read;
     bool is_whole; /* it has ended; a global index has lacked no match */
 };
@@ -87,8 +92,8 @@ struct sight {
 struct index_entry {
     uint32_t bucket;
     int record; /* the key that it names; -1: none */
-    uint8_t key[QUERIES_NAME_BYTES], sort[QUERIES_NAME_BYTES];
-    size_t key_len;
+    uint8_t key[QUERIES_NAME_BYTES], sort[ENTRY_SORT_BYTES_MAX];
+    size_t key_len, sort_len;
 };
 
 struct entry_write {

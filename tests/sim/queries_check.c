@@ -6,7 +6,9 @@
  *
  *   true       a row is a state that its key may have been in since the page was asked for. It
  *              matches, has not expired, and the user may read it
- *   once       no key is given twice. A lookup of several values may give it in two states
+ *   once       no key is given twice. A lookup of several values, or in an ordered index, may give
+ *              it in two states
+ *   sorted     the rows of one value of an ordered index come in its order, or in reverse
  *   complete   a key that is not given may have been in a state that does not match. A global index
  *              may lack it, and queries_end.c waits until it does not
  *   folded     each count and sum lies between the least and the most that those states allow. The
@@ -194,8 +196,11 @@ static bool shows(const struct querier *q, struct slice value, struct sight sigh
 
     if (q->inquiry.form == FORM_RECORDS)
         return values_read(value, &id) ? id == sight.id : sight.id == 0 && value.len > 0;
-    return row_unpack(value, 1 + N_FIELDS, row) && number_of(&row[0]) == sight.id &&
-           is_field(&row[1], values_field(sight.kind, FIELD_N)) &&
+    for (size_t i = 0; i <= N_FIELDS; i++) { /* keys may follow, by which it is sorted */
+        if (!row_take(&value, &row[i]))
+            return false;
+    }
+    return number_of(&row[0]) == sight.id && is_field(&row[1], values_field(sight.kind, FIELD_N)) &&
            is_field(&row[2], values_field(sight.kind, FIELD_S));
 }
 
@@ -221,20 +226,38 @@ static const char *fault_of(const struct world *w, const struct querier *q, uint
     return may_be_live(w, &q->sent, &p) ? NULL : "which has expired";
 }
 
+/* An index keeps only the beginning of a long text. */
+static bool is_in_order(struct querier *q, struct slice value)
+{
+    uint64_t id = 0;
+    struct field own =
+        values_field(values_read(value, &id) ? id % VALUES_KINDS : 0, q->inquiry.order);
+    int order;
+
+    own.text.len = min_u64(own.text.len, INDEX_STRING_BYTES);
+    order =
+        own.type == q->last.type ? values_compare(own, q->last) : (int)own.type - (int)q->last.type;
+    q->last = own;
+    return !q->given_in_part || (q->inquiry.descends ? order <= 0 : order >= 0);
+}
+
 static void check_row(struct world *w, struct querier *q, const struct wire_record *r)
 {
     int index = client_key_index(w, &r->key);
     uint32_t key = (uint32_t)index;
+    bool may_repeat = index >= 0 && (q->inquiry.is_ordered ||
+                                     (q->inquiry.seeks_many && !has(q->given_in_part, key)));
     const char *fault = NULL;
 
     sim_trace(w, "  call %" PRIu64 " gets key %d: %" PRIx64 ".%" PRIx64, q->call, index,
               r->state.version.hlc, r->state.version.actor);
     if (index < 0 || !q->inquiry.matches[key])
         fault = "which it must not see";
-    else if (has(q->given_in_part, key) ||
-             (has(q->given, key) &&
-              (!q->inquiry.seeks_many || version_compare(q->versions[key], r->state.version) == 0)))
+    else if (has(q->given, key) &&
+             (!may_repeat || version_compare(q->versions[key], r->state.version) == 0))
         fault = "a second time";
+    else if (q->inquiry.is_ordered && !is_in_order(q, r->state.value))
+        fault = "out of order";
     else if (!has(q->void_keys, key))
         fault = fault_of(w, q, key, &r->state);
     if (fault) {
@@ -263,7 +286,7 @@ static void check_tally(struct world *w, struct querier *q, const struct wire_ta
                 (!q->page.n_partitions || check_partition(w, key) == q->page.partition);
     for (size_t i = 0; i < LIMIT_PROGRAM_PATHS; i++)
         n = max_u64(n, t->lacking[i] + t->numbers[i] + t->texts[i]);
-    if (n > most)
+    if (n > most && !q->inquiry.is_ordered) /* there a key may have stale entries beside its own */
         sim_fail(w, "call %" PRIu64 " is told of %" PRIu64 " records, and may read %" PRIu64,
                  q->call, n, most);
     if (t->is_sifted && q->inquiry.only_len > 0)

@@ -299,6 +299,21 @@ static const struct hidden *draw_index(struct world *w, uint32_t key)
     return NULL;
 }
 
+/* Only orders that the keys or the index have. */
+static void draw_order(struct world *w, struct inquiry *s, const struct hidden *index)
+{
+    if (index) {
+        s->is_ordered = true;
+        s->order = (enum field_name) !index->field;
+        s->descends = !s->seeks_many && sim_chance(w, 500);
+    }
+    if (s->descends)
+        say(s, " ORDER BY %s DESC, _key DESC, _sort DESC", values_names[s->order]);
+    else if (!index && s->form == FORM_ROWS &&
+             bucket_scheme(expiry_bucket(w, s->key)) == SCHEME_RANGE)
+        say(s, " ORDER BY _key DESC, _sort DESC");
+}
+
 static void draw_any(struct world *w, uint32_t key, struct inquiry *ret)
 {
     const struct hidden *index = draw_index(w, key);
@@ -307,6 +322,8 @@ static void draw_any(struct world *w, uint32_t key, struct inquiry *ret)
     *ret = (struct inquiry){.key = key, .level = client_draw_level(w)};
     ret->form = sim_chance(w, 200) ? FORM_RECORDS : (enum form)sim_below(w, N_FORMS);
     ret->is_lookup = index != NULL;
+    if (index && w->options.ordered) /* the library would shape and fold the records by itself */
+        ret->form = FORM_RECORDS;
     ret->seeks_many = index && ret->form <= FORM_ROWS && sim_chance(w, 500);
     ret->n_top = 1 + (uint32_t)sim_below(w, 3);
     begin(w, ret, index ? queries_index_name(true, index->field) : NULL);
@@ -323,6 +340,8 @@ static void draw_any(struct world *w, uint32_t key, struct inquiry *ret)
     if (!index && sim_chance(w, 200))
         draw_rights(w, ret);
     end(w, ret, &truth);
+    if (w->options.ordered)
+        draw_order(w, ret, index);
 }
 
 static bool may_match(const struct world *w, const struct inquiry *s)
@@ -349,6 +368,8 @@ void queries_state(struct world *w, uint32_t key, enum field_name field, uint32_
     struct truths truth;
 
     *ret = (struct inquiry){.key = key, .level = LEVEL_QUORUM, .is_lookup = index != NULL};
+    ret->is_ordered = index && w->options.ordered;
+    ret->order = (enum field_name) !field;
     begin(w, ret, index);
     say_atom(ret, &a);
     judge_all(w, &a, &truth);

@@ -13,6 +13,7 @@
 #include "proto/base/number.h"
 #include "server/core/index/build_complete_check.h"
 #include "server/core/index/checkpoint.h"
+#include "server/core/index/delete_stale_entries.h"
 #include "server/core/placement/job.h"
 #include "server/core/request/global_index_entry.h"
 #include "server/core/ring/buckets.h"
@@ -82,10 +83,11 @@ static void give_order(struct world *w)
                                        .name = slice_str(queries_index_name(is_global, field)),
                                        .is_global = is_global};
     const struct bucket_index *made;
+    const char *by = is_global && w->options.ordered ? values_names[!field] : "";
+    struct slice rest;
     struct path path;
-    size_t end;
 
-    if (path_parse(slice_str(values_names[field]), &path, &end))
+    if (index_fields_parse(slice_str(values_names[field]), slice_str(by), &path, &rest))
         abort();
     order.path = path_slice(&path);
     order.on = slice_str(is_global && bucket_is_own(order.bucket) ? "any" : "");
@@ -137,9 +139,7 @@ static bool is_entry(const struct world *w, const struct key *key)
 
 static struct key key_of(const struct index_entry *e)
 {
-    return (struct key){
-        e->bucket, slice_of(e->key, e->key_len),
-        slice_of(e->sort, e->key_len == INDEX_ENTRY_KEY_BYTES ? ENTRY_SORT_BYTES : 0)};
+    return (struct key){e->bucket, slice_of(e->key, e->key_len), slice_of(e->sort, e->sort_len)};
 }
 
 static struct index_entry *find_entry(struct queries *all, const struct key *key)
@@ -150,7 +150,7 @@ static struct index_entry *find_entry(struct queries *all, const struct key *key
         abort();
     slice_put(e.key, key->partition);
     if (e.key_len == INDEX_ENTRY_KEY_BYTES)
-        slice_put(e.sort, key->sort);
+        e.sort_len = (size_t)(slice_put(e.sort, key->sort) - e.sort);
     for (size_t i = 0; i < all->n_entries; i++)
         if (all->entries[i].bucket == e.bucket &&
             memcmp(all->entries[i].key, e.key, sizeof(e.key)) == 0 &&
@@ -364,7 +364,8 @@ bool queries_note_entry(struct world *w, const struct node *n, const struct stor
     if (!e)
         return false;
     if (!is_entry(w, &op->key)) {
-        if (!op->state.deleted && queries_has_index(w, index))
+        if (!op->state.deleted && queries_has_index(w, index) &&
+            !slice_equal(op->key.partition, slice_str(CHANGE_MARK_KEY)))
             check_fed(w, index, op);
         return true;
     }

@@ -55,7 +55,8 @@ bool queries_plan(struct world *w, struct querier *q)
     if (at < 0 || !parse(w, &q->inquiry, &p->statement))
         return false;
     bucket = wire_ring_bucket(ring, (size_t)at);
-    if (select_plan_make(&p->plan, &p->statement, &bucket, true, LEVEL_QUERIES) < 0)
+    if (select_plan_make(&p->plan, &p->statement, &bucket,
+                         (struct select_plan_setting){.level = LEVEL_QUERIES}) < 0)
         return false;
     if (!p->plan.is_empty &&
         query_init_match(&p->query, &p->plan.query, bucket.id, &p->plan.match, &why) < 0)
@@ -85,7 +86,7 @@ void queries_plan_free(struct querier *q)
 
 const struct program *queries_program(const struct querier *q)
 {
-    return &q->plan->statement.program;
+    return &q->plan->plan.program;
 }
 
 struct wire_scan_request queries_first_page(const struct querier *q)
@@ -106,6 +107,7 @@ struct wire_scan_request queries_first_page(const struct querier *q)
         page.select = &p->selection;
     if (match->question.entries) {
         p->question.sought = match->points[q->part];
+        p->question.reverse = p->plan.order.descends;
     } else if (match->n_points > 0) {
         page.range.key = match->points[q->part];
     } else if (!bucket_is_own(p->query.bucket)) {

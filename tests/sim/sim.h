@@ -558,6 +558,7 @@ struct sim_options {
     bool partitions; /* most keys lie in buckets with partitions of their own */
     bool feed;       /* buckets have feeds, and readers keep copies */
     bool queries;    /* values have fields, and buckets have indexes and are queried */
+    bool ordered;    /* with queries: global indexes have an order */
     bool timelines;  /* with either: they advance with a majority, and nodes stay down for long */
     bool balance;    /* balances by load change primaries and move slots */
     bool skew;       /* the run begins with the story of a skewed cluster */

@@ -40,6 +40,7 @@ unit_tests = {
     'common': tls_dep,
     'datum': [rigs['query'], openssl_dep],
     'descriptor': pb_dep,
+    'index_fields': [rigs['query']],
     'json_edit': [rigs['query'], dependency('sqlite3'),
       declare_dependency(link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=realloc'])],
     'json_parser': [rigs['query'], jansson_dep],

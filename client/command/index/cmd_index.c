@@ -14,6 +14,7 @@ struct task {
     struct text what;        /* "admin index drop by_age", for messages */
     const char *bucket_name; /* NULL: list all buckets */
     struct quoit_index index;
+    struct buf paths; /* of index.path */
     struct quoit_indexes told;
 };
 
@@ -252,7 +253,7 @@ static int drop(struct task *t)
         return code;
     if (cli_talks(t->cli))
         layout_words("", 0, "Without the index %s on %s, %s. No record is changed.", t->index.name,
-                     text_safe(index->path).s,
+                     text_safe(index_definition(index).s).s,
                      index->is_global ? "queries that name it fail" : "queries read more records");
     json = fields_add(index_json(index), field_bool("dropped", !is_trial));
     code = is_trial ? CLI_OK : confirm(t->cli, "Drop it?");
@@ -286,17 +287,23 @@ static const struct action {
      0,
      "no argument; -b names a bucket"},
     {{.name = "create",
-      .usage = "NAME PATH",
-      .summary = "Create an index on a field, and build it.",
-      .about = "PATH looks like .age, .address.city or '.tags[0]'. The entries of a --global\n"
-               "index contain keys: if the bucket's partitions have different pins, --index-on\n"
-               "says which nodes may store them.\n\n"
+      .usage = "NAME PATH...",
+      .summary = "Create an index, and build it.",
+      .about = "PATH looks like .age, .address.city or '.tags[0]'. A --global index may have up\n"
+               "to four, among them _key or _tenant (the key up to its first ':'). A query must\n"
+               "fix each of them. With --order-by, the index also serves ORDER BY and ranges on\n"
+               "one more field, and PATH is optional.\n\n"
+               "The entries of a --global index contain keys, and the values of --order-by. If\n"
+               "the bucket's partitions have different pins, --index-on says which nodes may\n"
+               "store them.\n\n"
                "The command waits for the build, while reads and writes continue. Ctrl-C only\n"
                "stops waiting; repeat the command to wait again. It gives up if a node is down\n"
                "or full and the build stalls for four times --timeout.",
-      .examples = "  quoit admin index create by_age -b users .age\n"
-                  "  quoit admin index create by_mail -b users .email --global\n",
-      .options = OPTIONS(OPT_GLOBAL, OPT_INDEX_ON, OPT_NO_WAIT)},
+      .examples =
+          "  quoit admin index create by_age -b users .age\n"
+          "  quoit admin index create by_mail -b users .email --global\n"
+          "  quoit admin index create open -b orders --global _key .status --order-by .at\n",
+      .options = OPTIONS(OPT_GLOBAL, OPT_ORDER_BY, OPT_INDEX_ON, OPT_NO_WAIT)},
      create,
      2,
      "a NAME and a PATH, like by_age .age; -b names the bucket"},
@@ -330,6 +337,37 @@ static const struct action {
      "the NAME of the index; -b names its bucket"},
 };
 
+static bool has_its_arguments(const struct opt_values *o, const struct action *action)
+{
+    if (action->run == create)
+        return o->n_args >= 2 + action->n_args - (o->of[OPT_ORDER_BY] != NULL);
+    return o->n_args <= 1 || o->n_args == 2 + action->n_args;
+}
+
+static int read_definition(struct task *t)
+{
+    const struct opt_values *o = &t->cli->opt;
+    bool ok = true;
+
+    for (int i = 3; i < o->n_args; i++)
+        ok = ok && buf_append_slice(&t->paths, slice_str(i > 3 ? ", " : "")) == 0 &&
+             buf_append_slice(&t->paths, slice_str(o->args[i])) == 0;
+    if (!ok || buf_append(&t->paths, "", 1) < 0)
+        return report_exit(CLI_ERROR, "%s: out of memory", t->what.s);
+    t->index.path = (const char *)t->paths.data;
+    t->index.order_by = o->of[OPT_ORDER_BY];
+    t->index.is_global = o->of[OPT_GLOBAL] != NULL;
+    if (t->index.order_by && !*t->index.order_by)
+        return report_usage(t->cli, "--order-by takes the PATH of a field, like .created");
+    if (t->index.tag && !t->index.is_global)
+        return report_usage(t->cli,
+                            "--index-on needs --global: a local index is stored with its records");
+    if (!t->index.is_global && (t->index.order_by || o->n_args > 4))
+        return report_usage(
+            t->cli, "%s: a local index has one PATH and no --order-by: add --global", t->what.s);
+    return CLI_OK;
+}
+
 static int read_line(struct task *t, const struct action *action)
 {
     const struct cli *cli = t->cli;
@@ -338,7 +376,7 @@ static int read_line(struct task *t, const struct action *action)
     if (cli_check_options(cli, t->what.s, action->verb.options) != CLI_OK ||
         cli_tag(cli, OPT_INDEX_ON, &t->index.tag) != CLI_OK)
         return CLI_USAGE;
-    if (o->n_args > 1 && o->n_args != 2 + action->n_args)
+    if (!has_its_arguments(o, action))
         return report_usage(cli, "%s takes %s", t->what.s, action->needs);
     if (action->run != list || opt_is_typed(o, OPT_BUCKET))
         t->bucket_name = o->of[OPT_BUCKET] ? o->of[OPT_BUCKET] : BUCKET_DEFAULT_NAME;
@@ -347,17 +385,14 @@ static int read_line(struct task *t, const struct action *action)
     if (action->run == list)
         return CLI_OK;
     t->index.name = o->args[2];
-    t->index.path = action->run == create ? o->args[3] : NULL;
-    t->index.is_global = o->of[OPT_GLOBAL] != NULL;
     if (!bucket_name_is_valid(slice_str(t->index.name)))
         return report_usage(cli,
                             "%s: %s is no NAME, which has 1 to 64 letters, digits, '-', '_' and "
                             "'.', and begins with a letter or a digit",
                             t->what.s, t->index.name);
-    if (t->index.tag && !t->index.is_global)
-        return report_usage(cli,
-                            "--index-on needs --global: a local index is stored with its records");
     text_append(&t->what, " %s", t->index.name);
+    if (action->run == create)
+        return read_definition(t);
     return action->run == drop ? confirm_possible(cli, "drops the index", "shows what that means")
                                : CLI_OK;
 }
@@ -380,25 +415,27 @@ static int cmd_admin_index(struct cli *cli)
     if (code == CLI_OK && t.bucket_name)
         code = cli_admin_bucket(cli, t.what.s, t.bucket_name, &t.index.bucket);
     t.index.bucket = bucket_plain_id(t.index.bucket);
-    return code == CLI_OK ? action->run(&t) : code;
+    code = code == CLI_OK ? action->run(&t) : code;
+    buf_deinit(&t.paths);
+    return code;
 }
 
 const struct verb verb_admin_index = {
     .name = "admin index",
-    .usage = "[list|create|show|rebuild|drop] [NAME [PATH]]",
+    .usage = "[list|create|show|rebuild|drop] [NAME [PATH...]]",
     .summary = "Create, list and drop secondary indexes on JSON fields.",
-    .about = "An index lets `quoit query` find records by one field without a full scan. A\n"
-             "bucket can have 8 indexes.\n\n"
+    .about = "An index lets `quoit query` find records by their fields without a full scan.\n"
+             "A bucket can have 8 indexes.\n\n"
              "A local index supports =, IN, LIKE and ranges. Queries use it automatically and\n"
              "return the same results, but still contact every partition.\n\n"
              "A global index supports = and IN, and finds a value in a single partition. It is\n"
              "updated asynchronously (`list` shows its LAG), so a query must opt in with\n"
-             "`USE INDEX (NAME)`.",
+             "`USE INDEX (NAME)`. With --order-by it serves sorted listings, page by page.",
     .examples = "  quoit admin index create by_age -b users .age\n"
                 "  quoit admin index list\n",
     .actions = {ACTIONS(actions)},
     .outputs = "table|json|jsonl",
-    .options = OPTIONS(OPT_GLOBAL, OPT_INDEX_ON, OPT_NO_WAIT, OPT_YES, OPT_DRY_RUN),
+    .options = OPTIONS(OPT_GLOBAL, OPT_ORDER_BY, OPT_INDEX_ON, OPT_NO_WAIT, OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPT_BUCKET, OPTS_OF_REQUEST, OPT_QUIET),
     .wordings = WORDINGS({OPT_BUCKET, "NAME", "the bucket of the index [default]"},
                          {OPT_NO_WAIT, NULL, "do not wait for the build to finish"}),
@@ -406,6 +443,6 @@ const struct verb verb_admin_index = {
              "      6 outcome unknown (run it again), 8 no quorum, 9 refused, 10 it is\n"
              "      defined, and its build has stalled, 130 Ctrl-C: the build continues",
     .see_also = "quoit query, quoit admin bucket",
-    .max_args = 3,
+    .max_args = INT_MAX,
     .run = cmd_admin_index,
 };

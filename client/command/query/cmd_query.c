@@ -267,11 +267,20 @@ static int print_rows(struct run *run)
 
 /* ---- the end ------------------------------------------------------------------------------- */
 
+/* True if a listing has ended among stale entries, with fewer rows than were asked for. */
+static bool is_cut_short(const struct run *run)
+{
+    return run->scan_summary.code == 0 && run->plan.streams && run->progress.page &&
+           run->progress.n_rows < run->plan.limit;
+}
+
 static json_t *outcome_json(const struct run *run)
 {
     const struct quoit_select_progress *p = &run->progress;
+    struct scan_summary summary = run->scan_summary;
 
-    return FIELDS({scan_summary_field(&run->scan_summary), field_text("page", p->page),
+    summary.code = is_cut_short(run) ? -QUOIT_ERR_DEADLINE : summary.code; /* not `complete` */
+    return FIELDS({scan_summary_field(&summary), field_text("page", p->page),
                    field_bool("truncated", p->is_truncated), field_int("read", p->n_read),
                    field_int("not_json", p->n_not_json),
                    field_texts("remarks", p->remarks, p->n_remarks)});
@@ -300,7 +309,10 @@ static int report_summary(struct run *run)
         report("query: %s.", p->remarks[i]);
     if (p->n_gaps > 0)
         judge_gaps(run);
-    code = scan_summary_report(&run->scan_summary);
+    code = is_cut_short(run)
+               ? report_exit(CLI_PARTIAL, "query: INCOMPLETE after %s, among stale index entries.",
+                             text_counted(p->n_rows, "row").s)
+               : scan_summary_report(&run->scan_summary);
     if (run->printer.is_partial)
         report("query: the rows are computed from the other partitions alone.");
     if (cli->output != OUTPUT_JSON && (code != CLI_OK || !cli->quiet))
@@ -410,10 +422,10 @@ const struct verb verb_query = {
              "with \\N for NULL. In CSV, text that a spreadsheet would run as a formula is\n"
              "prefixed with an apostrophe. Unreadable partitions are reported on stderr, and\n"
              "the result covers the rest. Plain rows can be paginated with --page, as in\n"
-             "`quoit scan`.\n\n"
-             "What the nodes cannot compute runs in this process, on SQLite. Such a query has\n"
-             "no pages, fails if a partition is unreadable, and may spill to $TMPDIR;\n"
-             "--max-temp 0 forbids that.\n\n"
+             "`quoit scan`, and so can rows in the order of their keys or of an index.\n\n"
+             "What the nodes cannot compute runs in this process, on SQLite. Such a query\n"
+             "fails if a partition is unreadable, and may spill to $TMPDIR; --max-temp 0\n"
+             "forbids that. It has pages only in the order of the keys or of an index.\n\n"
              "UPDATE and DELETE count their rows and ask before they write. Each row is\n"
              "atomic, but the statement is not. UPDATE needs a strong bucket.\n\n"
              "With --strict, a warning is an error. A query may have printed rows by then;\n"

@@ -24,7 +24,7 @@ void indexes_compare(struct restore *r, struct target *t, const struct definitio
         }
         if (kept && !definition_same_index(kept, &index))
             outcome_note(r, "the bucket %s keeps its own index %s, a %s one on %s", t->name,
-                         kept->name, index_kind(kept), kept->path);
+                         kept->name, index_kind(kept), index_definition(kept).s);
         else if (kept && strcmp(kept->tag, index.tag) != 0)
             outcome_note(r, "the index %s of the bucket %s keeps its own --index-on", kept->name,
                          t->name);
@@ -64,7 +64,7 @@ static int make(struct restore *r, struct target *t, bool is_first, struct text 
             return outcome_failed(
                 r, text_format("creating the index %s of %s", index.name, t->name).s, &result);
         outcome_note(r, "the bucket %s has not got its index %s on %s: %s", t->name, index.name,
-                     index.path, result.text);
+                     index_definition(&index).s, result.text);
     }
     return CLI_OK;
 }

@@ -194,6 +194,8 @@ static int unpack(struct slice s, struct page_token *token)
     if (s.len < HEAD_BYTES)
         return -ERR_BAD_REQUEST;
     format = take_number(&s, 1);
+    if (format == PAGE_TOKEN_LISTING) /* it is sound, and its hash of 0 fits no query */
+        return 0;
     if (format != PAGE_TOKEN_FORMAT && format != PAGE_TOKEN_SUBRANGES)
         return -ERR_FORMAT;
     token->query_hash = take_number(&s, 4);

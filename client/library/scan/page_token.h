@@ -31,6 +31,8 @@
 
 #define PAGE_TOKEN_FORMAT 1u
 #define PAGE_TOKEN_SUBRANGES 2u
+#define PAGE_TOKEN_LISTING 3u /* of an ordered index: client/select/listing.c */
+#define PAGE_TOKEN_DAMAGED "the page token is damaged"
 /* Length of the longest text: each subrange has the longest bounds and position. */
 #define PAGE_TOKEN_TEXT_MAX                                                                        \
     ((15 + (size_t)UNREAD_RANGES_MAX * (8 + 2 * LIMIT_KEY_BYTES + LIMIT_CURSOR_BYTES)) * 4 / 3 + 1)

@@ -50,6 +50,7 @@ static int read_range(struct query *query, const struct quoit_query *asked)
                           .reverse = asked->reverse};
     struct order_span keys = {slice_of(asked->start, asked->start_len),
                               slice_of(asked->end, asked->end_len)};
+    bool has_points = query->match && query->match->n_points > 0;
     uint8_t end[LIMIT_KEY_BYTES];
     int r;
 
@@ -62,9 +63,11 @@ static int read_range(struct query *query, const struct quoit_query *asked)
         narrow(&range, prefix, end);
     else
         range.prefix = prefix;
+    range.reverse &= !has_points; /* the requests name their keys */
     r = scan_range_check_in(query->bucket, &range);
     if (r < 0)
         return r;
+    range.reverse = asked->reverse;
     query->range = scan_range_copy(&range, query->bytes);
     query->keys = order_span_copy(keys, &query->keys_bytes);
     query->is_empty =
@@ -127,7 +130,7 @@ static int read_token(struct query *query, const char *text, const char **ret_wh
     int r = page_token_read(text, &query->token);
 
     if (r == -ERR_BAD_REQUEST)
-        return wrong(ret_why, "the page token is damaged");
+        return wrong(ret_why, PAGE_TOKEN_DAMAGED);
     if (r == -ERR_FORMAT)
         return wrong(ret_why, "the page token was created by a newer version of quoit");
     if (r < 0)

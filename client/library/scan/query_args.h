@@ -79,7 +79,8 @@ bool query_aim(struct query *query, uint32_t index);
  * sentence. query_deinit accepts a query that has failed. */
 int query_init(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
                const char **ret_why);
-/* The same for a select, whose `theirs` has no key. `match` may be NULL. */
+/* The same for a select, whose `theirs` has a key only as the scope of a lookup.
+ * `match` may be NULL. */
 int query_init_match(struct query *query, const struct quoit_query *theirs, uint32_t bucket,
                      const struct query_match *match, const char **ret_why);
 /* Makes it the same query of another bucket. 0, -ERR_NO_MEMORY, or -ERR_SWITCHED: it has a token

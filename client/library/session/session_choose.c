@@ -151,7 +151,8 @@ static uint32_t partition_of(const struct session *s, struct session_slot *r)
     if (r->wire.op == OP_CHANGES)
         return followed_partition(s, r);
     if (slot_entries(&r->wire)) {
-        index_entry_key(scan->question->sought, &route_ring(s->route)->space, entry);
+        index_entry_key(scan->question->sought, scan_range_scope(&scan->range),
+                        &route_ring(s->route)->space, entry);
         key = (struct key){.bucket = slot_entries(&r->wire), .partition = {entry, sizeof(entry)}};
     } else if (r->wire.op == OP_SCAN && scan->range.key.len > 0) {
         key.partition = scan->range.key;

@@ -8,10 +8,10 @@ static PyObject *index_list(const struct quoit_indexes *told)
     for (size_t i = 0; list && i < told->n_indexes; i++) {
         const struct quoit_index *x = told->indexes[i];
 
-        list =
-            native_append(list, Py_BuildValue("ssNiziIK", x->bucket_name, x->name,
-                                              native_text(x->path), x->is_global, x->tag, x->state,
-                                              x->permille, (unsigned long long)x->lag_ms));
+        list = native_append(
+            list, Py_BuildValue("ssNiziIKN", x->bucket_name, x->name, native_text(x->path),
+                                x->is_global, x->tag, x->state, x->permille,
+                                (unsigned long long)x->lag_ms, native_text(x->order_by)));
     }
     return list;
 }
@@ -25,9 +25,9 @@ PyObject *native_index(PyObject *self, PyObject *args)
     struct quoit_result r;
     int is_global = false;
 
-    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "|sspz", &index.bucket,
+    if (!PyArg_ParseTuple(args, "I" NATIVE_OPTIONS "|sspzz", &index.bucket,
                           NATIVE_OPTIONS_INTO(self, o), &index.name, &index.path, &is_global,
-                          &index.tag) ||
+                          &index.tag, &index.order_by) ||
         !native_enter(h))
         return NULL;
     index.is_global = is_global;

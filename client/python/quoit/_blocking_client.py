@@ -2,7 +2,7 @@
 too."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any, Literal, TypeVar, overload
 
 from . import (_arguments, _codecs, _execute, _handle, _indexes, _limits, _native, _query, _results,
@@ -178,7 +178,8 @@ class Client(Bucket[bytes, Data]):
         Nothing is sent or checked before the first row is asked for. It needs level 5 of the
         cluster, and reads the whole bucket unless keys or an index narrow it.
 
-        page, deadline: as in `scan`. Only plain rows without ORDER BY have tokens.
+        page, deadline: as in `scan`. Only plain rows have tokens: those without ORDER BY, or in the
+            order of the keys or of an index. You have all rows only if `page` is None at the end.
         parallel: partitions that are read at a time; by default 16 to 512.
         max_partitions: raise Invalid if it would read more.
         max_temp: bytes of temporary files for large joins, groups and sorts; by default 4 GiB.
@@ -187,7 +188,7 @@ class Client(Bucket[bytes, Data]):
 
         Raises Invalid for a mistake in the text, and Incomplete if partitions could not be read:
         after the plain rows of the others, but in place of aggregates, groups and sorted rows.
-        A statement that needs SQLite has no tokens, and fails at the first such partition."""
+        A statement that needs SQLite fails at the first such partition."""
         asked = _query.task(text, parameters, options(consistency, timeout), parallel,
                             max_partitions, max_temp, strict)
         return Query(self._pool, asked, page, deadline)
@@ -223,7 +224,8 @@ class Client(Bucket[bytes, Data]):
         """Lists the indexes of all buckets, with their states."""
         return self._pool.run(_handle.DEFAULT, _indexes.listing, (None, options(None, timeout)))
 
-    def create_index(self, bucket: str, name: str, path: str, *, kind: IndexKind = "local",
+    def create_index(self, bucket: str, name: str, path: str | Sequence[str], *,
+                     kind: IndexKind = "local", order_by: str | None = None,
                      on: str | None = None, wait: Seconds | None = None,
                      timeout: Seconds | None = None) -> IndexInfo:
         """Creates an index on a field, like "age" or "address.city", which the nodes then build.
@@ -232,9 +234,11 @@ class Client(Bucket[bytes, Data]):
         kind: queries use a "local" index by themselves, and it changes no answer. A "global" one
             finds a value in one partition, and may lack recent writes; a query must name it with
             USE INDEX, and fails until it is built.
+        path: a global index may have a list of up to four, among them "_key" or "_tenant".
+        order_by: sorts a global index by this field, so that it serves ORDER BY page by page.
         on: for a global index of a pinned bucket, the tag of the nodes for its entries, or "any".
         wait: wait up to this long for the build. The `state` of the result tells if it is done."""
-        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait)
+        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait, order_by)
         return self._pool.run(bucket, _indexes.create, task)
 
     def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:

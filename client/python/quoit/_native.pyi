@@ -216,10 +216,11 @@ class Handle:
         fields of a RowCounts; or for a mistake in the text, what select_begin returns."""
 
     def index(self, bucket: int, options: Options, name: str = ..., path: str = ...,
-              is_global: bool = ..., tag: str | None = ..., /) -> tuple[int, Any]:
+              is_global: bool = ..., tag: str | None = ..., order_by: str | None = ...,
+              /) -> tuple[int, Any]:
         """Creates an index; without a path drops it; without a name lists those of the bucket, or
         with 0 all. Returns the code, and the failure's sentence or a list of (bucket, name, path,
-        is_global, tag, state, permille, lag_ms)."""
+        is_global, tag, state, permille, lag_ms, order_by)."""
 
     def trash(self, options: Options, order: int = ..., bucket: int = ..., drop: int = ...,
               name: str = ..., grace_ms: int = ..., prefix: bytes = ..., start: bytes = ...,

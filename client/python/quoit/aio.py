@@ -18,7 +18,7 @@ shares with python3-quoit: create the loop before the client, or the process can
 
 import asyncio
 import sys
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from threading import Event
 from typing import Any, Literal, TypeAlias, TypeVar, overload
@@ -611,10 +611,11 @@ class Client(Bucket[bytes, Data]):
     async def indexes(self, *, timeout: Seconds | None = None) -> list[IndexInfo]:
         return await self._run_in(_handle.DEFAULT, _indexes.listing, (None, options(None, timeout)))
 
-    async def create_index(self, bucket: str, name: str, path: str, *, kind: IndexKind = "local",
+    async def create_index(self, bucket: str, name: str, path: str | Sequence[str], *,
+                           kind: IndexKind = "local", order_by: str | None = None,
                            on: str | None = None, wait: Seconds | None = None,
                            timeout: Seconds | None = None) -> IndexInfo:
-        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait)
+        task = _indexes.creation(timeout, bucket, name, path, kind, on, wait, order_by)
         return await self._run_in(bucket, _indexes.create, task)
 
     async def drop_index(self, bucket: str, name: str, *, timeout: Seconds | None = None) -> None:

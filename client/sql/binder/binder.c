@@ -58,6 +58,18 @@ static uint64_t limit_of(const struct expr *clause)
     return limit->value.integer < 0 ? UINT64_MAX : (uint64_t)limit->value.integer;
 }
 
+static void note_limit(struct binder *b, struct subquery *q)
+{
+    struct bound_statement *s = b->bound;
+
+    s->limit = limit_of(q->limit);
+    s->has_offset = q->limit && q->limit->first != q->limit->last;
+    s->sorts_to_limit = q->orders && s->limit != UINT64_MAX && !q->arms->is_grouped;
+    if (s->sorts_to_limit && b->options->pushdown == BINDER_PUSH_ALL &&
+        b->options->target_offset == 0)
+        push_order(b, q);
+}
+
 static void run_passes(struct binder *b)
 {
     struct slice text = b->lexer.text;
@@ -82,6 +94,7 @@ static void run_passes(struct binder *b)
     }
     if (b->options->pushdown != BINDER_PUSH_NOTHING)
         push_down(b);
+    note_limit(b, b->top);
     if (!b->options->is_shallow) {
         checks_place(b);
         index_joins(b);
@@ -89,7 +102,6 @@ static void run_passes(struct binder *b)
     b->bound->n_places = 0; /* those of folded constants */
     emit_query(b, b->top);
     b->bound->sql = binder_keep(b, buf_slice(&b->out));
-    b->bound->limit = limit_of(b->top->limit);
     name_columns(b, b->top->arms);
 }
 

@@ -35,6 +35,7 @@ struct binder_options {
     enum binder_pushdown pushdown;
     size_t target_offset; /* of the bucket that an UPDATE or DELETE writes; 0 in a query */
     bool is_shallow;      /* adds no checks and no reader of times, which would nest it deeper */
+    bool is_listing;      /* the table that has an order_by gives its rows in that order */
     /* Runs `sql`, a SELECT of one constant expression. The bytes of *ret are valid until the next
      * call. Returns 0, or a failure, with which the binding ends; `why` then has a sentence. */
     int (*evaluate)(void *ctx, const char *sql, struct datum *ret, char *why, size_t why_bytes);
@@ -81,6 +82,8 @@ struct bound_table {
      * is a record, and the first two columns are _key and _sort. */
     bool is_grouped;
     const char *group_by; /* the numbers of the first columns, "1, 2"; "": none */
+    const char *order_by; /* the statement's clause, if it could be the table's; else NULL */
+    bool is_listing;      /* it is: SQLite does not sort, and must read the table in one pass */
     bool skips_sort_keys; /* of `LEFT JOIN b ON b._key = path`: records with one are no rows */
     const struct bound_column *columns;
     size_t n_columns;
@@ -103,6 +106,8 @@ struct bound_statement {
     bool *is_stored;
     size_t n_columns;
     uint64_t limit; /* of its rows; UINT64_MAX: none; 0 also if SQLite computes it */
+    bool has_offset;
+    bool sorts_to_limit; /* it has ORDER BY and LIMIT, and no groups */
     struct bound_check *checks;
     struct bound_probe *probes;
     size_t n_checks, n_probes;

@@ -164,7 +164,7 @@ void times_emit_argument(struct binder *b, const struct expr *call, struct expr 
 /* Whether a date function in it gives NULL for a time. It then needs a check, and is not folded. */
 bool times_has_unreadable(struct binder *b, struct expr *constant);
 
-/* ---- native.c: text for the native planner; push_filters.c, push_groups.c ---- */
+/* ---- native.c: text for the native planner; push_*.c ---- */
 void native_put_literal(struct binder *b, const struct expr *e);
 void native_put_test(struct binder *b, const struct expr *test, const char *subject);
 /* Whether the native parser takes a text. native_takes cuts it from `out`. */
@@ -183,6 +183,8 @@ void native_finish_table(struct binder *b, const struct source *s);
 bool push_is_nullable(const struct source *s, const struct source *until);
 void push_filters(struct binder *b, const struct arm *arm);
 void push_groups(struct binder *b, struct arm *arm);
+/* For the outermost query, which has an ORDER BY and a LIMIT. */
+void push_order(struct binder *b, struct subquery *q);
 
 /* ---- index_joins.c ---- */
 void index_joins(struct binder *b);

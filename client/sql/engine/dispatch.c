@@ -114,12 +114,11 @@ static int parse(struct quoit_select *s, struct slice text, const struct quoit_s
     e = keep_source(s, text, how, !is_native || s->statement.uses_number_text, mistake);
     if (e == 0 && !is_native)
         e = open_on_sqlite(s, forced < 0 ? BINDER_PUSH_ALL : (enum binder_pushdown)forced, mistake);
-    if (e < 0 || !how->page)
+    if (e < 0 || !how->page ||
+        (is_native ? !s->statement.program.is_grouped : s->sql->bound.sorts_to_limit))
         return e;
     return select_refuse(mistake, -ERR_BAD_REQUEST,
-                         is_native
-                             ? "a query with aggregates, groups or ORDER BY takes no page token"
-                             : "a statement that runs on SQLite takes no page token");
+                         is_native ? SELECT_SORT_HAS_NO_PAGES : RUN_HAS_NO_PAGES);
 }
 
 static int fill(struct quoit_select *s, const char *text, const struct quoit_select_how *how,

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/sql/engine/run_state.h"
+#include "proto/base/c_string.h"
 
 /* Requests for the next pages leave only between turns, and the nodes should not idle. */
 #define READING_TURN_MS 2u
@@ -50,6 +51,9 @@ int sql_read_open(struct sql_run *run, size_t table, const char *text,
     if (t && run->bound.tables[table].is_target)
         s->supplied = parent->supplied;
     e = statement_parse(&s->statement, slice_str(text), parameters, n_parameters, &mistake);
+    if (e == 0 && t && run->bound.tables[table].is_listing && parent->page &&
+        s->statement.program.n_orders > 0 && !(s->page = strdup(parent->page)))
+        e = -ERR_NO_MEMORY;
     if (e < 0) {
         free_read(read);
         return e == -ERR_NO_MEMORY ? sql_run_fail_memory(run) : SQL_READ_REFUSED;
@@ -162,6 +166,39 @@ int sql_read_prepare(struct sql_read *read)
     return await(read, select_prepare);
 }
 
+/* The statement's own plan, or else that of any other sort. */
+static void take_order(struct sql_run *run, const struct select_plan *plan)
+{
+    run->is_listing = plan && plan->order.source;
+    /* Lookups in another table read this one ahead of the rows. */
+    run->has_tokens = run->is_listing && !run->bound.has_offset && run->bound.n_tables == 1;
+    if (!run->is_listing)
+        run->advice = plan ? c_string_keep(&run->arena, slice_str(plan->advice))
+                           : SELECT_PLAN_SORTS_ALL ". " SELECT_PLAN_SERVED_ORDERS;
+}
+
+int sql_read_try_order(struct sql_run *run)
+{
+    const struct bound_table *t = run->bound.tables;
+    struct sql_read *read = NULL;
+    char *text = NULL;
+    int e = 0;
+
+    while (t < run->bound.tables + run->bound.n_tables && !t->order_by)
+        t++;
+    if (t < run->bound.tables + run->bound.n_tables) {
+        if (asprintf(&text, "SELECT * FROM %s%s%s%s LIMIT 1", t->from, t->where[0] ? " WHERE " : "",
+                     t->where, t->order_by) < 0)
+            return sql_run_fail_memory(run);
+        e = sql_read_open(run, SIZE_MAX, text, t->parameters, t->n_parameters, &read);
+        free(text);
+    }
+    if (e >= 0 && (!read || sql_read_prepare(read) == 0))
+        take_order(run, read ? &read->select.plan : NULL);
+    sql_read_close(read);
+    return run->code;
+}
+
 int sql_read_explain(struct sql_read *read, const struct quoit_select_plan **ret)
 {
     int e;
@@ -263,6 +300,16 @@ static void add_to_sum(struct sql_read **sum, struct sql_read *read)
     free_read(read);
 }
 
+static void keep_token(struct sql_read *read)
+{
+    struct quoit_select_progress progress = {.size = sizeof(progress)};
+    struct sql_run *run = read->run;
+
+    if (select_progress(&read->select, &progress) < 0 ||
+        (progress.page && !(run->page = c_string_keep(&run->arena, slice_str(progress.page)))))
+        sql_run_fail_memory(run);
+}
+
 void sql_read_close(struct sql_read *read)
 {
     struct sql_read **link;
@@ -272,6 +319,9 @@ void sql_read_close(struct sql_read *read)
     for (link = &read->run->reads; *link != read;)
         link = &(*link)->next;
     *link = read->next;
+    if (read->run->has_tokens && read->select.statement.program.n_orders > 0 &&
+        read->select.n_rows > 0)
+        keep_token(read);
     count(&read->run->closed, &read->select);
     read->run->closed.n_partitions = read->run->closed.n_done; /* the rest was not needed */
     if (read->table)

@@ -183,6 +183,7 @@ void sql_run_progress(struct sql_run *run, struct quoit_select_progress *ret)
         run->total.tally.n_read = counts.n_read;
         run->total.tally.n_not_json = counts.n_not_json;
         diagnostics_summarize(&run->total, &no_paths, "");
+        diagnostics_advise(&run->total, counts.n_read > run->limit ? run->advice : NULL);
     }
     *ret = (struct quoit_select_progress){.n_rows = run->n_given,
                                           .text = run->text,
@@ -191,8 +192,11 @@ void sql_run_progress(struct sql_run *run, struct quoit_select_progress *ret)
                                           .summary = run->total.summary,
                                           .remarks = run->remarks,
                                           .uses_sqlite = true};
-    ret->is_truncated =
-        run->code < 0 || !has_ended(run) || has_row(run) || run->n_given >= run->limit;
+    ret->is_truncated = run->code < 0 || !has_ended(run) || has_row(run);
+    if (!ret->is_truncated && run->n_given >= run->limit) {
+        ret->page = run->page;
+        ret->is_truncated = !run->has_tokens || run->n_given == 0;
+    }
     if (run->code < 0 && !run->select->has_strict_failure)
         return;
     ret->n_partitions = (uint32_t)min_u64(counts.n_partitions, UINT32_MAX);

@@ -21,6 +21,9 @@
 
 #define RUN_TURN_MS 10u     /* of computing, for which a program's event loop stands still */
 #define RUN_REMARKS_MAX 32u /* nobody reads more */
+#define RUN_HAS_NO_PAGES                                                                           \
+    "a statement that runs on SQLite takes no page token, unless it is a listing of one bucket "   \
+    "without OFFSET"
 
 /* A copy of what the program has asked for. */
 struct sql_source {
@@ -44,7 +47,10 @@ struct run_counts {
 struct sql_run {
     struct quoit_select *select; /* the program's: has the handle, options and source */
     enum binder_pushdown pushdown;
-    bool is_shallow; /* as in struct binder_options */
+    bool is_shallow, is_listing; /* as in struct binder_options */
+    bool has_tokens;             /* it is a listing of one table, without OFFSET */
+    const char *page;            /* the token behind the last record that the listing has read */
+    const char *advice;          /* as in struct select_plan; or NULL */
     struct temp_vfs vfs;
     struct arena arena; /* names, remarks and the plan */
     const char **names;
@@ -121,6 +127,8 @@ void sql_refuse_skips(struct sql_run *run, const char *bucket, const char *remar
 int sql_read_open_table(struct sql_run *run, size_t table, struct sql_read **ret);
 /* Blocks until the bucket and its index are known to exist. 0 or a failure. */
 int sql_read_prepare(struct sql_read *read);
+/* Sets is_listing or `advice` of a statement that sorts to a limit. 0 or the statement's code. */
+int sql_read_try_order(struct sql_run *run);
 /* Blocks until the groups of all tables are known to fit into memory. 0 or a failure. */
 int sql_reads_check_groups(struct sql_run *run);
 /* For the program's thread, after a pause. Pending requests may have timed out through no fault of

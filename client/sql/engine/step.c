@@ -78,6 +78,7 @@ static int bind_source(struct sql_run *run, struct quoit_mistake *mistake)
         .n_parameters = source->n_parameters,
         .pushdown = run->pushdown,
         .is_shallow = run->is_shallow,
+        .is_listing = run->is_listing,
         .target_offset = run->select->target ? run->select->target->offset : 0,
         .evaluate = evaluate,
         .ctx = run};
@@ -206,8 +207,11 @@ static int explain(struct sql_run *run)
                                      .uses_sqlite = true};
     struct buf text = {0};
 
-    if (buf_append_slice(&text, slice_str(EXPLANATION)) < 0)
-        return sql_run_fail_memory(run);
+    if (buf_append_slice(&text, slice_str(EXPLANATION)) < 0 ||
+        (run->advice &&
+         (buf_append(&text, " ", 1) < 0 || buf_append_slice(&text, slice_str(run->advice)) < 0 ||
+          buf_append(&text, ".", 1) < 0)))
+        sql_run_fail_memory(run);
     if (plan_tables(run, &plan) == 0 && sql_tables_explain(run->virtual_tables, &text) == 0) {
         plan.text = keep(run, buf_slice(&text));
         run->select->explained = plan;
@@ -285,11 +289,26 @@ static void start_over(struct sql_run *run)
 
     sql_step_unprepare(run);
     run->pushdown = BINDER_PUSH_FILTERS;
+    run->is_listing = run->has_tokens = false;
     run->closed = (struct run_counts){0};
     run->code = 0;
     run->text[0] = '\0';
-    if (sql_step_prepare(run, &mistake) == 0)
+    if (run->select->page)
+        sql_run_fail(run, -ERR_BAD_REQUEST, RUN_HAS_NO_PAGES);
+    else if (sql_step_prepare(run, &mistake) == 0)
         step_all(run);
+}
+
+static void plan_order(struct sql_run *run)
+{
+    struct quoit_mistake mistake = {0};
+
+    if (run->bound.sorts_to_limit && sql_read_try_order(run) == 0 && run->is_listing) {
+        sql_step_unprepare(run);
+        sql_step_prepare(run, &mistake);
+    }
+    if (run->select->page && !run->has_tokens)
+        sql_run_fail(run, -ERR_BAD_REQUEST, RUN_HAS_NO_PAGES);
 }
 
 void sql_step_execute(void *ctx)
@@ -297,7 +316,9 @@ void sql_step_execute(void *ctx)
     struct sql_run *run = ctx;
     const struct quoit_select *s = run->select;
 
-    if ((s->is_explaining && !s->explained.text ? explain(run) : plan_tables(run, NULL)) == 0)
+    plan_order(run);
+    if (run->code == 0 &&
+        (s->is_explaining && !s->explained.text ? explain(run) : plan_tables(run, NULL)) == 0)
         step_all(run);
     if (run->is_too_big && !run->has_rows)
         start_over(run);

@@ -39,6 +39,8 @@ static bool write_select(const struct source *s, const struct in_list *in, struc
               table_put(text, " >= -1e999", ")");
     if (b->is_grouped && b->group_by[0])
         ok &= table_put(text, " GROUP BY ", b->group_by);
+    if (b->is_listing)
+        ok &= table_put(text, b->order_by, "");
     return ok && buf_append(text, "", 1) == 0;
 }
 

@@ -143,7 +143,8 @@ static int on_best_index(sqlite3_vtab *base, sqlite3_index_info *info)
         return SQLITE_NOMEM;
     *j = (struct join){.table = table_of(base), .map.all = &all->maps};
     j->table->unused_keys &= ~(unsigned)info->colUsed;
-    choose_constraints(j, info);
+    if (!j->table->bound->is_listing)
+        choose_constraints(j, info);
     info->estimatedCost = 1 + estimate_rows(j);
     info->estimatedRows = (sqlite3_int64)info->estimatedCost;
     info->idxNum = (int)all->n_joins;

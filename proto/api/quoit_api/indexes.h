@@ -14,9 +14,12 @@ enum quoit_index_state {
     QUOIT_INDEX_READY = 3   /* on all nodes that were heard */
 };
 
-/* An index on one field of a bucket's JSON values. A local one lies with the records; selects use
- * it by themselves, and it changes no answer. A global one finds a value in one partition, and
- * follows the writes with a lag; a select must name it. */
+/* An index on a bucket's JSON values. A local one has one field, and lies with the records; selects
+ * use it by themselves, and it changes no answer. A global one finds a value in one partition, and
+ * follows the writes with a lag; a select must name it.
+ *
+ * Since 0.5, at level 7, `path` of a global index may list up to four fields, among them `_key` or
+ * `_tenant`: "_key, .status". With `order_by` it may also be NULL or "". */
 struct quoit_index {
     size_t size;      /* sizeof(struct quoit_index), set by the program */
     uint32_t bucket;  /* from quoit_bucket_id; 0: the default bucket */
@@ -28,7 +31,7 @@ struct quoit_index {
      * must then be the same for all its partitions. */
     const char *tag;
     uint32_t id; /* never used twice; a rebuild gives a new one */
-    /* The rest is only told. */
+    /* These are only told, down to `why`. */
     const char *bucket_name;
     bool serves; /* the user may read the whole bucket, which a select needs to use an index */
     enum quoit_index_state state; /* with NOT_TOLD the fields below are 0 and "" */
@@ -36,6 +39,9 @@ struct quoit_index {
     uint64_t lag_ms;              /* global: age of the oldest write that it may lack */
     uint64_t n_entries, n_bytes;  /* of one replica, estimated; stale entries included */
     const char *why;              /* what its build waits for; "": nothing */
+    /* Since 0.5, and part of the definition. The path by which a global index sorts the records
+     * whose fields are equal. NULL or "": none. */
+    const char *order_by;
 };
 
 /* Its lists are valid until the next of the calls below. */
@@ -58,10 +64,11 @@ QUOIT_API int quoit_index_list(struct quoit *q, uint32_t bucket, bool details,
                                struct quoit_indexes *told, const struct quoit_options *options,
                                struct quoit_result *ret);
 
-/* Defines an index by its bucket, name, path, is_global and tag, and succeeds too if it exists with
- * that definition. The nodes build it afterwards; quoit_index_list tells how far they are. `told`
- * may be NULL; it gets the indexes that the bucket has now, without details. The handle's next
- * select knows of the change. All three changes need the right admin, and level 5 of the cluster.
+/* Defines an index by its bucket, name, path, order_by, is_global and tag, and succeeds too if it
+ * exists with that definition. The nodes build it afterwards; quoit_index_list tells how far they
+ * are. `told` may be NULL; it gets the indexes that the bucket has now, without details. The
+ * handle's next select knows of the change. All three changes need the right admin, and level 5 of
+ * the cluster.
  *
  * -QUOIT_ERR_REFUSED: the name is taken by another definition, there is no room, or the pins of the
  * bucket need a tag; the text says what to do.

@@ -17,9 +17,13 @@
  * that a record whose value changes during the select is returned only once.
  *
  * A statement that the nodes cannot run alone, or whose groups or sorted rows pass that limit, runs
- * on the system's SQLite, which is loaded then. It has no page tokens and no partial result: a
- * partition that cannot be read, its deadline or a stop fails it. It has a thread of its own, which
- * works only during calls with the select, and runs no callback. */
+ * on the system's SQLite, which is loaded then. It has no partial result: a partition that cannot
+ * be read, its deadline or a stop fails it. It has a thread of its own, which works only during
+ * calls with the select, and runs no callback.
+ *
+ * Since 0.5, a select whose ORDER BY is the order of the keys or of an index is a *listing*. Its
+ * rows count as plain rows. On SQLite, a listing has a page token only after its last row. Among
+ * many stale index entries, a listing ends before its LIMIT, with a token and a remark. */
 enum quoit_value_kind {
     QUOIT_VALUE_NULL = 0, /* also a field that is missing */
     QUOIT_VALUE_BOOL = 1, /* `integer` is 0 or 1 */
@@ -133,7 +137,8 @@ struct quoit_select_progress {
     size_t n_gaps;
     const char *text; /* what is missing and why, or why the select has failed; else "" */
     /* Token for the rows that have not been given; NULL: nothing is left, unless
-     * `is_truncated`. Aggregates, groups, sorted rows and the rows of SQLite have none. */
+     * `is_truncated`. Aggregates, groups, sorted rows and the rows of SQLite have none, except in
+     * a listing. */
     const char *page;
     uint64_t n_read;     /* records that the condition has judged, also in pages read ahead */
     uint64_t n_not_json; /* those of them that have no fields; not counted with an index */

@@ -26,6 +26,7 @@ note_shown(struct worker *w, uint32_t at, const struct wire_replica *slot, uint6
 {
     const struct store_reads *reads = &w->batches->reads;
 
+    scheduler_note_request(&w->scheduler, w->now_ms, 1);
     replica_note_shown(w, slot, reads->tokens[at], &reads->found[at].state, until_ms);
     w->n_served[slot->partition]++;
     if (bucket_is_own(reads->keys[at].bucket))
@@ -40,7 +41,7 @@ bool batch_take_peer_get(struct worker *w, const struct event *in)
     struct batches *all = w->batches;
     struct ring_place place;
 
-    if (w->stopping || msg->term || msg->u.get.validates ||
+    if (w->stopping || msg->term || msg->u.get.validates || msg->u.get.cleans ||
         in->u.peer.waited_ms >= msg->deadline_ms)
         return false;
     if (!batch_knows_bucket(w, msg->u.get.key.bucket) ||

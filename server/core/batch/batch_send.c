@@ -45,7 +45,7 @@ fill_message(const struct worker *w, const struct batch *b, const struct batch_p
         msg->type = PEER_GET;
         msg->u.get.key = item->key;
         msg->u.get.brief = true;
-        msg->u.get.validates = false;
+        msg->u.get.validates = msg->u.get.cleans = false;
     }
 }
 

@@ -290,6 +290,7 @@ static void put_entries(struct worker *w, struct turn *turn, const struct wire_s
             entry_put(w, s->indexer->index, &r->key, r->state.value, recv_put, cookie_of(w, turn));
 
         indexer_span_note_fed(w, s, state_shown_version(&r->state));
+        s->indexer->n_changes += s->indexer->is_built;
         turn->n_puts += !err;
         if (!err || err == ENTRY_NONE)
             continue;

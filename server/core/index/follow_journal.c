@@ -181,6 +181,8 @@ static void recv_got(struct worker *w, uint64_t cookie, const struct wire_respon
         struct span *s = job->spans[i];
         int err = res->error.code;
 
+        if (!err && s->indexer)
+            s->indexer->n_changes++;
         if (!err && s->indexer && res->u.get.found) {
             indexer_span_note_fed(w, s, res->u.get.version);
             err = entry_put(w, s->indexer->index, &job->key, res->u.get.value, recv_put,

@@ -70,6 +70,7 @@ struct indexer {
     uint32_t n_partitions, n_spans, n_unread, n_stored;
     uint64_t shape;      /* digest of the bucket's partitions */
     uint32_t page_bytes; /* of its next page */
+    uint64_t n_changes;  /* records that may have left an entry stale, since its last change mark */
     /* build_complete_check.c */
     bool is_built, is_reading;
     bool is_untidy; /* there may be checkpoints that nobody needs */

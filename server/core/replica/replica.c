@@ -425,6 +425,7 @@ static void recv_get(struct worker *w, struct addr from, const struct wire_peer 
     p->token = token;
     p->bucket = key->bucket;
     p->promise.term = msg->term;
+    p->cleans = msg->u.get.cleans;
     p->meets_barrier = msg->u.get.validates && w->barriers && barrier_meet(w, key);
     p->until_ms = until_ms;
     e = worker_emit(out, EFFECT_GET);
@@ -717,7 +718,6 @@ void replica_show(const struct worker *w, const struct state *state, bool brief,
 void replica_note_shown(struct worker *w, const struct wire_replica *r, uint64_t token,
                         const struct state *state, uint64_t until_ms)
 {
-    scheduler_note_request(&w->scheduler, w->now_ms, 1);
     heal_note_reply(w, token, until_ms);
     if (state->kind != STATE_STRONG &&
         version_wall_ms(state->version.hlc) + RECENT_WRITES_MS > w->wall_ms)
@@ -750,6 +750,8 @@ void replica_got(struct worker *w, const struct event *in, struct effects *out)
     replica_reply_init(w, &reply, PEER_GET_REPLY, p->id, &p->replica, 0);
     replica_show(w, &in->u.got.state, p->kind == PENDING_BRIEF, &reply);
     reply.u.get_reply.meets_barrier = p->meets_barrier;
+    if (!p->cleans) /* or the cleanup would yield to its own gets */
+        scheduler_note_request(&w->scheduler, w->now_ms, 1);
     replica_note_shown(w, &p->replica, p->token, &in->u.got.state, p->until_ms);
     err = in->u.got.lsn > w->durable_lsn ? gate_value(w, p, &reply) : 0;
     if (err)

@@ -49,6 +49,7 @@ struct pending {
     bool fills;            /* COMPARE, PULL, FILL: on behalf of a fill */
     bool lags;             /* and that move does not catch up (FILL_LAGGING) */
     bool meets_barrier;    /* GET, BRIEF, PUT: as in its reply */
+    bool cleans;           /* GET, BRIEF: as in its request */
     uint32_t source;       /* PUT, write-back: 1 + a slot that holds the record; else 0 */
     struct pull_job *pull; /* PULL: its progress */
     struct list gated;     /* in worker.gate */

@@ -60,6 +60,7 @@ static void get_ask(struct worker *w, struct op *op, uint32_t slot, struct effec
     msg.u.get.key = op->key;
     msg.u.get.brief = !op->slots[slot].full;
     msg.u.get.validates = op_validates(op);
+    msg.u.get.cleans = op->cleans;
     op_ask(w, op, slot, &msg, out);
 }
 

@@ -105,6 +105,8 @@ const char *scan_wrong(const struct worker *w, const struct wire_request *req)
     const char *wrong = question && !req->is_inside ? scan_query_wrong(question) : NULL;
     struct lookup_room room;
 
+    if (!wrong && is_lookup(req))
+        wrong = scan_lookup_wrong(w, req);
     return wrong ? wrong
                  : place_wrong(w, is_lookup(req) ? scan_lookup_request(w, req, &room) : req);
 }
@@ -308,7 +310,7 @@ static bool ask_for_match(struct worker *w, const struct op *op, struct wire_sca
 {
     if (!op_sieves(op)) {
         scan->brief = false;
-        scan->limit = SCAN_LOOKUP_READ;
+        scan->limit = scan_lookup_limit(op);
         return true;
     }
     scan->limit = meets_hidden(op) ? 0 : op->scan.limit;
@@ -460,9 +462,11 @@ static void scan_reply(struct worker *w, struct op *op, struct effects *out)
         scan_contradiction(w, op, out);
         return;
     }
-    if (op->scan.match)
+    if (op->scan.match) {
+        op->scan.match->n_stale = page.n_passed;
         scan_query_count(w, op, slice_of(page.cursor, page.cursor_len),
                          page.n - (op->scan.aim ? op->scan.aim->n_kept : 0));
+    }
     if (needs_another_round(w, op, &page)) {
         read_on(w, op, &page, out);
         return;

@@ -115,6 +115,7 @@ static struct op *take_entry(struct worker *w, bool is_forwarded)
     op->is_inside = false;
     op->is_forwarded = is_forwarded;
     op->is_entry = false;
+    op->cleans = false;
     op->is_stale = false;
     op->stage = STAGE_NEW;
     op->round = 0;

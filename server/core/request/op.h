@@ -236,6 +236,7 @@ struct op {
     bool is_inside;    /* the worker has asked for itself: `tell` gets the reply */
     bool is_forwarded; /* it counts in worker.n_forwarded, not in ops_used */
     bool is_entry;     /* a write of an entry of a global index (global_index_entry.h) */
+    bool cleans;       /* a get, as in struct wire_peer_get */
     bool any_type;     /* get: its client takes a hash or set too */
     bool is_stale;     /* its keys were retired or trashed since it began: pause_recv_ring */
     bool heeds_marks;  /* an archived period fails it. Only in scans and own buckets */

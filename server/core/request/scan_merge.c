@@ -329,6 +329,7 @@ static const struct scan_place *merge_run(struct merger *m)
         else if (!is_hidden(m, first->place.key))
             return &m->last;
         record = merge_take(m, first);
+        m->page->n_passed += !record;
         if (!record)
             continue;
         m->page->records[m->page->n++] = *record;

@@ -33,6 +33,7 @@ struct scan_merged {
     uint8_t *cursor;   /* the caller's, STORE_CURSOR_BYTES_MAX */
     size_t cursor_len; /* 0: the range is done */
     uint32_t n_places; /* of the n records: those that the leader has to read */
+    uint32_t n_passed; /* keys that were merged, and gave no record */
     bool is_short;     /* it is not full, and the slots have more */
     bool dead;         /* a live record lies below the floor of a slot that lacks it */
     bool unjudged;     /* a record has a moment, and this node has no time to go by */

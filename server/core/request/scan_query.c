@@ -188,7 +188,7 @@ static int fold_records(struct worker *w, struct op_match *m, const struct wire_
 
 /* The same for rows. Each value gets the length of its row, but not its place yet. */
 static int project_records(const struct program *program, struct wire_record *records, size_t *n,
-                           struct buf *out)
+                           struct buf *out, struct wire_record *ret_last)
 {
     size_t i = 0;
 
@@ -198,22 +198,24 @@ static int project_records(const struct program *program, struct wire_record *re
 
         if (rc < 0)
             return rc;
+        *ret_last = records[i];
         records[i].state.value.len = out->len - at;
     }
     *n = i;
     return 0;
 }
 
-/* Makes the result of the first records, and lowers *n to their number. 0 or -ERR_x. */
+/* Makes the result of the first records, and lowers *n to their number. *ret_last is the last of
+ * them as it was. 0 or -ERR_x. */
 static int shape(struct worker *w, struct op_match *m, struct wire_record *records, size_t *n,
-                 struct wire_scan_result *ret)
+                 struct wire_scan_result *ret, struct wire_record *ret_last)
 {
     const struct program *program = &m->program;
     struct buf bytes = {0};
     struct blob *kept;
     const uint8_t *at;
     int rc = program_folds(program) ? fold_records(w, m, records, n, &bytes)
-                                    : project_records(program, records, n, &bytes);
+                                    : project_records(program, records, n, &bytes, ret_last);
 
     kept = rc == 0 ? blob_copy(buf_slice(&bytes)) : NULL;
     buf_deinit(&bytes);
@@ -221,6 +223,7 @@ static int shape(struct worker *w, struct op_match *m, struct wire_record *recor
     if (!kept)
         return rc < 0 ? rc : -ERR_NO_MEMORY;
     if (program_folds(program)) {
+        *ret_last = records[*n - 1];
         *ret = (struct wire_scan_result){.count = (uint32_t)*n, .folded = blob_slice(kept)};
         return 0;
     }
@@ -248,8 +251,9 @@ void scan_query_reply(struct worker *w, struct op *op, struct wire_record *recor
     struct op_match *m = op->scan.match;
     struct wire_response res = {.type = RESULT_SCAN,
                                 .u.scan = {.records = records, .n_records = n}};
+    struct wire_record last;
     size_t n_taken = n;
-    int rc = n > 0 && scan_query_shapes(m) ? shape(w, m, records, &n_taken, &res.u.scan) : 0;
+    int rc = n > 0 && scan_query_shapes(m) ? shape(w, m, records, &n_taken, &res.u.scan, &last) : 0;
 
     if (rc < 0) {
         refuse(w, op, -rc, out);
@@ -258,14 +262,14 @@ void scan_query_reply(struct worker *w, struct op *op, struct wire_record *recor
     if (m->base)
         program_add_skipped(&m->tally, &m->first_tally);
     if (n_taken < n) {
-        const struct key *last = &records[n_taken - 1].key;
-
-        cursor = slice_of(m->cursor, m->base ? scan_lookup_cursor(w, op, last, m->cursor)
-                                             : scan_cursor_after(w, last, m->cursor));
+        cursor = slice_of(m->cursor, m->base ? scan_lookup_cursor(w, op, &last, m->cursor)
+                                             : scan_cursor_after(w, &last.key, m->cursor));
         m->tally = (struct wire_tally){.n_read = n_taken, .is_sifted = m->tally.is_sifted};
     }
     res.u.scan.cursor = cursor;
     res.u.scan.tally = &m->tally;
+    if (m->base)
+        scan_lookup_finish(op, &res.u.scan);
     w->stats.n_match_pages++;
     op_reply(w, op, &res, out);
 }

@@ -19,6 +19,7 @@
 #ifndef QUOIT_CORE_SCAN_QUERY_H
 #define QUOIT_CORE_SCAN_QUERY_H
 
+#include "proto/query/index_fields.h"
 #include "proto/query/program.h"
 #include "server/core/request/op.h"
 
@@ -28,7 +29,8 @@ struct op_match {
     bool gives_nothing;                      /* it has no program: a lookup that only cleans */
     uint32_t index;                          /* local: may be used. Global: its id */
     uint32_t base;                           /* of a lookup: the bucket of the records; else 0 */
-    struct slice path;                       /* of a lookup: that of the index */
+    struct index_fields fields;              /* of a lookup: those of the index */
+    uint32_t n_stale;                        /* of a lookup: entries that named no current record */
     struct slice program_bytes, exact_bytes; /* as in the question, for the slots */
     /* Of the round op.round, once `first` has a blob. */
     uint8_t round;

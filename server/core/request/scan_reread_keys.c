@@ -135,8 +135,12 @@ static int ask_for_match(struct worker *w, const struct op *op, const struct key
                                .deadline_ms = (uint32_t)(op->deadline_ms - w->now_ms),
                                .hlc = op->seen,
                                .key = *key};
+    struct op *get = NULL;
+    int err = internal_request_begin(w, &req, recv_got, cookie_of(w, op, place), &get);
 
-    return internal_request_begin(w, &req, recv_got, cookie_of(w, op, place), NULL);
+    if (get)
+        get->cleans = op->is_inside && op->scan.match->fields.order.len > 0;
+    return err;
 }
 
 static int ask_leader(struct worker *w, const struct op *op, const struct key *key, uint32_t place)
@@ -224,7 +228,8 @@ static bool is_given(struct worker *w, const struct op *op, const struct patch_p
         return found->existed;
     if (!op_sieves(op) && trash_of_key(w->ring, &place->key)) /* its entry stays, for an undrop */
         return false;
-    if (!op_sieves(op) && !scan_lookup_judge(w, op, &patch_of(op)->records[place->record], found))
+    if (!op_sieves(op) &&
+        !scan_lookup_judge(w, op, &patch_of(op)->records[place->record], &place->key, found))
         return false;
     return found->existed && scan_query_takes(op, &place->key, found->value);
 }

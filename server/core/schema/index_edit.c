@@ -3,7 +3,7 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
-#include "proto/query/field_path.h"
+#include "proto/query/index_fields.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/choose_replicas.h"
 #include "server/core/ring/indexes.h"
@@ -43,6 +43,12 @@ static struct base look_at_base(const struct wire_ring *w, const struct bucket *
     return base;
 }
 
+/* What of the records the entries hold. */
+static const char *contents_of(const struct bucket_index *x)
+{
+    return index_fields_have_order(x->path) ? "keys and order values" : "keys";
+}
+
 /* The tag for the entries of a global index, or ANY. */
 static int choose_tag(struct partitions_edit *e, const struct bucket *b,
                       const struct bucket_index *x, struct slice *ret)
@@ -52,10 +58,10 @@ static int choose_tag(struct partitions_edit *e, const struct bucket *b,
     if (x->on.len == 0 && base.differs)
         return key_bounds_refuse(
             e->why,
-            "the entries of the global index %s hold keys of %s, whose partitions "
+            "the entries of the global index %s hold %s of %s, whose partitions "
             "do not all belong on the same nodes: add --index-on TAG or --index-on "
             "any to say where the entries may be stored",
-            key_bounds_show(x->name).s, key_bounds_show(b->name).s);
+            key_bounds_show(x->name).s, contents_of(x), key_bounds_show(b->name).s);
     *ret = x->on.len ? x->on : base.tag;
     return 0;
 }
@@ -102,10 +108,11 @@ int index_edit_check(struct partitions_edit *e, uint32_t bucket)
                           look_at_base(w, &w->definitions[buckets_find(w, x->entries)]).tag)))
             return key_bounds_refuse(
                 e->why,
-                "the entries of the global index %s hold keys of %s, and would not be stored on "
+                "the entries of the global index %s hold %s of %s, and would not be stored on "
                 "the same nodes as all of those: first say where they may be stored, with `quoit "
                 "admin partitions pin %s --index-on TAG` or `--index-on any`",
-                key_bounds_show(x->name).s, key_bounds_show(b->name).s, key_bounds_show(b->name).s);
+                key_bounds_show(x->name).s, contents_of(x), key_bounds_show(b->name).s,
+                key_bounds_show(b->name).s);
     }
     return 0;
 }
@@ -202,10 +209,16 @@ int index_edit_change(struct partitions_edit *e, const struct wire_index_request
 
 static int check_definition(struct partitions_edit *e, const struct wire_index_request *order)
 {
-    if (!path_is_sound(order->path) || path_root(order->path) != PATH_VALUE)
+    struct index_fields fields;
+
+    if (!index_fields_read(order->path, &fields) ||
+        (!fields.is_composite && path_root(order->path) != PATH_VALUE))
         return key_bounds_refuse(e->why,
                                  "an index needs the path of a field of the value, such as .age "
                                  "or .address.city");
+    if (fields.is_composite && !order->is_global)
+        return key_bounds_refuse(e->why, "only a global index has several fields or an order: add "
+                                         "--global");
     if (order->on.len && !(order->is_global && bucket_is_own(order->bucket)))
         return key_bounds_refuse(e->why,
                                  "--index-on is for a global index of a bucket with partitions "
@@ -276,7 +289,8 @@ int index_edit_judge(struct partitions_edit *e, const struct wire_index_request 
     e->why[0] = '\0';
     if (at < 0 || trash_of_bucket(ring, order->bucket))
         return -ERR_UNKNOWN_BUCKET;
-    if (ring->level < LEVEL_QUERIES)
+    if (ring->level <
+        (index_fields_are_composite(order->path) ? LEVEL_COMPOSITE_INDEXES : LEVEL_QUERIES))
         return -ERR_LEVEL_LOW;
     b = wire_ring_bucket(ring, (size_t)at);
     if (b.base)

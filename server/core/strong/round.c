@@ -54,6 +54,7 @@ static void ask(struct worker *w, struct op *op, uint32_t slot, struct effects *
         msg->term = s->term;
         msg->u.get.key = op->key;
         msg->u.get.validates = op_validates(op);
+        msg->u.get.cleans = op->cleans;
         msg->u.get.brief =
             s->confirms || (!s->wants_values && op->entry.slots[slot].node != w->node);
     } else {

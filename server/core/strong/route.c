@@ -87,7 +87,8 @@ static void hand_on(struct worker *w, struct op *op, uint32_t slot, struct effec
                                     .attempt = op->strong.attempt,
                                     .until = op->until == UINT64_MAX ? 0 : op->until,
                                     .mirror = op->mirror,
-                                    .level = (enum wire_level)op->level};
+                                    .level = (enum wire_level)op->level,
+                                    .cleans = op->cleans};
     op_ask(w, op, slot, &msg, out);
     if (is_resent(op))
         op_arm(w, op, w->now_ms + op_resend_ms(w, op, slot));
@@ -386,6 +387,7 @@ void strong_recv_lead(struct worker *w, struct addr from, const struct wire_peer
     }
     if (msg->ring_epoch > ring_epoch(w->ring))
         handover_expect(w, op->partition);
+    op->cleans = msg->u.lead.cleans;
     op->strong.asker = ASKER_PEER;
     op->strong.from = from;
     op->strong.replica = msg->replica;

@@ -142,11 +142,12 @@ static int narrow_scan(struct auth *d, struct wire_request *req, const struct ne
             "the scan would resume after a key that user %s may not read: start it again", d->name);
     /* The number and time of an index's pages would tell which values hidden records have. */
     scan->reads_part = !access_has(d->user, RIGHT_READ, req->key.bucket, (struct slice){0});
-    if (scan->reads_part && scan->is_lookup)
+    if (scan->is_lookup &&
+        !access_has(d->user, RIGHT_READ, req->key.bucket, scan_range_scope(&scan->range)))
         return auth_refuse(d, ERR_DENIED,
-                           "an index serves only users who may read the whole bucket, and user %s "
+                           "an index serves only users who may read the whole %s, and user %s "
                            "may not: ask without USE INDEX",
-                           d->name);
+                           scan_range_scope(&scan->range).len ? "tenant" : "bucket", d->name);
     if (scan->select)
         keys = (struct order_span){scan->select->key_start, scan->select->key_end};
     scan->is_screened =

@@ -318,6 +318,7 @@ def later_pins_and_replicas_are_followed():
             c.run("admin tag n0 eu hdd --yes")
         do(a, """admin bucket create s --by list --listed acme,bolt
             admin index create -b s by_mail .mail --global
+            admin index create -b s newest _tenant .status --global --order-by .created
             admin bucket create h --by hash --parts 2
             admin bucket create t --by time --every year --cold hdd --cold-after 1d
             admin partitions open t 2020 --on hdd --yes""")
@@ -328,6 +329,7 @@ def later_pins_and_replicas_are_followed():
             admin partitions pin t 2020 --on eu --yes""")
         run_mirror(a, b, "--once")
         check_same(a, b)
+        equal(b.told("admin index show newest -b s")["order_by"], ".created")
 
 
 def a_long_comparison_holds_up_nothing_else():

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The examples of the guides to queries and indexes print what the pages say.
+"""The examples of the guides to queries, indexes and listings print what the pages say.
 
     test_query_page.py QUOITD QUOIT SOURCE       prints TAP
 """
@@ -10,6 +10,7 @@ from reader import main, no_example_was_left_out
 
 QUERIES = "docs/develop/queries.md"
 INDEXES = "docs/develop/indexes.md"
+LISTINGS = "docs/develop/listings.md"
 
 
 def a_node_starts(reader):
@@ -20,6 +21,10 @@ def indexes_are_created_used_and_dropped(reader):
     reader.follow(INDEXES)
     reader.run(Example("quoit admin index drop by_age -b people --yes -q", []))
     reader.run(Example("quoit admin bucket drop people --yes -q", []))
+
+
+def orders_are_listed(reader):
+    reader.follow(LISTINGS)
 
 
 def questions_are_asked_of_a_table(reader):
@@ -43,5 +48,6 @@ def what_the_guide_says_in_words_holds(reader):
 
 
 if __name__ == "__main__":
-    main([a_node_starts, indexes_are_created_used_and_dropped, questions_are_asked_of_a_table,
-          what_the_guide_says_in_words_holds, no_example_was_left_out])
+    main([a_node_starts, indexes_are_created_used_and_dropped, orders_are_listed,
+          questions_are_asked_of_a_table, what_the_guide_says_in_words_holds,
+          no_example_was_left_out])

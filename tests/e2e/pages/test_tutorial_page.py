@@ -41,6 +41,7 @@ def a_query_reads_one_tenant(reader):
     plan = reader.output("quoit query --explain "
                          "\"SELECT count(*) FROM shop WHERE _key LIKE 'bolt:order:%'\"")
     check("1 of 2 partitions" in plan, plan)
+    reader.follow(PAGE, "List the orders page by page")
 
 
 def a_tenant_gets_a_user_and_is_offboarded(reader):

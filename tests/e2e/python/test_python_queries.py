@@ -128,7 +128,13 @@ def indexes_are_created_used_listed_and_dropped(_, db):
     raises(quoit.Invalid, "another field", db.create_index, "users", "by_age", "tall")
     raises(quoit.Invalid, "kind", db.create_index, "users", "x", "tall", kind="unique")
     raises(quoit.NoSuchBucket, "nowhere", db.create_index, "nowhere", "x", "tall")
-    for name in "by_age", "by_name":
+    newest = db.create_index("users", "newest", ["_key", "name"], kind="global", order_by="age",
+                             wait=START_S)
+    equal((newest.path, newest.order_by), ("_key, .name", ".age"))
+    listing = db.query("SELECT _key FROM users USE INDEX (newest) WHERE name = ? AND _key = ? "
+                       "ORDER BY age DESC LIMIT 1", "Änn", "ann")
+    equal((list(listing), listing.page, listing.truncated), ([("ann",)], None, False))
+    for name in "by_age", "by_name", "newest":
         db.drop_index("users", name)
     raises(quoit.Invalid, "no index", db.drop_index, "users", "by_age")
     raises(quoit.Invalid, "by_name", list, db.query(asked, "Änn"))

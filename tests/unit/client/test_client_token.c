@@ -106,7 +106,7 @@ static void a_right_checksum_excuses_no_wrong_span(void **state)
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
         assert_int_equal(read_forged(wrong[i], 0), -ERR_BAD_REQUEST);
     assert_int_equal(read_forged(BYTES(HEAD "\0\0"), 0), 0);
-    assert_int_equal(read_forged(BYTES("\3hashhash\0\0"), 0), -ERR_FORMAT);
+    assert_int_equal(read_forged(BYTES("\4hashhash\0\0"), 0), -ERR_FORMAT);
     assert_int_equal(read_forged(BYTES("\2hashhash\0\0"), 0), -ERR_BAD_REQUEST); /* no subrange */
     assert_int_equal(read_forged(BYTES("\2hashhash\0\0\0\1g\0\1n\0\0"), 0), 0);
     assert_int_equal(read_forged(BYTES("\2hashhash\0\0\0\1n\0\1g\0\0"), 0), -ERR_BAD_REQUEST);

@@ -188,7 +188,7 @@ static void a_lookup_goes_to_the_holder_of_its_entries(void **state)
         const struct route *route = t->s.route;
         uint32_t member;
 
-        index_entry_key(question.sought, &route_ring(route)->space, entry);
+        index_entry_key(question.sought, (struct slice){0}, &route_ring(route)->space, entry);
         member = route_primary(route, route_partition(route, route_token(route, &key)));
         assert_int_equal(
             node_for(t, (struct wire_request){.op = OP_SCAN,

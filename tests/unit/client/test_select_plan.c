@@ -19,7 +19,9 @@ static int make(const char *rest, bool is_served)
     snprintf(text, sizeof(text), "SELECT count(*) FROM b %s", rest);
     if (statement_parse(&st, slice_str(text), NULL, 0, &mistake) < 0)
         fail_msg("%s: %s", text, mistake.text);
-    return select_plan_make(&plan, &st, &bucket, is_served, LEVEL_QUERIES);
+    return select_plan_make(
+        &plan, &st, &bucket,
+        (struct select_plan_setting){.level = LEVEL_QUERIES, .is_denied = !is_served});
 }
 
 static void note(char *out, const char *name, const void *bytes, size_t len)

@@ -199,13 +199,15 @@ static uint32_t n_holders(struct key key)
 
 bool has_entry(uint32_t id, uint32_t n, uint32_t number)
 {
-    uint8_t hash[INDEX_HASH_BYTES], key[INDEX_ENTRY_KEY_BYTES], sort[ENTRY_SORT_BYTES];
-    size_t len = index_hash_of(document(number), index_of(id)->path, hash);
+    uint8_t hash[INDEX_HASH_BYTES], key[INDEX_ENTRY_KEY_BYTES], sort[ENTRY_SORT_BYTES_MAX];
     struct key record = key_of(n);
+    struct datum field = index_fields_find(index_of(id)->path, &record, document(number));
+    size_t len = index_hash_of_datum(&field, hash);
 
-    index_entry_key(slice_of(hash, len), &ring_wire(s.c->ring)->space, key);
+    index_entry_key(slice_of(hash, len), (struct slice){0}, &ring_wire(s.c->ring)->space, key);
     return n_holders((struct key){index_of(id)->entries, slice_of(key, sizeof key),
-                                  entry_sort_key(s.c->workers[1], &record, sort)}) >= 2;
+                                  entry_sort_key(s.c->workers[1], &(struct index_fields){0},
+                                                 &record, document(number), sort)}) >= 2;
 }
 
 void assert_entries(uint32_t id, uint32_t first, uint32_t last)

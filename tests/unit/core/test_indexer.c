@@ -1,5 +1,5 @@
 /* test_indexer: the filling of global indexes, on the stage of index_scene.h. */
-#include "proto/query/index_value.h"
+#include "proto/query/index_fields.h"
 #include "proto/query/program_build.h"
 #include "server/core/index/indexer.h"
 #include "server/core/request/scan_merge.h"
@@ -569,6 +569,7 @@ static void a_lookup_gives_the_rows_of_all_large_records_that_it_has_read(void *
     static char value[LIMIT_SCAN_PAGE_BYTES / 2];
     uint8_t sought[INDEX_HASH_BYTES] = {0};
     struct wire_question question = {.sought = slice_of(sought, sizeof sought)};
+    struct datum field;
     struct wire_request req = {.op = OP_SCAN, .u.scan = {.is_range = true, .question = &question}};
     struct program_builder b;
     struct buf program = {0};
@@ -583,7 +584,8 @@ static void a_lookup_gives_the_rows_of_all_large_records_that_it_has_read(void *
     program_build_init(&b);
     program_build_item(&b, ITEM_PATH, index_of(id)->path);
     assert_int_equal(program_build_finish(&b, &program), 0);
-    index_hash_of(document(1), index_of(id)->path, sought);
+    field = index_fields_find(index_of(id)->path, &(struct key){0}, document(1));
+    index_hash_of_datum(&field, sought);
     question.program = buf_slice(&program);
     question.entries = index_of(id)->entries;
     req.key.bucket = s.bucket;

@@ -144,6 +144,22 @@ static void test_wrong_addresses_are_refused(void **state)
     story_end(s);
 }
 
+/* Or the cleanup of an index would yield to its own gets. */
+static void test_a_get_that_cleans_is_no_load(void **state)
+{
+    struct story *s = begin();
+    struct wire_peer m = request(s, PEER_GET, 5);
+    struct state v = story_state(5, "v");
+
+    for (uint32_t i = 0; i < 2; i++) {
+        m.u.get.cleans = i == 0;
+        feed(s, &m);
+        story_got(s, 1 + i, 0, &v, 0);
+        assert_int_equal(s->worker->scheduler.n_requests, i);
+    }
+    story_end(s);
+}
+
 static void uproot(struct story *s, bool is_so)
 {
     struct event e = {.type = EVENT_UPROOTED, .u.uprooted.is_so = is_so};
@@ -737,6 +753,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_put_is_answered_when_durable),
+        cmocka_unit_test(test_a_get_that_cleans_is_no_load),
         cmocka_unit_test(test_put_that_was_stored_and_hidden_is_a_duplicate),
         cmocka_unit_test(test_put_that_was_found_here_and_hidden_is_a_duplicate),
         cmocka_unit_test(test_wrong_addresses_are_refused),

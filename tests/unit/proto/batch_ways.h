@@ -25,7 +25,7 @@ static inline bool bodies_agree(const struct wire_peer *a, const struct wire_pee
     switch (a->type) {
     case PEER_GET:
         return keys_agree(&a->u.get.key, &b->u.get.key) && a->u.get.brief == b->u.get.brief &&
-               a->u.get.validates == b->u.get.validates;
+               a->u.get.validates == b->u.get.validates && a->u.get.cleans == b->u.get.cleans;
     case PEER_PUT:
         return keys_agree(&a->u.put.key, &b->u.put.key) &&
                states_agree(&a->u.put.state, &b->u.put.state) &&

@@ -3,7 +3,7 @@
 
 #include "proto/base/c_string.h"
 #include "proto/query/decimal_text.h"
-#include "proto/query/index_value.h"
+#include "proto/query/index_fields.h"
 #include "proto/query/siphash.h"
 
 #include <inttypes.h>
@@ -390,6 +390,13 @@ static void assert_is_siphash(const uint8_t *hash, const uint8_t *key, struct sl
     assert_memory_equal(hash, expected, sizeof(expected));
 }
 
+static size_t hash_at(const char *json, const char *path, uint8_t ret[INDEX_HASH_BYTES])
+{
+    struct datum d = index_fields_find(rig_path(path), &(struct key){0}, slice_str(json));
+
+    return index_hash_of_datum(&d, ret);
+}
+
 static void hashed_values_are_the_siphash_of_openssl(void **state)
 {
     const uint8_t of_numbers[SIPHASH_BYTES] = {2}, of_strings[SIPHASH_BYTES] = {3};
@@ -401,12 +408,12 @@ static void hashed_values_are_the_siphash_of_openssl(void **state)
         plain[len - 1] = 'a';
         snprintf(json, sizeof(json), "\"%.*s\\u0061%s\"", (int)(len / 3), plain,
                  plain + len / 3 + 1);
-        assert_int_equal(index_hash_of(slice_str(json), rig_path("_value"), hash), sizeof(hash));
+        assert_int_equal(hash_at(json, "_value", hash), sizeof(hash));
         assert_is_siphash(hash, of_strings, slice_str(plain));
     }
-    assert_int_equal(index_hash_of(slice_str("[30.0]"), rig_path("[0]"), hash), sizeof(hash));
+    assert_int_equal(hash_at("[30.0]", "[0]", hash), sizeof(hash));
     assert_is_siphash(hash, of_numbers, slice_str("\x10\x1e"));
-    index_entry_key(slice_of(hash, sizeof(hash)), &space, key);
+    index_entry_key(slice_of(hash, sizeof(hash)), (struct slice){0}, &space, key);
     assert_is_siphash(key, space.secret, slice_of(hash, sizeof(hash)));
 }
 

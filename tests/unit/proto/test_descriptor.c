@@ -252,7 +252,8 @@ static void field_numbers_never_change(void **state)
     ASSERT_NUMBERS(quoit__index__descriptor, {"id", 1}, {"name", 2}, {"path", 3}, {"entries", 4},
                    {"on", 5});
     ASSERT_NUMBERS(quoit__index_request__descriptor, {"order", 1}, {"bucket", 2}, {"name", 3},
-                   {"path", 4}, {"is_global", 5}, {"on", 6}, {"id", 7}, {"details", 8});
+                   {"path", 4}, {"is_global", 5}, {"on", 6}, {"id", 7}, {"details", 8},
+                   {"composites", 9}, {"scope", 10});
     ASSERT_NUMBERS(quoit__index_status__descriptor, {"index", 1}, {"bucket", 2}, {"bucket_name", 3},
                    {"serves", 4}, {"state", 5}, {"permille", 6}, {"lag_ms", 7}, {"n_entries", 8},
                    {"n_bytes", 9}, {"why", 10});
@@ -447,10 +448,12 @@ static void field_numbers_of_ranges_never_change(void **state)
     ASSERT_NUMBERS(quoit__stamped_delete_request__descriptor, {"key", 1}, {"level", 2},
                    {"stamp", 3});
     ASSERT_NUMBERS(quoit__scan_result__descriptor, {"records", 1}, {"cursor", 2}, {"count", 3},
-                   {"unheard", 4}, {"source", 5}, {"folded", 6}, {"tally", 7});
+                   {"unheard", 4}, {"source", 5}, {"folded", 6}, {"tally", 7}, {"position", 8},
+                   {"n_stale", 9});
     ASSERT_NUMBERS(quoit__match_request__descriptor, {"keys", 1}, {"range", 2}, {"question", 3});
     ASSERT_NUMBERS(quoit__question__descriptor, {"program", 1}, {"index", 2}, {"entries", 3},
-                   {"sought", 4}, {"exact", 5}, {"qualified", 6});
+                   {"sought", 4}, {"exact", 5}, {"qualified", 6}, {"low", 7}, {"high", 8},
+                   {"reverse", 9});
     ASSERT_NUMBERS(quoit__tally__descriptor, {"n_read", 1}, {"n_not_json", 2}, {"lacking", 3},
                    {"numbers", 4}, {"texts", 5}, {"is_sifted", 6}, {"skipped", 7},
                    {"skipped_types", 8}, {"unsummed", 9}, {"notes", 220});

@@ -381,7 +381,7 @@ static void a_range_is_as_narrow_as_its_terms(void **state)
         assert_string_equal(within, cases[i][1]);
     }
     rig_program("= _key \"a\"", &p);
-    assert_false(program_range(&p, rig_path("_key"), &low, &high, &is_equality));
+    assert_true(program_range(&p, rig_path("_key"), &low, &high, &is_equality) && is_equality);
 }
 
 static void generate(struct test_random *r, char *text, size_t size, unsigned depth)

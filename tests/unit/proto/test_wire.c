@@ -716,6 +716,7 @@ static void assert_peer_body(const struct wire_peer *a, const struct wire_peer *
     case PEER_GET:
         assert_key(&a->u.get.key, &b->u.get.key);
         assert_int_equal(a->u.get.brief, b->u.get.brief);
+        assert_int_equal(a->u.get.cleans, b->u.get.cleans);
         break;
     case PEER_GET_REPLY:
         assert_int_equal(a->u.get_reply.found, b->u.get_reply.found);

@@ -78,8 +78,10 @@ static void the_messages_of_leaders_and_transactions_are_plain_too(void **state)
         for (uint32_t i = 0; i < N; i++) {
             struct wire_peer *msg = &sent[i];
 
-            if (msg->type == PEER_GET)
+            if (msg->type == PEER_GET) {
                 msg->u.get.validates = i % 3;
+                msg->u.get.cleans = i % 5;
+            }
             if (msg->type == PEER_GET_REPLY && msg->u.get_reply.found != FOUND_ABSENT && i % 5)
                 make_strong(&msg->u.get_reply.state, i);
             if (msg->type != PEER_PUT || i % 5 == 0)

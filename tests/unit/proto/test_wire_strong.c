@@ -511,7 +511,10 @@ static void a_request_for_a_leader_is_checked(void **state)
     assert_int_equal(send_lead(.update.life.expires_ms = LIMIT_EXPIRES_MS + 1), -ERR_BAD_REQUEST);
     assert_int_equal(send_lead(.attempt = {1, 1, 6, 5}), -ERR_BAD_REQUEST);
     assert_int_equal(send_peer((struct wire_peer){.type = PEER_LEAD}), -ERR_BAD_REQUEST);
+    assert_int_equal(send_lead(.cleans = true), 0);
+    assert_true(peer.u.lead.cleans && peer.u.lead.update.kind == 0);
     assert_int_equal(send_lead(.update.if_value = BYTES("old")), 0);
+    assert_false(peer.u.lead.cleans);
     out.len--; /* if_value now ends behind the frame */
     assert_int_equal(read_peer(), -ERR_BAD_REQUEST);
 }

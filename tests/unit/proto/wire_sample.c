@@ -776,7 +776,7 @@ void sample_peers(struct wire_peer out[SAMPLE_PEERS])
     out[1].u.hello.cluster_id = (struct wire_id){0};
     out[2].type = PEER_GET;
     out[2].u.get.key = key_of(1, SLICE("key"), SLICE("sort"));
-    out[2].u.get.brief = true;
+    out[2].u.get.brief = out[2].u.get.cleans = true;
     out[3].type = PEER_GET_REPLY;
     out[3].u.get_reply.found = FOUND_STATE;
     out[3].u.get_reply.state = state_of(5, 6, SLICE("value"));

@@ -29,8 +29,12 @@ void sample_match_requests(struct wire_request out[SAMPLE_MATCH_REQUESTS])
     static const struct wire_selection keys = {.key_start = SLICE("g"), .key_end = SLICE("n")};
     static const struct wire_question page = {
         .program = SLICE("program"), .index = 21, .exact = SLICE("exact"), .qualified = 5};
-    static const struct wire_question lookup = {
-        .program = SLICE("program"), .entries = 8, .sought = SLICE("sixteen of bytes")};
+    static const struct wire_question lookup = {.program = SLICE("program"),
+                                                .entries = 8,
+                                                .sought = SLICE("sixteen of bytes"),
+                                                .low = SLICE("low"),
+                                                .high = SLICE("high"),
+                                                .reverse = true};
 
     out[0].op = out[1].op = OP_SCAN;
     out[0].key.bucket = out[1].key.bucket = 7;
@@ -42,7 +46,11 @@ void sample_match_requests(struct wire_request out[SAMPLE_MATCH_REQUESTS])
 void sample_match_responses(struct wire_response out[SAMPLE_MATCH_RESPONSES])
 {
     out[0].type = RESULT_SCAN;
-    out[0].u.scan = (struct wire_scan_result){.count = 2, .folded = SLICE("fold"), .tally = &tally};
+    out[0].u.scan = (struct wire_scan_result){.count = 2,
+                                              .folded = SLICE("fold"),
+                                              .tally = &tally,
+                                              .position = SLICE("position"),
+                                              .n_stale = 3};
 }
 
 void sample_match_peers(struct wire_peer out[SAMPLE_MATCH_PEERS])

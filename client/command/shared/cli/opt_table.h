@@ -71,6 +71,7 @@
     X(OPT_COLD, 0, "cold", "TAG", NULL, "pin old periods to this tag; any: off")                   \
     X(OPT_COLD_AFTER, 0, "cold-after", "TIME", NULL, "age at which a period moves to --cold")      \
     X(OPT_GLOBAL, 0, "global", NULL, NULL, "partition the index by value; it may lag")             \
+    X(OPT_ORDER_BY, 0, "order-by", "PATH", NULL, "sort a global index by this field")              \
     X(OPT_INDEX_ON, 0, "index-on", "TAG", NULL, "node tag for global indexes; or any")             \
     X(OPT_OF_USER, 0, "of-user", "NAME", NULL, "apply the limit to this user")                     \
     X(OPT_QUOTA, 0, "quota", "BYTES|none", NULL, "maximum total size of keys and values")          \

@@ -93,12 +93,14 @@ static json_t *indexes_json(const struct quoit_indexes *told)
     for (size_t i = 0; list && i < told->n_indexes; i++) {
         const struct quoit_index *index = told->indexes[i];
 
-        json_array_append_new(list, FIELDS({
-                                        field_text("name", index->name),
-                                        field_bytes("path", slice_str(index->path)),
-                                        field_bool("global", index->is_global),
-                                        FIELD_IF(*index->tag, field_text("tag", index->tag)),
-                                    }));
+        json_array_append_new(
+            list, FIELDS({
+                      field_text("name", index->name),
+                      field_bytes("path", slice_str(index->path)),
+                      FIELD_IF(*index->order_by, field_text("order_by", index->order_by)),
+                      field_bool("global", index->is_global),
+                      FIELD_IF(*index->tag, field_text("tag", index->tag)),
+                  }));
     }
     return list;
 }
@@ -299,7 +301,8 @@ static bool read_indexes(const json_t *list, struct definition *d)
                                  .name = member_text(json, "name"),
                                  .path = c_string_copy(text, path.len + 1, path),
                                  .is_global = json_is_true(json_object_get(json, "global")),
-                                 .tag = member_text(json, "tag")};
+                                 .tag = member_text(json, "tag"),
+                                 .order_by = member_text(json, "order_by")};
     }
     return d->n_indexes == n;
 }
@@ -418,7 +421,8 @@ const struct quoit_index *definition_index(const struct definition *d, const cha
 
 bool definition_same_index(const struct quoit_index *a, const struct quoit_index *b)
 {
-    return a->is_global == b->is_global && !strcmp(a->path, b->path);
+    return a->is_global == b->is_global && !strcmp(a->path, b->path) &&
+           !strcmp(a->order_by, b->order_by);
 }
 
 struct quoit_layout definition_layout(const struct definition *d)

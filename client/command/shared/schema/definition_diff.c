@@ -3,6 +3,7 @@
 #include "client/command/shared/schema/definition_diff.h"
 
 #include "client/command/shared/text/ttl.h"
+#include "client/command/shared/views/index_view.h"
 #include "proto/json/status_json.h"
 #include "proto/order_span_text.h"
 #include "proto/results/policy.h"
@@ -114,7 +115,7 @@ static void put_indexes(struct buf *out, const struct definition *d)
                 next = x;
         if (!next)
             return;
-        put_item(out, text_format("%s (%s%s%s%s)", next->name, next->path,
+        put_item(out, text_format("%s (%s%s%s%s)", next->name, index_definition(next).s,
                                   next->is_global ? ", global" : "",
                                   *next->tag ? ", --index-on " : "", next->tag)
                           .s);

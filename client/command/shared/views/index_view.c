@@ -23,6 +23,12 @@ const char *index_kind(const struct quoit_index *index)
     return index->is_global ? "global" : "local";
 }
 
+struct text index_definition(const struct quoit_index *index)
+{
+    return text_format("%s%s%s%s", index->path, *index->path && *index->order_by ? " " : "",
+                       *index->order_by ? "order by " : "", index->order_by);
+}
+
 json_t *index_names_json(const struct quoit_indexes *told, uint32_t bucket)
 {
     json_t *list = json_array();
@@ -71,6 +77,7 @@ json_t *index_json(const struct quoit_index *index)
         field_int("id", index->id),
         field_text("bucket", index->bucket_name),
         field_bytes("path", slice_str(index->path)),
+        field_said("order_by", index->order_by),
         field_text("kind", index_kind(index)),
         field_said("index_on", index->tag),
         field_text("state", state_word(index)),
@@ -112,7 +119,7 @@ void index_print_table(const struct quoit_indexes *told)
         const struct quoit_index *index = told->indexes[i];
 
         layout_table_row(&t, "%s\t%s\t%s\t%s\t%s\t%s", text_safe(index->name).s,
-                         text_safe(index->bucket_name).s, text_safe(index->path).s,
+                         text_safe(index->bucket_name).s, text_safe(index_definition(index).s).s,
                          index_kind(index), show_state(index).s, show_lag(index).s);
         if (*index->why)
             layout_table_note(&t, text_safe(index->why).s);
@@ -125,10 +132,10 @@ void index_print(const struct quoit_index *index)
     struct text name = text_safe(index->name);
 
     layout_words("Index", LABEL_COLUMNS, "%s of the bucket %s, on %s", name.s,
-                 text_safe(index->bucket_name).s, text_safe(index->path).s);
+                 text_safe(index->bucket_name).s, text_safe(index_definition(index).s).s);
     if (index->is_global)
-        layout_words("Kind", LABEL_COLUMNS, "global: it serves = and IN after USE INDEX (%s)",
-                     name.s);
+        layout_words("Kind", LABEL_COLUMNS, "global: it serves %s after USE INDEX (%s)",
+                     *index->order_by ? "=, ranges and ORDER BY" : "= and IN", name.s);
     else
         layout_words("Kind", LABEL_COLUMNS, "local: queries use it automatically");
     if (!strcmp(index->tag, "any"))

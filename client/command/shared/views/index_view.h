@@ -9,6 +9,8 @@ const struct quoit_index *index_find(const struct quoit_indexes *told, uint32_t 
                                      const char *name);
 /* "local" or "global" */
 const char *index_kind(const struct quoit_index *index);
+/* Its fields and its order: "_key, .status order by .created". */
+struct text index_definition(const struct quoit_index *index);
 /* The names of a bucket's indexes, as a JSON array. */
 json_t *index_names_json(const struct quoit_indexes *told, uint32_t bucket);
 /* "the index by_age", "the indexes by_age, by_mail" */

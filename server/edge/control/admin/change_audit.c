@@ -4,7 +4,7 @@
 #include "server/edge/control/admin/change_audit.h"
 
 #include "proto/base/c_string.h"
-#include "proto/query/field_path.h"
+#include "proto/query/index_fields.h"
 #include "proto/time_period.h"
 #include "proto/tls/crypto.h"
 #include "proto/wire/steward_policy.h"
@@ -252,6 +252,7 @@ static void say_index(struct words *w, const struct cluster *c,
                                         [INDEX_REBUILD] = "index rebuild "};
     const struct bucket *b = c->decided ? cutover_bucket(ring_wire(c->decided), req->bucket) : NULL;
     char path[PATH_TEXT_BYTES];
+    struct index_fields fields;
 
     say_word(w, verbs[req->order], req->name);
     if (b)
@@ -263,8 +264,11 @@ static void say_index(struct words *w, const struct cluster *c,
     say(w, "%s", req->is_global ? " global" : "");
     if (req->on.len)
         say_word(w, " on ", req->on);
-    if (path_is_sound(req->path))
-        say_word(w, " path ", slice_str(path_print(req->path, true, path)));
+    if (!index_fields_read(req->path, &fields))
+        return;
+    say_word(w, " path ", slice_str(index_fields_print(&fields, path)));
+    if (fields.order.len > 0)
+        say_word(w, " order by ", slice_str(path_print(fields.order, true, path)));
 }
 
 static void say_limit(struct words *w, const struct cluster *c,

@@ -2,6 +2,7 @@
 #include "server/edge/control/admin/index_list.h"
 
 #include "proto/base/c_string.h"
+#include "proto/query/index_fields.h"
 #include "server/core/access/permissions.h"
 #include "server/core/ring/indexes.h"
 #include "server/edge/control/admin/answers.h"
@@ -21,6 +22,8 @@ enum sight {
 struct work {
     const struct ring *ring;
     uint32_t bucket; /* 0: all */
+    struct slice scope;
+    bool hides_composites;
     const struct partition_stats *sizes;
     struct access *access;
     const struct access_user *user;
@@ -142,12 +145,17 @@ static int make(struct work *w, struct wire_index_result *ret)
         enum sight sight = sight_of(w, b);
 
         for (size_t k = 0; rc == 0 && sight > SEES_NOTHING && k < b->n_indexes; k++) {
-            struct wire_index_status *s = &list[ret->n_indexes++];
+            struct wire_index_status *s = &list[ret->n_indexes];
 
-            *s = (struct wire_index_status){.index = b->indexes[k],
-                                            .bucket = b->id,
-                                            .bucket_name = b->name,
-                                            .serves = has(w, RIGHT_READ, b->id)};
+            if (w->hides_composites && index_fields_are_composite(b->indexes[k].path))
+                continue;
+            ret->n_indexes++;
+            *s = (struct wire_index_status){
+                .index = b->indexes[k],
+                .bucket = b->id,
+                .bucket_name = b->name,
+                .serves =
+                    w->is_free || (w->user && access_has(w->user, RIGHT_READ, b->id, w->scope))};
             if (w->sizes && sight >= SEES_STATES)
                 rc = tell_state(w, sight, s);
         }
@@ -163,6 +171,8 @@ void index_list_answer(struct cluster *c, struct letter *letter, const struct wi
     bool lists = req->u.index->order == INDEX_LIST;
     int rc;
 
+    w.scope = req->u.index->scope;
+    w.hides_composites = lists && !req->u.index->composites;
     arena_init(&w.arena, INDEX_LIST_ARENA_BYTES);
     find_user(&w, c, letter);
     if (lists && req->ring_epoch > ring_epoch(w.ring))
