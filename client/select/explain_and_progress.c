@@ -90,6 +90,7 @@ int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
                                           .remarks = s->diagnostics.remarks,
                                           .n_remarks = s->diagnostics.n_remarks};
     ours.is_truncated = !walked.page && (!has_tokens || !has_walked) && !has_given_all(s);
+    ours.is_cut_short = s->diagnostics.is_cut_short;
     sized_write(ret, &ours, sizeof(ours));
     return 0;
 }

@@ -86,7 +86,7 @@ static void write_end(struct rows *r)
     struct envelope *e = r->out;
 
     envelope_literal(e, r->is_ndjson ? "{" : "],");
-    envelope_bool(e, "complete", true);
+    envelope_bool(e, "complete", !r->progress.is_cut_short);
     envelope_text(e, "page", r->progress.page);
     envelope_bool(e, "truncated", r->progress.is_truncated);
     envelope_int(e, "read", r->progress.n_read);

@@ -267,11 +267,9 @@ static int print_rows(struct run *run)
 
 /* ---- the end ------------------------------------------------------------------------------- */
 
-/* True if a listing has ended among stale entries, with fewer rows than were asked for. */
 static bool is_cut_short(const struct run *run)
 {
-    return run->scan_summary.code == 0 && run->plan.streams && run->progress.page &&
-           run->progress.n_rows < run->plan.limit;
+    return run->scan_summary.code == 0 && run->progress.is_cut_short;
 }
 
 static json_t *outcome_json(const struct run *run)

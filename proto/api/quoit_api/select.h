@@ -154,6 +154,8 @@ struct quoit_select_progress {
     /* Since 0.5. More rows may exist, but no token leads to them: a select without tokens has
      * reached its LIMIT, has failed, or has not ended yet. */
     bool is_truncated;
+    /* Since 0.5. A listing has ended before its LIMIT, among stale entries. `page` continues it. */
+    bool is_cut_short;
 };
 
 /* Sends no request. Returns 0, -QUOIT_ERR_NO_MEMORY, or -QUOIT_ERR_BAD_REQUEST if the size was not

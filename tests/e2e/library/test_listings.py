@@ -16,6 +16,7 @@ from collections import Counter
 from pathlib import Path
 
 import rig  # noqa: F401
+from gateway import Gateway
 from harness import check, equal, has, main, wait_until
 from listing_twin import INDEXES, KEYS, Listing, Twin, draw_value
 from sql_site import Handle, Site, limit_clause
@@ -223,6 +224,10 @@ def stale_entries_end_a_page_early():
         p = c.quoit(0, "query", "-q", OPEN + " LIMIT 20", "acme:1")
         equal((p.returncode, p.stdout), (PARTIAL, ""), p.stderr)
         has(p.stderr, "--page ")
+        with Gateway(c) as g:
+            page = g.post("/v1/query", json={"sql": OPEN + " LIMIT 20", "params": ["acme:1"]},
+                          expect=200).json
+        equal((page["rows"], page["complete"], bool(page["page"])), ([], False, True))
         pages = list(answers(handle, OPEN + " LIMIT 20", "acme:1"))
         equal([row for page in pages for row in page["rows"]], [[2], [1], [0]])
         check(len(pages) > 1, "a page has passed all stale entries")
