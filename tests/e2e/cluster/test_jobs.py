@@ -406,6 +406,10 @@ def whoever_leaves_ends_what_it_was_asked_for():
             c.commit(1, ("add", "n3"), ("drain", "n0"))
             # Under TSan, a tenth of a saturated worker's time needs two minutes for this job.
             equal(c.quoit(1, "admin", "job", "least", "100").returncode, 0)
+            left = c.ask(1, "job").n_left
+            while left > 0:  # how long the whole job takes depends on the machine
+                wait_until("the job moves a slot", lambda: c.ask(1, "job").n_left < left)
+                left = c.ask(1, "job").n_left
             equal(c.processes[0].wait(START_S), 0, "it stops by itself")
         finally:
             bench.send_signal(signal.SIGINT)
