@@ -1,6 +1,8 @@
 /* plan_index: see plan_index.h. */
 #include "client/select/plan_index.h"
 
+#include <assert.h>
+
 #include "proto/base/c_string.h"
 #include "proto/query/program_terms.h"
 
@@ -209,6 +211,7 @@ static int name_values(struct select_plan *plan)
     for (size_t i = 0; i < fields->n_paths; i++) {
         const struct program_instruction *term = plan_index_list(&plan->program, fields->paths[i]);
 
+        assert(term); /* or the index would not have been chosen */
         data[i] = program_constant(&plan->program, term, 0);
         if (!list || term->n_constants > 1) {
             list = term;
