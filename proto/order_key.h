@@ -68,6 +68,13 @@ static inline uint32_t bucket_id(enum scheme scheme, uint32_t number)
                                    : BUCKET_OWN | (uint32_t)scheme << BUCKET_NUMBER_BITS | number;
 }
 
+/* True for a tenant's name: what comes before the first ':' of its keys in a list bucket. */
+static inline bool order_is_first_part(struct slice part)
+{
+    return part.len > 0 && part.len <= LIMIT_FIRST_PART_BYTES &&
+           !memchr(part.data, ORDER_PART_END, part.len) && !memchr(part.data, 0, part.len);
+}
+
 /* "range", "list", "hash"; "shared" for the shared ring. */
 const char *order_scheme_name(enum scheme scheme);
 

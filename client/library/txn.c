@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "client/library/session/txn_id_text.h"
+#include "client/library/txn_stored_results.h"
 #include "client/library/update_convert.h"
 #include "proto/base/c_string.h"
 #include "proto/base/number.h"
@@ -164,14 +165,13 @@ int txn_submit(struct quoit *q, struct wire_txn_request txn, struct quoit_txn *t
                                    : submit(q, &req, options, callback, ctx);
 }
 
-int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
-                             uint64_t reservation, uint32_t lease_ms, struct quoit_txn *told,
-                             const struct quoit_options *options, quoit_callback callback,
-                             void *ctx)
+/* `txn` has all but its items. */
+static int submit_items(struct quoit *q, const struct quoit_item *items,
+                        struct wire_txn_request txn, struct quoit_txn *told,
+                        const struct quoit_options *options, quoit_callback callback, void *ctx)
 {
     struct wire_txn_item few[FEW_ITEMS], *ours = few;
-    struct wire_txn_request txn = {
-        .n_items = n_items, .reservation = reservation, .reserve_ms = lease_ms};
+    size_t n_items = txn.n_items;
     struct quoit_txn refused = {.item = QUOIT_NO_ITEM, .text = q->refusal.text};
     struct arena arena;
     int r = txn_begin(q, told, options);
@@ -195,6 +195,28 @@ int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, si
     if (r < 0 && told && sized_valid(told))
         sized_write(told, &refused, sizeof(refused));
     return r;
+}
+
+int quoit_txn_reserved_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
+                             uint64_t reservation, uint32_t lease_ms, struct quoit_txn *told,
+                             const struct quoit_options *options, quoit_callback callback,
+                             void *ctx)
+{
+    struct wire_txn_request txn = {
+        .n_items = n_items, .reservation = reservation, .reserve_ms = lease_ms};
+
+    return submit_items(q, items, txn, told, options, callback, ctx);
+}
+
+int txn_storing_results_async(struct quoit *q, const struct quoit_item *items, size_t n_items,
+                              uint64_t reservation, struct quoit_txn *told,
+                              const struct quoit_options *options, quoit_callback callback,
+                              void *ctx)
+{
+    struct wire_txn_request txn = {
+        .n_items = n_items, .reservation = reservation, .stores_results = true};
+
+    return submit_items(q, items, txn, told, options, callback, ctx);
 }
 
 int quoit_txn_async(struct quoit *q, const struct quoit_item *items, size_t n_items,

@@ -11,9 +11,7 @@ const char *wire_limit_fault(const struct wire_limit *limit)
         return WIRE_MALFORMED "a user's name " ACCESS_NAME_RULE;
     if (part.len > 0 && bucket_scheme(limit->bucket) != SCHEME_LIST)
         return WIRE_MALFORMED "only a list bucket can have a limit on a key prefix";
-    if (part.len > LIMIT_FIRST_PART_BYTES ||
-        (part.len > 0 &&
-         (memchr(part.data, ORDER_PART_END, part.len) || memchr(part.data, 0, part.len))))
+    if (part.len > 0 && !order_is_first_part(part))
         return WIRE_MALFORMED "a key prefix has up to 64 bytes, and neither ':' nor a zero byte";
     if (limit->quota_bytes > LIMIT_QUOTA_BYTES || limit->rate > LIMIT_RATE_MAX ||
         limit->byte_rate > LIMIT_BYTE_RATE_MAX)

@@ -115,9 +115,20 @@ void pb_rules_txn_item(struct pb_reader *r, struct wire_txn_item *ret)
             WIRE_MALFORMED "UPDATE_CHECK needs a condition");
 }
 
+static bool can_store_results(const struct wire_txn_item *item)
+{
+    const struct wire_update *u = &item->update;
+
+    return u->kind == UPDATE_PUT && u->condition == IF_ANY && !u->gives_old && !u->keeps_life &&
+           u->life.ttl_ms && item->value.len == 0;
+}
+
 void pb_rules_txn(struct pb_reader *r, struct wire_txn_request *ret)
 {
     if (!r->error)
         r->item = 0;
+    if (!r->error && ret->stores_results)
+        pb_need(r, ret->n_items > 0 && can_store_results(&ret->items[ret->n_items - 1]),
+                WIRE_MALFORMED "stores_results needs a last put of an empty value, with ttl_ms");
     pb_need(r, !wire_id_is_zero(&ret->id), WIRE_MALFORMED "the transaction's id is 0");
 }

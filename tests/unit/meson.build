@@ -151,6 +151,7 @@ unit_tests = {
     'txn_records': core_dep,
     'txn_items': rigs['txn'],
     'txn_commands': rigs['txn'],
+    'txn_stored_results': rigs['txn'],
     'txn_barrier': rigs['txn'],
     'txn_forward': rigs['txn'],
     'batch_strong': rigs['strong'],

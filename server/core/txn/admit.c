@@ -230,11 +230,15 @@ static uint8_t *add_key(const struct worker *w, struct txn *txn,
     return txn_items_write_head(&head, to);
 }
 
-/* Round 1 only reads the keys of commands. */
+/* Round 1 only reads the keys of commands, and only locks the key that gets the results. */
 static const struct wire_txn_item *as_taken(const struct wire_txn_request *asked,
                                             const struct wire_txn_item *item,
                                             struct wire_txn_item *room)
 {
+    if (asked->stores_results && item == &asked->items[asked->n_items - 1]) {
+        *room = (struct wire_txn_item){.key = item->key, .update.kind = UPDATE_CHECK};
+        return room;
+    }
     if (asked->commands.len == 0 || item->update.kind == UPDATE_CHECK)
         return item;
     *room = *item;
@@ -271,11 +275,16 @@ static void lay_out(const struct worker *w, struct txn *txn, const struct wire_t
     for (struct txn_key *key = txn->keys; key < txn->keys + txn->n_keys; key++) {
         (void)txn_items_survey(key->items, &key->needs);
         key->needs.write |= asked->items[key->first_item].update.kind == UPDATE_COMMANDS;
+        if (asked->stores_results && key->first_item == asked->n_items - 1) {
+            key->needs.write = key->needs.space = true;
+            txn->results_key = key;
+            txn->results_ttl_ms = asked->items[key->first_item].update.life.ttl_ms;
+        }
     }
     txn->decision = to;
 }
 
-/* 0, or why there is no room for the transaction. With commands, a key must have one item. */
+/* 0, or why there is no room for the transaction. The key of commands or results has one item. */
 static int make_txn(struct worker *w, struct op *op, const struct wire_request *req)
 {
     const struct wire_txn_request *asked = &req->u.txn;
@@ -300,6 +309,8 @@ static int make_txn(struct worker *w, struct op *op, const struct wire_request *
     txn->asker.items = &txn->shown;
     txn->asker.home = op->value;
     op->strong.internal = &txn->asker;
+    if (asked->stores_results && !txn->results_key)
+        return ERR_BAD_REQUEST;
     return asked->commands.len > 0 && txn->n_keys != txn->n_items ? ERR_BAD_REQUEST : 0;
 }
 

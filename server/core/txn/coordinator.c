@@ -136,6 +136,8 @@ static void begin_check(struct worker *w, struct txn *txn)
     txn->stage = TXN_STAGE_CHECK;
     txn->n_checked = 0;
     txn->commits = txn->shown.commands.len > 0 ? read_modify_write_prepare(w, txn) : txn->writes;
+    if (txn->results_key)
+        read_modify_write_store_results(w, txn);
 }
 
 static void check_wave(struct worker *w, struct txn *txn)

@@ -253,7 +253,7 @@ static bool is_worth_forwarding(const struct worker *w, const struct txn *txn,
     uint32_t partition;
 
     if (!txn->writes || txn->n_keys < 2 || req->attempt.doubt_last || req->mirror ||
-        ring_wire(w->ring)->level < LEVEL_FORWARDED_TXN)
+        txn->results_key || ring_wire(w->ring)->level < LEVEL_FORWARDED_TXN)
         return false;
     partition = txn_homes_partition(w->ring, &req->u.txn);
     return partition != RING_CLOSED && !worker_is_first_slot(w, partition);

@@ -1,11 +1,13 @@
 /* read_modify_write: transactions whose writes depend on what they have read (X9 in README.md).
  *
  * Round 1 has only read and locked the keys. The Redis commands run here on its results, and each
- * key that they change gets its new state from an AMEND step, which is that key's round 2.
+ * key that they change gets its new state from an AMEND step, which is that key's round 2. In the
+ * same way a transaction can store its own results in one of its keys.
  */
 #include "server/core/txn/txn_impl.h"
 
 #include "proto/base/number.h"
+#include "proto/wire/stored_results.h"
 #include "server/core/record/intent.h"
 #include "server/core/redis/run.h"
 
@@ -158,6 +160,89 @@ bool read_modify_write_prepare(struct worker *w, struct txn *txn)
     free(in.keys);
     buf_deinit(&replies);
     return changes;
+}
+
+/* Until the reply, a result's time_ms tells where its value lies. */
+static uint8_t *write_results(const struct txn *txn, const struct txn_key *key, uint8_t *to)
+{
+    struct slice items = slice_from(key->items, TXN_ITEMS_HEAD_BYTES);
+    struct wire_txn_item item;
+    uint32_t index;
+
+    while (txn_items_take(&items, &item, &index)) {
+        const struct wire_update_result *r = &txn->results[index];
+        struct stored_result entry = {.index = index,
+                                      .hlc = r->version.hlc,
+                                      .actor = r->version.actor,
+                                      .expires_ms = r->expires_ms};
+
+        if (update_rule_looks(&item.update))
+            entry.existed = r->existed ? EXISTED_YES : EXISTED_NO;
+        if (r->value.len > 0)
+            entry.value = slice_of(txn->op->strong.shown->data + r->time_ms, r->value.len);
+        to = stored_result_write(&entry, to);
+    }
+    return to;
+}
+
+static struct slice pin_of(const struct ring *ring, const struct txn_key *key)
+{
+    uint32_t partition = ring_locate(ring, &key->key).partition;
+    const struct wire_row *row = partition == RING_CLOSED ? NULL : ring_row(ring, partition);
+
+    return row ? row->tag : slice_str("");
+}
+
+/* A pinned value must not be stored on other nodes. The sum of an add may: it is what a client
+ * cannot read again. */
+static bool would_leave_a_pin(const struct ring *ring, const struct txn *txn)
+{
+    struct slice target = pin_of(ring, txn->results_key);
+
+    for (const struct txn_key *k = txn->keys; k < txn->keys + txn->n_keys; k++) {
+        struct slice items = slice_from(k->items, TXN_ITEMS_HEAD_BYTES), pin = pin_of(ring, k);
+        struct wire_txn_item item;
+        uint32_t index;
+
+        while (pin.len > 0 && !slice_equal(pin, target) && txn_items_take(&items, &item, &index))
+            if (txn->results[index].value.len > 0 && item.update.kind != UPDATE_ADD)
+                return true;
+    }
+    return false;
+}
+
+void read_modify_write_store_results(struct worker *w, struct txn *txn)
+{
+    struct blob **kept = &txn->op->strong.found[TXN_FOUND_AMENDMENTS];
+    struct txn_key *key = txn->results_key;
+    size_t len = (size_t)(txn->n_items - 1) * STORED_RESULT_HEAD_BYTES + txn->n_value_bytes;
+    struct state next = {.kind = STATE_STRONG};
+    uint8_t *to;
+
+    if (len > STORED_RESULTS_BYTES_MAX || would_leave_a_pin(w->ring, txn))
+        len = 0;
+    if (!clock_expiry_ms(&w->clock, w->now_ms, ring_wire(w->ring)->n_slots == 1,
+                         &next.expires_ms)) {
+        fail(txn, ERR_CLOCK);
+        return;
+    }
+    if (!op_charge(w, txn->op, 2 * len)) {
+        fail(txn, ERR_OVERLOADED);
+        return;
+    }
+    blob_unref(*kept);
+    *kept = blob_new(2 * len + key->key.partition.len + key->key.sort.len + STATE_INTENT_BYTES);
+    if (!*kept) {
+        fail(txn, ERR_NO_MEMORY);
+        return;
+    }
+    to = (*kept)->data;
+    for (const struct txn_key *k = txn->keys; len > 0 && k < txn->keys + txn->n_keys; k++)
+        to = k == key ? to : write_results(txn, k, to);
+    next.value = slice_of((*kept)->data, (size_t)(to - (*kept)->data));
+    next.expires_ms += txn->results_ttl_ms;
+    reply_note_stored(txn, key, len);
+    (void)write_amendment(key, &next, to);
 }
 
 struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_key *key)

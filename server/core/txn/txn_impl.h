@@ -95,6 +95,8 @@ struct txn {
     struct wire_update_result *results; /* [n_items]; their values lie in op.strong.shown */
     uint32_t n_items;
     size_t n_value_bytes;
+    struct txn_key *results_key; /* gets the results of the other items; or NULL */
+    uint64_t results_ttl_ms;
     struct key decision_key;
     uint8_t decision_key_bytes[DECISION_KEY_BYTES];
     uint8_t *decision;     /* room for the value of COMMITTED; written once */
@@ -132,6 +134,8 @@ void reservation_renew(struct worker *w, const struct txn *txn, uint32_t lease_m
 /* Runs txn.shown.commands on what round 1 has shown, and keeps their replies, or notes an error.
  * True if a key changes: each such key gets its sight.amendment. */
 bool read_modify_write_prepare(struct worker *w, struct txn *txn);
+/* Gives txn.results_key the results of round 1 as its sight.amendment, or notes an error. */
+void read_modify_write_store_results(struct worker *w, struct txn *txn);
 /* The step borrows from the blob TXN_FOUND_AMENDMENTS. */
 struct wire_lead read_modify_write_step(const struct txn *txn, const struct txn_key *key);
 

@@ -223,6 +223,7 @@ static int check_txn(struct auth *d, struct wire_txn_request *txn, struct need *
         if (!(of_item.rights & RIGHT_READ) && !may_read(d, &txn->items[i].key))
             passes = AUTH_BLIND;
     }
+    txn->stores_results &= passes != AUTH_BLIND; /* nobody could redact them there */
     rc = make_id_own(d, &txn->id);
     return rc < 0 ? rc : passes;
 }

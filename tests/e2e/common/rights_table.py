@@ -229,6 +229,8 @@ TRANSACTIONS = [
         txn(PUT, {**GET, "key": KEY_ELSEWHERE})),
     Row("txn, put, and put elsewhere", EVERYWHERE, txn(PUT, {**PUT, "key": KEY_ELSEWHERE})),
     Row("txn, put with a reservation", WRITERS, txn(PUT, reservation=7)),
+    Row("txn, put that stores results", WRITERS,
+        txn({**PUT, "value": b"", "ttl_ms": 60000}, stores_results=True)),
     # For those who may only read, it is an ordinary read.
     Row("txn, with a home", READERS, txn(GET, home=0, checks_home=True)),
     Row("txn, reserve", READERS | WRITERS, txn(GET, reservation=7, reserve_ms=1)),
@@ -559,6 +561,7 @@ PARTITIONS_OF_BUCKETS = [
 
 
 AGE = b"\0\1\3age"  # a packed path
+BY_KEY_AND_AGE = b"\x80\1\0" + AGE  # a composite index: its scope, no other field, and its order
 ALL_MATCH = b"\1" + bytes(13)  # a program without a condition
 READERS_OF_ALL = EVERYWHERE | {"in_two_grants", "role_reader"}
 INDEX_ADMINS = ADMINS | {"bucket_admin"}
@@ -569,14 +572,14 @@ def index(order, number=STRONG, **fields):
 
 
 def drop_indexes(root):
-    for old in root.call(**index("LIST", 0)).indexes:
+    for old in root.call(**index("LIST", 0, composites=True)).indexes:
         root.call(**index("DROP", old.bucket, name=old.index.name))
 
 
-def new_index(**fields):
+def new_index(path=AGE, **fields):
     def make(root):
         drop_indexes(root)
-        return index("CREATE", name=b"new", path=AGE, **fields)
+        return index("CREATE", name=b"new", path=path, composites=path != AGE, **fields)
     return make
 
 
@@ -597,11 +600,13 @@ def match(of, keys=None, **question):
     return {"match": {**of, **(keys or {}), "question": {"program": ALL_MATCH, **question}}}
 
 
-def lookup(root):
-    made, = root.call(**index("CREATE", name=b"new", path=AGE, is_global=True)).indexes
-    wait_until("the index is built", lambda: root.call(
-        **index("LIST", details=True)).indexes[0].state == root.pb.INDEX_READY)
-    return match({"range": {"bucket": STRONG}}, entries=made.index.entries, sought=b"s" * 16)
+def lookup(of, path=AGE, **question):
+    def make(root):
+        made, = root.call(**new_index(path, is_global=True)(root)).indexes
+        wait_until("the index is built", lambda: root.call(
+            **index("LIST", details=True, composites=True)).indexes[0].state == root.pb.INDEX_READY)
+        return match(of, entries=made.index.entries, sought=b"s" * 16, **question)
+    return make
 
 
 INDEXES = [
@@ -612,8 +617,10 @@ INDEXES = [
         match(of_a_partition(), {"keys": {"key_start": b"a"}}, index=1)),
     Row("match of a partition, prefix", READERS | {"longer_prefix"},
         match(of_a_partition(key_prefix=INSIDE))),
-    Row("match, by a global index", READERS_OF_ALL, lookup),
-    Row("index, list", LOGGED_IN, index("LIST", details=True)),
+    Row("match, by a global index", READERS_OF_ALL, lookup({"range": {"bucket": STRONG}})),
+    Row("match, by an ordered index of a key", READERS,
+        lookup(of_a_key(), BY_KEY_AND_AGE, low=b"a", high=b"b", reverse=True)),
+    Row("index, list", LOGGED_IN, index("LIST", details=True, composites=True, scope=INSIDE)),
     Row("index, create a global one", INDEX_ADMINS, new_index(is_global=True)),
     Row("index, create a global one with partitions", ADMINS, new_index_of_own_partitions),
     Row("plan, PIN entries", ADMINS, of_a_list_bucket("PIN", False, {}, index_on=b"any")),

@@ -232,6 +232,7 @@ void txn_send(struct txn_scene *s, uint32_t client, uint32_t node, const char *i
     r.u.txn.home = s->home;
     r.u.txn.checks_home = s->checks_home;
     r.u.txn.reserve_ms = s->reserve_ms;
+    r.u.txn.stores_results = s->stores_results;
     bar = strchr(words, '|');
     if (bar) {
         *bar = 0;

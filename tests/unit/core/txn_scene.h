@@ -78,8 +78,9 @@ struct txn_scene {
     bool is_by_hand;        /* txn_send delivers no message */
     struct version version; /* for the option `@` */
     struct slice patch, program;
-    uint64_t reservation; /* these two of new requests */
+    uint64_t reservation; /* these three of new requests */
     uint32_t reserve_ms;
+    bool stores_results;
     uint32_t home; /* these two of all requests */
     bool checks_home;
     struct txn_client clients[CLUSTER_BESIDE_MAX];

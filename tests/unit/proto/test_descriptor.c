@@ -553,7 +553,7 @@ static void field_numbers_of_transactions_never_change(void **state)
                    {"gives_old", 9}, {"ttl_ms", 10}, {"expires_ms", 11}, {"forever", 12},
                    {"keeps_life", 13}, {"at_least", 14}, {"any_type", 15}, {"type", 16});
     ASSERT_NUMBERS(quoit__txn_request__descriptor, {"id", 1}, {"items", 2}, {"reservation", 3},
-                   {"reserve_ms", 4}, {"home", 5}, {"checks_home", 6});
+                   {"reserve_ms", 4}, {"home", 5}, {"checks_home", 6}, {"stores_results", 7});
     ASSERT_NUMBERS(quoit__barrier_request__descriptor, {"step", 1}, {"id", 2}, {"node", 3},
                    {"worker", 4}, {"position", 5}, {"buckets", 6}, {"nodes", 7});
     ASSERT_NUMBERS(quoit__barrier_result__descriptor, {"n_workers", 1}, {"keys", 2},
