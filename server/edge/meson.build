@@ -1,5 +1,4 @@
 # The only folder of the server with libuv, threads, sockets, files and a clock.
-yaml_dep = dependency('yaml-0.1')
 # It speaks HTTPS through GnuTLS, to which monitor/https_credentials.c gives the certificates.
 microhttpd_dep = [dependency('libmicrohttpd'), dependency('gnutls')]
 

@@ -31,6 +31,7 @@
 #include "server/edge/worker/worker_loop.h"
 #include "storage/disk/suspect.h"
 #include "storage/engine/store_log.h"
+#include "storage/log/log.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -215,6 +216,11 @@ static int open_store(struct node *n)
         options.runs = options.runs == STORE_RUNS_AUTO ? STORE_RUNS_ALWAYS : options.runs;
         options.tables_bytes = TEST_ENV_TABLES_BYTES;
         options.range_bytes = TEST_ENV_RANGE_BYTES;
+    }
+    if (n->config.throwaway) {
+        options.skips_reserve = true;
+        options.segment_bytes = LOG_SEGMENT_BYTES_SMALL;
+        options.log_bytes_max = UINT64_C(2) * LOG_SEGMENT_BYTES_SMALL;
     }
     /* Before the store opens, which removes its mark. */
     if (suspect && n->config.accept_suspect && !suspect_set_past(n->disk.store, true))

@@ -87,6 +87,8 @@ static bool reserve_refresh(struct space *s, uint64_t fs_bytes, uint64_t *fs_fre
     uint64_t bytes = headroom_reserve_bytes(fs_bytes), now = clock_ms();
     bool held;
 
+    if (s->skips_reserve)
+        return true;
     pthread_mutex_lock(&s->reserve_lock);
     if (!s->reserve_held && bytes > 0 && *fs_free >= 2 * bytes && now >= s->reserve_retry_ms) {
         s->reserve_held = reserve_make(s, bytes);

@@ -15,6 +15,7 @@
 struct space {
     char *dir;
     uint64_t map_bytes;
+    bool skips_reserve;           /* the owner may set it: no reserve file is made */
     pthread_mutex_t reserve_lock; /* guards the reserve file and the next two fields */
     bool reserve_held;
     uint64_t reserve_retry_ms;    /* monotonic time of the next attempt */

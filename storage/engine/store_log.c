@@ -431,6 +431,7 @@ static int store_open(struct store_log *s, const struct store_log_options *o, ch
 
     if (r == 0)
         r = space_init(&s->space, o->lmdb.dir, 0);
+    s->space.skips_reserve = o->skips_reserve;
     if (r < 0 || !s->dir)
         return explain(why, -ERR_NO_MEMORY, o->lmdb.dir, "out of memory");
     s->env.dir = s->dir;

@@ -25,7 +25,9 @@ struct store_log_options {
     uint64_t tables_bytes; /* memory for all memtables; 0: chosen as above */
     uint64_t memory_bytes; /* memory that the node may use; 0: all of the machine's */
     enum store_runs_mode runs;
-    /* For tests: small segments, a small log, passes of many slices. 0: the default. */
+    /* For tests: no reserve file, small segments, a small log, passes of many slices. 0: the
+     * default. */
+    bool skips_reserve;
     uint32_t segment_bytes;
     uint64_t log_bytes_max;
     uint32_t slice_records;

@@ -45,6 +45,8 @@
 /* Size of the first segments, and least size of the last one. Small, for nodes that store little,
  * but above LOG_AHEAD_BYTES, or the log could not cycle through two segments. */
 #define LOG_SEGMENT_BYTES_FIRST (24u << 20)
+/* The smallest segment that takes the longest record beside its reserve. */
+#define LOG_SEGMENT_BYTES_SMALL (12u << 20)
 #define LOG_QUEUES_MAX 65u
 #define LOG_WHY_BYTES 512
 
@@ -63,7 +65,7 @@ struct log_place {
 
 struct log_options {
     const char *dir; /* must exist */
-    /* 0: default. A multiple of LOG_BLOCK_BYTES, >= 2 * LOG_RECORD_BYTES_MAX (tests with small
+    /* 0: default. A multiple of LOG_BLOCK_BYTES, >= LOG_SEGMENT_BYTES_SMALL (tests with small
      * records may go down to 64 KiB). */
     uint32_t segment_bytes;
     uint64_t bytes_max; /* of all segments, >= 2 * segment_bytes: beyond it appends are FULL */

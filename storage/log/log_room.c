@@ -45,7 +45,7 @@ void log_room_init(struct log_room *r, uint32_t segment_bytes)
     r->limits = (struct log_room_limits){
         .group_bytes = min_u64(LOG_GROUP_BYTES_MAX, half),
         /* Segments of tests may be too small for the largest record. */
-        .atom_bytes = segment_bytes >= 2 * LOG_RECORD_BYTES_MAX ? largest : half,
+        .atom_bytes = segment_bytes >= LOG_SEGMENT_BYTES_SMALL ? largest : half,
         .reserve_bytes = min_u64(LOG_RESERVE_BYTES, blocks_down(segment_bytes / 4)),
         .ahead_bytes = min_u64(LOG_AHEAD_BYTES, segment_bytes),
         .segment_bytes = segment_bytes,

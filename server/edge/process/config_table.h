@@ -168,6 +168,10 @@
            "Start even though a disk sync has failed or records were lost, and log what may be "   \
            "missing. Applies to this start only, and is not allowed in the configuration file",    \
            .only = CONFIG_AS_FLAG)                                                                 \
+    OPTION("throwaway", flag, throwaway, NULL,                                                     \
+           "For tests, as in quoit dev: limit the write-ahead log to 24 MiB, and reserve no "      \
+           "space for recovering from a full disk",                                                \
+           .only = CONFIG_AS_FLAG)                                                                 \
     OPTION("check-config", flag, check_config, NULL,                                               \
            "Validate the options and the configuration file, then exit", .only = CONFIG_AS_FLAG)   \
     OPTION("version", flag, version, NULL, "Print the version and exit", .only = CONFIG_AS_FLAG)   \
