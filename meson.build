@@ -54,6 +54,7 @@ endif
 lmdb_dep = dependency('lmdb')
 isal_dep = dependency('libisal')
 xxhash_dep = dependency('libxxhash')
+yaml_dep = dependency('yaml-0.1')
 # server/core/redis/lua_layout.h describes this version.
 lua_dep = dependency('lua5.1', 'lua-5.1', version: '== 5.1.5', required: get_option('lua'),
   include_type: 'system')

@@ -111,7 +111,7 @@ import('pkgconfig').generate(
 subdir('command')
 quoit_exe = executable('quoit', quoit_sources, tsan_sources,
   dependencies: [top_dep, shell_dep, many_dep, import_dep, restore_dep, bench_dep, simulate_dep,
-    gateway_dep, client_dep, threads_dep],
+    gateway_dep, client_dep, threads_dep, yaml_dep],
   include_directories: root_inc, install: true)
 
 # Man pages and completions, generated from the programs, the header and the sample configuration.

@@ -33,6 +33,7 @@ verbs = {
     'bench': 'bench/cmd_bench.c',
     'simulate': 'simulate/cmd_simulate.c',
     'gateway': 'gateway/cmd_gateway.c',
+    'dev': 'dev/cmd_dev.c',
   },
   'Monitor the cluster': {
     'top': 'top/cmd_top.c',
@@ -46,6 +47,7 @@ verbs = {
     'admin_index': 'index/cmd_index.c',
     'admin_limit': 'limit/cmd_limit.c',
     'admin_partitions': 'admin/cmd_partitions.c',
+    'admin_schema': 'admin/schema/cmd_schema.c',
     'admin_trash': 'admin/cmd_trash.c',
   },
   'Add, remove and rebalance nodes': {
@@ -94,6 +96,9 @@ quoit_sources = files(
   'admin/copy/cmd_copy.c', 'admin/copy/concurrent_copy_guard.c', 'admin/copy/copy.c',
   'admin/copy/cutover.c', 'admin/copy/follow_feed.c', 'admin/copy/indexes.c',
   'admin/copy/target_definition.c',
+  'admin/schema/plan.c', 'admin/schema/bucket_setting.c', 'admin/schema/ranges.c',
+  'admin/schema/read.c', 'admin/schema/schema.c', 'admin/schema/write.c',
+  'admin/schema/yaml_file.c',
   'archive/archive_period.c',
   'backup/consistent.c', 'backup/inspect.c', 'backup/last_backup.c', 'backup/recopy.c',
   'backup/restorability.c',
@@ -102,6 +107,7 @@ quoit_sources = files(
   'bench/bench_account_total.c', 'bench/bench_run.c',
   'cert/ca_dir.c', 'cert/cert_view.c', 'cert/cluster_requests.c', 'cert/crl.c', 'cert/issue.c',
   'cert/signer.c',
+  'dev/children.c',
   'keys/cmd_del_range.c', 'keys/kv_view.c', 'keys/spread_counter.c',
   'keys/many/cmd_many.c',
   'lock/process_tree.c', 'lock/supervisor.c',

@@ -28,6 +28,10 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     'gateway_outcomes': [2, [quoitd, quoit_exe]],
     'gateway_server': [2, [quoitd, quoit_exe]],
     'gateway_shares': [2, [quoitd, quoit_exe]],
+    'gateway_options': [1, [quoitd, quoit_exe]],
+    'gateway_tenants': [1, [quoitd, quoit_exe]],
+    'schema': [2, [quoitd, quoit_exe]],
+    'dev': [1, [quoitd, quoit_exe]],
     'gateway_retries': [1, [quoitd, quoit_exe]],
     'queries': [1, [quoitd, quoit_exe, programs['library_order']]],
     'selections': [1, [quoitd, quoit_exe, proto_dir, programs['library_select']]],
@@ -174,7 +178,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     page_tests = ['docs', 'backup_page', 'c_page', 'data_pages', 'feed_page', 'generated_pages',
       'hot_spots_page', 'partitioning_page', 'query_page', 'redis_page', 'security_page',
       'regions_page', 'time_series_page', 'transactions_page', 'tutorial_page', 'http_page',
-      'undo_page', 'standby_page']
+      'undo_page', 'standby_page', 'schema_pages']
     page_tests += python_dep.found() ? ['python_pages', 'recipes_page'] : []
     foreach name : page_tests
       e2e_tests += {name: [1, [quoitd, quoit_exe, meson.project_source_root()]]}
@@ -218,7 +222,7 @@ if is_variable('quoitd') and is_variable('quoit_exe')
   # under ASan the medium ones and those of "nodes".
   e2e_medium = ['access_orders', 'auto_balance', 'balance 2', 'balance 3', 'balance 4', 'certs',
     'python_barrier', 'batched',
-    'gateway_streams', 'gateway_shares',
+    'gateway_streams', 'gateway_shares', 'gateway_tenants', 'schema 1',
     'command 1', 'copies 1', 'daemon 2', 'hot', 'install', 'key_ranges', 'library_doors',
     'sql_statements 1', 'cold 1', 'feed_outage', 'region_outage',
     'archive 1', 'auto_lead', 'sql_engine 2', 'gateway_openapi',

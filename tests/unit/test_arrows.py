@@ -162,7 +162,7 @@ ROOMS = {
     # start.c and recover.c
     "server/edge": ("server/edge/*", "server/core/membership", "server/core/register",
                     "server/core/access/non_member_access.h", *VALUES, "storage/disk",
-                    "storage/engine"),
+                    "storage/engine", "storage/log/log.h"),
     # main.c
     "server": ("server/edge", "server/edge/process"),
 
@@ -204,7 +204,9 @@ ROOMS = {
                                  "client/library/local_source.h"),
 
     "client/command/admin": SUBCOMMAND + ("proto/results/policy.h",
-                                          "client/library/unfiltered_reads.h"),
+                                          "client/library/unfiltered_reads.h",
+                                          "server/core/ring/policies.h",
+                                          "proto/tls/secret_file.h"),
     "client/command/archive": SUBCOMMAND + ("client/library/cluster_identity.h",),
     "client/command/backup": SUBCOMMAND + (
         "client/library/unfiltered_reads.h", "client/library/watch_start.h",
@@ -212,7 +214,9 @@ ROOMS = {
     "client/command/bench": SUBCOMMAND,
     "client/command/cert": SUBCOMMAND + ("proto/tls",),
     "client/command/gateway": SUBCOMMAND + ("client/sql/no_sqlite.h", "proto/tls",
-                                            "client/library/cluster_identity.h"),
+                                            "client/library/cluster_identity.h",
+                                            "client/library/txn_stored_results.h"),
+    "client/command/dev": SUBCOMMAND,
     "client/command/import": SUBCOMMAND + ("proto/tls/tls_files.h",),
     "client/command/index": SUBCOMMAND,
     "client/command/keys": SUBCOMMAND,
@@ -225,7 +229,7 @@ ROOMS = {
     "client/command/range": SUBCOMMAND,
     "client/command/restore": SUBCOMMAND + ("proto/tls/secret_file.h",),
     "client/command/shell": SUBCOMMAND,
-    # The one room of the client that runs pure code of the nodes. libquoit never links that.
+    # It runs pure code of the nodes, as admin does to check a policy. libquoit never links that.
     "client/command/simulate": SUBCOMMAND + (
         "server/base/prng.h", "server/core/placement", "server/core/schema", *VALUES,
         "server/core/steward/steward.h", "server/core/report/key_sample.h"),
@@ -276,6 +280,7 @@ THIRD_PARTY = {
     "zstd.h": rf"(server/edge/control/cluster/ring_shelf\.c|{SHARED}/formats/decompress\.c|"
               rf"{SHARED}/backups/compressor\.c|storage/runs/dictionary\.c|tests/.*)",
     "zlib.h": rf"({SHARED}/formats/decompress\.c|tests/.*)",
+    "yaml.h": r"(server/edge/process/config_file\.c|client/command/admin/schema/yaml_file\.h)",
     "hiredis/": r"client/command/import/redis_connection\.h",
     "sqlite3.h": r"(client/sql/sqlite\.h|tests/.*)",
     "lauxlib.h": r"server/core/redis/lua_sandbox\.h",

@@ -6,6 +6,7 @@
 #include "client/command/gateway/args.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -241,6 +242,16 @@ bool args_int(struct args *a, const char *name, int64_t *ret)
     }
     *ret = d.integer;
     return true;
+}
+
+uint64_t args_number(struct args *a, const char *name, uint64_t min, uint64_t max)
+{
+    int64_t n = 0;
+
+    if (!args_int(a, name, &n) || (n >= 0 && (uint64_t)n >= min && (uint64_t)n <= max))
+        return (uint64_t)n;
+    refuse_as(a, name, text_format("from %" PRIu64 " to %" PRIu64, min, max).s);
+    return 0;
 }
 
 static struct slice decoded(struct args *a, const char *name, struct slice text)

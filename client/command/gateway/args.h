@@ -39,8 +39,13 @@ void *args_alloc(struct args *a, size_t len);
 const char *args_text(struct args *a, const char *name); /* refuses a zero byte */
 bool args_bool(struct args *a, const char *name);
 bool args_int(struct args *a, const char *name, int64_t *ret); /* false leaves *ret */
+/* 0 if it is absent. */
+uint64_t args_number(struct args *a, const char *name, uint64_t min, uint64_t max);
 /* A key or bound: in a query decoded as ?encoding= says; in JSON from NAME or NAME_b64. */
 struct slice args_bytes(struct args *a, const char *name);
+
+/* `params`: the parameters of SQL, as a JSON array. */
+struct quoit_value *args_parameters(struct args *a, size_t *ret_n);
 
 /* Only for a query. */
 struct slice args_path_key(struct args *a);
@@ -52,7 +57,5 @@ struct slice args_json(struct args *a, const char *name);  /* any value, byte fo
 struct slice args_value(struct args *a, const char *name); /* the same, or NAME_b64 decoded */
 /* The elements of an array, which are not validated yet. */
 struct slice *args_array(struct args *a, const char *name, size_t n_max, size_t *ret_n);
-/* `params`: the parameters of SQL. */
-struct quoit_value *args_parameters(struct args *a, size_t *ret_n);
 
 #endif

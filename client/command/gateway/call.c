@@ -1,7 +1,10 @@
-/* call: see call.h. The marker is the last item, so the others keep their numbers. */
+/* call: see call.h. The marker and its results are the last items, so the others keep their
+ * numbers. */
 #include "client/command/gateway/call.h"
 
 #include "client/command/gateway/bucket_ids.h"
+#include "client/command/gateway/idempotency.h"
+#include "client/library/txn_stored_results.h"
 #include "proto/bucket_definition.h"
 #include "proto/os/clocks.h"
 
@@ -9,12 +12,57 @@ static void advance(struct call *c);
 
 static size_t n_items(const struct call *c)
 {
-    return c->n_ops + (c->marker != NULL);
+    return c->n_ops + (c->marker != NULL) + c->stores_results;
 }
 
 static struct operation *item_at(const struct call *c, size_t i)
 {
-    return i < c->n_ops ? &c->ops[i] : c->marker;
+    return i < c->n_ops ? &c->ops[i] : &c->marker[i - c->n_ops];
+}
+
+static int read_marker(struct call *c, const struct operation *m, quoit_callback callback)
+{
+    struct quoit_options o = {.level = QUOIT_QUORUM,
+                              .timeout_ms = c->options.timeout_ms,
+                              .bucket = c->marker->bucket_id,
+                              .sort_key = m->sort_key.data,
+                              .sort_key_len = m->sort_key.len};
+
+    quoit_trace(c->x->q, c->x->trace);
+    return quoit_get_async(c->x->q, m->key.data, m->key.len, &o, callback, c);
+}
+
+/* ---- replays ------------------------------------------------------------------------------- */
+
+/* After a 200 the client would not ask again, so a failure is an unknown outcome. */
+static void on_stored_results(struct quoit *q, const struct quoit_result *r, void *ctx)
+{
+    struct call *c = ctx;
+    struct quoit_item_result *results = exchange_alloc(c->x, c->n_ops * sizeof(*results));
+
+    (void)q;
+    if (r->code < 0 || !results)
+        c->problem = problem_of(-QUOIT_ERR_UNKNOWN_OUTCOME,
+                                "the write has taken effect, but its result cannot be read now: "
+                                "retry with the same Idempotency-Key");
+    else if (r->code == 0 &&
+             idempotency_results(slice_of(r->value, r->value_len), c->n_ops, results))
+        c->results = results;
+    c->on_done(c);
+}
+
+static void replay(struct call *c)
+{
+    int code;
+
+    c->problem.status = 0;
+    c->item = QUOIT_NO_ITEM;
+    c->current.hlc = 0;
+    c->is_replayed = true;
+    if (!c->stores_results)
+        c->on_done(c);
+    else if ((code = read_marker(c, &c->marker[1], on_stored_results)) < 0)
+        on_stored_results(c->x->q, &(struct quoit_result){.code = code}, c);
 }
 
 /* ---- refusals ------------------------------------------------------------------------------ */
@@ -24,6 +72,11 @@ static void replace_problem(struct call *c, struct problem p)
     c->problem = p;
     c->item = QUOIT_NO_ITEM;
     c->current.hlc = 0;
+}
+
+static bool is_marker_item(const struct call *c)
+{
+    return c->item >= c->n_ops && c->item != QUOIT_NO_ITEM;
 }
 
 /* No retry helps against a wrong setup, so it is reported as such. */
@@ -48,19 +101,20 @@ static void on_marker(struct quoit *q, const struct quoit_result *r, void *ctx)
     struct slice ours = slice_of(c->marker->update.value, c->marker->update.value_len);
 
     (void)q;
-    if (r->code == 0 && slice_equal(slice_of(r->value, r->value_len), ours))
-        c->problem.status = 0;
-    else if (r->code == 0)
-        replace_problem(
-            c,
-            (struct problem){.status = 422,
-                             .code = "KEY_REUSED",
-                             .detail = {"this Idempotency-Key was used for a different request"}});
+    if (r->code == 0 && slice_equal(slice_of(r->value, r->value_len), ours)) {
+        replay(c);
+        return;
+    }
+    if (r->code == 0)
+        replace_problem(c, (struct problem){.status = 422,
+                                            .code = "KEY_REUSED",
+                                            .detail = {"this Idempotency-Key was used for a "
+                                                       "different request, or was cancelled"}});
     else if (r->code != QUOIT_NOT_FOUND)
         replace_problem(c, marker_problem(c, r->code, r->text));
     else if (c->item == c->n_ops && c->problem.status == 412)
         replace_problem(c, problem_of_unread_marker("its marker has just expired"));
-    else if (c->item == c->n_ops)
+    else if (is_marker_item(c))
         text_append(&c->problem.detail, " (this item is the marker of the Idempotency-Key)");
     c->on_done(c);
 }
@@ -69,17 +123,18 @@ static void on_marker(struct quoit *q, const struct quoit_result *r, void *ctx)
  * example by If-Match or by a quota. */
 static void refuse(struct call *c, int code, const char *text)
 {
-    struct quoit_options o = {.level = QUOIT_QUORUM, .timeout_ms = c->options.timeout_ms};
     const struct operation *m = c->marker;
+    size_t i = c->item == QUOIT_NO_ITEM && c->n_ops == 1 ? 0 : c->item;
 
     c->problem = problem_of(code, text);
-    if (m && m->bucket_id && (c->item != c->n_ops || code != -QUOIT_ERR_NOT_STRONG)) {
+    if ((code == -QUOIT_ERR_NOT_STRONG || code == -QUOIT_ERR_UNKNOWN_BUCKET) && i < c->n_ops)
+        c->problem.detail =
+            text_format("bucket %s: %s", text_safe(c->ops[i].bucket).s, c->problem.detail.s);
+    if (m && m->bucket_id && (!is_marker_item(c) || code != -QUOIT_ERR_NOT_STRONG)) {
         if (code == -QUOIT_ERR_NOT_STRONG && !c->is_transaction)
             c->problem.detail =
                 text_format("a write with an Idempotency-Key needs a strong bucket");
-        o.bucket = m->bucket_id;
-        quoit_trace(c->x->q, c->x->trace);
-        code = quoit_get_async(c->x->q, m->key.data, m->key.len, &o, on_marker, c);
+        code = read_marker(c, m, on_marker);
         if (code == 0)
             return;
         text = NULL;
@@ -99,6 +154,17 @@ static bool renew_ids(struct call *c, int code)
     c->x->bucket_cache->len = 0;
     for (size_t i = 0; i < n_items(c); i++)
         item_at(c, i)->bucket_id = 0;
+    return true;
+}
+
+/* The results must not make a transaction too large for a cluster below level 7. True: send it
+ * again without them. */
+static bool drop_results(struct call *c, int code)
+{
+    if (!c->stores_results || n_items(c) != QUOIT_TXN_ITEMS_MAX + 1 ||
+        (code != -QUOIT_ERR_LEVEL_LOW && code != -QUOIT_ERR_BAD_REQUEST))
+        return false;
+    c->stores_results = false;
     return true;
 }
 
@@ -152,9 +218,11 @@ static void on_result(struct quoit *q, const struct quoit_result *r, void *ctx)
     const struct quoit_item_result *results = uses_txn(c) ? c->txn.results : single_result(c, q, r);
 
     c->item = uses_txn(c) ? c->txn.item : 0;
-    if (r->code == 0 || r->code == QUOIT_DONE_BEFORE) {
-        c->results = r->code == 0 ? results : NULL;
+    if (r->code == 0) {
+        c->results = results;
         c->on_done(c);
+    } else if (r->code == QUOIT_DONE_BEFORE) {
+        replay(c);
     } else if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME) {
         c->problem = problem_of(r->code, r->text);
         /* With a marker, "not done" would hold only for this attempt. */
@@ -163,7 +231,7 @@ static void on_result(struct quoit *q, const struct quoit_result *r, void *ctx)
         c->on_done(c);
     } else if (r->code == QUOIT_CONFLICT && c->item < c->n_ops) {
         recv_conflict(c, results);
-    } else if (renew_ids(c, r->code)) {
+    } else if (renew_ids(c, r->code) || drop_results(c, r->code)) {
         advance(c);
     } else {
         refuse(c, r->code, r->text);
@@ -181,7 +249,11 @@ static int send_txn(struct call *c)
         items[i] = (struct quoit_item){op->bucket_id,     op->key.data,     op->key.len,
                                        op->sort_key.data, op->sort_key.len, &op->update};
     }
-    r = quoit_txn_async(c->x->q, items, n_items(c), &c->txn, &c->options, on_result, c);
+    r = c->stores_results
+            ? txn_storing_results_async(c->x->q, items, n_items(c), c->reservation, &c->txn,
+                                        &c->options, on_result, c)
+            : quoit_txn_reserved_async(c->x->q, items, n_items(c), c->reservation, c->lease_ms,
+                                       &c->txn, &c->options, on_result, c);
     c->item = c->txn.item;
     return r;
 }
@@ -198,10 +270,10 @@ static int send_single(struct call *c)
     o.sort_key_len = c->ops->sort_key.len;
     if (u->kind == QUOIT_UPDATE_GET)
         return quoit_get_async(q, key.data, key.len, &o, on_result, c);
-    if (u->kind == QUOIT_UPDATE_PUT && u->condition == QUOIT_IF_ANY)
+    if (u->kind == QUOIT_UPDATE_PUT && operation_is_plain(c->ops))
         return quoit_put_timed_async(q, key.data, key.len, u->value, u->value_len, u->life, &o,
                                      on_result, c);
-    if (u->kind == QUOIT_UPDATE_DEL && u->condition == QUOIT_IF_ANY)
+    if (operation_is_plain(c->ops))
         return quoit_del_async(q, key.data, key.len, &o, on_result, c);
     return quoit_update_async(q, key.data, key.len, u, &o, on_result, c);
 }
@@ -272,13 +344,14 @@ uint64_t call_deadline_ms(const struct exchange *x, const struct quoit_options *
 void call_start(struct call *c)
 {
     c->buckets.size = sizeof(c->buckets);
+    c->stores_results = c->marker && c->n_ops > 0 && c->n_ops + 2 <= QUOIT_TXN_LARGE_ITEMS_MAX;
     c->deadline_ms = call_deadline_ms(c->x, &c->options);
     advance(c);
 }
 
 void call_cancel_reads(const struct call *c)
 {
-    if (operations_write(c->ops, c->n_ops))
+    if (c->marker || operations_write(c->ops, c->n_ops))
         return;
     quoit_cancel(c->x->q, on_buckets, c);
     quoit_cancel(c->x->q, on_result, c);

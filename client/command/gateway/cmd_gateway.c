@@ -84,6 +84,9 @@ static int configure(struct cli *cli, struct password *token, struct gateway_con
         return CLI_USAGE;
     if (read_us < READ_TIMEOUT_US_MIN || read_us > READ_TIMEOUT_US_MAX)
         return report_usage(cli, "--read-timeout is between 100ms and 60s");
+    config->requires_idempotency_key = cli->opt.of[OPT_REQUIRE_IDEMPOTENCY_KEY] != NULL;
+    if (config->requires_idempotency_key && !bucket)
+        return report_usage(cli, "--require-idempotency-key needs --idempotency-bucket");
     cli->config.client = "quoit gateway " QUOIT_VERSION;
     config->cluster = cli->config;
     /* cli->q only pings. It may have no user, so fetching the ring would be refused and audited. */
@@ -234,8 +237,8 @@ const struct verb verb_gateway = {
                 "  quoit gateway --tls certs/app --token-file token       as a sidecar\n"
                 "  quoit gateway --tls certs/ca --https certs/web --listen 0.0.0.0:7480\n",
     .options = OPTIONS(OPT_LISTEN, OPT_HTTPS, OPT_TOKEN_FILE, OPT_INSECURE, OPT_ALLOW_ORIGIN,
-                       OPT_ALLOW_HOST, OPT_TRUSTED_PROXY, OPT_IDEMPOTENCY_BUCKET, OPT_READ_TIMEOUT,
-                       OPT_THREADS),
+                       OPT_ALLOW_HOST, OPT_TRUSTED_PROXY, OPT_IDEMPOTENCY_BUCKET,
+                       OPT_REQUIRE_IDEMPOTENCY_KEY, OPT_READ_TIMEOUT, OPT_THREADS),
     .common =
         OPTIONS(OPT_CONSISTENCY, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_DIRECT, OPT_ZONE, OPT_VERBOSE),
     .wordings = WORDINGS({OPT_THREADS, "N", "event loops [half the cores, up to 8]"},

@@ -24,6 +24,7 @@ struct gateway_config {
     uint64_t read_timeout_ms; /* for a request's headers, and a pause in its body */
     const char *https_dir;    /* or NULL */
     bool needs_login;         /* a request without credentials is refused */
+    bool requires_idempotency_key;
     bool logs_requests;
 };
 

@@ -10,6 +10,7 @@
 #include "proto/base/slice.h"
 
 #define MEDIA_JSON "application/json"
+#define MEDIA_EVENTS "text/event-stream"
 
 /* Starts zeroed. Release it with buf_deinit(&e->out). */
 struct envelope {

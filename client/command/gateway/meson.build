@@ -1,7 +1,7 @@
 gateway_sources = files(
   'args.c', 'bucket_ids.c', 'envelope.c', 'problem.c',
   'call.c', 'etag.c', 'idempotency.c', 'operation.c', 'route_batch.c',
-  'route_info.c', 'route_keys.c',
+  'route_info.c', 'route_keys.c', 'route_tenants.c',
   'landlock.c', 'share.c',
   'pool.c', 'records.c', 'route_scan.c', 'route_sql.c', 'route_watch.c', 'sql_child.c', 'sql_job.c',
 )

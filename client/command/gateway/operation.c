@@ -37,15 +37,28 @@ static void set_condition(struct quoit_update *u, enum quoit_condition condition
 static void read_where(struct quoit_update *u, struct args *a)
 {
     const char *where = args_text(a, "where");
+    size_t n_parameters;
+    const struct quoit_value *parameters = args_parameters(a, &n_parameters);
 
     if (where) {
         set_condition(u, QUOIT_IF_MATCHES, a);
         u->where = where;
+        u->parameters = parameters;
+        u->n_parameters = n_parameters;
     }
-    if (a->is_json)
-        u->parameters = args_parameters(a, &u->n_parameters);
-    if (u->n_parameters > 0 && !u->where)
+    if (n_parameters > 0 && !where)
         args_refuse(a, "`params` needs `where`");
+}
+
+static void read_if_value(struct quoit_update *u, struct args *a)
+{
+    struct slice value = a->is_json ? args_value(a, "if_value") : args_bytes(a, "if_value");
+
+    if (value.data) {
+        set_condition(u, QUOIT_IF_VALUE, a);
+        u->if_value = value.data;
+        u->if_value_len = value.len;
+    }
 }
 
 static void read_at_least(struct quoit_update *u, struct args *a)
@@ -61,10 +74,22 @@ static void read_ttl(struct operation *op, struct args *a)
     if (!operation_writes(op) || op->update.kind == QUOIT_UPDATE_DEL)
         return;
     ttl = args_text(a, "ttl");
-    if (ttl && !ttl_parse(ttl, &op->life))
+    op->life.size = sizeof(op->life);
+    op->life.expires_ms = args_number(a, "expires_ms", 1, QUOIT_EXPIRES_MS_MAX);
+    if (ttl && op->life.expires_ms)
+        args_refuse(a, "give `ttl` or `expires_ms`, not both");
+    else if (ttl ? !ttl_parse(ttl, &op->life) : op->life.expires_ms > 0)
         op->update.life = &op->life;
     else if (ttl || op->update.kind == QUOIT_UPDATE_EXPIRE)
         args_refuse(a, "`ttl` must be a duration with its unit, from 1ms to 100y, or never");
+    if (op->update.kind != QUOIT_UPDATE_EXPIRE)
+        op->update.keeps_life = args_bool(a, "keep_ttl");
+}
+
+static void read_return_old(struct quoit_update *u, struct args *a)
+{
+    if (u->kind == QUOIT_UPDATE_PUT || u->kind == QUOIT_UPDATE_DEL)
+        u->gives_old = args_bool(a, "return_old");
 }
 
 /* By RFC 7396 anything but an object replaces the document, also a list of RFC 6902. */
@@ -203,6 +228,9 @@ void operation_of_request(struct operation *op, enum quoit_update_kind kind, str
     if (p->match || p->none_match)
         etag_first_condition(p, &op->update);
     read_where(&op->update, query);
+    read_if_value(&op->update, query);
+    read_at_least(&op->update, query);
+    read_return_old(&op->update, query);
     if (kind != QUOIT_UPDATE_EXPIRE)
         read_ttl(op, query);
     read_body(op, query);
@@ -237,6 +265,7 @@ static void read_conditions(struct quoit_update *u, struct args *a)
     if (args_bool(a, "if_present"))
         set_condition(u, QUOIT_IF_PRESENT, a);
     read_at_least(u, a);
+    read_if_value(u, a);
     read_where(u, a);
 }
 
@@ -260,8 +289,10 @@ static void read_item(struct operation *op, struct args *a, bool is_transaction)
     } else if (u->kind == QUOIT_UPDATE_PATCH) {
         read_patch(u, a);
     }
-    if (is_transaction)
+    if (is_transaction) {
         read_conditions(u, a);
+        read_return_old(u, a);
+    }
     validate(u, a);
 }
 
@@ -320,7 +351,8 @@ void operation_write_result(const struct operation *op, const struct quoit_item_
         envelope_bool(e, "existed", result->existed == QUOIT_EXISTED_YES);
     if (!operation_writes(op) && result->existed == QUOIT_EXISTED_NO)
         return;
-    if (u->kind == QUOIT_UPDATE_GET || u->kind == QUOIT_UPDATE_ADD || u->gives_new)
+    if (u->kind == QUOIT_UPDATE_GET || result->value_len > 0 ||
+        (u->gives_old && result->existed == QUOIT_EXISTED_YES))
         envelope_value(e, "value", slice_of(result->value, result->value_len));
     envelope_version(e, result->version, result->expires_ms);
 }

@@ -21,6 +21,15 @@ static inline bool operation_writes(const struct operation *op)
     return op->update.kind != QUOIT_UPDATE_GET && op->update.kind != QUOIT_UPDATE_CHECK;
 }
 
+/* True for a put or delete that does not look at its key, so that any bucket takes it. */
+static inline bool operation_is_plain(const struct operation *op)
+{
+    const struct quoit_update *u = &op->update;
+
+    return (u->kind == QUOIT_UPDATE_PUT || u->kind == QUOIT_UPDATE_DEL) &&
+           u->condition == QUOIT_IF_ANY && !u->keeps_life && !u->gives_old;
+}
+
 static inline bool operations_write(const struct operation *ops, size_t n)
 {
     for (size_t i = 0; i < n; i++)

@@ -2,7 +2,7 @@
 #include "client/command/gateway/problem.h"
 
 #define MEDIA_PROBLEM "application/problem+json"
-#define CODES_MAX 16 /* of one status */
+#define CODES_MAX 20 /* of one status */
 #define E(name) (-QUOIT_ERR_##name)
 
 /* The first row is the default. Without a `type`, RFC 9457 asks for the status phrase as title. */
@@ -27,6 +27,7 @@ static const struct status {
     {413, "Content Too Large", {E(VALUE_TOO_LARGE), E(FRAME_TOO_LARGE)}},
     {415, "Unsupported Media Type", {0}},
     {422, "Unprocessable Content", {0}},
+    {428, "Precondition Required", {0}},
     {429, "Too Many Requests", {0}},
     {431, "Request Header Fields Too Large", {0}},
     {501, "Not Implemented", {E(UNSUPPORTED), E(LEVEL), E(LEVEL_LOW)}},
@@ -34,7 +35,7 @@ static const struct status {
      "Service Unavailable",
      {E(OVERLOADED), E(TOO_MANY_CONNECTIONS), E(DEADLINE), E(NO_QUORUM), E(CLOCK), E(NOT_OWNER),
       E(NOT_YET), E(NOT_READY), E(SHUTTING_DOWN), E(NO_MEMORY), E(UNREACHABLE), E(CLOSED), E(FULL),
-      E(SLOW), E(SUSPECT), E(SWITCHED)}},
+      E(SLOW), E(SUSPECT), E(SWITCHED), E(STALE_PLAN)}},
     {504, "Gateway Timeout", {E(UNKNOWN_OUTCOME)}},
     {507, "Insufficient Storage", {E(NO_SPACE)}},
 };
@@ -87,9 +88,31 @@ void problem_open(struct envelope *e, const char *name, const struct problem *p)
     envelope_text(e, "detail", p->detail.s);
 }
 
+/* A browser's EventSource gives up after any status but 200, and reconnects after a stream ends. */
+static bool finishes_as_event(struct exchange *x, const struct problem *p, struct envelope *e)
+{
+    const char *accept = x->target.route == ROUTE_watch ? exchange_header(x, "Accept") : NULL;
+    struct envelope stream = {0};
+
+    if ((p->status != 429 && p->status != 503) || !accept || strcmp(accept, MEDIA_EVENTS) != 0)
+        return false;
+    envelope_literal(&stream, text_format("retry: %u000\nevent: error\ndata: ",
+                                          p->retry_after_s ? p->retry_after_s : 1)
+                                  .s);
+    envelope_json(&stream, NULL, buf_slice(&e->out));
+    envelope_literal(&stream, "\n");
+    exchange_reply(x, 200, MEDIA_EVENTS,
+                   e->has_failed || stream.has_failed ? slice_str("") : buf_slice(&stream.out));
+    buf_deinit(&stream.out);
+    buf_deinit(&e->out);
+    return true;
+}
+
 void problem_finish(struct exchange *x, const struct problem *p, struct envelope *e)
 {
     envelope_literal(e, "}\n");
+    if (finishes_as_event(x, p, e))
+        return;
     if (p->status == 429 || p->status == 503)
         exchange_add_header(x, "Retry-After",
                             text_format("%u", p->retry_after_s ? p->retry_after_s : 1).s);
@@ -105,7 +128,7 @@ static bool may_be_retry(const struct exchange *x)
     enum route r = x->target.route;
 
     return (r == ROUTE_put || r == ROUTE_delete || r == ROUTE_patch || r == ROUTE_increment ||
-            r == ROUTE_expire || r == ROUTE_transaction) &&
+            r == ROUTE_expire || r == ROUTE_transaction || r == ROUTE_cancel) &&
            exchange_header(x, "Idempotency-Key");
 }
 

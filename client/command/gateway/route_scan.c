@@ -55,11 +55,10 @@ static struct quoit_query read_query(struct args *a)
 {
     struct quoit_query query = records_query(a);
     const char *page = args_text(a, "page");
-    int64_t limit = LIMIT_DEFAULT;
+    uint64_t limit = args_number(a, "limit", 1, LIMIT_MAX);
 
-    if (args_int(a, "limit", &limit) && (limit < 1 || limit > LIMIT_MAX))
-        args_refuse(a, "`limit` must be from 1 to %d", LIMIT_MAX);
-    query.limit = (uint64_t)limit;
+    query.limit = limit ? limit : LIMIT_DEFAULT;
+    query.spread = args_number(a, "spread", 2, QUOIT_SPREAD_MAX);
     query.reverse = args_bool(a, "reverse");
     query.page = page && *page ? page : NULL;
     return query;

@@ -96,6 +96,7 @@ static bool read_body(struct answer *a)
     job->sql = args_text(&args, "sql");
     job->how.parameters = args_parameters(&args, &job->how.n_parameters);
     job->how.strict = args_bool(&args, "strict");
+    job->how.max_partitions = (uint32_t)args_number(&args, "max_partitions", 1, INT32_MAX);
     if (is_query) {
         const char *accept = exchange_header(a->x, "Accept"), *page = args_text(&args, "page");
 

@@ -8,7 +8,6 @@
 #include "client/command/gateway/records.h"
 #include "proto/os/clocks.h"
 
-#define MEDIA_EVENTS "text/event-stream"
 #define ID_EVERY_MS 1000u
 #define HEARTBEAT_MS 15000u         /* well below the idle timeout of common proxies */
 #define READ_AHEAD_BYTES (1u << 20) /* the library's default is too much for 256 watches */

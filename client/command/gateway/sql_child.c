@@ -158,6 +158,7 @@ static bool code_request(struct codec *c, struct request *r)
     CODE_FIELD(c, r->job.is_too_big);
     CODE_FIELD(c, r->job.how.deadline_ms);
     CODE_FIELD(c, r->job.how.max_temp_bytes);
+    CODE_FIELD(c, r->job.how.max_partitions);
     CODE_FIELD(c, r->job.how.strict);
     CODE_FIELD(c, r->job.options.level);
     CODE_FIELD(c, r->job.options.timeout_ms);

@@ -76,7 +76,7 @@ static bool match(const char *path, const struct slice *segments, size_t n, stru
             return false;
         struct slice part = slice_of(path, strcspn(path, "/"));
 
-        if (slice_equal(part, slice_str("{key}"))) {
+        if (slice_equal(part, slice_str("{key}")) || slice_equal(part, slice_str("{tenant}"))) {
             t->key = segments[i];
         } else if (*path == '{') {
             const char **name = slice_equal(part, slice_str("{bucket}")) ? &t->bucket : &t->ticket;

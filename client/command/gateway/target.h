@@ -21,9 +21,14 @@
     X(scan, "GET", "/buckets/{bucket}/keys")                                                       \
     X(watch, "GET", "/buckets/{bucket}/watch")                                                     \
     X(watch_post, "POST", "/buckets/{bucket}/watch")                                               \
+    X(tenant, "GET", "/buckets/{bucket}/tenants/{tenant}")                                         \
+    X(open, "POST", "/buckets/{bucket}/tenants/{tenant}/open")                                     \
+    X(pin, "POST", "/buckets/{bucket}/tenants/{tenant}/pin")                                       \
+    X(limit, "POST", "/buckets/{bucket}/tenants/{tenant}/limit")                                   \
     X(batch, "POST", "/batch")                                                                     \
     X(transaction, "POST", "/transactions")                                                        \
     X(outcome, "GET", "/transactions/{ticket}")                                                    \
+    X(cancel, "POST", "/cancel")                                                                   \
     X(query, "POST", "/query")                                                                     \
     X(execute, "POST", "/execute")                                                                 \
     X(buckets, "GET", "/buckets")                                                                  \
@@ -50,7 +55,7 @@ static inline bool route_is_open(enum route route)
 struct target {
     enum route route;
     const char *bucket, *ticket; /* NULL if the route has none */
-    struct slice key;            /* ?encoding= is not applied */
+    struct slice key;            /* or the tenant; ?encoding= is not applied */
     struct target_param {
         const char *name; /* no two are equal */
         struct slice value;

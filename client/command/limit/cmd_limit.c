@@ -181,8 +181,7 @@ static int read_figures(struct task *t)
 
 static int check_first_part(const struct task *t, struct slice part)
 {
-    if (part.len == 0 || part.len > LIMIT_FIRST_PART_BYTES ||
-        memchr(part.data, ORDER_PART_END, part.len) || memchr(part.data, 0, part.len))
+    if (!order_is_first_part(part))
         return report_usage(t->cli,
                             "%s: a PREFIX is what comes before the ':' of its keys, like eu "
                             "for eu:ada: 1 to 64 bytes, without ':' and zero bytes",

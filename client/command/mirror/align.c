@@ -251,22 +251,14 @@ static void create_indexes(struct mirrored *b)
     }
 }
 
-/* All figures are 0 if there is none. */
-static struct quoit_limit limit_of(const struct definition *d, const char *first_part)
-{
-    for (size_t i = 0; i < d->n_limits; i++)
-        if (!strcmp(d->limits[i].first_part, first_part))
-            return d->limits[i];
-    return (struct quoit_limit){.size = sizeof(struct quoit_limit), .first_part = first_part};
-}
-
 static void align_limits(struct mirrored *b, const struct definition *naming)
 {
     const struct mirror *m = b->mirror;
 
     for (size_t i = 0; i < naming->n_limits; i++) {
         const char *part = naming->limits[i].first_part;
-        struct quoit_limit l = limit_of(&b->wanted, part), old = limit_of(&b->there, part);
+        struct quoit_limit l = definition_limit(&b->wanted, part);
+        struct quoit_limit old = definition_limit(&b->there, part);
 
         l.bucket = b->target;
         if ((m->tenant.len == 0 || slice_equal(m->tenant, slice_str(part))) &&

@@ -292,21 +292,11 @@ static size_t count_hidden(struct restore *r)
     return n;
 }
 
-/* Unlike n_own_partitions, n_by_live also counts the hidden homes of transactions. */
-static size_t count_partitions(const struct quoit_status *s)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i <= QUOIT_OWNERS_MAX; i++)
-        n += s->n_by_live[i];
-    return n;
-}
-
 static void check_room(struct restore *r, const struct quoit_status *s)
 {
     size_t n_free = minus_u64(LIMIT_BUCKETS_MAX, s->n_buckets + count_hidden(r));
     size_t n_buckets = 0, n_partitions = 0;
-    size_t n_left = LIMIT_PARTITIONS_MAX - count_partitions(s);
+    size_t n_left = members_free_partitions(s);
 
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {
         n_buckets += !t->existed;

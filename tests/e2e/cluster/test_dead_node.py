@@ -26,7 +26,9 @@ QUOITD, QUOIT, QUOITD_4, SOURCE = (Path(a).resolve() for a in sys.argv[1:5])
 DEAD = 2
 NOW = datetime.datetime.now(datetime.timezone.utc)
 TODAY, EARLIER = (str((NOW - datetime.timedelta(days)).date()) for days in (0, 5))
-FILES = {"table.csv": "id,name\n1,one\n2,two\n", "password": "open sesame\n",
+FILES = {"schema.yaml": "buckets:\n  declared: {by: hash, parts: 2, feed: 1h, limits: [rate: 9]}\n"
+                        "roles:\n  declared: [{allow: read, bucket: declared}]\n",
+         "table.csv": "id,name\n1,one\n2,two\n", "password": "open sesame\n",
          "transfer": "add eu:ann -1\nadd eu:bob 1\nget eu:bob\n"}
 
 # A row is `[EXIT CODE] WORDS [-> a part of the output]`. The rows of a table run in order.
@@ -141,6 +143,9 @@ admin bucket create trashed
 admin bucket drop trashed --yes
 admin trash empty trashed --yes
 admin trash --grace off
+admin schema export -> buckets:
+admin schema apply {root}/schema.yaml -> Done: 4 changes
+dev -q -- true
 """
 TO_ANOTHER_CLUSTER = "mirror -b locks --once"
 ACCESS = """

@@ -252,7 +252,8 @@ def idempotency_keys_apply_once(c, g):
     with Gateway(c, idempotency_bucket="once") as other, ThreadPoolExecutor(8) as pool:
         results = list(pool.map(lambda i: (g, other)[i % 2].post(
             at + "/increment", headers=once(f"i{i // 8}"), expect=200).json, range(80)))
-    equal(sorted(r["value"] for r in results if r != {"replayed": True}), [*range(1, 11)], "sums")
+    equal(sorted(r["value"] for r in results if "replayed" not in r), [*range(1, 11)], "sums")
+    equal({r["value"] for r in results[:8]}, {results[0]["value"]}, "the sums of one key")
     g.post(at + "/increment?timeout=20s", headers=once("i0"), expect=200)
     for target, body in ("/increment", '{"by":2}'), ("2/increment", ""), ("/increment?ttl=1h", ""):
         g.post(at + target, body, headers=once("i0"), expect=422)

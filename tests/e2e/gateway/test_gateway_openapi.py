@@ -79,6 +79,7 @@ def example_body(name, bucket, key):
     items = {"items": [{"op": "put", "bucket": bucket, "key": key, "value": 1}]}
     return {"putKey": 1, "patchKey": {"merge": {"a": 1}}, "incrementKey": {},
             "expireKey": {"ttl": "1h"}, "resumeWatch": {}, "batch": items, "transact": items,
+            "openTenant": {}, "pinTenant": {"replicas": 1}, "limitTenant": {"rate": 1000000},
             "query": {"sql": f"SELECT _key FROM {bucket} LIMIT 1"},
             "execute": {"sql": f"UPDATE {bucket} SET a = 1 WHERE _key = 'object'"}}.get(name)
 
@@ -92,7 +93,12 @@ def call(g, name, bucket="docs", key=None, ticket=None, **options):
         options.setdefault("json", example_body(name, bucket, key))
     if options.get("json") is not None:
         openapi.validate(options["json"], body_schema(name))
-    path = operation["path"].format(bucket=bucket, key=key, ticket=ticket or g.ticket)
+    if "Tenant" in name and bucket == "docs":
+        bucket = "tenants"
+    if name == "cancel":
+        options["headers"] = {"Idempotency-Key": "cancelled", **options.get("headers", {})}
+    path = operation["path"].format(bucket=bucket, key=key, tenant="acme",
+                                    ticket=ticket or g.ticket)
     with g.request(operation["method"], path, **options) as response:
         return response
 
@@ -119,8 +125,10 @@ def resume_token(g, bucket):
 
 
 def unknown_outcome(g, name):
-    with g.node.failing("put", "timed_put", "del", "update", "txn", code=UNKNOWN_OUTCOME):
-        return at_timeout(g, name, 504)
+    change = {"pinTenant": {"json": {"on": "tag"}}, "openTenant": {"bucket": "closed"}}
+    with g.node.failing("put", "timed_put", "del", "update", "txn", "plan", "limits",
+                        code=UNKNOWN_OUTCOME):
+        return at_timeout(g, name, 504, **change.get(name, {}))
 
 
 def not_modified(g, name):
@@ -184,7 +192,8 @@ def the_gateway_has_the_routes_of_the_file_and_no_others(g):
     equal({(method, "/v1" + path) for method, path in table},
           {route for route in declared if route[0] != "HEAD"})
     for path in openapi.API["paths"]:
-        target = path.format(bucket="docs", key="object", ticket=g.ticket)
+        target = path.format(bucket="tenants" if "{tenant}" in path else "docs", key="object",
+                             tenant="acme", ticket=g.ticket)
         allowed = {method for method in METHODS if openapi.operation_of(method, target)}
         for method in set(METHODS) - allowed:
             equal(set(g.request(method, target, expect=405).headers["Allow"].split(", "))
@@ -223,6 +232,8 @@ def each_common_failure_occurs(g):
         return False
     with Gateway(g.cluster, read_timeout="100ms") as impatient:
         wait_until("a request without its body times out", times_out)
+    with Gateway(g.cluster, "--require-idempotency-key", idempotency_bucket="once") as strict:
+        seen.append(strict.post(key_path("docs", "k") + "/increment"))
     equal(sorted(response.status for response in seen), openapi.FAILURE["x-statuses"])
 
 
@@ -238,18 +249,24 @@ def each_parameter_is_accepted(g):
         "keys_only": "true", "reverse": "true", "limit": 10000, "initial": "true", "live": "true",
         "page": call(g, "scan", query={"limit": 1}).json["page"], "If-Match": "*",
         "deadline": "30s", "If-None-Match": "*", "Last-Event-ID": resume_token(g, "docs"),
-        "writable": ""}
+        "writable": "", "params": "[1]", "if_value": "1", "if_at_least": 1, "keep_ttl": "true",
+        "expires_ms": 1 << 42, "return_old": "true", "spread": 2, "reservation": 7, "lease_ms": 1}
+    needs = {"params": {"where": "none IS NULL OR a = ?"}, "lease_ms": {"reservation": 7}}
     for name, operation in OPERATIONS.items():
         for parameter in (p for p in operation["parameters"] if p["in"] != "path"):
             key = examples["Idempotency-Key"] = new_key(g)
             given, status = {parameter["name"]: examples[parameter["name"]]}, 200
+            given |= needs.get(parameter["name"], {})
+            if "spread" in given:
+                given |= {"key": key} if name == "scan" else {"sort": "s"}
+            bucket = "hashed" if "spread" in given else "docs"
             if "sort" in given:
-                call(g, "putKey", key=key, query=given, expect=200)
+                call(g, "putKey", bucket, key, query=given, expect=200)
             if "encoding" in given:
                 key = base64.urlsafe_b64encode(key.encode()).decode().rstrip("=")
             if "If-None-Match" in given:
                 status = 304 if "304" in operation["responses"] else 412
-            call(g, name, key=key, expect=status,
+            call(g, name, bucket, key, expect=status,
                  **{"query" if parameter["in"] == "query" else "headers": given})
 
 
@@ -270,7 +287,9 @@ def each_request_field_is_accepted(g):
     version = call(g, "putKey", key="checked").json["version"]
     patch = {"merge": {"b": 1}, "increment": {"n": 0.5}, "upsert": True, "returning": True,
              "where": "a = ?", "params": [1]}
-    plain = [item("put", value={"a": 1}, ttl="1h"), item("get"), item("delete", sort_key="s"),
+    plain = [item("put", value={"a": 1}, expires_ms=1 << 42),
+             item("put", value={"a": 1}, ttl="1h", keep_ttl=True), item("get"),
+             item("delete", sort_key="s"),
              {"op": "put", "bucket": "docs", "key_b64": "/w==", "sort_key_b64": "/w==",
               "value_b64": "/w=="}]
     select = {"sql": "SELECT * FROM docs WHERE _key > ? LIMIT 1", "params": ["a"]}
@@ -281,14 +300,22 @@ def each_request_field_is_accepted(g):
             item("patch", **patch), item("expire", ttl="never", if_present=True),
             item("check", key="none", if_absent=True),
             item("check", key="checked", if_version=version),
+            item("put", key="checked", value=2, if_value=1, return_old=True),
+            item("check", key="checked", if_value_b64="Mg=="),
             item("increment", key="counter", by=2, if_at_least=0)]},
-        "query": {**select, "page": call(g, "query", json=select).json["page"], "strict": True},
+        "openTenant": {"on": "any", "lead": "any", "replicas": 1, "parts": 1},
+        "pinTenant": {"on": "any", "lead": "any", "replicas": 1, "index_on": "any"},
+        "limitTenant": {"quota_bytes": 1 << 30, "rate": None, "byte_rate": None},
+        "query": {**select, "page": call(g, "query", json=select).json["page"], "strict": True,
+                  "max_partitions": 100},
         "execute": {"sql": "DELETE FROM docs WHERE _key = ?", "params": ["item"], "dry_run": True,
-                    "strict": True}}
+                    "strict": True, "max_partitions": 100}}
+    also = {"expireKey": [{"expires_ms": 1 << 42}]}
     for name in (name for name, o in OPERATIONS.items() if "requestBody" in o):
-        body = bodies.get(name, example_body(name, "docs", g.key))
-        equal(unused_fields(body_schema(name), [body]), [], f"fields of {name} without an example")
-        call(g, name, json=body, expect=200)
+        listed = [bodies.get(name, example_body(name, "docs", g.key)), *also.get(name, [])]
+        equal(unused_fields(body_schema(name), listed), [], f"fields of {name} without an example")
+        for body in listed:
+            call(g, name, json=body, expect=200)
 
 
 def each_media_type_and_event_occurs(g):
@@ -346,8 +373,10 @@ TESTS = [the_file_is_served_and_has_no_unused_part,
 def main():
     with rig.cluster(1, redis=True) as c, FaultyNode(c.clients[0]) as node:
         for line in ("docs --kind strong --by range --feed 1h", "once --kind strong", "plain",
-                     "renewed --feed 1h"):
+                     "renewed --feed 1h", "hashed --kind strong", "tenants --by list --listed acme",
+                     "closed --by list --listed other --only-listed"):
             c.run("admin bucket create " + line)
+        c.run("admin index create by_a -b tenants --global .a")
         c.run('put -b docs object {"a":1}')
         c.wait_bucket()
         with c.resp() as redis:

@@ -64,10 +64,10 @@ def is_stopped(pid):
 
 def dead_nodes_never_hide_an_earlier_attempt():
     with rig.cluster(3) as c, gateway(c) as g:
-        increment(g, "a", expect=200)
+        a = increment(g, "a", expect=200).json
         c.stop([2], signal.SIGKILL)
-        increment(g, "b", expect=200)
-        equal(increment(g, "a", expect=200).json, {"replayed": True}, "with a dead node")
+        b = increment(g, "b", expect=200).json
+        equal(increment(g, "a", expect=200).json, {"replayed": True, **a}, "with a dead node")
         g.get(key_path("default", "k"), query={"consistency": "all", **SHORT}, expect=503)
         c.stop([1], signal.SIGKILL)
         increment(g, "a", query=SHORT, expect=504)
@@ -80,7 +80,7 @@ def dead_nodes_never_hide_an_earlier_attempt():
             increment(fresh, "a", expect=504)
         c.start()
         c.wait_healthy()
-        equal(increment(g, "b", expect=200).json, {"replayed": True}, "after the restart")
+        equal(increment(g, "b", expect=200).json, {"replayed": True, **b}, "after the restart")
         equal(g.get(COUNTER).json, 2, "the counter")
 
 
@@ -90,12 +90,12 @@ def limits_never_hide_an_earlier_attempt():
             return g.put(key_path("bank", key), random.Random(1).randbytes(2 << 20),
                          headers={"Idempotency-Key": key}, **options)
 
-        put("a", expect=200)
+        first = put("a", expect=200).json
         c.run("admin limit set bank --quota 1MiB")
         wait_until("the quota is full", lambda: g.put(COUNTER, "1").status == 507)
         equal(put("b", expect=507).json["code"], "NO_SPACE", "code")
         g.get(key_path("bank", "b"), expect=404)
-        equal(put("a", expect=200).json, {"replayed": True}, "the retry")
+        equal(put("a", expect=200).json, {"replayed": True, **first}, "the retry")
         c.run("admin limit set default --rate 1")
         wait_until("the rate limit is reached",
                    lambda: g.put(key_path("default", "k"), "1", query=SHORT).status == 429)

@@ -36,7 +36,7 @@ def retried_increments_add_up_under_kills():
                 check(r.status in (200, 503, 504), r)
                 answers.append("replayed" if "replayed" in r.json else r.status)
                 if r.status == 200:
-                    done.append(i)
+                    done.append((i % len(counters), r.json["value"]))
                     break
 
     def let_them_write(n):
@@ -63,6 +63,7 @@ def retried_increments_add_up_under_kills():
         print(f"# kills: {dict(kills)}; answers: {dict(collections.Counter(answers))}")
         equal([a.get(at, expect=200).json for at in counters],
               [INCREMENTS // len(counters)] * len(counters), "the counters")
+        equal(len(set(done)), INCREMENTS, "different sums")
         check("replayed" in answers, "no answer was lost after its commit")
 
 

@@ -75,6 +75,7 @@ ROUTES = [
     Route("changes", "GET", WATCH),
     Route("changes of a key", "POST", WATCH, {"query": {"key": "in/key"}, "json": {}}),
     Route("txn, its outcome", "GET", "/v1/transactions/malformed", {}, 400),
+    Route("txn, its outcome", "POST", "/v1/cancel", {"json": {}}, 400),
     Route("bucket, list", "GET", "/v1/buckets"),
     Route("who is logged in", "GET", "/v1/whoami"),
 ]
@@ -118,8 +119,8 @@ def status_of(g, route, auth):
 def every_route_follows_the_table():
     tried = [(r.method, openapi.operation_of(r.method, r.path)["path"]) for r in ROUTES]
     equal([name for name, o in openapi.OPERATIONS.items()
-           if (o["method"], o["path"]) not in tried and o.get("security") != []],
-          [], "routes without a row")
+           if (o["method"], o["path"]) not in tried and o.get("security") != []
+           and "Tenant" not in name], [], "routes without a row")  # test_gateway_tenants.py
     with served() as (c, root, g):
         for name, grants in table.GRANTS.items():
             add_user(root, name, *grants, password=PASSWORD)
@@ -169,13 +170,22 @@ def a_delete_does_not_say_whether_an_unreadable_key_existed():
             equal([one.get("existed") for one in told["items"]], wanted, auth[0])
 
 
+def a_replay_does_not_say_so_either():
+    with served() as (c, root, g):
+        c.add_user("blind", grant(WRITE, STRONG), grant(READ | WRITE, OTHER), password=PASSWORD)
+        for expected in {}, {"replayed": True}:
+            equal(g.delete(KEY, auth=("blind", PASSWORD), headers={"Idempotency-Key": "k"},
+                           expect=200).json, expected)
+        equal(g.get("/v1/buckets/other/keys", expect=200).json["records"][1]["value_b64"], "")
+
+
 def idempotency_markers_belong_to_their_user():
     with served() as (c, root, g):
         def increment(auth, status):
             return g.post(COUNTER + "/increment", json={}, headers={"Idempotency-Key": "same"},
                           auth=auth, expect=status).json.get("replayed", False)
         equal([increment(auth, 200) for auth in (ANN, BOB, ANN)], [False, False, True])
-        marker, = g.get("/v1/buckets/other/keys", auth=ANN, expect=200).json["records"]
+        marker, _ = g.get("/v1/buckets/other/keys", auth=ANN, expect=200).json["records"]
         g.delete(key_path("other", marker["key"]), auth=BOB, expect=403)
         for name, bucket in ("no_markers", STRONG), ("only_markers", OTHER):
             c.add_user(name, grant(READ | WRITE, bucket), password=PASSWORD)
@@ -232,6 +242,7 @@ def a_rate_limit_throttles_only_its_user():
 if __name__ == "__main__":
     main([every_route_follows_the_table, a_prefix_grant_hides_the_other_keys,
           a_delete_does_not_say_whether_an_unreadable_key_existed,
+          a_replay_does_not_say_so_either,
           idempotency_markers_belong_to_their_user, cached_logins_and_watches_lose_what_is_revoked,
           wrong_passwords_block_only_their_caller, a_rate_limit_throttles_only_its_user],
          sys.argv[3:])

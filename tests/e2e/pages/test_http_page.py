@@ -22,6 +22,10 @@ def a_gateway_serves_keys_and_watches(reader):
         reader.wait_healthy()
 
 
+def a_counter_keeps_its_ttl(reader):
+    reader.follow(PAGE, "Limit a rate")
+
+
 def a_name_is_given_once(reader):
     reader.follow(PAGE, "Keep a value unique")
     equal(reader.output("echo 'get name:ada user:2' | quoit txn -b site"), "name:ada\t1\nuser:2\n")
@@ -34,5 +38,5 @@ def the_shell_program_counts_views(reader):
 
 
 if __name__ == "__main__":
-    main([a_gateway_serves_keys_and_watches, a_name_is_given_once, the_shell_program_counts_views,
-          no_example_was_left_out])
+    main([a_gateway_serves_keys_and_watches, a_counter_keeps_its_ttl, a_name_is_given_once,
+          the_shell_program_counts_views, no_example_was_left_out])

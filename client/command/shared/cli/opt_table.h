@@ -203,6 +203,10 @@
       "proxies that may set X-Forwarded-For")                                                      \
     X(OPT_IDEMPOTENCY_BUCKET, 0, "idempotency-bucket", "NAME", NULL,                               \
       "strong bucket for Idempotency-Key")                                                         \
+    X(OPT_REQUIRE_IDEMPOTENCY_KEY, 0, "require-idempotency-key", NULL, NULL,                       \
+      "refuse writes that are unsafe to resend")                                                   \
+    X(OPT_SCHEMA, 0, "schema", "FILE", NULL, "apply this schema file first")                       \
+    X(OPT_SINGLE_NODE, 0, "single-node", NULL, NULL, "ignore pins, leads and replicas")            \
     X(OPT_READ_TIMEOUT, 0, "read-timeout", "TIME", NULL,                                           \
       "for headers, or a pause in a body [10s]")                                                   \
     X(OPT_YES, 'y', "yes", NULL, NULL, "do not ask for confirmation")                              \

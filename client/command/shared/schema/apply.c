@@ -5,15 +5,43 @@
 
 #define PLAN_TRIES_MAX 8u /* the steward may change the ring between a plan and its commit */
 
-int apply_edits(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
-                struct quoit_result *ret)
+static bool interferes(const struct quoit_plan *plan)
+{
+    bool removes = false;
+
+    for (size_t i = 0; i < plan->n_shares; i++)
+        removes |= plan->shares[i].leaving && plan->shares[i].slots_after == 0;
+    return !plan->is_at_once && (plan->replaces || removes);
+}
+
+static int plan_and_commit(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                           bool is_alone, struct quoit_result *ret)
 {
     ret->code = -QUOIT_ERR_STALE_PLAN;
     for (unsigned n = 0; n < PLAN_TRIES_MAX && ret->code == -QUOIT_ERR_STALE_PLAN; n++) {
-        if (quoit_plan_edits(q, edits, n_edits, 0, NULL, ret) == 0)
+        if (quoit_plan_edits(q, edits, n_edits, 0, NULL, ret) < 0)
+            continue;
+        if (is_alone && interferes(ret->plan)) {
+            ret->code = -QUOIT_ERR_REFUSED;
+            ret->text = "another job is moving data or draining a node: try again when it has "
+                        "ended. `quoit admin jobs` shows it";
+        } else {
             quoit_plan_edits(q, edits, n_edits, ret->plan->epoch, NULL, ret);
+        }
     }
     return ret->code;
+}
+
+int apply_edits(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                struct quoit_result *ret)
+{
+    return plan_and_commit(q, edits, n_edits, false, ret);
+}
+
+int apply_edits_alone(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                      struct quoit_result *ret)
+{
+    return plan_and_commit(q, edits, n_edits, true, ret);
 }
 
 int apply_access(struct quoit *q, enum quoit_access_order what, struct quoit_access_change change,

@@ -10,6 +10,10 @@
 /* Plans the edits and commits them, without a prompt. */
 int apply_edits(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
                 struct quoit_result *ret);
+/* The same, but -QUOIT_ERR_REFUSED if the plan would replace a running job or remove a node, which
+ * only an operator who reads it may decide. */
+int apply_edits_alone(struct quoit *q, const struct quoit_edit *edits, size_t n_edits,
+                      struct quoit_result *ret);
 /* One change of users, roles or revoked keys. It sets change.size. */
 int apply_access(struct quoit *q, enum quoit_access_order what, struct quoit_access_change change,
                  struct quoit_result *ret);

@@ -419,6 +419,14 @@ const struct quoit_index *definition_index(const struct definition *d, const cha
     return NULL;
 }
 
+struct quoit_limit definition_limit(const struct definition *d, const char *first_part)
+{
+    for (size_t i = 0; i < d->n_limits; i++)
+        if (!strcmp(d->limits[i].first_part, first_part))
+            return d->limits[i];
+    return (struct quoit_limit){.size = sizeof(struct quoit_limit), .first_part = first_part};
+}
+
 bool definition_same_index(const struct quoit_index *a, const struct quoit_index *b)
 {
     return a->is_global == b->is_global && !strcmp(a->path, b->path) &&

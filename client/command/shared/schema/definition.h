@@ -69,6 +69,8 @@ struct order_span definition_span(const struct definition *d, size_t interval);
 
 /* NULL: it has none of that name. */
 const struct quoit_index *definition_index(const struct definition *d, const char *name);
+/* All figures are 0 if there is none. */
+struct quoit_limit definition_limit(const struct definition *d, const char *first_part);
 /* True if both have the same kind and path, and so the same entries. Their tags may differ. */
 bool definition_same_index(const struct quoit_index *a, const struct quoit_index *b);
 /* For quoit_bucket_create. It points into *d. */

@@ -32,6 +32,16 @@ const char *members_missing_tag(const struct definition *d, const struct quoit_s
     return NULL;
 }
 
+/* Unlike n_own_partitions, n_by_live also counts the hidden homes of transactions. */
+size_t members_free_partitions(const struct quoit_status *s)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i <= QUOIT_OWNERS_MAX; i++)
+        n += s->n_by_live[i];
+    return LIMIT_PARTITIONS_MAX - n;
+}
+
 const struct quoit_member *members_absent(const struct quoit_status *s)
 {
     for (size_t i = 0; i < s->n_members; i++)
