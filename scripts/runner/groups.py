@@ -14,6 +14,7 @@ from .history import Scope, listing
 from .task import PYTHON, ROOT, TASK_S_MAX, Task
 
 FUZZ_SEARCH_S = 30
+LANGUAGES = ("go", "typescript")  # of the gateway's clients
 
 
 @dataclass(frozen=True)
@@ -93,9 +94,21 @@ def redis(_: Scope) -> list[Task]:
                    "ifeq_and_delex_answer_as_redis_8")]
 
 
+def http(name: str, *arguments: str) -> Task:
+    task = script(" ".join(["gateway", name, *arguments]), f"tests/gateway/test_{name}.py",
+                  "build/server/quoitd", "build/client/quoit", *arguments)
+    return replace(task, inputs=lambda: [
+        *(task.inputs() if task.inputs else []),
+        *inputs.files("client/go/", "client/typescript/", "tests/gateway/", "docs/develop/")])
+
+
+def clients(_: Scope) -> list[Task]:
+    return [*lint.clients(), http("clients_pages"), *(http("clients", name) for name in LANGUAGES)]
+
+
 def gateway(_: Scope) -> list[Task]:
-    return [script(f"gateway {name}", f"tests/gateway/test_{name}.py", "build/server/quoitd",
-                   "build/client/quoit") for name in ("languages", "nginx", "chromium")]
+    return [*map(http, ("languages", "nginx", "chromium")),
+            *(http("clients_kills", name) for name in LANGUAGES)]
 
 
 def s3(_: Scope) -> list[Task]:
@@ -162,6 +175,7 @@ GATE = {
         "browser", "tests/browser/test_page.py", "build", targets=["tests/browser/made_up.link"])],
         "browser"),
     "redis": Group([PLAIN], redis, "redis"),
+    "clients": Group([PLAIN], clients, "clients"),
     "gateway": Group([PLAIN], gateway, "gateway"),
     "s3": Group([PLAIN], s3, "s3"),
     "fuzz": Group([FUZZ], lambda _: [fuzz.SEEDS, fuzz.planted(), *map(fuzz.fixed, fuzz.TARGETS)]),

@@ -47,11 +47,28 @@ STYLE = {
             f"{MYPY} client/python/quoit client/python/{{backend,examples}}/*.py",
     "text": TEXT,
 }
+CLIENTS = {
+    "gofmt": 'changes=$(gofmt -d client/go tests/gateway) && echo "$changes" && [ -z "$changes" ]',
+    "go vet": "cd client/go && go vet ./... && cd ../../tests/gateway/go_driver && go vet ./...",
+    # In a copy, because Node.js looks for packages beside the source.
+    "tsc and ESLint": 'copy=$(mktemp -d) && trap \'rm -r "$copy"\' EXIT && '
+                      'cp -r client/typescript/{src,*.js*} tests/gateway/*.mts "$copy" && '
+                      'ln -s "$PWD/build/tools/node/node_modules" "$copy" && cd "$copy" && '
+                      "npm run --silent lint",
+}
+
+
+def shell_tasks(lines: dict[str, str]) -> list[Task]:
+    return [Task(name, ["bash", "-o", "pipefail", "-c", line], inputs=tree, is_unit=True)
+            for name, line in lines.items()]
 
 
 def style(_: Scope) -> list[Task]:
-    return [Task(name, ["bash", "-o", "pipefail", "-c", line], inputs=tree, is_unit=True)
-            for name, line in STYLE.items()]
+    return shell_tasks(STYLE)
+
+
+def clients() -> list[Task]:
+    return shell_tasks(CLIENTS)
 
 
 @functools.cache

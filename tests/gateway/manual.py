@@ -19,7 +19,7 @@ def block(page, language, url):
 
 
 def tool(name):
-    path = shutil.which(name, path=f"{TOOLS}:{TOOLS}/typescript/node_modules/.bin:"
-                                   f"{os.environ['PATH']}")
+    path = shutil.which(name, path=f"{TOOLS}:{TOOLS}/node/node_modules/.bin:"
+                                   f"{TOOLS}/typescript/node_modules/.bin:{os.environ['PATH']}")
     check(path, f"there is no {name}: scripts/setup gateway")
     return path

@@ -1,0 +1,3 @@
+module quoit.invalid/quoit.git/client/go
+
+go 1.19

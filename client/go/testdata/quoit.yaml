@@ -1,0 +1,4 @@
+buckets:
+  shop:
+    kind: strong
+    feed: 1h
