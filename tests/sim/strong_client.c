@@ -425,6 +425,8 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
     enum attempt_verdict verdict = ATTEMPT_IN_DOUBT;
     bool is_result;
 
+    if (res && t->must_succeed && timed_out_in_queue(w, t, &w->history.calls[id], code))
+        t->must_succeed = false;
     if (t->txn && t->txn->reserves) {
         txn_answer_reservation(w, t, res);
         return;
@@ -457,8 +459,6 @@ void strong_answer(struct world *w, uint64_t id, const struct wire_response *ans
         end_task(w, t, "answered");
         return;
     }
-    if (res && t->must_succeed && timed_out_in_queue(w, t, &w->history.calls[id], code))
-        t->must_succeed = false;
     if (res && is_outrun(w, t, &res->error))
         t->must_succeed = false;
     if (res && code == ERR_UNKNOWN_OUTCOME && !w->demanding &&
