@@ -219,6 +219,8 @@ void feed_stage_outages(struct world *w)
 
     if (!w->options.timelines || w->failed || !survives_a_node(w))
         return;
+    if (majority_restore_vote(w))
+        sim_run_for(w, START_US);
     member = (uint32_t)sim_below(w, ring_wire(rings_newest(w))->n_members);
     for (uint32_t key = 0; key < w->n_keys; key++)
         if (!check_is_dropped(w, key))

@@ -91,6 +91,17 @@ bool majority_is_suspect(const struct world *w, const struct node *n)
     return w->parts && w->parts->wiped == n && n->ring < w->parts->hidden_ring;
 }
 
+bool majority_restore_vote(struct world *w)
+{
+    struct node *n = w->parts && w->parts->wiped ? &w->nodes[w->parts->wiped->index] : NULL;
+
+    if (!n || !n->alive)
+        return false;
+    node_crash(w, n);
+    node_start(w, n);
+    return true;
+}
+
 /* With fewer than three voters a suspect one still counts, so its loss would not be survived. */
 static void wipe_vote(struct world *w)
 {

@@ -975,6 +975,8 @@ void majority_raise_vote(struct node *n, const struct ring *ring);
 bool majority_delays_ring(struct world *w, const struct item *item);
 /* True if the node has lost a ring that it had accepted. */
 bool majority_is_suspect(const struct world *w, const struct node *n);
+/* Restarts that node, which has no vote until then, so another may go down. False: no such node. */
+bool majority_restore_vote(struct world *w);
 /* A worker is about to answer. */
 void majority_check_reply(struct world *w, const struct node *n, uint32_t worker, uint64_t id,
                           const struct wire_response *res);
