@@ -18,7 +18,7 @@ struct task {
     struct cli *cli;
     struct text what; /* "admin schema apply", for messages */
     struct schema wanted, there;
-    struct plan plan;
+    struct schema_plan plan;
     size_t n_steps, n_risky, n_done;
 };
 
@@ -345,7 +345,7 @@ static int apply(struct task *t)
                            t->what.s, r.status->n_members);
     if (t->cli->opt.of[OPT_SINGLE_NODE] && !schema_unpin(&t->wanted))
         return report_no_memory(t);
-    plan_make(&t->wanted, &t->there, r.status, &t->plan);
+    schema_plan_make(&t->wanted, &t->there, r.status, &t->plan);
     code = t->plan.has_failed ? report_no_memory(t) : check_plan(t);
     if (code != CLI_OK)
         return code;

@@ -17,8 +17,10 @@
 
 #define KEY_SHOWN_BYTES 100u
 
-__attribute__((format(printf, 4, 5))) static struct step *
-add(struct plan *p, enum step_kind kind, struct schema_bucket *bucket, const char *format, ...)
+__attribute__((format(printf, 4, 5))) static struct step *add(struct schema_plan *p,
+                                                              enum step_kind kind,
+                                                              struct schema_bucket *bucket,
+                                                              const char *format, ...)
 {
     struct step *step = arena_alloc(p->arena, sizeof(*step));
     const char *kept;
@@ -67,7 +69,8 @@ static struct text change_of(const struct bucket_setting *s, const struct defini
                : (struct text){""};
 }
 
-static void plan_policy(struct plan *p, struct schema_bucket *b, const struct definition *there)
+static void plan_policy(struct schema_plan *p, struct schema_bucket *b,
+                        const struct definition *there)
 {
     const struct definition *d = &b->definition;
     const struct bucket_setting *s;
@@ -92,7 +95,8 @@ static void plan_policy(struct plan *p, struct schema_bucket *b, const struct de
         step->risk = "new periods will leave the nodes that the bucket is pinned to";
 }
 
-static void plan_properties(struct plan *p, struct schema_bucket *b, const struct definition *there)
+static void plan_properties(struct schema_plan *p, struct schema_bucket *b,
+                            const struct definition *there)
 {
     const struct definition *d = &b->definition;
     const struct {
@@ -140,7 +144,7 @@ static struct text keys_of(const struct overlap *o)
     return keys;
 }
 
-static struct step *add_edit(struct plan *p, const struct overlap *o, struct quoit_edit e,
+static struct step *add_edit(struct schema_plan *p, const struct overlap *o, struct quoit_edit e,
                              const char *verb)
 {
     const struct definition *d = &o->bucket->definition;
@@ -174,7 +178,7 @@ static struct step *add_edit(struct plan *p, const struct overlap *o, struct quo
     return step;
 }
 
-static void plan_split(struct plan *p, const struct overlap *o)
+static void plan_split(struct schema_plan *p, const struct overlap *o)
 {
     const struct schema_range *w = o->wanted, *t = o->there;
     uint32_t n_there = w->is_tenant && !t->is_tenant ? 1 : t->n_parts;
@@ -189,7 +193,7 @@ static void plan_split(struct plan *p, const struct overlap *o)
             "partition");
 }
 
-static void plan_pin(struct plan *p, const struct overlap *o, uint32_t n_shared)
+static void plan_pin(struct schema_plan *p, const struct overlap *o, uint32_t n_shared)
 {
     const struct placement *w = &o->wanted->placement, *t = &o->there->placement;
     uint32_t n_there = t->n_replicas ? t->n_replicas : n_shared;
@@ -209,7 +213,7 @@ static void plan_pin(struct plan *p, const struct overlap *o, uint32_t n_shared)
             e.tag && *t->tag ? "the data will leave the nodes that it is pinned to" : NULL;
 }
 
-static void plan_overlap(struct plan *p, const struct overlap *o, uint32_t n_shared)
+static void plan_overlap(struct schema_plan *p, const struct overlap *o, uint32_t n_shared)
 {
     const struct placement *w = &o->wanted->placement;
 
@@ -235,7 +239,7 @@ static struct order_span span_of(struct ranges all, const struct schema_range *r
 }
 
 /* A tenant that the file does not name has been opened, pinned or dropped at run time. */
-static void plan_partitions(struct plan *p, struct schema_bucket *b, struct ranges there,
+static void plan_partitions(struct schema_plan *p, struct schema_bucket *b, struct ranges there,
                             uint32_t n_shared)
 {
     struct overlap o = {b, b->ranges.list, there.list};
@@ -275,7 +279,8 @@ static bool has_several_pins(const struct schema_bucket *a, const struct schema_
     return false;
 }
 
-static void plan_indexes(struct plan *p, struct schema_bucket *b, const struct schema_bucket *held)
+static void plan_indexes(struct schema_plan *p, struct schema_bucket *b,
+                         const struct schema_bucket *held)
 {
     const struct definition *d = &b->definition, *there = &held->definition;
     size_t n_all = d->n_indexes;
@@ -322,7 +327,8 @@ static struct text limit_text(const struct quoit_limit *l)
     return text_format("%s", *text.s ? text.s + 2 : "none");
 }
 
-static void plan_limits(struct plan *p, struct schema_bucket *b, const struct definition *there)
+static void plan_limits(struct schema_plan *p, struct schema_bucket *b,
+                        const struct definition *there)
 {
     const struct definition *d = &b->definition;
     size_t n_named = 0;
@@ -364,7 +370,7 @@ static uint32_t level_of(const struct definition *d)
 }
 
 /* The nodes judge the pins of an existing bucket's partitions. What stays as it is needs no check. */
-static void check_cluster(struct plan *p, const struct schema_bucket *b,
+static void check_cluster(struct schema_plan *p, const struct schema_bucket *b,
                           const struct definition *there, const struct quoit_status *status)
 {
     const struct definition *d = &b->definition;
@@ -423,7 +429,7 @@ static void describe_layout(const struct schema_bucket *b, struct text *out)
 }
 
 /* Returns the bucket as its creation leaves it. */
-static struct schema_bucket plan_create(struct plan *p, struct schema_bucket *b)
+static struct schema_bucket plan_create(struct schema_plan *p, struct schema_bucket *b)
 {
     const struct definition *d = &b->definition;
     struct schema_bucket made = *b;
@@ -444,8 +450,8 @@ static struct schema_bucket plan_create(struct plan *p, struct schema_bucket *b)
     return made;
 }
 
-static void plan_bucket(struct plan *p, struct schema_bucket *b, const struct schema_bucket *old,
-                        const struct quoit_status *status)
+static void plan_bucket(struct schema_plan *p, struct schema_bucket *b,
+                        const struct schema_bucket *old, const struct quoit_status *status)
 {
     struct schema_bucket there = old ? *old : plan_create(p, b);
     struct difference diff;
@@ -499,8 +505,8 @@ static bool describe_surplus(const struct saved_role *a, const struct saved_role
     return has_any;
 }
 
-static void plan_role(struct plan *p, const struct saved_role *role, const struct schema *wanted,
-                      const struct schema *there)
+static void plan_role(struct schema_plan *p, const struct saved_role *role,
+                      const struct schema *wanted, const struct schema *there)
 {
     static const struct saved_role none;
     const struct saved_role *held = find_role(there, role->name);
@@ -522,12 +528,12 @@ static void plan_role(struct plan *p, const struct saved_role *role, const struc
     step->risk = revokes ? "its users will lose permissions" : NULL;
 }
 
-void plan_make(struct schema *wanted, const struct schema *there, const struct quoit_status *status,
-               struct plan *ret)
+void schema_plan_make(struct schema *wanted, const struct schema *there,
+                      const struct quoit_status *status, struct schema_plan *ret)
 {
     size_t n_buckets = there->n_buckets;
 
-    *ret = (struct plan){.end = &ret->first, .arena = &wanted->arena};
+    *ret = (struct schema_plan){.end = &ret->first, .arena = &wanted->arena};
     for (struct schema_bucket *b = wanted->buckets; b < wanted->buckets + wanted->n_buckets; b++)
         plan_bucket(ret, b, find_bucket(there, b->name), status);
     for (size_t i = 0; i < wanted->n_roles; i++)

@@ -41,7 +41,7 @@ struct step {
     };
 };
 
-struct plan {
+struct schema_plan {
     struct step *first, **end;
     struct arena *arena;
     size_t n_new_buckets, n_new_partitions; /* a global index takes a bucket too */
@@ -50,7 +50,7 @@ struct plan {
 };
 
 /* Allocates in the arena of `wanted`, and gives its buckets the ids that they have `there`. */
-void plan_make(struct schema *wanted, const struct schema *there, const struct quoit_status *status,
-               struct plan *ret);
+void schema_plan_make(struct schema *wanted, const struct schema *there,
+                      const struct quoit_status *status, struct schema_plan *ret);
 
 #endif
