@@ -59,7 +59,7 @@ static void replay(struct call *c)
     c->item = QUOIT_NO_ITEM;
     c->current.hlc = 0;
     c->is_replayed = true;
-    if (!c->stores_results)
+    if (!c->marker || !c->stores_results)
         c->on_done(c);
     else if ((code = read_marker(c, &c->marker[1], on_stored_results)) < 0)
         on_stored_results(c->x->q, &(struct quoit_result){.code = code}, c);

@@ -1,8 +1,8 @@
 /* idempotency: turns an Idempotency-Key into a marker, which commits together with the write.
  *
  * The marker is a put-if-absent. Its key is `USER:` and the SHA-256 of the header, and its value is
- * the request's fingerprint, both in hex. Gateways of all versions must compute them alike. A second
- * record, under the same key and the sort key `results`, gets the results of the write.
+ * the request's fingerprint, both in hex. Gateways of all versions must compute them alike.
+ * A second record, under the same key and the sort key `results`, gets the results of the write.
  *
  * Cancelling writes a marker that no fingerprint equals, so that no attempt can commit any more.
  */

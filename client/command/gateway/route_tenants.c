@@ -52,7 +52,7 @@ static uint64_t read_limit_value(struct tenant *t, struct args *body, const char
     struct slice json = args_json(body, name);
 
     t->limit_fields |= json.data ? field : 0;
-    return slice_equal(json, slice_str("null")) ? 0 : args_number(body, name, 1, max);
+    return !json.data || slice_equal(json, slice_str("null")) ? 0 : args_number(body, name, 1, max);
 }
 
 static void read_limit(struct tenant *t, struct args *body)
@@ -100,7 +100,7 @@ static int refuse(struct tenant *t, int code, const char *text)
 
 static bool holds_tenant(const struct tenant *t, const struct quoit_interval *v)
 {
-    uint8_t low[LIMIT_FIRST_PART_BYTES + 1], high[LIMIT_FIRST_PART_BYTES + 1];
+    uint8_t low[LIMIT_FIRST_PART_BYTES + 1] = {0}, high[LIMIT_FIRST_PART_BYTES + 1] = {0};
     struct slice name = t->x->target.key;
     struct order_span own = {slice_of(low, name.len + 1), slice_of(high, name.len + 1)};
     struct order_span span = {slice_of(v->low.data, v->low.len),

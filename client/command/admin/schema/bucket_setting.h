@@ -1,5 +1,5 @@
-/* bucket_setting: the settings of a bucket that have one value each, and can be changed. In the file
- * they have the names of the options of `quoit admin bucket set`. Pure. */
+/* bucket_setting: the settings of a bucket that have one value each, and can be changed. In the
+ * file they have the names of the options of `quoit admin bucket set`. Pure. */
 #ifndef QUOIT_COMMAND_ADMIN_SCHEMA_BUCKET_SETTING_H
 #define QUOIT_COMMAND_ADMIN_SCHEMA_BUCKET_SETTING_H
 

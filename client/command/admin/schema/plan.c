@@ -369,7 +369,7 @@ static uint32_t level_of(const struct definition *d)
     return level;
 }
 
-/* The nodes judge the pins of an existing bucket's partitions. What stays as it is needs no check. */
+/* The nodes judge the pins of an existing bucket's partitions. What stays needs no check. */
 static void check_cluster(struct schema_plan *p, const struct schema_bucket *b,
                           const struct definition *there, const struct quoit_status *status)
 {

@@ -69,7 +69,8 @@ static void read_bound(struct yaml_map *m, const struct definition *d, struct sc
     if (r->low.len > QUOIT_KEY_BYTES_MAX || (start.data && memchr(start.data, 0, start.len)))
         yaml_file_refuse(m->file, m->node, "a key has at most %u bytes, and no zero byte",
                          QUOIT_KEY_BYTES_MAX);
-    if (bound.data || d->scheme == QUOIT_SCHEME_RANGE || (start.data && start.len == 0))
+    if (!(tenant.data || start.data) || d->scheme == QUOIT_SCHEME_RANGE ||
+        (start.data && start.len == 0))
         return;
     if (d->scheme == QUOIT_SCHEME_HASH)
         yaml_file_refuse(m->file, m->node, "a hash bucket is not split at keys: give it `parts`");
