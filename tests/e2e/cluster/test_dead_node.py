@@ -145,7 +145,7 @@ admin trash empty trashed --yes
 admin trash --grace off
 admin schema export -> buckets:
 admin schema apply {root}/schema.yaml -> Done: 4 changes
-dev -q -- true
+2 dev -- true -> starts its own node
 """
 TO_ANOTHER_CLUSTER = "mirror -b locks --once"
 ACCESS = """

@@ -310,12 +310,10 @@ def each_request_field_is_accepted(g):
                   "max_partitions": 100},
         "execute": {"sql": "DELETE FROM docs WHERE _key = ?", "params": ["item"], "dry_run": True,
                     "strict": True, "max_partitions": 100}}
-    also = {"expireKey": [{"expires_ms": 1 << 42}]}
     for name in (name for name, o in OPERATIONS.items() if "requestBody" in o):
-        listed = [bodies.get(name, example_body(name, "docs", g.key)), *also.get(name, [])]
-        equal(unused_fields(body_schema(name), listed), [], f"fields of {name} without an example")
-        for body in listed:
-            call(g, name, json=body, expect=200)
+        body = bodies.get(name, example_body(name, "docs", g.key))
+        equal(unused_fields(body_schema(name), [body]), [], f"fields of {name} without an example")
+        call(g, name, json=body, expect=200)
 
 
 def each_media_type_and_event_occurs(g):
