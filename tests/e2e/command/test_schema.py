@@ -148,6 +148,18 @@ def bounds_and_pins_are_added_to_a_bucket_in_use():
             equal(c.run(f"get -b {by} h:1"), "v")
 
 
+def parts_only_multiply_and_what_stays_is_named():
+    def hashed(settings, **options):
+        return apply(c, f"buckets:\n  h: {{by: hash, {settings}}}\n", **options)
+
+    with tagged() as c:
+        hashed("parts: 4, lead: eu")
+        has(hashed("parts: 6, lead: eu", ok=REFUSED), "choose a multiple of 4")
+        has(hashed("parts: 2"), "the 4 parts of all keys of h; the lead eu of all keys of h")
+        hashed("parts: 8, lead: eu")
+        has(export(c), "parts: 8")
+
+
 def what_deletes_or_revokes_needs_yes():
     with tagged() as c:
         pinned = SMALL.replace("{tenant: acme}", "{tenant: acme, on: eu}")
@@ -227,7 +239,8 @@ def it_needs_an_administrator():
 
 
 if __name__ == "__main__":
-    main([every_property_survives_export_and_apply, it_changes_what_differs_and_drops_nothing,
+    main([parts_only_multiply_and_what_stays_is_named,
+          every_property_survives_export_and_apply, it_changes_what_differs_and_drops_nothing,
           bounds_and_pins_are_added_to_a_bucket_in_use, a_mistake_is_named_with_its_line,
           what_deletes_or_revokes_needs_yes, what_cannot_be_done_stops_it_before_any_change,
           it_needs_an_administrator], sys.argv[3:])

@@ -186,7 +186,13 @@ static void plan_split(struct schema_plan *p, const struct overlap *o)
     bool lacks_bound = slice_equal(o->span.low, w->low) && !slice_equal(t->low, w->low) &&
                        (w == o->bucket->ranges.list || !w[-1].is_tenant);
 
-    if (n_parts > 1 || lacks_bound)
+    if (w->n_parts && w->n_parts < n_there)
+        add(p, STEP_KEPT, NULL, "the %u parts of %s", n_there, keys_of(o).s);
+    if (n_parts > 1 && n_parts * n_there != w->n_parts)
+        add(p, STEP_REFUSED, NULL,
+            "cannot split the %u parts of %s into %u: choose a multiple of %u", n_there,
+            keys_of(o).s, w->n_parts, n_there);
+    else if (n_parts > 1 || lacks_bound)
         add_edit(
             p, o,
             (struct quoit_edit){.kind = QUOIT_CHANGE_SPLIT, .n_parts = n_parts > 1 ? n_parts : 0},
@@ -208,6 +214,8 @@ static void plan_pin(struct schema_plan *p, const struct overlap *o, uint32_t n_
             keys_of(o).s, n_there, w->n_replicas);
     if (*t->tag && !*w->tag)
         add(p, STEP_KEPT, NULL, "the pin of %s on %s", keys_of(o).s, t->tag);
+    if (*t->lead && !*w->lead)
+        add(p, STEP_KEPT, NULL, "the lead %s of %s", t->lead, keys_of(o).s);
     if (e.tag || e.lead || e.n_replicas)
         add_edit(p, o, e, "pin")->risk =
             e.tag && *t->tag ? "the data will leave the nodes that it is pinned to" : NULL;
