@@ -4,6 +4,7 @@
 
 #include "client/command/gateway/bucket_ids.h"
 #include "client/command/gateway/idempotency.h"
+#include "client/command/gateway/server.h"
 #include "client/library/txn_stored_results.h"
 #include "proto/bucket_definition.h"
 #include "proto/os/clocks.h"
@@ -84,9 +85,12 @@ static struct problem marker_problem(const struct call *c, int code, const char 
 {
     struct problem p = problem_of(code, text);
 
-    if (code == -QUOIT_ERR_UNKNOWN_BUCKET || code == -QUOIT_ERR_NOT_STRONG)
-        p = problem_of(-QUOIT_ERR_UNSUPPORTED, "the --idempotency-bucket is missing or not strong");
-    else if (code == -QUOIT_ERR_DENIED)
+    if (code == -QUOIT_ERR_UNKNOWN_BUCKET || code == -QUOIT_ERR_NOT_STRONG) {
+        monitoring_unusable_bucket(c->x);
+        return problem_of(-QUOIT_ERR_UNSUPPORTED,
+                          "the --idempotency-bucket is missing or not strong");
+    }
+    if (code == -QUOIT_ERR_DENIED)
         p.detail = text_format("Idempotency-Key needs read and write on the prefix \"%s:\" in "
                                "bucket %s",
                                c->x->user, c->marker->bucket);

@@ -41,6 +41,15 @@ void monitoring_log(const char *level, const char *format, ...)
     fprintf(stderr, "%s %s %s\n", text_moment(clock_wall_ms()).s, level, text_safe(line).s);
 }
 
+void monitoring_unusable_bucket(struct exchange *x)
+{
+    if (!atomic_exchange(&request_of(x)->loop->server->has_warned, true))
+        monitoring_log("warn",
+                       "the --idempotency-bucket %s is missing or not strong, so clients cannot "
+                       "retry writes safely",
+                       x->config->idempotency_bucket);
+}
+
 struct route_metrics *monitoring_new(void)
 {
     return calloc(ROUTE_NONE + 1, sizeof(struct route_metrics));

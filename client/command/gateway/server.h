@@ -29,6 +29,7 @@ struct server {
     atomic_uint n_connections, n_requests;
     atomic_bool is_ready;        /* a node has answered the last ping */
     atomic_bool has_standby;     /* and has told of a read-only bucket */
+    atomic_bool has_warned;      /* of an unusable --idempotency-bucket */
     _Atomic uint64_t stop_at_ms; /* after SIGTERM, when the remaining connections are closed */
     struct route_metrics *metrics;
 };
@@ -152,6 +153,8 @@ void exchange_request_free(struct request *r);
 /* monitoring.c */
 struct route_metrics *monitoring_new(void);
 void monitoring_record(const struct request *r);
+/* Warns once. Clients that get the 501 go on without retries, so nobody else may notice. */
+void monitoring_unusable_bucket(struct exchange *x);
 void monitoring_log(const char *level, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -269,7 +269,9 @@ def idempotency_keys_apply_once(c, g):
     g.delete(created, headers={"If-Match": "*", **once("refused")}, expect=200)
     for options in [], ["--idempotency-bucket=none"], ["--idempotency-bucket=lww"]:
         with Gateway(c, *options) as unfit:
-            unfit.delete(at, headers=once("unfit"), expect=501)
+            for _ in range(2):
+                unfit.delete(at, headers=once("unfit"), expect=501)
+            equal(unfit.log().count("is missing or not strong"), len(options), "warnings")
     holds(g, at, b"10")
 
 
