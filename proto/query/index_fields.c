@@ -137,12 +137,18 @@ const char *index_fields_parse(struct slice paths, struct slice order, struct pa
     return why;
 }
 
-const char *index_fields_print(const struct index_fields *f, char ret[PATH_TEXT_BYTES])
+const char *index_fields_scope_name(const struct index_fields *f)
 {
     static const char *const scopes[] = {"", "_key", TENANT};
+
+    return scopes[f->scope];
+}
+
+const char *index_fields_print(const struct index_fields *f, char ret[PATH_TEXT_BYTES])
+{
     char path[PATH_TEXT_BYTES];
 
-    c_string_copy(ret, PATH_TEXT_BYTES, slice_str(scopes[f->scope]));
+    c_string_copy(ret, PATH_TEXT_BYTES, slice_str(index_fields_scope_name(f)));
     for (size_t i = 0; i < f->n_paths; i++)
         c_string_append(ret, PATH_TEXT_BYTES, "%s%s", ret[0] ? ", " : "",
                         path_print(f->paths[i], true, path));

@@ -44,6 +44,8 @@ bool index_fields_have_order(struct slice packed);
  * the text that has the mistake. */
 const char *index_fields_parse(struct slice paths, struct slice order, struct path *ret,
                                struct slice *ret_rest);
+/* "_key", "_tenant", or "" if there is no scope. */
+const char *index_fields_scope_name(const struct index_fields *f);
 /* Writes the paths for equality as text that index_fields_parse reads. Returns `ret`. */
 const char *index_fields_print(const struct index_fields *f, char ret[PATH_TEXT_BYTES]);
 

@@ -336,6 +336,7 @@ def backups_and_copies_carry_the_definition():
         for bucket in "o", "copied":
             index = c.told(f"admin index show open -b {bucket}")
             equal((index["path"], index["order_by"]), ("_key, .status", ".created"), bucket)
+            has(c.run("admin history -o json"), "global path _key,.status order by .created")
             equal(c.run("query", OPEN.replace(" o ", f" {bucket} ") + " LIMIT 2", "acme:1"),
                   "29\n28\n")
 

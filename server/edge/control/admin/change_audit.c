@@ -266,7 +266,10 @@ static void say_index(struct words *w, const struct cluster *c,
         say_word(w, " on ", req->on);
     if (!index_fields_read(req->path, &fields))
         return;
-    say_word(w, " path ", slice_str(index_fields_print(&fields, path)));
+    say(w, " path %s", index_fields_scope_name(&fields));
+    for (size_t i = 0; i < fields.n_paths; i++)
+        say_word(w, i > 0 || fields.scope != INDEX_SCOPE_NONE ? "," : "",
+                 slice_str(path_print(fields.paths[i], true, path)));
     if (fields.order.len > 0)
         say_word(w, " order by ", slice_str(path_print(fields.order, true, path)));
 }
