@@ -8,6 +8,7 @@
 #include "client/command/shared/views/index_view.h"
 #include "client/command/shared/views/partition_view.h"
 #include "proto/bucket_definition.h"
+#include "proto/level.h"
 
 struct task {
     struct cli *cli;
@@ -20,13 +21,18 @@ struct task {
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
+static unsigned level_needed(const struct task *t)
+{
+    return t->index.order_by || t->cli->opt.n_args > 4 ? LEVEL_COMPOSITE_INDEXES : LEVEL_QUERIES;
+}
+
 static int report_order(const struct task *t, const struct quoit_result *r)
 {
     switch (-r->code) {
     case QUOIT_ERR_UNKNOWN_OUTCOME:
         return report_unknown_change(t->what.s, text_safe(r->text).s, NULL);
     case QUOIT_ERR_UNSUPPORTED:
-        return report_too_old(t->what.s, r);
+        return report_older_node(t->what.s, r, level_needed(t));
     case QUOIT_ERR_BAD_REQUEST:
         return report_usage(t->cli, "%s: %s", t->what.s, r->text);
     default:
@@ -40,7 +46,7 @@ static int fetch(struct task *t, uint32_t bucket, bool details)
 
     if (quoit_index_list(t->cli->q, bucket, details, &t->told, &cli_at_once, &r) == 0)
         return CLI_OK;
-    return r.code == -QUOIT_ERR_UNSUPPORTED ? report_too_old(t->what.s, &r)
+    return r.code == -QUOIT_ERR_UNSUPPORTED ? report_older_node(t->what.s, &r, level_needed(t))
                                             : report_request(t->cli, t->what.s, &r);
 }
 

@@ -280,6 +280,11 @@ static int judge_held(struct partitions_edit *e, const struct bucket *b,
         key_bounds_show(order->name).s, key_bounds_show(b->name).s);
 }
 
+uint32_t index_edit_level(const struct wire_index_request *order)
+{
+    return index_fields_are_composite(order->path) ? LEVEL_COMPOSITE_INDEXES : LEVEL_QUERIES;
+}
+
 int index_edit_judge(struct partitions_edit *e, const struct wire_index_request *order)
 {
     struct wire_ring *ring = e->ring, trial = *ring;
@@ -289,8 +294,7 @@ int index_edit_judge(struct partitions_edit *e, const struct wire_index_request 
     e->why[0] = '\0';
     if (at < 0 || trash_of_bucket(ring, order->bucket))
         return -ERR_UNKNOWN_BUCKET;
-    if (ring->level <
-        (index_fields_are_composite(order->path) ? LEVEL_COMPOSITE_INDEXES : LEVEL_QUERIES))
+    if (ring->level < index_edit_level(order))
         return -ERR_LEVEL_LOW;
     b = wire_ring_bucket(ring, (size_t)at);
     if (b.base)

@@ -12,6 +12,9 @@
 
 #include "server/core/schema/partitions.h"
 
+/* The cluster level that an order needs. */
+uint32_t index_edit_level(const struct wire_index_request *order);
+
 /* Compares the ring with an order other than LIST, and leaves it as it is. 0: it is as ordered.
  * BUCKETS_TO_CHANGE (../ring/buckets.h): index_edit_change will make it so. -ERR_UNKNOWN_BUCKET,
  * -ERR_LEVEL_LOW, -ERR_NO_MEMORY, or -ERR_REFUSED. */

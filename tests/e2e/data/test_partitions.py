@@ -305,6 +305,9 @@ def an_older_node_is_told_to_be_upgraded(c):
         for line in (NEW + "--by hash", "admin tag n0 eu", CHANGE, CHANGE + "drop default a --yes",
                      "admin index", "admin index create by_age .age"):
             has(c.run(line, "--direct", "-e", node.address, ok=REFUSED), "`quoit admin upgrade 5`")
+        for fields in ".a .b", ".a --order-by .b":
+            has(c.run(f"admin index create i --global {fields} --direct -e", node.address,
+                      ok=REFUSED), "`quoit admin upgrade 7`")
 
 
 def a_plan_that_adds_a_node_names_the_partitions_that_it_would_get(c):

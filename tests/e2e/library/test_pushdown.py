@@ -88,6 +88,11 @@ def nodes_group_by_functions_from_level_6_on(c, h):
     equal(code(), 0)
 
 
+def an_ordered_index_asks_for_level_7(c, _):
+    refused = c.quoit(0, "admin", "index", "create", "i", "--global", ".a", "--order-by", ".b")
+    has(" ".join(refused.stderr.split()), "`quoit admin upgrade 7`")
+
+
 def sqlite_computes_the_same_groups(c, h):
     values = [*TIMES, False, {"a": "ä"}, "", "ä李\0x", -1.0, 1e21, 2**64 - 1, 10**30, 0.1 + 0.2]
     c.load("mixed", [(str(i), "", json.dumps({"t": t})) for i, t in enumerate(values)],
@@ -152,6 +157,7 @@ def main():
         with Handle(LIBRARY, c.clients) as h:
             return run_all([a_list_has_ten_thousand_values, a_token_belongs_to_its_list,
                             nodes_group_by_functions_from_level_6_on,
+                            an_ordered_index_asks_for_level_7,
                             sqlite_computes_the_same_groups, a_range_of_keys_prunes_a_time_bucket,
                             differences_from_sql_have_warnings, offset_skips_its_rows_once], c, h)
 

@@ -143,7 +143,9 @@ int report_change(const struct cli *cli, const char *what, const struct quoit_re
 /* Says that a change of the cluster may have been done. `text` is the reason; without `advice` it
  * says that the command may be run again. Returns CLI_UNKNOWN. */
 int report_unknown_change(const char *what, const char *text, const char *advice);
-/* Says that the node does not know partitions of buckets or tags. Returns CLI_SAFETY. */
+/* Says that the node does not know a request that needs `level`. Returns CLI_SAFETY. */
+int report_older_node(const char *what, const struct quoit_result *result, unsigned level);
+/* The same for level 5, which has partitions of buckets and tags. */
 int report_too_old(const char *what, const struct quoit_result *result);
 /* For the failure of an administrative request that came with level 6, and may be repeated. */
 int report_level_6(const struct cli *cli, const char *what, bool is_change,

@@ -366,14 +366,19 @@ int report_unknown_change(const char *what, const char *text, const char *advice
     return CLI_UNKNOWN;
 }
 
+int report_older_node(const char *what, const struct quoit_result *r, unsigned level)
+{
+    return report_exit(CLI_SAFETY,
+                       "%s: refused, nothing was changed: %s runs an older quoitd. Start the new "
+                       "one on all nodes, and then run `quoit admin upgrade %u`.",
+                       what, *r->node ? r->node : "the node", level);
+}
+
 int report_level_6(const struct cli *cli, const char *what, bool is_change,
                    const struct quoit_result *r)
 {
     if (r->code == -QUOIT_ERR_UNSUPPORTED)
-        return report_exit(CLI_SAFETY,
-                           "%s: refused, nothing was changed: %s runs an older quoitd. Start the "
-                           "new one on all nodes, and then run `quoit admin upgrade 6`.",
-                           what, *r->node ? r->node : "the node");
+        return report_older_node(what, r, 6);
     if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
         return report_unknown_change(what, text_safe(r->text).s, NULL);
     return is_change ? report_change(cli, what, r) : report_request(cli, what, r);
@@ -381,10 +386,7 @@ int report_level_6(const struct cli *cli, const char *what, bool is_change,
 
 int report_too_old(const char *what, const struct quoit_result *r)
 {
-    report("%s: refused, nothing was changed: %s runs an older quoitd. Start the new one on all "
-           "nodes, and then run `quoit admin upgrade 5`.",
-           what, *r->node ? r->node : "the node");
-    return CLI_SAFETY;
+    return report_older_node(what, r, 5);
 }
 
 int report_change(const struct cli *cli, const char *what, const struct quoit_result *r)

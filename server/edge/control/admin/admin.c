@@ -38,6 +38,7 @@
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/ring.h"
 #include "server/core/ring/write_fence.h"
+#include "server/core/schema/index_edit.h"
 #include "server/core/schema/partitions.h"
 #include "server/core/seam/worker.h"
 #include "server/edge/control/admin/answers.h"
@@ -213,6 +214,13 @@ struct slice admin_requester(const struct asked *asked, char text[LIMIT_JOB_BY_B
     return requester(asker, host_of(asker), text);
 }
 
+static uint32_t level_needed(const struct wire_request *req)
+{
+    if (req->op == OP_BUCKET)
+        return buckets_order_level(req->u.bucket);
+    return req->op == OP_INDEX ? index_edit_level(req->u.index) : op_table[req->op].since;
+}
+
 /* Orders a change, and takes the letter. A plan, which is taken too, is its own answer. */
 static void submit(struct admin *a, const struct asked *asked, struct rebalancer_event event,
                    struct planned *planned, admin_answer then)
@@ -232,9 +240,7 @@ static void submit(struct admin *a, const struct asked *asked, struct rebalancer
                               .letter = asked->letter,
                               .planned = planned,
                               .answer = then,
-                              .level = asked->req.op == OP_BUCKET
-                                           ? buckets_order_level(asked->req.u.bucket)
-                                           : op_table[asked->req.op].since};
+                              .level = level_needed(&asked->req)};
     a->orders = o;
     if (!planned) {
         change_audit_words(a->cluster, asked->letter, text, sizeof(text));

@@ -126,7 +126,7 @@ void levels_refuse_low(struct cluster *c, struct letter *letter, uint32_t level)
         [LEVEL_ACCESS] = "users, roles, revoked keys and join tokens",
         [LEVEL_TXN] = "feeds, schemes, indexes, limits, transactions and the condition `at least`",
         [LEVEL_HEALING] = "self-healing, spares and maintenance",
-        [LEVEL_RECOVERY] = "the newer tools for recovery"};
+        [LEVEL_RECOVERY] = "indexes with several fields or an order, and the newer recovery tools"};
     char old[LIMIT_ERROR_TEXT_BYTES], text[LIMIT_ERROR_TEXT_BYTES];
     bool allowed = levels_allow(c, level, old);
 
