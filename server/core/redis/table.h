@@ -160,15 +160,15 @@
       "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "       \
       "xrevrange xsetid xtrim",                                                                    \
       "write a key for each event, and follow them with `quoit watch`")                            \
-    X("publish and subscribe",                                                                     \
+    X("pub/sub",                                                                                   \
       "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "         \
       "unsubscribe",                                                                               \
       "follow changes of keys with `quoit watch`")                                                 \
     X("functions", "fcall fcall_ro function", "use EVAL")                                          \
-    X("commands on bits", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit",              \
+    X("bitmaps", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit",                       \
       "use GETRANGE and SETRANGE, or a set")                                                       \
     X("HyperLogLog", "pfadd pfcount pfdebug pfmerge pfselftest", "use a set, or a counter")        \
-    X("commands on places",                                                                        \
+    X("geospatial commands",                                                                       \
       "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember "                    \
       "georadiusbymember_ro geosearch geosearchstore",                                             \
       "use a range bucket with geohashes as keys, through quoit's own clients")                    \
@@ -177,23 +177,23 @@
       "use SMEMBERS, SADD and SREM, with WATCH and MULTI")                                         \
     X("random picks", "hrandfield randomkey srandmember",                                          \
       "use HKEYS, SCAN or SMEMBERS, and pick in the client")                                       \
-    X("times for single fields",                                                                   \
+    X("TTLs for hash fields",                                                                      \
       "hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl "      \
       "hsetex httl",                                                                               \
       "use EXPIRE on the hash, or a key for each field")                                           \
     X("shortcuts for other commands", "hgetdel hstrlen substr", "use HGET, HDEL or GETRANGE")      \
     X("commands that copy, compare or sort values", "copy lcs sort sort_ro",                       \
       "read the value with GET, HGET or SMEMBERS, and do the rest in the client")                  \
-    X("times of last use or encodings", "memory object touch", "use EXISTS, TYPE or STRLEN")       \
-    X("dumps in the format of Redis", "dump migrate restore restore-asking",                       \
+    X("access times or object encodings", "memory object touch", "use EXISTS, TYPE or STRLEN")     \
+    X("Redis dumps", "dump migrate restore restore-asking",                                        \
       "use `quoit export` and `quoit import`")                                                     \
     X("commands across databases", "move swapdb", "use GET, SELECT and SET")                       \
     X("Redis Cluster or Sentinel", "asking cluster readonly readwrite sentinel",                   \
       "connect as to a single server, because every node takes every key")                         \
-    X("replication by the protocol of Redis",                                                      \
+    X("Redis replication",                                                                         \
       "failover psync replconf replicaof slaveof sync waitaof",                                    \
       "the cluster replicates by itself, and `quoit import redis://HOST:PORT` copies a Redis")     \
-    X("snapshots in the format of Redis", "bgrewriteaof bgsave lastsave save",                     \
+    X("RDB or AOF files", "bgrewriteaof bgsave lastsave save",                                     \
       "every write is on disk when it is answered, and `quoit backup` makes a copy")               \
     X("administration on this port", "acl debug latency lolwut module monitor shutdown slowlog",   \
       "use `quoit admin`")

@@ -210,8 +210,6 @@ static void make_page(void)
             redis_commands[i].flags & REDIS_NO_MULTI ? " Not allowed in MULTI." : "");
     }
     say("\n## Unsupported\n\nThese commands return an error that suggests an alternative. "
-        "The table has the words of that error:\n\"commands on places\" are the geospatial "
-        "commands, and \"times for single fields\" are TTLs of hash fields. "
         "A *range bucket* is a\nkey space that quoit keeps [in key "
         "order](../concepts/partitioning.md#choose-a-scheme).\n\n"
         "| quoit has no | commands | instead |\n| --- | --- | --- |\n");
