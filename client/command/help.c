@@ -169,7 +169,7 @@ void help_shell_words(void)
     printf("\nIn the shell, type subcommands without `quoit`. It also understands:\n\n"
            "  use BUCKET     Use this bucket for the following lines.\n"
            "  SELECT ...     Run a query, or EXPLAIN SELECT; see `help query`.\n"
-           "  UPDATE ...     Change rows after a question; also DELETE FROM ... WHERE.\n"
+           "  UPDATE ...     Change rows once you confirm; also DELETE FROM ... WHERE.\n"
            "  txn            Collect the next lines as one transaction; see `help txn`.\n"
            "  commit         Run the collected lines: all take effect, or none.\n"
            "  discard        Discard the collected lines.\n"

@@ -144,7 +144,7 @@ void plan_order_advise(struct select_plan *plan, const struct bucket *bucket)
     else if (index && slice_equal(index->name, slice_str(plan->index)))
         SAY(plan, "With = in place of IN, it would stop there");
     else if (index)
-        SAY(plan, "With USE INDEX (%.*s), a user whom it serves would stop there",
+        SAY(plan, "With USE INDEX (%.*s), it would stop there, if you may use that index",
             (int)index->name.len, (const char *)index->name.data);
     else if (plan_order_by_index(p, first, &order))
         say_index(plan, bucket, p->items[p->orders[at - 1].item].path);

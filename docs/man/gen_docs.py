@@ -28,6 +28,9 @@ Json = dict[str, Any]
 Block = tuple[str, str]  # "heading", "text", "item" of a list, or "code"; and its text
 CHOICES = re.compile(r"^[a-z0-9-]+(\|[a-z0-9-]+)+$")
 LAID_OUT = re.compile(r" |\S+  ")
+# The subcommands to which a common option means something else, so that they ignore its variable.
+NO_VARIABLE = {"admin hot": ["bucket"], "admin slow": ["bucket", "trace"],
+               "admin maintenance": ["zone"]}
 
 
 def load(quoit: str) -> Json:
@@ -36,6 +39,9 @@ def load(quoit: str) -> Json:
     tables["by_name"] = {o["name"]: o for o in tables["options"]}
     tables["common"] = [o for o in tables["options"]
                         if "env" in o or o["name"] in ("help", "version")]
+    for verb in tables["verbs"]:
+        for name in NO_VARIABLE.get(verb["name"], []):
+            verb["wordings"][name]["env"] = None
     return tables
 
 
@@ -108,7 +114,7 @@ def scd_literal(text: str) -> str:
 def scd_option(option: Json) -> str:
     names = ([f"*-{option['letter']}*"] if "letter" in option else []) + [f"*--{option['name']}*"]
     arg = f" {scd(option['arg'])}" if "arg" in option else ""
-    env = f" Environment: _{scd(option['env'])}_." if "env" in option else ""
+    env = f" Environment: _{scd(option['env'])}_." if option.get("env") else ""
     help_text = option["help"][0].upper() + option["help"][1:]
     return f"{', '.join(names)}{arg}\n\t{scd(help_text)}.{env}\n"
 

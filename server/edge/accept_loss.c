@@ -13,10 +13,11 @@
 static const char help[] =
     "Usage: quoitd accept-loss --data DIR [--yes]\n"
     "Lets a node serve again although its data directory is an old copy.\n\n"
-    "The cluster refuses a node that was restored from a file backup or a machine image.\n"
-    "If a majority of the nodes still have their disks, replace the node: then nothing is lost.\n"
-    "Use this command only if they do not. Run it on each node that was refused.\n\n"
-    "      --data=DIR   The node's data directory; --config FILE works as for `quoitd`\n"
+    "The cluster refuses a node that was restored from a file backup or a machine\n"
+    "image. If a majority of the nodes still have their disks, replace the node: then\n"
+    "nothing is lost. Use this command only if they do not. Run it on each node that\n"
+    "was refused.\n\n"
+    "      --data=DIR   The node's data directory, unless --config FILE names it\n"
     "      --yes        Apply the change; without this, only print what may be lost\n";
 
 static int run(const struct config *k, bool yes)

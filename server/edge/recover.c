@@ -255,15 +255,16 @@ static int open_and_recover(const struct config *k, bool yes)
 static const char recover_help[] =
     "Usage: quoitd recover --data DIR [--yes] [OPTION...]\n"
     "Makes this node the only voter, so that the cluster can be changed again.\n\n"
-    "Use it when more than half of the voters are permanently lost. Such a cluster still\n"
-    "serves data that has enough replicas, but no node can be added, drained or replaced.\n"
-    "`quoit admin recover` says whether you need this, and on which node to run it. Stop\n"
-    "quoitd there first. Voters that come back adopt the new ring, and vote again.\n\n"
+    "Use it when more than half of the voters are permanently lost. Such a cluster\n"
+    "still serves data that has enough replicas, but no node can be added, drained or\n"
+    "replaced. `quoit admin recover` says whether you need this, and on which node to\n"
+    "run it. Stop quoitd there first. Voters that come back adopt the new ring, and\n"
+    "vote again.\n\n"
     "      --data=DIR   The node's data directory\n"
-    "      --yes        Apply the change; without this, only print what would be done and\n"
-    "                   what may be lost\n\n"
-    "--config FILE and the node's other options work as for `quoitd`. Of those, --log-dir\n"
-    "and --map-size matter here.\n";
+    "      --yes        Apply the change; without this, only print what would be done\n"
+    "                   and what may be lost\n\n"
+    "--config FILE and the node's other options work as for `quoitd`. Of those,\n"
+    "--log-dir and --map-size matter here.\n";
 
 int recover_run_with(int argc, char **argv, const char *help,
                      int (*run)(const struct config *k, bool yes))

@@ -51,16 +51,17 @@ WITH_NAMESPACES = {"partition", "strong", "rights", "schemes", "splits", "bank",
                    "soak"}
 
 HELP = """\
-Usage: scripts/chaos [OPTION...]        Hurt a cluster of real nodes, and check every answer.
+Usage: scripts/chaos [OPTION...]
+Inject faults into a cluster of real nodes, and check every answer.
 
-Clients write, delete and read some thousand times per second and remember what
-was acknowledged, refused, or left open. Meanwhile nodes are killed with -9,
+Clients write, delete and read thousands of times per second, and remember what
+was acknowledged, refused, or in doubt. Meanwhile nodes are killed with -9,
 stopped, cut off, given wrong clocks, and started on wrong disks. After each
 fault every key is read at quorum through each node: nothing acknowledged may be
 missing, nothing deleted may come back, nothing may go back to an older value.
-What is wrong is told with its key. In the part `strong`, counters must add up,
+Each violation is shown with its key. In the part `strong`, counters must add up,
 locks exclude, and keys be linearizable. In `bank`, every sum must be right, no
-balance negative, and no ticket's outcome wrong.
+balance negative, and no transaction's outcome wrong.
 
   scripts/chaos                         all parts, one round each at least
   scripts/chaos --minutes 60            an hour, in equal parts
@@ -109,7 +110,7 @@ balance negative, and no ticket's outcome wrong.
       --keep-logs        keep the nodes' logs also when all went well
   -h, --help
 
-(*)  needs the right to make network namespaces, and Debian's iproute2 and
+(*)  needs permission to create network namespaces, and Debian's iproute2 and
      nftables; nothing outside of the namespace is touched
 (**) needs Debian's libfaketime
 Where that is missing the part is skipped, with the reason.

@@ -261,8 +261,8 @@ const struct verb verb_admin_tag = {
     .summary = "Tag a node, so that partitions can be pinned to it.",
     .about = "The node keeps its existing tags. Tagging moves no data and takes effect\n"
              "immediately, without confirmation. With --only, however, the node is dedicated\n"
-             "to partitions that are pinned to its tags, and its other data is moved "
-             "away.\n\n" ABOUT_CHANGE,
+             "to partitions that are pinned to its tags. Its other data then moves away, which\n"
+             "needs a plan.\n\n" ABOUT_CHANGE,
     .examples = "  quoit admin tag n4 eu ssd\n"
                 "  quoit admin tag n7 big tag n8 big tag n9 big --only\n"
                 "  quoit admin add n7 tag n7 big --only    it never gets other data\n",

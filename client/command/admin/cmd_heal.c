@@ -159,8 +159,9 @@ const struct verb verb_admin_heal = {
     .summary = "Show or set when a dead node's replicas are rebuilt.",
     .about = "A node that has been down for the delay is marked out, and a job rebuilds its\n"
              "replicas on a spare or on the other nodes. The delay is 15m in a new cluster,\n"
-             "and off in an upgraded one. A new delay counts the time that a node has already\n"
-             "been down. Without arguments, shows each node's countdown or guard.\n\n"
+             "and off in one that was created before 0.4.0. A new delay counts the time that a\n"
+             "node has already been down. Without arguments, shows each node's countdown or\n"
+             "guard.\n\n"
              "These guards block self-healing (the names are those of JSON and metrics):\n"
              "  off, maintenance  self-healing is off; the node is in maintenance\n"
              "  voters            no majority of the voters is up\n"

@@ -427,8 +427,7 @@ static int cmd_admin_job(struct cli *cli)
 
 #define ABOUT_JOBS                                                                                 \
     "Prints one line per job, oldest first: the change, who requested it, when it\n"               \
-    "started, how long it took and how much data it moved. Bucket changes are not\n"               \
-    "jobs; `quoit admin history` lists them."
+    "started, how long it took and how much data it moved."
 #define JOBS_TAKE                                                                                  \
     .outputs = "table|json|jsonl", .common = OPTIONS(OPTS_OF_REQUEST),                             \
     .exits = "0 shown, 5 no node reachable, 6 timed out", .run = cmd_admin_jobs
@@ -446,7 +445,7 @@ const struct verb verb_admin_job = {
              "  least N   minimum MB/s into each node, even under load, so the job finishes\n"
              "  slots N   slots that each node receives concurrently; N is at most 32\n"
              "A value of 0 restores the default. Without `limit` and `slots`, a node may\n"
-             "receive up to 256 small slots at a time if the cluster has long links.",
+             "receive up to 256 small slots at a time if round trips are long.",
     .examples = "  quoit admin job                     progress, rate, and what is blocked\n"
                 "  quoit admin job watch               follow it until it finishes\n"
                 "  quoit admin job limit 50            50 MB/s into each node at most\n"
@@ -465,7 +464,8 @@ const struct verb verb_admin_jobs = {
     .name = "admin jobs",
     .usage = "",
     .summary = "List recent jobs.",
-    .about = ABOUT_JOBS,
+    .about = ABOUT_JOBS " Bucket changes are not\n"
+                        "jobs; `quoit admin history` lists them.",
     .examples = "  quoit admin jobs\n"
                 "  quoit admin jobs -o json | jq '.jobs[-1].state'\n",
     JOBS_TAKE,
@@ -476,10 +476,10 @@ const struct verb verb_admin_history = {
     .name = "admin history",
     .usage = "",
     .summary = "Show who changed the cluster, and what the steward did.",
-    .about =
-        ABOUT_JOBS "\nBelow the jobs are recent changes that needed no job, such as drops, range\n"
-                   "deletes and an UPDATE or DELETE of several records, and who made them. The\n"
-                   "steward's automatic actions and their reasons follow.",
+    .about = ABOUT_JOBS
+    "\n\nBelow the jobs are recent changes that needed no job, such as drops, range\n"
+    "deletes and an UPDATE or DELETE of several records, and who made them. The\n"
+    "steward's automatic actions and their reasons follow.",
     .examples = "  quoit admin history\n"
                 "  quoit admin history -o json | jq '.steward[-1]'\n",
     JOBS_TAKE,

@@ -348,8 +348,8 @@ const struct verb verb_admin_upgrade = {
              "LEVEL, raises the cluster to that level. After that, older versions refuse to\n"
              "start on these data directories, and the only way back is to restore a backup.",
     .examples = "  quoit admin upgrade                 each node's levels, and what to do next\n"
-                "  quoit admin upgrade 6               show the effects, confirm, raise\n"
-                "  quoit admin upgrade 6 --yes         for scripts\n",
+                "  quoit admin upgrade 7               show the effects, confirm, raise\n"
+                "  quoit admin upgrade 7 --yes         for scripts\n",
     .outputs = "table|json|jsonl",
     .options = OPTIONS(OPT_YES, OPT_DRY_RUN),
     .common = OPTIONS(OPTS_OF_REQUEST, OPT_QUIET),

@@ -90,7 +90,7 @@ static void check_users(struct restorability *r, struct catalog *a, const struct
     else if (run && !users_read(buf_slice(&text), &u))
         add(r->warnings, text_format("the users need a later version of quoit"));
     else if (u.n_users + u.n_roles + u.n_revoked > 0)
-        add(r->needs, text_format("an administrator with --tls%s, or --no-users",
+        add(r->needs, text_format("an administrator over TLS or loopback%s, or --no-users",
                                   u.n_revoked ? ", and keys that the backup does not revoke" : ""));
 }
 

@@ -267,12 +267,13 @@ const struct verb verb_dev = {
     .usage = "[-- COMMAND...]",
     .summary = "Run a throwaway node for development and tests.",
     .about = "Starts one node, with an HTTP gateway and a Redis port, on free ports of\n"
-             "127.0.0.1. Its data is in a temporary directory, which is deleted at the end. The\n"
-             "gateway keeps idempotency keys in the bucket `idempotency`. There are no logins.\n\n"
+             "127.0.0.1. Its data is in a temporary directory, which is deleted at the end.\n"
+             "The gateway keeps idempotency keys in the bucket `idempotency`. There are no\n"
+             "logins.\n\n"
              "Without a COMMAND, it prints the addresses and runs until Ctrl-C. With one, it\n"
              "runs that with QUOIT_ENDPOINTS, QUOIT_GATEWAY and REDIS_URL in its environment,\n"
              "and prints the addresses on stderr.\n\n"
-             "--schema takes a file of `quoit admin schema`, and ignores its pins and replicas.",
+             "--schema applies a schema file, but ignores its pins and replicas.",
     .examples = "  quoit dev\n"
                 "  quoit dev --schema quoit.yaml -- go test -count=1 ./...\n"
                 "  quoit dev --listen 127.0.0.1:7480 -o json\n",
@@ -280,8 +281,8 @@ const struct verb verb_dev = {
     .options = OPTIONS(OPT_SCHEMA, OPT_LISTEN, OPT_ALLOW_ORIGIN),
     .common = OPTIONS(OPT_OUTPUT, OPT_QUIET),
     .wordings = WORDINGS({OPT_LISTEN, "HOST:PORT", "the gateway's address [a free port]"}),
-    .exits = "the exit code of COMMAND, or 0 after Ctrl-C without one; 1 it cannot start,\n"
-             "      2 a mistake in the schema file, 127 COMMAND was not found",
+    .exits = "that of COMMAND, or 0 after Ctrl-C without one; 1 it cannot start,\n"
+             "      2 a mistake in the schema file, 126 COMMAND cannot be run, 127 not found",
     .see_also = "quoit admin schema, quoit gateway",
     .max_args = INT_MAX,
     .run = cmd_dev,

@@ -312,10 +312,10 @@ const struct verb verb_lock = {
     .name = "lock",
     .usage = "NAME -- COMMAND [ARG...]",
     .summary = "Run COMMAND while holding a lock; needs a strong bucket.",
-    .about = "The lock is the key NAME, with a time to live (--ttl, at least 3s) [15s]. Its\n"
-             "value identifies the holder. It is renewed every third of that time, deleted\n"
-             "when COMMAND exits, and expires if this machine fails. If it cannot be renewed,\n"
-             "COMMAND and its children get SIGTERM and then SIGKILL before it expires.\n\n"
+    .about = "The lock is the key NAME, whose value identifies the holder. It is renewed every\n"
+             "third of --ttl, is deleted when COMMAND exits, and expires if this machine\n"
+             "fails. If it cannot be renewed, COMMAND and its children get SIGTERM and then\n"
+             "SIGKILL before it expires.\n\n"
              "COMMAND inherits the terminal, and signals are forwarded to it. If a signal\n"
              "kills it, its children get SIGTERM and the lock is held until they exit. Its\n"
              "environment has QUOIT_LOCK (NAME), QUOIT_LOCK_VERSION, and QUOIT_FENCING_TOKEN,\n"
@@ -328,6 +328,7 @@ const struct verb verb_lock = {
                 "  quoit get -b locks backup                         who holds it\n",
     .outputs = "raw",
     .options = OPTIONS(OPT_TTL, OPT_WAIT, OPT_NO_WAIT),
+    .wordings = WORDINGS({OPT_TTL, "TIME", "the lock's lease, at least 3s [15s]"}),
     .common = OPTIONS(OPT_BUCKET, OPT_TIMEOUT, OPT_ENDPOINTS, OPT_DIRECT, OPT_QUIET),
     .exits = "that of COMMAND (128 + a signal, 126 cannot be run, 127 not found), or\n"
              "      12 the lock was lost while it ran; COMMAND was not run: 4 the lock is\n"

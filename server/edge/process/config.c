@@ -43,7 +43,8 @@ static const char doc[] =
     "  quoitd --data n2 --join-token n2.token\n"
     "      an additional node, with a join token from `quoit cert token`\n"
     "  quoitd --config /etc/quoit/quoit.yaml --check-config\n\n"
-    "After most nodes have failed: quoitd recover --help, quoitd accept-loss --help.\n\n"
+    "If most nodes are lost, see `quoitd recover --help`. If most were restored from old copies, "
+    "see `quoitd accept-loss --help`.\n\n"
     "The file may also hold limits that rarely need a change:";
 
 static const char doc_end[] =

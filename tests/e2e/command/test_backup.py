@@ -559,7 +559,7 @@ def what_would_make_a_restore_refuse_is_reported(c, folder):
                                               for i in range(256)), "257 buckets")):
         has(verified(change)[0], words)
     c.run("admin user add ann")
-    has(c.backup().stdout, "A restore needs an administrator with --tls")
+    has(c.backup().stdout, "A restore needs an administrator over TLS or loopback")
     c.run("admin user drop ann --yes")
     (run_folder(folder, 2) / "users.json").unlink()
     has(c.backup("--no-users", "-q").stderr, "a restore needs --no-users")

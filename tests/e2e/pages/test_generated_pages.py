@@ -30,7 +30,8 @@ import gen_docs  # noqa: E402
 # ---- Markdown --------------------------------------------------------------------------------
 
 # Code in backticks, and what gets them: options with their values, and names with an underscore.
-CODE = re.compile(r"(`[^`]+`|(?<![\w-])--[a-z][a-z-]*(?:=\w+| (?:on|off|auto|never|[A-Z]+)\b)?"
+CODE = re.compile(r"(`[^`]+`|--by (?:range|list|time|load)\b|--write (?:add|cas|transfer)\b"
+                  r"|-o jsonl?\b|(?<![\w-])--[a-z][a-z-]*(?:=\w+| (?:on|off|auto|never|[A-Z]+)\b)?"
                   r"|(?<![\w/$-])-?(?:\w+\.|\w+->)?\w*_[\w*]+)")
 
 
@@ -82,7 +83,7 @@ def options_table(options):
     def row(option):
         text, default = re.fullmatch(r"(.*?)(?: \[([^][]*)\])?", option["help"]).groups("")
         names = ", ".join(reversed(gen_docs.flags([option])))
-        variable = f" (`{option['env']}`)" if "env" in option else ""
+        variable = f" (`{option['env']}`)" if option.get("env") else ""
         return (f"`{names} {option.get('arg') or ''}".rstrip() + "`", inline(text) + variable,
                 inline(default))
     return table(["Option", "Meaning", "Default"], map(row, options))

@@ -373,12 +373,13 @@ static const struct action {
     {{.name = "apply",
       .usage = "FILE",
       .summary = "Create and change what a schema file describes.",
-      .about = "Checks the whole file, shows the plan, and then makes its changes. It waits until\n"
-               "indexes are built and pinned data has moved. Running it again is safe. FILE may\n"
-               "be - for standard input.\n\n"
-               "It never drops a bucket, index, limit, role or partition. But a property that a\n"
-               "bucket or role of the file omits goes back to its default. A change that deletes\n"
-               "data sooner, moves pinned data or revokes a permission needs confirmation.",
+      .about = "Checks the whole file, shows the plan, and then makes its changes. It waits\n"
+               "until indexes are built and pinned data has moved. Running it again is safe.\n"
+               "FILE may be - for standard input.\n\n"
+               "It never drops a bucket, index, limit, role or partition. But if a bucket or\n"
+               "role is in the file, the settings and grants that the file omits are reset. A\n"
+               "change that deletes data sooner, moves pinned data or revokes a permission needs\n"
+               "confirmation.",
       .examples = "  quoit admin schema apply quoit.yaml --dry-run\n"
                   "  quoit admin schema apply quoit.yaml\n",
       .options = OPTIONS(OPT_YES, OPT_DRY_RUN, OPT_SINGLE_NODE)},

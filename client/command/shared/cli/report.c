@@ -202,7 +202,7 @@ void report_no_bucket(const struct cli *cli, const char *name, const char *meant
            needs_strong(cli) ? " --kind strong" : "",
            needs_strong(cli) ? ""
                              : ", of the kind lww. For locks, counters and conditions add --kind "
-                               "strong: the kind cannot be changed later");
+                               "strong: changing the kind later takes a copy");
 }
 
 void report_not_strong(const struct cli *cli, const char *what)
