@@ -9,8 +9,9 @@
  * next two rules choose only among the best.
  *
  * The first attempt of a hot key's get goes to the owner whose turn it is (hot_keys.h), if that is
- * up. Another get that needs several replicas goes to any owner for which gets are queued already,
- * so that gets which a program starts together take one write and one wake-up of a node.
+ * up. Outside strong buckets, another get, put or delete that needs several replicas goes to any
+ * owner for which such requests are queued already, so that those which a program starts together
+ * take one write and one wake-up of a node. But no request overtakes an unfinished write of its key.
  *
  * A lookup in a global index goes to an owner of the entries that it reads.
  *
@@ -30,9 +31,10 @@
 #include "proto/query/index_value.h"
 
 #define CANDIDATES_MAX (LIMIT_SLOTS_MAX + POOL_ENDPOINTS_MAX)
-/* Requests on a connection, queued or in flight, below which other primaries' gets join them. A
- * longer run saves little more, and would leave the other nodes idle or pile up at a slow one. */
+/* Requests on a connection, queued or in flight, below which those for other primaries join them.
+ * A longer run saves little more, and would leave the other nodes idle or pile up at a slow one. */
 #define COMPANY_REQUESTS_MAX 32u
+#define COMPANY_BYTES_MAX 4096u /* of such a request; a larger one costs more than its own write */
 
 struct candidates {
     uint32_t targets[CANDIDATES_MAX];
@@ -494,25 +496,57 @@ static uint32_t choose_in_turn(struct session *s, const struct session_slot *r, 
     return POOL_NONE;
 }
 
-/* True if a get that is queued on the connection now leaves in one write with another get. */
+static bool may_join(const struct session_slot *r)
+{
+    return (r->wire.op == OP_GET || r->wire.op == OP_PUT || r->wire.op == OP_DELETE) &&
+           r->size <= COMPANY_BYTES_MAX;
+}
+
+/* True if a request that is queued on the connection now leaves in one write with another. */
 static bool has_company(const struct session *s, const struct pool_conn *c)
 {
     return c->queued.n > 0 && c->queued.n + c->flight.n < COMPANY_REQUESTS_MAX &&
-           conn_has_room(c) && s->slots[c->queued.tail].wire.op == OP_GET;
+           conn_has_room(c) && may_join(&s->slots[c->queued.tail]);
 }
 
-/* For the first attempt of a get that any owner coordinates equally well: the connection to the
- * first owner on which it has company. Else `primary`. At `one` the primary's memory has the key,
- * and a strong key's get may need the primary as its leader. */
+/* The owner that has an unfinished write of the request's key, or for a get at `one` has just
+ * acknowledged a write. POOL_NONE if there is none. */
+static uint32_t writer_of(const struct session *s, const struct session_slot *r, uint32_t partition,
+                          uint64_t now_ms)
+{
+    struct route_owner owners[LIMIT_SLOTS_MAX];
+    uint32_t writer = workers_target_of_write(s, r->key_hash), n;
+
+    if (writer == POOL_NONE && r->wire.op == OP_GET && r->wire.level == LEVEL_ONE)
+        writer = nearest_writer(s, r, now_ms);
+    n = writer == POOL_NONE ? 0 : owners_of(s, partition, owners);
+    for (uint32_t i = 0; i < n; i++) {
+        if (s->member_target[owners[i].member] == writer)
+            return writer;
+    }
+    return POOL_NONE;
+}
+
+/* For the first attempt of a request that any owner coordinates equally well: the connection to its
+ * key's writer, or to the first owner on which it has company. Else `primary`. At `one` the
+ * primary's memory has the key, and a strong key may need the primary as its leader. Without the
+ * ranking, nothing would remember where a write has gone. */
 static uint32_t choose_in_company(struct session *s, const struct session_slot *r,
                                   uint32_t partition, uint32_t primary, uint64_t now_ms)
 {
     struct route_owner owners[LIMIT_SLOTS_MAX];
-    uint32_t n;
+    uint32_t n, writer;
 
-    if (s->dirty_head == POOL_NONE || r->wire.op != OP_GET || r->conn != POOL_NONE ||
-        r->wire.level == LEVEL_ONE ||
+    if (r->conn != POOL_NONE || !r->key_hash ||
         bucket_cache_find(&s->bucket_cache, r->wire.key.bucket) != BUCKET_CACHE_OTHER)
+        return primary;
+    if ((writer = writer_of(s, r, partition, now_ms)) != POOL_NONE) {
+        uint32_t conn = conn_for(s, r, writer);
+
+        return conn_good(s, r, conn, now_ms) ? conn : primary;
+    }
+    if (s->dirty_head == POOL_NONE || !may_join(r) || r->wire.level == LEVEL_ONE ||
+        (r->wire.op != OP_GET && !s->ranking.is_on))
         return primary;
     n = best_owners(s, r, partition, now_ms, owners);
     for (uint32_t i = 0; n > 1 && i < n; i++) {

@@ -228,10 +228,14 @@ void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_
         s->ranking.until_ms = max_u64(s->ranking.until_ms, now_ms + HOT_KEYS_WRITTEN_MS);
 }
 
+uint32_t nearest_writer(const struct session *s, const struct session_slot *r, uint64_t now_ms)
+{
+    return recent_writes_find(&s->ranking.writes, record_hash(r), now_ms);
+}
+
 bool nearest_follows_write(const struct session *s, const struct session_slot *r)
 {
-    return r->has_token && recent_writes_find(&s->ranking.writes, record_hash(r), r->sent_ms) ==
-                               r->conn / s->pool.lanes;
+    return r->has_token && nearest_writer(s, r, r->sent_ms) == r->conn / s->pool.lanes;
 }
 
 /* Keeps the order of equals. Returns how many have the lowest rank. */
@@ -274,7 +278,7 @@ uint32_t nearest_order(const struct session *s, const struct session_slot *r, ui
     n_first = sort_owners(owners, ranks, n_owners);
     if (r->wire.op != OP_GET)
         return n_first;
-    writer = recent_writes_find(&s->ranking.writes, record_hash(r), now_ms);
+    writer = nearest_writer(s, r, now_ms);
     for (uint32_t i = 0; writer != POOL_NONE && i < n_owners; i++) {
         struct route_owner owner = owners[i];
 

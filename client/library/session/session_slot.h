@@ -206,6 +206,8 @@ void workers_note_hello(struct session *s, uint32_t conn, const struct wire_hell
 uint32_t workers_hash_key(const struct session_slot *r);
 /* Which of the target's connections the request takes: the main one, or one that is UP. */
 uint32_t workers_conn_for(const struct session *s, const struct session_slot *r, uint32_t target);
+/* The target of the latest unfinished write of this key, or POOL_NONE. */
+uint32_t workers_target_of_write(const struct session *s, uint32_t key_hash);
 /* A request with a key_hash has been QUEUED. Opens the connection that it lacks, if that pays. */
 void workers_note_queued(struct session *s, struct session_slot *r, uint64_t now_ms);
 /* A request with a key_link is no longer QUEUED or in FLIGHT. */
@@ -233,6 +235,8 @@ void nearest_rank(struct session *s, uint64_t now_ms);
 bool nearest_find_best(const struct session *s, uint32_t partition);
 /* The write has been acknowledged. */
 void nearest_note_write(struct session *s, struct session_slot *r, uint64_t now_ms);
+/* The target that has just acknowledged a write of the request's record, or POOL_NONE. */
+uint32_t nearest_writer(const struct session *s, const struct session_slot *r, uint64_t now_ms);
 /* True if the get in flight is with a node that had just taken a write of its key. */
 bool nearest_follows_write(const struct session *s, const struct session_slot *r);
 /* Sorts the owners by preference, and returns how many are equally best. primary: its slot. */

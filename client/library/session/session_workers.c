@@ -12,7 +12,7 @@
  * the handle goes on with the main connection, and tries again after a pause.
  *
  * Requests for one key stay in order: while one is queued or in flight, later ones for that node
- * take the same connection. A hash table of these requests finds it.
+ * take the same connection. A hash table of these requests, and of all writes, finds it.
  */
 #include <stdlib.h>
 
@@ -27,14 +27,14 @@ void workers_note_hello(struct session *s, uint32_t conn, const struct wire_hell
 {
     struct pool_target *t = pool_target_of(&s->pool, conn);
 
+    if (!s->by_key && !s->config.direct)
+        s->by_key = calloc(s->n_slots, sizeof(*s->by_key));
     if (!s->pool.is_auto || pool_is_optional(&s->pool, conn))
         return;
     pool_suspect_node(&s->pool, conn, UINT64_MAX, 0); /* they may lead to an earlier process */
     t->takes_optional = false;
     if (!hello->takes_optional || hello->n_workers < 2 || s->config.direct)
         return;
-    if (!s->by_key)
-        s->by_key = calloc(s->n_slots, sizeof(*s->by_key));
     t->takes_optional = s->by_key && pool_add_lanes(t, 1 + hello->n_workers);
 }
 
@@ -84,6 +84,15 @@ static uint32_t conn_of_key(const struct session *s, uint32_t key_hash, uint32_t
         if (r->key_hash == key_hash && r->conn / POOL_AUTO_LANES == target &&
             pool_conn(&s->pool, r->conn)->state == POOL_UP)
             return r->conn;
+    }
+    return POOL_NONE;
+}
+
+uint32_t workers_target_of_write(const struct session *s, uint32_t key_hash)
+{
+    for (const struct session_slot *r = *chain_of(s, key_hash); r; r = r->key_next) {
+        if (r->key_hash == key_hash && op_writes(r->wire.op))
+            return r->conn / s->pool.lanes;
     }
     return POOL_NONE;
 }
@@ -153,11 +162,13 @@ static bool may_open(const struct pool_target *t, uint64_t now_ms)
 void workers_note_queued(struct session *s, struct session_slot *r, uint64_t now_ms)
 {
     struct pool_target *t = pool_target_of(&s->pool, r->conn);
+    bool has_optional = s->pool.is_auto && t->n_conns > 1;
     uint32_t lane;
 
-    if (t->n_conns == 1)
+    if (has_optional || op_writes(r->wire.op))
+        remember(s, r);
+    if (!has_optional)
         return;
-    remember(s, r);
     t->ahead_mean = t->ahead_mean - t->ahead_mean / MEAN_REQUESTS + t->n_ahead++;
     lane = wanted_lane(t, r);
     if (lane == 0 || is_usable(&t->conns[lane]) || !note_wanted(&t->conns[lane], now_ms) ||

@@ -1,5 +1,5 @@
-/* Gets that go to another owner than the primary, because their key is hot or because they travel
- * together, as stories of the session; session_story.h has their vocabulary. */
+/* Requests that go to another owner than the primary, because their key is hot or because they
+ * travel together, as stories of the session; session_story.h has their vocabulary. */
 #include "tests/unit/client/session_story.h"
 
 #define ROUND (3 * HOT_KEYS_TURN_GETS)
@@ -110,18 +110,19 @@ static void test_a_strong_key_that_may_just_have_been_written_stays_with_its_lea
     end(&t);
 }
 
-/* Queues `first` for a, and n gets for b's keys with it. Returns how many of those went to a. */
-static uint32_t count_joined(enum wire_op first, uint32_t bucket, enum wire_level level, uint32_t n)
+/* Queues a get for a, and n requests for b's keys with it. Returns how many of those went to a. */
+static uint32_t count_joined(enum wire_op op, uint32_t bucket, enum wire_level level, uint32_t n)
 {
     struct story t;
     const char *key = begin_hot(&t);
-    struct session_request req = {.wire = {.op = first, .key.partition = slice_str(key)},
+    struct session_request req = {.wire = {.op = OP_GET, .key.partition = slice_str(key)},
                                   .timeout_ms = 3000};
     uint32_t n_joined, a = conn_of(&t, 'a');
 
     t.s.hot = (struct hot_keys){0};
+    t.s.ranking.is_on = true;
     assert_int_equal(session_submit(&t.s, t.now, &req), 0);
-    req.wire = (struct wire_request){.op = OP_GET, .level = level, .key.bucket = bucket};
+    req.wire = (struct wire_request){.op = op, .level = level, .key.bucket = bucket};
     for (uint32_t i = 0, name = 0; i < n; name++) {
         char text[16];
 
@@ -138,19 +139,65 @@ static uint32_t count_joined(enum wire_op first, uint32_t bucket, enum wire_leve
     return n_joined;
 }
 
-static void test_gets_that_start_together_go_to_one_owner_up_to_a_bound(void **state)
+static void test_requests_that_start_together_go_to_one_owner_up_to_a_bound(void **state)
 {
     (void)state;
     assert_int_equal(count_joined(OP_GET, 0, LEVEL_QUORUM, 15), 15);
     assert_int_equal(count_joined(OP_GET, 0, LEVEL_QUORUM, 50), 31);
+    assert_int_equal(count_joined(OP_PUT, 0, LEVEL_QUORUM, 50), 31);
+    assert_int_equal(count_joined(OP_DELETE, 0, LEVEL_ALL, 15), 15);
 }
 
-static void test_a_get_joins_no_write_and_neither_at_one_nor_for_a_strong_key(void **state)
+static void test_no_request_joins_others_at_one_or_for_a_strong_key(void **state)
 {
     (void)state;
-    assert_int_equal(count_joined(OP_PUT, 0, LEVEL_QUORUM, 3), 0);
+    assert_int_equal(count_joined(OP_PUT, 0, LEVEL_ONE, 3), 0);
+    assert_int_equal(count_joined(OP_PUT, STRONG, LEVEL_QUORUM, 3), 0);
     assert_int_equal(count_joined(OP_GET, 0, LEVEL_ONE, 3), 0);
     assert_int_equal(count_joined(OP_GET, STRONG, LEVEL_QUORUM, 3), 0);
+}
+
+/* A put for b has gone to a, with a get. Returns its key. */
+static const char *begin_with_joined_put(struct story *t)
+{
+    static char first[16];
+    const char *key;
+
+    snprintf(first, sizeof(first), "%s", begin_hot(t));
+    key = key_in(t, 1);
+    t->s.hot = (struct hot_keys){0};
+    t->s.ranking.is_on = true;
+    get(t, first);
+    put(t, key);
+    run(t);
+    assert_int_equal(sent_of(t, key)->conn, conn_of(t, 'a'));
+    answer(t, first, 0);
+    return key;
+}
+
+static void test_no_request_overtakes_a_write_that_has_joined_others(void **state)
+{
+    struct story t;
+    const char *key = begin_with_joined_put(&t);
+
+    (void)state;
+    put(&t, key);
+    get(&t, key);
+    assert_int_equal(pool_conn(&t.s.pool, conn_of(&t, 'a'))->queued.n, 2);
+    end(&t);
+}
+
+static void test_reads_at_one_follow_a_write_that_has_joined_others(void **state)
+{
+    struct story t;
+    const char *key = begin_with_joined_put(&t);
+
+    (void)state;
+    answer(&t, key, 0);
+    assert_string_equal(read_often(&t, key, 0, LEVEL_ONE, 3), "3 0 0");
+    at(&t, t.now + HOT_KEYS_WRITTEN_MS);
+    assert_string_equal(read_often(&t, key, 0, LEVEL_ONE, 3), "0 3 0");
+    end(&t);
 }
 
 static void test_a_key_is_hot_only_while_it_has_most_reads_of_its_cell(void **state)
@@ -173,8 +220,10 @@ int main(void)
         cmocka_unit_test(test_the_primary_takes_the_turn_of_an_owner_that_is_down),
         cmocka_unit_test(test_reads_at_one_stay_with_the_primary_after_a_write),
         cmocka_unit_test(test_a_strong_key_that_may_just_have_been_written_stays_with_its_leader),
-        cmocka_unit_test(test_gets_that_start_together_go_to_one_owner_up_to_a_bound),
-        cmocka_unit_test(test_a_get_joins_no_write_and_neither_at_one_nor_for_a_strong_key),
+        cmocka_unit_test(test_requests_that_start_together_go_to_one_owner_up_to_a_bound),
+        cmocka_unit_test(test_no_request_joins_others_at_one_or_for_a_strong_key),
+        cmocka_unit_test(test_no_request_overtakes_a_write_that_has_joined_others),
+        cmocka_unit_test(test_reads_at_one_follow_a_write_that_has_joined_others),
         cmocka_unit_test(test_a_key_is_hot_only_while_it_has_most_reads_of_its_cell),
     };
 
