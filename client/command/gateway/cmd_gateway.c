@@ -146,7 +146,9 @@ static int open_listener(const struct cli *cli, const struct gateway_config *con
     char name[ADDRESS_TEXT_BYTES];
     struct address a;
 
-    if (address_parse(slice_str(given), DEFAULT_PORT, &a) < 0)
+    /* The resolver would take a bare port for an IPv4 address. But 0 is short for 0.0.0.0. */
+    if (address_parse(slice_str(given), DEFAULT_PORT, &a) < 0 ||
+        (given[0] != '0' && !given[strspn(given, "0123456789")]))
         return report_usage(cli, "--listen takes HOST:PORT, such as 127.0.0.1:7480 or [::1]:7480");
     address_text(&a, name);
     int rc = getaddrinfo(a.host, text_format("%u", a.port).s, &hints, &found);

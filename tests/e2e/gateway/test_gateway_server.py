@@ -294,6 +294,7 @@ def unsafe_options_are_refused():
     with rig.cluster(1) as c:
         for code, text, *options in (
                 (2, "--insecure", f"--listen=0.0.0.0:{c.clients[0]}"),  # taken, so never bound
+                (2, "HOST:PORT, such as", "--listen=7480"),
                 (2, "--token-file", "--user=ann"),
                 (2, "wildcard", "--allow-origin=*"),
                 (2, "port", "--allow-host=a.test:80"),
