@@ -29,6 +29,7 @@ import rights
 import schemes
 import soak
 import splits
+import steady
 import storm
 import watch
 from cluster import die_with_parent
@@ -46,7 +47,7 @@ PURGES = ["--purge-age", "3s", "--clock-trust", "5s"]
 OUTCOMES = ["--outcome-age", "10s"]
 PARTS = ["kill", "stop", "partition", "clock", "disk", "move", "strong", "rights", "schemes",
          "splits", "bank", "watch", "regions"]
-ON_REQUEST = ["soak"]
+ON_REQUEST = ["soak", "steady"]
 WITH_NAMESPACES = {"partition", "strong", "rights", "schemes", "splits", "bank", "regions",
                    "soak"}
 
@@ -95,6 +96,8 @@ balance negative, and no transaction's outcome wrong.
                              soak       only if named: an upgrade, then all
                                         features at once, with a backup and a
                                         standby; leaks count from 60 minutes (*)
+                             steady     only if named: one node under a constant
+                                        load; leaks count from 30 minutes
       --minutes N        how long in all; each part does one round at least [5]
       --seed N           of the choices [drawn, and printed]
       --nodes N          of kill, stop and partition: 3 to 9 [5]
@@ -339,6 +342,10 @@ class Chaos:
         for name in self.totals:
             self.totals[name] += total[name]
 
+    def steady(self):
+        t = steady.Steady(self.tools, DIRECTORY / "steady")
+        self.done.append((t, t.run(self.share_s, self.options.rate)))
+
     # ---- all of it
 
     def run(self):
@@ -368,10 +375,12 @@ class Chaos:
 
     def _tell_done(self):
         n = self.totals
-        print(f"\nPASSED in {time.monotonic() - self.began:.0f} s, seed {self.options.seed}. 0 of "
-              f"{n['acknowledged']:,} acknowledged writes lost, no deleted key came back.\n")
-        print(f"  {n['writes']:,} writes (of {n['unknown']:,} the outcome was unknown) and "
-              f"{n['reads']:,} reads checked, on {n['keys']:,} keys")
+        print(f"\nPASSED in {time.monotonic() - self.began:.0f} s, seed {self.options.seed}.",
+              end=" " if n["writes"] else "\n\n")
+        if n["writes"]:  # `steady` keeps no history
+            print(f"0 of {n['acknowledged']:,} acknowledged writes lost, no deleted key came back."
+                  f"\n\n  {n['writes']:,} writes (of {n['unknown']:,} the outcome was unknown) and "
+                  f"{n['reads']:,} reads checked, on {n['keys']:,} keys")
         for part, lines in self.done:
             for i, line in enumerate(lines):
                 print(f"  {part.name if i == 0 else '':<10} {line}")

@@ -1,7 +1,7 @@
 """soak: all features at once, for hours. This file is the schedule; see README.md.
 
     upgrade   the last release takes the cold data, and is upgraded node by node under load
-    kills     rounds of faults, in which any node or service may be killed
+    kills     rounds of faults, in which any node or service may be killed, with switchovers
     stretch   the same, but two nodes, the standby and the services are never restarted, so that
               their leaks show
     end       a last restore, and a switchover
@@ -15,9 +15,10 @@ import time
 from pathlib import Path
 
 import soak_faults
+from load import Failed
 from soak_copies import Copies
 from soak_loads import Loads
-from soak_site import LIMIT_MIB, MEMORY_MIB, Site
+from soak_site import LIMIT_MIB, MEMORY_MIB, PATIENCE_S, Site
 from soak_usage import Usage
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e/promise"))
@@ -28,7 +29,8 @@ MEGABYTES = 450  # of cold data. A node holds half of it or all, and either exce
 KILLS_SHARE = 0.35  # of the time, with the upgrade
 HEAL_EVERY, RESTORE_EVERY = 3, 5  # rounds
 FAULT_S = 12  # at most
-RECOVERY_S = 120  # from the end of a fault until a node reaches all replicas
+RECOVERY_S = 120  # from the end of a fault until a node reaches all replicas; then until HEALTHY
+N_BUCKETS = 200
 
 
 class Soak(Site):
@@ -39,6 +41,7 @@ class Soak(Site):
         super().__init__(tools, old.quoitd, directory, seed, tell)
         self.rng, self.fault_s, self.faults = random.Random(seed), fault_s, collections.Counter()
         self.loads = self.copies = self.usage = None
+        self.recovery_s = 0  # the longest time from the end of a fault until HEALTHY
 
     def _upgrade(self, megabytes):
         self.loads.begin_round()
@@ -58,6 +61,7 @@ class Soak(Site):
         self.wait_none("all stores have sorted runs", lambda: [
             node.name for node in self.nodes if not any(node.data.glob("store/run.*"))])
         self.loads.end_round()
+        self.loads.use_new_features()
         self.tell(f"the level is {level}, and the stores have sorted runs")
 
     def _strike(self, fault, mortal):
@@ -68,7 +72,10 @@ class Soak(Site):
             mark.value, mark.ended_ns = what, load.now_ns()
         self.tell(f"{time.strftime('%T', time.gmtime())} {name}: {what}")
         self.faults[name] += 1
+        ended = time.monotonic()
         self.cluster.wait_whole(RECOVERY_S)
+        self.wait_healthy(PATIENCE_S if fault in soak_faults.HEALS else RECOVERY_S)
+        self.recovery_s = max(self.recovery_s, time.monotonic() - ended)
         self.loads.wait_writes()
         self.run_for(self.rng.uniform(0, self.fault_s))
 
@@ -76,12 +83,13 @@ class Soak(Site):
         self.loads.begin_round()
         for fault in self.rng.sample(faults, len(faults)):
             self._strike(fault, mortal)
-        self.wait_healthy()
+        self.copies.check_random_point()
         self.loads.end_round()
         is_thorough = self.loads.round % RESTORE_EVERY == 0
-        self.copies.check_standby(with_cold=is_thorough)
-        if is_thorough:
-            self.copies.check_restore()
+        with self.loads.ledger.resting():
+            self.copies.check_standby(is_thorough)
+            if is_thorough:
+                self.copies.check_restore()
         if self.usage:
             self.usage.add("all nodes", "records",
                            sum(row["load"]["keys"] for row in self.status()["nodes"]))
@@ -101,36 +109,45 @@ class Soak(Site):
         return f"{total['replies']:,} replies checked, of which {total['acknowledged']:,} " \
                "acknowledged writes"
 
-    def run(self, seconds, rate, megabytes, faults=soak_faults.BRIEF):
+    def run(self, seconds, rate, megabytes, faults=soak_faults.BRIEF, n_buckets=N_BUCKETS):
         """Returns lines for the report."""
         began = time.monotonic()
         self.begin()
-        self.loads = Loads(self, rate, megabytes)
-        self.tell(f"five nodes of {OLD.version} hold {megabytes} MB")
+        self.loads = Loads(self, rate, megabytes, n_buckets)
+        self.tell(f"five nodes of {OLD.version} hold {megabytes} MB in {n_buckets} buckets")
         self._upgrade(megabytes)
         self.copies = Copies(self, self.loads)
-        self._rounds(began + seconds * KILLS_SHARE, [*faults, soak_faults.kill_services],
+        self._rounds(began + seconds * KILLS_SHARE, [*faults, *soak_faults.OF_SERVICES],
                      self.everybody())
         mortal = self.nodes[1:-1]
         self.usage = Usage(self, [each for each in self.everybody() if each not in mortal])
         self.watchers.append(self.usage.sample)
         self._rounds(began + seconds, faults, mortal)
         self.watchers.remove(self.usage.sample)
-        self.copies.check_restore()
+        with self.loads.ledger.resting():
+            self.copies.check_restore()
         self.copies.switch()
+        if not self.copies.n_points:
+            raise Failed("no restore to a random time was compared")
         self.loads.end()
         self.check()
         for each in self.everybody():
             if each.runs():
                 each.terminate()
         self.tell(f"the switchover has lost nothing; {self.figure()}")
+        copies, ledger = self.copies, self.loads.ledger
         limit = f"NO memory limit ({self.no_limit})" if self.no_limit else \
             f"{LIMIT_MIB} MiB for each worker"
         return [f"{megabytes} MB of cold data, on nodes with {limit}",
                 f"{self.faults.total()} faults: " +
                 ", ".join(f"{n} {name}" for name, n in sorted(self.faults.items())),
-                f"equal to the source: the standby {self.copies.n_standby} times, "
-                f"{self.copies.n_restores} restores, and the switchover",
+                f"HEALTHY after each, within {self.recovery_s:.0f} s",
+                f"equal to the source: the standby {copies.n_standby} times, and "
+                f"{copies.n_restores} restores",
+                f"as the model says: {copies.n_points} restores to random times, "
+                f"{copies.n_switches} switchovers, {ledger.n_transactions:,} transactions of the "
+                f"Go client ({ledger.n_large:,} above 100 keys), {ledger.n_batches:,} batches "
+                f"({ledger.n_unknown:,} unknown items)",
                 *(f"  {name}: {n['replies']:,} replies, {n['acknowledged']:,} writes, "
                   f"{n['unknown']:,} unknown" for name, n in self.loads.counts.items()),
                 *self.usage.judge(), self.figure()]

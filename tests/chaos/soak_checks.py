@@ -24,6 +24,7 @@ def check_lookups(calls):
         write    value: [key, colour, serial number]; the colour None deletes
         local    value: a colour; found: such rows. None may be wrong or missing
         global   the same, but the index may lag, so rows may be missing
+        listing  like `global`, page by page from an ordered index: the highest serial number first
         last     a lookup in the global index after it has had its time, judged like `local`
     """
     acknowledged, unknown = {}, collections.defaultdict(list)
@@ -34,15 +35,28 @@ def check_lookups(calls):
             unknown[call.value[0]].append(call.value)
         elif call.outcome == OK:
             keys = [row[0] for row in call.found]
-            if len(set(keys)) < len(keys):
+            # A write that lands between two pages may move its record.
+            still = [key for key in keys if call.f != "listing" or not unknown[key]]
+            if len(set(still)) < len(still):
                 yield f"a key comes twice in {call}"
+            if call.f == "listing" and call.found != sorted(call.found, key=lambda row: -row[2]):
+                yield f"the rows are out of order in {call}"
             for row in call.found:
                 if row[1] != call.value or row not in [acknowledged.get(row[0]), *unknown[row[0]]]:
                     yield f"{row} is wrong or out of date in {call}"
             for key, row in acknowledged.items():
                 is_due = all(colour == call.value for _, colour, _ in [row, *unknown[key]])
-                if is_due and key not in keys and call.f != "global":
+                if is_due and key not in keys and call.f not in ("global", "listing"):
                     yield f"{row} is missing in {call}"
+
+
+def excuse_switchovers(history):
+    """A cluster refuses writes as a standby, which only a switchover explains."""
+    spans = [span for span in history.faults if span.f == "switch and back"]
+    for call in history.calls:
+        if call.error == "STANDBY" and any(call.began_ns < span.ended_ns and
+                                           span.began_ns < call.ended_ns for span in spans):
+            call.error = "NOT_YET"
 
 
 def violations(history):

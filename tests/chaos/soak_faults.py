@@ -3,6 +3,7 @@
 `mortal` are the nodes and services that may be killed at present.
 """
 
+import json
 import shutil
 
 import storm
@@ -66,6 +67,22 @@ def repartition(t, rng, _seconds, _mortal):
     return f"split {', '.join(bounds)}; merged {merged}"
 
 
+def overload(t, rng, seconds, _mortal):
+    """Far more requests than the machine can serve, in batches. Transfers must keep their sum."""
+    seconds += 1
+    bucket, load = rng.choice([("flood-lww", "--depth 256"), ("flood-strong", "--depth 256"),
+                               ("flood-strong", "--depth 32 --write transfer --prefix account:")])
+    result = json.loads(t.must(
+        f"bench -b {bucket} {load} --clients 8 --keys 2000 --rate 1000000 --skip-late --warmup 0s "
+        f"--duration {seconds * 1000:.0f}ms -o json"))
+    return f"{bucket} for {seconds:.1f} s: {result['ops']:,} done, {result['errors']:,} failed"
+
+
+def switch_and_back(t, _rng, seconds, _mortal):
+    """It restarts the mirror."""
+    return t.copies.switch_and_back(seconds)
+
+
 def leave_dead(t, rng):
     """The delay is short only meanwhile, so that no other fault gets a node marked out."""
     def slots_left():
@@ -106,5 +123,6 @@ def heal_and_replace(t, rng, _seconds, _mortal):
     return f"{node.name} was rebuilt, and an empty node took its place"
 
 
-BRIEF = (kill, kill, restart, stop, cut, cut, cut_standby, repartition)
+BRIEF = (kill, kill, restart, stop, cut, cut, cut_standby, repartition, overload)
+OF_SERVICES = (kill_services, switch_and_back)
 HEALS = (heal_and_return, heal_and_replace)

@@ -12,12 +12,13 @@ import time
 
 import bank_checks
 import soak_checks
+import soak_ledger
 import strong_checks
 from bank_load import KINDS, BankLoad
 from history import History
 from load import QUORUM, SWEEPERS, Failed, Load
 from soak_apps import AppLoad
-from soak_site import PATIENCE_S
+from soak_site import FEED, ONCE, PATIENCE_S
 from storm import TIMEOUT_MS, WRITES_MIN
 from strong_history import CONFLICT, INFO, OK
 from strong_load import BUCKET, FIRST_NODE, Library, StrongLoad
@@ -31,12 +32,14 @@ OF_A_ROUND = {BUCKET: "--kind strong", "redis": "--kind strong",
               "index-lww": "--by range", "index-strong": "--kind strong --by hash --parts 4"}
 # Cold data comes first, or 0.3.0 gives all of it to one worker of each node. The other's record
 # cache would then take over an hour to fill, which looks like a leak.
-BUCKETS = {"cold": "--by hash --parts 16", **LWW, **OF_A_ROUND}
-FEED = "3m"  # tombstones stay for twice as long
+BUCKETS = {"cold": "--by hash --parts 16", **LWW, **OF_A_ROUND, **soak_ledger.BUCKETS}
+FLOODED = {"flood-lww": "--by hash --parts 4", "flood-strong": "--kind strong --by hash --parts 4"}
+INDEXED = ("index-lww", "index-strong")
 COLD_BYTES = 12_000  # of a value; sorted runs take up to 16 KiB
 TIMEOUTS_MS = (TIMEOUT_MS, 4 * TIMEOUT_MS)  # shorter and longer than most faults
 # Shares of --rate.
-RATES = {"lww": 1 / 15, "cold": 1 / 100, "strong": 1 / 50, "bank": 1 / 200, "apps": 1 / 120}
+RATES = {"lww": 1 / 15, "many": 1 / 60, "cold": 1 / 100, "strong": 1 / 50, "bank": 1 / 200,
+         "apps": 1 / 100}
 WRITES = ("write", "swap", "delete", "cas", "add", "acquire", "renew", "release", "transfer")
 
 
@@ -64,10 +67,12 @@ class ColdLoad(Load):
 
 
 class Loads:
-    def __init__(self, site, rate, megabytes):
+    def __init__(self, site, rate, megabytes, n_buckets):
         self.site, self.rates = site, {name: rate * share for name, share in RATES.items()}
         self.round, self.strong, self.n_keys = 0, {}, 0
         self.counts = collections.defaultdict(collections.Counter)  # by workload
+        # With `default` and the gateway's, they make n_buckets.
+        self.many = [f"many-{i}" for i in range(n_buckets - len(BUCKETS) - len(FLOODED) - 2)]
         self.ids = self._create_buckets()
         today, names = time.strftime("%F", time.gmtime()), list(LWW)
 
@@ -75,6 +80,8 @@ class Loads:
             name = names[i % len(names)]
             return f"{today if name == 'days' else f't{i % 9}'}:{i:04}/{name}".encode()
         self.lww = {"lww": self._open(Load, "lww", 1000, key_of),
+                    "many": self._open(Load, "many", 8 * len(self.many), lambda i: (
+                        f"{i}/{self.many[i % len(self.many)]}".encode())),
                     "cold": self._open(ColdLoad, "cold", megabytes * 10**6 // COLD_BYTES,
                                        lambda i: b"%07d/cold" % i)}
         self.clients = Library(site.tools.strong_client, self.ids[BUCKET], site.cluster.addresses, {
@@ -84,6 +91,7 @@ class Loads:
         site.wait("the library finds the buckets", lambda: all(
             self.clients.learn(handle, TIMEOUT_MS, name)
             for handle in range(FIRST_NODE + len(site.nodes)) for name in OF_A_ROUND))
+        self.ledger = soak_ledger.Ledger(site)
         site.watchers.append(self.check)
         filling = self.lww["cold"].fill()
         site.wait("the cold data is written", filling.done.is_set, PATIENCE_S + megabytes)
@@ -92,12 +100,19 @@ class Loads:
     def _create_buckets(self):
         # The mirror would give it a day, and the longest retention holds back every purge.
         self.site.must(f"admin bucket set default --feed {FEED}")
-        for name, layout in BUCKETS.items():
+        many = {name: "--kind strong" * (i % 4 == 0) for i, name in enumerate(self.many)}
+        for name, layout in (BUCKETS | FLOODED | many).items():
             self.site.must(f"admin bucket create {name} {layout} --feed {FEED}")
-        for name in ("index-lww", "index-strong"):
+        for name in INDEXED:
             self.site.must(f"admin index create near -b {name} .near")
             self.site.must(f"admin index create far -b {name} .far --global")
         return {name.decode(): number for name, number in self.site.ask("bucket", "LIST").items()}
+
+    def use_new_features(self):
+        """Between two rounds, once the level is raised."""
+        for name in INDEXED:
+            self.site.must(f"admin index create listed -b {name} .far --global --order-by .n")
+        self.site.is_upgraded = True
 
     def _open(self, kind, name, n_keys, key_of):
         cluster = self.site.cluster
@@ -127,7 +142,7 @@ class Loads:
                            "\n".join(f"  key {key}: {sentence}" for key, sentence in found[:10]))
 
     def check(self):
-        for load in [*self.lww.values(), *self.strong.values()]:
+        for load in [*self.lww.values(), *self.strong.values(), self.ledger]:
             load.check()
         self._demand_none([v for load in self.lww.values() for v in load.history.violations])
 
@@ -152,7 +167,7 @@ class Loads:
                 name = re.split("[ /]", lane.name)[0]
                 done[name] = done.get(name, 0) + load.n_written[lane.name]
         del done["scanner"]  # too rare to wait for; shortfalls() covers it
-        return done
+        return done | {"Go": self.ledger.n_transactions}
 
     def wait_writes(self):
         before = self._progress()
@@ -175,6 +190,11 @@ class Loads:
         for load in self.strong.values():
             load.end(PATIENCE_S)
         self.settle()
+        with self.ledger.resting():
+            self.ledger.check_records(f"after round {self.round}")
+            self.site.must(f"del -b {ONCE} --hex --start 00 --yes")  # they would stay for a day
+        for load in self.strong.values():
+            soak_checks.excuse_switchovers(load.history)
         self._demand_none([*strong_checks.violations(self.strong["strong"].history),
                            *bank_checks.violations(self.strong["bank"].history, forgets=True),
                            *soak_checks.violations(self.strong["apps"].history)])
@@ -201,6 +221,7 @@ class Loads:
         return [*(name for name, count in self.counts.items()
                   if count["acknowledged"] < WRITES_MIN * self.round / 2),
                 *(f for f in ("sum", "get", "local", "global") if total[f] < self.round),
+                *["listing"] * (total["listing"] < self.round - 1),
                 *["scan"] * (total["scan"] + total["skim"] == 0)]
 
     def end(self):

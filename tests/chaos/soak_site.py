@@ -29,6 +29,11 @@ ZONES = "aabbc"  # of the nodes
 ROUND_TRIPS_MS = {"aa": 0, "bb": 0, "ab": 2, "ac": 6, "bc": 4}
 STANDBY, STANDBY_MS = "standby", 30
 REDIS_PORT, GATEWAY_PORT, TOKEN = 6379, 7480, "the-token-of-the-soak-0123456789abcdef"
+# Of the shared ring. A backup or a mirror sends requests to each partition of each bucket, and with
+# the default of 1,024 those would take most of the run's time.
+N_PARTITIONS = rig.process.FEW_PARTITIONS
+ONCE = "once"  # the gateway's bucket of idempotency keys
+FEED = "3m"  # of every bucket; tombstones stay for twice as long
 MEMORY_MIB = 128  # --memory, which is no hard limit: each worker has buffers of its own
 LIMIT_MIB = 96  # of a node's cgroup for each worker, with the page cache
 OPTIONS = ["--memory", f"{MEMORY_MIB}MiB", "--purge-age", "20s", "--clock-trust", "20s",
@@ -78,13 +83,15 @@ class Site(Moving):
         self.directory, self.cleanups, self.network = directory, contextlib.ExitStack(), Links()
         programs = directory / "programs"
         copy_of(tools.quoit.resolve().parent / "libquoit.so.0", programs)
-        tools = dataclasses.replace(tools, **{name: copy_of(getattr(tools, name), programs)
-                                              for name in ("quoitd", "quoit", "strong_client")})
+        tools = dataclasses.replace(tools, n_partitions=N_PARTITIONS, **{
+            name: copy_of(getattr(tools, name), programs)
+            for name in ("quoitd", "quoit", "strong_client")})
         super().__init__(tools, directory, len(ZONES), seed, options=OPTIONS, tell=tell,
                          hosts=[self.network.host(i, 0) for i in range(len(ZONES))])
         self.cluster.quoitd = copy_of(old_quoitd, programs / "old")
         self.members, self.services, self.standby = list(self.nodes), {}, None
-        self.http, self.watchers = Http(GATEWAY_PORT, auth=TOKEN), []
+        self.http, self.token, self.watchers = Http(GATEWAY_PORT, auth=TOKEN), TOKEN, []
+        self.is_upgraded = False  # all nodes run today's version, at its level
         self.no_limit = None  # why the nodes have no memory limit
 
     def __exit__(self, *_):
@@ -92,6 +99,11 @@ class Site(Moving):
         with self.network, self.cleanups:
             for each in self.everybody():
                 each.kill()
+
+    @property
+    def items_max(self):
+        """Of a transaction. The gateway needs two more for an idempotency key."""
+        return (1000 if self.is_upgraded else 100) - 2
 
     def everybody(self):
         return [*self.services.values(), *self.nodes, *(self.standby.nodes if self.standby else ())]
@@ -141,13 +153,15 @@ class Site(Moving):
         token = self.directory / "token"
         token.touch(0o600)
         token.write_text(TOKEN)
-        self.serve("gateway", "--listen", self.http.address, "--token-file", token)
+        self.must(f"admin bucket create {ONCE} --kind strong --feed {FEED}")
+        self.serve("gateway", "--listen", self.http.address, "--token-file", token,
+                   "--idempotency-bucket", ONCE)
 
     def single(self, name, region):
         """Starts another cluster, of one node."""
         cluster = Cluster(self.tools.quoitd, self.tools.pb, self.directory / name, 1,
                           [self.network.host(region, 0)], [*OPTIONS, "--workers", "2"],
-                          rig.process.FEW_PARTITIONS)
+                          N_PARTITIONS)
         cluster.nodes[0].name, cluster.nodes[0].wrap = name, self.network.wrapper(region)
         self._start_with_tls(cluster)
         return cluster
@@ -213,9 +227,9 @@ class Site(Moving):
     def wait(self, what, condition, seconds=PATIENCE_S):
         self.wait_none(what, lambda: None if condition() else "still waiting", seconds)
 
-    def wait_healthy(self):
+    def wait_healthy(self, seconds=PATIENCE_S):
         def problems():
             status = self.status()
             return status.get("verdict") != "HEALTHY" and [
                 status.get("verdict"), *(p["text"] for p in status.get("problems", ()))]
-        self.wait_none("the cluster is healthy", problems)
+        self.wait_none("the cluster is healthy", problems, seconds)

@@ -9,9 +9,9 @@ from harness import check, equal, has, main
 from history import number_of, value_of
 from rig.resp import Error
 from soak_apps import as_one, name_of
-from soak_checks import MIB, differences, keeps_growing, violations
+from soak_checks import MIB, differences, excuse_switchovers, keeps_growing, violations
 from soak_loads import ColdLoad
-from strong_history import FAIL, INFO, OK, Call, StrongHistory
+from strong_history import FAIL, INFO, NEMESIS, OK, Call, StrongHistory
 
 RED, BLUE, DELETED = ["k", "red", 1], ["k", "blue", 2], ["k", None, 3]
 SAMPLES = 720  # of an hour
@@ -40,12 +40,29 @@ def only_a_global_index_may_lag():
 
 
 def no_index_may_return_a_wrong_row():
-    for f in ("local", "global"):
+    for f in ("local", "global", "listing"):
         has(said(write(RED), write(BLUE), lookup(f, "red", RED)), "out of date")
         has(said(write(RED), write(DELETED), lookup(f, "red", RED)), "out of date")
         has(said(write(RED, FAIL), lookup(f, "red", RED)), "is wrong")
         has(said(write(RED), lookup(f, "blue", RED)), "is wrong")
         has(said(write(RED), lookup(f, "red", RED, RED)), "twice")
+
+
+def a_listing_is_in_order():
+    later = ["other", "red", 2]
+    equal(said(write(RED), write(later), lookup("listing", "red", later, RED)), "")
+    has(said(write(RED), write(later), lookup("listing", "red", RED, later)), "out of order")
+
+
+def only_a_switchover_excuses_a_standby():
+    def refused_at(when_ns, fault):
+        history = StrongHistory()
+        history.begin(Call(NEMESIS, fault), 10).ended_ns = 20
+        history.begin(Call(0, "add", "incr/1/0", 1, outcome=FAIL, error="STANDBY"), when_ns)
+        excuse_switchovers(history)
+        return len(violations(history))
+    equal([refused_at(when_ns, "switch and back") for when_ns in (5, 15, 25)], [1, 0, 1])
+    equal(refused_at(15, "kill"), 1)
 
 
 def an_unknown_write_excuses_only_what_it_may_have_done():
@@ -108,7 +125,8 @@ def what_levels_off_is_no_leak():
     check(not memory_grows(lambda t: 50 + t * 400 % 32), "a write buffer")
 
 
-TESTS = [only_a_global_index_may_lag, no_index_may_return_a_wrong_row,
+TESTS = [only_a_global_index_may_lag, no_index_may_return_a_wrong_row, a_listing_is_in_order,
+         only_a_switchover_excuses_a_standby,
          an_unknown_write_excuses_only_what_it_may_have_done,
          half_a_script_and_a_repeated_one_are_seen, a_redis_error_that_no_fault_explains_is_seen,
          damage_to_a_cold_value_is_seen, copies_differ_in_three_ways, planted_leaks_are_seen,

@@ -24,7 +24,8 @@ def all_features_hold_from_an_upgrade_to_a_switchover():
     quoitd, quoit, strong_client = (Path(a).resolve() for a in sys.argv[1:4])
     tools = Tools(quoitd, quoit, rig.schemas(), strong_client=strong_client)
     with soak.Soak(tools, rig.scratch(on_disk=True), SEED, say, fault_s=2) as t:
-        for line in t.run(0, rate=3000, megabytes=5, faults=[soak_faults.kill, soak_faults.cut]):
+        for line in t.run(0, rate=3000, megabytes=5, n_buckets=25,
+                          faults=[soak_faults.kill, soak_faults.cut, soak_faults.overload]):
             say(line)
 
 
