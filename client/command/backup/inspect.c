@@ -341,7 +341,7 @@ struct check {
     struct progress progress;
     uint64_t n_runs, n_files, n_bytes, n_bytes_all, n_faults;
     json_t *faults;
-    struct text last_fault;
+    struct text last_fault, open_end;
 };
 
 /* Each bucket of a run would tell of the same missing parent. */
@@ -461,6 +461,12 @@ static void check_log(struct check *c)
         if (!check_window(c, &log, &log.windows[i]))
             note_fault(c);
     }
+    for (size_t i = 0; i < log.n_ends; i++) {
+        if (!log_check_end(&log, i))
+            note_fault(c);
+    }
+    if (log.n_windows > 0)
+        c->open_end = log_open_end(log.windows);
 }
 
 static int tell_check(struct check *c)
@@ -479,6 +485,8 @@ static int tell_check(struct check *c)
     else if (cli_talks(c->cli))
         printf("The backup is intact: %s, %s, %s.\n", text_counted(c->n_runs, "run").s,
                text_counted(c->n_files, "file").s, text_bytes(c->n_bytes).s);
+    if (c->n_faults == 0 && *c->open_end.s && !c->cli->quiet && fflush(stdout) == 0)
+        report("backup: %s.", c->open_end.s);
     report_restore_check(c->cli, &r);
     if (cli_is_json(c->cli) &&
         cli_json_print(c->cli, FIELDS({

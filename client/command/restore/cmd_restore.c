@@ -189,6 +189,8 @@ static void note_instant(struct restore *r)
                      "strong buckets go back to %s, the last point with whole transactions; "
                      "--per-key takes %s instead",
                      text_moment(at->strong_ms).s, text_moment(at->ms).s);
+    if (at->open_end.s[0])
+        outcome_note(r, "%s", at->open_end.s);
     if (at->without_feed.s[0])
         outcome_note(r, "buckets without a change feed are as of run %" PRIu32 ", or absent: %s",
                      at->run->run, at->without_feed.s);

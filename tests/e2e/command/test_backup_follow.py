@@ -530,6 +530,35 @@ def after_a_clean_stop_a_torn_tail_is_damage(c, folder):
 
 
 @case
+def a_log_that_lacks_its_end_is_damaged_or_said_to_be_open(c, folder):
+    f = Follower(c)
+    point, before = f.point(), c.records()
+    has(c.do("backup", "--verify"), "without a clean stop")
+    has(c.restores(before), "without a clean stop")
+    c.run("put -b b k 1")
+    f.stop()
+    check("clean stop" not in c.do("backup", "--verify") + c.restores(c.records()), "it is open")
+    *_, segment, last = sorted(folder.glob("log/*/0*"))
+    last.unlink()
+    has(c.do("backup", "--verify", ok=ERROR), "the end of the log is missing")
+    c.restores(c.records())
+    whole = segment.read_bytes()
+    segment.write_bytes(whole[:whole.rindex(b"quoit log\n")])
+    c.restores(before, at(point))
+    for _ in range(2):
+        has(c.do("backup", "--verify", ok=ERROR), "the end of the log is missing")
+        has(c.do("restore", "--replace", ok=ERROR), "the end of the log is missing")
+        shutil.rmtree(segment.parent, ignore_errors=True)
+    c.do("backup", "--full")
+    c.restores(c.records())
+    later = now_ms() + 1000
+    wait_until("that run is old", lambda: now_ms() > later)
+    c.do("backup", "--retain", "1s")
+    has(c.do("backup", "--verify"), "intact")
+    equal(list(folder.glob("log/end-*")), [])
+
+
+@case
 def followers_of_one_remote_do_not_hide_each_other(c, folder):
     c.use_remote(folder)
     Follower(c, "-b", "default").point()
@@ -724,7 +753,8 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          while_periods_are_archived_and_restored_each_is_whole_or_marked,
          a_standby_is_followed_and_its_points_are_marked,
          points_that_were_not_meant_to_be_whole_replace_records,
-         hundreds_of_buckets_are_followed_and_mirrored]
+         hundreds_of_buckets_are_followed_and_mirrored,
+         a_log_that_lacks_its_end_is_damaged_or_said_to_be_open]
 
 
 def main():

@@ -359,6 +359,8 @@ static int run_session(struct follower *f, uint32_t number, uint64_t *stop_ms)
         s->has_stopped = true;
         log_writer_seal(&f->writer);
         code = write_block(f, false, false);
+        if (code == CLI_OK && !log_writer_end(&f->writer, s->folder, s->point_ms))
+            code = follower_out_of_memory();
     }
     progress_clear(&f->progress);
     f->has_ended_whole = is_point_whole(f);

@@ -24,6 +24,18 @@ struct queued {
     uint64_t point_ms, caught_up_ms, whole_ms;
 };
 
+static struct queued *enqueue(struct log_writer *w, struct text name)
+{
+    struct queued *s = calloc(1, sizeof(*s));
+
+    if (!s)
+        return NULL;
+    s->name = name;
+    *(w->last ? &w->last->next : &w->first) = s;
+    w->last = s;
+    return s;
+}
+
 bool log_writer_add(struct log_writer *w, const struct segment_folder *folder, bool begins_folder,
                     const struct block *block)
 {
@@ -31,13 +43,10 @@ bool log_writer_add(struct log_writer *w, const struct segment_folder *folder, b
     size_t n_before;
 
     if (!s || begins_folder || s->is_sealed || s->n_stored + s->bytes.len >= SEGMENT_BYTES) {
-        s = calloc(1, sizeof(*s));
+        w->n_segments = begins_folder ? 1 : w->n_segments + 1;
+        s = enqueue(w, text_format("%s/%06" PRIu32, segment_folder_path(folder).s, w->n_segments));
         if (!s)
             return false;
-        w->n_segments = begins_folder ? 1 : w->n_segments + 1;
-        s->name = text_format("%s/%06" PRIu32, segment_folder_path(folder).s, w->n_segments);
-        *(w->last ? &w->last->next : &w->first) = s;
-        w->last = s;
     }
     n_before = s->bytes.len;
     if (!segment_append(&s->bytes, block))
@@ -55,6 +64,19 @@ void log_writer_seal(struct log_writer *w)
 {
     if (w->last)
         w->last->is_sealed = true;
+}
+
+bool log_writer_end(struct log_writer *w, struct segment_folder last, uint64_t point_ms)
+{
+    struct queued *s;
+
+    last.first_ms = point_ms;
+    s = enqueue(w, segment_end_path(&last));
+    if (!s || buf_append_slice(&s->bytes, slice_str("\n")) < 0) /* some remotes need a byte */
+        return false;
+    s->is_sealed = true;
+    w->n_waiting += s->bytes.len;
+    return true;
 }
 
 static void dequeue(struct log_writer *w)

@@ -31,6 +31,8 @@ bool log_writer_add(struct log_writer *w, const struct segment_folder *folder, b
                     const struct block *block);
 /* Makes the next block begin a segment. */
 void log_writer_seal(struct log_writer *w);
+/* Adds the end marker, which is stored after all blocks. False: no memory. */
+bool log_writer_end(struct log_writer *w, struct segment_folder last, uint64_t point_ms);
 /* Stores what is due; with `hurries`, also a segment that could still grow. Call it often. */
 void log_writer_pump(struct log_writer *w, bool hurries);
 void log_writer_deinit(struct log_writer *w);

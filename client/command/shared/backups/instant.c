@@ -532,6 +532,18 @@ static bool find_plain(struct instant *t, const struct log_window *w, uint64_t a
     return !t->is_refused || catalog_fail(plain->log->catalog, "%s", t->shortfall.s);
 }
 
+/* False if restore points after this time are known to be lost. */
+static bool check_ends(const struct log *log, uint64_t ms)
+{
+    for (size_t i = 0; i < log->n_ends; i++) {
+        if (log->ends[i].first_ms > ms && !log_check_end(log, i))
+            return catalog_fail(log->catalog,
+                                "%s; --at or --run restores what is left, which --list shows",
+                                log->catalog->why.s);
+    }
+    return true;
+}
+
 bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *bucket,
                   struct instant *ret)
 {
@@ -550,8 +562,11 @@ bool instant_find(struct catalog *a, uint64_t at_ms, bool per_key, const char *b
         ret->is_refused = true;
         return refuse_time(&l->log, at_ms);
     }
-    if (at_ms == INSTANT_LATEST && !(ret->run = newest = catalog_manifest(a, 0)))
+    if (at_ms == INSTANT_LATEST && (!(ret->run = newest = catalog_manifest(a, 0)) ||
+                                    !check_ends(&l->log, w ? w->to_ms : newest->began_ms)))
         return false;
+    if (at_ms == INSTANT_LATEST && w)
+        ret->open_end = log_open_end(w);
     if (w && !find_plain(ret, w, at_ms, bucket))
         return false;
     if (!w || !l->plain.base)

@@ -29,6 +29,7 @@ struct instant {
     bool may_split;  /* a strong bucket comes from the log, and may hold part of a transaction */
     bool is_refused; /* after a failure: the backup does not cover the time; nothing is damaged */
     struct text without_feed; /* names of buckets that are only as new as `run`, or absent; or "" */
+    struct text open_end;     /* for INSTANT_LATEST: as log_open_end */
     struct instant_log *log;  /* private */
 };
 

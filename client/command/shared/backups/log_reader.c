@@ -31,11 +31,18 @@ bool log_open(struct log *log, struct catalog *a)
         return place_failed(a);
     log->folders = calloc(names.n + 1, sizeof(*log->folders));
     log->windows = calloc(names.n + 1, sizeof(*log->windows));
-    if (!log->folders || !log->windows)
+    log->ends = calloc(names.n + 1, sizeof(*log->ends));
+    if (!log->folders || !log->windows || !log->ends)
         return catalog_fail(a, "out of memory");
-    for (size_t i = 0; i < names.n; i++)
-        log->n_folders +=
-            segment_folder_parse(basename(names.at[i].name), &log->folders[log->n_folders]);
+    for (size_t i = 0; i < names.n; i++) {
+        const char *name = basename(names.at[i].name);
+
+        if (slice_begins(slice_str(name), slice_str(LOG_END_PREFIX)))
+            log->n_ends +=
+                segment_folder_parse(name + strlen(LOG_END_PREFIX), &log->ends[log->n_ends]);
+        else
+            log->n_folders += segment_folder_parse(name, &log->folders[log->n_folders]);
+    }
     return true;
 }
 
@@ -45,6 +52,7 @@ void log_close(struct log *log)
         json_decref(log->windows[i].header);
     free(log->folders);
     free(log->windows);
+    free(log->ends);
     *log = (struct log){0};
 }
 
@@ -61,9 +69,8 @@ static size_t session_end(const struct log *log, size_t i)
 }
 
 /* The catalog's index of the folder's base, or SIZE_MAX. */
-static size_t base_index(const struct log *log, size_t folder)
+static size_t base_index(const struct log *log, const struct segment_folder *f)
 {
-    const struct segment_folder *f = &log->folders[folder];
     const struct catalog *a = log->catalog;
 
     for (size_t i = catalog_index_behind(a, f->base); i-- > 0 && a->runs[i].number == f->base;) {
@@ -75,12 +82,14 @@ static size_t base_index(const struct log *log, size_t folder)
 
 static bool has_base(const struct log *log, size_t folder)
 {
-    return base_index(log, folder) != SIZE_MAX;
+    return base_index(log, &log->folders[folder]) != SIZE_MAX;
 }
 
 const struct manifest *log_base(const struct log *log, size_t folder)
 {
-    return has_base(log, folder) ? catalog_at(log->catalog, base_index(log, folder)) : NULL;
+    size_t i = base_index(log, &log->folders[folder]);
+
+    return i == SIZE_MAX ? NULL : catalog_at(log->catalog, i);
 }
 
 /* ---- blocks -------------------------------------------------------------------------------- */
@@ -233,6 +242,37 @@ bool log_find_windows(struct log *log)
     return true;
 }
 
+/* The block of a clean stop is no restore point. */
+static bool has_stopped(const struct log_window *w)
+{
+    return json_is_false(json_object_get(w->header, "point"));
+}
+
+bool log_check_end(const struct log *log, size_t i)
+{
+    const struct segment_folder *end = &log->ends[i];
+
+    for (const struct log_window *w = log->windows; w < log->windows + log->n_windows; w++) {
+        if (same_session(&log->folders[w->last], end) && w->to_ms == end->first_ms &&
+            has_stopped(w))
+            return true;
+    }
+    return base_index(log, end) == SIZE_MAX ||
+           catalog_fail(log->catalog,
+                        "the end of the log is missing: it went on to %s, as %s shows",
+                        text_moment(end->first_ms).s,
+                        place_path(&log->catalog->place, segment_end_path(end).s).s);
+}
+
+struct text log_open_end(const struct log_window *w)
+{
+    if (has_stopped(w))
+        return (struct text){""};
+    return text_format("the log ends at %s without a clean stop: its follower is still running or "
+                       "was killed, or later files are missing",
+                       text_moment(w->to_ms).s);
+}
+
 /* ---- bases --------------------------------------------------------------------------------- */
 
 static bool note_first(struct log_walk *walk, const struct block *block)
@@ -273,7 +313,7 @@ bool log_find_base(const struct log *log, size_t i, size_t *ret_run, size_t *ret
     if (!read_first(log, *ret_from, &start)) /* a walk would not miss its very first blocks */
         return false;
     catalog_fail(a, "%s builds on another run %" PRIu32, path.s, f->base);
-    *ret_run = base_index(log, i);
+    *ret_run = base_index(log, f);
     run = log_base(log, i);
     return run && !strcmp(run->sum.hex, member_text(base, "sha256"));
 }
@@ -332,7 +372,7 @@ bool log_mark_bases(const struct log *log, uint64_t start_ms, bool *is_base)
 {
     for (size_t i = 0; i < log->n_folders; i++) {
         struct log_window window = {.last = i};
-        size_t base = base_index(log, i);
+        size_t base = base_index(log, &log->folders[i]);
 
         if (base == SIZE_MAX || is_base[base] || log->folders[i].window == 0)
             continue;
@@ -406,6 +446,11 @@ bool log_prune(const struct log *log, uint64_t abandoned_ms)
         if (!name_files(log, i, &probed, &files))
             return false;
         has_met_empty |= a->place.remote && files.n == n; /* as in the sweep of retain.c */
+    }
+    for (const struct segment_folder *end = log->ends; end < log->ends + log->n_ends; end++) {
+        if (base_index(log, end) == SIZE_MAX && !catalog_is_unexamined(a, end->base) &&
+            !place_listing_add(&files, segment_end_path(end).s, 0))
+            return catalog_fail(a, "out of memory");
     }
     return place_remove(&a->place, &files) || place_failed(a);
 }

@@ -22,6 +22,8 @@ struct log {
     size_t n_folders;
     struct log_window *windows; /* the newest first */
     size_t n_windows;
+    struct segment_folder *ends; /* the end markers */
+    size_t n_ends;
 };
 
 /* A pass over consecutive folders of one session, which fails if a block is missing. */
@@ -42,6 +44,10 @@ bool log_open(struct log *log, struct catalog *a);
 void log_close(struct log *log);
 /* Finds the windows. It leaves out restore points whose base has been deleted. */
 bool log_find_windows(struct log *log);
+/* False if the windows do not reach end marker i, unless that has been pruned with its base. */
+bool log_check_end(const struct log *log, size_t i);
+/* "" after a clean stop. Otherwise a sentence, since nothing shows whether files are missing. */
+struct text log_open_end(const struct log_window *w);
 bool log_walk(const struct log *log, size_t first, size_t last, struct log_walk *walk);
 /* Reads the first block of folder i, whose window is not 0. Gives the catalog's index of the base,
  * and the index of the folder from which the log is replayed on top of it. */

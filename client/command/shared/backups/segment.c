@@ -20,6 +20,12 @@ struct text segment_folder_path(const struct segment_folder *f)
                        f->base_nonce ? text_format("-%08" PRIx32, f->base_nonce).s : "");
 }
 
+struct text segment_end_path(const struct segment_folder *end)
+{
+    return text_format(LOG_FOLDER "/" LOG_END_PREFIX "%s",
+                       segment_folder_path(end).s + sizeof(LOG_FOLDER));
+}
+
 static uint64_t take_field(const char **at, int radix)
 {
     char *end;

@@ -12,7 +12,9 @@
  * a series of restore points in close succession. Each new window or base run starts a folder, so
  * the names tell where to look for a time. A folder's first block names all buckets; other blocks
  * name only those that changed. A clean stop adds a last block, which is no restore point, in a
- * segment of its own. Damage before it thus cannot pass for the torn end that a crash leaves.
+ * segment of its own. Damage before it thus cannot pass for the torn end that a crash leaves. It
+ * then adds an *end marker* beside the folders, which shows if the last segments go missing. That
+ * file is named "end-" and the last folder's name, with the time of the last restore point.
  *
  *     {"format": 2, "block": 812, "point": true,
  *      "point_ms": ..., "caught_up_ms": ...,    these and `lacks` are of the last point so far
@@ -35,6 +37,7 @@
 #include "client/command/shared/cli/cli.h"
 
 #define LOG_FOLDER "log"
+#define LOG_END_PREFIX "end-"
 /* A block has the second format only with `lacks`, which a reader of the first would ignore. */
 #define LOG_FORMAT_COMPLETE 1
 #define LOG_FORMAT 2
@@ -58,6 +61,7 @@ struct block {
 
 /* The path within the place. */
 struct text segment_folder_path(const struct segment_folder *f);
+struct text segment_end_path(const struct segment_folder *end);
 bool segment_folder_parse(const char *name, struct segment_folder *ret);
 
 /* Appends a block. False: no memory, and nothing was appended. */
