@@ -14,6 +14,8 @@
 #include "client/command/shared/transfer/fencing_token_check.h"
 #include "client/command/shared/transfer/sender.h"
 #include "proto/base/number.h"
+#include "proto/level.h"
+#include "proto/standby_progress.h"
 
 #define LOAD_CHECK_MS 100u   /* between two looks at the cluster's time */
 #define LOAD_SHOW_LINES 256u /* between two looks at the clock, for the progress line */
@@ -30,9 +32,10 @@ struct filling {
 /* ---- the bucket ---------------------------------------------------------------------------- */
 
 /* --keep is left off, since it would drop old periods at once. */
-static int create(struct quoit *q, const struct target *t, struct quoit_buckets *told,
+static int create(const struct restore *r, const struct target *t, struct quoit_buckets *told,
                   struct quoit_result *ret)
 {
+    struct quoit *q = r->cli->q;
     const struct definition *d = &t->definition;
     struct quoit_bucket bucket = {.kind = d->kind, .name = t->name, .ttl_ms = d->ttl_ms};
     struct quoit_policy policy = d->policy;
@@ -42,7 +45,11 @@ static int create(struct quoit *q, const struct target *t, struct quoit_buckets 
     policy.keep_ms = 0;
     if (t->existed)
         return quoit_buckets(q, QUOIT_BUCKET_SET, &bucket, told, NULL, ret);
-    return quoit_bucket_create(q, &bucket, &layout, told, NULL, ret);
+    if (d->standby_tenants.n > 0 && r->level >= LEVEL_STANDBY_ROLES) /* see tenants.c */
+        quoit_set_mirror(q, STANDBY_LOADER);
+    quoit_bucket_create(q, &bucket, &layout, told, NULL, ret);
+    quoit_set_mirror(q, 0);
+    return ret->code;
 }
 
 /* The mark changes what Redis clients see. So a bucket gets it only under its old name, and only
@@ -79,7 +86,7 @@ int load_create_bucket(struct restore *r, struct target *t)
 
     if (t->existed && !t->gets_ttl)
         return mark_for_redis(r, t);
-    if (create(r->cli->q, t, &told, &result) < 0 ||
+    if (create(r, t, &told, &result) < 0 ||
         quoit_bucket_id(r->cli->q, t->name, &t->id, NULL, &result) < 0)
         return outcome_failed(r, text_format("creating the bucket %s", t->name).s, &result);
     t->has_ttl = t->definition.ttl_ms > 0;

@@ -14,6 +14,7 @@
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
 #include "proto/level.h"
+#include "proto/standby_progress.h"
 
 bool preflight_has_permission(const struct restore *r, enum quoit_right right, uint32_t bucket)
 {
@@ -345,12 +346,14 @@ static void check_level(struct restore *r, const struct quoit_status *s)
                         level, held, level);
 }
 
-/* A tenant's standby is left to tenants.c: the backup may have none of its keys. */
+/* A tenant's standby is left to tenants.c: the backup may have none of its keys. So is a bucket
+ * that an interrupted restore has created. */
 static void check_writable(struct restore *r, const struct target *t, const struct quoit_status *s)
 {
     for (size_t i = 0; i < s->n_standbys; i++)
         if (s->standbys[i]->bucket == bucket_plain_id(t->id) && s->standbys[i]->prefix.len == 0 &&
-            s->standbys[i]->state != QUOIT_STANDBY_PROMOTED)
+            s->standbys[i]->state != QUOIT_STANDBY_PROMOTED &&
+            !(s->standbys[i]->mirror == STANDBY_LOADER && t->definition.standby_tenants.n > 0))
             outcome_blocker(r,
                             "the bucket %s is a read-only standby: restore into its source, or "
                             "run `quoit admin promote` first",
@@ -359,6 +362,7 @@ static void check_writable(struct restore *r, const struct target *t, const stru
 
 static void check_cluster(struct restore *r, const struct quoit_status *s)
 {
+    r->level = s->level;
     check_level(r, s);
     check_room(r, s);
     for (const struct target *t = r->targets; t < r->targets + r->n_targets; t++) {

@@ -70,6 +70,7 @@ struct restore {
     bool is_in_use, is_users_origin; /* the cluster is not being rebuilt; users_run is its own */
     struct settings settings, settings_there; /* zeroed if none is restored */
     struct quoit_whoami who;
+    uint64_t level;                     /* of the cluster; 0 without the monitor permission */
     struct quoit_access access;         /* as the cluster had it */
     size_t n_users, n_roles, n_revoked; /* of the backup, that the cluster has as they were */
     json_t *blockers, *notes;           /* sentences */

@@ -1,6 +1,8 @@
 /* tenants: makes the tenants that had moved to another cluster read-only again.
  *
  * Their fences come before their records, and admit only the writes of a restore until it ends.
+ * From level 7 on, a new bucket is created as a standby, and stays one until they are in place.
+ *
  * Keys that are in use keep their role, since the tenant may have moved back, or this may be its
  * home. A tenant that is read-only already must need no change, unless an earlier restore left it
  * unfinished.
@@ -89,6 +91,9 @@ int tenants_fence(struct restore *r, const struct target *t, enum tenant_fence f
     const struct standby_tenants *all = &t->definition.standby_tenants;
     struct quoit_result result;
 
+    if (all->n > 0 && standby_tenants_release(r->cli, t->id, all, &result) < 0)
+        return outcome_failed(r, text_format("fencing the moved tenants of %s", t->name).s,
+                              &result);
     for (size_t i = 0; i < all->n; i++)
         if (standby_tenant_fence(r->cli, t->id, &all->list[i], fence, &result) < 0)
             return outcome_failed(r, text_format("fencing a moved tenant of %s", t->name).s,

@@ -10,6 +10,7 @@
 
 #include "proto/base/number.h"
 #include "proto/level.h"
+#include "proto/standby_progress.h"
 #include "server/core/ring/buckets.h"
 #include "server/core/ring/write_fence.h"
 
@@ -102,12 +103,14 @@ static void take_out(const struct draft *d, struct wire_write_fence *f)
     memmove(f, f + 1, (--d->e->ring->n_write_fences - (size_t)(f - d->list)) * sizeof(*f));
 }
 
-/* N8: adds or removes a tenant's fence below that of its whole bucket. */
+/* N8: adds or removes a tenant's fence below that of its whole bucket. A restore goes on to fill
+ * the tenant after the bucket's fence has ended, which a mirror does not. */
 static int carry_tenant(const struct draft *d, const struct wire_write_fence *whole, struct cut cut,
                         struct slice prefix)
 {
     const struct wire_standby_request *order = d->order;
     struct wire_write_fence *held = find(d, cut);
+    uint64_t loader = order->mirror == STANDBY_LOADER ? STANDBY_LOADER : 0;
     struct wire_ring *w = d->e->ring;
     const char *fault;
 
@@ -132,6 +135,7 @@ static int carry_tenant(const struct draft *d, const struct wire_write_fence *wh
                                                              .is_confirmed = true,
                                                              .state = STANDBY_FOLLOWING,
                                                              .prefix = prefix,
+                                                             .mirror = loader,
                                                              .since = w->epoch,
                                                              .reported_ms = d->e->wall_ms,
                                                              .primary = order->primary};

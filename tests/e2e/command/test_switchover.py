@@ -7,6 +7,7 @@
 import contextlib
 import functools
 import importlib
+import itertools
 import json
 import signal
 import subprocess
@@ -562,6 +563,34 @@ def a_moved_tenant_is_read_only_before_its_records_arrive():
                 equal([s.mirror for s in client.call(standby={}).standbys if s.mirror], [])
 
 
+def a_restore_that_is_killed_after_any_order_leaves_a_moved_tenant_read_only():
+    def passes(is_request, body):
+        request = a.pb.Request.FromString(body) if is_request else None
+        if request and request.standby.order == SET:
+            orders.add(request.standby.SerializeToString())
+            if len(orders) == n:
+                command.kill()
+                raise ConnectionAbortedError
+        return body
+    folder = rig.scratch() / "runs"
+    with two_clusters(1) as (a, c):
+        move_acme(a, c)
+        a.run("backup -b users", folder)
+        for n in itertools.count(1):
+            orders, name = set(), f"back{n}"
+            line = f"restore {folder} -b users --as {name}"
+            with contextlib.closing(Proxy(a.host, a.clients[0], passes)) as proxy, \
+                    subprocess.Popen([a.command, "--direct", "-e", proxy.address, "-q",
+                                      *line.split()], env=rig.ENV) as command:
+                if command.wait(START_S) == 0:
+                    break
+            equal(writable(a, bucket=name, key="acme:1"), [False], f"before order {n}")
+            a.run(line, "--overwrite")
+            equal((records(a, name), writable_tenants(a, name)), (records(a, "users"), ["bolt"]))
+        with a.client() as client:
+            equal({(s.prefix, s.mirror) for s in client.call(standby={}).standbys}, {(b"acme", 0)})
+
+
 def a_moved_tenant_that_was_dropped_comes_back_read_only():
     folder = rig.scratch() / "runs"
     with two_clusters(1) as (a, c):
@@ -729,6 +758,7 @@ if __name__ == "__main__":
           after_a_switchover_a_tenant_moves_from_the_new_primary,
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
           a_moved_tenant_is_read_only_before_its_records_arrive,
+          a_restore_that_is_killed_after_any_order_leaves_a_moved_tenant_read_only,
           a_moved_tenant_that_was_dropped_comes_back_read_only,
           a_restore_that_would_change_a_moved_tenant_changes_nothing,
           draining_waits_for_every_member_and_keeps_the_fence_versions,

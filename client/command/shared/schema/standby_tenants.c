@@ -104,20 +104,13 @@ static bool may_change(const struct quoit_standby *s, enum tenant_fence fence)
     return fence == TENANT_WRITABLE ? s->state && !s->peer : s->mirror == STANDBY_LOADER;
 }
 
-int standby_tenant_fence(const struct cli *cli, uint32_t bucket, const struct standby_tenant *t,
-                         enum tenant_fence fence, struct quoit_result *ret)
+static int set_confirmed(const struct cli *cli, struct quoit_standby_request set, uint32_t bucket,
+                         const struct standby_tenant *t, struct quoit_standby *s,
+                         struct quoit_result *ret)
 {
-    struct quoit_standby_request set = {.order = QUOIT_STANDBY_SET,
-                                        .state = fence == TENANT_WRITABLE ? QUOIT_STANDBY_PROMOTED
-                                                                          : QUOIT_STANDBY_FOLLOWING,
-                                        .mirror = fence == TENANT_LOADING ? STANDBY_LOADER : 0};
     uint64_t until_ms = clock_ms() + cli->config.timeout_ms;
-    struct quoit_standby s = {0};
 
-    if (send_order(cli, (struct quoit_standby_request){0}, bucket, t, &s, ret) < 0 ||
-        !may_change(&s, fence))
-        return ret->code;
-    while (send_order(cli, set, bucket, t, &s, ret) == 0 && !s.is_confirmed) {
+    while (send_order(cli, set, bucket, t, s, ret) == 0 && !s->is_confirmed) {
         if (clock_ms() >= until_ms) {
             ret->text = "too few nodes have confirmed the change in time: see `quoit admin status`";
             return ret->code = -QUOIT_ERR_UNKNOWN_OUTCOME;
@@ -125,4 +118,39 @@ int standby_tenant_fence(const struct cli *cli, uint32_t bucket, const struct st
         poll(NULL, 0, CONFIRM_POLL_MS);
     }
     return ret->code;
+}
+
+int standby_tenant_fence(const struct cli *cli, uint32_t bucket, const struct standby_tenant *t,
+                         enum tenant_fence fence, struct quoit_result *ret)
+{
+    struct quoit_standby_request set = {.order = QUOIT_STANDBY_SET,
+                                        .state = fence == TENANT_WRITABLE ? QUOIT_STANDBY_PROMOTED
+                                                                          : QUOIT_STANDBY_FOLLOWING,
+                                        .mirror = fence == TENANT_LOADING ? STANDBY_LOADER : 0};
+    struct quoit_standby s = {0};
+
+    if (send_order(cli, (struct quoit_standby_request){0}, bucket, t, &s, ret) < 0 ||
+        !may_change(&s, fence))
+        return ret->code;
+    return set_confirmed(cli, set, bucket, t, &s, ret);
+}
+
+int standby_tenants_release(const struct cli *cli, uint32_t bucket,
+                            const struct standby_tenants *all, struct quoit_result *ret)
+{
+    const struct standby_tenant whole = {.primary = ""};
+    struct quoit_standby_request set = {
+        .order = QUOIT_STANDBY_SET, .state = QUOIT_STANDBY_PROMOTED, .mirror = STANDBY_LOADER};
+    struct quoit_standby s = {0};
+
+    if (send_order(cli, (struct quoit_standby_request){0}, bucket, &whole, &s, ret) < 0 ||
+        s.mirror != STANDBY_LOADER)
+        return ret->code;
+    for (size_t i = 0; s.state == QUOIT_STANDBY_FOLLOWING && i < all->n; i++)
+        if (standby_tenant_carry(cli, bucket, &all->list[i], true, STANDBY_LOADER, ret) < 0)
+            return ret->code;
+    if (set_confirmed(cli, set, bucket, &whole, &s, ret) < 0)
+        return ret->code;
+    set.state = QUOIT_STANDBY_NONE;
+    return send_order(cli, set, bucket, &whole, &s, ret);
 }

@@ -59,5 +59,9 @@ int standby_tenant_carry(const struct cli *cli, uint32_t bucket, const struct st
  * only ends TENANT_LOADING. It leaves the fence of a mirror or a switchover alone. */
 int standby_tenant_fence(const struct cli *cli, uint32_t bucket, const struct standby_tenant *t,
                          enum tenant_fence fence, struct quoit_result *ret);
+/* If the whole bucket is a standby of STANDBY_LOADER, gives these tenants TENANT_LOADING, and then
+ * makes its other keys writable. It continues an interrupted call. Needs level 7. */
+int standby_tenants_release(const struct cli *cli, uint32_t bucket,
+                            const struct standby_tenants *all, struct quoit_result *ret);
 
 #endif
