@@ -383,9 +383,10 @@ def switch(o, source, target):
         return
     o.refuse_if(a.lacks_node or b.is_full, "a node of the source is down, or the target is full")
     may_compare = b.lacks_node and o.world.mirror != (source, target)
+    o.may_refuse_if(may_compare, "the target must be compared, and one of its nodes is down")
     mirror(o, source, target)
-    if may_compare and o.maybe():  # the standby has caught up, and the roles are as they were
-        o.end, o.why = REFUSED, "the target must be compared, and one of its nodes is down"
+    if may_compare and o.maybe():  # that has turned out only while the standby caught up
+        o.end = PARTLY_DONE
         return
     for name, bucket in a.buckets.items():
         bucket.source, bucket.was_promoted = b.identity, False

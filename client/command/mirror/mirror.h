@@ -214,6 +214,8 @@ int tokens_forget(struct mirrored *b);
 /* Must precede the write of each event, so that a rollback of the source voids the token. */
 int tokens_renew_history(struct mirrored *b);
 void tokens_delete(struct mirror *m, uint32_t bucket);
+/* True if the target is known to have no token for these keys. Changes nothing. */
+bool tokens_is_missing(const struct mirror *m, const struct quoit_standby *role);
 
 /* ---- records.c ---- */
 

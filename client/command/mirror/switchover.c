@@ -19,6 +19,7 @@
 #include "client/command/shared/cli/confirm.h"
 #include "client/command/shared/cli/login.h"
 #include "client/command/shared/schema/build_wait.h"
+#include "client/command/shared/schema/members.h"
 #include "client/command/shared/transfer/fencing_token_check.h"
 #include "client/library/cluster_identity.h"
 
@@ -300,6 +301,37 @@ static int finish(struct switchover *s)
     return CLI_OK;
 }
 
+/* A comparison counts only at `all` (N6 of write_fence.h). A bucket that the mirror creates or
+ * replaces needs none. */
+static int check_comparable(struct mirror *m, const struct role_pair *pairs, size_t n)
+{
+    const struct quoit_member *absent;
+    struct quoit_result r;
+    struct text name;
+
+    if (quoit_status(m->to.q, false, NULL, &r) < 0 || !(absent = members_absent(r.status)))
+        return CLI_OK;
+    name = text_safe(absent->name);
+    for (const struct role_pair *p = pairs; p < pairs + n; p++)
+        if ((p->target.bucket ? !p->bucket->state.is_successor : m->tenant.len > 0) &&
+            tokens_is_missing(m, &p->target))
+            return report_exit(CLI_SAFETY,
+                               "mirror: refused, nothing was changed: %s must be compared, which "
+                               "needs all nodes, and %s of the target is down. Start it, or "
+                               "remove it: `quoit admin status` says how.",
+                               p->name, name.s);
+    return CLI_OK;
+}
+
+/* The same, if it has turned out only while catching up, as after a drop of partitions. */
+static bool awaits_comparison(const struct mirror *m)
+{
+    for (const struct mirrored *b = m->buckets; b; b = b->next)
+        if (b->dirty && b->dirty->is_mended)
+            return true;
+    return false;
+}
+
 /* Nothing but failures is printed while writes are stopped, because output may block. */
 static int switch_over(struct switchover *s)
 {
@@ -308,7 +340,8 @@ static int switch_over(struct switchover *s)
     int code = prepare(s);
 
     if (code != CLI_OK)
-        return leave(s, code, CLI_SAFETY, "writes were not stopped; " NOT_SWITCHED);
+        return leave(s, code, awaits_comparison(m) ? CLI_PARTIAL : CLI_SAFETY,
+                     "writes were not stopped; " NOT_SWITCHED);
     mirror_say(
         m, text_format("Caught up. Stopping writes to %s.", text_counted(s->source.n, "bucket").s));
     interrupt_catch_all(true);
@@ -400,7 +433,7 @@ int switchover_run(struct mirror *m)
     n_done = gather(&s, pairs, n, QUOIT_STANDBY_FOLLOWING, true);
     n_committed = gather(&s, pairs, n, QUOIT_STANDBY_FOLLOWING, false);
     if (n_done + n_committed == 0)
-        return switch_over(&s);
+        return (code = check_comparable(m, pairs, n)) == CLI_OK ? switch_over(&s) : code;
     if (n_committed > 0 && (code = finish(&s)) != CLI_OK)
         return code;
     for (const struct role_pair *p = pairs; p < pairs + n; p++)

@@ -95,13 +95,32 @@ void tokens_delete(struct mirror *m, uint32_t bucket)
     quoit_set_mirror(m->to.q, m->run);
 }
 
+/* Where the token begins in a record that was read. 0: it has none for this `since`. */
+static size_t token_offset(const struct quoit_result *r, uint64_t since)
+{
+    struct text head = text_format("%" PRIu64 " ", since);
+    size_t n = strlen(head.s);
+
+    return r->code == 0 && r->value_len > n && !memcmp(r->value, head.s, n) ? n : 0;
+}
+
+bool tokens_is_missing(const struct mirror *m, const struct quoit_standby *role)
+{
+    struct text key = text_format("%" PRIu32, role->bucket);
+    struct quoit_options options = options_of(m);
+    struct quoit_result r;
+
+    if (quoit_bucket_id(m->to.q, MIRROR_OWN_BUCKET, &options.bucket, NULL, &r) < 0)
+        return r.code == -QUOIT_ERR_UNKNOWN_BUCKET;
+    return quoit_get(m->to.q, key.s, strlen(key.s), &options, &r) >= 0 &&
+           !token_offset(&r, role->since);
+}
+
 static void on_loaded(struct quoit *q, const struct quoit_result *r, void *mirrored)
 {
     struct mirrored *b = mirrored;
-    struct text since = text_format("%" PRIu64 " ", b->since);
-    size_t n = strlen(since.s);
-    bool is_valid = r->code == 0 && r->value_len > n && !memcmp(r->value, since.s, n);
-    char *token = is_valid ? strndup((const char *)r->value + n, r->value_len - n) : NULL;
+    size_t n = token_offset(r, b->since);
+    char *token = n ? strndup((const char *)r->value + n, r->value_len - n) : NULL;
 
     if (r->code == 0) {
         b->token_version = r->version;

@@ -31,7 +31,7 @@ import quoit  # noqa: E402
 
 SET = 1
 NONE, FOLLOWING, DRAINING, DIVERGED, PROMOTED = range(5)
-DENIED, INTERRUPTED = 7, 130
+DENIED, PARTIAL, INTERRUPTED = 7, 10, 130
 SOURCE, TARGET = 0, 1
 
 
@@ -405,6 +405,23 @@ def a_dead_node_matters_only_in_the_source():
         equal(writable(a, b), [False, True])
 
 
+def a_target_that_must_be_compared_needs_all_its_nodes():
+    with rig.Cluster(1) as a, rig.Cluster(3) as b:
+        a.create("t --by list --listed acme,bolt")
+        a.run("put -b t -", stdin="acme:1\tv\nbolt:1\tv\n")
+        run_mirror(a, b, "-b", "t", "--once")
+        a.run("put k 1")
+        a.run("admin partitions drop t acme --yes")
+        b.stop([2], signal.SIGKILL)
+        for i in 0, 1:
+            wait_until("it is down", lambda: "down" in [n["state"] for n in b.status(i)["nodes"]])
+        said = run_mirror(a, b, "--switch", "-t", "3s", ok=REFUSED)
+        equal((b.run("ls"), [s["bucket"] for s in b.status(0)["standbys"]]), ("", ["t"]))
+        has(said, "default must be compared, which needs all nodes, and n2 of the target is down")
+        has(run_mirror(a, b, "-b", "t", "--switch", "-t", "3s", ok=PARTIAL), "must be compared")
+        equal(writable(a, b, bucket="t", key="bolt:1"), [True, False])
+
+
 def a_tenant_moves_while_others_write():
     tenant = "-b", "users", "--prefix", "acme:"
     with two_clusters() as (a, b), connect(a) as db:
@@ -765,6 +782,7 @@ if __name__ == "__main__":
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
           a_killed_switchover_lasts_in_the_source_until_the_rerun,
           of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
+          a_target_that_must_be_compared_needs_all_its_nodes,
           a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
           after_a_promotion_the_old_source_is_exported_first,
           a_failback_exports_and_drops_the_buckets_that_only_the_old_source_has,
