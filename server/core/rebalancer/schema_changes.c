@@ -85,7 +85,6 @@ static int change_healing(struct rebalancer *r, struct partitions_edit *e, bool 
 
 static int change_fence(struct rebalancer *r, struct partitions_edit *e, bool is_trial)
 {
-    e->up = NULL; /* a partition that an archive splits off may get any of its slots as primary */
     return fence_edit_change(e, r->order.request.u.fence);
 }
 
