@@ -507,18 +507,26 @@ enum watcher_step watcher_next(struct watcher *w, uint64_t now_ms, struct quoit_
     return WATCHER_EVENT;
 }
 
+/* A new or restarted replica has no watermark for a while. A watch that begins with the present
+ * owes no earlier write, and a later one has a version above `begun`, less the clocks' errors. */
 uint64_t watcher_complete_hlc(const struct watcher *w)
 {
-    uint64_t hlc = UINT64_MAX;
+    uint64_t hlc = UINT64_MAX, least = version_hlc_from_ms(1);
+
+    if (!w->is_resumed && !w->config.initial)
+        least =
+            max_u64(least, minus_u64(w->begun, version_hlc_from_ms(2ull * LIMIT_CLOCK_AHEAD_MS)));
 
     for (size_t i = 0; i < w->watch_spans.n; i++) {
         const struct watch_span *s = w->watch_spans.list[i];
 
-        if (s->step != WATCH_SPAN_CLOSED)
-            hlc =
-                min_u64(hlc, s->mark.lists ? 0 : max_u64(s->mark.time, s->mark.timeline.watermark));
+        if (s->step == WATCH_SPAN_CLOSED)
+            continue;
+        if (s->mark.lists)
+            return 0;
+        hlc = min_u64(hlc, max_u64(s->mark.time, s->mark.timeline.watermark));
     }
-    return hlc == UINT64_MAX ? w->begun : hlc;
+    return hlc == UINT64_MAX ? w->begun : max_u64(hlc, least);
 }
 
 uint64_t watcher_history_id(const struct watcher *w)

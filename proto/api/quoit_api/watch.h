@@ -107,7 +107,8 @@ QUOIT_API void quoit_watch_sync(struct quoit_watch *watch);
  * initial listing starts over in the partitions that it had not finished, normally 16 at most. */
 QUOIT_API const char *quoit_watch_token(struct quoit_watch *watch);
 /* The time, in ms since 1970, up to which every write has been given; 0: a listing is unfinished.
- * Since 0.4.0. */
+ * With a token or `initial` it can be 1 for some minutes after a feed is turned on, until the
+ * replicas agree on a time. Since 0.4.0. */
 QUOIT_API uint64_t quoit_watch_complete_ms(const struct quoit_watch *watch);
 
 /* How far the catch-up has got: n_records, n_partitions, n_done, and the gaps of the partitions

@@ -62,6 +62,27 @@ static void a_watch_that_begins_now_never_gives_what_was_before(void **state)
     EXPECT("ready");
 }
 
+static void only_an_unfinished_listing_is_complete_up_to_zero(void **state)
+{
+    begin_story(SCHEME_SHARED, Q);
+    for (uint32_t i = 0; i < t.n_rows; i++)
+        t.rows[i].settled = 0;
+    put("a:1");
+    begin_watch();
+    assert_int_equal(watcher_complete_hlc(t.w), 0);
+    EXPECT("+a:1 ready");
+    assert_int_equal(version_wall_ms(watcher_complete_hlc(t.w)), 1);
+
+    t.config.initial = false;
+    begin_watch();
+    EXPECT("ready");
+    assert_int_equal(version_wall_ms(watcher_complete_hlc(t.w)),
+                     version_wall_ms(t.clock) - 2ull * LIMIT_CLOCK_AHEAD_MS);
+    resume();
+    EXPECT("ready");
+    assert_int_equal(version_wall_ms(watcher_complete_hlc(t.w)), 1);
+}
+
 static void a_lazy_watch_probes_only_for_a_listing_that_it_follows(void **state)
 {
     begin_story(SCHEME_SHARED, Q);
@@ -852,6 +873,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_listing_is_followed_by_ready_and_changes),
         cmocka_unit_test(a_watch_that_begins_now_never_gives_what_was_before),
+        cmocka_unit_test(only_an_unfinished_listing_is_complete_up_to_zero),
         cmocka_unit_test(a_lazy_watch_probes_only_for_a_listing_that_it_follows),
         cmocka_unit_test(a_watch_that_begins_beside_another_only_follows),
         cmocka_unit_test(a_lost_span_catches_up_without_repeats),
