@@ -174,11 +174,15 @@ static int print_written(struct cli *cli, struct slice key, const struct quoit_r
     struct quoit_expiry e = expiry_of(cli);
     bool is_del = cli_is_verb(cli, "del");
     enum quoit_existed existed = is_del ? quoit_existed(cli->q) : QUOIT_EXISTED_NOT_KNOWN;
+    int code = CLI_OK;
 
     if (cli_is_json(cli))
-        return cli_json_print(
+        code = cli_json_print(
             cli, fields_add(kv_view_write_json(cli, key, r, &e), kv_view_existed(existed)));
-    kv_view_version_line(cli, is_del ? NULL : &r->version);
+    else
+        kv_view_version_line(cli, is_del ? NULL : &r->version);
+    if (kv_view_is_lost(cli->verb->name, code))
+        return CLI_ERROR; /* as released, although CLI_PARTIAL would say more */
     kv_view_say_written(cli, cli->verb->name, key, r, &e, existed);
     return CLI_OK;
 }

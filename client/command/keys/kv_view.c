@@ -73,6 +73,14 @@ int kv_view_value(const struct cli *cli, struct slice value)
     return CLI_OK; /* cli_finish reports errors of stdout */
 }
 
+bool kv_view_is_lost(const char *what, int printed)
+{
+    if (fflush(stdout) == 0 && !ferror(stdout) && printed == CLI_OK)
+        return false;
+    report("%s: the write is done, but its result could not be printed.", what);
+    return true;
+}
+
 void kv_view_say_written(const struct cli *cli, const char *what, struct slice key,
                          const struct quoit_result *r, const struct quoit_expiry *e,
                          enum quoit_existed existed)

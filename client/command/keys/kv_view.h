@@ -20,6 +20,9 @@ void kv_view_table(const struct cli *cli, struct slice key, const struct quoit_r
 void kv_view_version_line(const struct cli *cli, const struct quoit_version *version);
 /* Prints the bytes on stdout, and on a terminal a newline. CLI_OK, or CLI_ERROR after a message. */
 int kv_view_value(const struct cli *cli, struct slice value);
+/* After a write's result was printed with this exit code: true, after a message that the write is
+ * done, if the result has not reached stdout. */
+bool kv_view_is_lost(const char *what, int printed);
 /* Tells a person of a write that succeeded: on a terminal, or with --verbose. */
 void kv_view_say_written(const struct cli *cli, const char *what, struct slice key,
                          const struct quoit_result *r, const struct quoit_expiry *e,

@@ -102,10 +102,8 @@ static int tell(const struct outcome *o)
 
     if (o->r.code == 0) {
         /* Exit code 1 would say that nothing was written. */
-        if (fflush(stdout) != 0 || ferror(stdout) || code != CLI_OK) {
-            report("%s: the write is done, but its result could not be printed.", o->what);
+        if (kv_view_is_lost(o->what, code))
             return CLI_PARTIAL;
-        }
         if (!condition_gives_new(o->update) || o->cli->verbose)
             kv_view_say_written(o->cli, o->what, o->key, &o->r, &o->expiry, o->before);
         return CLI_OK;

@@ -313,6 +313,14 @@ def stdout_that_breaks_is_an_error(n):
                            stderr=subprocess.PIPE, timeout=START_S)
     equal(p.returncode, ERROR)
     has(p.stderr, "cannot write to standard output")
+    reader, writer = os.pipe()
+    os.close(reader)
+    with open("/dev/full", "wb") as full, open(writer, "wb") as closed:
+        for out, line, found in (full, "put full w", b"w"), (closed, "del full", b""):
+            p = subprocess.run([str(QUOIT), "-e", n.address, *line.split(), "-o", "json"],
+                               stdout=out, stderr=subprocess.PIPE, timeout=START_S)
+            equal((p.returncode, quoit("get", "full", e=n, ok=None).out), (ERROR, found))
+            has(p.stderr, "the write is done")
 
 
 def closed_standard_descriptors_are_no_sockets(n):
