@@ -3,7 +3,7 @@
  * A client is one connection to each node, with `depth` operations in flight. Clients are spread
  * over threads, each with its own handle; running threads share only the counter of inserted keys,
  * and the versions for compare-and-set. With --connections the clients have no connections of their
- * own: the handle chooses one for each request, as it does in most programs.
+ * own: they share that many, or with `auto` the handle chooses, as it does in most programs.
  *
  * Closed loop: an operation starts when the previous one ends, and its latency counts from then.
  * Open loop: operations follow a schedule. If no client is free, an operation starts late, but its

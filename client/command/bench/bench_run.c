@@ -502,7 +502,10 @@ int bench_thread_new(struct bench *bench, uint64_t index, struct bench_thread **
     for (i = 0; i < t->n_hands; i++) {
         t->hands[i].thread = t;
         t->hands[i].client = (uint32_t)(i % clients);
-        t->hands[i].lane = c->connections ? 0 : 1 + t->hands[i].client;
+        /* Unless requests name their lanes, a handle opens no second connection to a node. */
+        t->hands[i].lane = !c->connections      ? 1 + t->hands[i].client
+                           : c->connections > 1 ? 1 + (uint32_t)(i % c->connections)
+                                                : 0;
         t->hands[i].next_idle = t->idle;
         t->idle = &t->hands[i];
     }

@@ -33,14 +33,15 @@ def node(n=1, **options):
 class Load:
     """One handle that puts and gets while its `with` lasts, and must see no error."""
 
-    def __init__(self, c, *options, connections="auto", user="root", **popen):
+    def __init__(self, c, *options, connections="auto", clients="1", pace=("--rate", "4000"),
+                 user="root", **popen):
         self.watcher = c.client()
         self.watcher.hello()
         tls = ["--tls", c.folder_of(user)] if c.authority else []
         self.bench = subprocess.Popen(
             [c.command, "-e", c.address(0), *tls, "bench", "--connections", connections,
-             "--clients", "1", "--keys", "500", "--no-load", "--warmup", "0s", "--duration", "10m",
-             "--rate", "4000", "-o", "json", *options],
+             "--clients", clients, "--threads", "1", "--keys", "500", "--no-load", "--warmup", "0s",
+             "--duration", "10m", *pace, "-o", "json", *options],
             stdout=subprocess.PIPE, env=rig.ENV, **popen)
 
     def connections(self):
@@ -91,6 +92,12 @@ def only_a_default_handle_with_descriptors_to_spare_connects_to_each_worker():
                 wait_until("the last load is gone", lambda: len(load.connections()) == 1)
                 load.wait_requests()
                 equal(len(load.connections()), 1)
+
+
+def bench_uses_as_many_connections_as_it_is_given():
+    with node() as c, Load(c, connections="8", clients="16", pace=()) as load:
+        wait_until("all get requests",
+                   lambda: sum(x.n_requests > 50 for x in load.connections()) == 8)
 
 
 def all_the_nodes_connections_go_to_other_clients_and_no_write_fails():
@@ -166,6 +173,7 @@ def users_get_them_with_tls_unless_they_have_a_limit():
 
 if __name__ == "__main__":
     main([only_a_default_handle_with_descriptors_to_spare_connects_to_each_worker,
+          bench_uses_as_many_connections_as_it_is_given,
           all_the_nodes_connections_go_to_other_clients_and_no_write_fails,
           half_are_admitted_and_a_dismissed_one_gets_its_answers_first,
           they_yield_also_to_the_clients_of_other_workers,
