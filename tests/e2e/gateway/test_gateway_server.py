@@ -296,6 +296,8 @@ def unsafe_options_are_refused():
                 (2, "--insecure", f"--listen=0.0.0.0:{c.clients[0]}"),  # taken, so never bound
                 (2, "HOST:PORT, such as", "--listen=7480"),
                 (2, "--token-file", "--user=ann"),
+                (2, "No such file", f"--token-file={c.root}/none"),
+                (2, "empty", "--token-file=/dev/null"),
                 (2, "wildcard", "--allow-origin=*"),
                 (2, "port", "--allow-host=a.test:80"),
                 (2, "commas", "--allow-host=a", "--allow-host=b"),
@@ -305,6 +307,7 @@ def unsafe_options_are_refused():
             done = c.quoit(0, "gateway", "--listen=127.0.0.1:0", *options)
             equal(done.returncode, code, options)
             has(done.stderr, text)
+            check("password" not in done.stderr, done.stderr)
 
 
 if __name__ == "__main__":

@@ -106,7 +106,7 @@ def a_password_is_never_an_argument_or_a_variable(c):
             (["get", "k", "--user", "ann", "--password-fd", MARK], "number of a descriptor"),
             (["get", "k", "--user", "ann", "--password-fd", "3"], "is not open"),
             (["get", "k", "--user", "ann"], "QUOIT_PASSWORD is not read"),
-            (["get", "k", "--user", "ann", "--password-fd", "0"], "the password is empty"),
+            (["get", "k", "--user", "ann", "--password-fd", "0"], "the line is empty"),
             (["get", "k", *login("ann"), "--password-fd", "0"], "not both"),
             (["get", "k", "--password-fd", "0"], "needs its user"),
             (["get", "k", "--user", "root"], "root has no password"),

@@ -35,8 +35,8 @@ struct units {
     bool is_big_endian;
 };
 
-static const char too_long[] = "a password has at most 1024 bytes";
-static const char no_text[] = "it is not text; a password is one line of UTF-8";
+static const char too_long[] = "it is too long; it may have at most 1024 bytes";
+static const char no_text[] = "it is not text; it must be one line of UTF-8";
 
 static struct units units_of(struct slice bytes)
 {
@@ -107,11 +107,11 @@ static const char *take_line(struct units *u, struct password *ret)
     /* A file of many lines is probably another one, such as a key. */
     while (next_unit(u, &unit)) {
         if (!is_line_end(unit) && unit != ' ' && unit != '\t')
-            return "it has several lines; it must have one, with the password alone";
+            return "it has several lines; it must have only one";
     }
     if (u->at != u->bytes.len)
         return no_text;
-    return len == 0 ? "the password is empty" : NULL;
+    return len == 0 ? "the line is empty" : NULL;
 }
 
 const char *password_parse(struct slice file, struct password *ret)
@@ -287,7 +287,7 @@ int password_from_file(const char *option, const char *path, struct password *re
 
     /* The name is not repeated: it may be the password itself. */
     if (fd < 0)
-        return report_usage(NULL, "%s: %s. It takes the name of a file that holds the password.",
+        return report_usage(NULL, "%s: %s. It takes the name of a file, not the secret itself.",
                             option, strerror(errno));
     snprintf(source, sizeof(source), "%s %s", option, path);
     code = from_source(source, fd, false, ret);
