@@ -9,6 +9,8 @@
 #include "proto/bucket_definition.h"
 #include "proto/os/clocks.h"
 
+#define FIRST_ITEM "item 1: " /* as the library names it in an error */
+
 static void advance(struct call *c);
 
 static size_t n_items(const struct call *c)
@@ -130,6 +132,11 @@ static void refuse(struct call *c, int code, const char *text)
     const struct operation *m = c->marker;
     size_t i = c->item == QUOIT_NO_ITEM && c->n_ops == 1 ? 0 : c->item;
 
+    /* A single write is a transaction only because of its marker, or for a client's convenience. */
+    if (c->n_ops == 1 && code == -QUOIT_ERR_NOT_STRONG)
+        text = NULL;
+    else if (c->n_ops == 1 && text && slice_begins(slice_str(text), slice_str(FIRST_ITEM)))
+        text += strlen(FIRST_ITEM);
     c->problem = problem_of(code, text);
     if ((code == -QUOIT_ERR_NOT_STRONG || code == -QUOIT_ERR_UNKNOWN_BUCKET) && i < c->n_ops)
         c->problem.detail =

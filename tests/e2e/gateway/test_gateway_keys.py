@@ -95,7 +95,9 @@ def lww_buckets_refuse_conditions(_, g):
             g.delete(at, headers=headers, expect=409)
         g.patch(at, "{}", headers=MERGE, expect=409)
         g.post(path(bucket, "kept", "/increment"), expect=409)
-        equal(transact(g, item("delete", "kept", bucket), expect=409)["item"], 0, "item")
+        told = transact(g, item("delete", "kept", bucket), expect=409)  # as the clients send it
+        equal((told["item"], told["detail"]),
+              (0, f"bucket {bucket}: this needs a strong bucket; nothing was written"))
         holds(g, at, b"1")
 
 
