@@ -158,6 +158,8 @@ def parts_only_multiply_and_what_stays_is_named():
         has(hashed("parts: 2"), "the 4 parts of all keys of h; the lead eu of all keys of h")
         hashed("parts: 8, lead: eu")
         has(export(c), "parts: 8")
+        apply(c, "buckets:\n  r: {by: hash, replicas: 5}\n")
+        has(apply(c, "buckets:\n  r: {by: hash}\n"), "kept: the 5 replicas of all keys of r;")
 
 
 def what_deletes_or_revokes_needs_yes():

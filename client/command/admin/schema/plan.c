@@ -212,6 +212,8 @@ static void plan_pin(struct schema_plan *p, const struct overlap *o, uint32_t n_
         add(p, STEP_REFUSED, NULL,
             "cannot lower the replicas of %s from %u to %u: `quoit admin bucket copy` can",
             keys_of(o).s, n_there, w->n_replicas);
+    if (!w->n_replicas && n_there != n_shared)
+        add(p, STEP_KEPT, NULL, "the %s of %s", text_counted(n_there, "replica").s, keys_of(o).s);
     if (*t->tag && !*w->tag)
         add(p, STEP_KEPT, NULL, "the pin of %s on %s", keys_of(o).s, t->tag);
     if (*t->lead && !*w->lead)
