@@ -77,8 +77,8 @@ static int reserve_ports(struct dev *d)
 /* The settings for a real cluster must reach neither the servers nor the command. */
 static void reset_environment(const struct dev *d)
 {
-    static const enum opt_id ids[] = {OPT_TLS,         OPT_USER, OPT_PASSWORD_FILE,
-                                      OPT_PASSWORD_FD, OPT_ZONE, OPT_ARCHIVE};
+    static const enum opt_id ids[] = {OPT_TLS,  OPT_USER,    OPT_PASSWORD_FILE, OPT_PASSWORD_FD,
+                                      OPT_ZONE, OPT_ARCHIVE, OPT_BUCKET};
 
     for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++)
         unsetenv(opt_find(ids[i])->env);

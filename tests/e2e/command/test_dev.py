@@ -73,14 +73,17 @@ def a_command_gets_all_three_ports_and_the_schema():
         curl -sf $QUOIT_GATEWAY/v1/buckets/shop/keys/a:n/increment -H 'Idempotency-Key: 1' \\
             -H 'Content-Type: application/json' -d '' >/dev/null
         redis-cli -u $REDIS_URL set k 2
+        {QUOIT} put k v
         {QUOIT} get -b shop a:n; {QUOIT} get -b redis k
         {QUOIT} query -q "SELECT _key FROM shop USE INDEX (by_total) WHERE _key = 'no'"
         exit 42"""
     with nothing_left() as folder:
         (folder.parent / "quoit.yaml").write_text(SCHEMA)
         p = dev(folder, "--schema", folder.parent / "quoit.yaml", "--", "sh", "-c", script, code=42,
-                QUOIT_TLS="/of/production", QUOIT_ENDPOINTS="127.0.0.1:1")
+                QUOIT_TLS="/of/production", QUOIT_ENDPOINTS="127.0.0.1:1",
+                QUOIT_BUCKET="of-production")
         equal(p.stdout, "OK\n12")
+        has(p.stderr, "ignores the pins and replicas of shop.")
         has(p.stderr, "export QUOIT_GATEWAY=http://127.0.0.1:")
 
 

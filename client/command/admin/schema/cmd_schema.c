@@ -329,6 +329,7 @@ static int run_steps(struct task *t)
 
 static int apply(struct task *t)
 {
+    struct text unpinned = {""};
     struct quoit_result r;
     int code = schema_read(t->cli->opt.args[2], &t->wanted);
 
@@ -343,8 +344,10 @@ static int apply(struct task *t)
                            "%s: --single-node is refused, since the cluster has %zu "
                            "nodes.",
                            t->what.s, r.status->n_members);
-    if (t->cli->opt.of[OPT_SINGLE_NODE] && !schema_unpin(&t->wanted))
+    if (t->cli->opt.of[OPT_SINGLE_NODE] && !schema_unpin(&t->wanted, &unpinned))
         return report_no_memory(t);
+    if (*unpinned.s)
+        report("warning: a single node ignores the pins and replicas of %s.", unpinned.s);
     schema_plan_make(&t->wanted, &t->there, r.status, &t->plan);
     code = t->plan.has_failed ? report_no_memory(t) : check_plan(t);
     if (code != CLI_OK)

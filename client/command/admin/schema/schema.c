@@ -87,12 +87,24 @@ bool schema_normalize(struct schema *s)
     return true;
 }
 
+static bool is_placed(const struct definition *d)
+{
+    const struct quoit_policy *p = &d->policy;
+    bool is = *p->tag || *p->lead || *p->cold || p->n_replicas;
+
+    for (size_t k = 0; k < d->n_intervals; k++)
+        is |= *d->intervals[k]->tag || *d->intervals[k]->lead || d->intervals[k]->n_replicas;
+    return is;
+}
+
 /* A global index keeps needing `index-on`, so that the application can pin its tenants. */
-bool schema_unpin(struct schema *s)
+bool schema_unpin(struct schema *s, struct text *ret_names)
 {
     for (size_t i = 0; i < s->n_buckets; i++) {
         struct definition *d = &s->buckets[i].definition;
 
+        if (is_placed(d))
+            text_append(ret_names, "%s%s", *ret_names->s ? ", " : "", s->buckets[i].name);
         d->policy.tag = d->policy.lead = d->policy.cold = "";
         d->policy.cold_after_ms = d->policy.n_replicas = 0;
         for (size_t k = 0; k < d->n_intervals; k++) {

@@ -35,8 +35,9 @@ int schema_read(const char *path, struct schema *ret);
 void schema_write(const struct schema *s);
 /* Sorts all lists, joins the grants on the same keys, and sets the ranges. False: no memory. */
 bool schema_normalize(struct schema *s);
-/* Removes all pins, leads and numbers of replicas. False: no memory. */
-bool schema_unpin(struct schema *s);
+/* Removes all pins, leads and numbers of replicas, and appends the names of the buckets that had
+ * any. False: no memory. */
+bool schema_unpin(struct schema *s, struct text *ret_names);
 void schema_deinit(struct schema *s);
 
 /* As `by` in the file has it, or "shared". */
