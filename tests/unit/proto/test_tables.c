@@ -78,12 +78,47 @@ static void only_orders_change_the_cluster(void **state)
     }
 }
 
+/* pack_refusal writes the fields by hand. This takes them from the schema, new ones included. */
+static void each_field_of_an_error_is_packed(void **state)
+{
+    const ProtobufCMessageDescriptor *schema = &quoit__error__descriptor;
+
+    for (const ProtobufCFieldDescriptor *f = schema->fields; f < schema->fields + schema->n_fields;
+         f++) {
+        Quoit__Error error = QUOIT__ERROR__INIT;
+        Quoit__Response pb = QUOIT__RESPONSE__INIT;
+        uint8_t bytes[64], *field = (uint8_t *)&error + f->offset;
+        struct wire_response res;
+        struct buf out = {0};
+        struct arena arena;
+        struct slice packed;
+
+        error.code = ERR_OVERLOADED;
+        error.text = (ProtobufCBinaryData){1, (uint8_t[]){'x'}};
+        pb.error = &error;
+        assert_int_equal(f->label, PROTOBUF_C_LABEL_NONE);
+        assert_true(f->type != PROTOBUF_C_TYPE_MESSAGE && f->type != PROTOBUF_C_TYPE_STRING);
+        if (f->type == PROTOBUF_C_TYPE_BYTES)
+            memmove(field, &error.text, sizeof(error.text));
+        else
+            *field = 1;
+        packed = slice_of(bytes, quoit__response__pack(&pb, bytes));
+        arena_init(&arena, SIZE_MAX);
+        assert_int_equal(wire_response_unpack(packed, &arena, &res), 0);
+        assert_int_equal(wire_response_pack(&res, &out), 0);
+        assert_true(slice_equal(slice_from(buf_slice(&out), LIMIT_FRAME_HEADER_BYTES), packed));
+        arena_deinit(&arena);
+        buf_deinit(&out);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_reply_answers_one_request_of_its_thread),
         cmocka_unit_test(operations_are_those_of_the_schema_by_name),
         cmocka_unit_test(only_orders_change_the_cluster),
+        cmocka_unit_test(each_field_of_an_error_is_packed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
