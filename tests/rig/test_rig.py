@@ -138,6 +138,12 @@ def nothing_outlasts_a_killed_test():
     wait_until("its directory is gone", lambda: not os.path.exists(root))
 
 
+def an_unknown_case_is_an_error():
+    done = small("is_killed", "is_kiled")
+    equal((done.returncode, verdicts(done)), (1, []))
+    has(done.stderr, "there is no case is_kiled")
+
+
 def quoitd_refuses_bad_values():
     for name, value in (("SEED", "x"), ("SEED", ""), ("SEED", "4294967296"), ("PARTITIONS", "32"),
                         ("PARTITIONS", "100"), ("PARTITIONS", "2048")):
@@ -151,4 +157,5 @@ if __name__ == "__main__":
     main([a_node_that_ends_unasked_fails_its_case_and_no_other,
           a_failure_keeps_the_logs_and_prints_the_line_that_repeats_it,
           the_same_seed_gives_the_same_placement, a_wiped_node_gets_a_new_id,
-          nothing_outlasts_a_killed_test, quoitd_refuses_bad_values], sys.argv[3:])
+          nothing_outlasts_a_killed_test, an_unknown_case_is_an_error,
+          quoitd_refuses_bad_values], sys.argv[3:])

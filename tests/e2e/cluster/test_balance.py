@@ -241,8 +241,9 @@ PARTS = [(lambda: Site(1), [wrong_lines_change_nothing, an_idle_cluster_is_left_
 
 def main():
     names, failed = sys.argv[4:], 0
+    every = [test for _, tests in PARTS for test in tests]
     parts = chosen(PARTS, names) if names and "/" in names[0] else \
-        [(site, chosen(tests, names)) for site, tests in PARTS]
+        [(site, [test for test in tests if test in chosen(every, names)]) for site, tests in PARTS]
     for site, tests in parts:
         if tests:
             with site() as c:

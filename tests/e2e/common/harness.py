@@ -180,6 +180,9 @@ def chosen(tests, names, is_story=False):
     share = re.fullmatch(r"(\d+)/(\d+)", names[0]) if names else None
     if share:
         return [t for t in tests if t not in alone][int(share[1]) - 1::int(share[2])]
+    unknown = set(names) - {"timed", *(t.__name__ for t in tests)}
+    if unknown:
+        sys.exit(f"there is no case {', '.join(sorted(unknown))}")
     return [t for t in tests
             if not names or t.__name__ in names or ("timed" in names and t in alone)]
 

@@ -402,7 +402,8 @@ PARTS = [[an_index_is_made_listed_rebuilt_and_dropped, wrong_lines_change_nothin
 
 def main():
     names, failed = sys.argv[5:], 0
-    parts = chosen(PARTS, names) if names and "/" in names[0] else [chosen(p, names) for p in PARTS]
+    parts = chosen(PARTS, names) if names and "/" in names[0] else [
+        [test for test in part if test in chosen(sum(PARTS, []), names)] for part in PARTS]
     for tests in filter(None, parts):
         with Site() as c:
             failed |= run_all(tests, c)
