@@ -92,6 +92,7 @@ verbs = {
 quoit_sources = files(
   'help.c', 'quoit.c', 'verbs.c',
   'admin/activity.c', 'admin/balance_view.c', 'admin/change.c', 'admin/cluster_mismatch.c',
+  'admin/bucket_list.c', 'admin/bucket_task.c',
   'admin/job.c', 'admin/plan_view.c', 'admin/request_recorder.c', 'admin/round_trip_view.c',
   'admin/copy/cmd_copy.c', 'admin/copy/concurrent_copy_guard.c', 'admin/copy/copy.c',
   'admin/copy/cutover.c', 'admin/copy/follow_feed.c', 'admin/copy/indexes.c',

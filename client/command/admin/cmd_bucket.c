@@ -4,331 +4,22 @@
  * name while the prompt is open is not dropped. A set sends the id too, because the admin
  * permission on a single bucket is granted by id.
  */
+#include "client/command/admin/bucket_list.h"
 #include "client/command/admin/cmd_trash.h"
 #include "client/command/admin/copy/cmd_copy.h"
 #include "client/command/shared/cli/confirm.h"
-#include "client/command/shared/cli/login.h"
-#include "client/command/shared/schema/partition_options.h"
 #include "client/command/shared/text/ttl.h"
 #include "client/command/shared/views/index_view.h"
-#include "client/command/shared/views/limit_view.h"
-#include "client/command/shared/views/partition_view.h"
 #include "proto/base/number.h"
 #include "proto/bucket_definition.h"
-#include "proto/json/standby_json.h"
-#include "proto/json/status_json.h"
 #include "proto/order_key.h"
 #include "proto/os/clocks.h"
 #include "proto/text/text.h"
 #include "proto/time_period.h"
-#include "proto/wire/wire.h"
 
 #define OPTS_OF_COPY                                                                               \
     OPT_KIND, OPT_TTL, OPT_FEED, OPTS_OF_LAYOUT, OPT_SWITCH, OPT_OVERWRITE, OPT_BACK, OPT_YES,     \
         OPT_DRY_RUN, OPT_INDEX_ON, OPT_RESET_FENCING
-
-struct task {
-    struct cli *cli;
-    const char *name;                /* NULL for list */
-    char what[128];                  /* "admin bucket drop orders", for messages */
-    enum quoit_bucket_kind kind;     /* of --kind */
-    struct partition_options layout; /* of --by and its options */
-    uint64_t feed_ms;                /* of --feed; 0: off */
-    unsigned redis_is_off;           /* of --redis-database */
-    struct quoit_buckets told;
-    const struct quoit_policy *policy;      /* of the bucket that was found, in `told` */
-    const struct quoit_bucket_state *state; /* likewise */
-    /* The counts, of the shared ring and of the other buckets; NULL and empty without them. */
-    const struct quoit_status *status;
-    struct quoit_map map;
-    struct quoit_activity activity; /* the bytes on disk; empty without them */
-    struct quoit_indexes indexes;
-    struct quoit_limits limits;
-};
-
-/* ---- requests ---------------------------------------------------------------------------- */
-
-static int report_order(const struct task *t, enum wire_bucket_order order,
-                        const struct quoit_result *r)
-{
-    if (r->code == -QUOIT_ERR_UNKNOWN_BUCKET) {
-        const char *meant = t->name ? cli_bucket_meant(t->cli->q, t->name) : NULL;
-
-        report("%s: there is no such bucket; %s%s%s`quoit admin bucket list` shows the buckets.",
-               t->what, meant ? "did you mean " : "", meant ? meant : "", meant ? "? " : "");
-        return CLI_NOT_FOUND;
-    }
-    if (r->code == -QUOIT_ERR_UNKNOWN_OUTCOME)
-        return report_unknown_change(t->what, text_shown(slice_str(r->text), CLI_REASON_BYTES).s,
-                                     NULL);
-    if (r->code == -QUOIT_ERR_UNSUPPORTED && (t->layout.asked.scheme || order > BUCKET_DROP))
-        return report_too_old(t->what, r);
-    if (order <= BUCKET_FIND || r->code == -QUOIT_ERR_UNSUPPORTED)
-        return report_request(t->cli, t->what, r);
-    return report_change(t->cli, t->what, r);
-}
-
-/* Gives the order and fills t->told. CLI_OK, or an exit code after a message. */
-static int give(struct task *t, enum wire_bucket_order order, uint32_t id)
-{
-    struct quoit_bucket bucket = {
-        .id = id, .kind = t->kind, .name = t->name, .ttl_ms = t->cli->life.ttl_ms};
-    struct quoit_result r;
-
-    if (order == BUCKET_CREATE)
-        quoit_bucket_create(t->cli->q, &bucket, &t->layout.asked, &t->told, &cli_at_once, &r);
-    else if (order == BUCKET_SET_POLICY)
-        quoit_bucket_set_policy(t->cli->q, &bucket, &t->layout.policy, t->layout.fields, &t->told,
-                                &cli_at_once, &r);
-    else if (order == BUCKET_SET_FEED)
-        quoit_bucket_set_feed(t->cli->q, &bucket, t->feed_ms, &t->told, &cli_at_once, &r);
-    else if (order == BUCKET_SET_REDIS)
-        quoit_buckets(t->cli->q, t->redis_is_off ? QUOIT_BUCKET_REDIS_OFF : QUOIT_BUCKET_REDIS_ON,
-                      &bucket, &t->told, &cli_at_once, &r);
-    else if (order == BUCKET_SET_RESTORING)
-        quoit_buckets(t->cli->q, QUOIT_BUCKET_RESTORING_OFF, &bucket, &t->told, &cli_at_once, &r);
-    else if (order == BUCKET_DROP && t->cli->opt.of[OPT_NOW])
-        quoit_buckets(t->cli->q, QUOIT_BUCKET_DROP_NOW, &bucket, &t->told, &cli_at_once, &r);
-    else if (order == BUCKET_RESUME)
-        quoit_bucket_switch(t->cli->q, QUOIT_SWITCH_RESUME, &bucket, 0, 0, &t->told, &cli_at_once,
-                            &r);
-    else
-        quoit_buckets(t->cli->q, (enum quoit_bucket_order)order, &bucket, &t->told, &cli_at_once,
-                      &r);
-    if (r.code < 0)
-        return report_order(t, order, &r);
-    if (*t->told.warning)
-        report("warning: %s.", t->told.warning);
-    return CLI_OK;
-}
-
-/* Like give, for an order after which the bucket exists. Its definition goes to *ret. */
-static int give_and_find(struct task *t, enum wire_bucket_order order, uint32_t id,
-                         struct quoit_bucket *ret)
-{
-    int code = give(t, order, id);
-
-    if (code != CLI_OK)
-        return code;
-    for (size_t i = 0; i < t->told.n_buckets; i++) {
-        if (!strcmp(t->told.buckets[i].name, t->name)) {
-            *ret = t->told.buckets[i];
-            ret->name = t->name; /* outlives the next order */
-            t->policy = t->told.policies[i];
-            t->state = t->told.states[i];
-            return CLI_OK;
-        }
-    }
-    return report_order(t, order, &(struct quoit_result){.code = -QUOIT_ERR_UNKNOWN_BUCKET});
-}
-
-static size_t count_own(const struct quoit_bucket *buckets, size_t n)
-{
-    size_t n_own = 0;
-
-    for (size_t i = 0; i < n; i++)
-        n_own += bucket_is_own(buckets[i].id);
-    return n_own;
-}
-
-/* Fetches what counts it can get: the definitions are worth showing without them. */
-static void count(struct task *t, const struct quoit_bucket *buckets, size_t n)
-{
-    struct quoit_activity_query all = {
-        .size = sizeof(all), .parts = QUOIT_ACTIVITY_BUCKETS, .limit = LIMIT_BUCKETS_MAX};
-    struct quoit_result r;
-    size_t n_own = count_own(buckets, n);
-
-    if (login_reach(t->cli, QUOIT_RIGHT_MONITOR) == LOGIN_REACH_NONE)
-        return;
-    quoit_activity(t->cli->q, &all, &t->activity, &cli_at_once, &r);
-    if (n_own > 0)
-        quoit_map(t->cli->q, n == 1 ? buckets->id : 0, true, &t->map, &cli_at_once, &r);
-    if (quoit_status(t->cli->q, n_own < n, &cli_at_once, &r) == 0)
-        t->status = r.status;
-}
-
-/* Of one bucket, or with 0 of all. A node that is too old to be asked has none. */
-static void fetch_indexes(struct task *t, uint32_t bucket, bool details)
-{
-    quoit_index_list(t->cli->q, bucket, details, &t->indexes, &cli_at_once, NULL);
-}
-
-static struct quoit_hot_bucket weight_of(const struct task *t, uint32_t bucket)
-{
-    for (size_t i = 0; i < t->activity.n_buckets; i++)
-        if (t->activity.buckets[i]->bucket == bucket && t->activity.buckets[i]->is_counted)
-            return *t->activity.buckets[i];
-    return (struct quoit_hot_bucket){0};
-}
-
-static struct status_bucket_view view(const struct task *t, const struct quoit_bucket *bucket,
-                                      const struct quoit_policy *policy,
-                                      const struct quoit_bucket_state *state)
-{
-    return status_bucket_view(bucket, policy, state, t->status, &t->map);
-}
-
-/* ---- list, show -------------------------------------------------------------------------- */
-
-/* "1,204", "about 1,204", or "?" without counts. */
-static struct text show_records(const struct status_bucket_view *v)
-{
-    return text_format("%s%s", v->is_estimate ? "about " : "",
-                       v->is_counted ? text_count(v->n_records).s : "?");
-}
-
-static struct text show_feed(uint64_t feed_ms)
-{
-    return feed_ms ? ttl_show(feed_ms) : text_format("off");
-}
-
-static bool any_feed(const struct quoit_bucket_state *const *states, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (states[i]->feed)
-            return true;
-    return false;
-}
-
-static void note_switch(const struct task *t, const char *name,
-                        const struct quoit_bucket_state *state)
-{
-    fflush(stdout);
-    if (state->pause)
-        fprintf(stderr, "Bucket %s is paused for a cutover, and accepts no writes.\n", name);
-    for (size_t i = 0; i < t->told.n_buckets; i++)
-        if (t->told.buckets[i].id == state->successor)
-            fprintf(stderr, "Bucket %s is retired: it was %s until a cutover.\n", name,
-                    t->told.buckets[i].name);
-}
-
-/* Scripts read this table. So it has the column SCHEME, and narrower ones to make room for it, only
- * if a bucket has a scheme, and FEED only if one has a feed; DISK and its mark come last; and the
- * notes go to stderr. */
-static void print_buckets(const struct task *task, const struct quoit_bucket *buckets,
-                          const struct quoit_policy *const *policies,
-                          const struct quoit_bucket_state *const *states, size_t n)
-{
-    bool has_own = count_own(buckets, n) > 0, has_feed = any_feed(states, n), has_mark = false;
-    bool is_narrow = has_own || has_feed;
-    struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
-                                  {"ID", COLUMN_RIGHT | COLUMN_GROWS, 4},
-                                  {"KIND", COLUMN_LEFT, 6},
-                                  {"TTL", COLUMN_GROWS, is_narrow ? 5 : 12},
-                                  {"RECORDS", COLUMN_RIGHT | COLUMN_GROWS, is_narrow ? 10 : 18},
-                                  {"SIZE", COLUMN_RIGHT, 10}}};
-    struct column *next = &t.columns[6];
-
-    if (has_own)
-        *next++ = (struct column){"SCHEME", COLUMN_GROWS};
-    if (has_feed)
-        *next++ = (struct column){"FEED", COLUMN_GROWS};
-    *next++ = (struct column){"DISK", COLUMN_RIGHT | COLUMN_GROWS};
-    *next = (struct column){"", COLUMN_CLOSE};
-    for (size_t i = 0; i < n; i++) {
-        struct status_bucket_view v = view(task, &buckets[i], policies[i], states[i]);
-        struct quoit_hot_bucket w = weight_of(task, v.bucket.id);
-
-        has_mark |= w.may_have_expired;
-        layout_table_row(
-            &t, "%s\t%u\t%s\t%s\t%s\t%s%s%s%s%s\t%s%s", v.bucket.name, v.bucket.id,
-            status_bucket_view_kind(&v), ttl_show(v.bucket.ttl_ms).s, show_records(&v).s,
-            v.is_counted ? text_bytes(v.n_bytes).s : "?", has_own ? "\t" : "",
-            has_own ? status_bucket_scheme_word(v.bucket.id, v.policy) : "", has_feed ? "\t" : "",
-            has_feed ? show_feed(v.state->feed_ms).s : "",
-            w.is_counted ? text_bytes(w.disk_bytes).s : "?", w.may_have_expired ? "\t*" : "");
-    }
-    layout_table_print(&t);
-    if (has_mark && fflush(stdout) == 0)
-        fputs("* Its counts may include expired records, until they are purged.\n", stderr);
-    for (size_t i = 0; i < n; i++) {
-        struct text standbys = standbys_text(task->status, buckets[i].id, clock_wall_ms());
-
-        note_switch(task, buckets[i].name, states[i]);
-        if (states[i]->is_restoring)
-            fprintf(stderr, "Bucket %s is only partly restored.\n", buckets[i].name);
-        if (*standbys.s)
-            fprintf(stderr, "Read-only standby: %s.\n", standbys.s);
-    }
-}
-
-static json_t *listed_json(const struct task *t, const struct status_bucket_view *v)
-{
-    struct quoit_hot_bucket w = weight_of(t, v->bucket.id);
-    json_t *mark = w.is_counted ? json_boolean(w.may_have_expired) : json_null();
-
-    return FIELDS({
-        field_json(NULL, status_bucket_view_json(v)),
-        field_known("disk_bytes", w.is_counted, w.disk_bytes),
-        field_json("may_have_expired", mark),
-        field_json("indexes", index_names_json(&t->indexes, v->bucket.id)),
-        field_json("standbys", t->status
-                                   ? standbys_json(t->status, v->bucket.id, clock_wall_ms(), true)
-                                   : json_null()),
-        limit_field(limit_only(t->limits, v->bucket.id)),
-    });
-}
-
-static int list_json(struct task *t)
-{
-    json_t *list = json_array();
-
-    fetch_indexes(t, 0, false);
-    t->limits = limit_fetch(t->cli, NULL);
-    for (size_t i = 0; i < t->told.n_buckets; i++) {
-        struct status_bucket_view v =
-            view(t, &t->told.buckets[i], t->told.policies[i], t->told.states[i]);
-
-        json_array_append_new(list, listed_json(t, &v));
-    }
-    return cli_json_print(t->cli,
-                          FIELDS({field_int("epoch", t->told.epoch), field_json("buckets", list)}));
-}
-
-static int list(struct task *t)
-{
-    int code = give(t, BUCKET_LIST, 0);
-
-    if (code != CLI_OK)
-        return code;
-    count(t, t->told.buckets, t->told.n_buckets);
-    if (cli_is_json(t->cli))
-        return list_json(t);
-    print_buckets(t, t->told.buckets, t->told.policies, t->told.states, t->told.n_buckets);
-    return CLI_OK;
-}
-
-static int show(struct task *t)
-{
-    struct quoit_bucket bucket = {0};
-    struct status_bucket_view v;
-    int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
-
-    if (code != CLI_OK)
-        return code;
-    count(t, &bucket, 1);
-    fetch_indexes(t, bucket.id, !cli_is_json(t->cli));
-    t->limits = limit_fetch(
-        t->cli, &(struct quoit_limit){.size = sizeof(struct quoit_limit), .bucket = bucket.id});
-    v = view(t, &bucket, t->policy, t->state);
-    if (cli_is_json(t->cli))
-        return cli_json_print(t->cli, listed_json(t, &v));
-    print_buckets(t, &bucket, &t->policy, &t->state, 1);
-    partition_view_note_dead(&v);
-    if (t->state->is_redis && fflush(stdout) == 0)
-        fputs("It is a Redis database.\n", stderr);
-    if (t->policy) {
-        putchar('\n');
-        bucket_policy_print(t->policy);
-    }
-    if (t->indexes.n_indexes > 0) {
-        putchar('\n');
-        index_print_table(&t->indexes);
-    }
-    limit_print_apart(t->cli, t->limits);
-    return CLI_OK;
-}
 
 /* ---- create, set ------------------------------------------------------------------------- */
 
@@ -340,12 +31,12 @@ static void print_life(const struct quoit_bucket *bucket, const char *state)
            bucket->ttl_ms ? ttl_show(bucket->ttl_ms).s : "");
 }
 
-static int end_definition(const struct task *t, const struct quoit_bucket *bucket)
+static int end_definition(const struct bucket_task *t, const struct quoit_bucket *bucket)
 {
-    struct status_bucket_view v = view(t, bucket, t->policy, t->state);
+    struct status_bucket_view v = bucket_task_view(t, bucket, t->policy, t->state);
 
     if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED] && t->state->feed)
-        printf("Its change feed is retained for %s.\n", show_feed(t->state->feed_ms).s);
+        printf("Its change feed is retained for %s.\n", bucket_list_feed_text(t->state->feed_ms).s);
     else if (cli_talks(t->cli) && t->cli->opt.of[OPT_FEED])
         printf("It has no change feed.\n");
     if (cli_talks(t->cli) && t->cli->opt.of[OPT_REDIS_DATABASE])
@@ -357,7 +48,7 @@ static int end_definition(const struct task *t, const struct quoit_bucket *bucke
 }
 
 /* A `create` that is run again changes no feed that is there. */
-static int create_feed(struct task *t, struct quoit_bucket *bucket)
+static int create_feed(struct bucket_task *t, struct quoit_bucket *bucket)
 {
     if (t->state->feed && t->state->feed_ms != t->feed_ms) {
         report("%s: refused, nothing was changed: a bucket of this name exists, with another "
@@ -367,20 +58,20 @@ static int create_feed(struct task *t, struct quoit_bucket *bucket)
     }
     snprintf(t->what, sizeof(t->what), "bucket %s was created, but its change feed was not enabled",
              t->name);
-    return t->feed_ms ? give_and_find(t, BUCKET_SET_FEED, bucket->id, bucket) : CLI_OK;
+    return t->feed_ms ? bucket_task_give_and_find(t, BUCKET_SET_FEED, bucket->id, bucket) : CLI_OK;
 }
 
-static int create(struct task *t)
+static int create(struct bucket_task *t)
 {
     struct quoit_bucket bucket = {0};
-    int code = give_and_find(t, BUCKET_CREATE, 0, &bucket);
+    int code = bucket_task_give_and_find(t, BUCKET_CREATE, 0, &bucket);
 
     if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
         code = create_feed(t, &bucket);
     if (code == CLI_OK && t->cli->opt.of[OPT_REDIS_DATABASE] && !t->redis_is_off) {
         snprintf(t->what, sizeof(t->what),
                  "bucket %s was created, but not marked as a Redis database", t->name);
-        code = give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
     }
     if (code != CLI_OK)
         return code;
@@ -392,7 +83,7 @@ static int create(struct task *t)
 }
 
 /* Asks if the new policy lets the steward drop records that are there now. */
-static int ask_about_old(struct task *t, const struct quoit_bucket *bucket)
+static int ask_about_old(struct bucket_task *t, const struct quoit_bucket *bucket)
 {
     const struct quoit_policy *asked = &t->layout.policy;
     uint64_t keep_ms = (t->layout.fields & QUOIT_POLICY_KEEP ? asked : t->policy)->keep_ms;
@@ -432,11 +123,11 @@ static int ask_about_old(struct task *t, const struct quoit_bucket *bucket)
 }
 
 /* The time to live goes last, since only the others can be refused for what was typed. */
-static int set(struct task *t)
+static int set(struct bucket_task *t)
 {
     bool sets_life = t->cli->opt.of[OPT_TTL] != NULL;
     struct quoit_bucket bucket = {0};
-    int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
+    int code = bucket_task_give_and_find(t, BUCKET_FIND, 0, &bucket);
 
     if (code == CLI_OK && t->policy && t->policy->every)
         code = bucket_policy_confirm_keep(t->cli, t->policy->every, t->layout.policy.keep_ms);
@@ -445,15 +136,15 @@ static int set(struct task *t)
     if (t->cli->opt.of[OPT_DRY_RUN])
         return code;
     if (code == CLI_OK && t->cli->opt.of[OPT_REDIS_DATABASE])
-        code = give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_SET_REDIS, bucket.id, &bucket);
     if (code == CLI_OK && t->cli->opt.of[OPT_RESTORED])
-        code = give_and_find(t, BUCKET_SET_RESTORING, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_SET_RESTORING, bucket.id, &bucket);
     if (code == CLI_OK && t->layout.fields)
-        code = give_and_find(t, BUCKET_SET_POLICY, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_SET_POLICY, bucket.id, &bucket);
     if (code == CLI_OK && t->cli->opt.of[OPT_FEED])
-        code = give_and_find(t, BUCKET_SET_FEED, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_SET_FEED, bucket.id, &bucket);
     if (code == CLI_OK && sets_life)
-        code = give_and_find(t, BUCKET_SET, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_SET, bucket.id, &bucket);
     if (code != CLI_OK)
         return code;
     if (cli_talks(t->cli) && sets_life) {
@@ -466,26 +157,26 @@ static int set(struct task *t)
 }
 
 /* The order is given even if this node knows of no pause: it may be behind. */
-static int resume(struct task *t)
+static int resume(struct bucket_task *t)
 {
     struct quoit_bucket bucket = {0};
     struct status_bucket_view v;
-    int code = give_and_find(t, BUCKET_FIND, 0, &bucket);
+    int code = bucket_task_give_and_find(t, BUCKET_FIND, 0, &bucket);
     bool was_paused = code == CLI_OK && t->state->pause;
 
     if (code == CLI_OK)
-        code = give_and_find(t, BUCKET_RESUME, bucket.id, &bucket);
+        code = bucket_task_give_and_find(t, BUCKET_RESUME, bucket.id, &bucket);
     if (code != CLI_OK)
         return code;
     if (cli_talks(t->cli))
         printf("Bucket %s accepts writes%s.\n", t->name, was_paused ? " again" : "");
-    v = view(t, &bucket, t->policy, t->state);
+    v = bucket_task_view(t, &bucket, t->policy, t->state);
     return cli_is_json(t->cli) ? cli_json_print(t->cli, status_bucket_view_json(&v)) : CLI_OK;
 }
 
 /* ---- drop -------------------------------------------------------------------------------- */
 
-static uint64_t grace_of(const struct task *t)
+static uint64_t grace_of(const struct bucket_task *t)
 {
     return t->cli->opt.of[OPT_NOW] ? 0 : t->told.trash_ms;
 }
@@ -496,11 +187,11 @@ static void print_loss(const struct status_bucket_view *v, uint64_t grace_ms)
         layout_words("", 0,
                      "Dropping bucket %s moves %s record%s to the trash. For %s, `quoit admin "
                      "bucket undrop %s` brings it back.",
-                     v->bucket.name, v->is_counted ? show_records(v).s : "its",
+                     v->bucket.name, v->is_counted ? bucket_list_records_text(v).s : "its",
                      text_plural(v->n_records), ttl_show(grace_ms).s, v->bucket.name);
     else if (v->is_counted)
         layout_words("", 0, "Dropping bucket %s permanently deletes %s record%s (%s).",
-                     v->bucket.name, show_records(v).s, text_plural(v->n_records),
+                     v->bucket.name, bucket_list_records_text(v).s, text_plural(v->n_records),
                      text_bytes(v->n_bytes).s);
     else
         layout_words(
@@ -509,13 +200,13 @@ static void print_loss(const struct status_bucket_view *v, uint64_t grace_ms)
             v->bucket.name);
 }
 
-static int drop_json(const struct task *t, const struct status_bucket_view *v, bool dropped)
+static int drop_json(const struct bucket_task *t, const struct status_bucket_view *v, bool dropped)
 {
     return cli_json_print(t->cli,
                           fields_add(status_bucket_view_json(v), field_bool("dropped", dropped)));
 }
 
-static int drop(struct task *t)
+static int drop(struct bucket_task *t)
 {
     bool json = cli_is_json(t->cli), talks = cli_talks(t->cli);
     struct quoit_bucket bucket = {0};
@@ -526,14 +217,14 @@ static int drop(struct task *t)
         report("%s: refused, nothing was changed: the default bucket cannot be dropped.", t->what);
         return CLI_SAFETY;
     }
-    code = give_and_find(t, BUCKET_FIND, 0, &bucket);
+    code = bucket_task_give_and_find(t, BUCKET_FIND, 0, &bucket);
     if (code != CLI_OK)
         return code;
-    count(t, &bucket, 1);
-    v = view(t, &bucket, t->policy, t->state);
+    bucket_task_count(t, &bucket, 1);
+    v = bucket_task_view(t, &bucket, t->policy, t->state);
     if (talks) {
         print_loss(&v, grace_of(t));
-        fetch_indexes(t, bucket.id, false);
+        bucket_task_fetch_indexes(t, bucket.id, false);
     }
     if (t->indexes.n_indexes > 0)
         layout_words("", 0, "It also drops %s.", index_names(&t->indexes).s);
@@ -542,7 +233,7 @@ static int drop(struct task *t)
     trash_advise(t->cli, grace_of(t));
     code = confirm(t->cli, text_format("Drop bucket %s?", t->name).s);
     if (code == CLI_OK)
-        code = give(t, BUCKET_DROP, bucket.id);
+        code = bucket_task_give(t, BUCKET_DROP, bucket.id);
     if (code != CLI_OK)
         return code;
     if (talks)
@@ -550,7 +241,7 @@ static int drop(struct task *t)
     return json ? drop_json(t, &v, true) : CLI_OK;
 }
 
-static int undrop(struct task *t)
+static int undrop(struct bucket_task *t)
 {
     return trash_undrop_bucket(t->cli, t->what, t->name);
 }
@@ -566,7 +257,7 @@ static bool names_scheme(const struct cli *cli)
            of[OPT_EVERY];
 }
 
-static int copy(struct task *t)
+static int copy(struct bucket_task *t)
 {
     struct copy_asked asked = {.layout = &t->layout.asked, .kind = t->kind, .feed_ms = t->feed_ms};
 
@@ -579,7 +270,7 @@ static int copy(struct task *t)
 
 static const struct action {
     struct verb verb;
-    int (*run)(struct task *t);
+    int (*run)(struct bucket_task *t);
 } actions[] = {
     {{.name = "list",
       .usage = "",
@@ -589,7 +280,7 @@ static const struct action {
                "sizes also include tombstones; * marks a bucket that may have expired records.",
       .examples = "  quoit admin bucket list\n"
                   "  quoit admin bucket list -o json\n"},
-     list},
+     bucket_list_all},
     {{.name = "create",
       .usage = "NAME",
       .summary = "Create a bucket.",
@@ -636,7 +327,7 @@ static const struct action {
                "shows the partitions of a bucket that was created with --by.",
       .examples = "  quoit admin bucket show cache\n"
                   "  quoit admin bucket show cache -o json\n"},
-     show},
+     bucket_list_one},
     {{.name = "set",
       .usage = "NAME",
       .summary = "Change a bucket's time to live, change feed or policy.",
@@ -703,7 +394,7 @@ static const struct action {
      undrop},
 };
 
-static int check_line(const struct task *t, const struct action *action)
+static int check_line(const struct bucket_task *t, const struct action *action)
 {
     const struct cli *cli = t->cli;
     char verb[32];
@@ -715,7 +406,7 @@ static int check_line(const struct task *t, const struct action *action)
         return report_usage(cli, "%s does not take --bucket; a bucket's NAME is an argument", verb);
     if (action->run != copy && cli->opt.n_args > 3)
         return report_usage(cli, "admin bucket: too many arguments; quote what belongs together");
-    if (action->run == list)
+    if (action->run == bucket_list_all)
         return t->name ? report_usage(cli, "%s takes no NAME; `show NAME` does", verb) : CLI_OK;
     if (!t->name)
         return report_usage(cli, "%s needs the NAME of the bucket", verb);
@@ -726,7 +417,7 @@ static int check_line(const struct task *t, const struct action *action)
     return CLI_OK;
 }
 
-static int read_feed(struct task *t)
+static int read_feed(struct bucket_task *t)
 {
     const char *text = t->cli->opt.of[OPT_FEED];
 
@@ -739,7 +430,7 @@ static int read_feed(struct task *t)
     return CLI_OK;
 }
 
-static int read_setting(struct task *t)
+static int read_setting(struct bucket_task *t)
 {
     if (bucket_policy_read(t->cli, &t->layout.policy, &t->layout.fields) != CLI_OK)
         return CLI_USAGE;
@@ -755,12 +446,12 @@ static int cmd_admin_bucket(struct cli *cli)
 {
     const char *word = cli->opt.n_args > 1 ? cli->opt.args[1] : "list";
     const struct action *action = verb_action_find(cli->verb, word);
-    struct task t = {.cli = cli,
-                     .name = cli->opt.n_args > 2 ? cli->opt.args[2] : NULL,
-                     .told.size = sizeof(t.told),
-                     .map.size = sizeof(t.map),
-                     .indexes.size = sizeof(t.indexes),
-                     .activity.size = sizeof(t.activity)};
+    struct bucket_task t = {.cli = cli,
+                            .name = cli->opt.n_args > 2 ? cli->opt.args[2] : NULL,
+                            .told.size = sizeof(t.told),
+                            .map.size = sizeof(t.map),
+                            .indexes.size = sizeof(t.indexes),
+                            .activity.size = sizeof(t.activity)};
     int code;
 
     if (!action)
