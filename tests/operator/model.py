@@ -238,7 +238,11 @@ def restore(o, cluster, images, mode=None, name=None, new_name=None, tenant=None
         o.may_refuse_if(tenant and all(None in v for v in records.values()), "it may have none")
         bucket = prepare_bucket(o, cluster, new_name or title, saved[-1], mode, tenant)
         was_empty = not bucket.of(tenant)
+        filled = {t: bucket.moved.pop(t) for t in bucket.unfilled & saved[-1].moved.keys()
+                  if tenant in (None, t) and t in bucket.moved}
         restore_records(o, bucket, records, saved[-1].deleted, mode, tenant)
+        bucket.moved |= filled
+        bucket.unfilled -= filled.keys()
         if was_empty:  # tenants that had moved away are read-only again
             bucket.moved |= {t: home for t, home in saved[-1].moved.items() if tenant in (None, t)}
     if not name and whole.identity != c.identity:
@@ -253,6 +257,7 @@ def prepare_bucket(o, cluster, name, saved, mode, tenant):
     if not bucket:
         bucket = o[cluster].buckets[name] = Bucket(saved.is_strong, saved.has_tenants)
         bucket.closed = set(saved.closed)
+        bucket.moved, bucket.unfilled = dict(saved.moved), set(saved.moved)
         return bucket
     o.refuse_if(bucket.source, f"{name} is a standby")
     o.refuse_if(bucket.of(tenant) and not mode, f"{name} has records")

@@ -41,6 +41,7 @@ class Bucket:
     source: int = 0            # the identity of the cluster whose standby it is
     was_promoted: bool = False
     moved: dict = a(dict)      # tenant: the identity of the cluster to which it has moved
+    unfilled: set = a(set)     # moved tenants that a restore has created without their records
     stranded: dict = a(dict)   # writes at `one` that only a node which is down has
 
     def set(self, key, *values):

@@ -16,8 +16,8 @@ enum fate {
     IS_FENCED
 };
 
-static enum fate fate_of(const struct restore *r, const struct target *t,
-                         const struct standby_tenant *tenant)
+static bool is_restored(const struct restore *r, const struct target *t,
+                        const struct standby_tenant *tenant, bool *ret_is_whole)
 {
     CLEANUP(key_range_deinit) struct key_range keys = {0};
     uint8_t prefix[LIMIT_KEY_BYTES + 1];
@@ -27,7 +27,28 @@ static enum fate fate_of(const struct restore *r, const struct target *t,
     if (!key_range_init(&keys, slice_of(prefix, min_u64(len, LIMIT_KEY_BYTES)),
                         (struct order_span){0}) ||
         order_span_is_empty(order_span_common(key_range_span(&keys), key_range_span(&r->keys))))
-        return NOT_RESTORED;
+        return false;
+    *ret_is_whole = key_range_covers(key_range_span(&r->keys), key_range_span(&keys));
+    return true;
+}
+
+/* True if the tenant is open in a bucket that this restore creates, or an interrupted one has. */
+static bool is_created_open(const struct restore *r, const struct target *t,
+                            const struct standby_tenant *tenant)
+{
+    if (!t->existed)
+        return !definition_closes(&t->definition, tenant->prefix);
+    return standby_tenant_is_loading(r->cli, t->id, &(struct standby_tenant){.primary = ""}) &&
+           !definition_closes(&t->there, tenant->prefix);
+}
+
+static enum fate fate_of(const struct restore *r, const struct target *t,
+                         const struct standby_tenant *tenant)
+{
+    bool is_whole;
+
+    if (!is_restored(r, t, tenant, &is_whole))
+        return is_created_open(r, t, tenant) ? IS_FENCED : NOT_RESTORED;
     if (t->existed && standby_tenant_is_loading(r->cli, t->id, tenant))
         return IS_FENCED;
     if (standby_tenants_find(&t->there.standby_tenants, tenant->prefix))
@@ -35,8 +56,7 @@ static enum fate fate_of(const struct restore *r, const struct target *t,
     if (t->existed && t->there.scheme == t->definition.scheme &&
         definition_closes(&t->there, tenant->prefix))
         return IS_FENCED; /* it was dropped, so it is not in use even if its neighbours are */
-    if (t->existed && (t->has_records || t->there.scheme != t->definition.scheme ||
-                       !key_range_covers(key_range_span(&r->keys), key_range_span(&keys))))
+    if (t->existed && (t->has_records || t->there.scheme != t->definition.scheme || !is_whole))
         return KEEPS_ROLE;
     return IS_FENCED;
 }
@@ -94,8 +114,9 @@ int tenants_fence(struct restore *r, const struct target *t, enum tenant_fence f
     if (all->n > 0 && standby_tenants_release(r->cli, t->id, all, &result) < 0)
         return outcome_failed(r, text_format("fencing the moved tenants of %s", t->name).s,
                               &result);
-    for (size_t i = 0; i < all->n; i++)
-        if (standby_tenant_fence(r->cli, t->id, &all->list[i], fence, &result) < 0)
+    for (size_t i = 0; i < all->n; i++) /* one that stays empty is left to a later restore */
+        if ((fence == TENANT_LOADING || is_restored(r, t, &all->list[i], &(bool){false})) &&
+            standby_tenant_fence(r->cli, t->id, &all->list[i], fence, &result) < 0)
             return outcome_failed(r, text_format("fencing a moved tenant of %s", t->name).s,
                                   &result);
     return CLI_OK;

@@ -608,6 +608,16 @@ def a_restore_that_is_killed_after_any_order_leaves_a_moved_tenant_read_only():
             equal({(s.prefix, s.mirror) for s in client.call(standby={}).standbys}, {(b"acme", 0)})
 
 
+def a_restore_of_other_keys_creates_a_moved_tenant_read_only():
+    folder = rig.scratch() / "runs"
+    with two_clusters(1) as (a, b), rig.Cluster(1) as c:
+        move_acme(a, c)
+        a.run("backup -b users", folder)
+        for prefix, found in ("bolt:", ["bolt:1"]), ("acme:", ["acme:1", "bolt:1"]):
+            b.run(f"restore -b users --prefix {prefix}", folder)
+            equal((sorted(b.run("ls -b users").split()), writable_tenants(b)), (found, ["bolt"]))
+
+
 def a_moved_tenant_that_was_dropped_comes_back_read_only():
     folder = rig.scratch() / "runs"
     with two_clusters(1) as (a, c):
@@ -776,6 +786,7 @@ if __name__ == "__main__":
           a_moved_tenant_stays_read_only_in_a_restore_and_a_copy,
           a_moved_tenant_is_read_only_before_its_records_arrive,
           a_restore_that_is_killed_after_any_order_leaves_a_moved_tenant_read_only,
+          a_restore_of_other_keys_creates_a_moved_tenant_read_only,
           a_moved_tenant_that_was_dropped_comes_back_read_only,
           a_restore_that_would_change_a_moved_tenant_changes_nothing,
           draining_waits_for_every_member_and_keeps_the_fence_versions,
