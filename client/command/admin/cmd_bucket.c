@@ -332,7 +332,8 @@ static const struct action {
       .usage = "NAME",
       .summary = "Change a bucket's time to live, change feed or policy.",
       .about = "Changes only the options that you give; `quoit admin bucket create --help`\n"
-               "explains them. To change the kind or the scheme, use `quoit admin bucket copy`.\n\n"
+               "explains them, and brackets show its defaults. To change the kind or the scheme,\n"
+               "use `quoit admin bucket copy`.\n\n"
                "A new --ttl affects only later puts. --feed off invalidates all resume tokens.\n"
                "In a time bucket, --parts, --replicas and --on apply only to periods that are\n"
                "not open yet. If a new --keep would delete existing records, the command asks\n"
@@ -353,9 +354,9 @@ static const struct action {
       .summary = "Copy a live bucket, and optionally cut over to the copy.",
       .about = "Copies all records and indexes to the bucket NEW while clients keep writing. If\n"
                "you give options of `quoit admin bucket create`, it creates NEW, which inherits\n"
-               "all other settings from NAME, including the partitioning scheme and pins. The\n"
-               "plan lists every difference. All nodes must be up. To retry after a failure, add\n"
-               "--overwrite.\n\n"
+               "all other settings from NAME, including the partitioning scheme and pins, in\n"
+               "place of the defaults in brackets. The plan lists every difference. All nodes\n"
+               "must be up. To retry after a failure, add --overwrite.\n\n"
                "--switch adds a cutover: once the indexes are ready, writes pause for up to 3 s,\n"
                "and the two buckets swap names, permissions and limits. Use it to change a\n"
                "bucket's kind, scheme or replication factor.",
