@@ -198,32 +198,48 @@ static int store_token(struct worker *w, struct turn *turn, const struct extent 
 
 /* ---- a page -------------------------------------------------------------------------------- */
 
+static void set_stop(struct span *s, struct blob *stop)
+{
+    blob_unref(s->stop);
+    s->stop = blob_ref(stop);
+}
+
+/* A pass that is to stop early leaves the later keys to the journal, and so keeps its position. */
 static void begin_pass(struct worker *w, struct span *s)
 {
     s->owes_pass = false;
     s->is_passing = true;
     s->begun_ms = w->now_ms;
-    s->position = journal_position(w);
+    s->position = s->stop ? s->position : journal_position(w);
     s->floor = floor_settled(w, s->partition);
     s->floor_timeline = timeline_of(w, s->partition);
 }
 
-static void end_pass(struct span *s)
+static void end_pass(struct worker *w, struct span *s, bool is_stopped)
 {
     s->is_passing = false;
     s->is_whole = s->has_passed = true;
+    s->owed_ms = s->owes_pass ? s->begun_ms : UINT64_MAX;
+    if (!s->owes_pass)
+        set_stop(s, NULL);
+    if (is_stopped) { /* its own floor holds only for the keys that it has read (F1) */
+        follow_rise(w, s);
+        return;
+    }
     s->time = max_u64(s->time, s->floor);
     s->timeline = timeline_later(s->timeline, s->floor_timeline);
-    s->owed_ms = s->owes_pass ? s->begun_ms : UINT64_MAX;
 }
 
 /* All entries up to the turn's cursor are acknowledged. 0 or ERR_NO_MEMORY. */
-static int move_on(struct span *s, const struct turn *turn)
+static int move_on(struct worker *w, struct span *s, const struct turn *turn)
 {
+    struct slice next = slice_of(turn->cursor, turn->cursor_len);
+    bool is_stopped = s->stop && !s->owes_pass &&
+                      scan_cursor_has_reached(w, s->indexer->bucket, next, blob_slice(s->stop));
     struct blob *cursor = NULL;
 
-    if (turn->cursor_len > 0) {
-        cursor = blob_copy(slice_of(turn->cursor, turn->cursor_len));
+    if (next.len > 0 && !is_stopped) {
+        cursor = blob_copy(next);
         if (!cursor)
             return ERR_NO_MEMORY;
     }
@@ -231,7 +247,7 @@ static int move_on(struct span *s, const struct turn *turn)
     s->cursor = cursor;
     s->is_held = false;
     if (!cursor)
-        end_pass(s);
+        end_pass(w, s, is_stopped);
     return 0;
 }
 
@@ -241,7 +257,7 @@ static void end_page(struct worker *w, struct turn *turn)
     uint64_t rest_ms = s->is_whole ? min_u64(w->now_ms - turn->ms, PASS_REST_MAX_MS) : 0;
 
     if (!turn->error && s->indexer)
-        turn->error = move_on(s, turn);
+        turn->error = move_on(w, s, turn);
     s->is_held |= turn->error && turn->error != ERR_OVERLOADED;
     end_turn(w, turn, rest_ms);
 }
@@ -346,6 +362,9 @@ static int read_page(struct worker *w, struct turn *turn, const struct extent *e
                                .timeline = s->timeline};
     struct wire_request req = {.op = OP_SCAN, .level = LEVEL_QUORUM, .key.bucket = f->bucket};
 
+    if (s->has_new_gap)
+        set_stop(s, s->cursor);
+    s->has_new_gap = false;
     if (!s->is_passing)
         begin_pass(w, s);
     pace_page(w, turn);

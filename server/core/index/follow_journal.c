@@ -84,9 +84,9 @@ void follow_free(struct follow *f)
 /* ---- floors -------------------------------------------------------------------------------- */
 
 /* All keys before the floor are fed, unless there was a gap. */
-static void rise(struct worker *w, struct span *s)
+void follow_rise(struct worker *w, struct span *s)
 {
-    if (s->owes_pass)
+    if (s->owes_pass || s->n_before > 0)
         return;
     if (s->is_passing) {
         s->floor = max_u64(s->floor, s->rise);
@@ -104,8 +104,7 @@ static void take_floor(struct worker *w, struct span *s, const struct journal_en
     s->rise_timeline = journal_timeline(w->journal, e);
     s->rise_at = e->at;
     s->n_before = s->n_keys;
-    if (s->n_before == 0)
-        rise(w, s);
+    follow_rise(w, s);
 }
 
 /* ---- a job --------------------------------------------------------------------------------- */
@@ -121,7 +120,7 @@ static void end_job(struct worker *w, struct job *job)
             continue;
         s->n_keys--;
         if (job->at < s->rise_at && --s->n_before == 0)
-            rise(w, s);
+            follow_rise(w, s);
     }
     f->weight -= job->n_spans;
     f->bytes -= job->value_len;

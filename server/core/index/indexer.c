@@ -22,6 +22,7 @@ bool indexer_span_release(struct span *s)
 
     if (--s->n_users == 0) {
         blob_unref(s->cursor);
+        blob_unref(s->stop);
         free(s);
     }
     return lives;
@@ -29,7 +30,7 @@ bool indexer_span_release(struct span *s)
 
 void indexer_span_note_gap(struct worker *w, struct span *s, uint64_t since_ms)
 {
-    s->owes_pass = true;
+    s->owes_pass = s->has_new_gap = true;
     s->owed_ms = min_u64(s->owed_ms, since_ms);
     backfill_want(w, s);
 }

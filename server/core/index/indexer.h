@@ -9,7 +9,8 @@
  *                                     '---- a gap ---+----------------------'
  *
  * A gap does not abort a running pass. So every pass finishes, however often the journal is lost,
- * and the span's time advances.
+ * and the span's time advances. The pages that it begins after a gap already cover that gap for
+ * their keys. So the next pass *stops* where those began, unless there is a further gap.
  */
 #ifndef QUOIT_CORE_INDEXER_H
 #define QUOIT_CORE_INDEXER_H
@@ -55,10 +56,12 @@ struct span {
     struct list link; /* in indexers.queues or indexers.resting */
     bool owes_pass, is_passing, has_passed;
     bool has_turn, has_just_stored;
+    bool has_new_gap; /* no page has begun since the last one */
     uint32_t n_failures;
     uint64_t due_ms, begun_ms;
     uint64_t floor;                      /* `time` at the end of the pass */
     struct blob *cursor;                 /* NULL: at the start */
+    struct blob *stop;                   /* later keys are read after the last gap; NULL: none is */
     struct wire_timeline floor_timeline; /* `timeline` at the end of the pass */
 };
 
@@ -132,6 +135,8 @@ struct follow *follow_new(const struct worker *w);
 void follow_free(struct follow *f);
 uint64_t follow_deadline_ms(const struct worker *w);
 void follow_go_on(struct worker *w);
+/* Applies the journal's last floor to the span, unless a gap or an earlier job is open. */
+void follow_rise(struct worker *w, struct span *s);
 /* When the oldest key that the indexer may not have finished was stored; UINT64_MAX: it has
  * none. */
 uint64_t follow_oldest_ms(const struct worker *w, const struct indexer *indexer);

@@ -345,6 +345,29 @@ size_t scan_cursor_after(const struct worker *w, const struct key *key, uint8_t 
     return store_cursor_encode(ring_token(w->ring, key), key, to);
 }
 
+/* False: the cursor names no record. */
+static bool read_place(const struct worker *w, uint32_t bucket, struct slice bytes,
+                       struct cursor *room, struct scan_place *ret)
+{
+    ret->key = &room->key;
+    if (!bucket_is_own(bucket))
+        return store_cursor_decode(bytes, &ret->token, &room->key) == 0;
+    if (!cursor_read(bytes, room) || room->kind != CURSOR_RECORD)
+        return false;
+    ret->token = ring_token(w->ring, &room->key);
+    return true;
+}
+
+bool scan_cursor_has_reached(const struct worker *w, uint32_t bucket, struct slice cursor,
+                             struct slice goal)
+{
+    struct cursor rooms[2];
+    struct scan_place a, b;
+
+    return read_place(w, bucket, cursor, &rooms[0], &a) &&
+           read_place(w, bucket, goal, &rooms[1], &b) && place_order(&a, &b) >= 0;
+}
+
 static void take_kept(struct merger *m, const struct scan_route *aim)
 {
     for (size_t i = 0; i < aim->n_kept; i++) {

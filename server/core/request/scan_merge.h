@@ -41,6 +41,9 @@ struct scan_merged {
 
 /* Writes the cursor with which a client goes on after a record, and returns its length. */
 size_t scan_cursor_after(const struct worker *w, const struct key *key, uint8_t *to);
+/* For two cursors of forward scans of one partition. False also if one of them names no record. */
+bool scan_cursor_has_reached(const struct worker *w, uint32_t bucket, struct slice cursor,
+                             struct slice goal);
 /* Merges the pages of the slots that are DONE, behind the records that the scan's aim has kept. The
  * records borrow from these. */
 void scan_merge(const struct worker *w, const struct op *op, struct scan_merged *page);

@@ -157,6 +157,95 @@ static void a_journal_that_is_lost_again_and_again_does_not_starve_the_build(voi
     assert_entries(id, 0, 200);
 }
 
+#define BULK_RECORDS 400u
+
+/* A rewrite of all records that overruns the journal. */
+static void rewrite_in_bulk(uint32_t number)
+{
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++) {
+        for (uint32_t n = 0; n < BULK_RECORDS; n++)
+            cluster_write_record(s.c, node, key_of(n), 0, document(number), false);
+        journal_note_gap(s.c->workers[node], s.row);
+    }
+    cluster_pass(s.c, CLUSTER_TICK_MS);
+}
+
+static void release_pages_until(uint32_t n_entries)
+{
+    for (uint32_t i = 0; s.n_entry_puts < 2 * n_entries; i++) {
+        assert_true(i < BULK_RECORDS);
+        s.n_pages_spared = 2;
+        cluster_release(s.c);
+        cluster_pass(s.c, CLUSTER_TICK_MS);
+    }
+}
+
+static void await_bulk(uint32_t id, uint32_t number)
+{
+    s.holds_pages = false;
+    cluster_release(s.c);
+    await_fed(id);
+    for (uint32_t n = 0; n < BULK_RECORDS; n++)
+        assert_true(has_entry(id, n, number));
+}
+
+static void a_gap_during_a_pass_repeats_only_what_that_has_read(void **state)
+{
+    for (uint32_t i = 0; i < 4; i++) {
+        uint32_t id, is_interrupted = i % 2;
+
+        begin_with((struct cluster_options){0}, i / 2 ? SCHEME_HASH : SCHEME_RANGE, BUCKET_LWW);
+        id = build("a");
+        s.holds_pages = true;
+        rewrite_in_bulk(1);
+        release_pages_until(BULK_RECORDS / 4);
+        rewrite_in_bulk(2);
+        if (is_interrupted) { /* the second pass, which then may not stop early */
+            release_pages_until(BULK_RECORDS + 1);
+            rewrite_in_bulk(3);
+        }
+        await_bulk(id, 2 + is_interrupted);
+        assert_in_range(s.n_entry_puts / 2, 0, (1 + is_interrupted) * BULK_RECORDS + 200);
+        end(NULL);
+    }
+}
+
+static void a_pass_that_stops_early_leaves_later_keys_to_the_journal(void **state)
+{
+    uint32_t id;
+
+    begin();
+    id = build("a");
+    s.holds_pages = true;
+    rewrite_in_bulk(1);
+    release_pages_until(BULK_RECORDS / 4);
+    rewrite_in_bulk(2);
+    for (uint32_t number = 3; s.n_entry_puts < 2 * (BULK_RECORDS + 100); number++) {
+        put(BULK_RECORDS / 2, number);
+        release_pages_until(s.n_entry_puts / 2 + 1);
+        assert_true(has_entry(id, BULK_RECORDS / 2, number));
+    }
+}
+
+static void a_pass_that_stops_early_takes_the_floors_that_came_meanwhile(void **state)
+{
+    uint32_t id;
+
+    begin();
+    id = build("a");
+    s.holds_pages = true;
+    rewrite_in_bulk(1);
+    release_pages_until(BULK_RECORDS / 4);
+    rewrite_in_bulk(2);
+    let_settle();
+    await_bulk(id, 2);
+    cluster_pass(s.c, CLUSTER_TICK_MS);
+    s.n_entry_puts = 0;
+    cluster_restart(s.c, 0);
+    await_fed(id);
+    assert_int_equal(s.n_entry_puts, 0);
+}
+
 /* ---- faults -------------------------------------------------------------------------------- */
 
 static void a_build_has_no_token_before_its_entries_are_acknowledged(void **state)
@@ -644,6 +733,9 @@ int main(void)
         TEST(a_record_that_one_slot_holds_is_fed_whenever_it_comes),
         TEST(an_idle_index_writes_nothing_and_a_restart_repeats_nothing),
         TEST(a_journal_that_is_lost_again_and_again_does_not_starve_the_build),
+        TEST(a_gap_during_a_pass_repeats_only_what_that_has_read),
+        TEST(a_pass_that_stops_early_leaves_later_keys_to_the_journal),
+        TEST(a_pass_that_stops_early_takes_the_floors_that_came_meanwhile),
         TEST(a_build_has_no_token_before_its_entries_are_acknowledged),
         TEST(a_token_does_not_pass_a_put_that_hangs_or_has_failed),
         TEST(a_key_that_cannot_be_read_holds_up_only_its_partition),
