@@ -3,6 +3,7 @@
 #include "server/core/redis/context.h"
 
 #include "proto/base/err.h"
+#include "proto/base/hash_index.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -10,9 +11,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+uint16_t *context_slot(struct redis_context *t, struct slice name)
+{
+    uint64_t hash = hash_index_hash(t->index, name);
+    uint16_t *slot;
+
+    do {
+        slot = hash_index_probe(t->index, &hash);
+        t->n_probes++;
+    } while (*slot && !slice_equal(t->in->keys[*slot - 1].name, name));
+    return slot;
+}
+
 /* Keys are mostly named in the order of the input, so the search begins at the last one found. */
 struct redis_key *context_find(struct redis_context *t, struct slice name)
 {
+    if (t->index) {
+        uint16_t number = *context_slot(t, name);
+
+        return number ? &t->in->keys[number - 1] : NULL;
+    }
     for (size_t i = 0; i < t->in->n_keys; i++) {
         if (slice_equal(t->in->keys[t->n_found].name, name))
             return &t->in->keys[t->n_found];

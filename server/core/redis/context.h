@@ -25,6 +25,8 @@ struct context_marks {
     uint32_t at[CONTEXT_MARKS];
 };
 
+struct hash_index;
+
 struct redis_context {
     const struct redis_input *in;
     struct resp out;
@@ -34,10 +36,12 @@ struct redis_context {
     enum redis_id id;            /* these four are of the present command */
     const struct slice *args;
     size_t n_args;
-    struct redis_key *key; /* its first */
-    size_t n_found;        /* context_find searches from here */
-    uint64_t script_work;  /* what counts as spent of the budget of this run's scripts */
-    bool has_short_budget; /* see eval.c */
+    struct redis_key *key;          /* its first */
+    size_t n_found;                 /* context_find searches from here */
+    const struct hash_index *index; /* of the keys, for a script that has many; else NULL */
+    size_t n_probes;                /* of that index, so far */
+    uint64_t script_work;           /* what counts as spent of the budget of this run's scripts */
+    bool has_short_budget;          /* see eval.c */
     /* What commands on hashes and sets have done, for which a script is charged. */
     size_t n_entries_read, name_bytes_read, bytes_copied;
 };
@@ -47,6 +51,8 @@ void context_run(struct redis_context *t, const struct redis_call *call);
 
 /* NULL only before the command runs: the key is not in the input. */
 struct redis_key *context_find(struct redis_context *t, struct slice name);
+/* The slot of `index` that has the key, or else the free one for it. */
+uint16_t *context_slot(struct redis_context *t, struct slice name);
 
 static inline bool context_exists(const struct redis_key *key)
 {

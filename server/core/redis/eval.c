@@ -8,6 +8,7 @@
  * run that needs more fails with OVERLOADED, and is retried. Short scripts never wait.
  */
 #include "proto/base/err.h"
+#include "proto/base/hash_index.h"
 #include "server/core/redis/context.h"
 #include "server/core/redis/interpreter.h"
 
@@ -22,6 +23,7 @@
 /* The work of commands, in the interpreter's units. */
 #define WORK_PER_WORD 200u /* to sort it among the fields of a hash */
 #define WORK_PER_KEY_COMPARED 10u
+#define WORK_PER_BYTE_HASHED 4u /* a command looks its key up several times */
 #define WORK_PER_ENTRY_READ 20u /* of a hash or set */
 #define WORK_PER_GLOB_STEP 3u
 #define WORK_PER_FLOAT_DIGIT 100u
@@ -35,6 +37,7 @@ struct script {
     struct redis_context *run;
     struct redis_input in; /* the copies */
     struct context_marks marks;
+    struct hash_index index; /* of the copies; without slots if they are few */
 };
 
 /* ---- the commands of a script -------------------------------------------------------------- */
@@ -73,9 +76,13 @@ static bool admit(struct redis_context *t, const struct redis_call *call, uint64
     for (size_t i = 0, n = redis_command_count_keys(call); i < n && *work <= INTERPRETER_WORK_MAX;
          i++) {
         struct slice name = redis_command_key_at(call, i);
+        size_t n_before = t->n_probes;
+        bool is_found = context_find(t, name);
 
-        *work += t->in->n_keys * WORK_PER_KEY_COMPARED;
-        if (!context_find(t, name)) {
+        *work += t->index ? (t->n_probes - n_before) * WORK_PER_KEY_COMPARED +
+                                name.len * WORK_PER_BYTE_HASHED
+                          : t->in->n_keys * WORK_PER_KEY_COMPARED;
+        if (!is_found) {
             resp_error(&t->out, "ERR the script uses the key '%.*s', which is not among its KEYS",
                        RESP_SHOWN(name, SHOWN_BYTES));
             return false;
@@ -115,7 +122,11 @@ static size_t float_digits(const struct redis_context *t, size_t old_len)
 
 static void run_on_keys(struct script *s, const struct redis_call *call, struct resp *out)
 {
-    struct redis_context t = {.in = &s->in, .out = *out, .seed = s->run->seed, .marks = &s->marks};
+    struct redis_context t = {.in = &s->in,
+                              .out = *out,
+                              .seed = s->run->seed,
+                              .marks = &s->marks,
+                              .index = s->index.slots ? &s->index : NULL};
     uint64_t *work = &s->run->script_work;
 
     if (admit(&t, call, work)) {
@@ -166,13 +177,21 @@ static bool copy_keys(struct script *s, const struct slice *names, size_t n)
     struct redis_context copies = {.in = &s->in};
 
     s->in.n_keys = 0;
-    s->in.keys = malloc(max_u64(n, 1) * sizeof *s->in.keys);
+    s->in.keys = malloc(n * sizeof *s->in.keys + HASH_INDEX_SLOTS(n) * sizeof(uint16_t));
     if (!s->in.keys)
         return false;
-    for (size_t i = 0; i < n; i++)
-        if (!context_find(&copies, names[i]))
-            s->in.keys[s->in.n_keys++] =
-                (struct redis_key){.name = names[i], .next = context_find(s->run, names[i])->next};
+    if (n > LIMIT_TXN_SMALL_ITEMS) {
+        s->index = hash_index_empty((uint16_t *)(void *)&s->in.keys[n], n);
+        copies.index = &s->index;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (context_find(&copies, names[i]))
+            continue;
+        s->in.keys[s->in.n_keys++] =
+            (struct redis_key){.name = names[i], .next = context_find(s->run, names[i])->next};
+        if (copies.index)
+            *context_slot(&copies, names[i]) = (uint16_t)s->in.n_keys;
+    }
     return true;
 }
 

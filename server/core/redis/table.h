@@ -38,7 +38,7 @@
     X(ECHO, "echo", 2, NONE, 0, CONNECTION, NULL, "")                                              \
     X(EVAL, "eval", -3, COUNTED, REDIS_WRITES | REDIS_CLOCK, RUN, eval_run,                        \
       "A script can access only the keys that are passed in KEYS, and at most 1,000 of them. "     \
-      "Its work limit suffices for one command on each of 500 keys.")                              \
+      "Its work limit suffices for a simple command on each of them.")                             \
     X(EVAL_RO, "eval_ro", -3, COUNTED, REDIS_READS | REDIS_CLOCK, RUN, eval_run, "As EVAL.")       \
     X(EVALSHA, "evalsha", -3, COUNTED, REDIS_WRITES | REDIS_CLOCK, RUN, eval_run, "As EVAL.")      \
     X(EVALSHA_RO, "evalsha_ro", -3, COUNTED, REDIS_READS | REDIS_CLOCK, RUN, eval_run, "As EVAL.") \

@@ -86,8 +86,13 @@ def long_scripts_take_turns_and_endless_ones_write_nothing():
         equal(r("EXISTS", "a", "b"), 0)
         equal(multi(r, *[("EVAL", COUNT, 1, "a")] * 40), [*range(1, 41)])
         has(r("EVAL", COUNT, 1001, *range(1001)), "up to 1,000 keys")
-        equal(r("EVAL", COUNT, 500, *range(500)), 1)
-        equal(r("EVAL", "return redis.call('incr', KEYS[1000])", 1000, *range(1000)), 1)
+        equal(r("EVAL", COUNT, 1000, *range(1000)), 1)
+        equal(r("EVAL", "return redis.call('incr', KEYS[1000])", 1000, *range(1000)), 2)
+        keys = [f"app:session:{i:020}" for i in range(1000)]
+        for script in ("for i, k in ipairs(KEYS) do redis.call('set', k, k, 'ex', '600') end",
+                       "for i = #KEYS, 1, -1 do redis.call('get', KEYS[i]) end"):
+            equal(r("EVAL", script, 1000, *keys), None)
+        equal(r("EVAL", "return redis.call('del', unpack(KEYS))", 1000, *keys), 1000)
         for name, keys in PLACES:
             before, now = r("TIME"), r(name, "return redis.call('time')", len(keys), *keys)
             check(int(before[0]) - 1 <= int(now[0]) <= int(r("TIME")[0]) + 1, f"TIME is {now}")
