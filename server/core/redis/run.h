@@ -21,8 +21,9 @@
 /* Length of the values that a run has made, together: 100 SETRANGEs could make 800 MiB. */
 #define REDIS_OWNED_BYTES_MAX (2u * LIMIT_VALUE_BYTES)
 
-/* Commands in a run: one for each key of a transaction. Below level 6, LIMIT_TXN_SMALL_ITEMS. */
-#define REDIS_COMMANDS_MAX 1000u
+/* Commands in a run: two for each key of a transaction, such as a SET and an EXPIRE. At level 6,
+ * LIMIT_TXN_ITEMS; below it, LIMIT_TXN_SMALL_ITEMS. */
+#define REDIS_COMMANDS_MAX 2000u
 
 /* Each returns the end of what it has written.
  * Only calls of REDIS_BY_RUN are encoded. */

@@ -91,9 +91,10 @@
       "Takes up to 1,000 keys and 4 MiB. If some of the keys exist and their stored values "       \
       "exceed 4 MiB together, it returns an error instead of 0.")                                  \
     X(MULTI, "multi", 1, NONE, 0, MULTI, NULL,                                                     \
-      "Takes up to 1,000 keys and 4 MiB. Its commands may name keys 1,000 times in all, "          \
-      "counting repeats. With `quoitd --redis-split-batches on`, a larger MULTI without WATCH "    \
-      "runs in parts, each of which is atomic.")                                                   \
+      "Takes up to 1,000 keys and 4 MiB. Its commands may name keys 2,000 times in all, "          \
+      "counting repeats, or 1,000 times at level 6. With `quoitd --redis-split-batches on`, a "    \
+      "MULTI without WATCH that exceeds 4 MiB or names keys more than 1,000 times runs in parts, " \
+      "each of which is atomic.")                                                   \
     X(PERSIST, "persist", 2, ONE, REDIS_WRITES, RUN, keys_persist, "")                             \
     X(PEXPIRE, "pexpire", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST)     \
     X(PEXPIREAT, "pexpireat", -3, ONE, REDIS_WRITES | REDIS_CLOCK, RUN, keys_expire, REDIS_LATEST) \

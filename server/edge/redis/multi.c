@@ -19,8 +19,8 @@
     "Send fewer commands at a time, or send them without MULTI: in Python, "                       \
     "pipeline(transaction=False)"
 #define MULTI_TOO_LARGE                                                                            \
-    "a MULTI takes up to " MULTI_KEYS_MAX_TEXT " and 4 MiB, and names keys up to 1,000 times "     \
-    "(100 below cluster level 6); nothing was written. " MULTI_ADVICE ". " MULTI_PARTS_ADVICE      \
+    "a MULTI takes up to " MULTI_KEYS_MAX_TEXT " and 4 MiB, and names keys up to 2,000 times "     \
+    "(1,000 at level 6, 100 below); nothing was written. " MULTI_ADVICE ". " MULTI_PARTS_ADVICE    \
     ", without WATCH and up to 32 MiB"
 #define MULTI_ABORTED "EXECABORT Transaction discarded because of"
 #define MULTI_ERRORS MULTI_ABORTED " previous errors."
@@ -31,7 +31,8 @@
 #define MULTI_NO_MEMORY                                                                            \
     MULTI_ABORTED ": the node was short of memory, and this MULTI was the largest; nothing was "   \
                   "written. Send it again"
-_Static_assert(LIMIT_TXN_ITEMS == 1000 && LIMIT_TXN_BYTES == 4 << 20, "the sentences name both");
+_Static_assert(LIMIT_TXN_ITEMS == 1000 && LIMIT_TXN_BYTES == 4 << 20 && REDIS_COMMANDS_MAX == 2000,
+               "the sentences name all three");
 
 /* Share of the worker's memory for commands and replies that open MULTIs may hold. The rest is 16
  * MiB at least, which takes any other command. */
@@ -396,7 +397,8 @@ static void run_exec(struct redis_job *job, struct pipeline_multi *m)
             (is_blind ? multi_write_only_add : keys_batch_add)(batch, &job_at(at)->call);
     if (batch->n_items > multi_parts_keys_max(job->rc))
         refuse_batch(job, m->n_watches ? MULTI_ABORTED ": with the watched ones, " MULTI_TOO_LARGE
-                                       : MULTI_WRITE_ONLY);
+                          : is_blind   ? MULTI_WRITE_ONLY
+                                       : MULTI_ABORTED ": " MULTI_TOO_LARGE);
     else if (batch->n_items == 0 && batch->commands.len == REDIS_HEAD_BYTES)
         reply_exec(job, &(struct slice){0});
     else if (is_blind)

@@ -14,9 +14,6 @@
 /* Bytes of a part with several commands: the values that they replace need room too. */
 #define PART_BYTES (LIMIT_TXN_BYTES / 2)
 
-/* Only parts and old levels count distinct keys. */
-_Static_assert(REDIS_COMMANDS_MAX <= LIMIT_TXN_ITEMS, "a MULTI has no more keys than it names");
-
 struct key_set {
     size_t n;
     struct slice keys[MULTI_PART_KEYS]; /* borrowed from the jobs */
@@ -54,10 +51,18 @@ size_t multi_parts_keys_max(const struct redis_conn *rc)
     return level_txn_items(level_of(rc));
 }
 
-/* Leaders of older versions run no more commands than a transaction has keys. */
+static bool splits_batches(const struct redis_conn *rc)
+{
+    return rc->client.wl->node->config.redis_split_batches && rc->pipeline.multi.n_watches == 0;
+}
+
+/* Leaders of older versions run fewer commands. Only EXEC counts more distinct keys than a part
+ * has, so a MULTI that may be split is split as soon as it might have too many. */
 static size_t items_max(const struct redis_conn *rc)
 {
-    return level_of(rc) >= LEVEL_DATABASES ? REDIS_COMMANDS_MAX : LIMIT_TXN_SMALL_ITEMS;
+    if (level_of(rc) >= LEVEL_LARGE_TXN && !splits_batches(rc))
+        return REDIS_COMMANDS_MAX;
+    return level_of(rc) >= LEVEL_DATABASES ? LIMIT_TXN_ITEMS : LIMIT_TXN_SMALL_ITEMS;
 }
 
 static void count(struct pipeline_multi *m, const struct redis_call *call)
@@ -74,11 +79,6 @@ static bool is_divisible(const struct redis_call *call)
 
     return id == REDIS_MGET || id == REDIS_EXISTS || id == REDIS_DEL || id == REDIS_UNLINK ||
            (id == REDIS_MSET && call->n_args % 2 == 1);
-}
-
-static bool splits_batches(const struct redis_conn *rc)
-{
-    return rc->client.wl->node->config.redis_split_batches && rc->pipeline.multi.n_watches == 0;
 }
 
 static bool may_split(const struct redis_job *job)

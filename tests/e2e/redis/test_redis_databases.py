@@ -205,17 +205,17 @@ def a_node_that_has_not_heard_of_a_database_does_not_call_it_empty():
 def a_multi_or_mset_takes_1000_keys():
     with alone() as c, c.resp() as r:
         enter(r, 0)
-        equal(multi(r, *set_many(range(500))), ["OK"] + [1] * 500)
+        equal(multi(r, *set_many(range(1000))), ["OK"] + [1] * 1000)
         equal([r(*mset(range(1000))), r("WATCH", *range(1000))], ["OK", "OK"])
         equal(multi(r, *[("SET", i, -i) for i in range(1000)]), ["OK"] * 1000)
         equal(r("MGET", *range(1000)), [b"%d" % -i for i in range(1000)])
-        equal(multi(r, *[("INCR", "n")] * 1000), list(range(1, 1001)))
-        for reply in (multi(r, *[("INCR", "n")] * 1001), multi(r, *set_many(range(501))),
-                      r(*mset(range(1001)))):
+        equal(multi(r, *[("INCR", "n")] * 2000), list(range(1, 2001)))
+        for reply in (multi(r, *[("INCR", "n")] * 2001), multi(r, *set_many(range(1001))),
+                      multi(r, *[("SET", i, 1) for i in range(1001)]), r(*mset(range(1001)))):
             has(reply, "--redis-split-batches")
         r("SET", "large", "v" * 2**20)
         has(multi(r, *[("APPEND", "large", "v")] * 200), "nothing was written")
-        equal(say(r, "GET n;GET 1000;STRLEN large"), [b"1000", None, 2**20])
+        equal(say(r, "GET n;GET 1000;STRLEN large"), [b"2000", None, 2**20])
 
 
 def split_batches_answer_as_redis_does():
@@ -238,7 +238,7 @@ def a_split_batch_that_fails_says_whether_it_has_written():
     with alone(tls=True, redis_split_batches="on") as c, c.resp() as r:
         enter(r, 0)
         r("WATCH", "w")
-        equal(multi(r, *set_many(range(501))).prefix, "EXECABORT")
+        equal(multi(r, *set_many(range(1001))).prefix, "EXECABORT")
         msetnx = "MSETNX", *mset(range(1001))[1:]
         equal([r(*msetnx).prefix, multi(r, msetnx).prefix], ["ERR", "EXECABORT"])
         large = "a", "b"  # no MULTI can read both, and ann may not write them
