@@ -237,12 +237,6 @@ static void begin_reading(struct quoit_select *s)
     }
 }
 
-static bool see_first(void *ctx, const struct quoit_record *record)
-{
-    *(struct quoit_record *)ctx = *record;
-    return false;
-}
-
 /* The keys of a record as one string. */
 static struct slice name_of(const struct key *key, uint8_t room[2 + 2 * LIMIT_KEY_BYTES])
 {
@@ -317,15 +311,12 @@ static int use_once(struct quoit_select *s, const struct key *key, struct slice 
 static int take_record(struct quoit_select *s)
 {
     struct walk *w = &s->reader->walk;
-    struct quoit_record record = {0};
-    struct key key;
+    struct quoit_record record = walk_peek(w);
+    const struct key key = {.partition = slice_of(record.key, record.key_len),
+                            .sort = slice_of(record.sort_key, record.sort_key_len)};
     bool is_repeat;
-    int e;
+    int e = use_once(s, &key, slice_of(record.value, record.value_len), &is_repeat);
 
-    walk_look_ahead(w, see_first, &record);
-    key = (struct key){.partition = slice_of(record.key, record.key_len),
-                       .sort = slice_of(record.sort_key, record.sort_key_len)};
-    e = use_once(s, &key, slice_of(record.value, record.value_len), &is_repeat);
     if (e < 0 || e == SELECT_WAIT)
         return e;
     walk_take(w, &record);

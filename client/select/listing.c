@@ -257,25 +257,16 @@ static void size_requests(struct listing *l, uint64_t n_wanted)
 
 /* ---- steps --------------------------------------------------------------------------------- */
 
-static bool see_first(void *ctx, const struct quoit_record *record)
-{
-    *(struct listing_record *)ctx =
-        (struct listing_record){.key.partition = slice_of(record->key, record->key_len),
-                                .key.sort = slice_of(record->sort_key, record->sort_key_len),
-                                .value = slice_of(record->value, record->value_len)};
-    return false;
-}
-
 /* The walk has a record. If that ends the run, it stays there for the next one. */
 static int read_record(struct listing *l, uint64_t n_wanted)
 {
-    struct listing_record record = {0};
-    struct quoit_record taken;
-    struct held *h;
+    struct quoit_record next = walk_peek(&l->reader->walk);
+    struct listing_record record = {.key.partition = slice_of(next.key, next.key_len),
+                                    .key.sort = slice_of(next.sort_key, next.sort_key_len),
+                                    .value = slice_of(next.value, next.value_len)};
+    struct held *h = hold(l, record, false);
     int e;
 
-    walk_look_ahead(&l->reader->walk, see_first, &record);
-    h = hold(l, record, false);
     if (!h)
         return -ERR_NO_MEMORY;
     if (l->n > 0 && !slice_equal(run_of(l, h), run_of(l, l->run[0]))) {
@@ -283,7 +274,7 @@ static int read_record(struct listing *l, uint64_t n_wanted)
         end_run(l);
         return 0;
     }
-    walk_take(&l->reader->walk, &taken);
+    walk_take(&l->reader->walk, &next);
     if (l->last && compare(l, h, l->last) <= 0) {
         free(h);
         return 0;

@@ -194,6 +194,20 @@ void walk_look_ahead(const struct walk *w,
     }
 }
 
+static bool see_first(void *ctx, const struct quoit_record *record)
+{
+    *(struct quoit_record *)ctx = *record;
+    return false;
+}
+
+struct quoit_record walk_peek(const struct walk *w)
+{
+    struct quoit_record record = {0};
+
+    walk_look_ahead(w, see_first, &record);
+    return record;
+}
+
 void walk_note_given(struct walk *w, const struct walk *from)
 {
     spans_position_after(&walk_lane(w, 0)->given, w->config.range.key,

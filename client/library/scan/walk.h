@@ -153,6 +153,8 @@ void walk_discount(struct walk *w);
 /* Shows the records that have come and are not taken, in their order, while `see` returns true. */
 void walk_look_ahead(const struct walk *w,
                      bool (*see)(void *ctx, const struct quoit_record *record), void *ctx);
+/* The first of those, after WALK_RECORD. */
+struct quoit_record walk_peek(const struct walk *w);
 /* For the walk of one key that asks for nothing, since its records come from elsewhere
  * (spread_merge.h): the record that `from` took last has been given, or there are no more. */
 void walk_note_given(struct walk *w, const struct walk *from);
