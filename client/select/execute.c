@@ -201,6 +201,16 @@ static void end_reading(struct quoit_select *s)
         check_folded(s, partial_result_finish(s->fold, &s->n_folded_rows));
 }
 
+/* A quarter of the time is left for the request in flight, and for the reply. */
+static uint64_t cut_ms_of(const struct quoit_select *s)
+{
+    uint64_t now_ms = client_uv_clock();
+
+    if (s->statement.limit == PROGRAM_NO_LIMIT || s->is_strict)
+        return WALK_NEVER;
+    return now_ms + min_u64(s->options.timeout_ms, minus_u64(s->deadline_ms, now_ms)) * 3 / 4;
+}
+
 static void begin_reading(struct quoit_select *s)
 {
     const struct program *p = &s->plan.program;
@@ -232,6 +242,7 @@ static void begin_reading(struct quoit_select *s)
         config.on_kept = take_page;
         config.ctx = s->reader->ctx = s;
         s->reader->on_page = note_simplified;
+        s->cut_ms = cut_ms_of(s);
         check_folded(s, s->listing ? listing_start(s->listing, &config)
                                    : scan_executor_start(s->reader, &config));
     }
@@ -343,7 +354,7 @@ static int read_listing(struct quoit_select *s)
     uint64_t limit = s->statement.limit;
     uint64_t n_wanted = limit == PROGRAM_NO_LIMIT ? limit : limit - s->n_rows + s->n_to_skip;
     struct listing_record record;
-    int e = listing_next(s->listing, n_wanted, limit != PROGRAM_NO_LIMIT && !s->is_strict, &record);
+    int e = listing_next(s->listing, n_wanted, client_uv_clock() >= s->cut_ms, &record);
     bool is_repeat;
 
     if (e == LISTING_WAIT)

@@ -16,7 +16,7 @@
 
 /* Of a run that is held although it could be read in its own direction: one page of a lookup. */
 #define TIES_MAX 32u
-/* Stale entries after which a listing with a limit returns a token: some tens of milliseconds. A
+/* Stale entries that a listing passes before it may end early, however short its time is. A
  * page of deleted entries costs no more than one of stale ones, and counts as that. */
 #define STALE_MAX 2048u
 #define STALE_OF_PAGE_MAX 32u

@@ -135,19 +135,24 @@ void plan_order_advise(struct select_plan *plan, const struct bucket *bucket)
     struct select_plan_order order;
     size_t at = 0;
     struct slice first = next_order(p, &at, &order.descends);
+    size_t second = at;
 
     SAY(plan, SELECT_PLAN_SORTS_ALL ". ");
-    if (plan_order_by_keys(p, bucket->id, &order))
+    if (plan_order_by_keys(p, bucket->id, &(struct select_plan_order){0}))
         SAY(plan, "Without an index or an archive, it would stop there");
     else if (has_key_order(p, bucket->id) && slice_equal(first, path_of_root(PATH_KEY)))
-        SAY(plan, "By _key and _sort, in one direction, it would stop there");
+        SAY(plan, "Write ORDER BY %s, and it stops there",
+            order.descends ? "_key DESC, _sort DESC" : "_key, _sort");
     else if (index && slice_equal(index->name, slice_str(plan->index)))
-        SAY(plan, "With = in place of IN, it would stop there");
+        SAY(plan, SELECT_PLAN_SPLIT_IN);
     else if (index)
         SAY(plan, "With USE INDEX (%.*s), it would stop there, if you may use that index",
             (int)index->name.len, (const char *)index->name.data);
     else if (plan_order_by_index(p, first, &order))
         say_index(plan, bucket, p->items[p->orders[at - 1].item].path);
+    else if (slice_equal(next_order(p, &second, &order.descends), path_of_root(PATH_KEY)) &&
+             order.descends && second == p->n_orders)
+        SAY(plan, "Add _sort DESC after _key DESC, so that an index with --order-by can serve it");
     else
         SAY(plan, SELECT_PLAN_SERVED_ORDERS);
 }

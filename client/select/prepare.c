@@ -56,8 +56,9 @@ static int make_reader(struct quoit_select *s, const char **ret_why)
     const char *token;
     int e;
 
-    *ret_why = program_folds(&s->plan.program) ? SELECT_SORT_HAS_NO_PAGES
-                                               : "with IN, an ordered index takes no page token";
+    *ret_why = s->plan.fields.order.len > 0 && s->plan.match.n_points > 1
+                   ? "with IN, an ordered index takes no page token. " SELECT_PLAN_SPLIT_IN
+                   : SELECT_SORT_HAS_NO_PAGES;
     if (s->page && !select_plan_has_tokens(&s->plan))
         return -ERR_BAD_REQUEST;
     *ret_why = QUERY_OTHER_SELECT;
@@ -105,6 +106,8 @@ static int plan_by(struct quoit_select *s, const struct bucket *list, size_t n, 
         e = make_plan(s, bucket, true, &unused);
     if (e == -ERR_REFUSED && !(s->asked & SELECT_ASKS_RING))
         return SELECT_ASKS_RING;
+    if (e == -ERR_BAD_REQUEST && s->plan.advice[0] && strcmp(why, SELECT_SORT_HAS_NO_PAGES) == 0)
+        return select_fail(s, e, "%s. %s", why, s->plan.advice);
     if (e < 0)
         return select_fail(s, e, "%s", why);
     s->join.bucket = status_request_id(other->id, bucket_successor(list, n, other->id));

@@ -214,11 +214,11 @@ static bool indexes_own_name(const struct bucket *bucket, const char *name)
     return has;
 }
 
-/* Of the long lists and OFFSET; 0 without them, as in released page tokens. */
+/* Of the long lists, OFFSET and what SQLite runs; 0 without them, as in released page tokens. */
 static uint32_t hash_beyond_bytes(const struct statement *s)
 {
     const struct program *p = &s->program;
-    uint32_t hash = (uint32_t)(s->offset ^ s->offset >> 32);
+    uint32_t hash = (uint32_t)(s->offset ^ s->offset >> 32) ^ s->outer_hash;
     uint8_t head[ROW_HEAD_BYTES_MAX];
 
     for (size_t i = 0; p->lists && i < p->n_instructions; i++) {

@@ -35,6 +35,9 @@
 #define SELECT_PLAN_SORTS_ALL "ORDER BY reads every match before the LIMIT applies"
 #define SELECT_PLAN_SERVED_ORDERS                                                                  \
     "An index with --order-by can serve one field of one bucket, followed by _key and _sort"
+#define SELECT_PLAN_SPLIT_IN                                                                       \
+    "Run one query for each value, with = in place of IN: each stops at its LIMIT, and has page "  \
+    "tokens"
 
 struct select_plan_order {
     enum {

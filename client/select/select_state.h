@@ -101,6 +101,8 @@ struct quoit_select {
     struct scan_executor *reader; /* NULL: there is no plan, or an empty one */
     struct listing *listing;      /* takes the reader's records if the plan is BY_INDEX; or NULL */
 
+    uint64_t cut_ms; /* a time: from then on, the listing may end early among stale entries */
+
     bool has_page; /* some page has been read */
     struct diagnostics diagnostics;
     struct partial_result *fold;

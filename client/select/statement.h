@@ -42,6 +42,8 @@ struct statement {
     struct program joined;    /* its items are the columns of the other bucket; may be none */
     uint8_t join_item;        /* the item of `program` that has the other bucket's key */
     uint32_t quoted_paths;    /* bits of the program's paths that were one word in double quotes */
+    bool names_joined;        /* GROUP BY or ORDER BY means a joined column: SQLite must run it */
+    uint32_t outer_hash;      /* for page tokens: of the statement of SQLite that reads it; or 0 */
     bool uses_number_text;    /* a parameter that is no string has stood for its text */
     const struct decimal_list *rounded; /* the constants that have lost digits in `program` */
     size_t n_columns;

@@ -3,6 +3,7 @@
 
 #include "client/sql/binder/passes.h"
 #include "proto/base/c_string.h"
+#include "proto/base/fnv.h"
 
 #define TREE_BYTES_MAX (64u << 20) /* about 300,000 tokens */
 
@@ -58,6 +59,35 @@ static uint64_t limit_of(const struct expr *clause)
     return limit->value.integer < 0 ? UINT64_MAX : (uint64_t)limit->value.integer;
 }
 
+static uint32_t hash_parameter(uint32_t hash, const struct quoit_value *v)
+{
+    char text[DECIMAL_TEXT_BYTES];
+    struct datum number =
+        v->kind == QUOIT_VALUE_DOUBLE ? datum_real(v->number) : datum_integer(v->integer);
+
+    hash = fnv_hash(hash, slice_of(&(uint8_t){(uint8_t)v->kind}, 1));
+    if (v->kind == QUOIT_VALUE_STRING || v->kind == QUOIT_VALUE_BIG)
+        return fnv_hash(hash, slice_of(v->text, v->text_len));
+    return v->kind == QUOIT_VALUE_NULL
+               ? hash
+               : fnv_hash(hash, slice_of(text, decimal_print(&number, text)));
+}
+
+/* Of the user's text, because SQLite's has the present value of date('now'). */
+static uint32_t hash_before(const struct binder *b, struct slice place)
+{
+    uint32_t hash = FNV_BASIS;
+    size_t n = 0;
+    struct lexer l;
+
+    for (lexer_init(&l, b->lexer.text, NULL); l.now.text.data < place.data; lexer_step(&l)) {
+        hash = fnv_hash(hash, l.now.text);
+        if (lexeme_is(l.now, "?") && n < b->options->n_parameters)
+            hash = hash_parameter(hash, &b->options->parameters[n++]);
+    }
+    return hash;
+}
+
 static void note_limit(struct binder *b, struct subquery *q)
 {
     struct bound_statement *s = b->bound;
@@ -68,6 +98,8 @@ static void note_limit(struct binder *b, struct subquery *q)
     if (s->sorts_to_limit && b->options->pushdown == BINDER_PUSH_ALL &&
         b->options->target_offset == 0)
         push_order(b, q);
+    if (q->limit && b->options->is_listing)
+        s->hash = hash_before(b, q->limit->place);
 }
 
 static void run_passes(struct binder *b)

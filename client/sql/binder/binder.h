@@ -108,6 +108,7 @@ struct bound_statement {
     uint64_t limit; /* of its rows; UINT64_MAX: none; 0 also if SQLite computes it */
     bool has_offset;
     bool sorts_to_limit; /* it has ORDER BY and LIMIT, and no groups */
+    uint32_t hash;       /* of a listing: its words and parameters before LIMIT */
     struct bound_check *checks;
     struct bound_probe *probes;
     size_t n_checks, n_probes;

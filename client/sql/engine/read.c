@@ -51,6 +51,7 @@ int sql_read_open(struct sql_run *run, size_t table, const char *text,
     if (t && run->bound.tables[table].is_target)
         s->supplied = parent->supplied;
     e = statement_parse(&s->statement, slice_str(text), parameters, n_parameters, &mistake);
+    s->statement.outer_hash = run->bound.hash;
     if (e == 0 && t && run->bound.tables[table].is_listing && parent->page &&
         s->statement.program.n_orders > 0 && !(s->page = strdup(parent->page)))
         e = -ERR_NO_MEMORY;

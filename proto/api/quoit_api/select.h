@@ -22,8 +22,8 @@
  * calls with the select, and runs no callback.
  *
  * Since 0.5, a select whose ORDER BY is the order of the keys or of an index is a *listing*. Its
- * rows count as plain rows. On SQLite, a listing has a page token only after its last row. Among
- * many stale index entries, a listing ends before its LIMIT, with a token and a remark. */
+ * rows count as plain rows. On SQLite, a listing has a page token only after its last row. If
+ * stale index entries use up most of its timeout, it ends early, with a token and a remark. */
 enum quoit_value_kind {
     QUOIT_VALUE_NULL = 0, /* also a field that is missing */
     QUOIT_VALUE_BOOL = 1, /* `integer` is 0 or 1 */

@@ -7,11 +7,13 @@ and cost the same at any depth.
 QUOIT_TEST_SEED=N draws other records and listings.
 """
 
+import contextlib
 import json
 import os
 import random
 import signal
 import sys
+import time
 from collections import Counter
 from pathlib import Path
 
@@ -19,6 +21,7 @@ import rig  # noqa: F401
 from gateway import Gateway
 from harness import check, equal, has, main, wait_until
 from listing_twin import INDEXES, KEYS, Listing, Twin, draw_value
+from proxy import Proxy
 from sql_site import Handle, Site, limit_clause
 
 LIBRARY = Path(sys.argv[3]).resolve()
@@ -191,6 +194,18 @@ def a_filter_that_only_sqlite_runs_stops_at_the_limit_too():
         equal((told["page"], told["truncated"]), (None, True), "lookups read the rows ahead")
 
 
+def a_token_belongs_to_the_filter_that_only_sqlite_runs():
+    with Shop(1) as c, Handle(LIBRARY, c.clients) as handle:
+        c.orders(9)
+        for sql in OPEN, "SELECT id FROM o WHERE _key = ? ORDER BY _sort DESC":
+            sql = sql.replace("WHERE", "WHERE id % 2 = ? AND") + " LIMIT ?"
+            page = handle.ends("END", sql, 0, "acme:1", 1)["page"]
+            equal(handle.rows(sql.replace(" ", "  "), 0, "acme:1", 2, page=page), [[6], [4]])
+            for text, rest in (sql, 1), (sql.replace("% 2", "% 3"), 0):
+                has(handle.ends("BAD_REQUEST", text, rest, "acme:1", 1, page=page)["text"],
+                    "belongs to another query")
+
+
 def a_token_outlives_its_record():
     with Shop() as c, Handle(LIBRARY, c.clients) as handle:
         c.orders(9, lambda i: "y" * 70 + str(i))
@@ -215,26 +230,29 @@ def a_stopped_listing_goes_on_from_its_token():
               [[i] for i in (*range(6, 12), *range(6))])
 
 
-def stale_entries_end_a_page_early():
+def stale_entries_end_a_page_only_near_its_timeout():
     """So many that it still does if nodes, which look after a minute, have deleted them."""
-    n = 80000
-    with Shop(1) as c, Handle(LIBRARY, c.clients) as handle:
+    def with_latency(is_request, body):
+        time.sleep(0.025 * is_request)
+        return body
+
+    n, sql, hurried = 80000, OPEN + " LIMIT 20", ["--direct", "-t", "2s"]
+    with Shop(1) as c, Handle(LIBRARY, c.clients) as handle, \
+            contextlib.closing(Proxy(c.host, c.clients[0], with_latency)) as far:
         c.orders(n)
         c.store("o", [order("acme:1", i, i, "paid") for i in range(3, n)])
-        p = c.quoit(0, "query", "-q", OPEN + " LIMIT 20", "acme:1")
+        p = c.quoit(0, "query", "-q", sql, "acme:1", "-e", far.address, *hurried)
         equal((p.returncode, p.stdout), (PARTIAL, ""), p.stderr)
         has(p.stderr, "--page ")
-        with Gateway(c) as g:
-            page = g.post("/v1/query", json={"sql": OPEN + " LIMIT 20", "params": ["acme:1"]},
-                          expect=200).json
+        with Gateway(c, *hurried, endpoints=far.address) as g:
+            page = g.post("/v1/query", json={"sql": sql, "params": ["acme:1"]}, expect=200).json
         equal((page["rows"], page["complete"], bool(page["page"])), ([], False, True))
-        pages = list(answers(handle, OPEN + " LIMIT 20", "acme:1"))
-        equal([row for page in pages for row in page["rows"]], [[2], [1], [0]])
-        check(len(pages) > 1, "a page has passed all stale entries")
-        for page in pages[:-1]:
-            has(" ".join(page["remarks"]), "continue with the page token")
-        check(max(page["n_read"] for page in pages) < n / 2, "a page has read most entries")
-        equal(c.run("query --strict", OPEN + " LIMIT 2", "acme:1"), "2\n1\n")
+        has(" ".join(page["remarks"]), "continue with the page token")
+        for token in page["page"], None:  # past stale entries, and then past their tombstones
+            whole = handle.ends("END", sql, "acme:1", page=token)
+            equal((whole["rows"], whole["page"], whole["remarks"]), ([[2], [1], [0]], None, []))
+        equal(c.run("query --strict", OPEN + " LIMIT 2", "acme:1", "-e", far.address, *hurried),
+              "2\n1\n")
 
 
 def stale_entries_go_without_a_reader():
@@ -290,7 +308,9 @@ def any_other_sort_says_what_would_help():
                 ("_key = 'acme:1' AND status = 'open' ORDER BY created", "With USE INDEX (open)"),
                 ("_key LIKE 'acme:%' AND status = 'open' ORDER BY id DESC",
                  "`quoit admin index create NAME -b o --global _tenant .status --order-by .id`"),
-                ("id >= 0 ORDER BY _key DESC", "By _key and _sort, in one direction"),
+                ("id >= 0 ORDER BY _key DESC", "Write ORDER BY _key DESC, _sort DESC"),
+                ("id >= 0 ORDER BY _key, _sort DESC", "Write ORDER BY _key, _sort"),
+                ("id >= 0 ORDER BY created DESC, _key DESC", "Add _sort DESC after _key DESC"),
                 ("id % 2 = 0 ORDER BY created DESC, _key DESC, _sort DESC", "--order-by .created`"),
                 ("id >= 0 ORDER BY id % 2", "can serve one field"),
                 ("id >= 0 ORDER BY status, id", "can serve one field")):
@@ -299,6 +319,13 @@ def any_other_sort_says_what_would_help():
                 has(" ".join(said.split()), "ORDER BY reads every match before the LIMIT applies")
                 has(" ".join(said.split()), words)
         has(c.run("query --explain", OPEN + " LIMIT 3", "acme:1"), "reading stops at the LIMIT")
+        several = OPEN.replace("= 'open'", "IN ('open', 'paid')")
+        for sql in several, several.removesuffix(" ORDER BY created DESC"):
+            has(c.run("query --page x", sql + " LIMIT 3", "acme:1", ok=USAGE),
+                "one query for each value")
+        has(c.run("query --explain", several + " LIMIT 3", "acme:1"), "one query for each value")
+        has(c.run("query --page x", "SELECT id FROM o ORDER BY _key DESC LIMIT 3", ok=USAGE),
+            "_key DESC, _sort DESC")
 
 
 def wrong_definitions_and_conditions_are_refused():
@@ -343,8 +370,9 @@ def backups_and_copies_carry_the_definition():
 
 main([some_listings_equal_sqlites, many_listings_equal_sqlites_with_a_node_dead,
       listings_equal_sqlites_across_splits, a_page_reads_as_much_at_any_depth,
-      stale_entries_end_a_page_early, backups_and_copies_carry_the_definition,
+      stale_entries_end_a_page_only_near_its_timeout, backups_and_copies_carry_the_definition,
       a_token_outlives_its_record, wrong_definitions_and_conditions_are_refused,
       an_index_serves_whoever_may_read_its_key_or_tenant, a_stopped_listing_goes_on_from_its_token,
       stale_entries_go_without_a_reader, any_other_sort_says_what_would_help,
-      a_filter_that_only_sqlite_runs_stops_at_the_limit_too], sys.argv[4:])
+      a_filter_that_only_sqlite_runs_stops_at_the_limit_too,
+      a_token_belongs_to_the_filter_that_only_sqlite_runs], sys.argv[4:])
