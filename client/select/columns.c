@@ -265,6 +265,26 @@ static const struct parser_output *find_alias(const struct parser *p, struct sli
     return NULL;
 }
 
+/* True if the only column of this name is a field of the joined bucket. */
+static bool names_joined(const struct parser *p, const struct parser_output *name)
+{
+    size_t n = 0, n_joined = 0;
+
+    if (name->kind != ITEM_PATH || name->field.function ||
+        memchr(name->text.data, '.', name->text.len) ||
+        memchr(name->text.data, '[', name->text.len))
+        return false;
+    for (const struct parser_output *o = p->outputs; o < p->outputs + p->statement->n_columns;
+         o++) {
+        bool is_namesake = o->kind == ITEM_PATH && !o->field.function && o->alias.len == 0 &&
+                           slice_equal(path_slice(&o->field.path), path_slice(&name->field.path));
+
+        n += is_namesake;
+        n_joined += is_namesake && o->field.is_joined;
+    }
+    return n == 1 && n_joined == 1;
+}
+
 /* A column by its position or alias, or else a path or an aggregate. */
 static bool take_reference(struct parser *p, const char *clause, struct parser_output *ret)
 {
@@ -285,6 +305,8 @@ static bool take_reference(struct parser *p, const char *clause, struct parser_o
         *ret = *aliased;
     } else if (!read_output(p, &item, ret)) {
         return false;
+    } else {
+        p->statement->names_joined |= names_joined(p, ret);
     }
     ret->text = lexer_since(l, first);
     return !ret->field.is_joined ||

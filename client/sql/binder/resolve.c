@@ -122,19 +122,16 @@ static struct item *find_term(struct binder *b, const struct arm *arm, const str
 }
 
 /* The item whose field has the term's name, as in `SELECT c.name FROM o JOIN c ... ORDER BY name`.
- * In a compound query, also one that is written alike. In the native grammar's join, a name stays
- * the first bucket's. */
+ * In a compound query, also one that is written alike. */
 static struct item *find_namesake(struct binder *b, const struct arm *arm, const struct expr *e,
                                   bool is_compound)
 {
-    const struct source *joined = arm->sources ? arm->sources->next : NULL;
     bool is_name = e->kind == EXPR_NAME && parse_name_len(e->word) == e->word.len;
     struct slice path = is_name ? names_path_of(b, parse_unquoted(b, e->word)) : e->place;
     struct item *found = NULL;
     size_t n = 0;
 
-    if (!is_compound &&
-        (!joined || (!joined->next && joined->table && joined->table->skips_sort_keys)))
+    if (!is_compound && (!arm->sources || !arm->sources->next))
         return NULL;
     for (struct item *item = arm->items; item; item = item->next) {
         binder_step(b);

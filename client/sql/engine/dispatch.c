@@ -105,8 +105,10 @@ static int parse(struct quoit_select *s, struct slice text, const struct quoit_s
     const char *test = getenv("QUOIT_TEST_SQL");
     int forced = test ? c_string_find(modes, sizeof(modes) / sizeof(modes[0]), test) : -1;
     int e = statement_parse(&s->statement, text, how->parameters, how->n_parameters, mistake);
-    bool is_native = e == 0 && forced < 0;
+    bool is_native = e == 0 && forced < 0 && !s->statement.names_joined;
 
+    if (e == 0 && s->statement.names_joined) /* for a client that has no SQLite */
+        select_refuse(mistake, e, "a joined field may appear only among the items");
     if (e == -ERR_NO_MEMORY || (is_native && !program_folds(&s->statement.program)))
         return e;
     if (e < 0 && quoit_sql_writes((const char *)text.data))

@@ -175,4 +175,22 @@ def no_function_cuts_a_string_short_in_silence():
     equal(silent, [])
 
 
-main([each_rule_has_its_message, no_function_cuts_a_string_short_in_silence], sys.argv[4:])
+def a_selected_field_of_a_lookup_join_sorts_by_its_name():
+    join = "FROM o LEFT JOIN c ON c._key = o.customer"
+    with Site(1) as c, Handle(LIBRARY, c.clients) as handle:
+        c.load("o", [(name, None, {"customer": i, "name": name}) for i, name in enumerate("ab")])
+        c.load("c", [(str(i), None, {"name": name}) for i, name in enumerate("zy")])
+        for sql, rows in ((f"c.name {join} ORDER BY name", [["y"], ["z"]]),
+                          (f"c.name, total {join} WHERE total IS NULL ORDER BY name LIMIT 1",
+                           [["y", None]]),
+                          (f"c.name, count(*) {join} GROUP BY name ORDER BY 1",
+                           [["y", 1], ["z", 1]]),
+                          (f"c.name {join} ORDER BY o.name", [["z"], ["y"]]),
+                          (f"c.name AS who {join} ORDER BY name", [["z"], ["y"]]),
+                          (f"c._key {join} ORDER BY _key DESC", [["1"], ["0"]]),
+                          (f"c.name, name {join} ORDER BY name", [["z", "a"], ["y", "b"]])):
+            equal(handle.rows("SELECT " + sql), rows, sql)
+
+
+main([each_rule_has_its_message, no_function_cuts_a_string_short_in_silence,
+      a_selected_field_of_a_lookup_join_sorts_by_its_name], sys.argv[4:])
