@@ -137,7 +137,7 @@ static void keep(struct side *side, const struct bound_probe *p, const struct da
     side->value.bytes.data = side->bytes;
 }
 
-static void note_time(const struct bound_check *c, struct state *s, const struct bound_probe *p,
+static void note_null(const struct bound_check *c, struct state *s, const struct bound_probe *p,
                       const struct datum *d)
 {
     if (p->role == PROBE_SUBJECT) {
@@ -411,8 +411,8 @@ static void note(const struct bound_check *c, struct state *s, const struct boun
         note_member(c, p->role == PROBE_SUBJECT ? &s->subject : &s->partner, p, value);
     else if (c->rule == CHECK_COMPARE || c->rule == CHECK_TEST)
         note_pair(c, s, p, value);
-    else if (c->rule == CHECK_TIME)
-        note_time(c, s, p, value);
+    else if (c->rule == CHECK_TIME || c->rule == CHECK_DEFINED)
+        note_null(c, s, p, value);
     else if (c->rule == CHECK_EXACT)
         note_exact(c, s, p, value);
     else if (c->rule == CHECK_DIGITS)

@@ -72,6 +72,7 @@ static void say_fault(char *text, const struct bound_check *c, const struct faul
         [CHECK_CONDITION] = {"cannot convert", " to true or false"},
         [CHECK_TEXT] = {"cannot convert", " to a string without loss"},
         [CHECK_TIME] = {"gives NULL for", ""},
+        [CHECK_DEFINED] = {"gives NULL for", ": the result is undefined"},
         [CHECK_EXACT] = {"rounds", ": integers have 64 bits"},
         [CHECK_DIGITS] = {"rounds", ": the JSON has more digits than a double keeps"},
         [CHECK_MARGIN] = {"compares", " with a constant that is too close to it for a double"}};
@@ -142,6 +143,10 @@ static void advise(char *text, const struct bound_check *c, const struct fault *
     if (c->rule == CHECK_TIME) {
         SAY("A time is ISO 8601 text or Unix seconds, and a modifier looks like '+1 day'. Divide "
             "milliseconds by 1000, or leave such values out");
+        return;
+    }
+    if (c->rule == CHECK_DEFINED) {
+        SAY("Leave such records out in WHERE, or write coalesce(..., NULL) to store null");
         return;
     }
     if (c->rule == CHECK_DIGITS) {

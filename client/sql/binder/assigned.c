@@ -17,8 +17,7 @@ static bool is_condition(const struct expr *e)
            has_word(op, "EXISTS") || has_word(e->after, "IN ()");
 }
 
-/* True if the value of this operand may become that of the expression, or a part of it. */
-static bool passes_on(const struct expr *e, const struct expr *operand)
+bool assigned_passes_on(const struct expr *e, const struct expr *operand)
 {
     return has_word(operand->before, "THEN") || has_word(operand->before, "ELSE") ||
            (expr_calls(e, "IIF") && operand != e->first) ||
@@ -43,7 +42,7 @@ static void keep_boolean(struct binder *b, struct expr *e)
         assigned_keep_booleans(b, e->query);
     } else {
         for (struct expr *x = e->first; x; x = x->next) {
-            if (passes_on(e, x))
+            if (assigned_passes_on(e, x))
                 keep_boolean(b, x);
         }
     }
@@ -63,7 +62,7 @@ void assigned_keep_elements(struct binder *b, struct expr *e)
     for (const struct arm *arm = q && q->is_resolved ? q->arms : NULL; arm; arm = arm->next)
         assigned_keep_elements(b, expr_arm_item(arm, e->query ? 0 : e->item->index)->expr);
     for (struct expr *x = e->first; x; x = x->next) {
-        if (passes_on(e, x))
+        if (assigned_passes_on(e, x))
             assigned_keep_elements(b, x);
     }
     binder_leave(b);

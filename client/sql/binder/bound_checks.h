@@ -27,6 +27,7 @@ enum check_rule {
     CHECK_TEXT,      /* no array or object */
     CHECK_KEY,       /* a string or an integer */
     CHECK_TIME,      /* such that the result is not null, unless a partner is */
+    CHECK_DEFINED,   /* the same, for a divisor or the last argument of a function of numbers */
     CHECK_EXACT,     /* a real, or such that the result is none: integers have not overflowed */
     CHECK_DIGITS,    /* JSON, in which the result is no number with more digits than a double */
     /* Not so close to its partner that rounding may decide their order. The results are the terms

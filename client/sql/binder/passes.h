@@ -203,6 +203,8 @@ void emit_query(struct binder *b, const struct subquery *q);
 void assigned_keep_booleans(struct binder *b, const struct subquery *q);
 /* For a resolved value that is stored, or put into JSON. */
 void assigned_keep_elements(struct binder *b, struct expr *e);
+/* True if the value of this operand may become that of the expression, or a part of it. */
+bool assigned_passes_on(const struct expr *e, const struct expr *operand);
 
 /* ---- place_checks.c and the check_*.c: see bound_checks.h ---- */
 #define CHECKS_INTEGER_OPERATORS "% & | << >> ~"
@@ -222,6 +224,7 @@ struct site {
     bool is_negated;                 /* it is part of a condition under NOT */
     bool is_per_record;              /* it is in an item of a subquery that names the target */
     bool is_assigned;                /* it is part of what SET assigns */
+    bool is_stored;                  /* and if it is null, SET stores a null */
     bool is_term;                    /* it is an operand of +, -, * or / */
     size_t column;                   /* of the result, if it is assigned */
     size_t margin;                   /* as in struct bound_guess */

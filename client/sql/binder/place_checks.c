@@ -10,6 +10,7 @@
 
 #define TYPE_TESTS "TYPEOF JSON_TYPE JSON_VALID"
 #define ARITHMETIC "+ - * /"
+#define PARTIAL_CALLS "MOD POW POWER SQRT LN LOG LOG2 LOG10 ASIN ACOS ACOSH ATANH"
 
 static void walk_query(struct binder *b, struct site at, const struct subquery *q);
 
@@ -41,6 +42,29 @@ static void convert(struct binder *b, const struct site *at, enum check_rule rul
     checks_probe(b, at->arm, e, PROBE_SUBJECT, 0);
 }
 
+/* For a check that the result is null only if an operand is. */
+static void probe_nulls(struct binder *b, const struct site *at, struct expr *e,
+                        const struct expr *subject)
+{
+    for (struct expr *x = e->first; x; x = x->next) {
+        if (x == subject || x->kind != EXPR_LITERAL || x->value.type == DATUM_NULL)
+            checks_probe(b, at->arm, x, x == subject ? PROBE_SUBJECT : PROBE_PARTNER, 0);
+    }
+    checks_probe(b, at->arm, e, PROBE_RESULT, 0);
+}
+
+/* SQLite gives null for a division by zero, and outside the domain of a function. */
+static void check_defined(struct binder *b, const struct site *at, struct expr *e)
+{
+    bool is_safe = e->last->kind == EXPR_LITERAL && datum_class(&e->last->value) == DATUM_REAL &&
+                   datum_double(&e->last->value) != 0;
+
+    if (!expr_calls(e, PARTIAL_CALLS) && (!expr_is_operator(e, "/ %") || is_safe))
+        return;
+    checks_add(b, at, CHECK_DEFINED, e->last, NULL);
+    probe_nulls(b, at, e, e->last);
+}
+
 static void check_time(struct binder *b, const struct site *at, struct expr *call,
                        struct expr *time)
 {
@@ -50,11 +74,7 @@ static void check_time(struct binder *b, const struct site *at, struct expr *cal
         unit != time && unit->kind == EXPR_LITERAL && unit->value.type == DATUM_STRING
             ? (uint8_t)scalar_unit(unit->value.bytes)
             : SCALAR_NONE;
-    for (struct expr *x = call->first; x; x = x->next) {
-        if (x == time || x->kind != EXPR_LITERAL || x->value.type == DATUM_NULL)
-            checks_probe(b, at->arm, x, x == time ? PROBE_SUBJECT : PROBE_PARTNER, 0);
-    }
-    checks_probe(b, at->arm, call, PROBE_RESULT, 0);
+    probe_nulls(b, at, call, time);
 }
 
 static void probe_terms(struct binder *b, const struct site *at, struct expr *e)
@@ -221,6 +241,8 @@ static void check_expr(struct binder *b, const struct site *at, struct expr *e)
                                        : e->kind == EXPR_OTHER && coercions_compares(e, e->first)) {
         checks_compare(b, *at, e);
     }
+    if (at->is_stored)
+        check_defined(b, at, e);
 }
 
 /* ---- type tests ---------------------------------------------------------------------------- */
@@ -311,6 +333,16 @@ static bool passes_null(const struct expr *e, const struct expr *x)
            (reads_time(x) || expr_is_operator(x, CHECKS_OPERATORS));
 }
 
+/* True if a null in this operand becomes the value of `e`, or a part of it. */
+static bool keeps_null(const struct expr *e, const struct expr *x)
+{
+    if (expr_calls(e, "COALESCE IFNULL"))
+        return x == e->last;
+    return assigned_passes_on(e, x) || expr_is_operator(e, "|| " CHECKS_OPERATORS) ||
+           expr_calls(e, CHECKS_NUMBER_CALLS " " CHECKS_TEXT_CALLS " MIN MAX") ||
+           slice_begins(slice_str(e->after), slice_str(" AS "));
+}
+
 /* Where an operand of the site's expression stands. */
 static struct site site_of(struct site at, const struct expr *x)
 {
@@ -335,6 +367,7 @@ static struct site site_of(struct site at, const struct expr *x)
     else if (!at.alternatives && e->kind != EXPR_AND)
         at.alternatives = e;
     at.is_conjunct &= is_logic;
+    at.is_stored = at.is_stored && keeps_null(e, x);
     at.is_term = expr_is_operator(e, ARITHMETIC);
     at.is_negated = e->kind == EXPR_NOT || (is_logic && at.is_negated);
     return at;
@@ -429,8 +462,11 @@ static void walk_arm(struct binder *b, struct site at, const struct arm *arm)
         own.margin = arm->having || arm->query->arms->next ? 0 : at.margin;
         own.is_per_record = b->options->target_offset > 0 && arm->query->names_top;
         if (arm == b->top->arms && b->options->target_offset > 0)
-            own = (struct site){
-                .arm = arm, .harm = HARM_ALL, .is_assigned = true, .column = item->index};
+            own = (struct site){.arm = arm,
+                                .harm = HARM_ALL,
+                                .is_assigned = true,
+                                .is_stored = true,
+                                .column = item->index};
         walk(b, own, item->expr);
     }
     for (const struct source *s = arm->sources; s; s = s->next) {

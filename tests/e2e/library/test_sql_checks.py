@@ -192,5 +192,20 @@ def a_selected_field_of_a_lookup_join_sorts_by_its_name():
             equal(handle.rows("SELECT " + sql), rows, sql)
 
 
+def an_update_stores_no_null_for_an_undefined_result():
+    with Site(1) as c:
+        c.load("t", [("a", None, {"v": 1, "n": 4, "d": 2}), ("b", None, {"v": 1, "n": -4, "d": 0}),
+                     ("c", None, {"v": 1, "d": 0})], "--kind strong")
+        for value in ("n / 0", "n / d", "n % d", "round(1 + n / d)", "sqrt(n)", "ln(n) || ''",
+                      "CAST(n / d AS TEXT)", "CASE WHEN n < 9 THEN n / d END", "mod(n, d)",
+                      "coalesce(.other, n / d)", "iif(n < 9, n / d, 0)"):
+            has(c.run("query --yes", f"UPDATE t SET v = {value}", ok=REFUSED), "gives NULL for")
+        equal(c.run("query -q", "SELECT DISTINCT v FROM t"), "1\n")
+        for value in ("n / nullif(d, 0)", "coalesce(n / d, 0)", "iif(d = 0, 0, n / d)", "n / 2",
+                      "n / d IS NULL", "CASE WHEN n / d > 1 THEN 1 ELSE 0 END", "sqrt(abs(n))"):
+            equal(c.told("query --yes", f"UPDATE t SET v = {value}")["remarks"], [], value)
+
+
 main([each_rule_has_its_message, no_function_cuts_a_string_short_in_silence,
-      a_selected_field_of_a_lookup_join_sorts_by_its_name], sys.argv[4:])
+      a_selected_field_of_a_lookup_join_sorts_by_its_name,
+      an_update_stores_no_null_for_an_undefined_result], sys.argv[4:])
