@@ -195,6 +195,7 @@ static void end_reading(struct quoit_select *s)
     s->phase = s->fold && (s->has_page || code == 0) ? SELECT_GIVING : SELECT_ENDED;
     if (s->fold)
         tally_note_mixed_groups(&s->diagnostics.tally, partial_result_mixed_paths(s->fold));
+    s->diagnostics.is_unfinished = false;
     s->diagnostics.is_cut_short = s->listing && listing_is_cut_short(s->listing);
     diagnostics_warn(&s->diagnostics, &s->statement);
     if (s->phase == SELECT_GIVING)

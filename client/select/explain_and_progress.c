@@ -60,6 +60,15 @@ static int write_token(struct quoit_select *s, struct quoit_progress *ret)
     return e < 0 ? e : offset_token_write(&ret->page, s->n_to_skip, &s->token);
 }
 
+void select_warn_so_far(struct quoit_select *s)
+{
+    if (s->phase != SELECT_READING || s->fold || s->diagnostics.tally.n_read == s->n_read_checked)
+        return;
+    s->n_read_checked = s->diagnostics.tally.n_read;
+    s->diagnostics.is_unfinished = true;
+    diagnostics_warn(&s->diagnostics, &s->statement);
+}
+
 int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
 {
     struct quoit_progress walked = {.page = s->page};
@@ -74,6 +83,8 @@ int select_progress(struct quoit_select *s, struct quoit_select_progress *ret)
         if (has_tokens && write_token(s, &walked) < 0)
             return -ERR_NO_MEMORY;
     }
+    if (!s->table_row)
+        select_warn_so_far(s);
     diagnostics_summarize(&s->diagnostics, &s->statement, s->plan.index);
     if (s->diagnostics.tally.n_read > s->statement.limit)
         diagnostics_advise(&s->diagnostics, s->plan.advice);

@@ -258,7 +258,7 @@ static void warn_about_path(struct diagnostics *f, const struct statement *s, si
     if (remark && t->skipped[i] + t->unsummed[i] > 0)
         add_warning(f, "%s %s (%s skipped)", path, remark,
                     records_text(t->skipped[i] + t->unsummed[i], records));
-    else if (remark)
+    else if (remark && !f->is_unfinished)
         add_warning(f, "%s %s", path, remark);
     if (t->skipped_types[i] & TALLY_NOT_A_TIME) /* nodes of 0.4 have no count */
         add_warning(f,
@@ -348,6 +348,25 @@ static void warn_about_notes(struct diagnostics *f, const struct statement *s, s
     f->of_rounded[i] = warn_about_rounded(f, n, path);
 }
 
+/* Nodes have only the double of a long constant, so beside one a tie may be a true match. A
+ * write then compares the digits itself. */
+static bool warn_about_ties(struct diagnostics *f, const struct statement *s, size_t i)
+{
+    char path[PATH_TEXT_BYTES];
+    const char *remark;
+
+    if (!(f->tally.skipped_types[i] & TALLY_TIED) || (f->is_of_write && s->rounded))
+        return false;
+    remark =
+        add_warning(f,
+                    "%s has more digits than a double keeps, and counts as equal to a constant "
+                    "that rounds to the same double. Store such numbers as strings",
+                    name_path(s->program.paths[i], path));
+    if (!s->rounded && !s->has_inexact_integer)
+        f->of_ties = remark;
+    return true;
+}
+
 static void warn_about_join(struct diagnostics *f, const struct statement *s)
 {
     char path[PATH_TEXT_BYTES], records[RECORDS_BYTES];
@@ -363,9 +382,11 @@ static void warn_about_join(struct diagnostics *f, const struct statement *s)
 
 void diagnostics_warn(struct diagnostics *f, const struct statement *s)
 {
+    bool has_ties = false;
+
     arena_reset(&f->arena, SIZE_MAX);
     f->n_remarks = 0;
-    f->of_skips = f->of_wrong_rows = NULL;
+    f->of_skips = f->of_wrong_rows = f->of_ties = NULL;
     for (size_t i = 0; i < s->program.n_paths; i++) {
         size_t n_before = f->n_remarks;
 
@@ -376,12 +397,18 @@ void diagnostics_warn(struct diagnostics *f, const struct statement *s)
              f->tally.unsummed[i]))
             f->of_skips = f->remarks[n_before];
         warn_about_notes(f, s, i);
+        has_ties |= warn_about_ties(f, s, i);
     }
     if (s->other[0])
         warn_about_join(f, s);
     if (f->is_cut_short)
         add_warning(f, "the page has ended before its LIMIT, among stale index entries. More rows "
                        "may follow: continue with the page token");
+    if (f->has_binary_key)
+        add_warning(f, DIAGNOSTICS_BINARY_KEY);
+    if (s->rounded && !s->has_inexact_integer && !has_ties && !f->is_of_write)
+        add_warning(f, "a constant has more digits than a double keeps, so other numbers may equal "
+                       "it. Shorten it, or store such numbers as strings");
     if (f->misses_sort_keys)
         add_warning(f, DIAGNOSTICS_SORT_KEYS, s->other);
     if (s->has_inexact_integer)

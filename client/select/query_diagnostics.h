@@ -27,8 +27,11 @@
 /* Takes a path. */
 #define DIAGNOSTICS_ROUNDED                                                                        \
     "%s has more digits than a double keeps, and is rounded. Store such numbers as strings"
-/* For a path: three about skips, five about notes, and one about the joined bucket's. */
-#define DIAGNOSTICS_REMARKS_MAX (9 * LIMIT_PROGRAM_PATHS + 5)
+#define DIAGNOSTICS_BINARY_KEY                                                                     \
+    "a key in the statement is not UTF-8, so it misses the records of clients that write UTF-8. "  \
+    "If the text is in Windows-1252, save it as UTF-8. Give a binary key as a parameter"
+/* For a path: three about skips, six about notes, and one about the joined bucket's. */
+#define DIAGNOSTICS_REMARKS_MAX (10 * LIMIT_PROGRAM_PATHS + 7)
 
 /* Zeroed at first. The owner deinits the arena. */
 struct diagnostics {
@@ -37,6 +40,9 @@ struct diagnostics {
     uint64_t n_typed;           /* rows that are made of a hash or set */
     bool has_old_page;          /* records were judged by the rules of 0.3 */
     bool is_cut_short;          /* a listing has ended among stale entries, before its LIMIT */
+    bool has_binary_key;        /* see text_has_binary_key */
+    bool is_of_write;           /* the select reads for an UPDATE or DELETE */
+    bool is_unfinished;         /* pages may follow, so it is too early to miss a field */
     bool misses_sort_keys;      /* the join has met a key that has only records with sort keys */
     uint32_t type_tested_paths; /* bits: the statement minds their types itself */
     uint32_t key_paths;         /* bits: a join seeks them both as strings and as integers */
@@ -48,6 +54,7 @@ struct diagnostics {
     size_t n_remarks;
     const char *of_skips;      /* a remark about records that were left out, or NULL */
     const char *of_wrong_rows; /* one about a wrong match, order, min or max; or NULL */
+    const char *of_ties; /* one about numbers that certainly differ, and were equal; or NULL */
     const char *of_rounded[LIMIT_PROGRAM_PATHS]; /* for each path; or NULL */
     struct arena arena;
 };
@@ -60,7 +67,7 @@ void diagnostics_merge(struct diagnostics *f, const struct program *p,
 void diagnostics_summarize(struct diagnostics *f, const struct statement *s, const char *index);
 /* Appends a plan's advice to `summary`. It may be NULL or "". */
 void diagnostics_advise(struct diagnostics *f, const char *advice);
-/* Sets `remarks`, after the last page. Without memory, one is left out. */
+/* Sets `remarks` for the pages so far. Without memory, one is left out. */
 void diagnostics_warn(struct diagnostics *f, const struct statement *s);
 
 /* Writes a number with commas, and returns it. */

@@ -19,6 +19,7 @@ void select_inherit(struct quoit_select *s, const struct quoit_select *parent, s
     s->deadline_ms = parent->deadline_ms;
     s->parallel = parent->parallel;
     s->max_partitions = parent->max_partitions;
+    s->diagnostics.is_of_write = parent->diagnostics.is_of_write;
     s->table_row = row;
 }
 

@@ -192,6 +192,8 @@ void select_end_search(struct quoit_select *s);
 /* ---- explain_and_progress.c ---- */
 /* As quoit_select_progress, with a valid size. */
 int select_progress(struct quoit_select *s, struct quoit_select_progress *ret);
+/* While plain rows are read: sets the remarks that later pages cannot refute. */
+void select_warn_so_far(struct quoit_select *s);
 /* Writes `text` for a walk that has gaps. */
 void select_describe_gaps(struct quoit_select *s);
 /* Fills `explained`, once the select is prepared. */

@@ -177,3 +177,22 @@ bool text_check(struct slice text, bool writes, struct quoit_mistake *mistake)
         c.previous = now;
     }
 }
+
+bool text_has_binary_key(struct slice text)
+{
+    struct lexer l;
+
+    if (is_plain(text))
+        return false;
+    for (lexer_init(&l, text, NULL); l.now.kind != LEXEME_END; lexer_step(&l)) {
+        for (size_t at = 0, n; l.now.kind == LEXEME_STRING && at < l.now.text.len;
+             at += n ? n : 1) {
+            uint32_t code;
+
+            n = utf8_read(slice_from(l.now.text, at), &code);
+            if (n == 0 && code != 0xff)
+                return true;
+        }
+    }
+    return false;
+}

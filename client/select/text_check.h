@@ -16,5 +16,8 @@
 /* False, with the sentence and its place in *mistake, if the text is refused. `writes`: it decides
  * which records are changed. */
 bool text_check(struct slice text, bool writes, struct quoit_mistake *mistake);
+/* For a text that has passed: true if it selects keys by a string that is not UTF-8, which more
+ * often comes from an editor than from a binary key. The byte 0xff does not count. */
+bool text_has_binary_key(struct slice text);
 
 #endif

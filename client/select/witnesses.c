@@ -7,6 +7,7 @@
  *     a global index gave fewer records than values    the same values as the other type: 5 and "5"
  *     _key or _sort is bounded by a time, and no match  the neighbours of those bounds
  *     is spelt like that time
+ *     a local index gave no record, or serves a write  any records, since arrays have no entries
  *
  * A search that fails only costs the warning.
  */
@@ -20,7 +21,8 @@
 /* Of one search: records, and values of a global index. */
 #define WITNESSES_MAX 32u
 #define DATE_LEN 10u
-#define TEXT_BYTES (PATH_TEXT_BYTES + 2 * LIMIT_NAME_BYTES + 2 * WITNESSES_MAX + 128u)
+#define TEXT_BYTES                                                                                 \
+    (LIMIT_PROGRAM_PATHS * (PATH_TEXT_BYTES + 2) + 2 * LIMIT_NAME_BYTES + 2 * WITNESSES_MAX + 128u)
 
 #define SAY(search, ...) c_string_append((search)->text, TEXT_BYTES, __VA_ARGS__)
 
@@ -76,6 +78,46 @@ static bool search_index(const struct quoit_select *s, struct search *search)
         SAY(search, ",?");
     SAY(search, ")");
     return search->n_parameters > 0;
+}
+
+/* ---- local indexes ------------------------------------------------------------------------- */
+
+/* A condition on keys may have spared the partitions that this search would read. */
+static bool may_hide_arrays(const struct quoit_select *s)
+{
+    const struct program *p = &s->plan.program;
+
+    return s->plan.match.question.index && s->diagnostics.tally.is_sifted &&
+           !(p->tested_paths & ~p->value_paths) &&
+           (s->diagnostics.n_matches == 0 || s->diagnostics.is_of_write);
+}
+
+/* Selects only the tested fields, each in the column of its path's number. */
+static bool search_arrays(const struct quoit_select *s, struct search *search)
+{
+    const struct program *p = &s->plan.program;
+    char path[PATH_TEXT_BYTES];
+    uint64_t skipped = 0;
+
+    for (size_t i = 0; i < p->n_paths; i++) {
+        SAY(search, "%s %s", i ? "," : "SELECT",
+            p->tested_paths >> i & 1 ? path_print(p->paths[i], true, path) : "_key");
+        skipped |= s->diagnostics.tally.skipped_types[i];
+    }
+    SAY(search, " FROM \"%s\"", s->statement.bucket);
+    return s->n_searches == 0 && !(skipped & (1u << DATUM_ARRAY | 1u << DATUM_OBJECT));
+}
+
+/* The nodes have counted the other types. */
+static void judge_arrays(struct quoit_select *s, const struct datum *data)
+{
+    const struct program *p = &s->plan.program;
+    bool has_array = false;
+
+    for (size_t i = 0; i < p->n_paths; i++)
+        has_array |= data[i].type >= DATUM_ARRAY;
+    if (has_array && program_truth(p, data, NULL) == TRUTH_UNKNOWN)
+        program_truth(p, data, &s->diagnostics.tally);
 }
 
 /* ---- ranges of keys ------------------------------------------------------------------------ */
@@ -152,19 +194,26 @@ static bool search_keys(const struct quoit_select *s, struct search *search)
 /* ---- searching ----------------------------------------------------------------------------- */
 
 /* False: there is no further search. */
-static bool begin_search(struct quoit_select *s)
+static bool write_search(const struct quoit_select *s, struct search *search)
 {
     const struct program *p = &s->plan.program;
+
+    if (may_hide_arrays(s))
+        return search_arrays(s, search);
+    SAY(search, "SELECT %s FROM \"%s\"", p->tested_paths & p->value_paths ? "*" : "_key, _sort",
+        s->statement.bucket);
+    return s->plan.match.question.entries ? search_index(s, search) : search_keys(s, search);
+}
+
+static bool begin_search(struct quoit_select *s)
+{
     struct quoit_mistake mistake = {0};
     struct search search;
     struct quoit_select *own;
 
     search.text[0] = '\0';
     search.n_parameters = 0;
-    SAY(&search, "SELECT %s FROM \"%s\"", p->tested_paths & p->value_paths ? "*" : "_key, _sort",
-        s->statement.bucket);
-    if (!(s->plan.match.question.entries ? search_index(s, &search) : search_keys(s, &search)) ||
-        !(s->witnesses = calloc(1, sizeof(*s->witnesses))))
+    if (!write_search(s, &search) || !(s->witnesses = calloc(1, sizeof(*s->witnesses))))
         return false;
     SAY(&search, " LIMIT %u", WITNESSES_MAX);
     s->n_searches++;
@@ -208,7 +257,7 @@ int select_seek_witnesses(struct quoit_select *s)
     const struct program *p = &s->plan.program;
 
     if (s->is_search || s->plan.fields.is_composite ||
-        !(s->plan.match.question.entries || p->timed_paths & ~p->value_paths))
+        !(s->plan.match.question.entries || p->timed_paths & ~p->value_paths || may_hide_arrays(s)))
         return 0;
     while (s->code == 0 && scan_executor_outcome(s->reader) == 0 &&
            client_uv_clock() < s->deadline_ms && (s->witnesses || begin_search(s))) {
@@ -216,7 +265,9 @@ int select_seek_witnesses(struct quoit_select *s)
 
         if (e == SELECT_WAIT)
             return e;
-        if (e == 0)
+        if (e == 0 && may_hide_arrays(s))
+            judge_arrays(s, s->witnesses->row);
+        else if (e == 0)
             judge_record(s, s->witnesses->row);
         else
             select_end_search(s);

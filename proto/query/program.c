@@ -6,6 +6,7 @@
 #include "proto/query/program.h"
 
 #include "proto/base/number.h"
+#include "proto/query/decimal_text.h"
 #include "proto/query/row_codec.h"
 #include "proto/query/tally_notes.h"
 #include "proto/query/time_order.h"
@@ -64,8 +65,9 @@ static enum truth compare(enum program_op op, const struct datum *d, struct datu
     return truth_of(outcomes[op] >> (order_of(d, &constant) + 1) & 1);
 }
 
-static enum truth test_in(const struct program *p, const struct program_instruction *test,
-                          const struct datum *d)
+/* The index of a constant that equals d, or n_constants. */
+static inline size_t find_constant(const struct program *p, const struct program_instruction *test,
+                                   const struct datum *d)
 {
     size_t low = 0, high = test->n_constants;
 
@@ -75,12 +77,20 @@ static enum truth test_in(const struct program *p, const struct program_instruct
         int order = order_of(d, &constant);
 
         if (order == 0)
-            return TRUTH_TRUE;
+            return middle;
         if (order < 0)
             high = middle;
         else
             low = middle + 1;
     }
+    return test->n_constants;
+}
+
+static enum truth test_in(const struct program *p, const struct program_instruction *test,
+                          const struct datum *d)
+{
+    if (find_constant(p, test, d) < test->n_constants)
+        return TRUTH_TRUE;
     /* The constants are sorted: if one is of another class, then so is the first or the last. */
     return max_truth(compare(PROGRAM_EQ, d, program_constant(p, test, 0)),
                      compare(PROGRAM_EQ, d, program_constant(p, test, test->n_constants - 1u)));
@@ -341,7 +351,23 @@ void program_add_skipped(struct wire_tally *sum, const struct wire_tally *more)
     sum->n_notes = max_u64(sum->n_notes, more->n_notes);
 }
 
-static void count(struct wire_tally *tally, uint32_t paths, const struct datum *data, bool is_json)
+/* d is a long number. */
+static void note_tie(struct wire_tally *tally, const struct program *p, size_t path,
+                     const struct datum *d)
+{
+    for (const struct program_instruction *in = p->instructions;
+         in < p->instructions + p->n_instructions; in++) {
+        size_t at = in->op < PROGRAM_AND && in->path == path ? find_constant(p, in, d) : SIZE_MAX;
+
+        if (at < in->n_constants &&
+            decimal_match(d, &(struct decimal_list){.number = program_constant(p, in, at)}) ==
+                DECIMAL_CONFUSED)
+            tally->skipped_types[path] |= TALLY_TIED;
+    }
+}
+
+static void count(struct wire_tally *tally, const struct program *p, uint32_t paths,
+                  const struct datum *data, bool is_json)
 {
     tally->n_not_json += !is_json;
     for (; paths; paths &= paths - 1) {
@@ -350,6 +376,8 @@ static void count(struct wire_tally *tally, uint32_t paths, const struct datum *
         tally->lacking[i] += is_json && data[i].type == DATUM_NULL;
         tally->numbers[i] += datum_class(&data[i]) == DATUM_REAL;
         tally->texts[i] += data[i].type == DATUM_STRING;
+        if (decimal_is_long(&data[i]))
+            note_tie(tally, p, (size_t)i, &data[i]);
     }
 }
 
@@ -373,13 +401,13 @@ bool program_matches(const struct program *p, const struct key *key, struct slic
         tally->n_read++;
         tally->n_lacking = tally->n_numbers = tally->n_texts = p->n_paths;
         tally->n_skipped = tally->n_skipped_types = tally->n_unsummed = p->n_paths;
-        count(tally, first, data, is_json);
+        count(tally, p, first, data, is_json);
         if (truth == TRUTH_UNKNOWN)
             count_skipped(tally, p, data);
         if (p->timed_paths)
             program_misread_paths(p, data, tally);
         if (truth == TRUTH_TRUE && later)
-            count(tally, later, data, program_find(p, later, key, value, data));
+            count(tally, p, later, data, program_find(p, later, key, value, data));
         if (truth == TRUTH_TRUE)
             tally_note_match(tally, p, data);
     }

@@ -49,7 +49,7 @@ bool tally_is_spelt(const struct wire_tally *t, size_t path, uint32_t spelling)
 
 bool tally_has_spellings(const struct wire_tally *t, size_t path)
 {
-    uint64_t both = t->skipped_types[path] >> SPELLING_AT;
+    uint64_t both = (t->skipped_types[path] & ~TALLY_TIED) >> SPELLING_AT;
 
     return both >> SPELLING_BITS & both;
 }

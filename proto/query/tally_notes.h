@@ -10,6 +10,7 @@
 /* In a tally's skipped_types, beside the bits by datum_class: */
 #define TALLY_NOT_A_TIME 1u /* for clients of 0.4, which lack NOTE_NOT_A_TIME */
 #define TALLY_CLASSES 0xfeu
+#define TALLY_TIED (1ull << 56) /* a long number has equalled a constant as a double */
 
 /* The order is part of the protocol. */
 enum tally_note {

@@ -11,6 +11,7 @@ import datetime
 import functools
 import json
 import math
+import re
 import time
 from collections import deque
 from dataclasses import dataclass
@@ -163,6 +164,12 @@ def _loaded(text: bytearray) -> Any:
         return bytes(text)
 
 
+def _merged(earlier: list[str], later: list[str]) -> list[str]:
+    """Of remarks that differ only in their counts, the later one stays."""
+    return list({re.sub(r"[\d,]+ (\w+?)s?\b", r"\1", text): text
+                 for text in earlier + later}.values()) if earlier else later
+
+
 @functools.lru_cache(WARNED_QUERIES)
 def _warned(text: bytes) -> Event:
     return Event()
@@ -188,6 +195,7 @@ class BaseQuery:
         self._places: dict[str, int] = {}
         self._rows: deque[list[Any]] = deque()
         self._n_given = 0
+        self._earlier: list[str] = []  # the remarks of selects that have lost their handles
         self._ending: _native.Progress | None = None
         self._is_fetching = False
 
@@ -217,8 +225,9 @@ class BaseQuery:
     def remarks(self) -> list[str]:
         """After the last row: sentences about likely mistakes, such as a field that no record has,
         or the number of records that were skipped for their type. They are also logged as warnings
-        of the logger "quoit", once for each text of a query."""
-        return self._batch.remarks if self._batch else []
+        of the logger "quoit", once for each text of a query. If another call has taken the query's
+        connection meanwhile, their counts may be too low."""
+        return self._batch.remarks if self._batch and self._ending else []
 
     def _must_fetch(self) -> bool:
         """If true, the caller fetches, adopts the batch, and in any case resets _is_fetching."""
@@ -239,8 +248,10 @@ class BaseQuery:
             progress = (_native.END, "", 0, 0, rows[-1][-1], 0)
             self._pool.unpark(id(self))
         self._places = {name: place for place, name in enumerate(batch.plan.columns)}
-        self._batch = batch._replace(rows=[])
-        warn(self._asked, batch.plan.bucket, batch.remarks)
+        remarks = _merged(self._earlier, batch.remarks) if progress[0] else batch.remarks
+        self._batch = batch._replace(rows=[], remarks=remarks)
+        if progress[0]:
+            warn(self._asked, batch.plan.bucket, remarks)
         self._rows, self._ending = deque(rows), progress if progress[0] else None
 
     def _row(self, values: list[Any]) -> Row:
@@ -275,6 +286,8 @@ class BaseQuery:
             return self._fetch_rest(self._batch, stop)
         # The select may stand beyond the last row. A new one would lack its counts for the remarks.
         parked = self._pool.unpark(id(self), self._batch.progress[4] if self._batch else None)
+        if self._batch and not parked:
+            self._earlier = _merged(self._earlier, self._batch.remarks)
         handle = parked or self._pool.take(self._asked.options[1], stop)
         page = rest = None
         try:

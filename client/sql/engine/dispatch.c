@@ -140,6 +140,8 @@ static int fill(struct quoit_select *s, const char *text, const struct quoit_sel
     s->is_strict = how->strict && !s->target; /* UPDATE and DELETE have more warnings to check */
     if (!text_check(slice_str(text), false, mistake))
         return -ERR_BAD_REQUEST;
+    s->diagnostics.has_binary_key = text_has_binary_key(slice_str(text));
+    s->diagnostics.is_of_write = s->target != NULL;
     return parse(s, slice_str(text), how, mistake);
 }
 
@@ -262,15 +264,9 @@ static const char *native_warning(struct quoit_select *s)
 {
     struct diagnostics *d = &s->diagnostics;
 
-    if (s->phase != SELECT_READING)
-        return s->code == 0 && d->n_remarks > 0 ? d->remarks[0] : d->of_skips;
-    if (s->fold || d->tally.n_read == s->n_read_checked)
-        return NULL;
-    s->n_read_checked = d->tally.n_read;
-    diagnostics_warn(d, &s->statement);
-    if (!d->of_skips)
-        d->n_remarks = 0;
-    return d->of_skips;
+    select_warn_so_far(s);
+    return s->phase != SELECT_READING && s->code == 0 && d->n_remarks > 0 ? d->remarks[0]
+                                                                          : d->of_skips;
 }
 
 /* Returns `e`, the outcome of a step, unless a warning fails the select. */

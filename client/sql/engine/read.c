@@ -362,6 +362,8 @@ static const char *find_harm(const struct sql_run *run, const struct bound_table
         if (rounding_of(s, g) && type_checks_may_decide(run->functions.checks, g, false))
             return rounding_of(s, g);
     }
+    if (f->of_ties && !t->is_target) /* refuse.c judges each row of the target */
+        return f->of_ties;
     return t->has_harmful_skips && f->of_skips ? f->of_skips : f->of_wrong_rows;
 }
 

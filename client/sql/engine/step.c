@@ -265,6 +265,8 @@ static void warn(struct sql_run *run)
         sql_run_warn(run, "%s", text);
     }
     sql_tables_warn(run->virtual_tables);
+    if (run->select->diagnostics.has_binary_key)
+        sql_run_warn(run, DIAGNOSTICS_BINARY_KEY);
 }
 
 static void step_all(struct sql_run *run)

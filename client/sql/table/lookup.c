@@ -132,25 +132,28 @@ static int load(struct join *j, struct slice values, size_t n)
 }
 
 /* A field stands for the key '7' also if it is 7. In one select with the strings, the range of the
- * index would have all that lies between the two. */
-static int load_integers(const struct batch *b)
+ * index would have all that lies between the two. 1.5 stands for no key, but whoever has the key
+ * '1.5' expects a match. So it is fetched too, and the join's check reports it. */
+static int load_numbers(const struct batch *b)
 {
     struct slice rest = buf_slice(&b->values);
     char digits[DECIMAL_TEXT_BYTES];
-    struct buf integers = {0};
+    struct buf numbers = {0};
     size_t n = 0;
     int e = 0;
 
     for (struct datum key, d; e == 0 && row_take(&rest, &key);) {
-        if (decimal_read(key.bytes, &d) == 0 || d.type == DATUM_REAL ||
-            !slice_equal(sql_value_key(&d, digits).bytes, key.bytes))
+        if (key.bytes.len == 0 || decimal_read(key.bytes, &d) < key.bytes.len ||
+            (d.type == DATUM_REAL
+                 ? d.is_rounded || isinf(d.real) || datum_canonical(&d).type != DATUM_REAL
+                 : !slice_equal(sql_value_key(&d, digits).bytes, key.bytes)))
             continue;
-        e = d.type == DATUM_WIDE ? SQL_READ_REFUSED : join_pack(b->join, &d, &integers);
+        e = d.type == DATUM_WIDE ? SQL_READ_REFUSED : join_pack(b->join, &d, &numbers);
         n++;
     }
     if (e == 0 && n > 0)
-        e = load(b->join, buf_slice(&integers), n);
-    buf_deinit(&integers);
+        e = load(b->join, buf_slice(&numbers), n);
+    buf_deinit(&numbers);
     return e;
 }
 
@@ -170,7 +173,7 @@ static int fetch(struct batch *b, const struct datum *value, struct slice coming
     j->cost += max_u64(b->n, BATCH_COST_MIN);
     j->latest.len = 0;
     if (e == 0 && b->has_keys && !b->is_by_key)
-        e = load_integers(b);
+        e = load_numbers(b);
     return e == 0 ? load(j, buf_slice(&b->values), b->n) : e;
 }
 

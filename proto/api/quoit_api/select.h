@@ -145,7 +145,7 @@ struct quoit_select_progress {
     /* One sentence, "10,000 records read; 3 are not JSON, 41 lack age"; "" if none was counted. */
     const char *summary;
     /* Sentences about likely mistakes: records that a comparison or a sum has skipped for their
-     * type, a path that no record has. They are set after the last page. */
+     * type, a path that no record has. They are complete after the last page. */
     const char *const *remarks;
     size_t n_remarks;
     /* Since 0.4. Also if the groups or sorted rows have outgrown the plan. The partitions are then

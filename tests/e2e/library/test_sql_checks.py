@@ -206,6 +206,43 @@ def an_update_stores_no_null_for_an_undefined_result():
             equal(c.told("query --yes", f"UPDATE t SET v = {value}")["remarks"], [], value)
 
 
+def a_tie_by_rounding_is_reported():
+    long = "0.10000000000000000001"
+    with Site(1) as c, Handle(LIBRARY, c.clients) as handle:
+        c.load("t", [("short", None, {"e": 0.1})], "--kind strong")
+        c.run("put -b t long", f'{{"d": {long}, "w": {10**22 + 1}}}')
+        for where, is_tie in (("d = 0.1", True), ("d > 0.1", True), ("d IN (0, 0.1, 7)", True),
+                              ("d BETWEEN 0 AND 0.1", True), ("w = 1e22", True),
+                              (f"e < {long}", True), ("d > 0.05", False), ("e = 0.1", False),
+                              (f"w = {10**22}", False)):
+            for column in "_key", "count(*)", "upper(_key)":
+                remarks = handle.ends("END", f"SELECT {column} FROM t WHERE {where}")["remarks"]
+                equal(["a double" in text for text in remarks], [True] * is_tie, where)
+        has(c.run("query --yes", "DELETE FROM t WHERE _key IN (SELECT _key FROM t WHERE d = 0.1)",
+                  ok=REFUSED), "same double")
+
+
+def an_index_hides_neither_arrays_nor_fractions():
+    def warnings(sql):
+        return " ".join(handle.ends("END", sql)["remarks"])
+
+    with Site(1) as c, Handle(LIBRARY, c.clients) as handle:
+        c.load("t", [("a", None, {"tag": ["x"], "v": 1.5}), ("b", None, {"tag": "y", "v": 2})])
+        c.load("versions", [("1.5", None, {}), ("2", None, {})])
+        c.index("t", {"by_tag": "tag", "by_v": "v"})
+        c.wait_for_indexes()
+        c.stop([0])  # records that are still in memory are read without the index
+        c.start([0])
+        for column in "_key", "count(*)", "upper(_key)":
+            has(warnings(f"SELECT {column} FROM t WHERE tag = 'x'"),
+                "skipped at least 1 record where tag is an array")
+        for where in "tag = 'y'", "tag = 'y' AND length(_key) = 1":
+            has(c.told("query --dry-run", f"DELETE FROM t WHERE {where}")["remarks"][0], "an array")
+        equal(warnings("SELECT _key FROM t WHERE v = 3"), "")
+        has(warnings("SELECT 1 FROM versions k CROSS JOIN t ON t.v = k._key"), "t.v (1.5)")
+
+
 main([each_rule_has_its_message, no_function_cuts_a_string_short_in_silence,
-      a_selected_field_of_a_lookup_join_sorts_by_its_name,
-      an_update_stores_no_null_for_an_undefined_result], sys.argv[4:])
+      a_selected_field_of_a_lookup_join_sorts_by_its_name, a_tie_by_rounding_is_reported,
+      an_update_stores_no_null_for_an_undefined_result,
+      an_index_hides_neither_arrays_nor_fractions], sys.argv[4:])

@@ -127,6 +127,18 @@ def remarks_count_the_records_before_a_batch_too(c, db, g):
         has(" ".join(query.remarks), "skipped 300 records")
 
 
+def remarks_outlast_the_loss_of_the_connection_to_another_call(c, db, g):
+    db.create_bucket("early", by="range")
+    db.bucket("early", codec="json").put_many(
+        {f"k{m:05}": {"n": m or "text"} for m in range(5 * N)})
+    with quoit.connect(c.endpoints, timeout=30, pool_size=1) as narrow, logged(SKIPPED):
+        query = narrow.query("SELECT n FROM early WHERE n >= 0")
+        for i, _ in enumerate(query):
+            if i % 500 == 0:
+                narrow.bucket("early").get("k00000")
+        equal([SKIPPED in remark for remark in query.remarks], [True])
+
+
 def a_result_without_pages_says_that_it_is_truncated(c, db, g):
     for text, truncated in [
             ("m FROM t ORDER BY m LIMIT 2", True), ("m FROM t GROUP BY m LIMIT 2", True),
@@ -159,6 +171,18 @@ def text_in_another_encoding_changes_nothing(c, db, g):
         equal(command(c, "query", *args)[0], "1\n")
 
 
+def a_key_in_another_encoding_gets_a_warning(c, db, g):
+    db.bucket("other").put("München", "[1]")
+    for head in b"SELECT *", b"SELECT upper(_key)", b"DELETE":
+        text = head + b" FROM other WHERE _key = 'M\xfcnchen'"
+        has(command(c, "query", "-", "--yes", stdin=text)[1], "Windows-1252")
+        has(command(c, "query", "-", "--yes", "--strict", stdin=text, ok=REFUSED)[1], "1252")
+    for args in [b"SELECT * FROM other WHERE _key < 'M\xff' -- \xfc"], [
+            "SELECT * FROM other WHERE _key = ?", b"M\xfcnchen"]:
+        command(c, "query", "--strict", *args)
+    db.bucket("other").delete("München")
+
+
 def mistakes_say_what_to_write(c, db, g):
     db.bucket("other").put("list", "[1]")
     raises(quoit.Invalid, "not a JSON object", db.execute, "UPDATE other SET a = 1")
@@ -179,6 +203,8 @@ if __name__ == "__main__":
             neither_limit_nor_tokens_escape_strict_mode, a_strict_write_changes_nothing,
             a_shell_can_be_strict, other_warnings_reach_the_logger,
             remarks_count_the_records_before_a_batch_too,
+            remarks_outlast_the_loss_of_the_connection_to_another_call,
             a_result_without_pages_says_that_it_is_truncated,
+            a_key_in_another_encoding_gets_a_warning,
             text_in_another_encoding_changes_nothing, mistakes_say_what_to_write],
             sys.argv[4:]), one, opened, gateway))
