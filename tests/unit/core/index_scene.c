@@ -153,6 +153,8 @@ struct key key_of(uint32_t n)
     static char text[16];
 
     snprintf(text, sizeof text, "k%03u", n);
+    if (s.has_one_key)
+        return (struct key){s.bucket, slice_str("k"), slice_str(text)};
     return (struct key){.bucket = s.bucket, .partition = slice_str(text)};
 }
 

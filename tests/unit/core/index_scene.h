@@ -28,6 +28,7 @@ struct scene {
     uint32_t bucket, row;
     uint32_t lost_entries; /* puts of entries into this hidden bucket are lost; ANY: into all */
     bool loses_tokens, loses_marks;
+    bool has_one_key;                            /* "k", under which those keys are sort keys */
     bool holds_pages;                            /* of the bucket, until cluster_release */
     uint32_t n_pages_spared;                     /* the next ones, which are not held */
     uint32_t n_entry_puts, n_token_puts, n_gets; /* messages between nodes */

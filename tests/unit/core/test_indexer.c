@@ -191,10 +191,15 @@ static void await_bulk(uint32_t id, uint32_t number)
 
 static void a_gap_during_a_pass_repeats_only_what_that_has_read(void **state)
 {
-    for (uint32_t i = 0; i < 4; i++) {
+    for (uint32_t i = 0; i < 6; i++) {
+        enum scheme scheme = (enum scheme[]){SCHEME_SHARED, SCHEME_RANGE, SCHEME_HASH}[i / 2];
         uint32_t id, is_interrupted = i % 2;
+        struct key key;
 
-        begin_with((struct cluster_options){0}, i / 2 ? SCHEME_HASH : SCHEME_RANGE, BUCKET_LWW);
+        begin_with((struct cluster_options){0}, scheme, BUCKET_LWW);
+        s.has_one_key = scheme == SCHEME_SHARED;
+        key = key_of(0);
+        s.row = ring_locate(s.c->ring, &key).partition;
         id = build("a");
         s.holds_pages = true;
         rewrite_in_bulk(1);
