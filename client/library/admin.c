@@ -130,6 +130,8 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
     struct quoit_plan *to = builder_take(&b, 1, sizeof(*to));
     const struct quoit_share *shares =
         BUILD_ARRAY(&b, struct quoit_share, from->n_shares, share(&b, &from->shares[i]));
+    const struct quoit_step *steps =
+        BUILD_ARRAY(&b, struct quoit_step, from->n_steps, step(&from->steps[i], shares));
 
     if (b.has_failed)
         return -ERR_NO_MEMORY;
@@ -141,7 +143,7 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .n_steps = from->n_steps,
         .shares = shares,
         .refusals = builder_texts(&b, from->refusals, from->n_refusals),
-        .steps = BUILD_ARRAY(&b, struct quoit_step, from->n_steps, step(&from->steps[i], shares)),
+        .steps = steps,
         .n_bytes = from->n_bytes,
         .lower_bound = from->lower_bound,
         .n_replicas_before = from->n_replicas_before,

@@ -55,7 +55,7 @@ static int replay_state(struct store_log *s, uint64_t seq, uint64_t lsn, struct 
         return 0;
     note_record(s, zone_of(token), lsn);
     if (p->active->n_wipes > 0 &&
-        table_find(p->active, store_key, store_key_hash(store_key), &e) == 1 &&
+        table_find(p->active, store_key, store_key_hash(store_key), &e) >= 0 && e &&
         version_compare(e->version, state.version) >= 0)
         return 0;
     table_need_add(&need, token, store_key.len + state.value.len);

@@ -398,6 +398,7 @@ static void submit_fact(struct submit *m, const struct store_op *op, struct fact
     uint8_t name[META_NAME_BYTES_MAX];
     struct log_pieces pieces;
 
+    assert(m->facts);
     done->error = facts_prepare(m->s, op, ret);
     if (done->error < 0)
         return;

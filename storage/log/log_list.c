@@ -143,6 +143,7 @@ static struct log_piece *join_piece(struct log_list *list, size_t bytes)
 {
     struct log_piece *end = list->pieces + list->n_pieces;
 
+    assert(list->pieces);
     if (list->n_pieces == 0 || end[-1].bytes + bytes > list->piece_bytes_max) {
         *end++ = (struct log_piece){.iov_first = list->n_iov};
         list->n_pieces++;
