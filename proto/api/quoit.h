@@ -31,7 +31,7 @@
  *   - learns the cluster's ring and sends a request to the nearest owner of its key that answers in
  *     time (quoit_config_set_zone), or a strong write to the primary owner; if that is down, to
  *     another owner, else to any endpoint; the owners of a key that is read very often take turns,
- *     and gets that are started together may go to one of their owners (`direct` turns this off);
+ *     and requests that start together may go to one of their owners (`direct` turns this off);
  *   - retries a get, scan, ping or ring on another node when the connection is lost or the node is
  *     silent for a third of the timeout; with back-off when the node refuses with OVERLOADED,
  *     NOT_READY, NOT_YET, SHUTTING_DOWN, TOO_MANY_CONNECTIONS, CLOCK or NO_MEMORY; and a few times
