@@ -11,7 +11,7 @@
  * The first attempt of a hot key's get goes to the owner whose turn it is (hot_keys.h), if that is
  * up. Outside strong buckets, another get, put or delete that needs several replicas goes to any
  * owner for which such requests are queued already, so that those which a program starts together
- * take one write and one wake-up of a node. But no request overtakes an unfinished write of its key.
+ * take one write and one wake-up of a node. But none overtakes an unfinished write of its key.
  *
  * A lookup in a global index goes to an owner of the entries that it reads.
  *
