@@ -5,6 +5,7 @@
 """
 
 import base64
+import contextlib
 import datetime
 import functools
 import json
@@ -21,6 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 import rig
 import faked_clock
 from harness import START_S, Skip, check, chosen, equal, has, run_all, wait_until
+from proxy import Proxy
 from two_clusters import Mirror, run_mirror
 
 TORN = "may hold part of a transaction"
@@ -729,6 +731,28 @@ def hundreds_of_buckets_are_followed_and_mirrored(_):
                                                                    "late").returncode)
 
 
+def a_new_ring_costs_no_request_for_each_bucket(_):
+    """A move brings many rings, and a round of over five seconds makes no restore point."""
+    def passes(is_request, body):
+        asked.extend([c.pb.Request.FromString(body).WhichOneof("op")] if is_request else [])
+        return body
+    asked, n_buckets = [], 20
+    with Shop(1) as c, contextlib.closing(Proxy(c.host, c.clients[0], passes)) as proxy:
+        c.place, c.env, c.followers = rig.scratch() / "rings", rig.ENV, []
+        for i in range(n_buckets):
+            c.create(f"b{i} --feed 1h")
+        f = Follower(c, "--direct", "-e", proxy.address)
+        try:
+            f.point()
+            asked.clear()
+            c.run("admin bucket set b7 --ttl 1h")
+            f.point()
+            check(0 < asked.count("limits") < n_buckets, f"{asked.count('limits')} requests")
+            f.stop()
+        finally:
+            f.end()
+
+
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
          what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
@@ -753,7 +777,7 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          while_periods_are_archived_and_restored_each_is_whole_or_marked,
          a_standby_is_followed_and_its_points_are_marked,
          points_that_were_not_meant_to_be_whole_replace_records,
-         hundreds_of_buckets_are_followed_and_mirrored,
+         hundreds_of_buckets_are_followed_and_mirrored, a_new_ring_costs_no_request_for_each_bucket,
          a_log_that_lacks_its_end_is_damaged_or_said_to_be_open]
 
 

@@ -316,14 +316,15 @@ static int add(struct follower *f, const struct quoit_buckets *told, size_t i, j
     return CLI_OK;
 }
 
-static int update(struct follower *f, const struct quoit_buckets *told, size_t i)
+/* `known`: its definition, or NULL if that is still to be fetched. */
+static int update(struct follower *f, const struct quoit_buckets *told, size_t i, json_t *known)
 {
-    json_auto_t *definition = NULL;
+    json_auto_t *definition = json_incref(known);
     struct followed *b;
     struct quoit_result r;
     int code;
 
-    if (definition_fetch(f->cli->q, told, i, &definition, &r) < 0)
+    if (!known && definition_fetch(f->cli->q, told, i, &definition, &r) < 0)
         return failed(f, &r);
     code = follower_tick(f);
     if (code != CLI_OK)
@@ -415,6 +416,7 @@ static int check_cluster(struct follower *f, const struct quoit_buckets *told)
     struct quoit_result r;
     struct text id;
 
+    f->level = 0;
     if (quoit_status(f->cli->q, false, NULL, &r) < 0)
         return r.code == -QUOIT_ERR_DENIED ? CLI_OK : failed(f, &r);
     id = text_hex(r.status->cluster_id, sizeof(r.status->cluster_id));
@@ -424,16 +426,32 @@ static int check_cluster(struct follower *f, const struct quoit_buckets *told)
                            "it with this one, first back up once without --follow.",
                            f->path);
     f->cluster = id;
+    f->level = r.status->level;
     check_whole(&f->session.whole, told, f->cli->opt.of[OPT_BUCKET], r.status);
     return r.status->epoch < told->epoch ? FOLLOW_AGAIN : CLI_OK;
 }
 
 /* Nodes give a user fewer keys without a word. */
-static int check_permissions(struct follower *f, const struct quoit_bucket *bucket)
+static int check_permissions(struct follower *f, const struct quoit_bucket *buckets, size_t n)
 {
-    int code = bucket_backup_check_permissions(&(struct backup){.cli = f->cli}, bucket, 1);
+    int code = bucket_backup_check_permissions(&(struct backup){.cli = f->cli}, buckets, n);
 
     return code == CLI_OK || code == CLI_DENIED ? code : FOLLOW_AGAIN;
+}
+
+/* A move brings a new ring for each partition, so a round must not ask about each bucket. */
+static int update_all(struct follower *f, const struct quoit_buckets *told)
+{
+    json_auto_t *definitions = json_array();
+    struct quoit_result r;
+    int code = check_permissions(f, told->buckets, told->n_buckets);
+
+    if (code == CLI_OK && f->level >= LEVEL_FENCES &&
+        definition_fetch_all(f->cli->q, told, definitions, &r) < 0)
+        return failed(f, &r);
+    for (size_t i = 0; i < told->n_buckets && code == CLI_OK; i++)
+        code = update(f, told, i, json_array_get(definitions, i));
+    return code;
 }
 
 static int follow_ring(struct follower *f, const struct quoit_buckets *told)
@@ -452,12 +470,13 @@ static int follow_ring(struct follower *f, const struct quoit_buckets *told)
     f->epoch = told->epoch;
     s->is_stale = true;
     remove_gone(s, told);
-    for (size_t i = 0; i < told->n_buckets && code == CLI_OK; i++) {
-        if (only && strcmp(only, told->buckets[i].name) != 0)
+    code = only ? CLI_OK : update_all(f, told);
+    for (size_t i = 0; only && i < told->n_buckets && code == CLI_OK; i++) {
+        if (strcmp(only, told->buckets[i].name) != 0)
             continue;
-        code = check_permissions(f, &told->buckets[i]);
+        code = check_permissions(f, &told->buckets[i], 1);
         if (code == CLI_OK)
-            code = update(f, told, i);
+            code = update(f, told, i, NULL);
     }
     if (code == CLI_OK && !only && !f->cli->opt.of[OPT_NO_USERS])
         code = check_users(f);

@@ -100,6 +100,7 @@ struct follower {
     uint64_t clock_offset_ms; /* the wall clock less clock_ms, modulo 2^64 */
 
     struct text cluster; /* its id; "": not known */
+    uint64_t level;      /* of the cluster; 0: not known */
     uint64_t epoch;      /* of the ring whose buckets are being followed */
     struct checksum users;
     struct text trouble; /* the last failure in the cluster since the last complete round */
