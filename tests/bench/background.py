@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""background: what background work costs clients, and what a few clients cost a query.
+"""background: what background work costs clients.
 
 Three nodes hold documents of 200 bytes. Clients send gets, and then puts, on a fixed schedule.
 Their p99 beside each kind of work is compared with that of the idle cluster in the same round.
@@ -10,14 +10,13 @@ Their p99 beside each kind of work is compared with that of the idle cluster in 
     purge     as many records as there are documents have expired, and are purged
     move      a fourth node joins, and its weight is raised and lowered, again and again
     all       query, global, purge and move at once
-    trickle   the time of the query beside 20 gets a second, against its time alone
 
 Each measurement also prints the share of a thread that each class of work had on a node, and how
 fast records were purged, indexed and copied: a low p99 is easy if the work stands still. And it
 prints the share of a worker's time in stretches over 256 us between two polls, on the node where
 that is highest. That figure is CPU time, and needs no quiet machine.
 
-    tests/bench/background.py [--build build] [--only global] [--records 300000] [--rounds 1]
+    tests/bench/background.py [--build build] [--only global] [--records 200000] [--rounds 3]
 """
 import argparse
 import contextlib
@@ -25,7 +24,6 @@ import itertools
 import json
 import random
 import re
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -37,8 +35,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import servers
-from feed import BUCKET, Turns, beside, compare, in_turns, verdict
+from feed import BUCKET, beside
 from queries import FILTERED, Nodes
+from samples import record
 
 RATES = {"gets": 2000, "puts": 500}
 KEYS = 2000
@@ -51,7 +50,6 @@ INDEXED = "quoit_index_entries_stored_total"
 COPIED = "quoit_repair_fetched_records_total"
 STRETCHES = "quoit_worker_stretch_seconds_total"
 LONG_S = 256e-6
-LONG_SHARE_MAX = 0.003
 ARMS = {"query": {"query"}, "local": {"local"}, "global": {"global"}, "purge": {"purge"},
         "move": {"move"}, "all": {"query", "global", "purge", "move"}}
 
@@ -68,7 +66,6 @@ def long_stretches_us(node: Counter[str]) -> int:
 class Cluster(Nodes):
     def __init__(self, args: argparse.Namespace, directory: Path) -> None:
         super().__init__(args, directory, args.nodes, OPTIONS)
-        self.long_shares: dict[str, list[float]] = {}
         self.numbers = itertools.count()
         self.spare, self.weights = "", []
         self.write_keys("--keys", str(KEYS))
@@ -174,7 +171,7 @@ class Cluster(Nodes):
         return self.repeating(*(["admin", "weight", self.spare, weight, "--yes"]
                                 for weight in self.weights))
 
-    def p99_us(self, kind: str, arm: str) -> float:
+    def p99_ms(self, kind: str, arm: str) -> float:
         """Short work begins after the clients, for it would run at full speed without them."""
         work = ARMS.get(arm, set())
         with contextlib.ExitStack() as stack:
@@ -192,7 +189,6 @@ class Cluster(Nodes):
             nodes = [now - then for now, then in zip(self.metrics_by_node(), before)]
             done, us = mean(nodes), (time.monotonic() - began) * 1e6
         long_share = max(map(long_stretches_us, nodes)) / us
-        self.long_shares.setdefault(arm, []).append(long_share)
         shares = [f"{name.split(chr(34))[1]} {n / us:.1%}" for name, n in done.items()
                   if name.startswith("quoit_background_") and n / us >= 0.0005]
         rates = [f"{done[name] / us:,.0f} {verb}/s"
@@ -202,28 +198,14 @@ class Cluster(Nodes):
               f"long stretches {long_share:.2%}; {', '.join(shares + rates)}", flush=True)
         if told["errors"]:
             sys.exit(f"background: {told['errors']} {kind} have failed")
-        return float(told["p99_us"])
-
-
-def trickle(cluster: Cluster) -> None:
-    def with_gets() -> float:
-        with beside(cluster.clients("gets", 20, 600), subprocess.DEVNULL):
-            time.sleep(WARMUP_S)
-            return cluster.ms("query", FILTERED)
-
-    name = "a query beside 20 gets a second"
-    turns = in_turns({name: with_gets, "alone": lambda: cluster.ms("query", FILTERED)},
-                     5 * cluster.args.rounds)
-    compare(turns, name, "alone", "ms", most=1.5)
+        return float(told["p99_us"]) / 1000
 
 
 def latencies(cluster: Cluster, arms: list[str]) -> None:
-    turns: dict[str, Turns] = {kind: {} for kind in RATES}
     for i in range(cluster.args.rounds):
         time.sleep(PURGE_AGE_S + servers.SETTLE_S if i else 0)  # a dropped index is purged
         for kind in RATES:
-            turns[kind].setdefault("idle", []).append(
-                statistics.median(cluster.p99_us(kind, "idle") for _ in range(3)))
+            record(f"{kind}_p99_ms", "idle", cluster.p99_ms(kind, "idle"))
         for arm in arms:
             with contextlib.ExitStack() as stack:
                 if "move" in ARMS[arm]:
@@ -235,38 +217,26 @@ def latencies(cluster: Cluster, arms: list[str]) -> None:
                     stack.enter_context(cluster.building("--global"))
                     cluster.await_records(INDEXED, before, HEAD_START)
                 for kind in random.sample(list(RATES), len(RATES)):
-                    turns[kind].setdefault(arm, []).append(cluster.p99_us(kind, arm))
-    for kind, arm in itertools.product(RATES, arms):
-        name = f"p99 of {kind}, {arm}"
-        compare({**turns[kind], name: turns[kind][arm]}, name, "idle", "us", most=2)
-    for arm, shares in cluster.long_shares.items():
-        share = statistics.mean(shares)
-        print(f"time in stretches over 256 us, {arm}: {share:.2%}; goal: at most "
-              f"{LONG_SHARE_MAX:.1%}, {verdict(share <= LONG_SHARE_MAX)}")
+                    record(f"{kind}_p99_ms", arm, cluster.p99_ms(kind, arm))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
-    parser.add_argument("--only", choices=[*ARMS, "trickle"], action="append", help="repeatable")
-    parser.add_argument("--records", type=int, default=300_000, help="[300000]")
+    parser.add_argument("--only", choices=ARMS, nargs="+", default=list(ARMS))
+    parser.add_argument("--records", type=int, default=200_000, help="[200000]")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3, help="[3]")
-    parser.add_argument("--rounds", type=int, default=1, help="[1]")
-    parser.add_argument("--seconds", type=float, default=3, help="of one measurement [3]")
+    parser.add_argument("--rounds", type=int, default=3, help="[3]")
+    parser.add_argument("--seconds", type=float, default=2, help="of one measurement [2]")
     parser.add_argument("--directory", help="where data lives [the build directory]")
     args = parser.parse_args()
     if args.records < 10 * KEYS or args.rounds < 1 or args.seconds <= 0:
         parser.error(f"--records is at least {10 * KEYS}; --rounds and --seconds are above 0")
-    chosen = args.only or [*ARMS, "trickle"]
     with tempfile.TemporaryDirectory(prefix="quoit-background-",
                                      dir=args.directory or args.build) as directory:
         try:
-            cluster = Cluster(args, Path(directory).resolve())
-            if "trickle" in chosen:
-                trickle(cluster)
-            if arms := [arm for arm in ARMS if arm in chosen]:
-                latencies(cluster, arms)
+            latencies(Cluster(args, Path(directory).resolve()), args.only)
         finally:
             servers.stop_all()
 

@@ -1,22 +1,21 @@
 #!/usr/bin/python3
-"""bigdata: inserts and overwrites with far more data than memory, beside Kvrocks if it is there.
+"""bigdata: inserts and overwrites with far more data than memory, beside Kvrocks.
 
 Each store runs alone, in a memory cgroup below this script's own. It imports records with random
 keys of 16 bytes, in several steps, and then overwrites one step. Both sync what they
 acknowledge; Kvrocks gets 256 records in each MSET, and uses zstd on all levels. quoit then
-queries all, reads random keys, and drops the bucket. A user byte is a byte of a key or value.
+restarts after a kill, and reads random keys. A user byte is a byte of a key or value.
 
     tests/bench/bigdata.py [--build build] [--directory /var/tmp] [--megabytes 400] [--steps 2]
-                           [--values json200,json1000,debian,random1000] [--memory 256]
+                           [--values json200|json1000|random1000] [--memory 256] [--alone]
 
-`debian` is apt's list of packages as JSON, repeated as needed. It needs root, and cgroups v1, or
-`--cgroup DIR` with a v2 group whose children have the memory controller.
+It needs root, and cgroups v1, or `--cgroup DIR` with a v2 group whose children have the memory
+controller.
 """
 import argparse
 import contextlib
 import hashlib
 import itertools
-import json
 import os
 import random
 import re
@@ -28,6 +27,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import servers
+from samples import record
 
 KEY_BYTES = 16
 BATCH = 256
@@ -37,7 +37,6 @@ KVROCKS = ["--rocksdb.write_options.sync", "yes", "--rocksdb.compression", "zstd
 QUIET_S = 7  # longer than a memtable stays idle
 DISTINCT_VALUES = 200_000  # they then repeat, too far apart for compression to notice
 GETS = 20_000
-LEFT_AFTER_DROP = 0.1
 BUCKET = ["-b", "big"]
 
 
@@ -54,16 +53,7 @@ def generated(size: int, rng: random.Random) -> Iterator[bytes]:
         yield f'{head}{text[:size - len(head) - 2]}"}}'.encode()
 
 
-def debian(rng: random.Random) -> Iterator[bytes]:
-    packages = [json.dumps(dict(re.findall(r"^([\w-]+): (.*)", stanza, re.M))).encode()
-                for stanza in servers.run(["apt-cache", "dumpavail"]).split("\n\n") if stanza]
-    rng.shuffle(packages)
-    return itertools.cycle(packages)
-
-
 def values_of(kind: str, rng: random.Random) -> Iterator[bytes]:
-    if kind == "debian":
-        return debian(rng)
     size = int(re.sub(r"\D", "", kind))
     values = (generated(size, rng) if kind.startswith("json")
               else (rng.randbytes(size) for _ in itertools.count()))
@@ -131,8 +121,8 @@ class Store:
                           f"--listen=127.0.0.1:{port}", f"--peer-listen=127.0.0.1:{peer}"]
         else:
             self.client = ["redis-cli", "-p", str(port)]
-            self.argv += ["kvrocks", *KVROCKS, "--bind", "127.0.0.1", "--port", str(port),
-                          "--dir", str(self.data)]
+            self.argv += [servers.program(name), *KVROCKS, "--bind", "127.0.0.1",
+                          "--port", str(port), "--dir", str(self.data)]
         self.start()
         if name == "quoit":
             servers.run([*self.client, "admin", "bucket", "create", BUCKET[1]])
@@ -181,11 +171,11 @@ def measure(store: Store, what: str, records: Input, stored_bytes: int) -> None:
     memory = store.figure("status", "RssAnon") >> 10
     time.sleep(QUIET_S)
     cpu, written = servers.cpu_seconds([store.pid]) - cpu, store.written() - written
-    print(f"  {store.name:8}{what:20}{records.n / seconds:9,.0f}/s "
-          f"{cpu / records.n * 1e6:5.1f} us; per user byte: "
-          f"written {written / records.user_bytes:.2f}, "
-          f"disk {store.disk_bytes() / stored_bytes:.2f}; "
-          f"anonymous memory {memory} MiB", flush=True)
+    record(f"{what}_per_s", store.name, records.n / seconds)
+    record(f"{what}_cpu_us", store.name, cpu / records.n * 1e6)
+    record(f"{what}_written", store.name, written / records.user_bytes)
+    record(f"{what}_disk", store.name, store.disk_bytes() / stored_bytes)
+    record(f"{what}_memory_mib", store.name, memory)
 
 
 def measure_gets(store: Store, n_keys: int) -> None:
@@ -195,44 +185,21 @@ def measure_gets(store: Store, n_keys: int) -> None:
         before = store.figure("io", "read_bytes")
         subprocess.run([*store.client, "--timeout", "60s", "get", *BUCKET, *keys],
                        stdout=subprocess.DEVNULL, check=True)
-    print(f"  {store.name:8}reads {(store.figure('io', 'read_bytes') - before) / 4096 / GETS:.2f} "
-          "pages for a get of a random key")
-
-
-def measure_query(store: Store, stored_bytes: int) -> None:
-    seconds = seconds_of(lambda: servers.run([
-        *store.client, "--timeout", "60s", "query", "SELECT count(*) FROM big WHERE id > 0"]))
-    print(f"  {store.name:8}queries {stored_bytes / seconds / 1e6:,.0f} MB/s")
-
-
-def measure_drop(store: Store, stored_bytes: int) -> None:
-    servers.run([*store.client, "admin", "bucket", "drop", BUCKET[1], "--yes"])
-    seconds = seconds_of(lambda: servers.wait_until(
-        "the space returns", lambda: store.disk_bytes() <= LEFT_AFTER_DROP * stored_bytes, 600))
-    print(f"  {store.name:8}has under {LEFT_AFTER_DROP} left {seconds:.0f} s after a drop")
+    record("get_pages", store.name, (store.figure("io", "read_bytes") - before) / 4096 / GETS)
 
 
 def run_store(args: argparse.Namespace, store: Store, values: Iterator[bytes]) -> None:
     size, n_keys, stored_bytes = args.megabytes * 10**6 // args.steps, 0, 0
-    for _ in range(args.steps):
+    for step in range(1, args.steps + 1):
         records = Input(store, values, n_keys, size)
         n_keys, stored_bytes = n_keys + records.n, stored_bytes + records.user_bytes
-        measure(store, f"inserts to {n_keys / 1e6:.2f} M", records, stored_bytes)
-    measure(store, "overwrites", Input(store, values, 0, size), stored_bytes)
+        measure(store, f"step{step}", records, stored_bytes)
+    measure(store, "overwrite", Input(store, values, 0, size), stored_bytes)
     os.kill(store.pid, signal.SIGKILL)
     store.server.processes[-1].wait()
-    print(f"  {store.name:8}starts in {seconds_of(store.start):.1f} s after kill -9", flush=True)
+    record("restart_s", store.name, seconds_of(store.start))
     if store.name == "quoit":
-        measure_query(store, stored_bytes)
         measure_gets(store, n_keys)
-        measure_drop(store, stored_bytes)
-
-
-def run_case(args: argparse.Namespace, kind: str, folder: Path) -> None:
-    print(kind)
-    for name in ["quoit"] + ["kvrocks"] * bool(servers.RESP_PROGRAMS["kvrocks"]):
-        with memory_cgroup(args) as group:
-            run_store(args, Store(name, args, group, folder), values_of(kind, random.Random(1)))
 
 
 def main() -> None:
@@ -243,12 +210,15 @@ def main() -> None:
     parser.add_argument("--megabytes", type=int, default=400)
     parser.add_argument("--steps", type=int, default=2)
     parser.add_argument("--memory", type=int, default=256, help="MiB")
-    parser.add_argument("--values", default="json200,json1000,debian,random1000")
+    parser.add_argument("--values", default="json200", help="json or random, and their bytes")
+    parser.add_argument("--alone", action="store_true", help="without Kvrocks")
     parser.add_argument("--cgroup", type=Path)
     args = parser.parse_args()
-    for kind in args.values.split(","):
-        with tempfile.TemporaryDirectory(dir=args.directory) as folder:
-            run_case(args, kind, Path(folder))
+    for name in ["quoit"] if args.alone else random.sample(["quoit", "kvrocks"], 2):
+        with tempfile.TemporaryDirectory(dir=args.directory) as folder, \
+                memory_cgroup(args) as group:
+            run_store(args, Store(name, args, group, Path(folder)),
+                      values_of(args.values, random.Random(1)))
 
 
 if __name__ == "__main__":

@@ -5,9 +5,8 @@ For each size of value one new node gets records with keys of 16 bytes from `quo
 as it takes them, and is stopped, which moves all records into the data file. Then it is started
 again, every record is overwritten once, and it is stopped again.
 
-Printed, as a table for docs/reference/limits.md: bytes of the data file per record after each of
-the two rounds, the size of the log, and the peak of the node's anonymous memory (that is, without
-the pages of the data file that the kernel caches).
+Measured are the bytes of the data file per record at the end, and the peaks of the log and of the
+node's anonymous memory (that is, without the pages of the data file that the kernel caches).
 
     tests/bench/capacity.py [--build build] [--directory /var/tmp] [--sizes 100,1000]
                             [--megabytes 400] (of values for each size; a million records at most)
@@ -19,6 +18,8 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from samples import record
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from harness import START_S, equal, free_ports, wait_until  # noqa: E402
@@ -67,18 +68,13 @@ def write_records(build, data, n_records, value_bytes):
 
 
 def measure(args, value_bytes):
-    """One row of the table."""
     n_records = max(1, min(RECORDS_MAX, args.megabytes * MB // value_bytes))
-    peaks, per_record = [], []
     with tempfile.TemporaryDirectory(prefix="quoit-capacity-", dir=args.directory) as directory:
         data = Path(directory) / "node"
-        for _ in ("written", "overwritten"):
-            peaks.append(write_records(args.build, data, n_records, value_bytes))
-            per_record.append(disk_bytes([data / "store/data.mdb"]) / n_records)
-    memory, log = (max(column) for column in zip(*peaks))
-    return (f"| {value_bytes:,} | {n_records:,} | {per_record[0]:,.0f} | {per_record[1]:,.0f} "
-            f"| {per_record[1] / (KEY_BYTES + value_bytes):.2f} | {log / MB:.0f} "
-            f"| {memory / MB:.0f} |")
+        peaks = [write_records(args.build, data, n_records, value_bytes) for _ in range(2)]
+        record("record_bytes", value_bytes, disk_bytes([data / "store/data.mdb"]) / n_records)
+    for figure, column in zip(("memory_mb", "log_mb"), zip(*peaks)):
+        record(figure, value_bytes, max(column) / MB)
 
 
 def main():
@@ -86,13 +82,11 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=Path, default=Path("build"))
     parser.add_argument("--directory", default="/var/tmp")
-    parser.add_argument("--sizes", default="10,100,500,1000,2100,4000,4200,10000,100000,1000000")
+    parser.add_argument("--sizes", default="10,100,1000,2100,4000,4200,100000")
     parser.add_argument("--megabytes", type=int, default=400)
     args = parser.parse_args()
-    print("| value, bytes | records | bytes per record | after overwriting all | times key and "
-          "value | log, MB | memory, MB |\n" + "| ---: " * 7 + "|")
     for size in args.sizes.split(","):
-        print(measure(args, int(size)), flush=True)
+        measure(args, int(size))
 
 
 if __name__ == "__main__":

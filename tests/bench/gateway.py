@@ -1,14 +1,13 @@
 #!/usr/bin/python3
 """gateway: the speed of `quoit gateway` before three nodes, with TLS on every hop and a login.
 
-    tests/bench/gateway.py [--build build] [--only throughput|latency|memory|neighbour]
+    tests/bench/gateway.py [--build build] [--only throughput|latency|neighbour]
 
 throughput  wrk on a strong bucket, and on the JSON gateways of three etcd members. Both have TLS,
             a user who is not root, linearizable reads and synced writes. They take turns.
-latency     the median of one client through the gateway, minus that of `quoit bench`.
-memory      the gateway's peak RSS while it streams a query to a slow reader.
+latency     the median of one client through the gateway, and that of `quoit bench`.
 neighbour   one tenant's latency on the idle gateway, and while another tenant sends all it can:
-            gets, scans, queries, statements that need SQLite and watches, each alone, then all.
+            gets, scans, queries, statements that need SQLite and watches, as --floods chooses.
 
 CPU is that of all server processes. `scripts/setup bench` installs wrk and etcd.
 """
@@ -17,9 +16,6 @@ import argparse
 import base64
 import contextlib
 import json
-import os
-import re
-import shutil
 import statistics
 import subprocess
 import sys
@@ -27,6 +23,7 @@ import time
 from pathlib import Path
 
 import servers
+from samples import record
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e/common"))
 import rig  # noqa: E402
@@ -36,9 +33,8 @@ from harness import equal, free_ports, wait_until  # noqa: E402
 USER, PASSWORD = LOGIN = "bench", "a long secret"
 KEYS = [f"key{i:06}" for i in range(1000)]
 VALUE = "v" * servers.VALUE
-RATIOS_MIN, ADDED_US_MAX, MEMORY_MIB_MAX = {"GET": 4, "PUT": 2}, 200, 64
-READER_ROWS_PER_S, READER_STALL_S = 50_000, 5
-QUIET, P99_RATIO_MAX, QUIET_PAUSE_S = ("quiet", PASSWORD), 2, 0.001
+OPS = "GET", "PUT"
+QUIET, QUIET_PAUSE_S = ("quiet", PASSWORD), 0.001
 # What the noisy tenant sends: its connections, which exceed a user's share where there is one.
 FLOODS = {
     "gets": (64, "GET", key_path("strong", KEYS[0]), None),
@@ -154,36 +150,18 @@ def wrk(c, store, op, n_connections, seconds):
             "cpu_us": (servers.cpu_seconds(pids) - before_s) / n * 1e6}
 
 
-def median(turns, figure):
-    return statistics.median(turn[figure] for turn in turns)
-
-
-def report(text, is_met):
-    print(f"{text}: {'met' if is_met else 'MISSED'}", flush=True)
-
-
 def throughput(c, g, args):
-    program = shutil.which("etcd", path=f"{args.build}/tools:{os.environ['PATH']}")
-    if not program:
-        sys.exit("there is no etcd: scripts/setup bench")
-    print(servers.run([program, "--version"]).splitlines()[0])
-    with contextlib.closing(Etcd(c, program)) as etcd:
+    with contextlib.closing(Etcd(c, servers.program("etcd"))) as etcd:
         etcd.prepare()
         stores = [Quoit(g), etcd]
-        for op, goal in RATIOS_MIN.items():
-            turns = {store: [] for store in stores}
+        for op in OPS:
             for store in stores:
-                wrk(c, store, op, args.connections, 2)  # to warm up
+                wrk(c, store, op, args.connections, args.seconds)  # to warm up
             for i in range(args.rounds):
                 for store in reversed(stores) if i % 2 else stores:
-                    turns[store].append(wrk(c, store, op, args.connections, args.seconds))
-            for store, own in turns.items():
-                print(f"  {store.name}: {median(own, 'rate'):,.0f}/s, "
-                      f"{median(own, 'cpu_us'):,.0f} us of CPU each")
-            ratios = [ours["rate"] / theirs["rate"] for ours, theirs in zip(*turns.values())]
-            ratio = statistics.median(ratios)
-            report(f"{op}: {ratio:.2f} times etcd's throughput ({min(ratios):.2f} to "
-                   f"{max(ratios):.2f}); goal {goal}", ratio >= goal)
+                    turn = wrk(c, store, op, args.connections, args.seconds)
+                    record(f"{op.lower()}_per_s", store.name, turn["rate"])
+                    record(f"{op.lower()}_cpu_us", store.name, turn["cpu_us"])
 
 
 def latency(c, g, args):
@@ -193,31 +171,9 @@ def latency(c, g, args):
              *f"bench -e {c.endpoints} -b strong -o json --clients 1 --connections auto --keys "
               f"{len(KEYS)} --reads {100 * (op == 'GET')} --warmup 200ms --duration 1s "
               "--assert errors=0".split()]))
-    for op in RATIOS_MIN:
-        pairs = [(wrk(c, Quoit(g), op, 1, 1), library(op)) for _ in range(args.rounds)]
-        through, direct = (median(turns, "p50_us") for turns in zip(*pairs))
-        report(f"{op}: a median of {through:,.0f} us, {through - direct:,.0f} above the library's "
-               f"{direct:,.0f}; goal {ADDED_US_MAX}", through - direct <= ADDED_US_MAX)
-
-
-def memory(c, g, args):
-    def peak_mib():
-        status = Path(f"/proc/{g.process.pid}/status").read_text()
-        return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
-    subprocess.run([c.command, "-e", c.endpoints, "--tls", c.folder_of(USER), "-q", "import", "-"],
-                   input="".join(f'row{i}\t{{"n":{i},"body":"{VALUE}"}}\n'
-                                 for i in range(args.rows)), text=True, check=True, env=rig.ENV)
-    before_mib, n_bytes = peak_mib(), 0
-    with g.post("/v1/query", json={"sql": "SELECT n, body FROM default"}, stream=True,
-                headers={"Accept": "application/x-ndjson"}, expect=200) as response:
-        time.sleep(READER_STALL_S)
-        for n_lines, line in enumerate(response.raw, 1):
-            n_bytes += len(line)
-            if n_lines % 1000 == 0:
-                time.sleep(1000 / READER_ROWS_PER_S)
-    equal((n_lines - 2, json.loads(line)["complete"]), (args.rows, True), "rows, complete")
-    report(f"{args.rows:,} rows, {n_bytes / 2**20:.0f} MiB: a peak of {peak_mib():.0f} MiB, "
-           f"{before_mib:.0f} before; goal {MEMORY_MIB_MAX}", peak_mib() < MEMORY_MIB_MAX)
+    for op in OPS * args.rounds:
+        record(f"{op.lower()}_p50_us", "gateway", wrk(c, Quoit(g), op, 1, 1)["p50_us"])
+        record(f"{op.lower()}_p50_us", "library", library(op)["p50_us"])
 
 
 @contextlib.contextmanager
@@ -244,7 +200,7 @@ def quiet_tenant(g, seconds):
     with contextlib.closing(g.connect()) as connection:
         g.get(FLOODS["gets"][2], auth=QUIET, connection=connection)
         end = time.monotonic() + seconds
-        while (start := time.monotonic()) < end:
+        while (start := time.monotonic()) < end or len(times_us) < 2:
             connection.request("GET", key_path("strong", KEYS[-1]), headers=headers)
             with connection.getresponse() as response:
                 response.read()
@@ -252,38 +208,33 @@ def quiet_tenant(g, seconds):
             n_errors += response.status != 200
             time.sleep(QUIET_PAUSE_S)
     for _, method, path, body in FLOODS.values():
-        with g.request(method, path, json=body, auth=QUIET) as response:
-            n_errors += response.status != 200
+        try:
+            with g.request(method, path, json=body, auth=QUIET) as response:
+                n_errors += response.status != 200
+        except TimeoutError:
+            n_errors += 1
     cuts = statistics.quantiles(times_us, n=100, method="inclusive")
     return cuts[49], cuts[98], n_errors
 
 
 def neighbour(c, g, args):
-    def answered():
-        page = g.get("/v1/metrics", expect=200).body.decode()
-        return {route: int(n) for route, n in
-                re.findall(r'requests_total{route="(get|scan|query)",status="200"} (\d+)', page)}
     c.create("fed --feed 1d")
     c.add_user(QUIET[0], roles=["reader"], password=PASSWORD)
-    p50_us, idle_us, _ = quiet_tenant(g, args.seconds)
-    print(f"idle: p50 {p50_us:,.0f} us, p99 {idle_us:,.0f} us")
-    for names in [args.floods] if args.floods else [*([name] for name in FLOODS), FLOODS]:
+    for arm in ["idle", *args.floods] * args.flood_rounds:
         with contextlib.ExitStack() as floods:
-            for name in names:
-                floods.enter_context(flood(c, g, name))
-            time.sleep(args.warmup)
-            before, start = answered(), time.monotonic()
+            for name in FLOODS:
+                if arm in (name, "all"):
+                    floods.enter_context(flood(c, g, name))
+            time.sleep(0 if arm == "idle" else args.warmup)
             p50_us, p99_us, n_errors = quiet_tenant(g, args.seconds)
-            rates = ", ".join(f"{route} {(n - before[route]) / (time.monotonic() - start):,.0f}/s"
-                              for route, n in answered().items())
-        report(f"beside {', '.join(names)} (in all: {rates}): {n_errors} errors, p50 "
-               f"{p50_us:,.0f} us, p99 {p99_us:,.0f} us, {p99_us / idle_us:.1f} times the idle "
-               f"one; goal {P99_RATIO_MAX}", not n_errors and p99_us <= P99_RATIO_MAX * idle_us)
+        record("quiet_errors", arm, n_errors)
+        record("quiet_p50_ms", arm, p50_us / 1000)
+        record("quiet_p99_ms", arm, p99_us / 1000)
         wait_until("the flood has ended", lambda: g.total("quoit_gateway_requests_in_flight") == 1)
 
 
 def main():
-    parts = {part.__name__: part for part in (throughput, latency, memory, neighbour)}
+    parts = {part.__name__: part for part in (throughput, latency, neighbour)}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=lambda name: Path(name).resolve(), default="build")
@@ -291,10 +242,11 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=2,
                         help="of a turn of `throughput` or `neighbour`")
-    parser.add_argument("--floods", nargs="+", choices=FLOODS, help="of `neighbour`: only these")
+    parser.add_argument("--floods", nargs="+", choices=[*FLOODS, "all"],
+                        default=["gets", "queries", "watches", "all"], help="of `neighbour`")
+    parser.add_argument("--flood-rounds", type=int, default=3)
     parser.add_argument("--warmup", type=int, default=2, help="seconds of a flood before a turn")
     parser.add_argument("--connections", type=int, default=33)
-    parser.add_argument("--rows", type=int, default=1_000_000)
     args = parser.parse_args()
     with rig.cluster(3, tls=True, on_disk=True, partitions=None, workers=1, map_size="4GiB",
                      programs=(args.build / "server/quoitd", args.build / "client/quoit")) as c:

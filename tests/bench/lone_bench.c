@@ -2,12 +2,11 @@
  * does. Both are timed by the same loop: redis-benchmark tells times only in steps of 8 us, and
  * leaves its own work out of them.
  *
- *     lone_bench quoit ENDPOINTS SECONDS KEYS VALUE_BYTES [BUCKET [RUN]]
+ *     lone_bench quoit ENDPOINTS SECONDS KEYS VALUE_BYTES
  *     lone_bench resp PORT SECONDS KEYS VALUE_BYTES
  *
  * The keys, key:000000000000 and so on, must be stored. quoit is asked through its library. The
- * others get the least that a client can do: one write, and one read that blocks. With RUN, a
- * scan of that many consecutive keys of a range bucket is timed in place of a get.
+ * others get the least that a client can do: one write, and one read that blocks.
  */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -27,8 +26,6 @@
 
 struct asker {
     struct quoit *q; /* NULL: RESP on fd */
-    struct quoit_options options;
-    uint64_t n_run; /* keys of a scan; 0: gets */
     int fd;
     size_t value_len, reply_len;
     char command[sizeof(RESP_HEAD) + KEY_BYTES + 2]; /* the key lies in it for quoit too */
@@ -50,15 +47,13 @@ static void require(bool holds, const char *what)
     exit(1);
 }
 
-static void open_quoit(struct asker *a, const char *endpoints, const char *bucket)
+static void open_quoit(struct asker *a, const char *endpoints)
 {
     struct quoit_config config;
 
     quoit_config_init(&config);
     config.endpoints = endpoints;
     require(quoit_new(&config, &a->q) == 0, "reading the endpoints");
-    require(!bucket || quoit_bucket_id(a->q, bucket, &a->options.bucket, NULL, NULL) == 0,
-            "finding the bucket");
 }
 
 static void open_resp(struct asker *a, const char *port)
@@ -81,28 +76,10 @@ static bool get(const struct asker *a)
     struct quoit_result r;
 
     if (a->q)
-        return quoit_get(a->q, a->command + strlen(RESP_HEAD), KEY_BYTES, &a->options, &r) == 0 &&
+        return quoit_get(a->q, a->command + strlen(RESP_HEAD), KEY_BYTES, NULL, &r) == 0 &&
                r.value_len == a->value_len;
     return write(a->fd, a->command, sizeof(a->command) - 1) > 0 &&
            read(a->fd, reply, sizeof(reply)) == (ssize_t)a->reply_len;
-}
-
-static bool scan(const struct asker *a)
-{
-    struct quoit_query query = {.size = sizeof(query),
-                                .start = a->command + strlen(RESP_HEAD),
-                                .start_len = KEY_BYTES,
-                                .limit = a->n_run};
-    struct quoit_record record;
-    struct quoit_iter *it;
-    uint64_t n = 0;
-
-    if (quoit_iter_new(a->q, &query, &a->options, &it) < 0)
-        return false;
-    while (quoit_iter_next(it, &record) == 0)
-        n += record.value_len == a->value_len;
-    quoit_iter_free(it);
-    return n == a->n_run;
 }
 
 static int compare_times(const void *a, const void *b)
@@ -119,17 +96,15 @@ int main(int argc, char **argv)
     uint64_t n_keys, random = now_ns(), began_ns, until_ns, at_ns;
     size_t n = 0, middle;
 
-    if (argc < 6 || argc > 8) {
-        fprintf(stderr, "usage: lone_bench quoit ENDPOINTS|resp PORT  SECONDS KEYS VALUE_BYTES "
-                        "[BUCKET [RUN]]\n");
+    if (argc != 6) {
+        fprintf(stderr, "usage: lone_bench quoit ENDPOINTS|resp PORT  SECONDS KEYS VALUE_BYTES\n");
         return 2;
     }
     n_keys = strtoul(argv[4], NULL, 10);
     a.value_len = strtoul(argv[5], NULL, 10);
-    a.n_run = argc > 7 ? strtoul(argv[7], NULL, 10) : 0;
-    require(n_keys > a.n_run && a.value_len <= VALUE_BYTES_MAX, "reading the numbers");
+    require(n_keys > 0 && a.value_len <= VALUE_BYTES_MAX, "reading the numbers");
     if (strcmp(argv[1], "quoit") == 0)
-        open_quoit(&a, argv[2], argv[6]);
+        open_quoit(&a, argv[2]);
     else
         open_resp(&a, argv[2]);
     began_ns = now_ns();
@@ -137,9 +112,9 @@ int main(int argc, char **argv)
     do {
         random = random * 6364136223846793005u + 1442695040888963407u; /* Knuth's MMIX */
         snprintf(a.command, sizeof(a.command), RESP_HEAD "key:%012u\r\n",
-                 (unsigned)((random >> 32) % (n_keys - a.n_run)));
+                 (unsigned)((random >> 32) % n_keys));
         at_ns = now_ns();
-        require(a.n_run ? scan(&a) : get(&a), "a read");
+        require(get(&a), "a get");
         took_ns[n++] = now_ns() - at_ns;
     } while (at_ns < until_ns && n < GETS_MAX);
     at_ns = now_ns();

@@ -1,7 +1,6 @@
 # By hand: what these print depends on the machine, so they are not tests.
 benches = {'store_bench': storage_dep, 'memtable_bench': storage_pure_dep, 'log_bench': storage_dep,
-  'claim_bench': core_dep, 'many_bench': client_dep, 'lone_bench': client_dep,
-  'feed_bench': client_dep, 'query_bench': client_dep, 'patch_bench': client_dep,
+  'claim_bench': core_dep, 'lone_bench': client_dep, 'query_bench': client_dep,
   'txn_bench': client_dep, 'resp_bench': []}
 # Beside etcd; scripts/setup bench installs it.
 nghttp2_dep = dependency('libnghttp2', required: false)

@@ -3,11 +3,11 @@
 
     lag      from the acknowledgement of a probe's write until the standby returns it, at --rate
     redis    the same for a Redis replica, which also syncs each write
-    switch   the longest time in which neither cluster accepts a write, with 1 and 20 buckets
+    switch   the longest time in which neither cluster accepts a write, with 20 buckets
 
 The probes reach both sites without delay. The mirror runs at the site that --at names.
 
-    tests/bench/mirror.py [--build build] [--only lag] [--seconds 30]
+    tests/bench/mirror.py [--build build] [--only lag] [--seconds 8]
 """
 
 import argparse
@@ -24,6 +24,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import servers
+from samples import record
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e/common"))
 import rig  # noqa: E402
@@ -33,7 +34,7 @@ from rig.regions import DistantCluster, Regions  # noqa: E402
 from rig.resp import Resp  # noqa: E402
 
 SITES = ("source", "standby")
-ROUND_TRIP_MS, LAG_GOAL_S, PAUSE_GOAL_S = 80, 1, 5
+ROUND_TRIP_MS, SWITCHED_BUCKETS = 80, 20
 KEYS, VALUE_BYTES = 100_000, 100
 POLL_S, WAIT_S_MAX = 0.005, 300
 REDIS_PORT, REDIS_BATCH = 6379, 25
@@ -92,8 +93,9 @@ def probe_lag(name, load, put, get):
                 time.sleep(POLL_S)
             lags.append(time.monotonic() - began)
             time.sleep(random.uniform(0, 0.1))  # so that probes do not fall in step with batches
-    print(f"{name} at {rate.result():,.0f} writes/s: median lag {statistics.median(lags):.3f} s, "
-          f"at most {max(lags):.3f} s in {len(lags)} probes (goal: under {LAG_GOAL_S} s)")
+    record("writes_per_s", name, rate.result())
+    record("lag_ms", name, 1e3 * statistics.median(lags))
+    record("lag_max_ms", name, 1e3 * max(lags))
 
 
 def lag(network, args):
@@ -130,12 +132,12 @@ def redis(network, args):
                 stack.enter_context(started(
                     [*servers.resp_argv("redis", True), "--bind", network.host(site, 0),
                      "--protected-mode", "no", "--dir", rig.scratch(on_disk=True)],
-                    executable=servers.RESP_PROGRAMS["redis"]))
+                    executable=servers.program("redis")))
             wait_until("Redis listens", lambda: connect(site))
         writer, reader = map(connect, SITES)
         equal(reader("REPLICAOF", network.host("source", 0), REDIS_PORT), "OK")
         wait_until("the replica follows", lambda: writer("SET", "k", 1) and writer("WAIT", 1, 500))
-        probe_lag("Redis", load, lambda key: writer("SET", key, 1),
+        probe_lag("redis", load, lambda key: writer("SET", key, 1),
                   lambda key: reader("GET", key) == b"1")
 
 
@@ -154,23 +156,18 @@ def longest_pause(a, b, name, has_ended):
 
 
 def switch(network, args):
-    for n in 1, 20:
-        has_ended = threading.Event()
-        with mirrored(network, args, n) as (a, b), ThreadPoolExecutor() as pool:
-            with a.client() as client:
-                names = list(client.bucket("LIST"))
-            pauses = [pool.submit(longest_pause, a, b, name, has_ended)
-                      for name in {names[0], names[-1]}]
-            began = time.monotonic()
-            try:
-                subprocess.run(a.argv(args.at, f"mirror -q --to {b.endpoints} --switch --yes"),
-                               env=rig.ENV, check=True, timeout=WAIT_S_MAX)
-                took = time.monotonic() - began
-                pause = max(p.result(WAIT_S_MAX) for p in pauses)
-            finally:
-                has_ended.set()
-        print(f"switchover of {n} bucket(s): no writes for {pause:.2f} s (goal: under "
-              f"{PAUSE_GOAL_S} s); the command took {took:.1f} s")
+    has_ended = threading.Event()
+    with mirrored(network, args, SWITCHED_BUCKETS) as (a, b), ThreadPoolExecutor() as pool:
+        with a.client() as client:
+            names = list(client.bucket("LIST"))
+        pauses = [pool.submit(longest_pause, a, b, name, has_ended)
+                  for name in (names[0], names[-1])]
+        try:
+            subprocess.run(a.argv(args.at, f"mirror -q --to {b.endpoints} --switch --yes"),
+                           env=rig.ENV, check=True, timeout=WAIT_S_MAX)
+            record("switch_s", "quoit", max(p.result(WAIT_S_MAX) for p in pauses))
+        finally:
+            has_ended.set()
 
 
 def main():
@@ -182,9 +179,8 @@ def main():
     parser.add_argument("--at", choices=SITES, default="source")
     parser.add_argument("--nodes", type=int, default=3, help="of each cluster")
     parser.add_argument("--rate", type=int, default=5000)
-    parser.add_argument("--seconds", type=int, default=30)
+    parser.add_argument("--seconds", type=int, default=8)
     args = parser.parse_args()
-    sys.stdout.reconfigure(line_buffering=True)
     with Regions({SITES: ROUND_TRIP_MS}) as network:
         for name in [args.only] if args.only else cases:
             cases[name](network, args)

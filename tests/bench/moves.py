@@ -7,21 +7,14 @@ share.
 
     alone      nobody asks for anything: MB of keys and values per second into the new node
     loaded     clients read and write at half of the rate that they reach alone (--percent), in an
-               open loop, before, while and after the node is filled: their 99th percentile, and the
+               open loop, before and while the node is filled: their 99th percentile, and the
                MB per second that are left. Before there are three nodes on this machine's
                processors, then four
-    weight     the same with four nodes from the start: the last has an eighth of what the others
-               have, and gets as much. This is what copying costs, without that of a fourth node
-    row        all keys lie in one partition of a range bucket. One of its slots moves to the fourth
-               node beside constant puts to random keys (--rate), which change every part of it all
-               the time
 
-Printed beside: slots that were moved and the least that any plan could have moved; the 99th
-percentile of the time for which a slot on its way was served by nobody; and how long the machine
-itself stood still (standstill.py, as root): no request is faster than that.
+Also measured is the 99th percentile of the time for which a slot on its way was served by nobody.
 
-    tests/bench/moves.py [--build build] [--keys 1000000] [--value-size 1000] [--replicas 1]
-                         [--only alone] [--percent 50] [--rate 5000] [--directory DIR]
+    tests/bench/moves.py [--build build] [--keys 500000] [--value-size 1000] [--replicas 1]
+                         [--only alone] [--percent 50] [--directory DIR]
 """
 import argparse
 import json
@@ -34,13 +27,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from harness import START_S, free_ports, wait_until  # noqa: E402
-from standstill import Standstill  # noqa: E402
+from samples import record  # noqa: E402
 
 KEY_BYTES = 18  # of `quoit bench`: "bench:" and a number
-BEFORE_S = 10
+BEFORE_S = 4
 WARMUP_S = 2  # whoever connects waits for it, and so do the requests that were due meanwhile
 LOOK_S = 1  # a look is a process of its own, which takes milliseconds from those that are measured
-WEIGHT = 8  # of nodes that have their share
 DEPTH = 16  # requests under way per connection: in an open loop none waits for one before it
 
 
@@ -55,7 +47,7 @@ class Nodes:
     def __enter__(self):
         peers = ",".join(f"127.0.0.1:{self.peers[i]}" for i in self.first)
         for i in self.first:
-            self.start(i, ["--cluster", peers, "--weight", "1" if i == 3 else str(WEIGHT)])
+            self.start(i, ["--cluster", peers])
         wait_until("they serve", lambda: all(
             self.quoit("put", "probe", "1", nodes=[i], check=False).returncode == 0
             for i in self.first), START_S)
@@ -78,7 +70,8 @@ class Nodes:
     def quoit(self, *args, nodes=(0, 1, 2), check=True):
         ends = ",".join(f"127.0.0.1:{self.clients[i]}" for i in nodes)
         return subprocess.run([str(self.build / "client/quoit"), "-q", "-e", ends, *map(str, args)],
-                              check=check, capture_output=True, text=True)
+                              check=check, stdout=subprocess.PIPE, text=True,
+                              stderr=None if check else subprocess.DEVNULL)
 
     def json(self, *args):
         return json.loads(self.quoit("-o", "json", *args).stdout)
@@ -93,7 +86,7 @@ class Nodes:
         wait_until("nothing is in memory only", lambda: sum(map(in_memory, self.first)) == 0, 60)
 
     def join(self):
-        self.start(3, ["--join", f"127.0.0.1:{self.peers[0]}", "--weight", str(WEIGHT)])
+        self.start(3, ["--join", f"127.0.0.1:{self.peers[0]}"])
         wait_until("it is seen", lambda: any(c["state"] == "up" for c in
                                              self.json("admin", "status")["candidates"]), START_S)
 
@@ -135,100 +128,59 @@ def stop_load(beside):
     return json.loads(beside.communicate()[0])
 
 
-def tell(c, options, plan, job):
+def tell(c, options, arm, plan, job):
     seconds = (job["ended_ms"] - job["begun_ms"]) / 1000
     slots = len(plan["steps"])
     share = slots / (1024 * options.replicas)
     moved = share * options.replicas * options.keys * (options.value_size + KEY_BYTES) / 1e6
-    print(f"    {slots} slots moved, {plan['lower_bound']} at least; {moved:,.0f} MB "
-          f"in {seconds:.1f} s: {moved / seconds:,.0f} MB/s; pause of a slot: p99 "
-          f"{c.pause_us(plan) / 1000:.1f} ms", flush=True)
-
-
-def tell_standstill(*machines):
-    if all(m.ms_per_s() is not None for m in machines):
-        print("    the machine stood still for", ", then ".join(
-            f"{m.ms_per_s():.0f} ms" for m in machines), "of each second", flush=True)
+    record("mb_per_s", arm, moved / seconds)
+    record("pause_ms", arm, c.pause_us(plan) / 1000)
 
 
 def alone(c, options):
     load(c, options, "--duration", "0.1s", "--warmup", "0s", "--reads", 100, "--clients", 16,
-         "--depth", 16)
+         "--depth", 16, "--timeout", "60s")
     c.settle()
     c.join()
-    with Standstill() as machine:
-        told = c.fill("add", "n4")
-    tell(c, options, *told)
-    tell_standstill(machine)
+    tell(c, options, "alone", *c.fill("add", "n4"))
 
 
-def loaded(c, options, how=("add", "n4")):
+def loaded(c, options):
     mix = ("--reads", 50, "--clients", 64)
-    peak = load(c, options, "--duration", "5s", *mix)["ops_per_s"]
+    peak = load(c, options, "--duration", "3s", "--timeout", "60s", *mix)["ops_per_s"]
     rate = int(peak * options.percent / 100)
-    still = ("--no-load", "--rate", rate, "--duration", f"{BEFORE_S}s", "--depth", DEPTH, *mix)
-    with Standstill() as machine_before:
-        before = load(c, options, *still)
-    if len(c.processes) == 3:
-        c.join()
+    before = load(c, options, "--no-load", "--rate", rate, "--duration", f"{BEFORE_S}s",
+                  "--depth", DEPTH, *mix)
+    c.join()
     beside = load_beside(c, options, rate, *mix)
-    with Standstill() as machine_during:
-        told = c.fill(*how)
+    told = c.fill("add", "n4")
     during = stop_load(beside)
-    tell(c, options, *told)
-    after = load(c, options, *still)
-    print(f"    {rate:,} requests/s, {options.percent} % of the peak: p99 "
-          f"{before['p99_us'] / 1000:.1f} ms before, {during['p99_us'] / 1000:.1f} ms during "
-          f"({during['p99_us'] / before['p99_us']:.2f} x), {after['p99_us'] / 1000:.1f} ms after "
-          f"({during['p99_us'] / after['p99_us']:.2f} x); "
-          f"{during['errors']} of {during['ops'] + during['errors']:,} failed")
-    tell_standstill(machine_before, machine_during)
-
-
-def weight(c, options):
-    loaded(c, options, ("weight", "n4", WEIGHT))
-
-
-def row(c, options):
-    for i in range(options.replicas):
-        c.quoit("admin", "tag", f"n{i + 1}", "big", "--yes")
-    c.quoit("admin", "bucket", "create", "big", "--by", "range", "--on", "big")
-    load(c, options, "-b", "big", "--duration", "0.1s", "--warmup", "0s", "--reads", 100,
-         "--clients", 16, "--depth", 16)
-    c.settle()
-    beside = load_beside(c, options, options.rate, "-b", "big", "--reads", 0, "--clients", 16)
-    plan, job = c.fill("tag", "n4", "big", "untag", "n1", "big")
-    during = stop_load(beside)
-    seconds = (job["ended_ms"] - job["begun_ms"]) / 1000
-    moved = options.keys * (options.value_size + KEY_BYTES) / 1e6
-    print(f"    {len(plan['steps'])} slot of {moved:,.0f} MB in {seconds:.1f} s: "
-          f"{moved / seconds:,.0f} MB/s; its pause: {c.pause_us(plan) / 1000:.1f} ms\n"
-          f"    {during['ops_per_s']:,.0f} puts/s: p99 {during['p99_us'] / 1000:.1f} ms; "
-          f"{during['errors']} of {during['ops'] + during['errors']:,} failed", flush=True)
+    if during["errors"]:
+        sys.exit(f"moves: requests have failed during the move: {during['error_codes']}")
+    tell(c, options, "loaded", *told)
+    record("p99_ms", "before", before["p99_us"] / 1000)
+    record("p99_ms", "during", during["p99_us"] / 1000)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", default="build", type=Path)
-    parser.add_argument("--keys", default=1000000, type=int)
+    parser.add_argument("--keys", default=500000, type=int)
     parser.add_argument("--value-size", default=1000, type=int)
     parser.add_argument("--replicas", default=1, type=int)
-    parser.add_argument("--only", default="alone,loaded,weight,row")
+    parser.add_argument("--only", default="alone,loaded")
     parser.add_argument("--percent", default=50, type=int, help="of the peak that clients ask for")
-    parser.add_argument("--rate", default=5000, type=int, help="puts per second in the case row")
     parser.add_argument("--directory", type=Path,
                         help="where the nodes have their data; in memory (/dev/shm) they do not "
                              "wait for one and the same disk")
     options = parser.parse_args()
     options.directory = options.directory or options.build
-    for case in (alone, loaded, weight, row):
+    for case in (alone, loaded):
         if case.__name__ not in options.only.split(","):
             continue
-        print(f"  {case.__name__}", flush=True)
         with tempfile.TemporaryDirectory(prefix="quoit-moves-", dir=options.directory) as own, \
-                Nodes(options.build, own, options.replicas,
-                      4 if case in (weight, row) else 3) as c:
+                Nodes(options.build, own, options.replicas) as c:
             case(c, options)
 
 

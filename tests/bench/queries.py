@@ -1,13 +1,9 @@
 #!/usr/bin/python3
 """queries: how fast queries are, and what indexes cost, with documents of 200 bytes.
 
-What is compared takes turns in random order. A ratio is the median of the rounds' ratios.
-
-    sqlite    a filtered count on one node, beside SQLite with json_extract
-    count     a filtered count on three nodes, beside `quoit count`: time, and bytes between nodes
-    local     ten rows by a local index, beside a count of an empty cluster
-    global    one row by a global index, beside a get
-    puts      an import with one local and with one global index, beside one without
+    sqlite    a filtered count on one node, in turns with SQLite and json_extract
+    reads     on three nodes: a scan, that count, and the build and use of each kind of index
+    puts      an import with one local and with one global index, in turns with one without
 
     tests/bench/queries.py [--build build] [--only sqlite] [--records 1000000]
 """
@@ -15,8 +11,8 @@ import argparse
 import json
 import os
 import random
-import re
 import sqlite3
+import subprocess
 import sys
 import tempfile
 import time
@@ -24,11 +20,12 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import servers
-from feed import BUCKET, Turns, compare, in_turns
+from feed import BUCKET
+from samples import in_turns, record
 
 FILTERED = f"SELECT count(*) FROM {BUCKET} WHERE age > 30 AND city = 'c7'"
 ROWS_PER_TEAM = 10
-PUTTING_RECORDS = 200_000
+PUTTING_RECORDS = 100_000
 
 
 def documents(n: int, salt: int = 0) -> Iterator[tuple[str, str]]:
@@ -53,7 +50,7 @@ class Nodes:
 
     def ms(self, *words: str) -> float:
         began = time.monotonic()
-        servers.run([*self.quoit, *words])
+        subprocess.run([*self.quoit, *words], stdout=subprocess.DEVNULL, check=True)
         return (time.monotonic() - began) * 1000
 
     def write(self, records: Iterator[tuple[str, str]]) -> str:
@@ -70,18 +67,12 @@ class Nodes:
     def index(self, path: str, *flags: str) -> float:
         return self.ms("admin", "index", "create", f"by_{path}", "-b", BUCKET, path, *flags)
 
-    def median_us(self, what: str, n_numbers: int = 1, n_rows: int = 0) -> float:
+    def median_us(self, what: str, n_numbers: int, n_rows: int) -> float:
         told = json.loads(servers.run([str(self.args.build / "tests/bench/query_bench"),
                                        self.endpoints, BUCKET, "1", str(n_numbers), what]))
         if told["rows"] != n_rows:
             sys.exit(f"queries: `{what}` gives {told['rows']} rows")
         return float(told["us"])
-
-    def peer_bytes(self) -> int:
-        ports = [p.args[p.args.index("--peer-listen") + 1].split(":")[1]
-                 for p in self.server.processes]
-        sockets = servers.run(["ss", "-tinH", " or ".join(f"sport = :{port}" for port in ports)])
-        return sum(map(int, re.findall(r"bytes_(?:sent|received):(\d+)", sockets)))
 
 
 def sqlite(args: argparse.Namespace, directory: Path) -> None:
@@ -101,47 +92,25 @@ def sqlite(args: argparse.Namespace, directory: Path) -> None:
     if servers.run([*node.quoit, "query", FILTERED]).split()[-1] != \
             str(database.execute(question).fetchone()[0]):
         sys.exit("queries: SQLite counts otherwise")
-    name = f"SQLite {sqlite3.sqlite_version}"
-    turns = in_turns({"filtered count": lambda: node.ms("query", FILTERED), name: theirs},
-                     args.rounds)
-    compare(turns, "filtered count", name, "ms", most=1.5)
+    in_turns("count_ms", {"quoit": lambda: node.ms("query", FILTERED), "sqlite": theirs},
+             2 * args.rounds + 1)
 
 
-def count(args: argparse.Namespace, directory: Path) -> None:
-    nodes, kilobytes = Nodes(args, directory).load(), Turns()
-
-    def arm(name: str, *words: str) -> Callable[[], float]:
-        def run() -> float:
-            before, ms = nodes.peer_bytes(), nodes.ms(*words)
-            kilobytes.setdefault(name, []).append((nodes.peer_bytes() - before) / 1000)
-            return ms
-        return run
-
-    turns = in_turns({"filtered count": arm("filtered count", "query", FILTERED),
-                      "quoit count": arm("quoit count", "count", "-b", BUCKET)}, args.rounds)
-    compare(turns, "filtered count", "quoit count", "ms", most=1.5)
-    compare(kilobytes, "filtered count", "quoit count", "kB between nodes", most=0.05)
-
-
-def local(args: argparse.Namespace, directory: Path) -> None:
-    nodes, empty = Nodes(args, directory).load(), Nodes(args, directory)
-    print(f"the build took {nodes.index('team') / 1000:.1f} s")
-    turns = in_turns({
-        "ten rows by a local index": lambda: nodes.median_us(
-            f"SELECT * FROM {BUCKET} WHERE team = ?", args.records // ROWS_PER_TEAM, ROWS_PER_TEAM),
-        "a count of an empty cluster": lambda: empty.median_us("count")}, args.rounds)
-    compare(turns, "ten rows by a local index", "a count of an empty cluster", "us", most=1.5)
-
-
-def by_global(args: argparse.Namespace, directory: Path) -> None:
+def reads(args: argparse.Namespace, directory: Path) -> None:
     nodes = Nodes(args, directory).load()
-    print(f"the build took {nodes.index('id', '--global') / 1000:.1f} s")
-    time.sleep(servers.SETTLE_S)
-    turns = in_turns({
-        "one row by a global index": lambda: nodes.median_us(
-            f"SELECT * FROM {BUCKET} USE INDEX (by_id) WHERE id = ?", args.records, 1),
-        "a get": lambda: nodes.median_us("get", args.records)}, args.rounds)
-    compare(turns, "one row by a global index", "a get", "us", most=3)
+    in_turns("all_ms", {"scan": lambda: nodes.ms("ls", "-b", BUCKET, "--values"),
+                        "count": lambda: nodes.ms("query", FILTERED)}, args.rounds)
+    for _ in range(args.rounds):
+        for arm, path, flags, n_rows in [("local", "team", [], ROWS_PER_TEAM),
+                                         ("global", "id", ["--global"], 1)]:
+            record("build_s", arm, nodes.index(path, *flags) / 1000)
+            time.sleep(servers.SETTLE_S)
+            record("lookup_ms", arm, nodes.median_us(
+                f"SELECT * FROM {BUCKET} USE INDEX (by_{path}) WHERE {path} = ?",
+                args.records // n_rows, n_rows) / 1000)
+        for path in "team", "id":
+            nodes.ms("admin", "index", "drop", f"by_{path}", "-b", BUCKET, "--yes")
+        time.sleep(servers.SETTLE_S / 2)  # while the nodes remove the entries
 
 
 def puts(args: argparse.Namespace, directory: Path) -> None:
@@ -167,13 +136,11 @@ def puts(args: argparse.Namespace, directory: Path) -> None:
             return rate
         return run
 
-    turns = in_turns({"without": arm(), "puts with a local index": arm("id"),
-                      "puts with a global index": arm("id", "--global")}, args.rounds)
-    compare(turns, "puts with a local index", "without", "/s", least=0.75)
-    compare(turns, "puts with a global index", "without", "/s", least=0.35)
+    in_turns("import_per_s", {"plain": arm(), "local": arm("id"), "global": arm("id", "--global")},
+             args.rounds)
 
 
-CASES = {"sqlite": sqlite, "count": count, "local": local, "global": by_global, "puts": puts}
+CASES = {"sqlite": sqlite, "reads": reads, "puts": puts}
 
 
 def main() -> None:

@@ -1,9 +1,9 @@
 /* query_bench: what queries.py times through the library, so that a process's start does not count.
  *
- *     query_bench ENDPOINTS BUCKET SECONDS N get|count|SELECT...
+ *     query_bench ENDPOINTS BUCKET SECONDS N SELECT...
  *
- * It does one thing again and again, and prints the median time and the rows of the last select.
- * The key of a get, and the one parameter of a select, have a random number below N.
+ * It runs the select again and again, and prints the median time and the rows of the last run. Its
+ * one parameter is a random number below N.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,22 +52,6 @@ static size_t select_rows(const char *text, int64_t number)
     return n;
 }
 
-static size_t do_once(const char *what, int64_t number)
-{
-    struct quoit_query all = {.size = sizeof all};
-    char key[32];
-
-    if (strcmp(what, "count") == 0)
-        require(quoit_count(q, &all, &options, NULL, NULL, NULL) == 0);
-    else if (strcmp(what, "get") == 0)
-        require(quoit_get(q, key,
-                          (size_t)snprintf(key, sizeof key, "key:%012lld", (long long)number),
-                          &options, &result) == 0);
-    else
-        return select_rows(what, number);
-    return 0;
-}
-
 static int compare_times(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
@@ -83,7 +67,7 @@ int main(int argc, char **argv)
     size_t n = 0, n_rows;
 
     if (n_numbers == 0) {
-        fprintf(stderr, "usage: query_bench ENDPOINTS BUCKET SECONDS N get|count|SELECT...\n");
+        fprintf(stderr, "usage: query_bench ENDPOINTS BUCKET SECONDS N SELECT...\n");
         return 2;
     }
     quoit_config_init(&config);
@@ -94,7 +78,7 @@ int main(int argc, char **argv)
     until_ns = now_ns() + (uint64_t)(strtod(argv[3], NULL) * 1e9);
     do {
         at_ns = now_ns();
-        n_rows = do_once(argv[5], (int64_t)((at_ns * 0x9e3779b97f4a7c15u >> 20) % n_numbers));
+        n_rows = select_rows(argv[5], (int64_t)((at_ns * 0x9e3779b97f4a7c15u >> 20) % n_numbers));
         times_ns[n++] = now_ns() - at_ns;
     } while (at_ns < until_ns && n < TIMES_MAX);
     qsort(times_ns, n, sizeof *times_ns, compare_times);

@@ -10,9 +10,8 @@ key by key, against what all of them held before: if anything is missing, the ca
     set-back   1 % of them were replaced by older versions
     damaged    some of its records have a flipped bit
 
-Printed: seconds from its "serving" until all is there, and bytes on its links in that time, both
+Measured: seconds from its "serving" until all is there, and bytes on its links in that time, both
 ways, whatever they were for, beside the bytes of keys and values that differed.
-And `idle`: what comparing costs when nothing differs, as CPU of each node's workers.
 
     tests/bench/repair.py [--build build] [--keys 1000000] [--value-size 1000] [--only removed]
                           [--tap] (small, TAP, for the tests)
@@ -25,8 +24,9 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from pathlib import Path
+
+from samples import record
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e/common"))
 from harness import START_S, free_ports, wait_until  # noqa: E402
@@ -128,20 +128,6 @@ class Cluster:
         own = [s for s in re.split(r"\n(?=\S)", sockets) if f"pid={self.processes[i].pid}," in s]
         return sum(int(n) for n in re.findall(r"bytes_(?:sent|received):(\d+)", "".join(own)))
 
-    def compared(self, i):
-        """Replicas that it has compared with others, as the side that asks."""
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.http_ports[i]}/metrics") as page:
-            return int(re.search(rb"^quoit_repair_comparisons_total (\d+)$", page.read(),
-                                 re.M).group(1))
-
-    def cpu_s(self, i):
-        """Of the workers, which compare, and of all other threads."""
-        seconds = [0, 0]
-        for task in Path(f"/proc/{self.processes[i].pid}/task").iterdir():
-            other = not (task / "comm").read_text().startswith("worker-")
-            seconds[other] += int((task / "schedstat").read_text().split()[0]) / 1e9
-        return seconds
-
 
 FETCHED = "fetched from other replicas what was missing here"
 HEALED = "damaged records were repaired"
@@ -172,11 +158,10 @@ class Case:
         if alone != self.contents:
             fail(f"n3 alone has {alone}, all had {self.contents}")
 
-    def say(self, name, n, differing, seconds, traffic):
-        text = f"{name:9} {n:9,} records  {seconds:6.1f} s"
-        if differing:
-            text += f"  {traffic:13,} bytes  {traffic / differing:5.2f} x what differed"
-        print(("# " if self.o.tap else "") + text, flush=True)
+    def say(self, name, differing, seconds, traffic):
+        if not self.o.tap:
+            record("took_s", name, seconds)
+            record("traffic", name, traffic / differing)
 
     def missed(self):
         n = min(60000, self.o.keys)
@@ -184,7 +169,7 @@ class Case:
         self.c.load(n, self.o.value_size, prefix="other:", nodes=(0, 1))
         self.contents = self.c.contents(nodes=(0, 1))
         seconds, traffic = self.come_back(n, FETCHED)
-        self.say("missed", n, n * (KEY_BYTES + self.o.value_size), seconds, traffic)
+        self.say("missed", n * (KEY_BYTES + self.o.value_size), seconds, traffic)
         self.read_alone()
 
     def tamper(self, how, n):
@@ -197,7 +182,7 @@ class Case:
         self.c.options = ["--scrub-rate", "1TiB"]  # all records are read at once, not in a day
         seconds, traffic = self.come_back(n, message)
         self.c.options = []
-        self.say(how, n, n * (KEY_BYTES + self.o.value_size), seconds, traffic)
+        self.say(how, n * (KEY_BYTES + self.o.value_size), seconds, traffic)
         self.read_alone()
 
     def removed(self):
@@ -209,25 +194,8 @@ class Case:
     def damaged(self):
         self.behind_its_back("damage", 20, HEALED)
 
-    def idle(self):
-        """After what was written has long been applied and compared."""
-        self.c.stop(2)
-        self.c.start(2)  # without the scrub's rate
-        self.c.wait_serving(2)
-        time.sleep(20)
-        before = [(self.c.cpu_s(i), self.c.compared(i)) for i in range(3)]
-        seconds = 60
-        time.sleep(seconds)
-        for i, (cpu, _) in enumerate(before):
-            workers, others = (100 * (now - then) / seconds
-                               for now, then in zip(self.c.cpu_s(i), cpu))
-            print(f"idle      n{i + 1}: workers, which compare, {workers:.2f} % of a core; "
-                  f"gossip and the rest {others:.2f} %")
-        n = sum(self.c.compared(i) - compared for i, (_, compared) in enumerate(before))
-        print(f"          {n} comparisons in {seconds} s; there are 3 x 1024 pairs of replicas")
 
-
-CASES = ["missed", "removed", "set-back", "damaged", "idle"]
+CASES = ["missed", "removed", "set-back", "damaged"]
 
 
 def run(options, names):
@@ -246,13 +214,13 @@ def main():
     parser.add_argument("--tamper", type=Path, help="store_tamper, if not that of the build")
     parser.add_argument("--keys", type=int, default=1_000_000)
     parser.add_argument("--value-size", type=int, default=1000)
-    parser.add_argument("--only", choices=CASES)
+    parser.add_argument("--only", nargs="+", choices=CASES, default=CASES)
     parser.add_argument("--tap", action="store_true")
     options = parser.parse_args()
     options.build = options.build.resolve()
     if options.tap:
         options.keys, options.value_size = 20_000, 100
-    names = [options.only] if options.only else CASES[:4] if options.tap else CASES
+    names = options.only
     if options.tap:
         print(f"1..{len(names)}", flush=True)
     failed = 0

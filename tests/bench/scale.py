@@ -1,18 +1,16 @@
 #!/usr/bin/python3
 """scale: what a node costs when idle, and what a change costs, as a cluster of real nodes grows.
 
-    scale.py BUILD [--nodes 3,10,20,30] [--workers 1] [--idle 20]
+    scale.py [--build build] [--nodes 3,10,20,30] [--workers 1] [--idle 20]
 
 The nodes are in three zones, with default settings. They store a bucket with a feed, a quota and
 both kinds of index, a strong bucket and a range bucket.
 
-One column is printed for each size; its figures are means per node unless they say otherwise. At
-each size every record must be readable from all its replicas, and every node must call the cluster
-healthy.
+The figures are means per node, except the time of a ring change. At each size every record must be
+readable from all its replicas, and every node must call the cluster healthy.
 """
 
 import argparse
-import collections
 import contextlib
 import datetime
 import os
@@ -24,6 +22,7 @@ import time
 from pathlib import Path
 
 import servers
+from samples import record
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e/common"))
 import rig  # noqa: E402
@@ -34,10 +33,6 @@ LOG_WINDOW_S = 10  # in which a node logs ten lines with the same message, and d
 JOB_S_MAX = 600
 BUCKETS = {"fed": "--feed 1h", "strong": "--kind strong", "ranged": "--by range --at k3,k6"}
 SENT = "quoit_zone_sent_bytes_total"
-RATES = {"bytes sent": SENT, "gossip messages": "quoit_gossip_messages_total",
-         "worker messages": "quoit_peer_messages_total",
-         "repair comparisons": "quoit_repair_comparisons_total",
-         "feed watermark rounds": "quoit_feed_settling_rounds_total"}
 
 
 class Growing(rig.Cluster):
@@ -54,14 +49,6 @@ class Growing(rig.Cluster):
         except OSError:
             return 0
 
-    def means(self):
-        """Of each metric, over the nodes."""
-        sums = collections.Counter()
-        for i in self.running():
-            for name, value in re.findall(r"^(\w+)(?:{.*})? (.*)", self.scrape(i), re.M):
-                sums[name] += float(value) / len(self.processes)
-        return sums
-
     def load(self, n_keys):
         self.records = sorted(f'k{i}\t{{"group":{i % GROUPS},"id":{i}}}' for i in range(n_keys))
         for name, options in BUCKETS.items():
@@ -72,16 +59,14 @@ class Growing(rig.Cluster):
         self.run("admin limit set fed --quota 100GiB --rate 1000000")
 
     def grow(self, n):
-        """To n nodes, in one job. Returns its seconds, and the bytes that all nodes sent."""
+        """To n nodes, in one job."""
         new = [self.add() for _ in range(n - len(self.processes))]
         names = sorted(map(self.node_name, new))
         for i in new:
             self.join(i, 0)
         self.wait_candidates(names, [0])
-        sent, began = self.total(SENT), time.monotonic()
         subprocess.run([self.command, "-e", self.address(0), "admin", "add", "-q", "--yes", *names],
                        check=True, stdout=subprocess.DEVNULL, env=rig.ENV, timeout=JOB_S_MAX)
-        return time.monotonic() - began, self.total(SENT) - sent
 
     def verify(self):
         self.wait_healthy()
@@ -109,26 +94,15 @@ def n_sockets(pid):
     return n
 
 
-def usage(c):
-    """Of each node: CPU seconds, and the bytes that its control thread has written."""
-    return [(servers.cpu_seconds([pid]), proc_figure(f"/proc/{pid}/task/{pid}/io", "wchar"))
-            for pid in c.pids()]
-
-
 def idle(c, seconds):
-    began, before, used = time.monotonic(), c.means(), usage(c)
+    began, sent, cpu = time.monotonic(), c.total(SENT), servers.cpu_seconds(c.pids())
     time.sleep(seconds)
-    cpu, control = zip(*([(b - a) / seconds for a, b in zip(*pair)]
-                         for pair in zip(used, usage(c))))
-    passed, after = time.monotonic() - began, c.means()
-    yield "idle CPU, % of a core", 100 * statistics.mean(cpu)
-    yield "the same, busiest node", 100 * max(cpu)
-    yield "memory without files, MiB", statistics.mean(
+    cpu, node_s = servers.cpu_seconds(c.pids()) - cpu, (time.monotonic() - began) * len(c.pids())
+    yield "cpu_percent", 100 * cpu / node_s
+    yield "sent_kb", (c.total(SENT) - sent) / 1000 / node_s
+    yield "memory_mib", statistics.mean(
         proc_figure(f"/proc/{pid}/status", "RssAnon") for pid in c.pids()) / 1024
     yield "sockets", statistics.mean(map(n_sockets, c.pids()))
-    yield "bytes of gossip and reports /s", statistics.mean(control)
-    for what, name in RATES.items():
-        yield f"{what} /s", (after[name] - before[name]) / passed
 
 
 def served_at(c, i, epoch, which=min):
@@ -139,40 +113,34 @@ def served_at(c, i, epoch, which=min):
 
 
 def ring_changes(c):
-    """From the start of the command until the last node serves the new ring. The costs include
-    the gossip that follows, and a second of idling."""
+    """From the start of the command until the last node serves the new ring."""
     wait_until("the logs have room for the changes", lambda: all(
         served_at(c, i, 0, max) + LOG_WINDOW_S < time.time() for i in c.running()))
-    times, sent, cpu = [], c.total(SENT), servers.cpu_seconds(c.pids())
+    times = []
     for k in range(RING_CHANGES):
         epoch, began = c.epoch(0) + 1, time.time()
         c.run(f"admin bucket set ranged --ttl {k + 1}d")
         time.sleep(1)
         wait_until("the ring has spread", lambda: all(served_at(c, i, epoch) for i in c.running()))
         times.append(max(served_at(c, i, epoch) for i in c.running()) - began)
-    n = RING_CHANGES * len(c.processes)
-    yield "ring change, ms", 1000 * statistics.median(times)
-    yield "the same, ms of CPU", 1000 * (servers.cpu_seconds(c.pids()) - cpu) / n
-    yield "the same, bytes", (c.total(SENT) - sent) / n
+    yield "ring_ms", 1000 * statistics.median(times)
 
 
 def measure(c, n, idle_s):
     if n > len(c.processes) + 1:
         c.grow(n - 1)
-    added = c.grow(n) if n > len(c.processes) else None
+    if n > len(c.processes):
+        c.grow(n)
     c.verify()
     time.sleep(idle_s / 2)  # moved replicas are compared and wiped
     yield from idle(c, idle_s)
     yield from ring_changes(c)
-    if added:
-        yield "adding the last node, s", added[0]
-        yield "the same, KiB sent by all nodes", added[1] / 1024
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build", type=lambda text: Path(text).resolve())
+    parser.add_argument("--build", type=lambda text: Path(text).resolve(), default="build")
     parser.add_argument("--nodes", type=lambda text: sorted(set(map(int, text.split(",")))),
                         default="3,10,20,30")
     parser.add_argument("--workers", type=int, default=1)
@@ -180,18 +148,12 @@ def main():
     parser.add_argument("--idle", type=float, default=20, help="seconds to measure for [20]")
     options = parser.parse_args()
     programs = options.build / "server/quoitd", options.build / "client/quoit"
-    table = collections.defaultdict(dict)
     with Growing(options.nodes[0], monitors=True, partitions=None, programs=programs,
                  workers=options.workers) as c:
         c.load(options.keys)
         for n in options.nodes:
-            for what, figure in measure(c, n, options.idle):
-                table[what][n] = f"{figure:,.{0 if figure >= 100 else 1}f}"
-                print(f"{n} nodes: {what}: {table[what][n]}", file=sys.stderr, flush=True)
-    print("| nodes |", *(f"{n} |" for n in options.nodes))
-    print("| --- |" + " ---: |" * len(options.nodes))
-    for what, row in table.items():
-        print(f"| {what} |", *(f"{row.get(n, '')} |" for n in options.nodes))
+            for figure, value in measure(c, n, options.idle):
+                record(figure, n, value)
 
 
 if __name__ == "__main__":

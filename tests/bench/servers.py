@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 
+TOOLS = pathlib.Path(__file__).resolve().parents[2] / "build/tools"  # see scripts/setup
 TICKS = os.sysconf("SC_CLK_TCK")
 MAP_LOCKED = 0x2000  # of mmap(2) on x86 and Arm; Python has no name for it
 KEYS = 100_000
@@ -110,9 +111,17 @@ def find_redis():
                  if path and "valkey" not in os.path.basename(os.path.realpath(path))), None)
 
 
-# The stores that speak the protocol of Redis, and their programs; None where there is none.
-RESP_PROGRAMS = {"redis": find_redis(),
-                 "valkey": shutil.which("valkey-server"), "kvrocks": shutil.which("kvrocks")}
+def find_tool(name, folder="."):
+    return shutil.which(name, path=TOOLS / folder) or shutil.which(name)
+
+
+# The stores that quoit is compared with, and their programs; None where there is none.
+PROGRAMS = {"redis": find_redis(), "valkey": find_tool("valkey-server", "valkey/bin"),
+            "kvrocks": find_tool("kvrocks", "kvrocks/bin"), "etcd": find_tool("etcd")}
+
+
+def program(store):
+    return PROGRAMS[store] or sys.exit(f"bench: {store} is missing: run `scripts/setup bench`")
 
 
 def resp_argv(store, durable):
@@ -127,25 +136,19 @@ def start_resp(directory, store, durable):
     port = str(free_ports(1)[0])
     server = Server(directory)
     server.start(resp_argv(store, durable) + ["--bind", "127.0.0.1", "--port", port,
-                                              "--dir", directory], executable=RESP_PROGRAMS[store])
+                                              "--dir", directory], executable=program(store))
     wait_until(store, lambda: subprocess.run(
         ["redis-cli", "-p", port, "ping"], capture_output=True).stdout == b"PONG\n")
     return server, port
 
 
-def find_etcd(build):
-    """With what puts load on it: `scripts/setup bench`, then build anew."""
-    return (os.path.exists(f"{build}/tests/bench/etcd_bench") and
-            shutil.which("etcd", path=f"{build}/tools:{os.environ['PATH']}"))
-
-
-def start_etcd(directory, build):
+def start_etcd(directory):
     ports = free_ports(6)
     urls = [f"http://127.0.0.1:{port}" for port in ports]
     members = ",".join(f"e{i}={urls[3 + i]}" for i in range(3))
     server = Server(directory)
     for i in range(3):
-        server.start([find_etcd(build), "--name", f"e{i}", "--data-dir", f"{directory}/e{i}",
+        server.start([program("etcd"), "--name", f"e{i}", "--data-dir", f"{directory}/e{i}",
                       "--listen-client-urls", urls[i], "--advertise-client-urls", urls[i],
                       "--listen-peer-urls", urls[3 + i], "--initial-cluster", members,
                       "--initial-advertise-peer-urls", urls[3 + i], "--log-level", "error"])

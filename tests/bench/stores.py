@@ -3,7 +3,7 @@
 All get the same keys (key:000000000000 and so on) with random values of the same size. Every key
 is stored before anything is measured, and a get that finds nothing ends the benchmark.
 
-A case is a dict: op (get, set, add or mix), clients, depth, durable, and perhaps keys and value
+A case is a dict: op (get, set or mix), clients, depth, durable, and perhaps keys and value
 (bytes). A mix also has reads: the percentage of gets among its gets and puts.
 """
 import json
@@ -25,20 +25,14 @@ LOADING_BYTES = 8 << 20  # of values in flight at most while keys are stored: no
 class Arm:
     """One of those compared. Arms with the same setup() can take each other's place."""
 
-    nodes = 0  # of quoit
-
-    def __init__(self, keys=None):
-        """keys: in place of those of the case."""
-        self.own_keys = keys
-
     def data(self, case):
-        return self.own_keys or case.get("keys", KEYS), case.get("value", VALUE)
+        return case.get("keys", KEYS), case.get("value", VALUE)
 
     def setup(self, case):
-        return *self.data(case), case["durable"], case["op"] == "add"
+        return *self.data(case), case["durable"]
 
     def start(self, build, case, directory):
-        """Starts self.server, stores the keys, and sets self.label."""
+        """Starts self.server, and stores the keys."""
         raise NotImplementedError
 
     def aim(self, case):
@@ -49,20 +43,13 @@ class Arm:
         """Returns ops and ops_per_s, as the load generator reports them."""
         raise NotImplementedError
 
-    def load_for(self, seconds):
-        """Returns (ops/s, operations)."""
-        result = self.generate(seconds)
-        return result["ops_per_s"], result["ops"]
-
-    def cpu_of_each(self):
-        return [servers.cpu_seconds([pid]) for pid in self.server.pids()]
+    def cpu_s(self):
+        return servers.cpu_seconds(self.server.pids())
 
     def measure(self, seconds, before=None):
-        """One turn. before: its CPU time counts from this earlier cpu_of_each()."""
-        before = before or self.cpu_of_each()
-        turn = self.generate(seconds)
-        each = [round(now - then, 4) for now, then in zip(self.cpu_of_each(), before)]
-        return {**turn, "cpu_s": sum(each), "cpu_s_each": each}
+        """One turn. before: its CPU time counts from this earlier cpu_s()."""
+        before = before or self.cpu_s()
+        return {**self.generate(seconds), "cpu_s": self.cpu_s() - before}
 
 
 def lone_bench(build):
@@ -76,17 +63,14 @@ def resp_bench(build):
 class Resp(Arm):
     """Redis, Valkey or Kvrocks, under redis-benchmark; for a mix, under resp_bench."""
 
-    def __init__(self, store, keys=None):
-        super().__init__(keys)
+    def __init__(self, store):
         self.store = store
 
     def start(self, build, case, directory):
         self.build = build
         self.server, self.port = servers.start_resp(directory, self.store, case["durable"])
-        version = re.search(r"\d+\.\d+", self.info(f"{self.store}_version"))[0]
-        self.label = f"{self.store.capitalize()} {version}"
         self.store_keys(*self.data(case))
-        if case.get("op") == "mix":
+        if case.get("op") == "mix" and self.store != "kvrocks":
             self.rewrite_log()
 
     def rewrite_log(self):
@@ -114,7 +98,7 @@ class Resp(Arm):
                 cli.stdin.write(b"*%d\r\n" % len(words) +
                                 b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words))
         if cli.returncode:
-            sys.exit(f"bench: {self.label} did not store its keys")
+            sys.exit(f"bench: {self.store} did not store its keys")
 
     def aim(self, case, words=()):
         """words: a command, in place of the one that redis-benchmark knows as case["op"]."""
@@ -151,33 +135,21 @@ class Resp(Arm):
     def measure(self, seconds, before=None):
         turn = super().measure(seconds, before)
         if self.store != "quoit" and self.info("keyspace_misses") != "0":
-            sys.exit(f"bench: {self.label} was asked for keys that it does not have")
+            sys.exit(f"bench: {self.store} was asked for keys that it does not have")
         return turn
 
 
 class Quoit(Arm):
-    def __init__(self, nodes, strong=False, keys=None, level=None, other_build=None):
-        """other_build: has the nodes' program. The load always comes from this build."""
-        super().__init__(keys)
-        self.other_build = other_build
+    def __init__(self, nodes):
         self.nodes = nodes
-        self.strong = strong
-        self.level = level
-        self.label = "quoit"
 
     def start(self, build, case, directory):
         self.build = build
-        self.server, self.endpoints = servers.start_quoit(directory, self.other_build or build,
-                                                          self.nodes)
+        self.server, self.endpoints = servers.start_quoit(directory, build, self.nodes)
         quoit = [os.path.join(build, "client/quoit"), "--endpoints", self.endpoints]
         keys, value = self.data(case)
         self.bench = quoit + ["bench", "--keys", str(keys), "--value-size", str(value),
                               "--prefix", PREFIX, "--warmup", "0s", "-o", "json"]
-        if self.strong:
-            run(quoit + ["admin", "bucket", "create", "strong", "--kind", "strong"])
-            self.bench += ["--bucket", "strong"]
-        if case["op"] == "add":
-            self.bench += ["--write", "add"]
         clients, depth = (CLIENTS, 16) if CLIENTS * 16 * value < LOADING_BYTES else (4, 1)
         run(self.bench + ["--clients", str(clients), "--depth", str(depth), "--reads", "100",
                           "--duration", "100ms", "--timeout", "60s"])
@@ -187,8 +159,6 @@ class Quoit(Arm):
         reads = case.get("reads", 100 if case["op"] == "get" else 0)
         self.command = self.bench + ["--clients", str(case["clients"]), "--depth",
                                      str(case["depth"]), "--no-load", "--reads", str(reads)]
-        if self.level:
-            self.command += ["-c", self.level]
 
     def generate(self, seconds):
         if self.case.get("blocking"):
@@ -202,22 +172,21 @@ class Quoit(Arm):
 
 
 class Etcd(Arm):
-    """Three members, under etcd_bench. Puts only."""
+    """Three members, under etcd_bench. It has no pipelining, and its gets are linearizable."""
 
     def start(self, build, case, directory):
-        self.server, self.ports = servers.start_etcd(directory, build)
+        self.server, self.ports = servers.start_etcd(directory)
         self.program = os.path.join(build, "tests/bench/etcd_bench")
-        version = re.search(r"\d+\.\d+", run([servers.find_etcd(build), "--version"]))[0]
-        self.label = f"etcd {version}"
         servers.wait_until("etcd", lambda: subprocess.run(self.load("load", 1, 1, 1),
                                                           capture_output=True).returncode == 0)
-        run(self.load("load", 256, 1, KEYS))
+        self.keys = self.data(case)[0]
+        run(self.load("load", 256, 1, self.keys))
 
     def load(self, what, clients, seconds, keys):
         return [self.program, self.ports, what, str(clients), str(seconds), str(keys), str(VALUE)]
 
     def aim(self, case):
-        self.clients = case["clients"]
+        self.op, self.clients = "get" if case["op"] == "get" else "put", case["clients"]
 
     def generate(self, seconds):
-        return json.loads(run(self.load("put", self.clients, seconds, KEYS)))
+        return json.loads(run(self.load(self.op, self.clients, seconds, self.keys)))

@@ -2,10 +2,10 @@
 """strong_cost: the CPU time that strong writes and transactions take, beside another build.
 
 Each build has one node for the Redis commands, and three for the rest. The builds take turns in
-random order, and a ratio is the median of the rounds. CPU is that of all nodes and threads. The
-load generators are those of this build. For `lone`, one client's transfers, it prints the latency.
+random order. CPU is that of all nodes and threads. The load generators are those of this build. For
+`lone`, one client's transfers, the figure is the latency.
 
-    tests/bench/strong_cost.py [--build build] --beside ../old/build [--only LOAD...] [--secure]
+    tests/bench/strong_cost.py [--build build] [--beside ../old/build] [--only LOAD...] [--secure]
     tests/bench/strong_cost.py [--build build] [--beside ../old/build] --instructions
 
 --secure adds TLS, a user with rights for one bucket, and a change feed. --instructions counts those
@@ -14,13 +14,13 @@ under callgrind instead, as instructions.py does.
 import argparse
 import contextlib
 import dataclasses
+import functools
 import json
 import pathlib
-import random
-import statistics
 
 import instructions
 import servers
+from samples import in_turns
 
 USER = "acme"
 CLIENTS = 64
@@ -37,18 +37,15 @@ class Load:
     n_requests: int  # of a turn
     how: str         # a Redis command; else "put", or where txn_bench has its keys
     n_keys: int = 1  # of a request
-    goal: float = 0  # CPU against the other build
     n_clients: int = CLIENTS  # of transactions
 
 
-LOADS = {"set": Load(1, 400_000, "SET", goal=0.55), "incr": Load(1, 400_000, "INCR", goal=0.55),
-         "put": Load(3, 200_000, "put", goal=0.6), "across": Load(3, 20_000, "across", 2, 0.6),
-         "within": Load(3, 20_000, "within", 2, 0.4), "ten": Load(3, 8_000, "within", 10),
+LOADS = {"set": Load(1, 400_000, "SET"), "incr": Load(1, 400_000, "INCR"),
+         "put": Load(3, 200_000, "put"), "across": Load(3, 20_000, "across", 2),
+         "within": Load(3, 20_000, "within", 2), "ten": Load(3, 8_000, "within", 10),
          "lone": Load(3, 2_000, "within", 2, n_clients=1),
          "hundred": Load(3, 1_000, "across", 100, n_clients=4),
          "thousand": Load(3, 100, "across", 1_000, n_clients=4)}
-ONLY_OURS = {"hundred", "thousand"}
-SIZE_GOALS = [("ten", "within", 2.5), ("thousand", "hundred", 12)]  # the first against the second
 
 
 class Arm:
@@ -112,28 +109,6 @@ class Arm:
         return cost / (n_requests if self.nodes.has_redis else int(json.loads(told)["ops"]))
 
 
-def compare(name: str, arms: list[Arm], rounds: int) -> float:
-    """Returns this build's cost."""
-    load = LOADS[name]
-    costs: dict[Arm, list[float]] = {arm: [] for arm in arms}
-    for arm in arms:  # so that the leaders have their terms, and know the keys
-        arm.turn(load)
-    for _ in range(rounds):
-        for arm in random.sample(arms, len(arms)):
-            costs[arm].append(arm.turn(load))
-    medians = [statistics.median(costs[arm]) for arm in arms]
-    line = f"{name:8}" + "".join(
-        f"{n:>10,.0f}" if arms[0].counters else f"{n:>8.1f} us" for n in medians)
-    if len(arms) > 1:
-        ratios = [ours / theirs for ours, theirs in zip(*costs.values())]
-        ratio = statistics.median(ratios)
-        line += f"   {ratio:.2f} x ({min(ratios):.2f} to {max(ratios):.2f})"
-        if load.goal and not arms[0].counters:
-            line += f", goal {load.goal}: {'met' if ratio <= load.goal else 'NOT met'}"
-    print(line, flush=True)
-    return medians[0]
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -145,18 +120,16 @@ def main() -> None:
     parser.add_argument("--secure", action="store_true")
     parser.add_argument("--instructions", action="store_true")
     options = parser.parse_args()
-    builds = [options.build, *([options.beside] if options.beside else [])]
-    costs = {}
+    builds = {"quoit": options.build} | ({"other": options.beside} if options.beside else {})
     for n in sorted({LOADS[name].n_nodes for name in options.only}):
         with contextlib.ExitStack() as stack:
-            arms = [Arm(stack, options, build, n) for build in builds]
-            costs |= {name: compare(name, arms[:1] if name in ONLY_OURS else arms, options.rounds)
-                      for name in options.only if LOADS[name].n_nodes == n}
-    for large, small, goal in SIZE_GOALS:
-        if large in costs and small in costs:
-            ratio = costs[large] / costs[small]
-            print(f"{LOADS[large].n_keys:,} keys cost {ratio:.2f} times as much as "
-                  f"{LOADS[small].n_keys}, goal {goal}: {'met' if ratio <= goal else 'NOT met'}")
+            arms = {arm: Arm(stack, options, build, n) for arm, build in builds.items()}
+            for name in (name for name in options.only if LOADS[name].n_nodes == n):
+                turns = {arm: functools.partial(arms[arm].turn, LOADS[name]) for arm in arms}
+                for turn in turns.values():  # so that the leaders have their terms, and the keys
+                    turn()
+                in_turns(f"{name}_{'instructions' if options.instructions else 'us'}", turns,
+                         options.rounds)
 
 
 if __name__ == "__main__":

@@ -333,8 +333,8 @@ if is_variable('quoitd') and is_variable('quoit_exe')
     depends: [quoitd, quoit_exe])
   if get_option('b_sanitize') == 'none'
     test('thirty nodes', e2e_python, suite: ['e2e', 'long'], timeout: 1200, is_parallel: false,
-      args: ['-B', files('../bench/scale.py'), meson.project_build_root(), '--nodes', '3,30',
-             '--workers', '2', '--keys', '2000', '--idle', '1'],
+      args: ['-B', files('../bench/scale.py'), '--build', meson.project_build_root(),
+             '--nodes', '3,30', '--workers', '2', '--keys', '2000', '--idle', '1'],
       depends: [quoitd, quoit_exe])
   endif
   # Not with a sanitizer either. A suite of its own, since it builds each release first; a part that

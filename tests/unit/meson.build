@@ -405,6 +405,8 @@ test('schemas', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap'
 # The generator of plain structs and their conversions.
 test('gen', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap', timeout: 120,
   args: ['-B', files('proto/test_gen.py'), meson.project_source_root()])
+test('figures', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
+  timeout: 400, args: ['-B', files('test_figures.py'), meson.project_source_root()])
 # Links in the documentation resolve.
 test('pages', find_program('/usr/bin/python3'), suite: 'unit', protocol: 'tap',
   timeout: 400, args: ['-B', files('test_pages.py'), meson.project_source_root()])
