@@ -4,6 +4,7 @@
     puts      puts to a bucket with a feed, in turns with puts to a cluster without one
     backup    a full backup, one after 1 % of the records have changed, and a restore of both
     lag       how far `backup --follow` is behind at most, at --rate writes a second
+    points    the time until its first restore point, with --buckets buckets and steady transfers
 
     tests/bench/feed.py [--build build] [--only backup] [--records 10000000]
 """
@@ -31,6 +32,7 @@ CHANGED_EVERY = 100  # of the records, before an incremental backup
 SOON_SETTLED = ["--purge-age", "2s"]
 BYTES_PER_RECORD = 1024  # of a node's map: two buckets, and what is not yet freed of a third
 LAG_S = 6
+TRANSFERS_PER_S = 1000
 
 
 class Took(NamedTuple):
@@ -144,7 +146,27 @@ def lag(args: argparse.Namespace, directory: Path) -> None:
                 sys.exit("feed: the writes have ended")
 
 
-CASES = {case.__name__: case for case in (puts, backup, lag)}
+def points(args: argparse.Namespace, directory: Path) -> None:
+    """The transfers leave commit records, which make each round slower than the one before."""
+    nodes = Nodes(args, directory, True)
+    for i in range(args.buckets - 2):
+        nodes.run("admin", "bucket", "create", f"b{i}", "--kind", "strong", "--feed", "1d")
+        nodes.run("put", "-b", f"b{i}", "key", "value")
+    with beside([*nodes.quoit, "bench", "-b", "b0", "--write", "transfer", "--reads", "0", "--keys",
+                 "10000", "--rate", str(TRANSFERS_PER_S), "--duration", "1h"],
+                subprocess.DEVNULL) as transfers:
+        for i in range(args.rounds):
+            began = time.monotonic()
+            with beside([*nodes.quoit, "backup", str(nodes.directory / f"backup{i}"), "--follow",
+                         "-o", "jsonl"], subprocess.PIPE) as follower:
+                assert follower.stdout
+                next(point for point in map(json.loads, follower.stdout) if point["whole_ms"])
+                record("first_point_s", "follow", time.monotonic() - began)
+        if transfers.poll() is not None:
+            sys.exit("feed: the transfers have ended")
+
+
+CASES = {case.__name__: case for case in (puts, backup, lag, points)}
 
 
 def main() -> None:
@@ -155,6 +177,7 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=path, default="build")
     parser.add_argument("--rate", type=int, default=5000, help="[5000]")
+    parser.add_argument("--buckets", type=int, default=250, help="[250]")
     parser.add_argument("--only", choices=list(CASES))
     parser.add_argument("--records", type=int, default=1_000_000, help="[1000000]")
     parser.add_argument("--rounds", type=int, default=3, help="[3]")

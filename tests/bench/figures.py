@@ -55,7 +55,7 @@ PARTS = {
     "bigdata": Part("--megabytes 400", "--megabytes 100", 3),
     "capacity": Part("--megabytes 200", "--megabytes 2", 3),
     "queries": Part("--rounds 3 --records 500000", "--rounds 1 --records 20000"),
-    "feed": Part("--rounds 3 --records 500000", "--rounds 1 --records 20000"),
+    "feed": Part("--rounds 3 --records 500000", "--rounds 1 --records 20000 --buckets 9"),
     "regions": Part("", "", 3),
     "mirror": Part("--seconds 8", "--seconds 2", 3),
     "moves": Part("--keys 300000", "--keys 20000", 3),

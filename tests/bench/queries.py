@@ -2,7 +2,7 @@
 """queries: how fast queries are, and what indexes cost, with documents of 200 bytes.
 
     sqlite    a filtered count on one node, in turns with SQLite and json_extract
-    reads     on three nodes: a scan, that count, and the build and use of each kind of index
+    reads     on three nodes: a scan, that count, a join, and the build and use of each kind of index
     puts      an import with one local and with one global index, in turns with one without
 
     tests/bench/queries.py [--build build] [--only sqlite] [--records 1000000]
@@ -24,7 +24,8 @@ from feed import BUCKET
 from samples import in_turns, record
 
 FILTERED = f"SELECT count(*) FROM {BUCKET} WHERE age > 30 AND city = 'c7'"
-ROWS_PER_TEAM = 10
+JOIN = f"SELECT count(c.size) FROM {BUCKET} d JOIN cities c ON c._key = d.city"
+ROWS_PER_TEAM, PAGE_ROWS, N_CITIES = 10, 20, 53
 PUTTING_RECORDS = 100_000
 
 
@@ -32,7 +33,7 @@ def documents(n: int, salt: int = 0) -> Iterator[tuple[str, str]]:
     for i in range(n):
         yield f"key:{i:012}", json.dumps({
             "id": i + salt, "name": f"name {i}", "email": f"user{i}@example.org",
-            "age": i * 7 % 80, "city": f"c{i % 53}", "team": (i + salt) // ROWS_PER_TEAM,
+            "age": i * 7 % 80, "city": f"c{i % N_CITIES}", "team": (i + salt) // ROWS_PER_TEAM,
             "tags": ["a", "bc"], "active": i % 3 == 0, "note": random.randbytes(28).hex()},
             separators=(",", ":"))
 
@@ -98,7 +99,11 @@ def sqlite(args: argparse.Namespace, directory: Path) -> None:
 
 def reads(args: argparse.Namespace, directory: Path) -> None:
     nodes = Nodes(args, directory).load()
+    nodes.ms("admin", "bucket", "create", "cities")
+    cities = nodes.write((f"c{i}", '{"size":1}') for i in range(N_CITIES))
+    nodes.ms("import", "-b", "cities", cities)
     in_turns("all_ms", {"scan": lambda: nodes.ms("ls", "-b", BUCKET, "--values"),
+                        "join": lambda: nodes.ms("query", JOIN),
                         "count": lambda: nodes.ms("query", FILTERED)}, args.rounds)
     for _ in range(args.rounds):
         for arm, path, flags, n_rows in [("local", "team", [], ROWS_PER_TEAM),
@@ -111,6 +116,12 @@ def reads(args: argparse.Namespace, directory: Path) -> None:
         for path in "team", "id":
             nodes.ms("admin", "index", "drop", f"by_{path}", "-b", BUCKET, "--yes")
         time.sleep(servers.SETTLE_S / 2)  # while the nodes remove the entries
+    nodes.index("city", "--global", "--order-by", "id")
+    time.sleep(servers.SETTLE_S)
+    for _ in range(args.rounds):  # the pages begin anywhere in the first half
+        record("lookup_ms", "listing", nodes.median_us(
+            f"SELECT * FROM {BUCKET} USE INDEX (by_city) WHERE city = 'c7' AND id >= ? "
+            f"ORDER BY id LIMIT {PAGE_ROWS}", args.records // 2, PAGE_ROWS) / 1000)
 
 
 def puts(args: argparse.Namespace, directory: Path) -> None:
