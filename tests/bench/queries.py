@@ -2,7 +2,7 @@
 """queries: how fast queries are, and what indexes cost, with documents of 200 bytes.
 
     sqlite    a filtered count on one node, in turns with SQLite and json_extract
-    reads     on three nodes: a scan, that count, a join, and the build and use of each kind of index
+    reads     on three nodes: a scan, that count, a join, and the build and use of each index
     puts      an import with one local and with one global index, in turns with one without
 
     tests/bench/queries.py [--build build] [--only sqlite] [--records 1000000]
