@@ -79,10 +79,11 @@ struct quoit {
     struct arena place; /* strings of quoit_locate */
     /* The lists of the last result of each kind, and of the last blocking one. */
     struct arena results[RESULT_LAST + 1], kept_results[RESULT_LAST + 1];
-    enum wire_op op;         /* of the result handed to a callback */
-    enum wire_result filled; /* the arena that this result uses, or RESULT_NONE */
-    struct arena kept_many;  /* results of the last call with many keys */
-    uint32_t small_bucket;   /* where the last gets of many keys found small values; 0: none */
+    enum wire_op op;              /* of the result handed to a callback */
+    enum wire_result filled;      /* the arena that this result uses, or RESULT_NONE */
+    struct arena kept_many;       /* results of the last call with many keys */
+    uint32_t n_catch_up_requests; /* of all its watches, in flight */
+    uint32_t small_bucket;        /* where the last gets of many keys found small values; 0: none */
     char watch_text[HANDLE_WATCH_TEXT_BYTES]; /* of the last failure of a watch or select */
     struct scan_executor *kept_reader;        /* of the last quoit_count or quoit_del_range */
     const struct local_source *local_source;  /* or NULL */

@@ -17,6 +17,7 @@
 #include "proto/base/number.h"
 #include "proto/level.h"
 #include "proto/results/sized.h"
+#include "proto/scan_window.h"
 #include "proto/version.h"
 
 #define STALE_PAUSE_MS 20u /* before the ring is asked for again, if a node's was too old */
@@ -32,7 +33,7 @@ struct flight {
     struct flight *next;
     struct quoit_watch *watch;
     uint64_t id;
-    bool has_ended, is_long_poll;
+    bool has_ended, is_long_poll, is_catch_up;
 };
 
 struct quoit_watch {
@@ -65,11 +66,17 @@ static int tell_failure(struct quoit_watch *w, struct quoit_result *ret)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
+static void end_flight(struct flight *f)
+{
+    f->has_ended = true;
+    f->watch->q->n_catch_up_requests -= f->is_catch_up;
+}
+
 static void take_answer(const struct session_done *done)
 {
     struct flight *f = done->told;
 
-    f->has_ended = true;
+    end_flight(f);
     if (done->code == -ERR_TOO_OLD && watcher_awaits(f->watch->watcher, f->id)) {
         f->watch->limit = done->limit;
         f->watch->actual = done->actual;
@@ -115,8 +122,12 @@ static void submit(struct quoit_watch *w, const struct watcher_ask *ask)
         watcher_failed(w->watcher, w->now_ms, ask->id, e, (struct slice){0});
         return;
     }
-    *f = (struct flight){
-        .next = w->flights, .watch = w, .id = ask->id, .is_long_poll = is_long_poll(ask)};
+    *f = (struct flight){.next = w->flights,
+                         .watch = w,
+                         .id = ask->id,
+                         .is_long_poll = is_long_poll(ask),
+                         .is_catch_up = ask->request.op == OP_SCAN};
+    w->q->n_catch_up_requests += f->is_catch_up;
     w->flights = f;
 }
 
@@ -132,8 +143,10 @@ static void sweep(struct quoit_watch *w)
             link = &f->next;
             continue;
         }
-        if (!f->has_ended)
+        if (!f->has_ended) {
             session_withdraw(&w->q->session, f);
+            end_flight(f);
+        }
         *link = f->next;
         free(f);
     }
@@ -148,13 +161,22 @@ static bool may_wait(const struct quoit_watch *w, const struct wire_id *node)
                          : n < LONG_POLLS_MAX;
 }
 
+/* After a node's failure, the watches of hundreds of buckets catch up at once. Together they get
+ * about one watch's widest window. More would overload the nodes, time out, and start over. */
+static uint32_t catch_up_limit(const struct quoit *q)
+{
+    if (q->n_catch_up_requests >= SCAN_WINDOW_MAX)
+        return 1;
+    return q->session.n_pending >= q->session.config.requests_max / 2 ? SCAN_WINDOW_MIN : 0;
+}
+
 static void submit_all(struct quoit_watch *w)
 {
     const struct session *s = &w->q->session;
     struct watcher_ask ask;
 
     while (session_has_room(s, 0)) {
-        watcher_set_crowded(w->watcher, s->n_pending >= s->config.requests_max / 2);
+        watcher_limit_catch_up(w->watcher, catch_up_limit(w->q));
         if (!watcher_ask(w->watcher, w->now_ms, &ask))
             break;
         if (is_long_poll(&ask) && !may_wait(w, &ask.request.u.changes->node))

@@ -243,9 +243,9 @@ int watcher_failure(struct watcher *w, const char **ret_text)
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-void watcher_set_crowded(struct watcher *w, bool is_crowded)
+void watcher_limit_catch_up(struct watcher *w, uint32_t n_max)
 {
-    w->is_crowded = is_crowded;
+    w->asked_max = n_max;
 }
 
 bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret)

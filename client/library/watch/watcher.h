@@ -86,8 +86,9 @@ void watcher_begin_beside(struct watcher *w, const struct watcher *other);
 /* Gives the next request, which counts as sent: each must get an answer or a failure, unless it is
  * withdrawn. Call it until it returns false, after each of the other calls and at the wake time. */
 bool watcher_ask(struct watcher *w, uint64_t now_ms, struct watcher_ask *ret);
-/* While its handle is crowded, a watcher has no more requests in flight than at its start. */
-void watcher_set_crowded(struct watcher *w, bool is_crowded);
+/* For a crowded handle: the most probes, pages or retries of a catch-up that may be in flight from
+ * now on. 0: as many as their windows allow. */
+void watcher_limit_catch_up(struct watcher *w, uint32_t n_max);
 /* Takes back a `changes` that would wait, if its node has too many of those. The watcher pauses
  * instead, and then asks without waiting. */
 void watcher_postpone(struct watcher *w, uint64_t now_ms, uint64_t id);

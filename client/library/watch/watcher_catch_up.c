@@ -99,7 +99,7 @@ static bool is_due(const struct watcher *w, enum watcher_lane lane, uint64_t now
     const struct watch_span *s = w->windows[lane].line.first;
     const struct scan_window *pace = &w->windows[lane].pace;
 
-    if (!s || (w->is_crowded && pace->n_asked >= pace->size_min) ||
+    if (!s || (w->asked_max && pace->n_asked >= w->asked_max) ||
         !scan_window_ask(pace, now_ms, s->cursor.len > 0, ret))
         return false;
     if (lane == WATCHER_PAGES)

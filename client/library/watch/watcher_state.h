@@ -83,7 +83,7 @@ struct watcher {
     struct watcher_window windows[WATCHER_N_LANES];
     struct watcher_flight *flights; /* of all windows, by ascending id */
     size_t n_flights, flights_cap;
-    bool is_crowded;
+    uint32_t asked_max; /* see watcher_limit_catch_up */
     struct watcher_journal *journals;
     size_t n_journals, journals_cap, journal_turn;
     uint32_t n_following;                      /* `changes` in flight */

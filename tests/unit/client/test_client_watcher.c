@@ -415,9 +415,13 @@ static void refusals_and_a_crowded_handle_narrow_a_distant_watch(void **state)
     watcher_note_retried(t.w, t.flights[127].id);
     far_rounds(1);
     assert_int_equal(t.n_flights, 64);
-    watcher_set_crowded(t.w, true);
+    watcher_limit_catch_up(t.w, SCAN_WINDOW_MIN);
     far_rounds(1);
     assert_int_equal(t.n_flights, SCAN_WINDOW_MIN);
+    watcher_limit_catch_up(t.w, 1);
+    far_rounds(1);
+    assert_int_equal(t.n_flights, 1);
+    watcher_limit_catch_up(t.w, SCAN_WINDOW_MIN);
     for (; t.n_flights > 0; land(0))
         refuse(t.flights[0].id, -ERR_OVERLOADED);
     assert_int_equal(watcher_failure(t.w, &why), 0);
