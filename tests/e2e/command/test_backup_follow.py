@@ -753,6 +753,27 @@ def a_new_ring_costs_no_request_for_each_bucket(_):
             f.end()
 
 
+def slow_rounds_leave_the_watches_time_to_catch_up(_):
+    """As during a rebuild, the list of buckets takes over a second, and a watch stays behind."""
+    def passes(is_request, body):
+        request = c.pb.Request.FromString(body if is_request and is_slow else b"")
+        if request.WhichOneof("op") == "bucket" and not request.bucket.ByteSize():
+            time.sleep(1.1)
+            lists.append(time.monotonic())
+        return None if request.WhichOneof("op") == "changes" else body
+    is_slow, lists = False, []
+    with Shop(1) as c, contextlib.closing(Proxy(c.host, c.clients[0], passes)) as proxy:
+        c.place, c.env, c.followers = rig.scratch() / "slow", rig.ENV, []
+        f = Follower(c, "--direct", "-e", proxy.address)
+        try:
+            f.point()
+            is_slow = True
+            wait_until("three rounds", lambda: len(lists) >= 3)
+            check(lists[2] - lists[1] > 2, f"only {lists[2] - lists[1]:.1f} s between two rounds")
+        finally:
+            f.end()
+
+
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
          what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
@@ -778,7 +799,8 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          a_standby_is_followed_and_its_points_are_marked,
          points_that_were_not_meant_to_be_whole_replace_records,
          hundreds_of_buckets_are_followed_and_mirrored, a_new_ring_costs_no_request_for_each_bucket,
-         a_log_that_lacks_its_end_is_damaged_or_said_to_be_open]
+         a_log_that_lacks_its_end_is_damaged_or_said_to_be_open,
+         slow_rounds_leave_the_watches_time_to_catch_up]
 
 
 def main():

@@ -198,13 +198,15 @@ int follower_tick(struct follower *f)
 
 /* ---- rounds -------------------------------------------------------------------------------- */
 
+/* The watches stand still meanwhile. So those that are catching up then get as much time, up to a
+ * second. Otherwise a slow round would leave them one step before the next. */
 static int begin_round(struct follower *f)
 {
     struct session *s = &f->session;
-    uint64_t now_ms = read_clock(f), offset_ms = f->clock_offset_ms;
+    uint64_t now_ms = read_clock(f), offset_ms = f->clock_offset_ms, start_ms = clock_ms();
     int code;
 
-    if (now_ms < s->next_round_ms)
+    if (now_ms < s->next_round_ms || (s->is_in_round && start_ms < s->yield_ms))
         return CLI_OK;
     s->next_round_ms = next_second_ms(now_ms + ROUND_LEAD_MS) - ROUND_LEAD_MS;
     code = follower_tick(f);
@@ -214,6 +216,7 @@ static int begin_round(struct follower *f)
         code = buckets_refresh(f);
     if (code == CLI_OK)
         code = whole_cover(f);
+    s->yield_ms = clock_ms() + min_u64(clock_ms() - start_ms, SECOND_MS);
     if (code != CLI_OK || are_apart(offset_ms, f->clock_offset_ms))
         return code == FOLLOW_AGAIN ? CLI_OK : code;
     buckets_sync(s, now_ms);

@@ -86,6 +86,7 @@ struct session {
 
     uint64_t round_ms, next_round_ms; /* when the last round began, and when the next does */
     bool is_in_round;                 /* some watch is catching up */
+    uint64_t yield_ms;                /* on clock_ms. Until then that watch delays the next round */
 
     /* A run passes through these in turn. Between the last three lie a round's start and end. */
     struct base running, ended, awaited, base;
