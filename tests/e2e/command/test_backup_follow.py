@@ -774,6 +774,32 @@ def slow_rounds_leave_the_watches_time_to_catch_up(_):
             f.end()
 
 
+def after_a_restart_the_watches_share_one_window_of_scans(_):
+    """It loses the journals. No scan is answered, and each watch alone would send 16."""
+    def passes(is_request, body):
+        op = c.pb.Request.FromString(body).WhichOneof("op") if is_request else None
+        asked.extend([op] if is_restarted else [])
+        return None if is_restarted and op == "catch_up" else body
+    is_restarted, asked, n_buckets, window = False, [], 60, 512
+    with Shop(1) as c, contextlib.closing(Proxy(c.host, c.clients[0], passes)) as proxy:
+        c.place, c.env, c.followers = rig.scratch() / "window", rig.ENV, []
+        for i in range(n_buckets):
+            c.create(f"b{i} --feed 1h")
+        f = Follower(c, "--direct", "-e", proxy.address, "-t", "60s")
+        try:
+            f.point()
+            c.stop([0])
+            is_restarted = True
+            c.start([0])
+            wait_until("the window is full", lambda: asked.count("catch_up") >= window)
+            asked_before = asked.count("bucket")
+            wait_until("three more rounds", lambda: asked.count("bucket") >= asked_before + 3)
+            n_scans = asked.count("catch_up")
+            check(n_scans <= window + 2 * n_buckets, f"{n_scans} scans at once")
+        finally:
+            f.end()
+
+
 TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          mistakes_are_refused_before_anything_is_written, buckets_and_partitions_may_come_and_go,
          what_is_undropped_returns_and_what_is_archived_does_not_read_as_empty,
@@ -800,7 +826,8 @@ TESTS = [each_restore_point_has_its_state_and_a_stop_loses_nothing,
          points_that_were_not_meant_to_be_whole_replace_records,
          hundreds_of_buckets_are_followed_and_mirrored, a_new_ring_costs_no_request_for_each_bucket,
          a_log_that_lacks_its_end_is_damaged_or_said_to_be_open,
-         slow_rounds_leave_the_watches_time_to_catch_up]
+         slow_rounds_leave_the_watches_time_to_catch_up,
+         after_a_restart_the_watches_share_one_window_of_scans]
 
 
 def main():
