@@ -17,7 +17,7 @@ from soak_loads import BUCKETS, FLOODED
 from soak_site import STANDBY
 from trial import Violated
 
-BACKUP = ["--follow", "--consistent-every", "1m", "--retain", "5m", "-t", "30s", "-o", "jsonl"]
+BACKUP = ["--follow", "--consistent-every", "1m", "--retain", "5min", "-t", "30s", "-o", "jsonl"]
 TAKEN_OVER = 9  # exit code
 TAIL_BYTES = 1 << 18  # of the backup's output: some minutes
 SAMPLED = 8  # of the many small buckets, in a round that is not thorough
