@@ -8,6 +8,8 @@
 #include "proto/json/standby_json.h"
 #include "proto/os/clocks.h"
 
+#define STANDBY_NOTES_MAX 10u /* more would push the table off the screen, so they share one note */
+
 static struct quoit_hot_bucket weight_of(const struct bucket_task *t, uint32_t bucket)
 {
     for (size_t i = 0; i < t->activity.n_buckets; i++)
@@ -47,6 +49,15 @@ static void note_switch(const struct bucket_task *t, const char *name,
                     t->told.buckets[i].name);
 }
 
+/* bucket 0: all. */
+static void note_standbys(const struct bucket_task *task, uint32_t bucket)
+{
+    struct text standbys = standbys_text(task->status, bucket, clock_wall_ms());
+
+    if (*standbys.s)
+        fprintf(stderr, "Read-only standby: %s.\n", standbys.s);
+}
+
 /* Scripts read this table. So it has the column SCHEME, and narrower ones to make room for it, only
  * if a bucket has a scheme, and FEED only if one has a feed; DISK and its mark come last; and the
  * notes go to stderr. */
@@ -57,6 +68,8 @@ static void print_buckets(const struct bucket_task *task, const struct quoit_buc
     bool has_own = bucket_task_count_own(buckets, n) > 0, has_feed = any_feed(states, n),
          has_mark = false;
     bool is_narrow = has_own || has_feed;
+    bool has_many_standbys =
+        n > STANDBY_NOTES_MAX && task->status && task->status->n_standbys > STANDBY_NOTES_MAX;
     struct table t = {.columns = {{"BUCKET", COLUMN_GROWS},
                                   {"ID", COLUMN_RIGHT | COLUMN_GROWS, 4},
                                   {"KIND", COLUMN_LEFT, 6},
@@ -88,14 +101,14 @@ static void print_buckets(const struct bucket_task *task, const struct quoit_buc
     if (has_mark && fflush(stdout) == 0)
         fputs("* Its counts may include expired records, until they are purged.\n", stderr);
     for (size_t i = 0; i < n; i++) {
-        struct text standbys = standbys_text(task->status, buckets[i].id, clock_wall_ms());
-
         note_switch(task, buckets[i].name, states[i]);
         if (states[i]->is_restoring)
             fprintf(stderr, "Bucket %s is only partly restored.\n", buckets[i].name);
-        if (*standbys.s)
-            fprintf(stderr, "Read-only standby: %s.\n", standbys.s);
+        if (!has_many_standbys)
+            note_standbys(task, buckets[i].id);
     }
+    if (has_many_standbys)
+        note_standbys(task, 0);
 }
 
 static json_t *listed_json(const struct bucket_task *t, const struct status_bucket_view *v)

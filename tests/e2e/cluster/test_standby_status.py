@@ -170,10 +170,21 @@ def an_idle_source_is_not_lag():
                    lambda: b.status(0)["standbys"][0]["caught_up_ms"] > first + 5000)
 
 
+def many_standbys_share_one_note_below_the_list_of_buckets():
+    with Target() as c:
+        for i in range(11):
+            c.create(f"b{i}")
+            c.follow(f"b{i}", age_ms=200)
+        notes = c.quoit(0, "admin", "bucket", "list").stderr.splitlines()
+        equal([note.partition(",")[0] for note in notes], ["Read-only standby: b0"])
+        has(notes[0], "b2 and 8 more (following")
+
+
 if __name__ == "__main__":
     main([each_bucket_and_tenant_has_its_own_lag_until_it_is_promoted,
           silence_counts_as_lag_across_restarts_of_nodes_and_mirrors,
           an_unfinished_switchover_is_noted_and_the_console_hides_its_tenant,
           a_switchover_that_does_not_end_is_unhealthy_and_then_names_the_primary,
           only_a_writable_cluster_is_ready_for_writes,
-          an_idle_source_is_not_lag], sys.argv[4:])
+          an_idle_source_is_not_lag,
+          many_standbys_share_one_note_below_the_list_of_buckets], sys.argv[4:])
