@@ -15,8 +15,6 @@
 
 /* A failure that may pass, or the deadline. `trouble` says which. The call may be repeated. */
 #define MIRROR_AGAIN (-1)
-/* The target's bucket with the resume tokens, and the start of its staging buckets' names. */
-#define MIRROR_OWN_BUCKET "quoit-mirror"
 #define MIRROR_ROUND_MS 1000u
 #define MIRROR_IN_FLIGHT 4096u /* writes: 50,000 a second over 80 ms */
 #define MIRROR_RECENT 65536u   /* versions whose repeats by other replicas are dropped */

@@ -687,6 +687,7 @@ def a_standby_is_followed_and_its_points_are_marked(c, _):
     point = f.point()
     f.says("the restore points " + TORN)
     f.stop()
+    equal(c.told("admin bucket show quoit-mirror")["feed_ms"], 1000, "it holds back no purge")
     equal([run["torn"] for run in c.listed()["runs"]], [True, True])
     equal([gap["bucket"] for gap in gaps_of(c)], [None])
     has(c.restores(c.records("s"), at(point), bucket="s"), TORN)

@@ -345,15 +345,17 @@ static int update(struct follower *f, const struct quoit_buckets *told, size_t i
     return CLI_OK;
 }
 
-/* Whoever has just created a bucket gets a round's time to choose its feed. */
+/* Whoever has just created a bucket gets a round's time to choose its feed. All feeds keep their
+ * tombstones for the cluster's longest retention, which a mirror's own bucket must not set. */
 static int turn_on_feed(struct follower *f, struct followed *b)
 {
     struct quoit_bucket bucket = {.id = b->part.bucket_id, .name = b->part.bucket};
+    uint64_t feed_ms = strcmp(bucket.name, MIRROR_OWN_BUCKET) != 0 ? FEED_MS : LIMIT_FEED_MS_MIN;
     struct quoit_result r;
 
     if (b->is_new)
         return FOLLOW_AGAIN;
-    if (quoit_bucket_set_feed(f->cli->q, &bucket, FEED_MS, NULL, NULL, &r) == 0) {
+    if (quoit_bucket_set_feed(f->cli->q, &bucket, feed_ms, NULL, NULL, &r) == 0) {
         follower_say(f, text_format("Turned on the change feed of %s.", bucket.name));
         return FOLLOW_AGAIN;
     }

@@ -22,6 +22,8 @@
 /* Open and closed intervals with which a bucket can be created. A node has no memory to unpack an
  * order with more. */
 #define DEFINITION_INTERVALS_MAX 20000u
+/* The bucket with a mirror's resume tokens, and the start of its staging buckets' names. */
+#define MIRROR_OWN_BUCKET "quoit-mirror"
 
 /* The definition of told->buckets[index], which the caller releases. `told` stays valid; the last
  * map, status and lists of indexes and limits do not. For a bucket on the shared ring any release
