@@ -198,6 +198,7 @@ int compaction_run(struct compaction *c)
     rc = merge_all(&m, &merge);
     run_writer_free(m.writer);
     run_merge_deinit(&merge);
+    dictionary_codec_rest(c->codec);
     return rc;
 }
 

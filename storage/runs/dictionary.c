@@ -49,6 +49,11 @@ struct training {
     uint64_t first_permille;            /* the ratio of the first window; 0: not known yet */
 };
 
+struct prepared {
+    uint64_t id; /* of the dictionary */
+    ZSTD_CDict *tables;
+};
+
 /* ---- dictionaries -------------------------------------------------------------------------- */
 
 struct dictionary *dictionary_new(uint64_t id, uint32_t bucket, struct slice bytes)
@@ -77,7 +82,6 @@ void dictionary_unref(struct dictionary *d)
     if (!d || atomic_fetch_sub(&d->refs, 1) > 1)
         return;
     ZSTD_freeDDict(d->expands);
-    ZSTD_freeCDict(d->compresses);
     free(d);
 }
 
@@ -264,11 +268,7 @@ static struct dictionary *choose(struct trainer *t, uint32_t bucket, struct slic
         train(t, b);
         b = find_bucket(t, bucket);
     }
-    if (!b || !b->current)
-        return NULL;
-    if (!b->current->compresses)
-        b->current->compresses = ZSTD_createCDict(b->current->bytes, b->current->len, LEVEL);
-    return b->current->compresses ? dictionary_ref(b->current) : NULL;
+    return b && b->current ? dictionary_ref(b->current) : NULL;
 }
 
 static void note_result(struct trainer *t, const struct dictionary *d, size_t plain, size_t stored)
@@ -294,25 +294,50 @@ static void note_result(struct trainer *t, const struct dictionary *d, size_t pl
 
 /* ---- values -------------------------------------------------------------------------------- */
 
+void dictionary_codec_rest(struct codec *c)
+{
+    while (c->n_prepared > 0)
+        ZSTD_freeCDict(c->prepared[--c->n_prepared].tables);
+}
+
 void dictionary_codec_deinit(struct codec *c)
 {
+    dictionary_codec_rest(c);
+    free(c->prepared);
     ZSTD_freeCCtx(c->compressor);
     ZSTD_freeDCtx(c->expander);
     *c = (struct codec){0};
+}
+
+/* NULL: out of memory. */
+static const ZSTD_CDict *prepare(struct codec *c, const struct dictionary *d)
+{
+    struct prepared *list;
+
+    for (size_t i = c->n_prepared; i-- > 0;)
+        if (c->prepared[i].id == d->id)
+            return c->prepared[i].tables;
+    list = array_grow(c->prepared, &c->cap, c->n_prepared + 1, sizeof(*list));
+    if (!list)
+        return NULL;
+    c->prepared = list;
+    list[c->n_prepared] = (struct prepared){d->id, ZSTD_createCDict(d->bytes, d->len, LEVEL)};
+    return list[c->n_prepared].tables ? list[c->n_prepared++].tables : NULL;
 }
 
 /* Returns the value itself if it does not shrink. */
 static struct slice compress(struct codec *c, const struct dictionary *d, struct slice value,
                              struct codec_buffer *out)
 {
+    const ZSTD_CDict *tables = prepare(c, d);
     size_t len;
 
     if (!c->compressor && (c->compressor = ZSTD_createCCtx()))
         ZSTD_CCtx_setParameter(c->compressor, ZSTD_c_dictIDFlag, 0);
-    if (!c->compressor)
+    if (!c->compressor || !tables)
         return value;
     ZSTD_CCtx_reset(c->compressor, ZSTD_reset_session_only);
-    len = ZSTD_CCtx_refCDict(c->compressor, d->compresses);
+    len = ZSTD_CCtx_refCDict(c->compressor, tables);
     if (!ZSTD_isError(len))
         len = ZSTD_compress2(c->compressor, out->bytes, sizeof(out->bytes), value.data, value.len);
     if (ZSTD_isError(len) || len - MAGIC_BYTES >= value.len)

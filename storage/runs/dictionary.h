@@ -24,10 +24,9 @@
 struct dictionary {
     atomic_uint refs;
     uint32_t bucket;
-    uint64_t id;                     /* later ones have higher ids */
-    bool is_seen;                    /* scratch of run_set_seal */
-    struct ZSTD_DDict_s *expands;    /* NULL: the stored dictionary was lost */
-    struct ZSTD_CDict_s *compresses; /* made when it is first needed, under the trainer's lock */
+    uint64_t id;                  /* later ones have higher ids */
+    bool is_seen;                 /* scratch of run_set_seal */
+    struct ZSTD_DDict_s *expands; /* NULL: the stored dictionary was lost */
     size_t len;
     uint8_t bytes[];
 };
@@ -70,8 +69,12 @@ void dictionary_trainer_reset(struct trainer *t);
 struct codec {
     struct ZSTD_CCtx_s *compressor;
     struct ZSTD_DCtx_s *expander;
+    struct prepared *prepared; /* the dictionaries that it has compressed with since it rested */
+    size_t n_prepared, cap;
 };
 
+/* Frees the prepared dictionaries. Each takes up to 150 KiB, and 30 microseconds to make again. */
+void dictionary_codec_rest(struct codec *c);
 void dictionary_codec_deinit(struct codec *c);
 
 /* Room for a value in either form, and for what zstd puts before it. */

@@ -90,6 +90,11 @@ void layers_cache_reads(struct layers *l, uint32_t n, uint64_t bytes)
         l->readers[q].cache = (struct record_cache){(size_t)(bytes / n), l->changes};
 }
 
+void layers_rest(struct layers *l)
+{
+    dictionary_codec_rest(&l->readers[l->env->n_queues].codec);
+}
+
 struct run_set *layers_current(struct layers *l)
 {
     struct run_set *set;

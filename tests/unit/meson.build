@@ -84,6 +84,7 @@ unit_tests = {
     'purge_rule': storage_pure_dep,
     'record_counts': storage_pure_dep,
     'scan_page': storage_dep,
+    'dictionary': storage_dep,
     'key_filter': storage_pure_dep,
     'pace': storage_pure_dep,
     'log_group': storage_pure_dep,

@@ -1,0 +1,66 @@
+/* test_dictionary: one codec compresses the values of many buckets, each by its own dictionary. */
+#include <stdio.h>
+
+#include "proto/base/bytes.h"
+#include "storage/key_filter.h"
+#include "storage/runs/dictionary.h"
+#include "storage/store.h"
+#include "tests/unit/test.h"
+
+#define N_BUCKETS 5u
+#define SAMPLE_BYTES (16u << 10)
+#define N_SAMPLES 400u /* of each bucket: more than SAMPLE_BYTES */
+
+static struct trainer trainer;
+static struct codec codec;
+
+/* Returns the stored length of the bucket's i-th value, or 0 if it stays plain. */
+static size_t round_trip(uint32_t bucket, unsigned i)
+{
+    static struct codec_buffer packed, expanded;
+    uint8_t key[STORE_BAND_BYTES] = {0};
+    char value[128];
+    int len = snprintf(value, sizeof(value), "{\"shop\":\"%llx\",\"order\":%u,\"state\":\"sent\"}",
+                       (unsigned long long)store_key_hash(slice_of(&bucket, sizeof(bucket))), i);
+    struct block_entry e = {.kind = BLOCK_RECORD,
+                            .key = slice_of(key, sizeof(key)),
+                            .value = slice_of(value, (size_t)len)};
+
+    bytes_put_be(key + 8, bucket, 4);
+    dictionary_compress(&codec, &trainer, &e, &packed);
+    if (!e.dictionary)
+        return 0;
+    assert_int_equal(e.dictionary->bucket, bucket);
+    assert_int_equal(dictionary_expand(&codec, e.dictionary, e.value, expanded.bytes), len);
+    assert_memory_equal(expanded.bytes, value, (size_t)len);
+    dictionary_unref(e.dictionary);
+    return e.value.len;
+}
+
+static void a_codec_prepares_each_dictionary_once_until_it_rests(void **state)
+{
+    size_t stored[N_BUCKETS];
+
+    dictionary_trainer_init(&trainer, SAMPLE_BYTES);
+    for (unsigned i = 0; i < N_SAMPLES * N_BUCKETS; i++)
+        round_trip(i % N_BUCKETS, i);
+    for (uint32_t b = 0; b < N_BUCKETS; b++)
+        assert_true((stored[b] = round_trip(b, 7)) > 0);
+    assert_int_equal(codec.n_prepared, N_BUCKETS);
+
+    dictionary_codec_rest(&codec);
+    assert_int_equal(codec.n_prepared, 0);
+    for (uint32_t b = N_BUCKETS; b-- > 0;)
+        assert_int_equal(round_trip(b, 7), stored[b]);
+    dictionary_codec_deinit(&codec);
+    dictionary_trainer_deinit(&trainer);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_codec_prepares_each_dictionary_once_until_it_rests),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
