@@ -280,7 +280,7 @@ static void print_time(const struct quoit_plan *p)
         return;
     seconds = seconds < 60 ? seconds : (seconds + 59) / 60 * 60; /* it is a guess */
     layout_words("Time", LABEL_COLUMNS,
-                 "about %s at %s/s per node%s; slower with `quoit admin job limit`",
+                 "about %s at %s/s per node%s; slower under load, or with `quoit admin job limit`",
                  text_seconds(seconds).s, text_bytes(p->bytes_per_s).s,
                  p->latency_ms >= 1000 ? ", including round trips" : "");
     if (p->cross_zone_bytes > 0)
