@@ -18,6 +18,7 @@ static void answer(struct worker *w, struct pending *p, struct effects *out)
     const struct floor *f = floor_of(w, p->replica.partition);
     struct wire_peer reply;
 
+    assert(f);
     replica_reply_init(w, &reply, PEER_FILL_REPLY, p->id, &p->replica, 0);
     reply.u.fill_reply.opened = f->opened;
     reply.u.fill_reply.closed = purge_floor_max(f->closed, f->writing);

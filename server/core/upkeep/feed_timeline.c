@@ -42,6 +42,7 @@ void timeline_take(struct worker *w, uint32_t partition, const struct wire_purge
 {
     struct floor *f = floor_of(w, partition);
 
+    assert(f);
     if (!step->timeline || !has_joined(f, step) || step->entered != f->entered)
         return;
     f->timeline.at = (struct wire_timeline){step->timeline, step->floor.hlc};

@@ -119,16 +119,17 @@ uint32_t salvage_n_pending(const struct worker *w)
 static bool is_covered(const struct worker *w, const struct ring *next, uint32_t partition)
 {
     struct ring_home home = ring_home(w->ring, partition, w->node);
+    const struct floor *f = floor_of(w, partition);
     struct ring_entry before, after;
 
+    assert(f);
     if (partition >= ring_wire(next)->n_partitions)
         return false;
     ring_lookup(w->ring, partition, &before);
     ring_lookup(next, partition, &after);
     return home.slot < after.n_slots && after.slots[home.slot].state == SLOT_READY &&
-           after.slots[home.slot].incarnation == (home.stay == STAY_FOLLOWS
-                                                      ? before.slots[home.slot].incarnation
-                                                      : floor_of(w, partition)->sealed_for);
+           after.slots[home.slot].incarnation ==
+               (home.stay == STAY_FOLLOWS ? before.slots[home.slot].incarnation : f->sealed_for);
 }
 
 void salvage_note_slots(struct worker *w, const struct ring *next)

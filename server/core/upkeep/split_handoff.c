@@ -77,13 +77,13 @@ static void look_again(struct worker *w)
         w->floors->look_ms = w->now_ms + SPLIT_HANDOFF_AGAIN_MS;
 }
 
-static void end_if_landed(struct worker *w, uint32_t partition)
+static void end_if_landed(struct worker *w, uint32_t partition, struct floor *f)
 {
     if (split_handoff_is_landing(w, partition)) {
         look_again(w);
         return;
     }
-    floor_of(w, partition)->handoff = SPLIT_HANDOFF_OVER;
+    f->handoff = SPLIT_HANDOFF_OVER;
     w->floors->n_due--;
 }
 
@@ -91,8 +91,9 @@ void split_handoff_go_on(struct worker *w, uint32_t partition, uint64_t cookie, 
 {
     struct floor *f = floor_of(w, partition);
 
+    assert(f);
     if (f->handoff == SPLIT_HANDOFF_LANDING)
-        end_if_landed(w, partition);
+        end_if_landed(w, partition, f);
     else if (f->handoff == SPLIT_HANDOFF_TO_NOTE && floor_note(w, partition, cookie, out))
         f->handoff = SPLIT_HANDOFF_NOTING;
     else if (f->handoff == SPLIT_HANDOFF_TO_NOTE)
@@ -103,6 +104,7 @@ void split_handoff_recv_noted(struct worker *w, uint32_t partition, int error)
 {
     struct floor *f = floor_of(w, partition);
 
+    assert(f);
     if (error && error != -ERR_NO_SPACE) {
         f->handoff = SPLIT_HANDOFF_TO_NOTE;
         look_again(w);
@@ -110,5 +112,5 @@ void split_handoff_recv_noted(struct worker *w, uint32_t partition, int error)
     }
     f->noted = !error;
     f->handoff = SPLIT_HANDOFF_LANDING;
-    end_if_landed(w, partition);
+    end_if_landed(w, partition, f);
 }
