@@ -741,7 +741,7 @@ static int work(struct store_log *s, bool tick, bool purge)
         space_measure(s);
         look_at_parts(s);
         purge_ask_owners(s);
-        layers_rest(&s->layers);
+        layers_rest(&s->layers, clock_ms());
     }
     if (remakes)
         r = remake_run(s, remake);

@@ -37,6 +37,7 @@ struct samples {
     struct buf bytes;
     size_t *sizes;
     size_t n, cap;
+    uint64_t due_ms; /* 0: no tick has seen them yet */
 };
 
 struct training {
@@ -147,12 +148,33 @@ void dictionary_trainer_init(struct trainer *t, size_t sample_bytes)
     pthread_mutex_init(&t->lock, NULL);
 }
 
-static void remove_bucket(struct trainer *t, struct training *b)
+static void discard_samples(struct trainer *t, struct training *b)
 {
     t->n_sampled_bytes -= b->samples.bytes.len;
     samples_deinit(&b->samples);
+}
+
+static void remove_bucket(struct trainer *t, struct training *b)
+{
+    discard_samples(t, b);
     dictionary_unref(b->current);
     *b = t->buckets[--t->n];
+}
+
+void dictionary_trainer_tick(struct trainer *t, uint64_t now_ms)
+{
+    pthread_mutex_lock(&t->lock);
+    for (size_t i = 0; i < t->n; i++) {
+        struct training *b = &t->buckets[i];
+
+        if (b->current || b->samples.n == 0)
+            continue; /* a value that was compressed is not offered again */
+        if (b->samples.due_ms == 0)
+            b->samples.due_ms = now_ms + DICTIONARY_SAMPLING_MS;
+        else if (now_ms >= b->samples.due_ms)
+            discard_samples(t, b);
+    }
+    pthread_mutex_unlock(&t->lock);
 }
 
 void dictionary_trainer_reset(struct trainer *t)

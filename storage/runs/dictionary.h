@@ -19,6 +19,10 @@
 #define DICTIONARY_BYTES_MAX (16u << 10)
 /* Samples for one dictionary. Training on them takes some tens of milliseconds. */
 #define DICTIONARY_SAMPLE_BYTES (256u << 10)
+/* The time that a bucket has to collect its first samples. Every compaction offers its plain values
+ * again, so a small bucket would otherwise fill its samples with copies, and get a dictionary that
+ * takes more memory than it saves on disk. */
+#define DICTIONARY_SAMPLING_MS 60000u
 
 /* Immutable, and shared by the runs that use it. */
 struct dictionary {
@@ -62,6 +66,8 @@ void dictionary_trainer_deinit(struct trainer *t);
 void dictionary_trainer_adopt(struct trainer *t, struct dictionary *d);
 /* Stops using a dictionary that no run needs any more, as after a drop. */
 void dictionary_trainer_forget(struct trainer *t, const struct dictionary *d);
+/* Discards the samples that are overdue. Call it regularly. */
+void dictionary_trainer_tick(struct trainer *t, uint64_t now_ms);
 /* Retires all dictionaries, and discards all samples: they hold pieces of deleted values. */
 void dictionary_trainer_reset(struct trainer *t);
 

@@ -90,8 +90,9 @@ void layers_cache_reads(struct layers *l, uint32_t n, uint64_t bytes)
         l->readers[q].cache = (struct record_cache){(size_t)(bytes / n), l->changes};
 }
 
-void layers_rest(struct layers *l)
+void layers_rest(struct layers *l, uint64_t now_ms)
 {
+    dictionary_trainer_tick(&l->trainer, now_ms);
     dictionary_codec_rest(&l->readers[l->env->n_queues].codec);
 }
 

@@ -77,8 +77,8 @@ struct run_set *layers_current(struct layers *l);
 bool layers_remove_retired(struct layers *l);
 /* True until their files are gone. */
 bool layers_has_retired(struct layers *l);
-/* Frees the memory that the writer needs only while it compresses. The writer. */
-void layers_rest(struct layers *l);
+/* Frees the memory that is needed only while values are compressed. The writer, regularly. */
+void layers_rest(struct layers *l, uint64_t now_ms);
 
 /* ---- reading; all of a queue from one thread ---- */
 

@@ -56,10 +56,33 @@ static void a_codec_prepares_each_dictionary_once_until_it_rests(void **state)
     dictionary_trainer_deinit(&trainer);
 }
 
+static void a_small_bucket_gets_no_dictionary_until_it_has_grown(void **state)
+{
+    const unsigned n_values = N_SAMPLES / 10;
+    uint64_t now_ms = 1;
+
+    dictionary_trainer_init(&trainer, SAMPLE_BYTES);
+    for (unsigned compaction = 0; compaction < 100; compaction++) {
+        for (unsigned i = 0; i < n_values; i++)
+            assert_int_equal(round_trip(0, i), 0);
+        dictionary_trainer_tick(&trainer, now_ms);
+        dictionary_trainer_tick(&trainer, now_ms += DICTIONARY_SAMPLING_MS);
+        assert_int_equal(trainer.n_sampled_bytes, 0);
+    }
+    for (unsigned i = 0; i < N_SAMPLES; i++) {
+        round_trip(0, i);
+        dictionary_trainer_tick(&trainer, now_ms += DICTIONARY_SAMPLING_MS / N_SAMPLES);
+    }
+    assert_true(round_trip(0, 7) > 0);
+    dictionary_codec_deinit(&codec);
+    dictionary_trainer_deinit(&trainer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_codec_prepares_each_dictionary_once_until_it_rests),
+        cmocka_unit_test(a_small_bucket_gets_no_dictionary_until_it_has_grown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
