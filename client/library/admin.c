@@ -164,11 +164,11 @@ int admin_fill_plan(const struct wire_plan_result *from, struct arena *arena,
         .cross_zone_bytes = from->cross_zone_bytes,
         .trash_ms = from->trash_ms,
         .latency_ms = from->latency_ms,
-        .parked = BUILD_ARRAY(&b, enum quoit_parked, from->n_shares,
-                              (enum quoit_parked)from->shares[i].member.parked),
         .region_losses = status_region_losses(&b, from->region_losses, from->n_region_losses),
         .n_region_losses = from->n_region_losses,
         .auto_balance = status_auto_balance(&from->auto_balance)};
+    to->parked = BUILD_ARRAY(&b, enum quoit_parked, from->n_shares,
+                             (enum quoit_parked)from->shares[i].member.parked);
     if (from->replaces)
         to->replaces = BUILD_ARRAY(&b, struct quoit_job, 1, jobs_one(&b, from->replaces));
     if (b.has_failed)
@@ -194,12 +194,11 @@ int admin_fill_upgrade(const struct wire_upgrade_result *from, struct arena *are
                        struct quoit_upgrade *theirs)
 {
     struct builder b = {arena};
-    struct quoit_upgrade ours = {.level = from->level,
-                                 .possible = from->possible,
-                                 .nodes = BUILD_ARRAY(&b, struct quoit_node_levels, from->n_nodes,
-                                                      levels(&b, &from->nodes[i])),
-                                 .n_nodes = from->n_nodes};
+    struct quoit_upgrade ours = {
+        .level = from->level, .possible = from->possible, .n_nodes = from->n_nodes};
 
+    ours.nodes =
+        BUILD_ARRAY(&b, struct quoit_node_levels, from->n_nodes, levels(&b, &from->nodes[i]));
     return builder_finish(&b, theirs, &ours, sizeof(ours));
 }
 
@@ -211,17 +210,16 @@ int admin_fill_buckets(const struct wire_bucket_result *from, struct arena *aren
     struct builder b = {arena};
     const struct bucket *all = from->buckets;
     size_t n = from->n_buckets;
-    struct quoit_buckets ours = {
-        .epoch = from->epoch,
-        .buckets = BUILD_ARRAY(&b, struct quoit_bucket, n, status_bucket(&b, &all[i])),
-        .n_buckets = n,
-        .policies = BUILD_ARRAY(&b, const struct quoit_policy *, n, status_policy(&b, &all[i])),
-        .states = BUILD_ARRAY(&b, const struct quoit_bucket_state *, n,
-                              status_state(&b, &all[i], bucket_successor(all, n, all[i].id))),
-        .warning = builder_text(&b, from->warning),
-        .redis_bucket = builder_text(&b, from->redis_bucket),
-        .trash_ms = from->trash_ms};
+    struct quoit_buckets ours = {.epoch = from->epoch,
+                                 .n_buckets = n,
+                                 .warning = builder_text(&b, from->warning),
+                                 .redis_bucket = builder_text(&b, from->redis_bucket),
+                                 .trash_ms = from->trash_ms};
 
+    ours.buckets = BUILD_ARRAY(&b, struct quoit_bucket, n, status_bucket(&b, &all[i]));
+    ours.policies = BUILD_ARRAY(&b, const struct quoit_policy *, n, status_policy(&b, &all[i]));
+    ours.states = BUILD_ARRAY(&b, const struct quoit_bucket_state *, n,
+                              status_state(&b, &all[i], bucket_successor(all, n, all[i].id)));
     return builder_finish(&b, theirs, &ours, sizeof(ours));
 }
 
