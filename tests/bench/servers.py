@@ -177,8 +177,8 @@ def start_quoit(directory, build, n, with_http=False, options=()):
     return server, endpoints
 
 
-def run(argv):
-    done = subprocess.run(argv, capture_output=True, text=True)
+def run(argv, stdin=None):
+    done = subprocess.run(argv, input=stdin, capture_output=True, text=True)
     if done.returncode:
         sys.exit(f"bench: {' '.join(argv)} failed:\n{done.stdout}{done.stderr}")
     return done.stdout

@@ -206,10 +206,12 @@ def held_after_kill(options: argparse.Namespace, nodes: Nodes, n_accounts: int) 
         victim.kill()
         client.kill()
     victim.wait()
-    lines = servers.run(nodes.command("get", "-b", "strong", "--timeout", "30s", "-o", "jsonl",
-                                      *(f"held:{n:012}" for n in range(n_accounts))))
+    keys = [f"held:{n:012}" for n in range(n_accounts)]
+    servers.run(nodes.command("get", "-b", "strong", "--timeout", "30s", *keys))
     held_s = time.monotonic() - killed_s
-    after = sum(int(json.loads(line)["value"]) for line in lines.splitlines())
+    # Those gets are no snapshot: a transfer that was forwarded to a leader may commit between them.
+    lines = servers.run(nodes.command("txn", "-b", "strong"), f"get {' '.join(keys)}")
+    after = sum(int(line.split("\t")[1]) for line in lines.splitlines())
     if after != before:
         sys.exit(f"strong: the sum of the accounts was {before}, and is {after}")
     nodes.recover(i)
