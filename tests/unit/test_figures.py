@@ -4,6 +4,7 @@
     test_figures.py ROOT        prints TAP
 """
 
+import json
 import sys
 from pathlib import Path
 
@@ -79,7 +80,15 @@ def incomplete_and_mixed_runs_are_refused():
           "fewer than 3 rounds: tls.get_us plain")
 
 
+def the_pages_are_those_of_the_samples():
+    """After a change to a template, scripts/figures --write writes them again."""
+    run = json.loads((ROOT / "tests/bench/figures.json").read_text(encoding="utf-8"))
+    equal([name for name, text in figures.pages_of(run).items()
+           if text != (ROOT / name).read_text(encoding="utf-8")], [])
+
+
 if __name__ == "__main__":
     main([a_figure_is_its_median_and_its_range, a_ratio_is_taken_round_by_round,
           a_range_that_includes_1_is_no_difference, slower_has_each_loss_beyond_the_noise_once,
-          faulty_templates_are_refused, incomplete_and_mixed_runs_are_refused], [])
+          faulty_templates_are_refused, incomplete_and_mixed_runs_are_refused,
+          the_pages_are_those_of_the_samples], [])
