@@ -13,15 +13,17 @@
 
 static struct trainer trainer;
 static struct codec codec;
+static uint32_t generation; /* a change makes all values unlike the earlier ones */
 
 /* Returns the stored length of the bucket's i-th value, or 0 if it stays plain. */
 static size_t round_trip(uint32_t bucket, unsigned i)
 {
     static struct codec_buffer packed, expanded;
     uint8_t key[STORE_BAND_BYTES] = {0};
+    uint32_t shop[] = {bucket, generation};
     char value[128];
     int len = snprintf(value, sizeof(value), "{\"shop\":\"%llx\",\"order\":%u,\"state\":\"sent\"}",
-                       (unsigned long long)store_key_hash(slice_of(&bucket, sizeof(bucket))), i);
+                       (unsigned long long)store_key_hash(slice_of(shop, sizeof(shop))), i);
     struct block_entry e = {.kind = BLOCK_RECORD,
                             .key = slice_of(key, sizeof(key)),
                             .value = slice_of(value, (size_t)len)};
@@ -78,11 +80,31 @@ static void a_small_bucket_gets_no_dictionary_until_it_has_grown(void **state)
     dictionary_trainer_deinit(&trainer);
 }
 
+static void a_bucket_with_a_dictionary_has_all_the_time_for_its_next_one(void **state)
+{
+    uint64_t now_ms = 1;
+    size_t unlike;
+
+    dictionary_trainer_init(&trainer, SAMPLE_BYTES);
+    for (unsigned i = 0; i < 10 * N_SAMPLES; i++)
+        round_trip(0, i);
+    generation++;
+    unlike = round_trip(0, 7);
+    for (unsigned i = 0; i < 200 * N_SAMPLES; i++) {
+        round_trip(0, i);
+        dictionary_trainer_tick(&trainer, now_ms += DICTIONARY_SAMPLING_MS);
+    }
+    assert_in_range(round_trip(0, 7), 1, unlike - 1);
+    dictionary_codec_deinit(&codec);
+    dictionary_trainer_deinit(&trainer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_codec_prepares_each_dictionary_once_until_it_rests),
         cmocka_unit_test(a_small_bucket_gets_no_dictionary_until_it_has_grown),
+        cmocka_unit_test(a_bucket_with_a_dictionary_has_all_the_time_for_its_next_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
