@@ -111,6 +111,8 @@
 #define LEVEL_LOG_BATCHES LEVEL_RECOVERY
 /* And global indexes with several fields or an order. */
 #define LEVEL_COMPOSITE_INDEXES LEVEL_RECOVERY
+/* And the flag of the gets that clean a global index. */
+#define LEVEL_CLEANUP_GETS LEVEL_RECOVERY
 
 /* The highest level that this build knows. */
 uint32_t level_max(void);

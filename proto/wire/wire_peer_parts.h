@@ -24,7 +24,7 @@ struct wire_peer_get {
     struct key key;
     bool brief;     /* answer without the value */
     bool validates; /* it is round 2 of a transaction that is about to commit */
-    bool cleans;    /* it checks an entry of an ordered index, and is no client's request */
+    bool cleans;    /* it checks an entry of a global index, and is no client's request */
 };
 
 struct wire_peer_get_reply {

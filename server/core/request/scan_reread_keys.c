@@ -6,6 +6,7 @@
 #include "server/core/request/scan_query.h"
 #include "server/core/request/slow_trace.h"
 
+#include "proto/level.h"
 #include "server/core/record/records.h"
 #include "server/core/ring/trash.h"
 
@@ -139,7 +140,7 @@ static int ask_for_match(struct worker *w, const struct op *op, const struct key
     int err = internal_request_begin(w, &req, recv_got, cookie_of(w, op, place), &get);
 
     if (get)
-        get->cleans = op->is_inside && op->scan.match->fields.order.len > 0;
+        get->cleans = op->is_inside && ring_wire(w->ring)->level >= LEVEL_CLEANUP_GETS;
     return err;
 }
 

@@ -1,4 +1,5 @@
 /* test_indexer: the filling of global indexes, on the stage of index_scene.h. */
+#include "proto/level.h"
 #include "proto/query/index_fields.h"
 #include "proto/query/program_build.h"
 #include "server/core/index/indexer.h"
@@ -726,6 +727,41 @@ static void cleaning_keeps_its_place_when_a_page_fails(void **state)
     assert_in_range(n_stale, 0, SCAN_PLACES_MAX); /* the first page was read before the writes */
 }
 
+static uint64_t n_client_requests(void)
+{
+    uint64_t n = 0;
+
+    for (uint32_t node = 0; node < CLUSTER_NODES; node++)
+        n += s.c->workers[node]->scheduler.n_requests;
+    return n;
+}
+
+/* Otherwise all background work of an idle cluster would slow down for as long as a pass takes.
+ * Nodes of an earlier level do not know the flag that says so. */
+static void the_gets_of_a_cleaning_pass_are_no_load(void **state)
+{
+    for (uint32_t i = 0; i < 4; i++) {
+        bool is_flagged = i % 2;
+        uint64_t n_before;
+        uint32_t id;
+
+        begin_with((struct cluster_options){0}, SCHEME_RANGE, i / 2 ? BUCKET_STRONG : BUCKET_LWW);
+        id = build("a");
+        cluster_set_level(s.c, LEVEL_CLEANUP_GETS - !is_flagged);
+        publish();
+        for (uint32_t n = 0; n < 200; n++) {
+            put(n % 100, n);
+            cluster_pass(s.c, 1);
+        }
+        AWAIT(has_entry(id, 99, 199));
+        n_before = n_client_requests();
+        cluster_pass(s.c, LONG_MS);
+        assert_false(has_entry(id, 99, 99));
+        assert_int_equal(n_client_requests() - n_before < 10, is_flagged);
+        end(NULL);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, end)
 
 int main(void)
@@ -761,6 +797,7 @@ int main(void)
         TEST(a_record_that_is_cut_short_is_no_token),
         TEST(a_lookup_gives_the_rows_of_all_large_records_that_it_has_read),
         TEST(cleaning_keeps_its_place_when_a_page_fails),
+        TEST(the_gets_of_a_cleaning_pass_are_no_load),
     };
 
     return cmocka_run_group_tests_name("indexer", tests, NULL, NULL);
