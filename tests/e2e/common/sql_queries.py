@@ -143,8 +143,10 @@ class Query:
         if self.groups is not None and self.joined_by:
             self.groups = list(dict.fromkeys(self.groups + [self.joined_by]))
         self.items = self.choose_items()
+        # Without an alias, b._key would be what _key means in GROUP BY and ORDER BY.
         ours = f"{self.word('SELECT')} " + ", ".join(
-            f"{item[0]} {rng.choice(['AS ', ''])}c{i}" if item[0] != "*" and i % 2 else item[0]
+            f"{item[0]} {rng.choice(['AS ', ''])}c{i}" if item[0] != "*" and i % 2 else
+            "b._key AS partner" if item[0] == "b._key" else item[0]
             for i, item in enumerate(self.items)) + f" {self.word('FROM')} {bucket}"
         theirs = "SELECT " + ", ".join(item[1] for item in self.items) + " FROM t"
         if index is not None:
