@@ -113,9 +113,12 @@ bool lock_wait_takes_sign(struct worker *w, struct strong_key *key, const struct
 {
     const struct wire_update *update = &sign->strong.update;
     uint64_t reservation = strong_reservation(sign);
+    bool is_own;
 
-    if (update->kind != UPDATE_LOOK || !sign->strong.attempt.id || update->waits ||
-        (list_empty(&key->queue) && !reservation))
+    if (update->kind != UPDATE_LOOK || !sign->strong.attempt.id || update->waits)
+        return false;
+    is_own = key->known && lock_wait_is_own(sign, copy_state(key->known));
+    if (list_empty(&key->queue) && !reservation && !is_own)
         return false;
     if (reservation && reservation == key->reservation)
         renew_reservation(w, key, update->life.ttl_ms);
@@ -125,7 +128,7 @@ bool lock_wait_takes_sign(struct worker *w, struct strong_key *key, const struct
         if (op->strong.attempt.id == sign->strong.attempt.id)
             op->strong.heard_ms = w->now_ms;
     }
-    if (key->known && lock_wait_is_own(sign, copy_state(key->known)))
+    if (is_own)
         lock_wait_renew(w, key);
     return true;
 }

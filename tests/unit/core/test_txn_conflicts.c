@@ -287,6 +287,22 @@ static void a_careful_pass_that_waits_long_is_not_barred(void **state)
     assert_string_equal(s->c->answer.value, "3");
 }
 
+/* With a read for each, the heartbeats of 1,000 keys would keep slow nodes from ever committing. */
+static void a_heartbeat_asks_no_replica(void **state)
+{
+    struct txn_scene *s = *state;
+
+    txn_stop_at(s, UPDATE_COMMIT, NULL, "put a 1; put b 1");
+    strong_count(s->strong);
+    cluster_pass(s->c, TXN_FREE_MS);
+    assert_non_null(strstr(txn_steps(s), "look a, look b"));
+    assert_int_equal(s->strong->n_questions, 0);
+
+    txn_begin(s, 1, A, "get a; get b");
+    assert_string_equal(txn_go_on(s), "done");
+    assert_string_equal(txn_await(s, 1), "done 1 1");
+}
+
 static void a_careful_pass_that_is_refused_frees_its_keys(void **state)
 {
     struct txn_scene *s = *state;
@@ -529,6 +545,7 @@ int main(void)
         TXN_TEST(the_waiters_of_a_living_coordinator_keep_their_places),
         TXN_TEST(transactions_in_a_circle_end_without_any_time_out),
         TXN_TEST(a_careful_pass_that_waits_long_is_not_barred),
+        TXN_TEST(a_heartbeat_asks_no_replica),
         TXN_TEST(a_careful_pass_that_is_refused_frees_its_keys),
         TXN_TEST(a_careful_pass_that_runs_out_of_time_frees_its_keys),
         TXN_TEST(a_reader_does_not_see_half_of_a_transaction),
