@@ -22,7 +22,8 @@ import rig
 from client import QuoitError
 from harness import SEED, START_S, Skip, check, equal, run_all, wait_until
 
-N_BACKUPS = int(sys.argv[3]) if sys.argv[3:] and sys.argv[3].isdigit() else 50
+N_DEFAULT = 8 if os.environ.get("QUOIT_TEST_QUICK") else 50
+N_BACKUPS = int(sys.argv[3]) if sys.argv[3:] and sys.argv[3].isdigit() else N_DEFAULT
 BUCKETS = {"giro": "--by range --feed 1h", "savings": "--by range", "loans": "--feed 1h"}
 N_ACCOUNTS, BALANCE, N_TELLERS, TORN_MAX = 1000, 1000, 6, 2
 TOTAL = len(BUCKETS) * N_ACCOUNTS * BALANCE
