@@ -292,7 +292,8 @@ def the_lease_of_a_restore_is_renewed_until_it_ends(c):
     history(c, folder, (30, "", {}), (20, "--full", {}))
     for is_killed, offsets_min in (False, [-180, -120, 0]), (True, [-180, -70]):
         faked_clock.set_offset(clock, offsets_min[0] * 60)
-        restore = c.begin("restore", "--run", "1", "--as", "renewed", **faked_clock.environment(clock),
+        restore = c.begin("restore", "--run", "1", "--as", "renewed",
+                          **faked_clock.environment(clock),
                           hook="unset LD_PRELOAD; " + held_at("copy\\ *"))
         wait_until("it reads the runs", (c.home / "held").exists)
         for offset_min in offsets_min[1:]:
