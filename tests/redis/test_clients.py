@@ -126,9 +126,9 @@ def pythons_pipeline_is_a_transaction_unless_told(c):
         for i in range(n):
             p.set(f"item:{i}", "v" * 2000).get(f"item:{i}")
         return p.execute()
-    has(raised(redis.ResponseError, pipeline, 501), "--redis-split-batches")
+    has(raised(redis.ResponseError, pipeline, 1001), "--redis-split-batches")
     equal(other.dbsize(), 0)
-    equal(pipeline(100), [True, b"v" * 2000] * 100)
+    check(pipeline(1000) == [True, b"v" * 2000] * 1000, "the largest transaction")
     check(pipeline(5000, transaction=False) == [True, b"v" * 2000] * 5000, "the long pipeline")
     equal(other.delete(*other.keys("item:*")), 5000)
 
