@@ -185,6 +185,7 @@ def a_reply_that_lay_unread_is_not_the_replicas_fault(c):
         suspend(c.processes[2].pid, wait_until)
         try:
             trace = begin(k, get={"key": k.key(b"a"), "level": ALL})
+            k.ping()  # the first ping may be answered before the get is written to n2
             with c.holding(0, 2 * HELD_MS):
                 c.processes[2].send_signal(signal.SIGCONT)
                 with c.client(2) as other:  # its only worker has replied to n0 before this
