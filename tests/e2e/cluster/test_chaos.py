@@ -37,14 +37,15 @@ from trial import Skip, Tools, Trial, Violated  # noqa: E402
 NO_NETWORK = network.enter([sys.executable, "-B", *sys.argv])
 QUICK = bool(os.environ.get("QUOIT_TEST_QUICK"))  # under sanitizers: one of each
 SCRATCH = rig.scratch()
-TSAN = sanitizer_of(sys.argv[1]) == "tsan"
+SANITIZER = sanitizer_of(sys.argv[1])
+TSAN = SANITIZER == "tsan"
 TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
               n_partitions=64, n_workers=4 if TSAN else None)
 LONG_JOBS = dataclasses.replace(TOOLS, n_partitions=None)  # for faults in the middle of a job
 SEED = 1
 # Operations per second while slots move. Under a sanitizer 600 take all processors, and then nodes
 # do fail requests, as they should, though the test has broken nothing.
-MOVE_RATE = 200 if QUICK else 600
+MOVE_RATE = 200 if SANITIZER else 600
 GONE_S = 3.0  # long enough for the others to notice
 DEADLINE_MS = 30000  # of requests that must not fail, on any machine
 
