@@ -61,11 +61,10 @@ def large_hellos_do_not_move():
 
 
 def resident(node):
-    """Without the store's mapped pages: those depend on when it writes the values to its file."""
     for line in Path(f"/proc/{node.process.pid}/status").read_text().splitlines():
-        if line.startswith("RssAnon"):
+        if line.startswith("VmRSS"):
             return int(line.split()[1]) << 10
-    raise AssertionError("no RssAnon")
+    raise AssertionError("no VmRSS")
 
 
 def pipelined_large_gets_are_answered():
