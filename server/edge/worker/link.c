@@ -134,6 +134,7 @@ static void make_event(const struct link *link, const struct wire_peer *msg, str
 
 static void note_standstill(const struct link *link)
 {
+    worker_loop_note_overdue(link->wl);
     if (link->conn.socket_ms)
         worker_stood_still(link->wl->core, link->conn.active_ms - link->conn.socket_ms,
                            link->conn.active_ms);

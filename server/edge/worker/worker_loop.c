@@ -231,11 +231,8 @@ static void on_core_timer(uv_timer_t *timer)
 {
     struct worker_loop *wl = timer->data;
     struct event tick = {.type = EVENT_TICK};
-    uint64_t now_ms = loop_now_ms(&wl->loop), due_ms = max_u64(wl->armed_ms, wl->armed_at_ms);
 
-    /* The sockets may not show it: the tick resends requests, whose replies are then the newest. */
-    if (minus_u64(now_ms, due_ms) > LOOP_LAG_MS)
-        worker_stood_still(wl->core, due_ms, now_ms);
+    worker_loop_note_overdue(wl);
     wl->armed_ms = NEVER_MS;
     worker_loop_feed(wl, &tick);
     for (struct blob *read; (read = turns_take(wl->core)); feed_dones(wl))

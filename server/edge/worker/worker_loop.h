@@ -3,6 +3,7 @@
 #ifndef QUOIT_EDGE_WORKER_LOOP_H
 #define QUOIT_EDGE_WORKER_LOOP_H
 
+#include "proto/base/number.h"
 #include "server/base/spares.h"
 #include "server/core/activity/recent_rates.h"
 #include "server/core/activity/request_sampler.h"
@@ -152,6 +153,16 @@ static inline void worker_loop_time_read(struct worker_loop *wl)
 {
     if (!wl->reads_ns)
         wl->reads_ns = uv_hrtime();
+}
+
+/* Tells the core that the worker has stood still, if its timer is overdue. Call before a tick or a
+ * peer's message. The sockets may not show it: they know only the age of their newest bytes. */
+static inline void worker_loop_note_overdue(struct worker_loop *wl)
+{
+    uint64_t now_ms = loop_now_ms(&wl->loop), due_ms = max_u64(wl->armed_ms, wl->armed_at_ms);
+
+    if (minus_u64(now_ms, due_ms) > LOOP_LAG_MS)
+        worker_stood_still(wl->core, due_ms, now_ms);
 }
 
 /* Posts a letter to another worker at the end of this wake-up. */

@@ -27,7 +27,7 @@ import rig
 from client import owners_of, partition_of
 from doors import refused
 from harness import START_S, check, chosen, equal, has, run_all, skip_if, timed, wait_until
-from processes import suspend, with_slow_writes
+from processes import held_before_poll, suspend, with_slow_writes
 from python_clients import load, raises
 
 PYTHON = [a for a in sys.argv[4:] if Path(a).is_dir()]
@@ -195,6 +195,24 @@ def a_reply_that_lay_unread_is_not_the_replicas_fault(c):
         blames(c.entries(trace)[0], "queue")
 
 
+@timed
+def a_fresh_reply_does_not_hide_that_the_worker_was_held(c):
+    c.wait_healthy()
+    with c.client(0) as k:
+        suspend(c.processes[2].pid, wait_until)
+        try:
+            trace = begin(k, get={"key": k.key(b"a"), "level": ALL})
+            k.ping()
+            with held_before_poll(c.processes[0].pid, "worker-0"):
+                time.sleep(2 * HELD_MS / 1000)
+                c.processes[2].send_signal(signal.SIGCONT)
+                with c.client(2) as other:
+                    other.ping()
+        finally:
+            c.processes[2].send_signal(signal.SIGCONT)
+        blames(c.entries(trace)[0], "queue")
+
+
 def a_slow_disk_is_blamed(c):
     with c.client(0) as k:
         (e,) = c.entries(send(k, put={"key": k.key(b"a"), "value": b"v"}))
@@ -302,7 +320,9 @@ def python_tasks_and_threads_keep_their_own(c):
 
 ON_THREE = [a_stopped_replica_is_named, a_request_that_times_out_after_its_client_has_gone_is_kept,
             a_stopped_leader_is_named, a_node_that_stands_still_blames_its_queue,
-            a_reply_that_lay_unread_is_not_the_replicas_fault, below_the_threshold_nothing_is_kept,
+            a_reply_that_lay_unread_is_not_the_replicas_fault,
+            a_fresh_reply_does_not_hide_that_the_worker_was_held,
+            below_the_threshold_nothing_is_kept,
             a_flood_is_counted_and_bounded_and_hides_no_trace,
             a_trace_id_of_another_length_is_refused]
 ON_SLOW_DISK = [a_slow_disk_is_blamed, the_command_sends_the_flag_or_the_variable,

@@ -2,9 +2,10 @@
 import os
 import signal
 import subprocess
+from contextlib import contextmanager
 from pathlib import Path
 
-from harness import Skip
+from harness import Skip, check
 
 
 def suspend(pid, wait_until):
@@ -23,6 +24,26 @@ def need_strace():
     tried = subprocess.run(["strace", "-o", os.devnull, "true"], capture_output=True, text=True)
     if tried.returncode != 0:
         raise Skip(f"strace needs root or CAP_SYS_PTRACE here: {tried.stderr.strip()}")
+
+
+@contextmanager
+def held_before_poll(pid, thread_name):
+    """Holds a thread at the entry of its next poll. One that a signal has stopped instead finds its
+    poll interrupted, and so runs its timers before it reads."""
+    need_strace()
+    (thread,) = (task.name for task in Path(f"/proc/{pid}/task").iterdir()
+                 if (task / "comm").read_text().strip() == thread_name)
+    polls = "/^epoll_p?wait$"
+    with subprocess.Popen(["strace", "-p", thread, "-e", f"trace={polls}", "-e",
+                           f"inject={polls}:delay_enter=600s"], stderr=subprocess.PIPE) as tracer:
+        try:
+            said = b""
+            while b"epoll" not in said:
+                said += (more := tracer.stderr.read1())
+                check(more, f"strace has ended: {said}")
+            yield
+        finally:
+            tracer.kill()
 
 
 def with_slow_writes(delay_ms):
