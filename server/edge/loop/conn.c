@@ -99,7 +99,7 @@ bool conn_takes_answer(const struct conn *c, size_t size)
 
     if (size <= CONN_ANSWER_SMALL_BYTES)
         return true;
-    if (all > c->loop->bounds.unsent_bytes_refuse)
+    if (loop_has_too_much_unsent(c->loop))
         return c->unsent + size <= CONN_OUT_RESUME_BYTES;
     /* a connection that reads its replies is not to blame */
     if (all > c->loop->bounds.unsent_bytes)

@@ -195,6 +195,7 @@ static void on_close(uv_handle_t *handle)
     conn_large_drop(c);
     conn_in_drop(c);
     buf_deinit(&c->out);
+    c->loop->closing_bytes = 0; /* libuv ends all closed handles together */
     tls = conn_tls_detach(c);
     c->handler->on_closed(c); /* c->other and c->why point into tls */
     conn_tls_free(tls);
@@ -213,6 +214,7 @@ void conn_close(struct conn *c, int error)
     conn_set_state(c, CONN_CLOSING);
     if (c->error != -ERR_TLS) /* whatever follows that is its consequence */
         c->error = error;
+    c->loop->closing_bytes += c->unsent;
     conn_count_unsent(c);
     if (c->tls) {
         conn_tls_goodbye(c);

@@ -125,6 +125,7 @@ struct loop {
     struct frame_budget rooms[FRAME_BUDGETS]; /* for incomplete large frames of clients */
     size_t kept_bytes;                        /* memory of buffered input, without large frames */
     size_t unsent_bytes;                      /* of all connections */
+    size_t closing_bytes;                     /* unsent ones of closed connections, until freed */
 
     struct handshake_thread handshake_thread;
     struct handshake_limiter handshake_limiter;
@@ -158,6 +159,13 @@ static inline void loop_note_awake(struct loop *l)
     if (!l->is_awake)
         atomic_fetch_or(&l->wake_state, LOOP_AWAKE);
     l->is_awake = true;
+}
+
+/* True above LOOP_UNSENT_BYTES_REFUSE. A poll lies between the sweep that closes slow readers and
+ * the release of their memory. */
+static inline bool loop_has_too_much_unsent(const struct loop *l)
+{
+    return l->unsent_bytes + l->closing_bytes > l->bounds.unsent_bytes_refuse;
 }
 
 static inline uint64_t loop_now_ms(const struct loop *l)

@@ -78,8 +78,7 @@ static void shed_reply(struct redis_job *job)
     const struct loop *loop = &job->rc->client.wl->loop;
 
     if (job->out.buf->len - job->begin <= CONN_OUT_RESUME_BYTES || job_is_read(job) ||
-        !(memory_limits_is_memory_short(job->rc) ||
-          loop->unsent_bytes > loop->bounds.unsent_bytes_refuse))
+        !(memory_limits_is_memory_short(job->rc) || loop_has_too_much_unsent(loop)))
         return;
     if (job->call.command->flags & REDIS_WRITES || job->has_writes)
         job_lose_reply(job);

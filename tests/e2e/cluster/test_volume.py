@@ -134,9 +134,14 @@ def a_burst_of_large_gets_over_a_link_is_not_refused():
 def many_who_take_nothing_are_bounded():
     """One get of 8 MiB each, unread: together they may cost the loop's bound and no more."""
     patient = {"stall-timeout": "5m"}  # the crowd is to stay, however slow all of this is
-    with Node("--workers", "1", settings=patient) as node, node.client(timeout_s=30) as c:
+    with Node("--workers", "1") as first, first.client(timeout_s=30) as c:
         for i in range(10):
             c.put(b"big%d" % i, b"x" * (8 * MIB))
+        first.stop()  # or the store takes and frees as much for its checkpoint during the gets
+    with (Node("--workers", "1", data=first.data, settings=patient) as node,
+          node.client(timeout_s=30) as c):
+        for i in range(10):
+            check(c.get(b"big%d" % i).found, "a value, whose pages are now resident")
         before = resident(node)
         crowd, grown = [], 0
         try:

@@ -909,7 +909,11 @@ static void assert_ended_if_it_takes_slowly(struct test *t,
     sweep(c, begun_ms + 7000);
     assert_int_equal(c->state, CONN_CLOSING);
     assert_int_equal(t->loop.unsent_bytes, 0);
+    t->loop.unsent_bytes = LOOP_UNSENT_BYTES_REFUSE; /* of others */
+    assert_true(loop_has_too_much_unsent(&t->loop)); /* its memory is not free yet */
     UNTIL(t, !t->peer);
+    assert_false(loop_has_too_much_unsent(&t->loop));
+    t->loop.unsent_bytes = 0;
     assert_int_equal(t->closed_with, -ERR_SLOW);
 }
 
