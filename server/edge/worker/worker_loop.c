@@ -65,6 +65,7 @@ static void step_once(struct worker_loop *wl, struct event *event)
 {
     assert(!wl->stepping);
     wl->stepping = wl->is_timer_stale = true;
+    worker_loop_note_overdue(wl);
     set_times(wl, event);
     step_long(wl, event);
     wl->stepping = false;
@@ -232,9 +233,8 @@ static void on_core_timer(uv_timer_t *timer)
     struct worker_loop *wl = timer->data;
     struct event tick = {.type = EVENT_TICK};
 
-    worker_loop_note_overdue(wl);
-    wl->armed_ms = NEVER_MS;
     worker_loop_feed(wl, &tick);
+    wl->armed_ms = NEVER_MS;
     for (struct blob *read; (read = turns_take(wl->core)); feed_dones(wl))
         worker_range_read_again(wl, read);
     tell_repairs(wl);

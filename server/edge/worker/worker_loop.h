@@ -155,8 +155,9 @@ static inline void worker_loop_time_read(struct worker_loop *wl)
         wl->reads_ns = uv_hrtime();
 }
 
-/* Tells the core that the worker has stood still, if its timer is overdue. Call before a tick or a
- * peer's message. The sockets may not show it: they know only the age of their newest bytes. */
+/* Tells the core that the worker has stood still, if its timer is overdue. Call before a peer's
+ * message and before each step, since any step may run the overdue work. The sockets may not show
+ * the standstill: they know only the age of their newest bytes. */
 static inline void worker_loop_note_overdue(struct worker_loop *wl)
 {
     uint64_t now_ms = loop_now_ms(&wl->loop), due_ms = max_u64(wl->armed_ms, wl->armed_at_ms);

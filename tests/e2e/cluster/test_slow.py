@@ -197,20 +197,24 @@ def a_reply_that_lay_unread_is_not_the_replicas_fault(c):
 
 @timed
 def a_fresh_reply_does_not_hide_that_the_worker_was_held(c):
-    c.wait_healthy()
-    with c.client(0) as k:
-        suspend(c.processes[2].pid, wait_until)
-        try:
-            trace = begin(k, get={"key": k.key(b"a"), "level": ALL})
-            k.ping()
-            with held_before_poll(c.processes[0].pid, "worker-0"):
-                time.sleep(2 * HELD_MS / 1000)
+    """Nor does another request that it takes first, and with which it resends the get."""
+    for scans_first in False, True:
+        c.wait_healthy()
+        with c.client(0) as k:
+            suspend(c.processes[2].pid, wait_until)
+            try:
+                trace = begin(k, get={"key": k.key(b"a"), "level": ALL})
+                k.ping()
+                with held_before_poll(c.processes[0].pid, "worker-0"):
+                    if scans_first:
+                        send(k, scan={"partition": 0, "n_partitions": 64, "level": ONE})
+                    time.sleep(2 * HELD_MS / 1000)
+                    c.processes[2].send_signal(signal.SIGCONT)
+                    with c.client(2) as other:
+                        other.ping()
+            finally:
                 c.processes[2].send_signal(signal.SIGCONT)
-                with c.client(2) as other:
-                    other.ping()
-        finally:
-            c.processes[2].send_signal(signal.SIGCONT)
-        blames(c.entries(trace)[0], "queue")
+            blames(c.entries(trace)[0], "queue")
 
 
 def a_slow_disk_is_blamed(c):
