@@ -51,10 +51,15 @@ def a_failed_backup_harms_no_earlier_one(c, store):
 def a_backup_outlasts_a_restart_between_its_pieces(c, store):
     c.use(store.env, store.place("pieces"))
     c.fill_noise(70)
-    p = c.begin("backup", RCLONE_RETRIES="100", RCLONE_RETRIES_SLEEP="1s", RCLONE_BWLIMIT="16M")
-    wait_until("a piece has arrived", lambda: objects(store, "pieces"))
+    # The large first piece is under way when the small second one has arrived. An rclone that
+    # starts during the outage does not retry, so the calls after these two wait for the restart.
+    p = c.begin("backup", hook="[ $N -le 3 ] || until [ -e back ]; do sleep 0.02; done",
+                RCLONE_RETRIES="100", RCLONE_RETRIES_SLEEP="1s", RCLONE_BWLIMIT="16M")
+    wait_until("the second piece has arrived",
+               lambda: any(b".zst." in name for name in objects(store, "pieces")))
     store.kill()
     store.start()
+    (c.home / "back").touch()
     ended(p)
     has(fails_at(c, store, "cat*", store.kill, "restore", "--as", "new"), "Nothing was changed")
     has(fails_at(c, store, "cat*", store.kill, "backup", "--verify"), "INCOMPLETE")
