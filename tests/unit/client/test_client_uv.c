@@ -43,6 +43,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
                 struct addrinfo **ret)
 {
     resolver *real;
+    int status;
 
     *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
     pthread_mutex_lock(&lock);
@@ -50,12 +51,16 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     pthread_cond_broadcast(&changed);
     while (dead)
         pthread_cond_wait(&changed, &lock);
+    pthread_mutex_unlock(&lock);
+    if (strcmp(host, "two") != 0 && strcmp(host, "far") != 0)
+        status = real(host, port, hints, ret);
+    else
+        status = two(real, host, port, hints, ret);
+    pthread_mutex_lock(&lock);
     n_inside--;
     pthread_cond_broadcast(&changed);
     pthread_mutex_unlock(&lock);
-    if (strcmp(host, "two") != 0 && strcmp(host, "far") != 0)
-        return real(host, port, hints, ret);
-    return two(real, host, port, hints, ret);
+    return status;
 }
 
 struct test {
@@ -228,6 +233,7 @@ static void wait_inside(int n)
 static void a_resolver_that_does_not_answer_keeps_nobody(void **state)
 {
     struct test *t = *state;
+    int client = -1;
 
     close_edge(t);
     open_edge(t, "localhost");
@@ -240,8 +246,13 @@ static void a_resolver_that_does_not_answer_keeps_nobody(void **state)
     set_dead(false);
     wait_inside(0);
     open_edge(t, "localhost");
-    ping(t, 20); /* the listener is found now */
-    turn_until_done(t);
+    ping(t, 1000 * HANG_SECONDS);
+    assert_int_equal(fcntl(t->listener, F_SETFL, O_NONBLOCK), 0);
+    while (client < 0) { /* the listener is found now, and no lookup outlives the test */
+        client_uv_turn(t->edge, 10);
+        client = accept(t->listener, NULL, NULL);
+    }
+    close(client);
 }
 
 static void nobody_to_wake(void *ctx)
@@ -287,6 +298,8 @@ static void behind_a_silent_address_the_next_is_tried(void **state)
                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK + 1)};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), client = -1;
 
+    /* An earlier run may have left this address in TIME_WAIT. */
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&second, sizeof(second)), 0);
     assert_int_equal(listen(fd, 4), 0);
     close_edge(t);
