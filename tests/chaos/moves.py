@@ -14,7 +14,6 @@ While nothing is killed no request may fail. Whatever is killed, nothing that wa
 be missing, and the job must come to its end.
 """
 
-import math
 import shutil
 import time
 
@@ -23,7 +22,7 @@ from kills import gap_text, gaps_text
 from load import QUORUM, Failed, Load
 from trial import HEALED_S, Trial, Violated
 
-JOB_S = 180.0  # a job that ends no step for so long, with all nodes up in the end, hangs
+JOB_S = 180.0  # a job that takes longer, with all nodes up in the end, hangs
 JOB_DONE, JOB_CANCELLED = 3, 4
 STALE_PLAN, REFUSED = 33, 34
 WEIGHT = 4
@@ -126,21 +125,18 @@ class Moving(Trial):
             return 0, 0.0
         job = plan.job
         self.members += [n for n in adds if n not in self.members]
-        began = advanced = time.monotonic()
-        busy, n_left = True, math.inf
-        while True:
-            told = self.ask("job")
-            done = next((j for j in told.jobs if j.number == job), None)
-            if done and done.state in (JOB_DONE, JOB_CANCELLED):
-                break
-            if done and told.n_left < n_left:
-                n_left, advanced = told.n_left, time.monotonic()
+        began, busy = time.monotonic(), True
+
+        def ended():
+            told = [j for j in self.ask("job").jobs if j.number == job]
+            return told and told[0].state in (JOB_DONE, JOB_CANCELLED) and told[0]
+        while not (done := ended()):
             busy = meanwhile is not None and busy and meanwhile(drains) is not False
             self.run_for(0.02)
-            if time.monotonic() - advanced > JOB_S:
+            if time.monotonic() - began > JOB_S:
                 for node in self.members:
                     node.check_runs()  # its log says more than the job does
-                raise Violated(f"job {job} has had {n_left} steps left for {JOB_S:.0f} s: "
+                raise Violated(f"job {job} has not ended after {JOB_S:.0f} s: "
                                f"{[s.why.decode() for s in self.ask('job').steps[:5]]}")
         if done.state != JOB_DONE:
             raise Violated(f"job {job} was cancelled by nobody")

@@ -42,7 +42,7 @@ TSAN = SANITIZER == "tsan"
 TOOLS = Tools(Path(sys.argv[1]), Path(sys.argv[4]), rig.schemas(), strong_client=sys.argv[3],
               n_partitions=64, n_workers=4 if TSAN else None)
 # For faults in the middle of a job. Under a sanitizer and beside other tests, a job moves only some
-# ten slots per second, so the default number of partitions would take minutes for each job.
+# ten slots per second, so the default number of partitions would not fit into moves.JOB_S.
 LONG_JOBS = dataclasses.replace(TOOLS, n_partitions=256 if SANITIZER else None)
 SEED = 1
 # Operations per second while slots move. Under a sanitizer 600 take all processors, and then nodes

@@ -9,7 +9,6 @@ whoever is killed; what makes no sense is refused with a sentence that says what
 """
 
 import json
-import math
 import shutil
 import signal
 import subprocess
@@ -23,7 +22,6 @@ from harness import START_S, check, equal, flip_where, has, main, wait_until
 NOT_YET, STALE_PLAN, REFUSED, NO_JOB = 17, 33, 34, 35
 JOB_PAUSED, JOB_DONE, JOB_CANCELLED = 2, 3, 4
 WEIGHT, REPLACE = 4, 5
-ENDED = -1  # fewer steps than any job under way has left
 LONG_JOBS = {"partitions": None}  # dozens of rings, for cases that act in the middle of a job
 
 
@@ -79,16 +77,10 @@ class Cluster(rig.Cluster):
             m["state"] for m in self.status(i).get("nodes", []) if m["node"] == name])
 
     def wait_job(self, i, number):
-        """However long it takes on a busy machine, as long as steps end."""
-        def n_left():
-            told = self.ask(i, "job")
-            states = [j.state for j in told.jobs if j.number == number]
-            if not states:
-                return math.inf
-            return ENDED if states[0] in (JOB_DONE, JOB_CANCELLED) else told.n_left
-
-        while (before := n_left()) != ENDED:
-            wait_until(f"job {number} gets beyond {before} steps left", lambda: n_left() < before)
+        def ended():
+            jobs = [j for j in self.ask(i, "job").jobs if j.number == number]
+            return jobs and jobs[0].state in (JOB_DONE, JOB_CANCELLED)
+        wait_until(f"job {number} has ended", ended)
 
 
 def members(ring):
