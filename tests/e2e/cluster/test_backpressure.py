@@ -36,17 +36,19 @@ def slow_node(write_ms, **options):
         yield c
 
 
-def put_all(client, values):
-    """Pipelines the puts, and a get behind them. Returns the keys that were stored."""
+def put_all(client, values, sent_at):
+    """Pipelines the puts, and a get behind them. Returns the keys that were stored. A stall is
+    the worker's, so it counts from the earliest of sent_at, which the connections share."""
     puts = {key: client.request(put={"key": client.key(key), "value": value},
                                 deadline_ms=DEADLINE_MS) for key, value in values.items()}
     get = client.request(get={"key": client.key(b"absent")}, deadline_ms=DEADLINE_MS)
-    began, codes = time.monotonic(), {}
-    client.send_bytes(b"".join(frame(r.SerializeToString()) for r in [*puts.values(), get]))
+    frames, codes = b"".join(frame(r.SerializeToString()) for r in [*puts.values(), get]), {}
+    sent_at.append(time.monotonic())
+    client.send_bytes(frames)
     for _ in range(len(puts) + 1):
         response = client.receive()
         codes[response.id] = response.error.code
-        check(response.error.code != OVERLOADED or time.monotonic() - began >= STALL_S,
+        check(response.error.code != OVERLOADED or time.monotonic() - min(sent_at) >= STALL_S,
               "a request was refused at once")
     equal(codes.pop(get.id), 0, "the get")
     check(set(codes.values()) <= {0, OVERLOADED, CLOCK}, f"codes {set(codes.values())}")
@@ -54,10 +56,11 @@ def put_all(client, values):
 
 
 def until_they_have_waited(c, n_connections, burst):
-    """Runs burst(i) for all connections at once."""
+    """Runs burst(i, sent_at) for all connections at once."""
     def have_waited():
+        sent_at = []
         with ThreadPoolExecutor(n_connections) as pool:
-            list(pool.map(burst, range(n_connections)))
+            list(pool.map(lambda i: burst(i, sent_at), range(n_connections)))
         return c.total(WAITS) > 0
 
     wait_until("connections have had to wait", have_waited)
@@ -65,11 +68,11 @@ def until_they_have_waited(c, n_connections, burst):
 
 def puts_wait(n_connections, n_puts, n_bytes):
     with slow_node(60) as c:
-        def burst(i):
+        def burst(i, sent_at):
             values = {b"%d %d" % (i, k): (b"%7d " % (i * n_puts + k)) * (n_bytes // 8)
                       for k in range(n_puts)}
             with c.client(timeout_s=120) as client:
-                stored = put_all(client, values)
+                stored = put_all(client, values, sent_at)
                 for key in stored[::max(1, n_puts // 10)]:
                     check(client.get(key).value == values[key], f"the value of {key}")
 
@@ -86,7 +89,7 @@ def large_puts_wait_for_memory():
 
 def redis_pipelines_wait_and_keep_their_order():
     with slow_node(60, redis=True, replicas=1) as c:
-        def burst(i):
+        def burst(i, _):
             keys = [f"{i} {k}" for k in range(400)]
             with c.resp() as r:
                 replies = r.pipeline([("SET", key, 1) for key in keys] +
@@ -98,9 +101,9 @@ def redis_pipelines_wait_and_keep_their_order():
 
 def writes_that_hang_hold_up_no_reads():
     with slow_node(700) as c, c.client(timeout_s=120) as client:
-        def burst(i):
+        def burst(i, sent_at):
             with c.client(timeout_s=120) as other:
-                put_all(other, {b"%d %d" % (i, k): b"v" for k in range(900)})
+                put_all(other, {b"%d %d" % (i, k): b"v" for k in range(900)}, sent_at)
 
         with ThreadPoolExecutor(1) as pool:
             bursts = pool.submit(until_they_have_waited, c, 3, burst)
