@@ -59,7 +59,8 @@ def asan_quick(_: Scope) -> list[Task]:
 def tsan(scope: Scope) -> list[Task]:
     """TSan has nothing to say of the simulator, or of a unit test with one thread."""
     suites = ["threads", "model", "nodes", *(["fault", "e2e"] if scope.is_all else [])]
-    return TSAN.tests(lambda test: test.is_in(*suites) and (scope.is_all or not test.is_timed))
+    tasks = TSAN.tests(lambda test: test.is_in(*suites) and (scope.is_all or not test.is_timed))
+    return [replace(task, needs_core=True) for task in tasks]
 
 
 def arm64(scope: Scope) -> list[Task]:

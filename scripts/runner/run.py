@@ -99,7 +99,7 @@ class Run:
         """Whether any task is running afterwards."""
         while time.monotonic() < self.options.start_until and self.load.has_room(len(self.running)):
             task = next(filter(self.is_ready, self.queue), None)
-            if not task or (self.running and any(t.alone for t in (task, *self.running))):
+            if not task or len(self.running) >= min(t.at_once_max for t in (task, *self.running)):
                 break
             self.queue.remove(task)
             self.keys[task] = inputs.key(task) if self.options.reuse else ""

@@ -1,5 +1,6 @@
 """A task is one command with a verdict: a test in one build, a mutant, a model, a file to lint."""
 
+import math
 import os
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -28,12 +29,18 @@ class Task:
     needs: Sequence[str] = ()  # names of tasks that have to pass first
     targets: Sequence[str] = ()  # what ninja has to make for it, in the build that it needs
     alone: bool = False  # it asserts a time or a rate, or uses all cores
+    needs_core: bool = False  # it is too slow to share one, so no task starts in its lulls
     group: str = ""  # whose time it adds to in the summary
     is_unit: bool = False
     is_tap: bool = False
     expected_s: float = 0  # decides the order until a run has been recorded
     limit_s: float = HANG_S
     highlight: str = ""  # a regular expression: the last line that matches is shown
+
+    @property
+    def at_once_max(self) -> float:
+        """How many tasks may run while this one does, itself included."""
+        return 1 if self.alone else CORES if self.needs_core else math.inf
 
     def shell_line(self) -> str:
         """The line that runs it by hand."""

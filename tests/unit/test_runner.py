@@ -163,6 +163,16 @@ def a_timed_task_runs_alone():
     equal(c.run([*others, alone], Options())[0], 0, "before the others")
 
 
+def no_task_starts_in_the_lulls_of_one_that_needs_its_core():
+    c = Checkout()
+    run = Run([c.task(f"t{i}", needs_core=i == 0) for i in range(CORES + 1)],
+              Results(c.path / "results"), Options(overload=True))
+    run.start_tasks()
+    n_running = len(run.running)
+    with contextlib.redirect_stdout(io.StringIO()):
+        equal((n_running, run.run().finish()), (CORES, 0))
+
+
 def further_tasks_start_only_while_cores_are_free():
     def room(n_threads):
         with mock.patch.object(load, "runnable_threads", lambda: n_threads):
@@ -244,6 +254,7 @@ if __name__ == "__main__":
           a_result_is_void_if_an_input_changed_while_it_ran, inputs_are_hashed_after_the_build,
           running_a_failed_task_again_does_not_make_it_pass,
           failed_tasks_come_first_and_then_unit_tests, a_timed_task_runs_alone,
+          no_task_starts_in_the_lulls_of_one_that_needs_its_core,
           further_tasks_start_only_while_cores_are_free, a_run_whose_time_is_over_is_unfinished,
           the_summary_has_the_times_of_each_group,
           a_killed_run_ends_its_processes_and_keeps_its_results,
