@@ -13,6 +13,7 @@
 #include "client/library/handle.h"
 #include "client/library/heal_settings.h"
 #include "client/library/indexes.h"
+#include "client/library/refusal_reason.h"
 #include "client/library/spread.h"
 #include "client/library/tenant_limits.h"
 #include "client/library/trash.h"
@@ -261,6 +262,11 @@ void handle_forget(struct quoit *q)
 }
 
 /* ---- asynchronous ------------------------------------------------------------------------ */
+
+const char *refusal_reason(const struct quoit *q)
+{
+    return q->wrong;
+}
 
 int handle_refuse(struct quoit *q, int code, struct quoit_result *ret)
 {

@@ -215,6 +215,7 @@ ROOMS = {
     "client/command/cert": SUBCOMMAND + ("proto/tls",),
     "client/command/gateway": SUBCOMMAND + ("client/sql/no_sqlite.h", "proto/tls",
                                             "client/library/cluster_identity.h",
+                                            "client/library/refusal_reason.h",
                                             "client/library/txn_stored_results.h"),
     "client/command/dev": SUBCOMMAND,
     "client/command/import": SUBCOMMAND + ("proto/tls/tls_files.h",),

@@ -5,6 +5,7 @@
 #include "client/command/gateway/bucket_ids.h"
 #include "client/command/gateway/idempotency.h"
 #include "client/command/gateway/server.h"
+#include "client/library/refusal_reason.h"
 #include "client/library/txn_stored_results.h"
 #include "proto/bucket_definition.h"
 #include "proto/os/clocks.h"
@@ -313,6 +314,7 @@ static void on_buckets(struct quoit *q, const struct quoit_result *r, void *ctx)
  * refusal needs it. */
 static int send_next(struct call *c)
 {
+    struct quoit_options look_up = {.timeout_ms = c->options.timeout_ms}; /* no flag of the key */
     uint64_t now_ms = clock_ms();
 
     c->txn = (struct quoit_txn){.size = sizeof(c->txn)};
@@ -331,7 +333,7 @@ static int send_next(struct call *c)
         }
         return quoit_buckets_async(c->x->q, QUOIT_BUCKET_FIND,
                                    &(struct quoit_bucket){.name = op->bucket}, &c->buckets,
-                                   &c->options, on_buckets, c);
+                                   &look_up, on_buckets, c);
     }
     quoit_trace(c->x->q, c->x->trace);
     return uses_txn(c) ? send_txn(c) : send_single(c);
@@ -343,7 +345,9 @@ static void advance(struct call *c)
 
     if (renew_ids(c, r))
         r = send_next(c);
-    if (r < 0)
+    if (r == -QUOIT_ERR_BAD_REQUEST && !uses_txn(c))
+        refuse(c, r, refusal_reason(c->x->q));
+    else if (r < 0)
         refuse(c, r, c->txn.text);
 }
 

@@ -178,6 +178,13 @@ def a_key_can_be_spread(g):
     equal([record["value"] for record in page["records"]], [*range(20)])
     has(g.post(at + "/increment", query=spread, headers=once("s"), expect=400).json["detail"],
         "spread")
+    has(g.put(at, "1", query=spread, expect=400).json["detail"], "by their sort keys")
+
+
+def a_spread_key_can_be_the_first_to_name_its_bucket(g):
+    g.cluster.run("admin bucket create new")
+    g.put(key_path("new", "wall"), "1", query={"spread": 2, "sort": "s"}, expect=200)
+    equal(g.cluster.run("get -b new wall --sort s --spread 2"), "1")
 
 
 def a_statement_can_bound_its_partitions(g):
@@ -262,6 +269,7 @@ def an_event_source_is_told_to_reconnect(g):
 
 CASES = [each_operation_and_option_has_a_route_or_a_reason, a_counter_can_keep_its_window,
          conditions_and_old_values_work_in_the_url, a_key_can_be_spread,
+         a_spread_key_can_be_the_first_to_name_its_bucket,
          a_statement_can_bound_its_partitions, a_reservation_makes_other_writers_wait,
          a_replay_has_the_first_results, a_cancelled_write_never_commits,
          a_gateway_can_require_idempotency_keys, an_event_source_is_told_to_reconnect]
