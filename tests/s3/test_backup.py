@@ -5,14 +5,16 @@
 """
 
 import signal
+import socket
 import sys
 
 import rig  # noqa: F401
-from harness import check, chosen, equal, has, run_all, wait_until
+from harness import START_S, check, chosen, equal, has, run_all, wait_until
 from remote_site import Site, ended, held_at
-from rig.object_store import BUCKET, SECRET, ObjectStore
+from rig.object_store import BUCKET, HOST, SECRET, ObjectStore
 
 ERROR = 1
+DEFAULT_RETRIES = {"RCLONE_LOW_LEVEL_RETRIES": "10"}  # the rig's rclone gives up sooner
 
 
 def fails_at(c, store, pattern, fault, *line):
@@ -51,20 +53,34 @@ def a_failed_backup_harms_no_earlier_one(c, store):
 def a_backup_outlasts_a_restart_between_its_pieces(c, store):
     c.use(store.env, store.place("pieces"))
     c.fill_noise(70)
-    # The large first piece is under way when the small second one has arrived. An rclone that
-    # starts during the outage does not retry, so the calls after these two wait for the restart.
-    p = c.begin("backup", hook="[ $N -le 3 ] || until [ -e back ]; do sleep 0.02; done",
-                RCLONE_RETRIES="100", RCLONE_RETRIES_SLEEP="1s", RCLONE_BWLIMIT="16M")
-    wait_until("the second piece has arrived",
-               lambda: any(b".zst." in name for name in objects(store, "pieces")))
+    p = c.begin("backup", RCLONE_RETRIES="100", RCLONE_RETRIES_SLEEP="1s", RCLONE_BWLIMIT="16M",
+                **DEFAULT_RETRIES)
+    wait_until("a piece has arrived", lambda: objects(store, "pieces"))
     store.kill()
     store.start()
-    (c.home / "back").touch()
     ended(p)
     has(fails_at(c, store, "cat*", store.kill, "restore", "--as", "new"), "Nothing was changed")
     has(fails_at(c, store, "cat*", store.kill, "backup", "--verify"), "INCOMPLETE")
     c.restores()
     c.run(f"admin bucket drop {c.bucket} --yes")
+
+
+def a_call_that_begins_in_an_outage_waits_for_its_end(c, store):
+    c.use(store.env, store.place("waited"))
+    for pattern in "lsf*", "move*", "*complete":
+        c.fill(c.bucket, pattern.strip("*"), 10)
+        p = c.begin("backup", hook=held_at(pattern), **DEFAULT_RETRIES)
+        wait_until(f"rclone {pattern} is called", (c.home / "held").exists)
+        store.kill()
+        with socket.create_server((HOST, store.ports["s3.port"])) as broken:
+            broken.settimeout(START_S)
+            (c.home / "go").touch()
+            broken.accept()[0].close()
+        store.start()
+        ended(p)
+        for name in "held", "go":
+            (c.home / name).unlink()
+    c.restores()
 
 
 def retain_finishes_what_a_failure_has_left(c, store):
@@ -110,6 +126,7 @@ def a_follower_outlasts_outages(c, store):
 
 
 TESTS = [a_failed_backup_harms_no_earlier_one, a_backup_outlasts_a_restart_between_its_pieces,
+         a_call_that_begins_in_an_outage_waits_for_its_end,
          retain_finishes_what_a_failure_has_left, a_follower_outlasts_outages]
 
 if __name__ == "__main__":
