@@ -115,7 +115,7 @@ def gateway(_: Scope) -> list[Task]:
 def s3(_: Scope) -> list[Task]:
     return [script(f"s3 {name} {part}", f"tests/s3/test_{name}.py", "build/server/quoitd",
                    "build/client/quoit", f"{part}/{n_parts}")
-            for name, n_parts in (("backup", 2), ("archive", 1), ("requests", 1))
+            for name, n_parts in (("backup", 3), ("archive", 1), ("requests", 1))
             for part in range(1, n_parts + 1)]
 
 

@@ -85,13 +85,19 @@ def held(port):
         return None
 
 
-def listens(port):
+def is_taken(port):
+    """Binds the port for a moment, which would fail a server that binds it just then."""
     with socket.socket() as s:
         try:
             s.bind(("127.0.0.1", port))
             return False
         except OSError:
             return True
+
+
+def listens(port):
+    with socket.socket() as s:
+        return s.connect_ex(("127.0.0.1", port)) == 0
 
 
 def n_accepted(port):
@@ -110,7 +116,7 @@ def free_ports(n):
     while len(ports) < n:
         port = random.randrange(*PORTS)
         hold = held(port)
-        if hold and not listens(port):
+        if hold and not is_taken(port):
             HELD.append(hold)
             ports.append(port)
         elif hold:
