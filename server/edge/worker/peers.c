@@ -7,6 +7,9 @@
  * link stays open as well. For the core a node is up while it has at least one link. A request
  * takes the link to the wanted worker, or else another link, and the receiver forwards it.
  *
+ * A node's links are dialled one after another. When a network partition heals, all of them at once
+ * would be more TLS handshakes than fit into PEER_HELLO_MS: most would time out and begin again.
+ *
  * A node is dialled at the address that it last announced (directory.c), else at the ring's.
  *
  * A refusal (another cluster, an older boot, ...) is logged once per reason and retried at the
@@ -51,10 +54,17 @@ static const bool dial_moves[DIAL_UP + 1][DIAL_UP + 1] = {
     [DIAL_UP] = {[DIAL_WAITING] = true},
 };
 
+static bool is_dialling(enum dial_phase phase)
+{
+    return phase == DIAL_LOOKING_UP || phase == DIAL_DIALLING;
+}
+
 /* Every change of phase after peer_add goes through here. */
 static void slot_set_phase(struct peer_slot *slot, enum dial_phase to)
 {
     assert(dial_moves[slot->phase][to]);
+    slot->peer->n_dialling -= is_dialling(slot->phase);
+    slot->peer->n_dialling += is_dialling(to);
     slot->phase = to;
 }
 
@@ -115,14 +125,15 @@ static uint32_t own_number(const struct peer *peer)
     return peer->peers->wl->index % peer->n_workers;
 }
 
-/* Whether to dial that worker. While the node is down, only its worker 0 is dialled. */
+/* Whether to dial that worker now. While the node is down, only its worker 0 is dialled. */
 static bool is_wanted(const struct peer *peer, uint32_t worker)
 {
     uint32_t n = peer->n_workers;
 
     if (peer->n_up == 0)
         return worker == 0;
-    return worker < n && (worker + n - own_number(peer)) % n < PEER_LINKS_MAX;
+    return peer->n_dialling == 0 && worker < n &&
+           (worker + n - own_number(peer)) % n < PEER_LINKS_MAX;
 }
 
 static bool is_waiting(const struct peer *peer, uint32_t worker)
@@ -359,7 +370,7 @@ void peers_hello_reply(struct peer_slot *slot, const struct wire_peer *msg)
     set_workers(peer, msg->u.hello.n_workers);
     if (news && peer->n_up > 0) /* set_workers may have dropped this very link */
         tell_up(peer);
-    dial_peer(peer); /* the links to its other workers */
+    dial_peer(peer); /* the link to its next worker */
 }
 
 struct link *peers_pick(struct peers *p, uint32_t node, uint32_t worker)

@@ -46,7 +46,7 @@ struct peer {
     struct wire_id id;
     struct address address;
     char name[LIMIT_NAME_BYTES + 1];
-    uint32_t n_up;
+    uint32_t n_up, n_dialling;
     uint32_t n_workers; /* as learnt from a hello; slots[0] is tried first */
     struct peer_slot slots[LIMIT_WORKERS_MAX];
 };

@@ -1128,23 +1128,25 @@ def peer_frame(sock):
     return PEER.Message.FromString(sock.recv(struct.unpack(">I", head)[0], socket.MSG_WAITALL))
 
 
-def a_peer_with_fewer_workers_than_before():
-    """A node that vanishes between two links, and answers the second with fewer workers."""
-    with Cluster(2, "--workers", 1) as cluster:
+@contextlib.contextmanager
+def a_node_with_a_fake_peer():
+    """The node, and the functions with which the case accepts and answers its worker's links."""
+    with Cluster(2, "--workers", 1) as cluster, contextlib.ExitStack() as sockets:
         one, two = cluster.nodes
         one.wait_line("node up")
         identity = json.loads((two.data / "quoit.json").read_text())
         two.stop()
         one.wait_line("node down")
+        server = sockets.enter_context(socket.create_server(("127.0.0.1", cluster.ports[1])))
+        server.settimeout(START_S)
 
-        def accepted(server):
+        def accepted():
             """The next link of a worker, and the worker it asks for; control's are left alone."""
             while True:
-                sock = server.accept()[0]
+                sock = sockets.enter_context(server.accept()[0])
                 asked = peer_frame(sock).hello
                 if asked.link == PEER.LINK_WORKER:
                     return sock, asked.worker_to
-                control.append(sock)
 
         def answer(sock, n_workers):
             sock.sendall(frame(PEER.Message(hello_reply=PEER.Hello(
@@ -1153,30 +1155,46 @@ def a_peer_with_fewer_workers_than_before():
                 start=1, name=b"n2", n_workers=n_workers, software=b"test",
                 level_least=1, level_most=LEVEL_MAX)).SerializeToString()))
 
-        control = []
-        with socket.create_server(("127.0.0.1", cluster.ports[1])) as server:
-            server.settimeout(START_S)
-            first, worker = accepted(server)
-            equal(worker, 0)
-            answer(first, 2)
-            second, worker = accepted(server)
-            equal(worker, 1)
-            first.close()
-            wait_until("the first link is lost", lambda: len(one.lines("node down")) == 2)
-            answer(second, 1)
-            wait_until("the second is given up", lambda: "fewer workers" in one.log())
-            with one.client() as c:  # nobody to wait for
-                began = time.monotonic()
-                try:
-                    c.get(b"k", level=3, deadline_ms=60000)
-                    raise AssertionError("both have answered")
-                except QuoitError:
-                    pass
-                took = time.monotonic() - began
-                check(took < 30, f"it waited {took:.1f} s for a node without links")
-            for sock in [second] + control:
-                sock.close()
+        yield one, accepted, answer
+        sockets.close()
         one.stop()
+
+
+def a_peer_with_fewer_workers_than_before():
+    """A node that vanishes between two links, and answers the second with fewer workers."""
+    with a_node_with_a_fake_peer() as (one, accepted, answer):
+        first, worker = accepted()
+        equal(worker, 0)
+        answer(first, 2)
+        second, worker = accepted()
+        equal(worker, 1)
+        first.close()
+        wait_until("the first link is lost", lambda: len(one.lines("node down")) == 2)
+        answer(second, 1)
+        wait_until("the second is given up", lambda: "fewer workers" in one.log())
+        with one.client() as c:  # nobody to wait for
+            began = time.monotonic()
+            try:
+                c.get(b"k", level=3, deadline_ms=60000)
+                raise AssertionError("both have answered")
+            except QuoitError:
+                pass
+            took = time.monotonic() - began
+            check(took < 30, f"it waited {took:.1f} s for a node without links")
+
+
+def links_are_dialled_one_at_a_time_and_past_a_silent_worker():
+    with a_node_with_a_fake_peer() as (_, accepted, answer):
+        missing, unanswered = {0, 2, 3}, []
+        while missing:
+            sock, worker = accepted()
+            equal(select.select(unanswered, [], [], 0)[0], unanswered, "links given up")
+            if worker == 1:
+                unanswered.append(sock)
+            else:
+                answer(sock, 4)
+                missing.remove(worker)
+        check(unanswered, "worker 1 was not dialled")
 
 
 def control_links_of_strangers_end():
@@ -1387,6 +1405,7 @@ TESTS = [version_and_help, wrong_usage, config_files, open_addresses_need_insecu
          a_copy_from_before_the_cluster_ends_only_itself,
          a_copy_of_the_same_boot_is_refused, idle_clients_are_closed,
          who_takes_no_answers_is_closed, strangers_at_the_peer_address,
+         links_are_dialled_one_at_a_time_and_past_a_silent_worker,
          a_peer_with_fewer_workers_than_before, control_links_of_strangers_end,
          the_peer_address_says_when_it_is_full, hellos_are_checked,
          a_copy_of_an_earlier_version_says_nothing_about_the_node,
