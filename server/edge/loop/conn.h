@@ -218,8 +218,9 @@ int conn_open(struct conn *c, struct loop *l, const struct conn_handler *handler
 int conn_accept(struct conn *c, struct loop *l, const struct conn_handler *handler, int fd,
                 const struct conn_policy *policy);
 /* Starts to dial; c and the result as for conn_open. Copies policy and expect. The connection is
- * closed at must_ms unless the handler clears c->must_ms before. If the other side turns out to
- * have no TLS while plain text is allowed, it is dialled again in plain text: c->other is NULL. */
+ * closed at must_ms, which a TLS handshake extends by limits.frame_ms, unless the handler clears
+ * c->must_ms before. If the other side turns out to have no TLS while plain text is allowed, it is
+ * dialled again in plain text: c->other is NULL. */
 int conn_dial_node(struct conn *c, struct loop *l, const struct conn_handler *handler,
                    const struct sockaddr *to, uint64_t must_ms, const struct conn_policy *policy,
                    const struct tls_expect *expect);

@@ -311,8 +311,17 @@ void conn_handshake_collect(struct loop *l)
 
 /* ---- what the socket brings ---------------------------------------------------------------- */
 
+/* A node's time for its hello does not cover the handshake. On a busy machine, handshakes would end
+ * half done, and their repetitions would keep it busy. */
+static void extend_hello_time(struct conn *c)
+{
+    if (c->must_ms && c->state != CONN_FINISHING)
+        c->must_ms += c->loop->limits.frame_ms;
+}
+
 void conn_handshake_connected(struct conn *c)
 {
+    extend_hello_time(c);
     compute(c);
 }
 
@@ -346,6 +355,7 @@ void conn_handshake_received(struct conn *c, struct slice bytes)
         return;
     }
     set_stage(t, STAGE_QUEUED);
+    extend_hello_time(c);
     handshake_limiter_wait(&c->loop->handshake_limiter, &t->turn, &c->remote);
     let_in(c->loop);
 }

@@ -3,8 +3,10 @@
     test_tls.py QUOITD QUOIT PROTO_DIR [names of tests]
 """
 
+import contextlib
 import importlib
 import os
+import select
 import shutil
 import signal
 import socket
@@ -88,13 +90,18 @@ def read_message(s):
     return PEER.Message.FromString(stream.read(length))
 
 
-def say_hello(c, folder, **fields):
-    """At n0's peer address, with the certificate in the folder. Returns the reply's error."""
+def hello_on(s, c, **fields):
+    """Returns the reply's error."""
     known = dict(protocol=2, link=PEER.LINK_CONTROL, node_id=os.urandom(16), boot=1, n_workers=1,
                  cluster_id=bytes.fromhex(c.authority.cluster), level_least=1, level_most=99)
+    s.sendall(frame(PEER.Message(hello=PEER.Hello(**{**known, **fields})).SerializeToString()))
+    return read_message(s).error
+
+
+def say_hello(c, folder, **fields):
+    """At n0's peer address, with the certificate in the folder."""
     with shake(c.peers[0], context(folder)) as s:
-        s.sendall(frame(PEER.Message(hello=PEER.Hello(**{**known, **fields})).SerializeToString()))
-        return read_message(s).error
+        return hello_on(s, c, **fields)
 
 
 def handshake_fails(port, made):
@@ -253,6 +260,28 @@ def the_peer_address_takes_only_nodes_of_its_cluster():
         check("held_back" not in c.log(0), "one caller has hidden another from the log")
 
 
+def slow_handshakes_between_nodes_outlast_the_time_for_a_hello():
+    with Cluster(2) as c:
+        address, made = ("127.0.0.1", c.peers[0]), context(AUTHORITY.node("n7"))
+        c.stop([1])
+        with socket.create_server(("127.0.0.1", c.peers[1])) as server:
+            server.settimeout(START_S)
+            with server.accept()[0] as dialled, socket.create_connection(address) as plain, \
+                    made.wrap_socket(plain, server_hostname="127.0.0.1",
+                                     do_handshake_on_connect=False) as calling:
+                dialled.settimeout(START_S)
+                check(dialled.recv(65536), "the node has not begun its handshake")
+                calling.setblocking(False)
+                with contextlib.suppress(ssl.SSLWantReadError):
+                    calling.do_handshake()
+                with socket.create_connection(address, START_S) as silent:
+                    equal(silent.recv(1), b"", "a later caller that says nothing")
+                check(not select.select([dialled], [], [], 0)[0], "the node has given up its dial")
+                calling.settimeout(START_S)
+                calling.do_handshake()
+                equal(hello_on(calling, c, name=b"n7"), 0)
+
+
 def a_certificate_speaks_only_for_its_own_node():
     with Cluster(2) as c:
         ids = [bytes.fromhex(c.identity(i)["node_id"]) for i in range(2)]
@@ -402,6 +431,7 @@ TESTS = [a_node_starts_only_with_its_own_certificate,
          a_node_that_forgot_to_join_is_told_when_it_tries, a_node_that_cannot_join_says_why,
          typed_addresses_are_checked_by_host_and_those_of_the_ring_by_name,
          the_peer_address_takes_only_nodes_of_its_cluster,
+         slow_handshakes_between_nodes_outlast_the_time_for_a_hello,
          a_certificate_speaks_only_for_its_own_node,
          old_versions_are_refused_and_no_session_is_resumed,
          a_revoked_node_loses_its_links_until_it_has_a_new_key,
