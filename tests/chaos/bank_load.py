@@ -29,6 +29,7 @@ HOT_SHARE = 0.5  # of the transfers go to the first branch, besides its share of
 # Role -> (clients, the length of their pauses beside a teller's).
 ROLES = {"teller": (5, 1), "hasty": (3, 1), "asker": (1, 4), "auditor": (2, 2), "reader": (2, 1),
          "scanner": (1, 20)}
+PAUSE_S_MAX = 10  # of a client's mean pause: checks wait only HEALED_S for each client's answer
 LAST_MS = 30_000  # time-out of a call after the storm
 ANSWERS = {"OK": None, "NOT_FOUND": None, "DONE_BEFORE": None, "NOT_DONE": NOT_DONE}
 
@@ -176,7 +177,8 @@ class BankLoad(StrongLoad):
             for i in range(n_clients):
                 self.lanes.append(lane := Lane(f"{role} {i}"))
                 clerk = Clerk(self, random.Random(f"{seed}/{name}/{lane.name}"), self.timeouts_ms)
-                self._spawn(self._serve, lane, clerk.rng, getattr(clerk, role), pause_s * pauses)
+                self._spawn(self._serve, lane, clerk.rng, getattr(clerk, role),
+                            min(pause_s * pauses, PAUSE_S_MAX))
 
     def _serve(self, lane, rng, turn, pause_s):
         while not self.ending.wait(rng.uniform(0, 2 * pause_s)):
