@@ -248,7 +248,9 @@ def a_bank_keeps_its_money_while_nodes_are_killed():
 
 
 def a_region_that_is_cut_off_keeps_its_bank():
-    with regions.DistantTrial(TOOLS, SCRATCH / "regions", f"{SEED}/regions",
+    # Under TSan, nine nodes of four workers can take both cores before any fault.
+    tools = dataclasses.replace(TOOLS, n_workers=None)
+    with regions.DistantTrial(tools, SCRATCH / "regions", f"{SEED}/regions",
                               bank_rate=MOVE_RATE / 30, rate=20, keys=20, clients=9, tell=say) as t:
         t.begin()
         say(f"{t.cut_off('us', random.Random(SEED), GONE_S)} transfers inside")
