@@ -4,6 +4,7 @@
     test_watch.py QUOITD QUOIT [NAME...]       prints TAP
 """
 
+import base64
 import json
 import os
 import signal
@@ -279,8 +280,13 @@ def an_old_token_is_refused_with_the_time(c):
         said[:] = p.stdout, p.stderr
         check(p.returncode in (OK, REFUSED), p.stderr)
         return p.returncode == REFUSED
+
+    def position(text):
+        """Without history and checksum, which a probe just before the purge may change."""
+        raw = base64.urlsafe_b64decode(text.strip() + "==")
+        return raw[raw.index(bytes.fromhex(c.identity(0)["cluster_id"])):-4]
     wait_until("the token is too old", is_refused)
-    equal((said[0], state.read_text()), ("", token))
+    equal((said[0], position(state.read_text())), ("", position(token)))
     has(said[1], "the resume token is too old: deletes before 20")
     has(said[1], "have been purged. Start over with --initial")
 
