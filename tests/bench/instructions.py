@@ -45,7 +45,7 @@ sys.path.insert(0, str(HERE.parent / "e2e/common"))
 
 import client                                        # noqa: E402
 import rig                                           # noqa: E402
-from harness import check, comes_true, wait_until    # noqa: E402
+from harness import check, comes_true, n_accepted, wait_until    # noqa: E402
 
 RECORDED = HERE / "instructions.json"
 GROWTH_MAX = 0.10
@@ -215,6 +215,9 @@ def measure(build, n, cases, partitions=None, workers=1):
         with nodes.client() as c:
             buckets = {kind: fill(c, kind) for kind in sorted({k for k, _, _ in cases.values()})}
         nodes.restart_under_callgrind()
+        # Until each worker has a link to every other one, requests take a further step.
+        wait_until("all links are up", lambda: all(
+            n_accepted(nodes.peers[i]) >= (n - 1) * workers * workers for i in range(n)))
         clients = [stack.enter_context(nodes.client(i)) for i in range(n)]
         clients[0].hello(worker=1)
         found = {}
