@@ -19,7 +19,7 @@ struct ring;
 /* Workers of another node that one worker dials; requests for the others are forwarded there. A
  * full mesh between two nodes of 64 workers would take 8192 connections. */
 #define PEER_LINKS_MAX 8u
-/* Time limit for connecting and the hello together. */
+/* Time limit for connecting and the hello together. A TLS handshake adds frame-timeout. */
 #define PEER_HELLO_MS 3000u
 
 enum dial_phase {

@@ -6,7 +6,7 @@
 
 struct cluster;
 
-/* Time-out for the hello, and the largest frame accepted before it. */
+/* Time-out for the hello (a TLS handshake adds frame-timeout), and the largest frame before it. */
 #define CALLER_HELLO_MS 3000u
 #define CALLER_HELLO_BYTES 4096u
 /* Idle time-out of a control link that has carried no gossip. Forming repeats every 250 ms. */

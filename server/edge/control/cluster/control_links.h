@@ -14,7 +14,7 @@
 
 struct cluster;
 
-/* Time-out for connecting and the hello together. */
+/* Time-out for connecting and the hello together. A TLS handshake adds frame-timeout. */
 #define CONTROL_LINK_HELLO_MS 3000u
 /* Pause between attempts to dial a node that does not answer: doubled from MIN up to MAX. */
 #define CONTROL_LINK_BACKOFF_MIN_MS 50u

@@ -20,7 +20,7 @@ struct listed_peer;
 /* Pause between attempts to dial a listed peer: doubled from MIN up to MAX. */
 #define FORM_DRIVER_BACKOFF_MIN_MS 50u
 #define FORM_DRIVER_BACKOFF_MAX_MS 1000u
-/* Time-out for connecting and the hello together. */
+/* Time-out for connecting and the hello together. A TLS handshake adds frame-timeout. */
 #define FORM_DRIVER_HELLO_MS 3000u
 /* Length of one round of verifying. Rounds repeat while a member is missing. */
 #define FORM_DRIVER_VERIFY_MS 3000u
