@@ -326,6 +326,9 @@ if is_variable('quoitd') and is_variable('quoit_exe')
       args: ['-B', files('cluster/test_chaos.py'), e2e_tests['chaos'][1],
              '@0@/@1@'.format(part, e2e_tests['chaos'][0])])
   endforeach
+  test('chaos with runs timed', e2e_python, suite: ['e2e', 'nodes', 'long'], kwargs: e2e_test,
+    env: {'QUOIT_TEST_RUNS': '1'}, is_parallel: false,
+    args: ['-B', files('cluster/test_chaos.py'), e2e_tests['chaos'][1], 'timed'])
   # Replicas that differ come to agree; the same program measures it (tests/bench/README.md).
   test('repair', e2e_python, suite: ['e2e', 'long'], kwargs: e2e_test,
     args: ['-B', files('../bench/repair.py'), '--tap', '--build', meson.project_build_root(),

@@ -322,8 +322,10 @@ TESTS = [killed_nodes_lose_nothing, a_killed_node_is_not_noticed_and_loses_nothi
 
 
 if TSAN:
-    # At their rates these take two cores. Beside another test, healthy nodes miss their probes.
+    # At their rates these take two cores. Beside another test, healthy nodes miss their probes,
+    # and a job, which yields to requests, moves less than one slot per second.
     timed(nodes_come_and_go_under_load)
+    timed(killed_watchers_miss_nothing_while_nodes_are_killed_and_replaced)
     timed(a_region_that_is_cut_off_keeps_its_bank)
 
 if __name__ == "__main__":
