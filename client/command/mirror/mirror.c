@@ -215,9 +215,11 @@ static void tell(struct mirror *m, struct mirror_service *s, int code)
 int mirror_serve(struct mirror *m)
 {
     struct mirror_service *s = &m->service;
+    bool tells = !m->follows_replicas; /* a switchover reports its last trouble when it ends */
     int code;
 
-    *m->trouble.s = '\0';
+    if (tells)
+        *m->trouble.s = '\0';
     code = step(m);
     if (code <= CLI_OK && m->has_claimed)
         code = mirror_worse(code, mirror_check_claim(m));
@@ -226,7 +228,7 @@ int mirror_serve(struct mirror *m)
         code = mirror_worse(code, mirror_checkpoint(m));
     }
     s->retry_ms = min_u64(max_u64(2 * s->retry_ms, RETRY_FIRST_MS), MIRROR_ROUND_MS);
-    if (code <= CLI_OK)
+    if (code <= CLI_OK && tells)
         tell(m, s, code);
     return code;
 }

@@ -118,17 +118,34 @@ static void note_version(void *mirrored, uint64_t hlc)
         b->mirror->newest_hlc = max_u64(b->mirror->newest_hlc, hlc);
 }
 
+/* The batch of suspects stays full after a failure. */
+static int make_room(struct mirrored *b)
+{
+    return b->sync.n_suspects == COPY_BATCH_KEYS ? key_sync_all(&b->sync) : mirror_check(b->mirror);
+}
+
+/* The trouble of others does not end the comparison. */
+static int resume_comparison(struct mirror *m, int code)
+{
+    if (code > CLI_OK)
+        return code;
+    return m->compared && !m->compared->is_held ? make_room(m->compared) : MIRROR_AGAIN;
+}
+
+/* Watches that nobody reads can become too old, and then need another comparison. Only a drain,
+ * which has a deadline, leaves them alone. */
 static int meanwhile(void *mirrored)
 {
     struct mirror *m = ((struct mirrored *)mirrored)->mirror;
-    int code = m->follows_replicas ? mirror_check(m) : records_pump(m, 0);
+    int code;
 
-    while (code == CLI_OK && !m->follows_replicas && clock_ms() >= m->serve_ms) {
+    if (m->deadline_ms)
+        return mirror_check(m);
+    code = resume_comparison(m, records_pump(m, 0));
+    while (code == CLI_OK && clock_ms() >= m->serve_ms) {
         m->serve_ms = UINT64_MAX;
-        code = mirror_serve(m);
+        code = resume_comparison(m, mirror_serve(m));
         m->serve_ms = min_u64(m->serve_ms, clock_ms() + MIRROR_ROUND_MS);
-        if (code <= CLI_OK) /* the trouble of others does not end the comparison */
-            code = m->compared && !m->compared->is_held ? mirror_check(m) : MIRROR_AGAIN;
     }
     return code;
 }
@@ -195,8 +212,7 @@ int records_pump(struct mirror *m, int wait_ms)
     for (struct mirrored *b = m->buckets; b && code == CLI_OK; b = b->next) {
         size_t n = 0;
 
-        if (b->sync.n_suspects == COPY_BATCH_KEYS) /* after a failure */
-            code = key_sync_all(&b->sync);
+        code = make_room(b);
         if (code == CLI_OK && !b->is_held && !b->is_broken)
             code = feed_loop_take(&b->feeds, &sink, COPY_BATCH_KEYS, &n);
         b->has_events |= n > 0;

@@ -57,7 +57,7 @@ static int set(struct switchover *s, struct role_group *g, enum quoit_standby_st
 /* Reports the trouble, if that is still to do, and the state that is left. */
 static int leave(const struct switchover *s, int code, int again_code, const char *state)
 {
-    if (code == MIRROR_AGAIN)
+    if (code == MIRROR_AGAIN && *s->m->trouble.s)
         report("mirror: %s.", s->m->trouble.s);
     report("mirror: %s", state);
     return code == MIRROR_AGAIN ? again_code : code;
@@ -327,8 +327,9 @@ static int check_comparable(struct mirror *m, const struct role_pair *pairs, siz
 static bool awaits_comparison(const struct mirror *m)
 {
     for (const struct mirrored *b = m->buckets; b; b = b->next)
-        if (b->dirty && b->dirty->is_mended)
-            return true;
+        for (const struct dirty_range *d = b->dirty; d; d = d->next)
+            if (d->is_mended)
+                return true;
     return false;
 }
 

@@ -405,6 +405,35 @@ def a_dead_node_matters_only_in_the_source():
         equal(writable(a, b), [False, True])
 
 
+def changes_are_followed_during_a_long_comparison():
+    """Watches that waited for its end could be too old by then, and need the next comparison."""
+    def has_arrived():
+        return [b.quoit(0, "get", "-b", name, "new").stdout.strip()
+                for name in ("default", "s")] == ["1", "2"]
+
+    with rig.Cluster(3, tls=True) as a, rig.Cluster(1, tls=True) as b:
+        a.create("s --by range")
+        a.run("put -b s gone v")
+        run_mirror(a, b, "--once")
+        a.run("admin bucket set s --feed off")
+        a.run("del -b s gone")
+        a.fill("s", "k", 60000)
+        a.run("admin bucket set s --feed 1h")
+        a.run("admin user add slow --role admin")
+        a.run("admin limit set --of-user slow --rate 300")  # for over three minutes
+        with Mirror(a, b, "--switch", user="slow") as m:
+            m.says("Comparing s")
+            a.run("put new 1")
+            a.run("put -b s new 2")
+            wait_until("both puts arrive", has_arrived)
+            equal(b.run("get -b s gone").strip(), "v", "what only the comparison deletes")
+            a.run("admin limit remove --of-user slow")
+            equal(m.wait(), 0, m.said())
+            equal([m.said().count(words) for words in ("Comparing", "Caught up")], [1, 1])
+        wait_equal(a, b)
+        equal(writable(a, b), [False, True])
+
+
 def a_target_that_must_be_compared_needs_all_its_nodes():
     with rig.Cluster(1) as a, rig.Cluster(3) as b:
         a.create("t --by list --listed acme,bolt")
@@ -793,6 +822,7 @@ if __name__ == "__main__":
           a_rerun_finishes_after_a_kill_at_each_step, a_switchover_that_fails_resumes_the_source,
           a_killed_switchover_lasts_in_the_source_until_the_rerun,
           of_two_switchovers_one_wins, a_promotion_during_a_switchover_keeps_the_source_read_only,
+          changes_are_followed_during_a_long_comparison,
           a_target_that_must_be_compared_needs_all_its_nodes,
           a_dead_node_matters_only_in_the_source, a_tenant_moves_while_others_write,
           after_a_promotion_the_old_source_is_exported_first,
